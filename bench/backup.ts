@@ -56,7 +56,7 @@ await main(async () => {
         archive: join(root, "here"),
         run,
         date: "20261124",
-        say: () => undefined,
+        log: () => undefined,
         kind: "master",
         content: { paths: [tree], noted: [], packages: true },
       });

@@ -43,7 +43,7 @@ export async function backupCommand(args: readonly string[]): Promise<number> {
       console.log(`the set ${set} is verified, on the hosts and in ${session.archive}: ${describeBackups(done)}`);
     return 0;
   } finally {
-    await session.connections.tellJournals();
+    await session.connections.flushJournals();
     await session.close();
   }
 }
@@ -57,11 +57,11 @@ async function takeBackupSet(
   const first = await collectDeclaredHosts(session);
   if (stayingMasters(first.change).length === 0)
     throw new Refusal("nobody-answers", `nothing was backed up:\n${first.missed.join("\n")}`);
-  await session.permit(first.change);
+  await session.requirePermission(first.change);
   // Collect the facts again, because another run may have finished while this one was acquiring the lock.
   const { world, change, missed } = await collectDeclaredHosts(session);
   const progress: StepProgress = { begun: new Map(), done: new Set(), records: [], left: new Map() };
-  const context = { session, change, learnt: session.learnt, say: () => undefined };
+  const context = { session, change, sharedFacts: session.sharedFacts, log: () => undefined };
   const note = (step: Step, took: string): void => log(`${step.host}: ${backupKindOf(step)}, ${took}`);
   const runSteps = async (resource: string, plan: () => Step[]): Promise<string[]> => {
     try {
@@ -83,7 +83,7 @@ async function takeBackupSet(
 }
 
 async function collectDeclaredHosts(session: Session): Promise<{ world: World; change: Change; missed: string[] }> {
-  const { world, change } = await session.look(changeOf(emptyLedger, changeBasis(session.settings)));
+  const { world, change } = await session.collectFacts(changeOf(emptyLedger, changeBasis(session.settings)));
   return { world, ...hostsInService(world, change) };
 }
 

@@ -62,7 +62,7 @@ export async function diagnose(session: Session, isQuiet: boolean): Promise<Diag
   const secondsOf = await loadStepEstimator(session.archive);
   const collect = async () => {
     session.replaceProbes(sharedFactProbes(session.driver.probes, names));
-    const initial = await session.look(noChangeOf(settings));
+    const initial = await session.collectFacts(noChangeOf(settings));
     const searched = names.flatMap((name) =>
       leavingPatterns(initial.world, withObservedNames(initial.world, retirementOf(name, settings))),
     );
@@ -71,13 +71,13 @@ export async function diagnose(session: Session, isQuiet: boolean): Promise<Diag
       Promise.all(
         names.map(async (name) => ({
           name,
-          ...(await session.look(retirementOf(name, settings), undefined, preflight.extraFacts)),
+          ...(await session.collectFacts(retirementOf(name, settings), undefined, preflight.extraFacts)),
         })),
       ),
       collectProfiles(session, initial.world, addressesOf(settings.masters)),
       collectCertificateReport(session, initial.world),
     ]);
-    const { world, change } = await session.look(noChangeOf(settings), undefined, ["sdn", "allNodes"]);
+    const { world, change } = await session.collectFacts(noChangeOf(settings), undefined, ["sdn", "allNodes"]);
     return { retirements, profiles, world, change, certificates };
   };
   const { retirements, profiles, world, change, certificates } = await (isQuiet

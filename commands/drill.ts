@@ -94,7 +94,7 @@ async function drillStack(options: DrillOptions): Promise<DrillOutcome> {
       programs: options.programs ?? settings.backup.programs,
       opening: decryptionOptionsFor(options.identity ?? settings.backup.identity),
       hosts: { master: hosts("master"), etcd: hosts("etcd") },
-      say: options.quiet ? () => undefined : showProgress,
+      log: options.quiet ? () => undefined : showProgress,
       warn: (text) => session.pages.log.warn(text),
     });
   } finally {

@@ -78,7 +78,7 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
     const host = connections.host({ name: options.host, address, logIn: hostLoginSettings(settings, options.host) });
     return await restoreOnHost(connections, host, settings, options);
   } finally {
-    await connections.tellJournals();
+    await connections.flushJournals();
     await connections.close();
   }
 }

@@ -32,7 +32,7 @@ export function stackSettings(given: ControlPlaneSettings): {
   const read = settingsReader(given, (key) => config.get(key));
   const settings = withRunError(() => readSettings(read));
   const missing = missingCommandPlugin(settings, process.env);
-  if (missing?.hopeless === true)
+  if (missing?.cannotDownload === true)
     throw refusal(
       `${missing.told}. The engine may not fetch it by itself (PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION). Nothing was touched.`,
       { page: "docs/load-balancers.md", section: "The plugin" },

@@ -46,11 +46,11 @@ export class CapturedPages extends RunPages {
     return this.#printed.join("\n");
   }
 
-  override judged(label: string, judgement: PreflightResult): void {
-    const { refusals, notes, left = [], room = [], dependents = [], degraded = [] } = judgement;
+  override addPreflightResult(label: string, result: PreflightResult): void {
+    const { refusals, notes, left = [], room = [], dependents = [], degraded = [] } = result;
     this.refusals.push(...refusals);
     this.notes.push(...notes, ...left, ...room, ...dependents, ...degraded.map(formatFault));
-    super.judged(label, judgement);
+    super.addPreflightResult(label, result);
   }
 
   override planned(...[kind, label, steps, due]: Parameters<RunPages["planned"]>): void {

@@ -38,7 +38,7 @@ export function progressOn(screen: Screen, every = screen.isTTY ? 1 : 30) {
     timer = running.size > 0 ? setInterval(draw, every * 1000) : undefined;
   };
 
-  const say = (text: string): void => {
+  const log = (text: string): void => {
     clearLine();
     screen.write(`${sinceStart()} ${text}\n`);
     if (screen.isTTY) draw();
@@ -46,7 +46,7 @@ export function progressOn(screen: Screen, every = screen.isTTY ? 1 : 30) {
 
   const step = async <T>(text: string, work: () => Promise<T> | T, next?: () => string | undefined): Promise<T> => {
     const current: RunningStep = { text, since: Date.now(), next };
-    if (!screen.isTTY) say(`${text} …`);
+    if (!screen.isTTY) log(`${text} …`);
     running.add(current);
     if (running.size === 1) tick();
     if (screen.isTTY) draw();
@@ -54,7 +54,7 @@ export function progressOn(screen: Screen, every = screen.isTTY ? 1 : 30) {
       clearLine();
       running.delete(current);
       if (running.size === 0) tick();
-      say(`${text}: ${how} ${formatDuration((Date.now() - current.since) / 1000)}`);
+      log(`${text}: ${how} ${formatDuration((Date.now() - current.since) / 1000)}`);
     };
     try {
       const result = await work();
@@ -65,7 +65,7 @@ export function progressOn(screen: Screen, every = screen.isTTY ? 1 : 30) {
       throw error;
     }
   };
-  return { say, step };
+  return { log, step };
 }
 
 const isStopped = (error: unknown): boolean => error instanceof Error && ["Stopped", "AbortError"].includes(error.name);
@@ -82,7 +82,7 @@ const sinceStart = (): string => `[${Math.round(process.uptime()).toString().pad
 const progressOnStderr = progressOn(process.stderr);
 
 /** Prints a progress line on stderr, with the time since this process started: `[ 12 s] building pulumi`. */
-export const showProgress: (text: string) => void = progressOnStderr.say;
+export const showProgress: (text: string) => void = progressOnStderr.log;
 
 /** Runs `work` and shows it in the status line. Afterwards, reports how long it took, even if it failed. */
 export const withProgress: <T>(

@@ -91,7 +91,7 @@ export function checkRetirement(
 ): RetirementAnswer {
   const before = allWithRole(change, "master");
   const result = runPreflightChecks(world, change, before);
-  const against = [...result.refusals, ...result.passing];
+  const against = [...result.refusals, ...result.transient];
   const { acknowledge } = change.settings;
   // Never suggest accepting the risk of an unreachable host (it may still be running), of a member that is down (it
   // needs repair), or of a check that could not run.
@@ -103,7 +103,7 @@ export function checkRetirement(
     settings: { ...change.settings, acknowledge: [...acknowledge, ...risks] },
   };
   const withRisks = risks.length === 0 ? result : runPreflightChecks(world, accepted, before);
-  const faults = [...withRisks.refusals, ...withRisks.passing];
+  const faults = [...withRisks.refusals, ...withRisks.transient];
   const { notes, routine = [], left = [], degraded = [], dependents } = withRisks;
   const seconds =
     faults.length > 0 ? undefined : undefinedIfRefused(() => retirementSeconds(world, accepted, before, secondsOf));

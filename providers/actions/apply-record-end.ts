@@ -26,7 +26,7 @@ export const writeLinesOn =
 
 /** Writes to all masters, and throws only if every write fails: the next run reads the file on each master. */
 export async function recordOnMasters(
-  { change, say }: StepContext,
+  { change, log }: StepContext,
   lines: readonly string[],
   write: WriteLines,
 ): Promise<void> {
@@ -35,12 +35,12 @@ export async function recordOnMasters(
   const errors = results.flatMap((result) => (result.status === "rejected" ? [messageOf(result.reason)] : []));
   if (errors.length === masters.length)
     throw new Error(`could not write ${masterPaths.finished} on any master: ${errors.join("; ")}`);
-  for (const error of errors) say(`the other masters have the record: ${error}`);
+  for (const error of errors) log(`the other masters have the record: ${error}`);
 }
 
 export function recordEndWith(context: StepContext, { ids }: Step<"record-end">, write: WriteLines): Promise<void> {
-  const { decision, hasLeftBehind } = context.session.learnt;
-  return recordOnMasters(context, finishedLines(ids, hasLeftBehind || decision?.hasSilentHosts === true), write);
+  const { decision, hasLeftBehind } = context.session.sharedFacts;
+  return recordOnMasters(context, finishedLines(ids, hasLeftBehind || decision?.hasUnreachableHosts === true), write);
 }
 
 export const recordEnd = (context: StepContext, step: Step<"record-end">): Promise<void> =>

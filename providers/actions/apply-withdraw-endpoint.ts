@@ -27,6 +27,6 @@ export async function withdrawEndpoint(context: StepContext, name: string): Prom
     if (etcdMaster === undefined) await run(etcdHost, lease);
     await run(apiHost, etcdMaster === undefined ? endpoint : `${lease}\n${endpoint}`);
   } catch (error) {
-    context.say(`pods may be sent to the API of ${name} for up to 25 s after its end: ${messageOf(error)}`);
+    context.log(`pods may be sent to the API of ${name} for up to 25 s after its end: ${messageOf(error)}`);
   }
 }

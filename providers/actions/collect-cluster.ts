@@ -83,9 +83,9 @@ export async function collectEgress(session: FactSource, world: World, change: C
 /** Records the Nodes' heartbeats after the last restart, so the final verification waits less for newer ones. */
 export async function recordHeartbeats(context: StepContext): Promise<void> {
   const [host] = stayingMasters(context.change);
-  if (host === undefined || Object.keys(context.session.learnt.heard).length > 0) return;
+  if (host === undefined || Object.keys(context.session.sharedFacts.lastHeard).length > 0) return;
   const { nodes } = await queryClusterProgress(context, host);
-  context.session.learn({ heard: Object.fromEntries(nodes.map(({ name, heard }) => [name, heard])) });
+  context.session.shareFacts({ lastHeard: Object.fromEntries(nodes.map(({ name, lastHeard }) => [name, lastHeard])) });
 }
 
 export async function queryClusterProgress(context: StepContext, host: string): Promise<VerificationFacts> {

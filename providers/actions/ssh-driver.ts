@@ -48,10 +48,14 @@ function runProbe<T>(host: RemoteHost, script: string, parse: (stdout: string) =
 }
 
 async function probeThisMachine(access: ProbeContext): Promise<LocalFacts> {
-  const keyFlaw = await access.encryption().then(() => undefined, messageOf);
+  const keyProblem = await access.encryption().then(() => undefined, messageOf);
   const { settings, archive } = access;
-  const drillFlaw = settings.backup.drill ? await access.once("drill", () => findDrillProblem(settings)) : undefined;
-  return { keyFlaw, freeForArchive: await freeBytesFor(archive), ...(drillFlaw !== undefined && { drillFlaw }) };
+  const drillProblem = settings.backup.drill ? await access.once("drill", () => findDrillProblem(settings)) : undefined;
+  return {
+    keyProblem,
+    freeForArchive: await freeBytesFor(archive),
+    ...(drillProblem !== undefined && { drillProblem }),
+  };
 }
 
 const probes: Probes = {
@@ -89,18 +93,18 @@ const probes: Probes = {
   ansible: compareInAnsible,
 
   local: probeThisMachine,
-  archivedAuthorities: findCaArchives,
+  archivedCas: findCaArchives,
   wasLastRunInterrupted,
   archiveState,
-  orLaterBackup: backupOrSuccessor,
-  orLaterSnapshot: snapshotOrSuccessor,
+  intactOrLaterBackup: backupOrSuccessor,
+  intactOrLaterSnapshot: snapshotOrSuccessor,
 };
 
 export const sshDriver: Driver = {
   clock: { now: () => Date.now(), sleep: waitSeconds },
   probes,
   apply: (context, step) => actionOf(step, context.session.chain).apply(context, step),
-  connect: (settings, say) => new Connections(settings, say),
+  connect: (settings, log) => new Connections(settings, log),
   lock: lockAll,
-  openRecord: (archive, run, say) => new RunRecord(archive, run, say),
+  openRecord: (archive, run, log) => new RunRecord(archive, run, log),
 };

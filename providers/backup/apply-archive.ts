@@ -58,7 +58,7 @@ export interface BackupOptions {
   date: string;
   /** If set, the local copies are encrypted. */
   encryption?: Encryption | undefined;
-  say: (text: string) => void;
+  log: (text: string) => void;
 }
 
 /** Timeout for counting files and listing packages. `rpm -qa` alone can take ten seconds. */
@@ -78,7 +78,7 @@ export interface ArchiveOptions extends BackupOptions {
 export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Promise<BackupRecord> {
   const started = Date.now();
   const first = backupLocation(options.kind, host.name, options);
-  options.say(`${host.name}: counting ${options.content.paths.join(", ")}`);
+  options.log(`${host.name}: counting ${options.content.paths.join(", ")}`);
   const what = `preparing ${first.path}`;
   const { stdout } = await host.run(prepareArchiveScript(first, options.content), {
     what,
@@ -88,7 +88,7 @@ export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Pr
   const prepared = parseHostOutput(host, what, () => parsePrepared(stdout));
   const place = backupLocation(options.kind, host.name, options, prepared.ending);
   return discardOnFailure(host, place, async () => {
-    options.say(
+    options.log(
       `${host.name}: ${prepared.count} entries, at most ${megabytes(prepared.announced)}; packing and copying them here`,
     );
     const listing = listWhileStreaming(prepared.ending === "tar.gz");
@@ -98,7 +98,7 @@ export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Pr
       deliveryOf(host, options, place, prepared, listing.tap),
       async (arrived) => {
         const counted = parseHostOutput(host, `packing ${place.path}`, () => parseArchiveCounts(arrived.said));
-        for (const note of counted.notes) options.say(`${host.name}: ${note}`);
+        for (const note of counted.notes) options.log(`${host.name}: ${note}`);
         const listed = await listing.done;
         checkCounts(host, place, listed, counted);
         sha256 = await finalizeOnHost(host, arrived, place);
@@ -109,7 +109,7 @@ export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Pr
       throw await listing.failure(host, place, error);
     });
     const { entries, files } = await listing.done;
-    options.say(`${host.name}: ${received.archive} is verified: ${entries} entries, ${megabytes(received.bytes)}`);
+    options.log(`${host.name}: ${received.archive} is verified: ${entries} entries, ${megabytes(received.bytes)}`);
     return backupRecord(place, { ...received, sha256 }, files, new Date(started).toISOString());
   });
 }
@@ -126,7 +126,7 @@ const deliveryOf = (
   announced: prepared.announced,
   into: join(options.archive, host.name, place.file),
   encryption: options.encryption,
-  say: options.say,
+  log: options.log,
   tap,
 });
 
@@ -231,13 +231,13 @@ function manualRestore(place: BackupLocation, received: HashedCopy): string[] {
 }
 
 /** Returns the options that all backups of this run share. */
-export const backupOptions = async ({ session, change, say }: StepContext): Promise<BackupOptions> => ({
+export const backupOptions = async ({ session, change, log }: StepContext): Promise<BackupOptions> => ({
   directory: change.settings.backup.directory,
   archive: session.archive,
   run: session.run,
   date: session.date,
   encryption: await session.encryption(),
-  say,
+  log,
 });
 
 /** A backup after a CA handover gets a new set name, so that it never overwrites an already verified file. */

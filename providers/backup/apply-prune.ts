@@ -17,7 +17,7 @@ export async function pruneBackups(request: PruneRequest): Promise<void> {
   try {
     const { passed, damaged } = await lastDrillsIn(request.archive);
     if (request.drill && passed?.set !== request.current)
-      request.say("this run's set has not booted yet, so no old backup is removed");
+      request.log("this run's set has not booted yet, so no old backup is removed");
     else if (damaged !== undefined)
       request.warn(`Old backups were not removed, because the last set that booted is unknown: ${damaged}`);
     else await removeExpiredBackups({ ...request, spared: passed === undefined ? [] : [passed.set] });
@@ -30,7 +30,7 @@ export async function pruneBackups(request: PruneRequest): Promise<void> {
 const oneAtATime = createLimiter(1);
 
 export function applyPrune(context: StepContext, { outOfService }: Step<"prune">): Promise<void> {
-  const { session, change, say } = context;
+  const { session, change, log } = context;
   const { directory, keep, drill } = change.settings.backup;
   return oneAtATime(() =>
     pruneBackups({
@@ -42,7 +42,7 @@ export function applyPrune(context: StepContext, { outOfService }: Step<"prune">
       current: session.set,
       now: Date.now(),
       host: (name) => remoteHostOf(context, name),
-      say,
+      log,
       warn: (text) => session.pages.log.warn(text),
     }),
   );

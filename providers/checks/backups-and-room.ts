@@ -25,7 +25,7 @@ export const checkBackupSpace: PreflightCheck = (world, change) => {
     ];
   });
   const localNeed = 2 * (sumOf(hostNeeds, (host) => host.files) + Math.max(0, ...hostNeeds.map((host) => host.data)));
-  const { freeForArchive, keyFlaw, drillFlaw } = world.local;
+  const { freeForArchive, keyProblem, drillProblem } = world.local;
   const refusals: Refusal[] = [];
   const requireSpace = (name: string, folder: string, free: number | undefined, need: number, hint = ""): void => {
     if (free === undefined || free >= need) return;
@@ -34,7 +34,7 @@ export const checkBackupSpace: PreflightCheck = (world, change) => {
   };
   for (const { name, free, need } of hostNeeds) requireSpace(name, directory, free, need);
   requireSpace("this machine", archive, freeForArchive, localNeed, ", or name another backup.archive");
-  if (keyFlaw !== undefined) refusals.push(new Refusal("backup-encrypt", keyFlaw));
-  if (drillFlaw !== undefined) refusals.push(new Refusal("drill-impossible", drillFlaw));
+  if (keyProblem !== undefined) refusals.push(new Refusal("backup-encrypt", keyProblem));
+  if (drillProblem !== undefined) refusals.push(new Refusal("drill-impossible", drillProblem));
   return { refusals };
 };

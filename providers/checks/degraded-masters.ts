@@ -45,7 +45,7 @@ function checkRemainingControllers(
   const refusals = [new Refusal("no-controllers", text)];
   // Controllers exit when their API restarts, and the kubelet then starts them again.
   const mayStart = masters.some((name) => ifReachable(world.hosts[name])?.pods.includes(controllersPod.manifest));
-  return mayStart ? { passing: refusals } : { refusals };
+  return mayStart ? { transient: refusals } : { refusals };
 }
 
 /** If all masters are unschedulable, that is intentional, so no advice is given. */

@@ -28,7 +28,7 @@ export const checkDrains: PreflightCheck = (world, change) => {
   const results = Object.keys(leavingAs(change, "node")).flatMap((name): PreflightResult[] => {
     const pods = isReachable(world.cluster) ? (world.cluster.pods[name] ?? []) : [];
     const evictable = pods.filter(isEvictable);
-    const risks = { refusals: refuseRiskyPods(name, evictable, change.settings.acknowledge), passing: [], notes: [] };
+    const risks = { refusals: refuseRiskyPods(name, evictable, change.settings.acknowledge), transient: [], notes: [] };
     // Another check refuses this host. Report its risks now, so that they can be acknowledged with `host-gone`.
     if (!isReachable(world.hosts[name]) && !isAcknowledgedGone(name, world, change)) return [risks];
     const nodes = isReachable(world.cluster) ? world.cluster.nodes : [];
@@ -40,11 +40,11 @@ export const checkDrains: PreflightCheck = (world, change) => {
   return mergeCheckResults(results);
 };
 
-function withBlocksAsNotes({ passing, notes, ...result }: PreflightResult): PreflightResult {
-  const blocks = passing.filter(({ code }) => code === "drain-blocked");
+function withBlocksAsNotes({ transient, notes, ...result }: PreflightResult): PreflightResult {
+  const blocks = transient.filter(({ code }) => code === "drain-blocked");
   return {
     ...result,
-    passing: passing.filter((refusal) => !blocks.includes(refusal)),
+    transient: transient.filter((refusal) => !blocks.includes(refusal)),
     notes: [...refusalTexts(blocks), ...notes],
   };
 }
@@ -82,13 +82,13 @@ function checkSimulatedDrain(name: string, pods: readonly PodFacts[], world: Wor
   const note = `${name}: the drain ${describeDrain(pods, podsToMove(name, world))}`;
   const stateNote = describeCordonState(name, world, change);
   const refusals: Refusal[] = [];
-  const passing: Refusal[] = [];
+  const transient: Refusal[] = [];
   const notes = [note];
-  const result = { refusals, passing, notes, routine: [note] };
+  const result = { refusals, transient, notes, routine: [note] };
   if ("unknown" in facts) {
     const text = `the drain of ${name} cannot be rehearsed, since its disruption budgets could not be asked (${facts.unknown}); make \`oc get poddisruptionbudget --all-namespaces\` work first${stateNote}`;
     if (pods.some((pod) => isEvictable(pod) || (isFinished(pod) && pod.owner === "Job")))
-      passing.push(new Refusal("budgets-unanswered", text, { about: name }));
+      transient.push(new Refusal("budgets-unanswered", text, { about: name }));
     return result;
   }
   const jobPods = pods.filter((pod) => isCountedByJob(pod, facts));
@@ -100,15 +100,15 @@ function checkSimulatedDrain(name: string, pods: readonly PodFacts[], world: Wor
   }
   for (const { budget, pods: held } of blocking) {
     const text = `the drain of ${name} would be blocked: the budget ${describePdb(budget)}${emptySelectorNote(budget)}, and it selects ${firstFew(held.map(namespacedName))} there; ${pdbRemedy(budget)}${stateNote}`;
-    passing.push(new Refusal("drain-blocked", text, { about: `${name} ${namespacedName(budget)}` }));
+    transient.push(new Refusal("drain-blocked", text, { about: `${name} ${namespacedName(budget)}` }));
   }
   if (jobPods.length > 0) {
     const text = `the drain of ${name} would make Jobs do again what is done: ${firstFew(jobPods.map(namespacedName))} there succeeded, and a Job that is not over yet counts its pods; wait until it is over, or delete them yourself${stateNote}`;
-    passing.push(new Refusal("jobs-repeated", text, { about: name }));
+    transient.push(new Refusal("jobs-repeated", text, { about: name }));
   }
   if (unlabeled.length > 0) {
     const text = `the drain of ${name} cannot be rehearsed: the labels of ${firstFew(unlabeled)} were not seen; run this again${stateNote}`;
-    passing.push(new Refusal("labels-unseen", text, { about: name }));
+    transient.push(new Refusal("labels-unseen", text, { about: name }));
   }
   for (const { budget, pods: held } of slow)
     notes.push(

@@ -86,7 +86,7 @@ function checkLoadBalancer(
   if (facts.config.files.length === 0)
     return refusal(
       "haproxy-unread",
-      `${config} cannot be read (${facts.filesSeen}): correct the path in openshift-masters:loadBalancers`,
+      `${config} cannot be read (${facts.filesOutput}): correct the path in openshift-masters:loadBalancers`,
     );
   const identities = stayingMasters(change).map((host) => identityAtBalancer(facts, host, change));
   const linesOf = (hosts: readonly HostIdentity[]) =>
@@ -99,10 +99,10 @@ function checkLoadBalancer(
   const api = apiThroughBalancer(settings, facts);
   const refusals: Refusal[] = [];
   if (!facts.valid) {
-    const text = `${name}: haproxy does not accept its own configuration ${facts.config.files.map(({ path }) => path).join(", ")} as it is now: ${facts.validSeen}; repair it first`;
+    const text = `${name}: haproxy does not accept its own configuration ${facts.config.files.map(({ path }) => path).join(", ")} as it is now: ${facts.checkOutput}; repair it first`;
     refusals.push(new Refusal("haproxy-invalid", text, { about: name }));
   }
-  const passing = down.map(
+  const transient = down.map(
     (row) =>
       new Refusal(
         "server-down",
@@ -114,13 +114,13 @@ function checkLoadBalancer(
     ({ port }) => port !== undefined,
   );
   if (!facts.listening || (!facts.through.ready && broken.size !== identities.length))
-    passing.push(new Refusal("api-not-through", describeNoResponse(name, facts, binds, api), { about: name }));
+    transient.push(new Refusal("api-not-through", describeNoResponse(name, facts, binds, api), { about: name }));
   const notes = [
     ...standbyNotes(name, facts),
     ...runtimeDisabledNotes(name, facts, entries),
     ...reloadNotes(name, facts),
   ];
-  return { refusals, passing, notes };
+  return { refusals, transient, notes };
 }
 
 /** Describes why the API does not respond. It lists haproxy's bind addresses, unless they clearly match the probe. */

@@ -87,7 +87,7 @@ const collectors: FactCollectors = {
   ansible: collectAnsibleCheck,
   git: (session, world, change) => collectGitStatus(world, change, session.driver.probes),
   undeclared: collectUndeclared,
-  forReturn: collectReturnFacts,
+  returnFacts: collectReturnFacts,
   profiles: collectReturnProfiles,
   holderArchives: collectCaHolderArchives,
   // The cache collects node facts itself. These two entries only select which nodes it queries, and how often.

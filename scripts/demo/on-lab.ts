@@ -104,8 +104,8 @@ export async function runLabDemo(): Promise<number> {
   const env = await labEnvironment();
   writeFileSync(log, "");
   const took: Record<string, string> = {};
-  const run = async (label: string, args: readonly string[], heard?: (line: string) => void): Promise<string> => {
-    const result = await runProgram(args, { env, log, heard });
+  const run = async (label: string, args: readonly string[], onLine?: (line: string) => void): Promise<string> => {
+    const result = await runProgram(args, { env, log, onLine });
     took[label] = result.took;
     return requireSuccess(result).output;
   };
@@ -138,7 +138,7 @@ export async function runLabDemo(): Promise<number> {
     const row = parseResourceRow(line);
     if (row !== undefined) progress.take(row);
     const interruption = parseInterruption(line);
-    if (interruption !== undefined) progress.say(interruption);
+    if (interruption !== undefined) progress.log(interruption);
   });
   await retired.catch(() => undefined);
   progress.stop();

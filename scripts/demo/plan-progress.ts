@@ -51,7 +51,7 @@ export class PlanProgress {
   }
 
   /** Prints an unrelated message. The line of the running part is printed again when that part continues. */
-  say(text: string): void {
+  log(text: string): void {
     if (this.#current !== undefined) this.#finishLine("…");
     this.#write(`    ${text}\n`);
   }

@@ -18,14 +18,14 @@ const root = join(import.meta.dirname, "../..");
 
 export const displayCommand = (args: readonly string[]): string => ownCommand("pulumi", ...args);
 
-/** @param heard called with each line of output as it arrives */
+/** @param onLine called with each line of output as it arrives */
 export async function runProgram(
   args: readonly string[],
   {
     env,
     log,
-    heard,
-  }: { env: Readonly<Record<string, string>>; log: string; heard: ((line: string) => void) | undefined },
+    onLine,
+  }: { env: Readonly<Record<string, string>>; log: string; onLine: ((line: string) => void) | undefined },
 ): Promise<ProgramRun> {
   const command = displayCommand(args);
   appendFileSync(log, `\n$ ${command}\n`);
@@ -47,7 +47,7 @@ export async function runProgram(
     createInterface(stream).on("line", (line) => {
       output += `${line}\n`;
       appendFileSync(log, `${line}\n`);
-      heard?.(line);
+      onLine?.(line);
     });
   try {
     const code = await new Promise<number>((resolve, reject) =>

@@ -53,7 +53,7 @@ function simulatedConnections(cluster: Cluster): HostConnections {
     },
     guardBy: noop,
     rest: noop,
-    tellJournals: resolved,
+    flushJournals: resolved,
     cut: resolved,
     close: resolved,
   };
@@ -112,7 +112,7 @@ export const simulatedDriver = (cluster: Cluster, observer: StepObserver): Drive
     const unreachable = hosts.find(({ address }) => reachableAt(cluster, address) === undefined);
     if (unreachable) return Promise.reject(new Error(sshTimeoutMessage(unreachable.name)));
     const verify = (): Promise<void> => resolved().then(() => observer.requireEngine());
-    return Promise.resolve({ freeFor: Infinity, prove: verify, guard: () => undefined, release: noop });
+    return Promise.resolve({ freeFor: Infinity, verify: verify, guard: () => undefined, release: noop });
   },
   openRecord: (_archive, run) => simulatedRecord(cluster, run),
 });

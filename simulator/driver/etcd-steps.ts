@@ -58,7 +58,7 @@ export const etcdSteps: SimulatedSteps<
     const { cluster, context } = scope;
     const machine = scope.connect(host);
     if (memberOfHost(host, context.change, cluster.members) === undefined) {
-      const { world, change } = await context.session.look(context.change);
+      const { world, change } = await context.session.collectFacts(context.change);
       const refusals = memberJoinRefusals(host, world, change);
       if (refusals.length > 0) throw Refusal.ofAll("join-unsafe", refusals, `${host} was not added to etcd: `);
       cluster.setManifest(machine, "etcd.yaml", "enabled");

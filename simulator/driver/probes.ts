@@ -258,8 +258,8 @@ function localProbes(cluster: Cluster): LocalProbes {
     return Promise.resolve(exists(file) || later === undefined ? file : { ...file, ...backupRecordOf(later) });
   };
   return {
-    local: () => Promise.resolve({ freeForArchive: 2 ** 40, keyFlaw: undefined }),
-    archivedAuthorities: (_folder, name) =>
+    local: () => Promise.resolve({ freeForArchive: 2 ** 40, keyProblem: undefined }),
+    archivedCas: (_folder, name) =>
       Promise.resolve(
         cluster.archives
           .filter(
@@ -273,9 +273,9 @@ function localProbes(cluster: Cluster): LocalProbes {
       ),
     wasLastRunInterrupted: () => Promise.resolve(Object.values(cluster.journal).at(-1)?.hasFailed === true),
     archiveState: (file) => Promise.resolve(exists(file) ? "there" : "gone"),
-    orLaterBackup: (record, kind) =>
+    intactOrLaterBackup: (record, kind) =>
       orLater(record, (other) => other.kind === kind && record.archive.includes(`/${other.host}/`)),
-    orLaterSnapshot: (record) => orLater(record, ({ kind }) => kind === "etcd-snapshot"),
+    intactOrLaterSnapshot: (record) => orLater(record, ({ kind }) => kind === "etcd-snapshot"),
   };
 }
 

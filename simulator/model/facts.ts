@@ -122,7 +122,7 @@ export function masterFactsOf(cluster: Cluster, machine: Machine): MasterFacts {
     readiness: readinessFacts(cluster.serves(machine)),
     apiPort: componentPorts["apiserver.yaml"],
     etcd: isStarted(machine, "etcd.yaml") ? etcdFactsOf(cluster, machine) : undefined,
-    etcdSeen: isStarted(machine, "etcd.yaml") ? "" : "nothing listens on port 2379",
+    etcdOutput: isStarted(machine, "etcd.yaml") ? "" : "nothing listens on port 2379",
   };
 }
 
@@ -146,11 +146,11 @@ export function balancerFactsOf(cluster: Cluster, machine: Machine): BalancerFac
   return {
     identity: identityFacts(cluster, machine),
     config: haproxy ? parseHaproxy(text) : new HaproxyConfig([]),
-    filesSeen: haproxy ? "" : "no answer",
+    filesOutput: haproxy ? "" : "no answer",
     program: "/usr/sbin/haproxy",
     options: [],
     valid: haproxy !== undefined,
-    validSeen: "",
+    checkOutput: "",
     active: haproxy !== undefined,
     canReload: haproxy !== undefined,
     version: "2.6.12",

@@ -84,7 +84,7 @@ const order = (run: string, over: Partial<ArchiveOptions> & { said?: string[] } 
   archive: here,
   run,
   date: "20261124",
-  say: (text) => over.said?.push(text),
+  log: (text) => over.said?.push(text),
   kind: "master",
   content: { paths: [tree], noted: [join(tree, "missing")], packages: false },
   ...over,
@@ -336,7 +336,7 @@ describe("a run killed with SIGKILL during the transfer", () => {
       const real = new Connections(${JSON.stringify(sshd.settings())}).host({ name: "${name}", address: "127.0.0.1" });
       const slow = { name: real.name, address: real.address, run: (s, r) => real.run(s, r), ask: (s, r) => real.ask(s, r), hold: (s, r) => real.hold(s, r),
         stream: (s, r) => real.stream((${String(stalling)})(s), r) };
-      await takeArchive(slow, { ...${JSON.stringify(order("killed", over))}, say: () => {} });`;
+      await takeArchive(slow, { ...${JSON.stringify(order("killed", over))}, log: () => {} });`;
     const child = spawn(process.execPath, ["--input-type=module", "-e", script], {
       stdio: ["ignore", "ignore", "inherit"],
     });

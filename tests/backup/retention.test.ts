@@ -69,7 +69,7 @@ class BackupSite {
       at: new Date().toISOString(),
       set,
       result: boots ? "passed" : "failed",
-      says: "",
+      message: "",
     });
   }
 
@@ -78,8 +78,8 @@ class BackupSite {
     const down = () => Promise.reject(new Error("no connection"));
     const host = (name: string) =>
       ({ ...thisMachine, name, ...(this.broken.has(name) && { ask: down }) }) as RemoteHost;
-    const [say, warn] = [() => undefined, (text: string) => void this.warnings.push(text)];
-    return pruneBackups({ archive, directory, keep, drill, current, now: timeOfSet(current), host, say, warn });
+    const [log, warn] = [() => undefined, (text: string) => void this.warnings.push(text)];
+    return pruneBackups({ archive, directory, keep, drill, current, now: timeOfSet(current), host, log, warn });
   }
 
   async nights(days: readonly number[], night: Night = {}): Promise<void> {

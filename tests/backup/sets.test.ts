@@ -54,9 +54,9 @@ test("chooses a set dated in the future only if there is no other", async () => 
   assert.deepEqual(await chosen(), [setOfDay(2), `${setOfDay(400)} is dated in the future`]);
 });
 
-async function drill(say: () => void = () => undefined) {
+async function drill(log: () => void = () => undefined) {
   const warn = (text: string) => assert.fail(text);
-  return (await drillBackups({ archive: folder, hosts: { master: [], etcd: [] }, opening: {}, say, warn })).report;
+  return (await drillBackups({ archive: folder, hosts: { master: [], etcd: [] }, opening: {}, log, warn })).report;
 }
 
 test('reports "not tried" if the set is deleted during its drill', async () => {
@@ -82,7 +82,7 @@ test("treats a size that is one byte off as damage, both for the stored file and
 });
 
 test("keeps both results of two simultaneous drills, and reports a damaged results file until a drill passes", async () => {
-  const summary = { at: "2026-01-01T00:00:00.000Z", set: setOfDay(1), says: "" };
+  const summary = { at: "2026-01-01T00:00:00.000Z", set: setOfDay(1), message: "" };
   const [passed, failed] = [
     { ...summary, result: "passed" },
     { ...summary, result: "failed" },
@@ -105,7 +105,7 @@ test("a missing manifest or an invalid archive fails the drill before any progra
   writeFileSync(`${master?.archive ?? ""}.json`, "{");
   const { result, cause = "", made } = await drill();
   assert.match(cause, /is damaged: its manifest \S+ is missing or cannot be read/);
-  assert.deepEqual(await lastDrillsIn(folder), { failed: { at: made, set: setOfDay(1), result, says: cause } });
+  assert.deepEqual(await lastDrillsIn(folder), { failed: { at: made, set: setOfDay(1), result, message: cause } });
 });
 
 const { probes } = sshDriver;

@@ -33,20 +33,20 @@ const declared = (more: object): Change => ({
 describe("the API through a load balancer", () => {
   const remedy = "repair it first, or name where it does in openshift-masters:loadBalancers.lb-0.example.com.api";
   it("gets a temporary refusal with advice if it does not respond", () => {
-    const { refusals, passing } = resultFor(
+    const { refusals, transient } = resultFor(
       lb({ through: { ready: false, asked: "/healthz/ready", seen: "HTTP 503" } }),
     );
     assert.deepEqual(
-      [refusals, passing],
+      [refusals, transient],
       [[], [`${lb0}: the API does not answer through it at 192.168.55.5:8443 (/healthz/ready: HTTP 503): ${remedy}`]],
     );
   });
   it("gets a temporary refusal if nothing listens on the port", () => {
-    const { refusals, passing } = resultFor(
+    const { refusals, transient } = resultFor(
       lb({ listening: false, through: { ready: false, asked: "/healthz/ready", seen: "HTTP no answer" } }),
     );
     assert.deepEqual(
-      [refusals, passing],
+      [refusals, transient],
       [
         [],
         [`${lb0}: the API does not answer through it at 192.168.55.5:8443 (nothing listens on that port): ${remedy}`],
@@ -54,13 +54,13 @@ describe("the API through a load balancer", () => {
     );
   });
   it("does not count as working if it responds but haproxy does not own the port", () =>
-    assert.match(resultFor(lb({ listening: false })).passing.join(), /nothing listens on that port/));
+    assert.match(resultFor(lb({ listening: false })).transient.join(), /nothing listens on that port/));
   it("is reported with haproxy's bind address if that differs from the probed address", () => {
     const elsewhere = withHaproxyConfig(lb({ listening: false }), lb0, (text) =>
       replaceOrThrow(text, "bind *:8443", "bind 10.0.0.9:443"),
     );
     assert.match(
-      resultFor(elsewhere).passing.join(),
+      resultFor(elsewhere).transient.join(),
       /\(nothing listens on that port; it binds 10\.0\.0\.9:443 in \/etc\/haproxy\/haproxy\.cfg line \d+\): repair it first/,
     );
   });
@@ -69,7 +69,7 @@ describe("the API through a load balancer", () => {
       resultFor(
         lb({ through: { ready: false, asked: "/readyz", seen: "HTTP 500" } }),
         declared({ api: "api.example.com:443" }),
-      ).passing.join(),
+      ).transient.join(),
       /does not answer through it at api\.example\.com:443 \(\/readyz: HTTP 500; it binds \*:8443 in/,
     ));
 });
@@ -171,7 +171,7 @@ describe("haproxy's configuration check", () => {
     const files = ["/etc/haproxy/a.cfg", "/etc/haproxy/b.cfg"];
     const state = withBalancer(world, lb0, ({ config }) => ({
       valid: false,
-      validSeen: "[ALERT] b.cfg:3",
+      checkOutput: "[ALERT] b.cfg:3",
       config: new HaproxyConfig(
         config.files.flatMap((only) => [
           { ...only, path: files[0] ?? "" },

@@ -17,7 +17,7 @@ it("more than a hundred nodes in one change are refused", () => {
 it("Preflight waits while the pods' requests cannot be queried", () => {
   const change = withNodesLeaving(changeWithout(4, []), asNodes({ "node-1": workerAddresses["node-1"] ?? "" }));
   const world = { ...worldWithWorkers(), room: { unknown: "no answer" } };
-  const { refusals, passing } = runPreflightChecks(world, change, mastersOf(4));
+  const { refusals, transient } = runPreflightChecks(world, change, mastersOf(4));
   assert.deepEqual(refusals, []);
-  assert.match(refusalTexts(passing).join("\n"), /could not be asked/);
+  assert.match(refusalTexts(transient).join("\n"), /could not be asked/);
 });

@@ -74,8 +74,8 @@ describe("the note about a host that is gone", () => {
     assert.deepEqual(notesOf(checkGoneHosts, healthyWorld(4, [master(3)]), acknowledged(3)), []);
   });
   it("is part of Preflight's result, and causes no refusal", () => {
-    const { refusals, passing, notes } = judge(without(3), acknowledged(3), mastersOf(4));
-    assert.deepEqual([refusals, passing], [[], []]);
+    const { refusals, transient, notes } = judge(without(3), acknowledged(3), mastersOf(4));
+    assert.deepEqual([refusals, transient], [[], []]);
     assert.equal(notes.filter((note) => note.startsWith(`${master(3)} is gone (`)).length, 1);
   });
 });

@@ -44,7 +44,7 @@ function surveyed(world: World, dead: readonly number[]): World {
   return { ...world, survey: { through: master(0), looks: 1, revision: "900", members: Object.fromEntries(members) } };
 }
 
-const noEtcd = { etcd: undefined, etcdSeen: "nothing listens on port 2379" };
+const noEtcd = { etcd: undefined, etcdOutput: "nothing listens on port 2379" };
 const causes: [what: string, broken: (world: World) => World, reason: RegExp][] = [
   [
     "a member of etcd that is not healthy",
@@ -116,8 +116,8 @@ describe("one fault gives one refusal", () => {
     ] as const)
       it(`${what}, with ${count} masters`, () => {
         const { world, change } = removalPlanOf(count, [count - 1], acknowledge);
-        const { refusals, passing } = judge(broken(world), change, allWithRole(change, "master"));
-        const messages = [...refusals, ...passing];
+        const { refusals, transient } = judge(broken(world), change, allWithRole(change, "master"));
+        const messages = [...refusals, ...transient];
         assert.equal(messages.length, 1, messages.join("\n"));
         assert.match(messages[0] ?? "", reason);
       });
@@ -126,7 +126,7 @@ describe("one fault gives one refusal", () => {
     const { world, change } = removalPlanOf(4, [1]);
     const before = allWithRole(change, "master");
     const result = judge(surveyed(withMaster(world, master(1), noEtcd), [1]), change, before);
-    assert.deepEqual([...result.refusals, ...result.passing], []);
+    assert.deepEqual([...result.refusals, ...result.transient], []);
   });
 
   it("retiring the broken masters is not offered if etcd has lost its quorum", () => {

@@ -89,8 +89,8 @@ describe("`oc` on the remaining masters", () => {
     assert.deepEqual((await resultFor(copied)).refusals, [wanted]));
   it("gets only that refusal if the leaving master is dead and the cluster cannot be queried", async () => {
     const dead = (world: World): World => ({ ...unreachable(world, m0), cluster: { unreachable: "no route to host" } });
-    const { refusals, passing } = await resultFor(copied, staying, dead, [`host-gone:${m0}`]);
-    assert.deepEqual([refusals, passing], [[wanted], []]);
+    const { refusals, transient } = await resultFor(copied, staying, dead, [`host-gone:${m0}`]);
+    assert.deepEqual([refusals, transient], [[wanted], []]);
   });
   it("only gets a note if the leaving master is a second, unused cluster in its kubeconfig", async () => {
     const { refusals, notes } = await resultFor({

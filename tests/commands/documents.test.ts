@@ -243,7 +243,7 @@ describe("the doctor command", () => {
     assert.match(diagnosisHtml(page), /no route to &lt;host&gt;/);
   });
   it("reports a broken etcd member once, and that its master can be retired", () => {
-    const off = { etcd: undefined, etcdSeen: "nothing listens on port 2379" };
+    const off = { etcd: undefined, etcdOutput: "nothing listens on port 2379" };
     const page = found(4, withMaster(healthyWorld(4), "master-2.example.com", off));
     assert.deepEqual(
       page.masters.map(({ answer }) => answer),

@@ -116,7 +116,7 @@ describe("a lock that is held", () => {
       [1, true],
       cleared.output,
     );
-    assert.equal((await run.told("prove")).did, "prove");
+    assert.equal((await run.told("verify")).did, "verify");
   });
 
   it("by a killed run over a half-open connection is cleared by stopping the holder, never by deleting the file", async () => {
@@ -124,9 +124,9 @@ describe("a lock that is held", () => {
     const before = await inode();
     link.freeze();
     await run.end("SIGKILL");
-    const look = await probeHostLock(host);
-    const holder = look.state === "held" ? look.holders : [];
-    assert.equal(holder.length, 1, JSON.stringify(look));
+    const collectFacts = await probeHostLock(host);
+    const holder = collectFacts.state === "held" ? collectFacts.holders : [];
+    assert.equal(holder.length, 1, JSON.stringify(collectFacts));
     const { code, output } = await runLockCli("clear");
     assert.match(
       output,
@@ -153,9 +153,9 @@ if flock -n 9; then printf '%s\n' ${line} >${lockPath}; echo locked; cat >/dev/n
       refused.output,
       /held by run old of ops@desk, process 1.*\n.*process \d+ \(sh\), \d+ \(cat\).*\n {2}not cleared: an earlier version/,
     );
-    const look = await probeHostLock(host);
-    assert.ok(look.state === "held" && look.link !== undefined);
-    const stopped = await stopSshd(look.link.peer);
+    const collectFacts = await probeHostLock(host);
+    assert.ok(collectFacts.state === "held" && collectFacts.link !== undefined);
+    const stopped = await stopSshd(collectFacts.link.peer);
     try {
       await theirs.close();
       const { code, output } = await runLockCli("clear");
@@ -179,15 +179,15 @@ async function stopSshd(peer: string): Promise<number[]> {
 
 it("does not clear a lock that changed after the check: another line, a reused pid, or a process without the file open", async () => {
   const { run } = await startLockOwner();
-  const look = await probeHostLock(host);
-  assert.ok(look.state === "held");
-  const [holder] = look.holders;
+  const collectFacts = await probeHostLock(host);
+  assert.ok(collectFacts.state === "held");
+  const [holder] = collectFacts.holders;
   assert.ok(holder !== undefined);
   const cases: [line: string, pid: number, start: string][] = [
-    [`${look.line}x`, holder.pid, holder.start],
-    [look.line, holder.pid, `${holder.start}0`],
+    [`${collectFacts.line}x`, holder.pid, holder.start],
+    [collectFacts.line, holder.pid, `${holder.start}0`],
     [
-      look.line,
+      collectFacts.line,
       process.pid,
       readFileSync(`/proc/${process.pid}/stat`, "utf8")
         .replace(/^.*\) /, "")
@@ -196,7 +196,7 @@ it("does not clear a lock that changed after the check: another line, a reused p
   ];
   for (const [line, pid, start] of cases)
     assert.equal(await outputOnHost(clearLockScript(line, [{ pid, start }])), "changed");
-  assert.equal((await run.told("prove")).did, "prove");
+  assert.equal((await run.told("verify")).did, "verify");
 });
 
 it("reports a master that cannot be queried, and exits with an error", async () => {

@@ -31,10 +31,10 @@ const mistakes: [words: string, says: RegExp][] = [
   ["record --archive folder", /^cannot read the record \S+transcript\.jsonl \(it is not a file\)/],
   ["backup -C missing", /^cannot change to the folder "missing" \(ENOENT\)/],
 ];
-for (const [words, says] of mistakes)
+for (const [words, message] of mistakes)
   test(words, () => {
     const { status, stderr } = runCli(["-C", project, ...words.split(" ")]);
-    assert.match(stderr, says);
+    assert.match(stderr, message);
     assert.doesNotMatch(stderr, /^\s+at /m);
     assert.notEqual(status, 0);
   });
@@ -61,14 +61,14 @@ const brokenLines: [line: string, says: RegExp][] = [
   ["sshPassphrase=CANARY", /openshift-masters:ssh: .*expected object/],
   ["[{ sshPassphrase: CANARY }]", /openshift-masters:ssh: .*expected object/],
 ];
-for (const [line, says] of brokenLines)
+for (const [line, message] of brokenLines)
   test(`ssh: ${line}`, () => {
     const folder = writeProject({ "Pulumi.prod.yaml": stackText().replace(/(?<=:ssh: ).*/, line) });
     assert.throws(
       () => settingsFromConfig(readStackConfig(join(folder, "Pulumi.prod.yaml")), {}),
       (error) => {
         assert.ok(error instanceof Refusal, String(error));
-        assert.match(error.message, says);
+        assert.match(error.message, message);
         assert.doesNotMatch(error.message, /CANARY/);
         return true;
       },

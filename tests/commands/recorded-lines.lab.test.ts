@@ -39,7 +39,7 @@ before(async () => {
   const host = run.host("node-1");
   await run.step("node-1", "edit flannel's file", () => host.run("true", { what: "replacing x", deadline: 60 }));
   await run.step("node-1", "restart", () => host.run("exit 3", { what: "restarting x", deadline: 60, ok: "any" }));
-  await run.connections.tellJournals();
+  await run.connections.flushJournals();
   run.record.end();
   await run.connections.close();
   lines = [...(transcriptLines(run.path) ?? [])];

@@ -50,7 +50,7 @@ const optionsForRun = (run: string, lines: string[] = []): BackupOptions => ({
   archive: join(local, "archive"),
   run,
   date: "20261123",
-  say: (text) => lines.push(text),
+  log: (text) => lines.push(text),
 });
 const backupMaster = (host: RemoteHost, options: BackupOptions) =>
   takeArchive(host, { ...options, kind: "master", content: masterArchiveContent });

@@ -318,7 +318,7 @@ describe("a planner refuses if it lacks the facts that it needs", () => {
     [
       "a load balancer without its file",
       planBalancer(lb0),
-      withBalancer(world, lb0, { config: new HaproxyConfig([]), filesSeen: "absent" }),
+      withBalancer(world, lb0, { config: new HaproxyConfig([]), filesOutput: "absent" }),
       `${lb0}: /etc/haproxy/haproxy.cfg could not be read (absent)`,
     ],
     ["the cluster, for the drain", planDrain, silent, noCluster],
@@ -367,7 +367,7 @@ describe("a planner refuses if it lacks the facts that it needs", () => {
       ),
     );
 
-  const local = { freeForArchive: undefined, keyFlaw: undefined };
+  const local = { freeForArchive: undefined, keyProblem: undefined };
   const nothing: World = { hosts: {}, balancers: {}, nodes: {}, inventory: refused, cluster: refused, local };
   for (const [name, plan] of chainPlanners)
     it(`${name} needs no facts if no host leaves`, () =>

@@ -73,7 +73,7 @@ suite("the progress display", () => {
       const row = parseResourceRow(line);
       if (row !== undefined) progress.take(row);
       const interruption = parseInterruption(line);
-      if (interruption !== undefined) progress.say(interruption);
+      if (interruption !== undefined) progress.log(interruption);
     }
     progress.stop();
     return after;

@@ -460,7 +460,7 @@ describe("doctor", () => {
       settings,
       simulatedDriver(stack.cluster, new Interrupter(undefined, () => undefined)),
     );
-    return session.look(retirementOf(name, settings), undefined, preflight.extraFacts);
+    return session.collectFacts(retirementOf(name, settings), undefined, preflight.extraFacts);
   }
 
   it("reports what depends on each master", async () => {
@@ -484,9 +484,9 @@ describe("doctor", () => {
       ["storage", "volumes-unanswered"],
       ["egress", "egress-unanswered"],
     ] as const) {
-      const { passing } = runPreflightChecks(without(part), change, undefined);
+      const { transient } = runPreflightChecks(without(part), change, undefined);
       assert.deepEqual(
-        passing.map((refusal) => refusal.code),
+        transient.map((refusal) => refusal.code),
         [code],
       );
       const { answer, dependents } = checkRetirement(master3, without(part), change, () => 1);

@@ -248,11 +248,11 @@ describe("retiring a node is refused if it", () => {
       /the router default\/router, of which no pod would run any more.*no-host-left:router/,
     ],
   };
-  for (const [what, [change, leaves, says]] of Object.entries(cases))
+  for (const [what, [change, leaves, message]] of Object.entries(cases))
     it(what, async () => {
       const stack = without(await adoptedWithNodes(), ...leaves);
       change(stack.cluster);
-      assert.match(await refusalOfUp(stack), says);
+      assert.match(await refusalOfUp(stack), message);
     });
 
   it("has a Node with neither the name nor the address of its line", async () => {

@@ -263,11 +263,11 @@ describe("a return is refused, and nothing is touched", async () => {
       /which is not this host/,
     ],
   ];
-  for (const [what, change, says] of cases)
+  for (const [what, change, message] of cases)
     it(what, async () => {
       const stack = start.copy();
       change(stack.cluster.machine(m3), stack.cluster);
-      assert.match(await refusalOfUp(stack), says);
+      assert.match(await refusalOfUp(stack), message);
     });
 
   it("if two masters return at once, or one returns while another leaves", async () => {

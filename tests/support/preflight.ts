@@ -43,12 +43,12 @@ export function checkedRefusals(refusals: readonly Refusal[]): readonly Refusal[
 
 /** Converts the result of all checks, or of a single check. */
 export function withRefusalMessages<Told extends Partial<PreflightResult>>(reported: Told): ResultWithMessages<Told> {
-  const { refusals, passing } = reported;
-  checkedRefusals([...(refusals ?? []), ...(passing ?? [])]);
+  const { refusals, transient } = reported;
+  checkedRefusals([...(refusals ?? []), ...(transient ?? [])]);
   return {
     ...reported,
     ...(refusals && { refusals: refusalTexts(refusals) }),
-    ...(passing && { passing: refusalTexts(passing) }),
+    ...(transient && { transient: refusalTexts(transient) }),
   } as ResultWithMessages<Told>;
 }
 

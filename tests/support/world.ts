@@ -462,7 +462,7 @@ export function healthyWorld(count: number, leaving: readonly string[] = [], lea
     ),
     inventory: inventoryOfFile("/srv/stack/hosts", inventoryText(count)),
     cluster: parseClusterFacts(probeOutput(clusterParts(count, leaving))),
-    local: { freeForArchive: 10 * 2 ** 30, keyFlaw: undefined },
+    local: { freeForArchive: 10 * 2 ** 30, keyProblem: undefined },
     budgets: parsePdbFacts(probeOutput(pdbParts(leaving)), leaving),
   };
 }
@@ -625,7 +625,7 @@ const withEtcdStopped = (world: World, host: string): World =>
       : { pods: pods.filter((file) => file !== "etcd.yaml"), disabledPods: [...disabledPods, "etcd.yaml"] }),
     listeners: listeners.filter(({ port }) => port !== 2379),
     etcd: undefined,
-    etcdSeen: "nothing listens on port 2379",
+    etcdOutput: "nothing listens on port 2379",
   }));
 
 /**
@@ -697,7 +697,7 @@ export function worldAfter(world: World, step: Step): World {
         disabledPods: [...facts.disabledPods, step.manifest],
         listeners: facts.listeners.filter(({ port }) => port !== step.port),
         ...(step.port === 8443 ? { readiness: { ready: false, asked: "/readyz", seen: "HTTP no answer" } } : {}),
-        ...(step.port === 2379 ? { etcd: undefined, etcdSeen: "nothing listens on port 2379" } : {}),
+        ...(step.port === 2379 ? { etcd: undefined, etcdOutput: "nothing listens on port 2379" } : {}),
       }));
       const gone = Object.keys(world.hosts).indexOf(step.host);
       return step.port === 8443

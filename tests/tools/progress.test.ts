@@ -46,9 +46,9 @@ suite("on a terminal", () => {
 
   test("messages printed during a step appear intact above the status line", async () => {
     const out = screen({ isTTY: true, columns: 200 });
-    const { say, step } = progressOn(out);
+    const { log, step } = progressOn(out);
     await step("building a", () => {
-      say("a word");
+      log("a word");
       assert.match(visibleLines(out.all())[0] ?? "", /^\[ *\d+ s\] a word$/);
       assert.match(visibleLines(out.all())[1] ?? "", /^\[ *\d+ s\] building a \([\d.]+ s\)$/);
     });

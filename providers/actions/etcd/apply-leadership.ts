@@ -45,7 +45,7 @@ export async function transferLeadership(context: StepContext, host: string, mem
       if (!isUnsupportedCommand(output)) return { seen: `${describeLeaders(views)}; ${findEtcdctlError(output)}` };
       // Stopping the leader loses a vote. If the others are too few for a quorum, let the removal end its leadership.
       if (healthyViews(views).length < quorum(views[0]?.etcd?.members.length ?? 0)) return { done: true };
-      context.say("move-leader is not offered there: stopping the leaving etcd gracefully instead");
+      context.log("move-leader is not offered there: stopping the leaving etcd gracefully instead");
       await disableEtcd(context, host);
       return { seen: "its etcd is stopped" };
     },
@@ -84,7 +84,7 @@ async function requestLeaderMove(context: StepContext, host: string, to: string)
     return await runEtcdctl(context, host, ["move-leader", to], "moving etcd's leadership");
   } catch (error) {
     if (!(error instanceof RemoteError)) throw error;
-    context.say(`no answer to move-leader (${error.message}); asking who leads`);
+    context.log(`no answer to move-leader (${error.message}); asking who leads`);
     return "no answer";
   }
 }

@@ -25,7 +25,7 @@ export interface RemovalCheck {
 /** Queries every master and etcd host again, bypassing the cache. */
 export async function recheckRemoval({ session, change: wanted }: StepContext, leaving: string): Promise<RemovalCheck> {
   session.forget("members");
-  const { world, change } = await session.look(wanted, new Set(), ["survey"]);
+  const { world, change } = await session.collectFacts(wanted, new Set(), ["survey"]);
   const view = stayingEtcd(world, change);
   const members = view === undefined ? [] : observedMembers(world, change, view.etcd);
   const alarms = Object.values(world.hosts).flatMap((facts) => (isReachable(facts) ? (facts.etcd?.alarms ?? []) : []));

@@ -29,7 +29,7 @@ export async function queryMember(context: StepContext, host: string): Promise<M
   const options = { what: "asking etcd", deadline: 60 };
   const facts = await queryHost(remote, memberViewScript(remote.address), options, parseMasterFacts);
   return isReachable(facts)
-    ? { host, etcd: facts.etcd, seen: facts.etcdSeen }
+    ? { host, etcd: facts.etcd, seen: facts.etcdOutput }
     : { host, etcd: undefined, seen: facts.unreachable };
 }
 

@@ -99,7 +99,7 @@ export async function requestMemberChange(
     return escapeControls(output.slice(0, 400));
   } catch (error) {
     if (!(error instanceof RemoteError) || error.outcome === "failed") throw error;
-    context.say(
+    context.log(
       `the answer to the ${args[0] === "add" ? "addition" : "removal"} was lost (${error.message}); reading the list back`,
     );
     return "no answer";
@@ -157,5 +157,5 @@ export async function setAsideData(context: StepContext, step: Step<"set-aside-d
   const to = `${masterPaths.etcdData}.removed-${context.session.run}`;
   const script = setAsideScript({ from: masterPaths.etcdData, to, manifest: etcdManifest });
   await remoteHostOf(context, host).run(script, { what: "setting etcd's data aside", deadline: 30 });
-  context.say(`${host}: etcd's data is ${to} now`);
+  context.log(`${host}: etcd's data is ${to} now`);
 }

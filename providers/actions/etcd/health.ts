@@ -36,14 +36,14 @@ export const etcdHealth: PreflightCheck = (world, change) => {
   const { survey } = world;
   const refusals = urgent.map(certificateRefusal);
   const notes = [...notUrgent, ...notePatchVersions(observed)];
-  if (survey === undefined) return { refusals, passing: [], notes, routine: [] };
+  if (survey === undefined) return { refusals, transient: [], notes, routine: [] };
   if (!isSurvey(survey)) {
     const text = `how far the etcd members are, and whether they hold the same, could not be asked (${escapeControls(survey.unknown)}): run this again`;
-    return { refusals, passing: [new Refusal("survey-unanswered", text)], notes, routine: [] };
+    return { refusals, transient: [new Refusal("survey-unanswered", text)], notes, routine: [] };
   }
   return {
     refusals: [...refusals, ...refuseDifferingData(survey, change)],
-    passing: refuseUnresponsive(survey, world, change),
+    transient: refuseUnresponsive(survey, world, change),
     notes: [...notes, ...noteMissingHashes(survey), ...noteUncomparedData(survey)],
     // This note is routine, because the etcd that comes with 3.11 cannot hash its data.
     routine: noteMissingHashes(survey),
@@ -62,8 +62,8 @@ export function etcdRefusals(world: World, change: Change, planned?: readonly st
   if (ambiguous.length > 0) return ambiguous;
   const members = observedMembers(world, change, view.etcd);
   const { reasons } = decideRemovals({ ...memberRemovalInput(members, change), planned });
-  const { refusals = [], passing = [] } = etcdHealth(world, change, undefined);
-  return [...reasons, ...refusals, ...passing];
+  const { refusals = [], transient: transient = [] } = etcdHealth(world, change, undefined);
+  return [...reasons, ...refusals, ...transient];
 }
 
 interface CertificateExpiry {

@@ -45,14 +45,14 @@ export async function drainServers(
       if (sessions === undefined) return;
       stillOpen = sessions;
       if (sessions !== "0")
-        context.say(
+        context.log(
           `${name}: no new connections to ${what}; ${openConnections(sessions)} after ${after ?? ""} s of at most ${seconds}`,
         );
     },
   );
   if (code !== 0) throw new Error(`${name}: draining ${what} failed:\n${formatHaproxyOutput(lines.join("\n"))}`);
   if (stillOpen !== "0")
-    context.say(`${name}: ${openConnections(stillOpen)} to ${what} at the end of the wait; the API ends them itself`);
+    context.log(`${name}: ${openConnections(stillOpen)} to ${what} at the end of the wait; the API ends them itself`);
 }
 const openConnections = (n: string): string => (n === "1" ? "1 is open" : `${n} are open`);
 
@@ -70,5 +70,5 @@ export async function undrainServers(
     .then(() => remoteHostOf(context, name).run(runtimeCommandsScript(facts.socket, commands), options))
     .catch((error: unknown) => error);
   if (result instanceof Error)
-    context.say(`${name}: the drained servers could not be put back (${result.message}): run \`pulumi up\` again`);
+    context.log(`${name}: the drained servers could not be put back (${result.message}): run \`pulumi up\` again`);
 }

@@ -57,7 +57,7 @@ export async function editAndReload(
     // If Pulumi has exited or the lock is lost, do not roll back. The next run continues from the files as they are.
     await requireChangeAllowed(context);
     const reason = messageOf(error);
-    context.say(`not proved, putting back what was there: ${reason}`);
+    context.log(`not proved, putting back what was there: ${reason}`);
     const rollback = await restoreOldFiles(context, name, facts, done, leaving);
     const kept = done.map(({ before }) => keptCopyPath(context, before.path)).join(", ");
     throw new Error(`${name}: the edit was ${rollback}\nWhy: ${reason}\nWhat was there is kept in ${kept}`, {

@@ -83,7 +83,7 @@ async function tryPutBack(context: StepContext, name: string, node: HostIdentity
     await putBackInPools(context, name, node);
   } catch (error) {
     const reason = messageOf(error);
-    context.say(`${name}: ${node.name} could not be put back into the pools (${reason}): run \`pulumi up\` again`);
+    context.log(`${name}: ${node.name} could not be put back into the pools (${reason}): run \`pulumi up\` again`);
   }
 }
 

@@ -26,7 +26,7 @@ export async function queryBalancer(context: StepContext, name: string): Promise
     return parseBalancerFacts(stdout, entry.config, api);
   });
   if (facts.config.files.length === 0)
-    throw new Error(`${name}: its configuration could not be read (${facts.filesSeen})`);
+    throw new Error(`${name}: its configuration could not be read (${facts.filesOutput})`);
   return facts;
 }
 

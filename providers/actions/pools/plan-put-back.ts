@@ -32,7 +32,7 @@ export function planBalancerReturn(
   });
   const facts = world.balancers[balancer];
   if (!isReachable(facts)) return noStep(facts?.unreachable ?? "it was not looked at");
-  if (facts.config.files.length === 0) return noStep(`its configuration could not be read (${facts.filesSeen})`);
+  if (facts.config.files.length === 0) return noStep(`its configuration could not be read (${facts.filesOutput})`);
   // Restore only the lines of these hosts. The step still verifies that the other masters' servers are UP.
   const masters = filterKeys(world.hosts, (name) => names.includes(name));
   try {

@@ -76,7 +76,7 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
     // A lease that is not released expires after 15 s, so poll slowly at first.
     (pauses) => (pauses < 4 ? 3 : 0.5),
   );
-  context.say(`the controllers' lease is with ${holders.join(" and ")}`);
+  context.log(`the controllers' lease is with ${holders.join(" and ")}`);
 }
 
 async function queryLeases(context: StepContext): Promise<Leases> {

@@ -44,7 +44,7 @@ export interface BootInput {
   readonly opening: DecryptionOptions;
   /** The object counts of the live cluster, if it is reachable. */
   readonly today: Promise<CountedObjects | undefined>;
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
 }
 
 export interface BootResult {
@@ -72,12 +72,12 @@ export function bootBackups(input: BootInput): Promise<BootResult> {
     const started = performance.now();
     await unpackArchives(sandbox, input, hosts);
     const revision = await restoreEtcd(sandbox, input);
-    input.say(`etcd is at revision ${revision}; starting the API of ${master.backup.host}`);
+    input.log(`etcd is at revision ${revision}; starting the API of ${master.backup.host}`);
     await startProgram(sandbox, `the API of ${master.backup.host}`, secondsFor(300, snapshot), (limit) =>
       apiStartScript(master, limit),
     );
     const seconds = Math.round((performance.now() - started) / 100) / 10;
-    input.say(`the API is ready after ${seconds} s; reading its objects`);
+    input.log(`the API is ready after ${seconds} s; reading its objects`);
     const objects = await readObjects(sandbox, input);
     const used = await runOrFail(sandbox, memoryUsedScript, { what: "measuring the memory", deadline: 60 });
     const memory = 1024 * sumOf(used.match(/-?\d{1,12}/g) ?? [], Number);

@@ -70,7 +70,7 @@ async function chooseAndBoot(order: DrillRequest): Promise<DrillOutcome> {
   try {
     chosen = chooseBackupSet(backupSetsOf(await storedBackups(order.archive), Date.now()), order.archive, order.set);
     const { set } = chosen;
-    order.say(`verifying the ${set.files.length} files of the set ${set.name}`);
+    order.log(`verifying the ${set.files.length} files of the set ${set.name}`);
     for (const file of set.files) verified.push(await verifyDrillFile(file));
     return { report: report({ result: "passed", booted: await bootSet(order, set, verified) }) };
   } catch (error) {
@@ -88,14 +88,14 @@ async function chooseAndBoot(order: DrillRequest): Promise<DrillOutcome> {
 }
 
 async function bootSet(order: DrillRequest, set: BackupSet, verified: readonly CheckedDrillFile[]): Promise<BootedSet> {
-  const { opening, say } = order;
+  const { opening, log } = order;
   const chosen = await chooseHosts(order, set, verified);
   const { master, member, snapshot } = chosen;
   requireMatchingCas(master, member, Date.now());
   const programs = await (order.programs === undefined ? programsOfCluster(order) : programsInFolder(order.programs));
   const live = countLiveObjects(order.hosts.master);
-  say(`restoring the snapshot into the etcd of ${member.backup.host}, closed off on this machine`);
-  const { objects, ...boot } = await bootBackups({ ...chosen, programs, opening, say, today: live.then(ifReachable) });
+  log(`restoring the snapshot into the etcd of ${member.backup.host}, closed off on this machine`);
+  const { objects, ...boot } = await bootBackups({ ...chosen, programs, opening, log, today: live.then(ifReachable) });
   const today = await live;
   if (isReachable(today) && today.cluster !== objects.cluster)
     throw new Refusal(

@@ -60,7 +60,7 @@ export interface ProgramSources {
   readonly archive: string;
   /** The hosts to copy the programs from, in order of preference. */
   readonly hosts: Readonly<Record<"master" | "etcd", readonly RemoteHost[]>>;
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
 }
 
 const cacheSchema = z.object({ program: z.string(), host: z.string(), sha256: z.string(), takenAt: z.string() });
@@ -80,7 +80,7 @@ export async function programsOfCluster(sources: ProgramSources): Promise<FoundP
   };
 }
 
-async function programOfCluster(name: DrillProgram, { archive, hosts, say }: ProgramSources): Promise<CachedProgram> {
+async function programOfCluster(name: DrillProgram, { archive, hosts, log }: ProgramSources): Promise<CachedProgram> {
   const folder = join(archive, programCacheFolder, name);
   const cached = await cachedProgramsIn(folder);
   const failures: string[] = [];
@@ -88,7 +88,7 @@ async function programOfCluster(name: DrillProgram, { archive, hosts, say }: Pro
     try {
       const onHost = await probeProgram(host, name);
       const program =
-        cached.find(({ sha256 }) => sha256 === onHost.sha256) ?? (await copyProgram(host, name, onHost, folder, say));
+        cached.find(({ sha256 }) => sha256 === onHost.sha256) ?? (await copyProgram(host, name, onHost, folder, log));
       for (const { path } of cached.filter((other) => other.path !== program.path))
         for (const file of [path, manifestPath(path)]) await rm(file, { force: true });
       return program;
@@ -131,12 +131,12 @@ async function copyProgram(
   name: DrillProgram,
   { bytes, sha256 }: { bytes: number; sha256: string },
   folder: string,
-  say: (text: string) => void,
+  log: (text: string) => void,
 ): Promise<CachedProgram> {
-  say(`copying ${name} from ${host.name}, ${megabytes(bytes)}`);
+  log(`copying ${name} from ${host.name}, ${megabytes(bytes)}`);
   const path = join(folder, sha256);
   const about = { program: name, host: host.name, sha256, takenAt: new Date().toISOString() };
-  const delivery = { script: programCopyScript(name), what: `copying ${name}`, announced: bytes, into: path, say };
+  const delivery = { script: programCopyScript(name), what: `copying ${name}`, announced: bytes, into: path, log };
   await receiveFile(host, delivery, async (arrived) => {
     if ((await arrived.sha256()) === sha256) return { format: 1, ...about, bytes };
     throw new Refusal(

@@ -66,17 +66,17 @@ export const drillSummarySchema = z.object({
   at: z.iso.datetime(),
   set: stringField,
   result: drillSchema.shape.result,
-  says: stringField,
+  message: stringField,
 });
 export type DrillSummary = z.infer<typeof drillSummarySchema>;
 
 export function drillSummaryOf({ made, set, result, cause = "", booted }: DrillReport): DrillSummary {
   const counts = booted?.objects.slice(0, 3).map(({ kind, backup }) => `${backup} ${kind}`) ?? [];
-  const says =
+  const message =
     booted === undefined
       ? cause
       : `the API of ${booted.master} was ready after ${booted.seconds} s, at revision ${booted.revision}, with ${counts.join(", ")}`;
-  return { at: made, set, result, says };
+  return { at: made, set, result, message };
 }
 
 /** Lists the certificates that the API and etcd start with, sorted by expiry date, earliest first. */

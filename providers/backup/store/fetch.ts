@@ -29,7 +29,7 @@ export async function fetchBackup(
     announced: onHost.bytes,
     into: join(options.archive, host.name, place.file),
     encryption: options.encryption,
-    say: options.say,
+    log: options.log,
   };
   const received = await receiveFile(host, delivery, async (arrived) => {
     const [bytes, sha256] = [arrived.bytes, await arrived.sha256()];

@@ -49,4 +49,4 @@ export const withLaterArchives = (
   records: ArchiveRecords,
   kind: "master" | "etcd-config",
   probes: LocalProbes,
-): Promise<ArchiveRecords> => mapValuesAsync(records, (record) => probes.orLaterBackup(record, kind));
+): Promise<ArchiveRecords> => mapValuesAsync(records, (record) => probes.intactOrLaterBackup(record, kind));

@@ -24,7 +24,7 @@ export interface FileTransfer {
   /** The final local path, without `.age`. Its folder gets mode 0700, and an existing file is replaced. */
   readonly into: string;
   readonly encryption?: Encryption | undefined;
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
   /** A stream that also receives all the unencrypted bytes, and is ended after the last one. */
   readonly tap?: Writable;
 }
@@ -254,7 +254,7 @@ function progressReporter(transfer: FileTransfer, hostName: string): (size: numb
     if (performance.now() - last < 5000) return;
     last = performance.now();
     const percent = Math.min(100, Math.floor((100 * size) / Math.max(1, transfer.announced)));
-    transfer.say(
+    transfer.log(
       `${hostName}: ${basename(transfer.into)}: ${megabytes(size)} of ${megabytes(transfer.announced)} copied (${percent} %)`,
     );
   };

@@ -18,7 +18,7 @@ export interface PruneOptions extends RetentionPolicy {
   readonly directory: string;
   /** Called only for hosts that have a file in this run's set. */
   readonly host: (name: string) => RemoteHost;
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
   /** Reports a problem that an administrator needs to investigate. */
   readonly warn: (text: string) => void;
 }
@@ -30,7 +30,7 @@ export async function removeExpiredBackups(options: PruneOptions): Promise<void>
     ({ verified }) => verified,
   );
   if (!isCompleteSet({ files: current })) {
-    options.say("this run's set is not complete yet, so no old backup is removed");
+    options.log("this run's set is not complete yet, so no old backup is removed");
     return;
   }
   const local = await checkBackups(relevantFiles(await ofThisCluster(stored, current, options), current));
@@ -40,7 +40,7 @@ export async function removeExpiredBackups(options: PruneOptions): Promise<void>
     // Delete the archive first, because an archive without a manifest would never be deleted.
     await rm(archive, { force: true });
     await rm(manifestPath(archive), { force: true });
-    options.say(`removed ${archive}`);
+    options.log(`removed ${archive}`);
   }
   const hosts = [...new Set(current.map(({ host }) => host))].map(options.host);
   const remote = (await Promise.all(hosts.map((host) => listCopies(host, local, options)))).flat();
@@ -145,7 +145,7 @@ async function removeCopies(host: RemoteHost, expired: readonly BackupCopy[], op
     for (let at = 0; at < paths.length; at += removalBatchSize) {
       const batch = paths.slice(at, at + removalBatchSize);
       await host.run(removeBackupsScript(batch), { what: "removing old backups", deadline: 300 });
-      for (const path of batch) options.say(`${host.name}: removed ${path}`);
+      for (const path of batch) options.log(`${host.name}: removed ${path}`);
     }
   } catch (error) {
     options.warn(`Old backups on ${host.name} were not removed: ${messageOf(error)}`);

@@ -70,7 +70,7 @@ function checkHost(name: string, world: World, change: Change, isResumed: boolea
       const remedy = [...new Set(group.map(({ loss }) => loss.remedy))].join("; ");
       return refuseLoss(`${name} ${relations}`, relations, { ...group[0].loss, remedy });
     }),
-    passing: unchecked.filter(isRefused).map(({ text, loss }) => refuseLoss(text, name, loss)),
+    transient: unchecked.filter(isRefused).map(({ text, loss }) => refuseLoss(text, name, loss)),
     left: found.flatMap(({ followUp }) => (followUp === undefined ? [] : [escapeControls(followUp)])),
     dependents: formatDependents(name, { found, unchecked }),
   };
@@ -104,7 +104,7 @@ export const checkReturningEgress: PreflightCheck = (world, change) =>
       if (master.egress === undefined || !master.wasOut || world.egress === undefined) return {};
       if ("unknown" in world.egress) {
         const text = `could not check whether the egress IPs of ${name} are free (${world.egress.unknown}); make \`oc get hostsubnets,netnamespaces\` work first`;
-        return { passing: [new Refusal("egress-unanswered", text, { about: name })] };
+        return { transient: [new Refusal("egress-unanswered", text, { about: name })] };
       }
       const { taken } = planEgressRestore(nodeNameOf(name, change), master.egress, world.egress);
       return { notes: taken.map((ip) => `${name}: ${formatTakenIp(ip)}`) };

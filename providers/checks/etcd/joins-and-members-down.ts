@@ -22,7 +22,7 @@ export const checkJoins: PreflightCheck = (world, change) => {
     .filter(({ about }) => !staysAs(about, change, "etcd"));
   return {
     refusals: [...hosts, ...memberRefusals],
-    passing: rejoiningMasters(change)
+    transient: rejoiningMasters(change)
       .filter((host) => memberOf(host)?.started === true)
       .flatMap((host) => refuseUnhealthyRejoin(host, world)),
   };
@@ -32,7 +32,7 @@ export const checkJoins: PreflightCheck = (world, change) => {
 function refuseUnhealthyRejoin(host: string, { hosts }: World): Refusal[] {
   const facts = hosts[host];
   if (!isReachable(facts) || facts.etcd?.healthy === true || !facts.pods.includes(etcdPod.manifest)) return [];
-  const text = `${host} is a member of etcd and not healthy (${facts.etcd?.detail ?? facts.etcdSeen}): repair it, or take it out by \`etcd: false\` in its line`;
+  const text = `${host} is a member of etcd and not healthy (${facts.etcd?.detail ?? facts.etcdOutput}): repair it, or take it out by \`etcd: false\` in its line`;
   return [new Refusal("join-unfinished", text, { about: host })];
 }
 
@@ -40,7 +40,7 @@ export const checkMembersDown: PreflightCheck = ({ hosts }, change) => {
   const skipped = membersDown(change).map((name) => {
     const facts = hosts[name];
     const reason = isReachable(facts)
-      ? (facts.etcd?.detail ?? facts.etcdSeen)
+      ? (facts.etcd?.detail ?? facts.etcdOutput)
       : escapeControls(facts?.unreachable ?? "");
     return `the etcd member of ${name} is down (${reason}), as acknowledged: it counts against the quorum, and its ${masterPaths.etcdFolder} is neither backed up nor edited until it is back`;
   });

@@ -151,7 +151,7 @@ function decideRejoin(name: string, address: string, input: DecisionInput): Oper
   // An administrator may have disabled the haproxy server, unless an earlier run of this rejoin was interrupted.
   const isInterrupted = rejoin === last && !forbidsStarts(rejoin);
   if (forbidsStarts(rejoin) && isDue((step) => step.do === "join-member" || step.do === "put-back")) {
-    const isFinished = rejoin.followUp === true && !input.hasSilentHosts;
+    const isFinished = rejoin.followUp === true && !input.hasUnreachableHosts;
     const isMemberUp = !isDue((step) => step.do === "join-member");
     if (!isMemberUp || !isDue((step) => step.do !== "put-back"))
       return { ...rejoin, state: isFinished ? "done" : "waiting" };

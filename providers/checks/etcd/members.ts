@@ -60,7 +60,7 @@ export function* refuseUnhealthyMember(
 ): Generator<Refusal> {
   const facts = world.hosts[name];
   if (!isReachable(facts)) return;
-  const { etcd, etcdSeen, files, readiness } = facts;
+  const { etcd, etcdOutput, files, readiness } = facts;
   const members = stayingEtcd(world, change)?.etcd.members;
   // Other refusals cover an etcd cluster that is down, and a member that never started.
   const isReported = members === undefined || matchingMembers(name, change, members).some(({ started }) => !started);
@@ -79,7 +79,7 @@ export function* refuseUnhealthyMember(
   if (etcd?.healthy !== true && !isReported)
     yield new Refusal(
       "member-ill",
-      `${etcd === undefined ? `etcd on ${name} cannot be asked (${etcdSeen})` : `the etcd member on ${name} is not healthy (${etcd.detail})`}${api}: ${requirement}; repair it first${retireInsteadAdvice(world, change, before)}${etcdHostsHint}${skipAdvice.text}`,
+      `${etcd === undefined ? `etcd on ${name} cannot be asked (${etcdOutput})` : `the etcd member on ${name} is not healthy (${etcd.detail})`}${api}: ${requirement}; repair it first${retireInsteadAdvice(world, change, before)}${etcdHostsHint}${skipAdvice.text}`,
       { about: name, risks: skipAdvice.risks },
     );
   if (files.etcdConf === undefined)
@@ -151,7 +151,7 @@ function refuseEtcdDown(world: World, change: Change): Refusal[] {
   }
   const errors = staying.flatMap((name) => {
     const facts = world.hosts[name];
-    return isReachable(facts) ? [`${name}: ${facts.etcd?.detail ?? facts.etcdSeen}`] : [];
+    return isReachable(facts) ? [`${name}: ${facts.etcd?.detail ?? facts.etcdOutput}`] : [];
   });
   const text = `no master that stays could say who the etcd members are, since no member answers there (${truncatedList(errors, 7)}): repair etcd first, or restore it as docs/restore.md says`;
   return errors.length === 0 ? [] : [new Refusal("etcd-down", text)];

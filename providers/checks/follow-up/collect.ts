@@ -57,7 +57,7 @@ export async function collectFollowUp(
   const retiring = changeRetiring(names, stored.ledger, basis);
   // The configuration no longer has the SSH settings of retired hosts, so pass them to the session in the change.
   const wanted = withLogIns(changeOf(withoutOpenOperations(stored.ledger), basis), loginsOf(retiring));
-  const { world: observed, change: atRest } = await session.look(wanted, undefined, ["allNodes"]);
+  const { world: observed, change: atRest } = await session.collectFacts(wanted, undefined, ["allNodes"]);
   const ledger = closeFinishedOperations(stored.ledger, observed, atRest);
   const change = withObservedNames(observed, retiring);
   const world = { ...observed, ...(await collectStorage(session, observed, change, () => Promise.resolve({}))) };

@@ -84,7 +84,7 @@ export function decideRetirements(input: DecisionInput, survey: Change): Retirem
     const last = ledger.hosts[name]?.operations?.master;
     const earlier = last?.direction === "out" && name in begun ? last : undefined;
     const verdict = verdicts[name]?.is ?? (name in found ? "leaving" : undefined);
-    if (verdict === undefined) return earlier && { ...earlier, state: input.hasSilentHosts ? "waiting" : "done" };
+    if (verdict === undefined) return earlier && { ...earlier, state: input.hasUnreachableHosts ? "waiting" : "done" };
     if (verdict === "over") return earlier && { ...earlier, state: "superseded" };
     const retirement = newRetirement(name, address, { ...input, change });
     return { ...retirement, ...earlier, state: "open" };
@@ -205,8 +205,8 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
 const isInMemberLists = (name: string, world: World, change: Change): boolean => {
   const leaves = asMasters({ [name]: leavingHosts(change)[name]?.address ?? name });
   return change.removals.some(
-    ({ foothold, plan }) =>
-      foothold === undefined &&
+    ({ onlyIfListedIn, plan }) =>
+      onlyIfListedIn === undefined &&
       undefinedIfRefused(() =>
         plan(world, withRejoining(withLeaving(change, leaves), [])).some(({ takesOut = [] }) => takesOut.length > 0),
       ) !== false,

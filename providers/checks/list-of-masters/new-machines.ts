@@ -43,7 +43,7 @@ export function refuseEmptyMachines(world: World, change: Change, before?: HostA
     return isEmpty && wasMaster ? [refuseUnconfirmed(name, address, facts)] : [];
   });
   const returning = Object.entries(returningHosts(change)).flatMap(([name, { address, machine }]) => {
-    const [facts, archive] = [ifReachable<MasterFacts>(world.hosts[name]), world.forReturn?.archives?.[name]];
+    const [facts, archive] = [ifReachable<MasterFacts>(world.hosts[name]), world.returnFacts?.archives?.[name]];
     if (facts === undefined || archive === undefined) return [];
     const refusal = (code: "return-no-archive" | "return-occupied", reason: string): Refusal =>
       new Refusal(code, `${name} cannot come back on the machine at ${address}: ${reason}`, { about: name });
@@ -96,7 +96,7 @@ export function checkNewMachine(name: string, world: World, change: Change): Par
         ...refuseMissing("packages of the old one", packages === undefined ? [] : [packages]),
         ...refuseMissing("images that a master needs", images, tagWarning),
       ],
-      passing:
+      transient:
         clusterTraceOf(name, world, change).node?.ready === true
           ? [new Refusal("return-still-alive", stillAliveText, { about: name })]
           : [],

@@ -31,10 +31,10 @@ export const checkAdoption: PreflightCheck = (world, change, before) => {
   );
   const newMasters = stayingMasters(change).filter((name) => before === undefined || !(name in before));
   const unlisted = stayingMasters(change).flatMap((name) => missingFromEtcdGroup(name, world, change));
-  if (newMasters.length === 0) return { passing: queryRefusals, left: unlisted };
+  if (newMasters.length === 0) return { transient: queryRefusals, left: unlisted };
   return {
     refusals: newMasters.flatMap((name) => [...refuseIncomplete(name, world, change)]),
-    passing: queryRefusals,
+    transient: queryRefusals,
     // A retirement corrects the counts, so they are reported only if no host leaves.
     notes: noHostLeaves(change)
       ? stayingMasters(change).flatMap((name) => [...wrongCountNotes(name, world, change)])

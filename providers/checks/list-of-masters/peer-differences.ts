@@ -32,7 +32,8 @@ export function checkAgainstPeers(
     const text = `${name} could not be compared with the other masters (${reasons.join("; ")})`;
     if (!startsApi) return { notes: [text] };
     // Other checks report that the master's configuration is missing, and why it cannot be restored.
-    if (facts.files.masterConfig === undefined && ifKnown(world.forReturn?.credentials[name]) === undefined) return {};
+    if (facts.files.masterConfig === undefined && ifKnown(world.returnFacts?.credentials[name]) === undefined)
+      return {};
     return { refusals: [new Refusal("comparison-unanswered", `${text}: fix that first`, { about: name })] };
   }
   const differences = compareWithPeers(name, own, peers, facts.identity.time);

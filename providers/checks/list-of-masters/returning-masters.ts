@@ -35,7 +35,7 @@ export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
       const text = `${subject}, and cannot be reached (${facts?.unreachable ?? "it was not looked at"}): make it answer, or take its line out`;
       return new Refusal("return-unreachable", text, { about: name });
     }
-    if (world.forReturn?.archives?.[name] !== undefined) return [];
+    if (world.returnFacts?.archives?.[name] !== undefined) return [];
     const other = describeMachineChange(facts.identity.machineId, machine || undefined);
     const text = `${subject}, and ${address} is another machine now, and not an empty one: ${other ?? ""}; ${scaleUpAdvice}`;
     return other === undefined ? [] : new Refusal("return-other-machine", text, { about: name });
@@ -60,7 +60,7 @@ export const checkReturns: PreflightCheck = (world, change) => {
         ...refuseHost(host, world, change),
         ...members.filter(({ about, code }) => code !== "etcd-down" && !staysAs(about, change, "etcd")),
       ],
-      passing: returningHosts(change)[name]?.wasOut === true ? refuseTakenPorts(host) : [],
+      transient: returningHosts(change)[name]?.wasOut === true ? refuseTakenPorts(host) : [],
       notes: [...notesOnHost(host, world, change)],
     };
     return [result, checkAgainstPeers(name, facts, world, change), checkNewMachine(name, world, change)];
@@ -96,7 +96,7 @@ function* refuseHost(host: ComparedHost, world: World, change: Change): Generato
       `it lacks ${missing.join(", ")}; put that back from its backup, or ${scaleUpAdvice}`,
     );
   for (const reason of facts.unreadable) yield refusal("file-unreadable", reason);
-  const credentials = world.forReturn?.credentials[name];
+  const credentials = world.returnFacts?.credentials[name];
   if (credentials !== undefined && "unknown" in credentials)
     yield refusal("return-no-credentials", `${escapeControls(credentials.unknown)}; mend that, or ${scaleUpAdvice}`);
   if (returningHosts(change)[name]?.wasOut !== true) return;

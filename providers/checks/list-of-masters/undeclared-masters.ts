@@ -27,7 +27,7 @@ export const checkUndeclaredMasters: PreflightCheck = (world, change, before) =>
   const all = classifyUndeclared(world, change);
   const isPlanned = ({ undeclared }: UndeclaredVerdict): boolean => isLeaving(undeclared.name, change);
   const unplanned = all
-    .filter((verdict) => verdict.says === "leaves" && !isPlanned(verdict))
+    .filter((verdict) => verdict.message === "leaves" && !isPlanned(verdict))
     .map(({ undeclared, text }) => {
       const message = `${text}; that was not so a moment ago, and it is not in this plan: run this again`;
       return new Refusal("retirement-unplanned", message, { about: undeclared.name });
@@ -35,7 +35,7 @@ export const checkUndeclaredMasters: PreflightCheck = (world, change, before) =>
   return {
     refusals: [...all.flatMap(({ refusal }) => refusal ?? []), ...unplanned],
     notes: all
-      .filter((verdict) => verdict.says === "told" || (verdict.says === "leaves" && isPlanned(verdict)))
+      .filter((verdict) => verdict.message === "told" || (verdict.message === "leaves" && isPlanned(verdict)))
       .map(({ text }) => text),
   };
 };
@@ -45,7 +45,7 @@ export const refusedMemberIds = (world: World, change: Change, before: HostAddre
   const reported =
     before === undefined
       ? classifyUndeclared(world, change)
-          .filter(({ says }) => says === "refused")
+          .filter(({ message }) => message === "refused")
           .map(({ undeclared }) => undeclared)
       : unknownMasters(world, change, before).filter((undeclared) => retiredNameOf(undeclared, change) !== undefined);
   return new Set(reported.flatMap(memberIdsOf));

@@ -34,7 +34,7 @@ export function collectProfiles(
     if (config === undefined) return { unknown: "it has no master-config.yaml" };
     const files = findConfiguredFiles(config.text);
     const { certificates, secrets } = allConfiguredFiles(files);
-    const restored = ifKnown(world.forReturn?.archives?.[name]) ?? ifKnown(world.forReturn?.credentials[name]);
+    const restored = ifKnown(world.returnFacts?.archives?.[name]) ?? ifKnown(world.returnFacts?.credentials[name]);
     const facts = await session.driver.probes.profile(session, session.host(name, address), {
       certificates: [...certificates, kubeletCertificatePaths.server],
       secrets,
@@ -54,6 +54,6 @@ export async function collectReturnProfiles(
 ): Promise<Partial<World>> {
   const returning = filterKeys(returningMasters(change), (name) => !isNodeRestored(name, world, change));
   if (Object.keys(returning).length === 0) return {};
-  const restored = { ...world, ...(await collect("forReturn")) };
+  const restored = { ...world, ...(await collect("returnFacts")) };
   return { profiles: await collectProfiles(session, restored, { ...stayingAs(change, "master"), ...returning }) };
 }

@@ -70,7 +70,7 @@ function checkUnreachableNode(name: string, reason: string, world: World, change
 function refuseNotReady(name: string, { nodeService }: MasterFacts): Partial<PreflightResult> {
   const fix = nodeService?.active === false ? `\`systemctl start ${nodeService.unit}\`` : "look at its node service";
   const text = `the Node of ${name} is not Ready, so its pods would not end when they are told to: ${fix}; if it cannot run any more, switch the machine off and run this again, which then asks for \`host-gone:${name}\``;
-  return { passing: [new Refusal("node-service-stopped", text, { about: name })] };
+  return { transient: [new Refusal("node-service-stopped", text, { about: name })] };
 }
 
 function checkEtcdOnNode(name: string, facts: MasterFacts, change: Change): Partial<PreflightResult> {
@@ -89,7 +89,7 @@ function checkEtcdOnNode(name: string, facts: MasterFacts, change: Change): Part
 /** A pool with a leaving node must keep a server that is UP. If it has only leaving hosts, `lone-server` waives that. */
 export const checkPoolsOfNodes: PreflightCheck = (world, change) => {
   const dispensable = dispensablePools(world, change);
-  const passing = Object.entries(world.balancers).flatMap(([balancer, facts]) => {
+  const transient = Object.entries(world.balancers).flatMap(([balancer, facts]) => {
     const pools = isReachable(facts) ? (undefinedIfRefused(() => serversSharingNodePools(facts, change)) ?? []) : [];
     return pools
       .filter(({ others }) => others.length === 0)
@@ -99,7 +99,7 @@ export const checkPoolsOfNodes: PreflightCheck = (world, change) => {
         return new Refusal("pool-unserved", text, { about: `${balancer} ${section}` });
       });
   });
-  return { ...checkDispensablePools(dispensable, change), passing };
+  return { ...checkDispensablePools(dispensable, change), transient };
 };
 
 /** Clients may reach a router through DNS, or through a load balancer that this program does not manage. */

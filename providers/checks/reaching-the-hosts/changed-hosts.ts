@@ -73,7 +73,7 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUp):
       ...(hasRemoval ? refusalsFor("member") : []),
       ...(masters.length > 0 ? pools : []),
     ],
-    passing: [],
+    transient: [],
     notes: [...(hasRemoval ? [] : refusalTexts(refusalsFor("member"))), ...unneeded],
     left: Object.keys(returningHosts(change)).flatMap((master) =>
       forgotten.map(

@@ -27,7 +27,7 @@ export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
   refusals: Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) => [
     ...refuseStayingHost(name, world, change, before),
   ]),
-  passing: stayingMasters(change).flatMap((name) => {
+  transient: stayingMasters(change).flatMap((name) => {
     const facts = world.hosts[name];
     // A master with an unhealthy etcd member is already refused for that reason.
     if (!isReachable(facts) || facts.readiness.ready || findBrokenHosts(world, change).etcd.has(name)) return [];
@@ -96,7 +96,7 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
   }
   return {
     refusals,
-    passing: leavingMasters(change).flatMap((name) => refuseStillRunning(name, world, change)),
+    transient: leavingMasters(change).flatMap((name) => refuseStillRunning(name, world, change)),
     notes,
   };
 };

@@ -12,7 +12,7 @@ export interface NodeHeartbeat {
   readonly name: string;
   readonly ready: boolean;
   /** The kubelet's last heartbeat, in milliseconds since the epoch by the Node's clock, or 0 if unknown. */
-  readonly heard: number;
+  readonly lastHeard: number;
   /** The message of the Ready condition. */
   readonly message: string;
 }
@@ -71,7 +71,7 @@ export function parseVerificationFacts(stdout: string): VerificationFacts {
     return {
       name,
       ready: row.get("status") === "True",
-      heard: Math.max(...times),
+      lastHeard: Math.max(...times),
       message: asPhrase(row.get("message")),
     };
   });

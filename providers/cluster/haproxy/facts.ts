@@ -21,14 +21,14 @@ import { type OutputPart, parseFramedOutput } from "../host/framed-output.ts";
 
 export interface BalancerFacts {
   readonly identity: IdentityFacts;
-  /** Has no files if they are unknown or cannot be edited. `filesSeen` then has the reason. */
+  /** Has no files if they are unknown or cannot be edited. `filesOutput` then has the reason. */
   readonly config: HaproxyConfig<FileFacts>;
-  readonly filesSeen: string;
+  readonly filesOutput: string;
   /** The running haproxy binary. `options` has those of its arguments that a configuration check also needs. */
   readonly program: string;
   readonly options: readonly string[];
   readonly valid: boolean;
-  readonly validSeen: string;
+  readonly checkOutput: string;
   readonly active: boolean;
   readonly canReload: boolean;
   readonly version: string;
@@ -62,16 +62,16 @@ export function parseBalancerFacts(stdout: string, path: string, api?: string): 
   const service = parseUnitProperties(partText(parts.get("service")));
   const args = partLines(parts.get("words"));
   const [level = "", ...socket] = partTrimmed(parts.get("socket")).split(" ");
-  const { files, filesSeen } = parseConfigFiles(parts, path);
+  const { files, filesOutput } = parseConfigFiles(parts, path);
   const standbyFor = partTrimmed(parts.get("standby"));
   return {
     identity: parseIdentity(parts),
     config: new HaproxyConfig(files),
-    filesSeen,
+    filesOutput,
     program: partTrimmed(parts.get("program")) || "haproxy",
     options: partLines(parts.get("options")),
     valid: valid?.state === 0,
-    validSeen: escapeControls(lastLines(partText(valid), 4).map(maskLine).join(" / ")),
+    checkOutput: escapeControls(lastLines(partText(valid), 4).map(maskLine).join(" / ")),
     active: ["active", "reloading"].includes(service.get("ActiveState") ?? ""),
     canReload: service.get("CanReload") === "yes",
     version: escapeControls(/version (\S+)/.exec(partText(parts.get("version")))?.[1] ?? "unknown"),
@@ -101,23 +101,23 @@ const fileNumbers = (parts: ReadonlyMap<string, OutputPart>): number[] =>
 function parseConfigFiles(
   parts: ReadonlyMap<string, OutputPart>,
   path: string,
-): { files: FileFacts[]; filesSeen: string } {
+): { files: FileFacts[]; filesOutput: string } {
   const listed = fileNumbers(parts).map((n) => {
     const written = escapeControls(partText(parts.get(`path:${n}`)));
     return { written, real: partTrimmed(parts.get(`real:${n}`)), part: parts.get(`config:${n}`) };
   });
-  if (listed.length === 0) return { files: [], filesSeen: "no answer" };
+  if (listed.length === 0) return { files: [], filesOutput: "no answer" };
   const configured = partTrimmed(parts.get("configured"));
   const isDeclared =
     configured !== "" && listed.some(({ real }) => real === configured || real.startsWith(`${configured}/`));
   const unread = listed.find(({ part }) => part?.state !== 0);
-  if (unread !== undefined) return { files: [], filesSeen: `${unread.written}: ${String(unread.part?.state)}` };
+  if (unread !== undefined) return { files: [], filesOutput: `${unread.written}: ${String(unread.part?.state)}` };
   if (!isDeclared && path !== listed[0]?.written)
     return {
       files: [],
-      filesSeen: `haproxy there reads ${listed.map(({ written }) => written).join(" and ")} instead`,
+      filesOutput: `haproxy there reads ${listed.map(({ written }) => written).join(" and ")} instead`,
     };
-  return { files: listed.flatMap(({ part, written }) => fileFromPart(part, written) ?? []), filesSeen: "" };
+  return { files: listed.flatMap(({ part, written }) => fileFromPart(part, written) ?? []), filesOutput: "" };
 }
 
 /** A file was written by this program if its `.before-*` copy was made within this many seconds of the write. */

@@ -120,9 +120,9 @@ export interface MasterFacts {
   readonly certificates: readonly CertificateFacts[];
   readonly readiness: Readiness;
   readonly apiPort: number;
-  /** Undefined if etcd could not be queried. `etcdSeen` then has the reason. */
+  /** Undefined if etcd could not be queried. `etcdOutput` then has the reason. */
   readonly etcd: EtcdFacts | undefined;
-  readonly etcdSeen: string;
+  readonly etcdOutput: string;
 }
 
 export interface NodeFacts {
@@ -218,7 +218,7 @@ export function parseMasterFacts(stdout: string): MasterFacts {
     readiness: parseReadiness(parts.get("ready")),
     apiPort: Number(partTrimmed(parts.get("api-port"))) || defaultApiPort,
     etcd,
-    etcdSeen: seen,
+    etcdOutput: seen,
   };
 }
 

@@ -32,7 +32,7 @@ export interface Decision {
   /** True if an earlier `up` has recorded the identities of the nodes. */
   readonly knewNodes: boolean;
   /** True if unreachable nodes, or hosts whose etcd members are down, may still need an edit. */
-  readonly hasSilentHosts: boolean;
+  readonly hasUnreachableHosts: boolean;
 }
 
 export const noDecision: Decision = {
@@ -46,7 +46,7 @@ export const noDecision: Decision = {
   over: {},
   presentNodes: [],
   knewNodes: true,
-  hasSilentHosts: false,
+  hasUnreachableHosts: false,
 };
 
 /** The input to the decision about each kind of operation. */
@@ -57,11 +57,11 @@ export interface DecisionInput {
   readonly change: Change;
   /** True if the stack has no state yet, so the cluster is being adopted. */
   readonly isFirstRun: boolean;
-  readonly hasSilentHosts: boolean;
+  readonly hasUnreachableHosts: boolean;
   /** Returns an operation id that has never been used. */
   readonly newId: (role: OperationRole, name: string) => string;
 }
 
 /** Marks an operation with no remaining steps as done, or as waiting if an unreachable host may need an edit. */
-export const settleOperation = <T extends Operation>(operation: T, { hasSilentHosts }: DecisionInput): T =>
-  hasSilentHosts ? { ...operation, state: "waiting", followUp: true } : { ...operation, state: "done" };
+export const settleOperation = <T extends Operation>(operation: T, { hasUnreachableHosts }: DecisionInput): T =>
+  hasUnreachableHosts ? { ...operation, state: "waiting", followUp: true } : { ...operation, state: "done" };

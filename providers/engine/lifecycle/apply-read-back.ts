@@ -36,18 +36,18 @@ async function readStepsBack(
   open: readonly Step[],
   error: unknown,
   replan: () => Promise<FreshPlan>,
-  { session, say }: StepContext,
+  { session, log }: StepContext,
 ): Promise<readonly Step[]> {
   const { clock } = session.driver;
   const deadline = clock.now() + Math.max(...open.map((step) => settleSecondsOf(step, error, session.chain))) * 1000;
-  say(
+  log(
     `the answer was lost (${messageOf(error)}); reading back what the hosts show of: ${open.map(stepLabel).join("; ")}`,
   );
   for (;;) {
     await requireEngine();
     const { wrong, due } = await findUndoneSteps(open, replan, session.chain);
     if (wrong.length === 0) {
-      say("the answer was lost; the hosts show it done");
+      log("the answer was lost; the hosts show it done");
       return due;
     }
     if (clock.now() >= deadline)

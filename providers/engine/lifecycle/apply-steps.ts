@@ -89,9 +89,9 @@ async function applyAndReportStep(
 ): Promise<void> {
   const position = `${plan.steps.indexOf(step) + 1}/${plan.steps.length}`;
   plan.begin(`${position} ${stepLabel(step)} …`, step);
-  const say = (text: string) => context.say(`     ${text}`);
-  const took = await applyAndTimeStep({ ...context, say }, plan, progress, step);
-  context.say(`${position} done in ${took}`);
+  const log = (text: string) => context.log(`     ${text}`);
+  const took = await applyAndTimeStep({ ...context, log }, plan, progress, step);
+  context.log(`${position} done in ${took}`);
 }
 
 /** @returns the formatted duration */
@@ -133,12 +133,12 @@ async function applyPerHost(
       try {
         if (!progress.left.has(host))
           for (const step of chain)
-            await applyAndTimeStep({ ...context, say: (text) => context.say(`     ${text}`) }, plan, progress, step);
+            await applyAndTimeStep({ ...context, log: (text) => context.log(`     ${text}`) }, plan, progress, step);
       } catch (error) {
         await throwIfFatal(context, error);
         progress.left.set(host, messageOf(error));
       }
-      if (progress.left.has(host)) context.say(`     left behind: ${host}: ${progress.left.get(host) ?? ""}`);
+      if (progress.left.has(host)) context.log(`     left behind: ${host}: ${progress.left.get(host) ?? ""}`);
       count();
     });
   } finally {
@@ -150,12 +150,12 @@ async function applyPerHost(
 function startHostCounter(
   total: number,
   progress: StepProgress,
-  say: (text: string) => void,
+  log: (text: string) => void,
 ): { count: () => void; stop: () => void } {
   let [finished, reportedAt] = [0, Date.now()];
   const report = () => {
     reportedAt = Date.now();
-    say(`${finished} of ${total} hosts${progress.left.size === 0 ? "" : `, ${progress.left.size} left behind`}`);
+    log(`${finished} of ${total} hosts${progress.left.size === 0 ? "" : `, ${progress.left.size} left behind`}`);
   };
   const timer = setInterval(() => {
     if (Date.now() - reportedAt >= 9500) report();
@@ -196,7 +196,7 @@ export async function describeClusterAfterFailure(session: Session, change: Chan
   session.forget();
   const status = await Promise.race([
     session
-      .look(change)
+      .collectFacts(change)
       .then(
         (current) =>
           [describeCurrentStatus(current.world, change), ...mastersOutOfPools(current.world, current.change)].join(

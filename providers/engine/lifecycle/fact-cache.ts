@@ -214,7 +214,7 @@ export class FactCache {
   /** Reads the archived CAs of the leaving hosts that are unreachable. */
   async #archives(change: Change, hosts: World["hosts"]): Promise<NonNullable<World["archives"]>> {
     const gone = filterKeys(leavingHosts(change), (name) => name in hosts && !isReachable(hosts[name]));
-    return mapValuesAsync(gone, (_host, name) => this.#probes.archivedAuthorities(this.#session.archive, name));
+    return mapValuesAsync(gone, (_host, name) => this.#probes.archivedCas(this.#session.archive, name));
   }
 
   /** Collects the facts of masters, etcd hosts and leaving nodes. */

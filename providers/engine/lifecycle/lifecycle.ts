@@ -114,23 +114,23 @@ export class Lifecycle {
     session.pages.previews = preview === true;
     let inputs = news;
     try {
-      if (kind.list in olds) session.learn(kind.sharedFacts?.(olds, session.learnt) ?? {});
-      const { ledger, world, change, judgement } = await this.#collectAndCheck(
+      if (kind.list in olds) session.shareFacts(kind.sharedFacts?.(olds, session.sharedFacts) ?? {});
+      const { ledger, world, change, result } = await this.#collectAndCheck(
         () => this.#ledgerToCheck(olds, news),
         olds,
         news,
       );
-      this.#pages.judged(this.#label(news), judgement);
+      this.#pages.addPreflightResult(this.#label(news), result);
       const changed = kind.checkChange === undefined || preview === true ? [] : refusalsOfChangedFiles(world, change);
-      const refusals = [...judgement.refusals, ...changed, ...(kind.refuses?.(change, olds, session.learnt) ?? [])];
+      const refusals = [...result.refusals, ...changed, ...(kind.refuses?.(change, olds, session.sharedFacts) ?? [])];
       if (refusals.length > 0) return refusedCheck(inputs, refusals, session.settings.acknowledge);
-      session.learn({ checked: [...session.learnt.checked, this.#label(news)] });
+      session.shareFacts({ checked: [...session.sharedFacts.checked, this.#label(news)] });
       inputs = {
         ...news,
         ...this.#ledgerInput(ledger, world, change),
         ...kind.storedFacts?.(world, change, news, olds),
       };
-      session.learn(kind.sharedFacts?.(inputs, session.learnt) ?? {});
+      session.shareFacts(kind.sharedFacts?.(inputs, session.sharedFacts) ?? {});
       if (this.#isLast && hasOpenArrival(ledger) && !this.#isDue(olds, inputs)) inputs["due"] = ["record the end"];
       const isDue = kind.always !== true || "due" in inputs || this.#isDue(olds, inputs);
       const steps = isDue || this.#pages.log.hasEngine ? this.#plan(world, change, inputs) : [];
@@ -162,18 +162,18 @@ export class Lifecycle {
 
   /** Controllers, endpoints and health checks lag behind an API restart, so new faults get some time to clear. */
   async #showSummary(wanted: Change, olds: Inputs, news: Inputs): Promise<void> {
-    if (!this.#pages.hasEnd) return;
+    if (!this.#pages.hasSummary) return;
     const session = this.#session();
     const { clock } = session.driver;
     const deadline = clock.now() + maxWaitSeconds * 1000;
     for (;;) {
       // A step on one master may have stopped the controllers of another.
       session.forget();
-      const { world, change } = await session.look(wanted, undefined, ["sdn"]);
+      const { world, change } = await session.collectFacts(wanted, undefined, ["sdn"]);
       const [fault] = this.#pages.newFaults(world, change);
       if (fault === undefined || clock.now() >= deadline) {
-        const known = withoutForeignMachines(world, change, session.learnt.known);
-        return this.#pages.showEnd(known, change, this.#hostsBefore(olds, news));
+        const known = withoutForeignMachines(world, change, session.sharedFacts.known);
+        return this.#pages.showSummary(known, change, this.#hostsBefore(olds, news));
       }
       this.#showProgress(news, `waiting up to ${maxWaitSeconds} s: ${fault.problem}`);
       await clock.sleep(3);
@@ -185,10 +185,10 @@ export class Lifecycle {
     const [kind, session] = [this.#kind, this.#session()];
     if (kind.decide !== undefined) {
       const decision = await kind.decide(session, olds, storedLedger(kind, olds));
-      session.learn({ decision, known: fieldOf(decision.ledger, "identity") });
+      session.shareFacts({ decision, known: fieldOf(decision.ledger, "identity") });
       return decision.ledger;
     }
-    const { decision } = session.learnt;
+    const { decision } = session.sharedFacts;
     if (decision === undefined) return ledgerWithoutDecision(kind, olds, news);
     const { removals } = session.chain.basis(session.settings);
     return ledgerForResource({ kind, decision, removals, isLast: this.#isLast }, olds);
@@ -197,17 +197,17 @@ export class Lifecycle {
   /** Returns the ledger as an input, with the observed facts added. Preflight shares it with later resources. */
   #ledgerInput(checked: Ledger, world: World, change: Change): Inputs {
     const session = this.#session();
-    const { decision } = session.learnt;
+    const { decision } = session.sharedFacts;
     const recorded = decision && this.#kind.recordObserved?.(world, change, decision);
     const ledger = withNamesOf(recorded ?? checked, change);
-    if (recorded) session.learn({ decision: { ...decision, ledger }, known: fieldOf(ledger, "identity") });
+    if (recorded) session.shareFacts({ decision: { ...decision, ledger }, known: fieldOf(ledger, "identity") });
     return Object.keys(ledger.hosts).length === 0 ? {} : { ledger };
   }
 
   #changeOf(ledger: Ledger, inputs: Inputs): Change {
-    const { chain, settings, learnt } = this.#session();
+    const { chain, settings, sharedFacts } = this.#session();
     // Only Preflight stores the identities.
-    const identified = withField(ledger, "identity", { ...learnt.known, ...fieldOf(ledger, "identity") });
+    const identified = withField(ledger, "identity", { ...sharedFacts.known, ...fieldOf(ledger, "identity") });
     return changeOf(identified, chain.basis(settings), addressesOfInput(inputs[this.#kind.list]));
   }
 
@@ -218,8 +218,11 @@ export class Lifecycle {
   /** If another machine has a leaving host's address, that host counts as unreachable. */
   async #collectFacts(wanted: Change, more: readonly ExtraFacts[] = []): Promise<{ world: World; change: Change }> {
     const session = this.#session();
-    const { world, change } = await session.look(wanted, undefined, [...(this.#kind.extraFacts ?? []), ...more]);
-    const { known, lines } = session.learnt;
+    const { world, change } = await session.collectFacts(wanted, undefined, [
+      ...(this.#kind.extraFacts ?? []),
+      ...more,
+    ]);
+    const { known, lines } = session.sharedFacts;
     return { change, world: { ...withoutForeignMachines(world, change, known), knownLines: lines } };
   }
 
@@ -228,7 +231,7 @@ export class Lifecycle {
     getLedger: () => Ledger | Promise<Ledger>,
     olds: Inputs,
     news: Inputs,
-  ): Promise<{ ledger: Ledger; world: World; change: Change; judgement: PreflightResult }> {
+  ): Promise<{ ledger: Ledger; world: World; change: Change; result: PreflightResult }> {
     const kind = this.#kind;
     const before = kind.list in olds ? addressesOfInput(olds[kind.list]) : undefined;
     const more = before === undefined && kind.decide !== undefined ? (["undeclared"] as const) : [];
@@ -237,12 +240,12 @@ export class Lifecycle {
     for (let announced = false; ; announced = true) {
       const ledger = await getLedger();
       const { world, change } = await this.#collectFacts(this.#changeOf(ledger, news), more);
-      const judgement = this.#runChecks(world, change, before);
-      const refusals = [...judgement.refusals, ...judgement.passing];
-      const waits = judgement.passing.length > 0 && judgement.refusals.length === 0 && clock.now() < deadline;
-      if (!waits) return { ledger, world, change, judgement: { ...judgement, refusals } };
+      const result = this.#runChecks(world, change, before);
+      const refusals = [...result.refusals, ...result.transient];
+      const waits = result.transient.length > 0 && result.refusals.length === 0 && clock.now() < deadline;
+      if (!waits) return { ledger, world, change, result: { ...result, refusals } };
       if (!announced)
-        this.#showProgress(news, `waiting up to ${maxWaitSeconds} s: ${refusalTexts(judgement.passing).join("; ")}`);
+        this.#showProgress(news, `waiting up to ${maxWaitSeconds} s: ${refusalTexts(result.transient).join("; ")}`);
       await clock.sleep(2);
       this.#session().forget();
     }
@@ -250,9 +253,9 @@ export class Lifecycle {
 
   #runChecks(world: World, change: Change, before: HostAddresses | undefined): PreflightResult {
     const kind = this.#kind;
-    const nothing: PreflightResult = { refusals: [], passing: [], notes: [] };
+    const nothing: PreflightResult = { refusals: [], transient: [], notes: [] };
     if (kind.checkChange === undefined) return nothing;
-    const decision = this.#session().learnt.decision ?? noDecision;
+    const decision = this.#session().sharedFacts.decision ?? noDecision;
     const { refusals, over, remarks } = decision;
     // The checks are skipped, because their refusals could be about the wrong host.
     if (refusals.length > 0) return { ...nothing, refusals };
@@ -300,7 +303,7 @@ export class Lifecycle {
     const kind = this.#kind;
     if (!this.#pages.log.command.plansDrift || (kind.renewsOutputs ?? kind.notes) === undefined) return false;
     // Pulumi also calls diff during the refresh, before any check.
-    if (!this.#session().learnt.checked.includes(this.#label(news))) return false;
+    if (!this.#session().sharedFacts.checked.includes(this.#label(news))) return false;
     const isUpdated = this.differs(olds, news);
     if (isUpdated && !this.#pages.previews) return false;
     const [last, current] = [storedLedger(kind, olds), storedLedger(kind, news)];
@@ -327,7 +330,7 @@ export class Lifecycle {
     const kind = this.#kind;
     const session = this.#session();
     // An empty ledger is omitted from the inputs.
-    const isDecided = "ledger" in news || session.learnt.decision !== undefined;
+    const isDecided = "ledger" in news || session.sharedFacts.decision !== undefined;
     const ledger = isDecided ? storedLedger(kind, news) : ledgerWithoutDecision(kind, olds, news);
     const wanted = this.#changeOf(ledger, news);
     const earlier = structuredClone((olds["record"] ?? {}) as RetirementSteps);
@@ -338,14 +341,19 @@ export class Lifecycle {
     let steps: Step[] = [];
     const before = new Map(session.connections.sentTo);
     try {
-      const { world, change, judgement } = await this.#collectAndCheck(() => ledger, olds, news);
-      if (judgement.refusals.length > 0)
-        throw Refusal.ofAll("change-refused", judgement.refusals, "refused, nothing was touched: ");
+      const { world, change, result } = await this.#collectAndCheck(() => ledger, olds, news);
+      if (result.refusals.length > 0)
+        throw Refusal.ofAll("change-refused", result.refusals, "refused, nothing was touched: ");
       steps = this.#plan(world, change, news);
       if (steps.length > 0) refuseSkippedResources(session, this.#label(news));
-      const context = { session, change, learnt: session.learnt, say: (text: string) => this.#showDetail(news, text) };
+      const context = {
+        session,
+        change,
+        sharedFacts: session.sharedFacts,
+        log: (text: string) => this.#showDetail(news, text),
+      };
       const begin = (text: string, step?: Step) => {
-        if (step !== undefined) this.#pages.begins(step);
+        if (step !== undefined) this.#pages.stepStarted(step);
         this.#stepPrefix = /^\d+\/\d+ /.exec(text)?.[0] ?? "";
         this.#showProgress(news, text);
       };
@@ -392,12 +400,12 @@ export class Lifecycle {
       for (const [host, reason] of Object.entries(left)) {
         this.#showProgress(news, `left behind, to be done by the next \`pulumi up\`: ${host}: ${reason}`);
         this.#pages.leftBehind(host, reason);
-        session.learn({ hasLeftBehind: true });
+        session.shareFacts({ hasLeftBehind: true });
         session.record.leftBehind(kind.type, host, reason);
       }
       session.record.ended(kind.type);
       if (this.#isLast) {
-        for (const { step, record: result } of progress.records) this.#pages.reported(step, result);
+        for (const { step, record: found } of progress.records) this.#pages.reported(step, found);
         await this.#showSummary(wanted, olds, news);
       }
       const at = new Date(session.driver.clock.now()).toISOString();
@@ -426,7 +434,7 @@ export class Lifecycle {
       const keepsInputs = this.#isLast || isNodeMissed;
       throw failureForEngine(kind, message, { news, olds, left, records: progress.records, record, keepsInputs });
     } finally {
-      await session.connections.tellJournals();
+      await session.connections.flushJournals();
     }
   }
 
@@ -462,7 +470,7 @@ export class Lifecycle {
       const wanted = this.#changeOf(withoutOpenOperations(storedLedger(kind, props)), props);
       const extras =
         kind.checkChange === undefined ? (kind.extraFacts ?? []).filter((extra) => !onlyForPlans.includes(extra)) : [];
-      const { world, change } = await session.look(wanted, undefined, extras);
+      const { world, change } = await session.collectFacts(wanted, undefined, extras);
       const steps = kind.always === true ? [] : this.#plan(world, change, props);
       const notes = kind.notes?.(world, change, props) ?? [];
       for (const drift of [...lost, ...steps.map(describeStepDrift), ...notes])
@@ -539,7 +547,7 @@ const partsVariable = "OPENSHIFT_MASTERS_PARTS";
 export function refuseSkippedResources(session: Session, label: string): void {
   if (!session.pages.log.hasEngine || (session.settings.lab && process.env[partsVariable] !== undefined)) return;
   const missing = allDependenciesOf(session.chain, session.settings, label).filter(
-    (earlier) => !session.learnt.checked.includes(earlier),
+    (earlier) => !session.sharedFacts.checked.includes(earlier),
   );
   if (missing.length > 0)
     throw new Refusal(

@@ -113,13 +113,13 @@ export interface InventoryProbes {
 export interface LocalProbes {
   local(context: ProbeContext): Promise<LocalFacts>;
   /** Finds a host's verified archives that contain a CA, newest first. */
-  archivedAuthorities(folder: string, host: string): Promise<ArchivedCa[]>;
+  archivedCas(folder: string, host: string): Promise<ArchivedCa[]>;
   /** Reads the transcript in this folder to find out whether the last `up` finished. */
   wasLastRunInterrupted(folder: string): Promise<boolean>;
   archiveState(file: StoredFile): Promise<ArchiveState>;
   /** Returns `record` if its file is intact, and otherwise a later backup of the same host if there is one. */
-  orLaterBackup(record: StoredFile, kind: "master" | "etcd-config"): Promise<StoredFile>;
-  orLaterSnapshot(record: StoredSnapshot): Promise<StoredSnapshot>;
+  intactOrLaterBackup(record: StoredFile, kind: "master" | "etcd-config"): Promise<StoredFile>;
+  intactOrLaterSnapshot(record: StoredSnapshot): Promise<StoredSnapshot>;
 }
 
 export interface StoredSnapshot extends StoredFile {

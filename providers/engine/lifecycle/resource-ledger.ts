@@ -48,8 +48,8 @@ function worksOn({ name, role, operation }: ListedOperation, isNew: boolean, run
   if (role === "node") return decision.presentNodes.includes(name) || (isNew && kind.retiresNodes === "until done");
   if (role === "etcd") return state === "open" || isNew;
   const references = decision.named[name];
-  const foothold = removals.find(({ type }) => type === kind.type)?.foothold;
-  if (foothold !== undefined) return state === "open" && (references?.includes(foothold) ?? true);
+  const onlyIfListedIn = removals.find(({ type }) => type === kind.type)?.onlyIfListedIn;
+  if (onlyIfListedIn !== undefined) return state === "open" && (references?.includes(onlyIfListedIn) ?? true);
   // A master that has left the cluster is only removed from files. Its backup and report are not repeated.
   return isNew || (state === "open" && (kind.always !== true || references === undefined));
 }

@@ -72,7 +72,7 @@ export class RunPages {
     this.#archive = archive;
   }
 
-  judged(
+  addPreflightResult(
     label: string,
     { notes, routine = [], left = [], room = [], dependents = [], degraded = [] }: PreflightResult,
   ): void {
@@ -169,7 +169,7 @@ export class RunPages {
   begun(): void {
     this.#startedAt ||= Date.now();
   }
-  begins(step: Step): void {
+  stepStarted(step: Step): void {
     this.#running.set(step, Date.now());
   }
 
@@ -205,7 +205,7 @@ export class RunPages {
     else if (step.do === "prove-cluster") this.#troubles.push(...(record as ClusterVerification).troubles);
   }
 
-  get hasEnd(): boolean {
+  get hasSummary(): boolean {
     return this.log.hasEngine && this.#done.length > 0;
   }
 
@@ -216,8 +216,8 @@ export class RunPages {
     );
   }
 
-  /** Shows the final summary after the last resource of an update. Call it only if `hasEnd` is true. */
-  async showEnd(world: World, change: Change, before: HostAddresses | undefined): Promise<void> {
+  /** Shows the final summary after the last resource of an update. Call it only if `hasSummary` is true. */
+  async showSummary(world: World, change: Change, before: HostAddresses | undefined): Promise<void> {
     const page = renderRunSummary({
       retired: retiringHosts(change).filter(
         (name) => before !== undefined && newlyLeavingHosts(change, before).includes(name),

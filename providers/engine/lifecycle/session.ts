@@ -92,9 +92,9 @@ export type AuditRecord = Pick<RunRecord, keyof RunRecord>;
 export interface StepContext {
   readonly session: Session;
   readonly change: Change;
-  readonly learnt: SharedFacts;
+  readonly sharedFacts: SharedFacts;
   /** Shows one line of progress under the resource's name. */
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
 }
 
 export interface SessionOptions {
@@ -161,10 +161,10 @@ export class Session {
     this.#driver = { ...this.#driver, probes: { ...this.#driver.probes, ...probes } };
   }
 
-  get learnt(): SharedFacts {
+  get sharedFacts(): SharedFacts {
     return this.#shared;
   }
-  learn(more: Partial<SharedFacts>): void {
+  shareFacts(more: Partial<SharedFacts>): void {
     this.#shared = { ...this.#shared, ...more };
   }
 
@@ -186,14 +186,14 @@ export class Session {
   }
 
   /** Collects the facts for a change: see `FactCache.at`. */
-  async look(
+  async collectFacts(
     change: Change,
     begun?: ReadonlySet<string>,
     extras?: readonly ExtraFacts[],
   ): Promise<{ world: World; change: Change }> {
     Object.assign(this.#logIns, loginsOf(change));
     const result = await withTiming("look", (extras ?? []).join(), () => this.#factCache.at(change, begun, extras));
-    this.learn({ before: withFirstSeen(this.#shared.before, result.world.cluster) });
+    this.shareFacts({ before: withFirstSeen(this.#shared.before, result.world.cluster) });
     return result;
   }
 
@@ -218,7 +218,7 @@ export class Session {
   }
 
   /** Called before every change on a host. Checks that pulumi is alive, takes the lock and opens the audit record. */
-  async permit(change: KnownHosts): Promise<void> {
+  async requirePermission(change: KnownHosts): Promise<void> {
     await requireEngine();
     const masters = stayingAs(change, "master");
     if (this.#lock === undefined) this.record.prepare();
@@ -237,7 +237,7 @@ export class Session {
       this.#lock = undefined;
       throw error;
     });
-    await lock.prove();
+    await lock.verify();
     const members = leavingMembers(change);
     await this.record.begin({
       leaves: leavingMasters(change),

@@ -21,7 +21,8 @@ export function remoteHostOf(context: StepContext, name: string): RemoteHost {
 }
 
 /** Must be called before every change on a host. Checks that pulumi is running and that this run holds the lock. */
-export const requireChangeAllowed = (context: StepContext): Promise<void> => context.session.permit(context.change);
+export const requireChangeAllowed = (context: StepContext): Promise<void> =>
+  context.session.requirePermission(context.change);
 
 /**
  * Polls until the result is `done`, reports `seen` every 15 s, and throws after `seconds`.
@@ -44,7 +45,7 @@ export async function pollUntilDone<T>(
     if (elapsed > seconds) throw new Error(`${what}: not so after ${Math.round(elapsed)} s; last seen: ${result.seen}`);
     if (Date.now() - reportedAt > 15_000) {
       reportedAt = Date.now();
-      context.say(`${what}: ${Math.round(elapsed)} s so far, at most ${seconds}; seen: ${result.seen}`);
+      context.log(`${what}: ${Math.round(elapsed)} s so far, at most ${seconds}; seen: ${result.seen}`);
     }
     await waitSeconds(typeof every === "number" ? every : every(pauses));
   }

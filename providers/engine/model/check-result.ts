@@ -6,7 +6,7 @@ import type { Change, World } from "./world.ts";
 export interface PreflightResult {
   readonly refusals: readonly Refusal[];
   /** Refusals that may clear within a minute, for example while an API is still restarting after a killed run. */
-  readonly passing: readonly Refusal[];
+  readonly transient: readonly Refusal[];
   readonly notes: readonly string[];
   /** The notes that only `--diff` shows, because they report nothing unusual or are already in the plan. */
   readonly routine?: readonly string[];
@@ -27,7 +27,7 @@ export type PreflightCheck = (
 
 export const mergeCheckResults = (parts: readonly Partial<PreflightResult>[]): Required<PreflightResult> => ({
   refusals: parts.flatMap(({ refusals = [] }) => refusals),
-  passing: parts.flatMap(({ passing = [] }) => passing),
+  transient: parts.flatMap(({ transient: transient = [] }) => transient),
   notes: parts.flatMap(({ notes = [] }) => notes),
   routine: parts.flatMap(({ routine = [] }) => routine),
   left: parts.flatMap(({ left = [] }) => left),

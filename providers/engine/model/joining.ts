@@ -133,8 +133,8 @@ export function restoreFromKeptCopy(
 }
 
 /** Returns the copies of a file that earlier runs kept, newest first. @throws FactsUnavailable if unreadable */
-export function keptTextsOf(host: string, path: string, { forReturn }: World): readonly string[] {
-  const kept = forReturn?.kept[host];
+export function keptTextsOf(host: string, path: string, { returnFacts }: World): readonly string[] {
+  const kept = returnFacts?.kept[host];
   if (kept === undefined || "texts" in kept) return kept?.texts[path] ?? [];
   throw new FactsUnavailable(`${host}: the copies kept of ${path} could not be read: ${kept.unknown}`, { about: host });
 }

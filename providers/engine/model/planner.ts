@@ -126,7 +126,7 @@ export function requireBalancerFacts(world: World, change: Change, balancer: str
   const settings = change.settings.loadBalancers[balancer];
   const path = settings?.kind === "haproxy" ? settings.config : "its configuration";
   if (facts.config.files.length === 0)
-    throw new FactsUnavailable(`${balancer}: ${path} could not be read (${facts.filesSeen})`, { about: balancer });
+    throw new FactsUnavailable(`${balancer}: ${path} could not be read (${facts.filesOutput})`, { about: balancer });
   return facts;
 }
 

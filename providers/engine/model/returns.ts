@@ -23,8 +23,8 @@ export const asRejoining = (change: Change): Change =>
   withRejoining(afterReturn(change), Object.keys(withRole(returningHosts(change), "etcd")));
 
 /** Returns the archive that still has to be restored on this host. */
-export const pendingArchive = (name: string, { forReturn }: World): MasterArchive | undefined =>
-  ifKnown(forReturn?.archives?.[name]);
+export const pendingArchive = (name: string, { returnFacts }: World): MasterArchive | undefined =>
+  ifKnown(returnFacts?.archives?.[name]);
 
 /** Returns the id of the old machine's etcd member, as long as etcd lists it. */
 export function lostMemberOf(name: string, world: World, change: Change): string | undefined {
@@ -55,8 +55,8 @@ export function lostMemberRemoval(name: string, change: Change): Change {
   return withLeaving({ ...others, settings: { ...change.settings, acknowledge } }, leaves);
 }
 
-export const missingCredentials = (name: string, { forReturn }: World): ArchivedCredentials | undefined =>
-  ifKnown(forReturn?.credentials[name]);
+export const missingCredentials = (name: string, { returnFacts }: World): ArchivedCredentials | undefined =>
+  ifKnown(returnFacts?.credentials[name]);
 
 /** Returns the host's master-config.yaml or, if it is missing, the archived one that will be restored. */
 export const ownMasterConfig = (name: string, world: World): FileFacts | undefined =>

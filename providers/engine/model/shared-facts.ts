@@ -16,7 +16,7 @@ export interface SharedFacts {
   /** The cluster's state when this run first queried it. */
   readonly before: InitialClusterState;
   /** The time of each Node's last kubelet heartbeat, as read after the last restart of an API or flanneld. */
-  readonly heard: Readonly<Record<string, number>>;
+  readonly lastHeard: Readonly<Record<string, number>>;
   /** The labels of the resources that have been checked. */
   readonly checked: readonly string[];
 }
@@ -27,6 +27,6 @@ export const noSharedFacts: SharedFacts = {
   known: {},
   lines: {},
   before: { pods: {} },
-  heard: {},
+  lastHeard: {},
   checked: [],
 };

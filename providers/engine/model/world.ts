@@ -59,7 +59,7 @@ export interface World {
   readonly ansible?: AnsibleVerdict;
   /** Facts about masters that are not declared. */
   readonly undeclared?: UndeclaredFacts;
-  readonly forReturn?: ReturnFacts;
+  readonly returnFacts?: ReturnFacts;
   /** The properties by which a returning master is compared with the other masters. */
   readonly profiles?: Readonly<Record<string, MasterProfile | Unknown>>;
   /** Facts about the machine that runs pulumi. */
@@ -70,9 +70,9 @@ export interface LocalFacts {
   /** The free bytes in the local backup folder. Undefined if unknown. */
   readonly freeForArchive: number | undefined;
   /** The reason why the key in `backup.encrypt` is unusable, if it is. */
-  readonly keyFlaw: string | undefined;
+  readonly keyProblem: string | undefined;
   /** The reason why the test restore of `backup.drill` cannot run on this machine. */
-  readonly drillFlaw?: string;
+  readonly drillProblem?: string;
 }
 
 /** Facts that are collected only on request. `allNodes` always queries the nodes, and `nodes` only refreshes them. */
@@ -93,7 +93,7 @@ export type ExtraFacts =
   | "ansible"
   | "git"
   | "undeclared"
-  | "forReturn"
+  | "returnFacts"
   | "profiles";
 
 /** Collects other extra facts for the same World, or takes them from the cache. */
@@ -140,7 +140,7 @@ export interface RemovalPlan {
   /** Where the traces are. Those on the leaving host disappear with it, but those in the cluster must be removed. */
   readonly from: "the cluster" | "the host";
   /** If the host has already left the cluster, this plan applies only while the host has this reference. */
-  readonly foothold?: RemainingReference;
+  readonly onlyIfListedIn?: RemainingReference;
   readonly plan: Planner;
 }
 

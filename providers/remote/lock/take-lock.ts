@@ -88,7 +88,7 @@ export class Lock {
    * @param maxAge the age in seconds up to which an earlier confirmation is accepted
    * @throws Error if a host does not confirm the lock, after which nothing may be changed
    */
-  async prove(maxAge = 2): Promise<void> {
+  async verify(maxAge = 2): Promise<void> {
     const limit = this.#mayBeLost ? 0 : maxAge;
     await Promise.race([Promise.all(this.#locks.map((hostLock) => this.#confirm(hostLock, limit))), this.#anyLost()]);
     if (this.#lost !== undefined)
@@ -103,7 +103,7 @@ export class Lock {
    */
   guard(issuedAt: Moment): Promise<void> | undefined {
     this.#detectPause();
-    return this.#mayBeLost || elapsedSince(issuedAt) > this.#maxPause ? this.prove() : undefined;
+    return this.#mayBeLost || elapsedSince(issuedAt) > this.#maxPause ? this.verify() : undefined;
   }
 
   release(): void {

@@ -12,7 +12,7 @@ export interface MissingPlugin {
   /** The message for the user: what needs the plugin, where it was searched for, and how to install it. */
   readonly told: string;
   /** True if the engine is not allowed to download the plugin automatically. */
-  readonly hopeless: boolean;
+  readonly cannotDownload: boolean;
 }
 
 /** Returns undefined if the plugin is installed, or if no declared load balancer needs it. */
@@ -25,7 +25,7 @@ export function missingCommandPlugin(
   const install = ownCommand("pulumi", "plugin", "install", "resource", "command", getVersion());
   const file = `pulumi-resource-command-v${getVersion()}-linux-${process.arch === "x64" ? "amd64" : process.arch}.tar.gz`;
   return {
-    hopeless: isTrue(environment["PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION"]),
+    cannotDownload: isTrue(environment["PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION"]),
     told:
       `${names.map((name) => `openshift-masters:loadBalancers.${name}`).join(" and ")} (kind: command) needs pulumi's plugin "command" ${getVersion()}, ` +
       `which is neither in ${pluginFolder(environment)} nor on PATH. To get it: \`${install}\`; where there is no internet, bring ${file} ` +

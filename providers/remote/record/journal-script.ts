@@ -17,13 +17,16 @@ $t logger -t ${journalTag}; } 2>&1 >/dev/null) || printf '%s %s\n' ${marker} "$(
 `;
 
 /** Splits stderr into the failure that `journalScript` reported, if any, and the remaining text. */
-export function splitJournalError(stderr: string, marker: string): { flaw: string | undefined; rest: string } {
+export function splitJournalError(stderr: string, marker: string): { problem: string | undefined; rest: string } {
   const at = stderr.indexOf(`${marker} `);
-  if (at < 0) return { flaw: undefined, rest: stderr };
+  if (at < 0) return { problem: undefined, rest: stderr };
   const end = stderr.indexOf("\n", at);
   const after = end < 0 ? stderr.length : end + 1;
-  const flaw = stderr.slice(at + marker.length + 1, end < 0 ? undefined : end).trim();
-  return { flaw: flaw === "" ? "logger did not end in time" : flaw, rest: stderr.slice(0, at) + stderr.slice(after) };
+  const problem = stderr.slice(at + marker.length + 1, end < 0 ? undefined : end).trim();
+  return {
+    problem: problem === "" ? "logger did not end in time" : problem,
+    rest: stderr.slice(0, at) + stderr.slice(after),
+  };
 }
 
 /**

@@ -14,12 +14,12 @@ export interface CarriedLines {
   /** The shell code to prepend to the command's script. */
   readonly script: string;
   /** Handles any journal error in the command's stderr, and returns stderr without that error. */
-  readonly heard: (stderr: string) => string;
+  readonly takeStderr: (stderr: string) => string;
   /** Puts the lines back in the queue. Call it if the command was not sent. */
   readonly back: () => void;
 }
 
-export const noLines: CarriedLines = { script: "", heard: (stderr) => stderr, back: () => undefined };
+export const noLines: CarriedLines = { script: "", takeStderr: (stderr) => stderr, back: () => undefined };
 
 export class Journal {
   readonly host: string;
@@ -46,7 +46,7 @@ export class Journal {
     const lines = this.#queue.splice(0, maxLinesPerCommand);
     return {
       script: journalScript(lines, marker),
-      heard: (stderr) => this.#checkStderr(stderr),
+      takeStderr: (stderr) => this.#checkStderr(stderr),
       back: () => this.#queue.unshift(...(this.#broken ? [] : lines)),
     };
   }
@@ -60,8 +60,8 @@ export class Journal {
   }
 
   #checkStderr(stderr: string): string {
-    const { flaw, rest } = splitJournalError(stderr, marker);
-    if (flaw !== undefined) this.fail(flaw);
+    const { problem, rest } = splitJournalError(stderr, marker);
+    if (problem !== undefined) this.fail(problem);
     return rest;
   }
 }

@@ -101,7 +101,7 @@ export class Connections {
   }
 
   /** Flushes the audit lines that are still queued for the hosts' journals. Never throws. */
-  async tellJournals(): Promise<void> {
+  async flushJournals(): Promise<void> {
     const waiting = [...this.#journals].filter(([, journal]) => journal.isWaiting);
     await runConcurrently(waiting, journalConcurrency, async ([host, journal]) => {
       while (journal.isWaiting)

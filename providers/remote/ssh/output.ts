@@ -8,7 +8,7 @@ export type CollectedOutput = CommandEnding & {
   readonly stderr: Buffer;
   readonly cut?: "deadline" | "limit";
   /** The error from reading the stdin source. The command was then stopped, unless it had already exited. */
-  readonly unfed?: Error;
+  readonly stdinError?: Error;
 };
 
 export interface CollectOptions {
@@ -37,11 +37,11 @@ export async function collectOutput(running: RunningCommand, options: CollectOpt
   };
   channel.on("data", keep(stdout));
   channel.stderr.on("data", keep(stderr));
-  let unfed: Error | undefined;
+  let stdinError: Error | undefined;
   if (typeof options.stdin === "function") {
     const source = options.stdin();
     source.once("error", (error: Error) => {
-      unfed = error;
+      stdinError = error;
       void stopCommand(running).then(() => stopped.resolve({ code: null }));
     });
     // `pipeline` is avoided because on a failure it destroys the channel, which loses the exit code and output.
@@ -57,7 +57,7 @@ export async function collectOutput(running: RunningCommand, options: CollectOpt
     stdout: Buffer.concat(stdout),
     stderr: Buffer.concat(stderr),
     ...(cut === undefined ? {} : { cut }),
-    ...(unfed === undefined ? {} : { unfed }),
+    ...(stdinError === undefined ? {} : { stdinError }),
   };
 }
 

@@ -53,7 +53,7 @@ export class SshHost implements RemoteHost {
     const remaining = call.since + options.deadline * 1000 - performance.now();
     const result = await call.collect({ stdin: options.stdin, deadline: remaining, limit });
     const took = performance.now() - call.since;
-    const stderr = call.carried.heard(result.stderr.toString("utf8"));
+    const stderr = call.carried.takeStderr(result.stderr.toString("utf8"));
     const output = failureOutput(result.stdout, stderr);
     if (result.cut === "limit")
       throw call.fail({ outcome: "unknown", seen: `more than ${limit} bytes of output, so it was ended`, output });
@@ -64,12 +64,12 @@ export class SshHost implements RemoteHost {
         seen: `not finished within ${options.deadline} s, so it was ended`,
         output,
       });
-    if (result.unfed !== undefined)
+    if (result.stdinError !== undefined)
       throw call.fail({
         outcome: "unknown",
-        seen: `what was to be sent to it could not be read here (${result.unfed.message}), so it was ended`,
+        seen: `what was to be sent to it could not be read here (${result.stdinError.message}), so it was ended`,
         output,
-        cause: result.unfed,
+        cause: result.stdinError,
       });
     if (result.code === null || this.#refusedBySudo(result.code, stderr) || !isAcceptedExit(result.code, options.ok))
       throw call.failEnded(result, output);
@@ -104,7 +104,7 @@ export class SshHost implements RemoteHost {
     const { stdout, stderr: rawStderr } = watchOutput(call.running, limits, (reason) =>
       stalled.reject(call.fail({ outcome: "unknown", seen: seen[reason], output: stderr() })),
     );
-    const stderr = () => call.carried.heard(rawStderr());
+    const stderr = () => call.carried.takeStderr(rawStderr());
     const finished = call.running.ended.then((end) => {
       if (end.code === null || this.#refusedBySudo(end.code, stderr())) throw call.failEnded(end, stderr());
       // As in `run`, the host's own `timeout` can fire slightly before our timer.

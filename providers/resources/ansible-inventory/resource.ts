@@ -19,13 +19,13 @@ export const ansibleInventory = {
   list: "masters",
   retiresNodes: "until done",
   updateOn: ["path"],
-  extraFacts: ["ansible", "git", "forReturn"],
+  extraFacts: ["ansible", "git", "returnFacts"],
   plan: planRemovalAndReturn,
   summarize: (steps) => {
     const files = steps.flatMap((step) => (step.do === "edit-inventory" ? [step.edit.before.path] : []));
     return { what: "inventory", on: files.length > 0 ? truncatedList(files, 2) : (steps[0]?.title ?? "") };
   },
-  removals: () => [{ from: "the cluster", foothold: "group", plan: planInventory }],
+  removals: () => [{ from: "the cluster", onlyIfListedIn: "group", plan: planInventory }],
   actions: {
     "edit-inventory": { apply: replaceInventoryFile, changes: "host" },
     "commit-inventory": { apply: commitInventory, changes: "host" },

@@ -60,7 +60,7 @@ export async function handOver(
       seen: "what is in its place is not what was put there",
       remedy: "look at who changes it, and run this again",
     });
-  context.say(
+  context.log(
     `${step.host}: signed a throw-away certificate with it, which the cluster's ca.crt takes; it is in its place`,
   );
 }
@@ -131,7 +131,7 @@ async function streamFromArchive(
   const { archive, bytes } = from;
   if (members === undefined || !(await isUnaltered(from, false)))
     throw new Error(`${archive} is no longer what its manifest says: run this again, for an older one to be found`);
-  context.say(`${archive} is what its manifest says; sending it to ${target}, which takes what it needs out of it`);
+  context.log(`${archive} is what its manifest says; sending it to ${target}, which takes what it needs out of it`);
   const { identity } = context.change.settings.backup;
   const plain = await openArchive(archive, decryptionOptionsFor(identity));
   // The stream's reader receives any error. Until a reader is attached, an error must not crash the process.

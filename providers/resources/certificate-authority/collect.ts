@@ -18,7 +18,7 @@ export async function collectCaHolderArchives(
   const holders = newHoldersOf(world, change).filter((host) => !isBackedUpAfterHandOver(session, host));
   const archives = await mapValuesAsync(
     filterKeys(stayingHosts(change), (name) => holders.includes(name)),
-    (_host, name) => session.driver.probes.archivedAuthorities(session.archive, name),
+    (_host, name) => session.driver.probes.archivedCas(session.archive, name),
   );
   return { archives: { ...world.archives, ...archives } };
 }

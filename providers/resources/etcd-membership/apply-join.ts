@@ -34,7 +34,7 @@ export async function joinMember(context: StepContext, step: JoinStep): Promise<
     etcdRetrySeconds,
     async () => {
       context.session.forget();
-      const { world, change } = await context.session.look(context.change);
+      const { world, change } = await context.session.collectFacts(context.change);
       const etcd = stayingEtcd(world, change)?.etcd;
       const done = { done: revisionOf(etcd?.status) };
       if (etcd && memberOfHost(step.host, change, etcd.members)) return done;

@@ -53,8 +53,8 @@ export function findRemovalProblem(
   change: Change,
 ): string | undefined {
   const problems = Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
-    const fault = faultOnMaster(world, host, ({ etcd, etcdSeen }) => {
-      if (etcd === undefined) return etcdSeen;
+    const fault = faultOnMaster(world, host, ({ etcd, etcdOutput }) => {
+      if (etcd === undefined) return etcdOutput;
       if (etcd.members.some(({ id }) => id === member)) return `its etcd still lists ${member}`;
       return etcd.healthy ? undefined : etcd.detail;
     });

@@ -12,7 +12,7 @@ import { runConcurrently } from "../../remote/machine/concurrently.ts";
 
 /** Encrypted backups are decrypted with the run's own key. @throws Refusal if the drill does not pass */
 export async function applyDrill(context: StepContext, step: Step<"drill">): Promise<DrillSummary> {
-  const { session, change, say } = context;
+  const { session, change, log } = context;
   await runConcurrently(step.after, step.after.length, (backup) => backUp(context, backup));
   const hosts = (role: "master" | "etcd"): RemoteHost[] =>
     Object.keys(stayingAs(change, role)).map((name) => remoteHostOf(context, name));
@@ -23,13 +23,14 @@ export async function applyDrill(context: StepContext, step: Step<"drill">): Pro
     programs: change.settings.backup.programs,
     opening: { identity: (await session.encryption())?.ownIdentity },
     hosts: { master: hosts("master"), etcd: hosts("etcd") },
-    say,
+    log,
     warn: (text) => session.pages.log.warn(text),
   });
   const drill = drillSummaryOf(report);
-  if (drill.result === "not tried") throw new Refusal(code, drill.says);
-  if (drill.result === "failed") throw new Refusal("drill-failed", `the set ${drill.set} does not boot: ${drill.says}`);
-  session.record.booted(step.host, `the set ${drill.set}: ${drill.says}`);
-  say(drill.says);
+  if (drill.result === "not tried") throw new Refusal(code, drill.message);
+  if (drill.result === "failed")
+    throw new Refusal("drill-failed", `the set ${drill.set} does not boot: ${drill.message}`);
+  session.record.booted(step.host, `the set ${drill.set}: ${drill.message}`);
+  log(drill.message);
   return drill;
 }

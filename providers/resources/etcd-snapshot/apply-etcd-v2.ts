@@ -25,7 +25,7 @@ const v2RestoreCommands = [
 /** Call this before the v3 snapshot, whose database must not be older than the v2 backup. `deadline` is in seconds. */
 export async function takeV2Backup(host: RemoteHost, options: V2BackupOptions, deadline: number): Promise<StoredCopy> {
   const place = backupLocation("etcd-v2", host.name, options);
-  options.say(`${host.name}: backing up etcd's v2 store`);
+  options.log(`${host.name}: backing up etcd's v2 store`);
   const what = `backing up etcd's v2 store as ${place.path}`;
   return discardOnFailure(host, place, async () => {
     const { stdout } = await host.run(v2BackupScript(place, options), { what, deadline });

@@ -31,7 +31,7 @@ export interface TestRestoreOptions {
   /** The number of keys in the live cluster at that revision. */
   keys: number;
   clusterVersion: string;
-  say: (text: string) => void;
+  log: (text: string) => void;
 }
 
 /**
@@ -44,7 +44,7 @@ export async function testRestore(options: TestRestoreOptions): Promise<TestRest
   const binaries = await runner.ask(etcdBinariesScript, { what: "looking for an etcd", deadline: 120 });
   const etcd = chooseEtcd(parseEtcdBinaries(binaries.stdout), options.clusterVersion, runner.name);
   if ("why" in etcd) return handleMissingEtcd(runner, etcd.why);
-  options.say(`restoring the snapshot into a scratch etcd ${etcd.version} on ${runner.name}`);
+  options.log(`restoring the snapshot into a scratch etcd ${etcd.version} on ${runner.name}`);
   const result = await runTestRestore(runner, etcd, options);
   const restored = { ...readRestoreResult(runner, result), where: runner.name };
   requireMatchesLive(runner, options, restored);

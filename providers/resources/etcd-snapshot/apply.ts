@@ -63,12 +63,12 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
   const v2 = options.v2 ? await takeV2Backup(host, options, savingDeadline) : null;
   const takenAt = new Date().toISOString();
   const record = await discardOnFailure(host, place, async (): Promise<SnapshotRecord> => {
-    options.say(`${host.name}: saving etcd's snapshot from ${options.endpoint} (${options.via})`);
+    options.log(`${host.name}: saving etcd's snapshot from ${options.endpoint} (${options.via})`);
     const taken = (await saveSnapshot(host, options, place)) ?? (await saveSnapshotAgain(host, options, place));
     const { revision, keys, liveKeys } = taken;
     requireNoLag(host, options, revision, await queryEndpointStatus(host, options));
     const members = await listSnapshotMembers(host, options);
-    options.say(`${host.name}: revision ${revision} saved, ${megabytes(taken.bytes)}; copying it here`);
+    options.log(`${host.name}: revision ${revision} saved, ${megabytes(taken.bytes)}; copying it here`);
     let rehearsal: TestRestore = { rehearsed: false, why: "not yet" };
     const copy = await fetchBackup(host, options, "etcd-snapshot", place, taken, async (arrival) => {
       await verifySnapshotCopy(host, place.path, arrival);
@@ -79,21 +79,21 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
         sha256: taken.sha256,
         revision,
       };
-      const say = (text: string) => options.say(`${host.name}: ${text}`);
+      const log = (text: string) => options.log(`${host.name}: ${text}`);
       rehearsal = await testRestore({
         ...snapshot,
         on: options.rehearsal,
         keys: liveKeys,
         clusterVersion: version,
-        say,
+        log,
       });
-      say(describeTestRestore(rehearsal));
+      log(describeTestRestore(rehearsal));
       const from = { endpoint: options.endpoint, via: options.via, clusterId, memberId, version, members };
       return { ...from, revision, keys, liveKeys, rehearsal, v2, restore: snapshotRestoreCommands(taken.sha256) };
     });
     return { ...copy, revision, keys, liveKeys, rehearsal, member: host.name, takenAt, v2 };
   });
-  options.say(`${host.name}: ${record.archive} is verified`);
+  options.log(`${host.name}: ${record.archive} is verified`);
   return record;
 }
 
@@ -132,7 +132,7 @@ async function saveSnapshotAgain(
   options: SnapshotOptions,
   place: BackupLocation,
 ): Promise<SavedSnapshot> {
-  options.say(`${host.name}: etcd has compacted the snapshot's revision before its keys were counted; taking it again`);
+  options.log(`${host.name}: etcd has compacted the snapshot's revision before its keys were counted; taking it again`);
   const again = await saveSnapshot(host, options, place);
   if (again !== undefined) return again;
   const seen = "the snapshot's revision was compacted before it could be done, twice";

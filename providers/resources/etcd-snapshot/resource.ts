@@ -74,7 +74,7 @@ export const etcdSnapshot = {
     const { snapshot } = outputs;
     const configs = await withLaterArchives(outputs.configs ?? {}, "etcd-config", probes);
     return {
-      ...(snapshot !== undefined && { snapshot: await probes.orLaterSnapshot(snapshot) }),
+      ...(snapshot !== undefined && { snapshot: await probes.intactOrLaterSnapshot(snapshot) }),
       configs,
       ...notesOfLoss(await findLostConfigs({ ...outputs, configs }, probes)),
     };

@@ -53,8 +53,8 @@ ${etcdQueries}`);
     const options = { what: "asking etcd and the API", deadline: 90 };
     const facts = await queryHost(host, script, options, parseMasterFacts);
     if (!isReachable(facts)) return { seen: facts.unreachable };
-    const { etcd, etcdSeen, readiness: api } = facts;
-    if (hasMember && etcd?.healthy !== true) return { seen: `etcd: ${etcd?.detail ?? etcdSeen}` };
+    const { etcd, etcdOutput, readiness: api } = facts;
+    if (hasMember && etcd?.healthy !== true) return { seen: `etcd: ${etcd?.detail ?? etcdOutput}` };
     return api.ready ? { done: undefined } : { seen: `${api.asked}: ${api.seen}` };
   });
 }

@@ -39,7 +39,7 @@ export function findFlannelProblem(step: Step<"restart-flannel">, world: World, 
   if (facts.flanneld?.active !== true) return "flanneld is not active";
   if (!("readiness" in facts) || !staysAs(step.host, change, "master")) return undefined;
   if (staysAs(step.host, change, "etcd") && facts.etcd?.healthy !== true)
-    return `its etcd is not healthy (${facts.etcd?.detail ?? facts.etcdSeen})`;
+    return `its etcd is not healthy (${facts.etcd?.detail ?? facts.etcdOutput})`;
   return facts.readiness.ready ? undefined : `its API is not ready (${facts.readiness.seen})`;
 }
 

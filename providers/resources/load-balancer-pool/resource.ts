@@ -61,7 +61,11 @@ export const loadBalancerPool = {
     };
   },
   removals: ({ loadBalancers }) =>
-    Object.keys(loadBalancers).map((name) => ({ from: "the cluster", foothold: "server", plan: planBalancer(name) })),
+    Object.keys(loadBalancers).map((name) => ({
+      from: "the cluster",
+      onlyIfListedIn: "server",
+      plan: planBalancer(name),
+    })),
   actions: {
     balance: { apply: editPools, whyUnverified: serversNotUp, changes: "host" },
     "put-back": { apply: (context, { balancer, node }) => putBackInPools(context, balancer, node), changes: "host" },
@@ -69,7 +73,9 @@ export const loadBalancerPool = {
   storedFacts: (world, change, { loadBalancer }, { lines = {} }) => ({
     lines: rememberedLines(world, change, loadBalancer, lines),
   }),
-  sharedFacts: ({ loadBalancer, lines = {} }, learnt) => ({ lines: { ...learnt.lines, [loadBalancer]: lines } }),
+  sharedFacts: ({ loadBalancer, lines = {} }, sharedFacts) => ({
+    lines: { ...sharedFacts.lines, [loadBalancer]: lines },
+  }),
   notes: (world, change, { loadBalancer, lines = {} }) => unrestorableLines(world, change, loadBalancer, lines),
   renewsOutputs: "until a return",
   liveOutputs: (world, _change, { loadBalancer }) => {

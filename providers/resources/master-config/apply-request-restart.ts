@@ -35,7 +35,7 @@ export async function requestRestart(
   { time, manifest }: PreparedRestart,
 ): Promise<RestartRequest> {
   const host = remoteHostOf(context, name);
-  context.say(`${name}: restarting the API`);
+  context.log(`${name}: restarting the API`);
   const obstacle = manifest === undefined ? "it is missing" : await annotateManifest(context, host, manifest, time);
   if (obstacle === undefined) return { method: "new pod", time, remark: "" };
   context.session.pages.found(

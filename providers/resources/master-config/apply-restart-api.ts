@@ -97,7 +97,7 @@ async function restartApi(
     },
     (pauses) => (pauses < 120 ? shortPause : 1),
   );
-  context.say(`${name}: api ready (${readiness})`);
+  context.log(`${name}: api ready (${readiness})`);
 }
 
 const joinClauses = (...parts: readonly string[]): string => parts.filter((part) => part !== "").join("; ");

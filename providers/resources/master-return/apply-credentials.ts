@@ -19,7 +19,7 @@ export async function restoreCredentials(
   step: Pick<Step<"restore-credentials">, "host" | "archive" | "paths">,
   root = "",
 ): Promise<void> {
-  const { session, change, say } = context;
+  const { session, change, log } = context;
   const host = remoteHostOf(context, step.host);
   const backup = await readBackup(step.archive, decryptionOptionsFor(change.settings.backup.identity));
   const archived = await readVerifiedFiles(backup, step.paths, change.settings, maxCredentialBytes);
@@ -39,6 +39,6 @@ export async function restoreCredentials(
   for (const { entry, bytes } of archived.filter(belongsInHome)) {
     const options = { what: `putting back /${escapeControls(entry.path)}`, deadline: 120, stdin: bytes };
     const { stdout } = await host.run(restoreInHomeScript(entry, root), options);
-    if (!/^restored$/m.test(stdout)) say(`${step.host}: ${formatSkippedKubeconfigs([`/${entry.path}`])}`);
+    if (!/^restored$/m.test(stdout)) log(`${step.host}: ${formatSkippedKubeconfigs([`/${entry.path}`])}`);
   }
 }

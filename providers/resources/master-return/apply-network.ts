@@ -67,7 +67,7 @@ export async function awaitNetworkBeforeApi(context: StepContext, sdn: SdnHost):
   const query = kubeletQueryCommand;
   if (await succeeds(context, sdn.name, `${query} || ${query}`, "querying the API as the kubelet does"))
     await awaitNetwork(context, sdn);
-  else context.say(`the kubelet of ${sdn.name} reaches no API yet, so its pod network is checked after its API starts`);
+  else context.log(`the kubelet of ${sdn.name} reaches no API yet, so its pod network is checked after its API starts`);
 }
 
 async function succeeds(context: StepContext, host: string, command: string, what: string): Promise<boolean> {

@@ -65,7 +65,7 @@ export async function restoreNode(context: StepContext, step: Step<"restore-node
   if (step.egress !== undefined) {
     const nodeName = nodeNameOf(step.node, context.change);
     const { patch, taken } = planEgressRestore(nodeName, step.egress, await awaitSubnet(context, step.host, nodeName));
-    for (const ip of taken) context.say(formatTakenIp(ip));
+    for (const ip of taken) context.log(formatTakenIp(ip));
     if (patch !== undefined) await run(patchSubnetArgs(nodeName, patch));
   }
   if (step.isNewMachine) await checkPortsAndDns(context, step.node, step.host);

@@ -15,7 +15,7 @@ import { addressesOf } from "../../formats/roles.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 
-/** Collects `World.forReturn`, and the facts that each empty machine will have once it is restored. Never throws. */
+/** Collects `World.returnFacts`, and the facts that each empty machine will have once it is restored. Never throws. */
 export async function collectReturnFacts(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   if (!hasOperation(change, "return")) return {};
   const isDue = (name: string): boolean => !isNodeRestored(name, world, change);
@@ -38,7 +38,7 @@ export async function collectReturnFacts(session: FactSource, world: World, chan
   ]);
   return {
     hosts: { ...world.hosts, ...mapValues(machines, ({ facts }) => facts) },
-    forReturn: {
+    returnFacts: {
       kept,
       credentials: mapValues(credentials, (missing) => missing),
       archives: mapValues(machines, ({ archive }) => archive),

@@ -56,13 +56,13 @@ const shellSafeItem = /^[\w.*:/[\]-]+$/;
 /** Returns the NO_PROXY items that all remaining masters have, except those the peer had when this master retired. */
 function gainedNoProxyItems(key: string, { name, peer, world, change }: OwnLists): string[] {
   // Kept copies are read only on remaining hosts, so this filter excludes the other returning masters.
-  const remaining = stayingMasters(change).filter((master) => master === peer || world.forReturn?.kept[master]);
+  const remaining = stayingMasters(change).filter((master) => master === peer || world.returnFacts?.kept[master]);
   const [first = [], ...others] = remaining.map((master) =>
     noProxyList(requireMasterFacts(world, master).files.masterEnv?.text ?? "", key),
   );
   const identity = identityOf(name, change);
   // Files restored from an archive may be older than every kept copy, so the copies are ignored in that case.
-  const copies = world.forReturn?.archives?.[name] ? [] : keptTextsOf(peer, masterPaths.masterEnv, world);
+  const copies = world.returnFacts?.archives?.[name] ? [] : keptTextsOf(peer, masterPaths.masterEnv, world);
   const atRetirement = copies
     .map((copy) => undefinedIfRefused(() => noProxyList(copy, key)) ?? [])
     .find((items) => items.some((item) => isAddressOf(identity, item)));

@@ -18,7 +18,7 @@ export const masterReturn = {
   name: "return",
   outputs: ["afterwards"],
   list: "masters",
-  extraFacts: ["forReturn", "hostsRestore", "returnEgress"],
+  extraFacts: ["returnFacts", "hostsRestore", "returnEgress"],
   plan: planReturn,
   summarize: summarizeReturn,
   actions: {

@@ -41,7 +41,7 @@ export async function scaleWorkload(context: StepContext, step: Step<"scale">): 
     podsOfWorkload(pods).filter(({ node }) => node !== "" && !leaving.includes(node)).length,
   );
   if (to >= from) {
-    context.say(`${name} is not scaled: each of its pods has found a host`);
+    context.log(`${name} is not scaled: each of its pods has found a host`);
     return;
   }
   await requireChangeAllowed(context);
@@ -68,7 +68,7 @@ export async function endBlockedDrains(
   const uncordonMessages: string[] = [];
   for (const step of steps)
     if (step.do === "drain-node" && step.uncordon && failed.has(step.node))
-      uncordonMessages.push((await makeSchedulable(context, step.node, true)).says);
+      uncordonMessages.push((await makeSchedulable(context, step.node, true)).message);
   const names = (items: readonly string[]): string => truncatedList(items, 8);
   return [
     `${drained.length} of ${pluralize(all.length, "node")} drained${drained.length === 0 ? "" : `: ${names(drained)}`}; not drained: ${names(blocked)}.`,

@@ -15,10 +15,10 @@ import { messageOf } from "../../formats/text/refusal.ts";
 import { uncordonNode } from "./apply-cordon.ts";
 import type { DrainRollback } from "./plan.ts";
 
-/** The result of one rollback action. `says` is the message for the user. */
+/** The result of one rollback action. */
 interface RollbackOutcome {
   readonly done: boolean;
-  readonly says: string;
+  readonly message: string;
 }
 
 /** Rolls back what it can after `node`'s drain was blocked. The messages report only verified successes. */
@@ -33,7 +33,7 @@ export async function returnToService(context: StepContext, node: string, back: 
   const hostList = names.join(", ");
   const first = outcomes.every(({ done }) => done) ? "" : "put back by hand what is not back, then ";
   return [
-    ...outcomes.map(({ says }) => says),
+    ...outcomes.map(({ message }) => message),
     `To go on: remove what blocks and run \`pulumi up\` again, which takes ${hostList} out anew. To keep ${hostList}: ${first}put the line back into openshift-masters:masters and run \`pulumi up\`.`,
   ];
 }
@@ -48,10 +48,10 @@ async function returnToBalancer(
   const asStaying: Change = withLeaving(withStaying(change, { ...stayingHosts(change), ...asMasters(back.hosts) }), {});
   try {
     session.forget();
-    const { world } = await session.look(asStaying);
+    const { world } = await session.collectFacts(asStaying);
     const { step, missing } = planBalancerReturn(world, asStaying, balancer, back.knownLines[balancer] ?? {}, names);
     if (step !== undefined) {
-      context.say(`${balancer}: ${step.title}`);
+      context.log(`${balancer}: ${step.title}`);
       await requireChangeAllowed(context);
       await editPools({ ...context, change: asStaying }, step);
     }
@@ -61,14 +61,14 @@ async function returnToBalancer(
       if (reason !== undefined)
         return {
           done: false,
-          says: `${balancer}: ${name} is NOT put back: ${reason}. It stays out of its pools; put its lines back by hand.`,
+          message: `${balancer}: ${name} is NOT put back: ${reason}. It stays out of its pools; put its lines back by hand.`,
         };
       const state = step === undefined ? "has its lines there" : `is back in its pools, ${how}`;
-      return { done: true, says: `${balancer}: ${name} ${state}.` };
+      return { done: true, message: `${balancer}: ${name} ${state}.` };
     });
   } catch (error) {
-    const says = `${balancer}: NOT put back: ${messageOf(error)}\nLook at it: ${names.join(", ")} may be out of its pools.`;
-    return [{ done: false, says }];
+    const message = `${balancer}: NOT put back: ${messageOf(error)}\nLook at it: ${names.join(", ")} may be out of its pools.`;
+    return [{ done: false, message }];
   }
 }
 
@@ -77,30 +77,33 @@ async function startControllers(context: StepContext, host: string): Promise<Rol
     await requireChangeAllowed(context);
     await moveManifestBack(context, host, controllersPod.manifest);
     await waitForPort(context, host, controllersPod.port, "open");
-    return { done: true, says: `${host} runs its controllers again.` };
+    return { done: true, message: `${host} runs its controllers again.` };
   } catch (error) {
     const manualFix = `move ${controllersPod.manifest} from ${masterPaths.disabled} back to ${masterPaths.pods}`;
     return {
       done: false,
-      says: `${host} does NOT run its controllers again: ${messageOf(error)}. There, ${manualFix}.`,
+      message: `${host} does NOT run its controllers again: ${messageOf(error)}. There, ${manualFix}.`,
     };
   }
 }
 
 const commandOutcome = (balancer: string, names: readonly string[]): RollbackOutcome => ({
   done: false,
-  says: `${balancer}: not put back: your own command was told a pool without ${names.join(", ")}; put that back there yourself.`,
+  message: `${balancer}: not put back: your own command was told a pool without ${names.join(", ")}; put that back there yourself.`,
 });
 
 export async function makeSchedulable(context: StepContext, node: string, wanted: boolean): Promise<RollbackOutcome> {
   const manualFix = `\`${uncordonCommand(nodeNameOf(node, context.change))}\``;
   if (!wanted)
-    return { done: false, says: `${node} stays unschedulable, as it was before this run (${manualFix} changes that).` };
+    return {
+      done: false,
+      message: `${node} stays unschedulable, as it was before this run (${manualFix} changes that).`,
+    };
   try {
     await requireChangeAllowed(context);
     await uncordonNode(context, stayingMasters(context.change)[0] ?? "", node);
-    return { done: true, says: `${node} is schedulable again.` };
+    return { done: true, message: `${node} is schedulable again.` };
   } catch (error) {
-    return { done: false, says: `${node} is NOT schedulable again: ${messageOf(error)}. Run ${manualFix}.` };
+    return { done: false, message: `${node} is NOT schedulable again: ${messageOf(error)}. Run ${manualFix}.` };
   }
 }

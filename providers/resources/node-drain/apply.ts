@@ -44,7 +44,7 @@ export async function deleteFinishedPods(
         { what: `deleting finished pods of ${node}`, deadline: 90, ok: "any" },
       );
       if (code !== 0)
-        context.say(`deleting finished pods ended with ${code}: ${escapeControls(lastLines(stdout, 2).join(" / "))}`);
+        context.log(`deleting finished pods ended with ${code}: ${escapeControls(lastLines(stdout, 2).join(" / "))}`);
     }
   }
   const uids = new Set(pods.map(({ uid }) => uid));
@@ -53,7 +53,7 @@ export async function deleteFinishedPods(
     return left.length === 0 ? { done: true } : { seen: firstFew(left.map(namespacedName)) };
   }).catch(async (error: unknown) => {
     await requireChangeAllowed(context);
-    context.say(`${messageOf(error)}; the drain is tried all the same`);
+    context.log(`${messageOf(error)}; the drain is tried all the same`);
   });
 }
 
@@ -92,7 +92,7 @@ async function attemptDrain(context: StepContext, step: DrainStep): Promise<Remo
     const [lost] = unknownOutcomes(error);
     if (lost === undefined) throw error;
     await requireChangeAllowed(context);
-    context.say(`the answer to the drain was lost (${lost.message}); asking what is left on ${step.node}`);
+    context.log(`the answer to the drain was lost (${lost.message}); asking what is left on ${step.node}`);
     return lost;
   }
 }
@@ -129,7 +129,7 @@ async function runDrain(context: StepContext, step: DrainStep): Promise<CommandR
       const left = await Promise.race([ended, describePodsLeft(context, step)]);
       const elapsed = Math.round((reportedAt - started) / 1000);
       if (left !== "ended")
-        context.say(`draining ${node}: ${elapsed} s so far, at most ${timeout}; still there: ${left}`);
+        context.log(`draining ${node}: ${elapsed} s so far, at most ${timeout}; still there: ${left}`);
     }
   } finally {
     // Closing the command's standard input stops a drain that is still running.
@@ -174,7 +174,7 @@ async function describeBlockedDrain(
 /** With `drain.blocked: leave`, describes the host's current state, how to continue, and how to roll back manually. */
 async function describeManualRollback({ session, change }: StepContext, node: string): Promise<string[]> {
   session.forget();
-  const { world } = await session.look(change);
+  const { world } = await session.collectFacts(change);
   const status = nodeServiceStatus(world, change, node);
   const statusText = describeNodeStatus(status);
   const lines = status.out.filter((balancer) => balancer in world.balancers);

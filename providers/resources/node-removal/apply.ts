@@ -12,7 +12,7 @@ import { withBackgroundTasks } from "../../remote/machine/concurrently.ts";
 
 /** The etcd member must be removed before the Node, because a missing Node counts as a finished retirement. */
 async function requireMemberGone({ session, change }: StepContext, node: string): Promise<void> {
-  const { world } = await session.look(change);
+  const { world } = await session.collectFacts(change);
   const view = stayingEtcd(world, change);
   if (view === undefined)
     throw new Error(`the Node ${node} is not deleted: no master that stays could say whether it is a member of etcd`);

@@ -41,7 +41,7 @@ export async function collectDecisionFacts(
   const logIns = { ...mapValues(nodes, (_address, name) => ledger.hosts[name]?.node?.logIn), ...loginsOf(change) };
   const extraFacts = isFirstRun ? (["undeclared"] as const) : maybeNotJoined.size > 0 ? (["allNodes"] as const) : [];
   const wanted = withLogIns(withRejoining(withStaying(change, ordered), joins), logIns);
-  const { world, change: survey } = await session.look(wanted, new Set(Object.keys(begun)), extraFacts);
+  const { world, change: survey } = await session.collectFacts(wanted, new Set(Object.keys(begun)), extraFacts);
 
   // If a node has no Node object, only its machine id can show whether the address still belongs to that node.
   const index = nodeIndexOf(world);

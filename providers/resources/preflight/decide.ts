@@ -59,7 +59,7 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
     world,
     change: declared(noneOpen),
     isFirstRun: context.isFirstRun,
-    hasSilentHosts: hasUnreachableHosts(world, survey),
+    hasUnreachableHosts: hasUnreachableHosts(world, survey),
     newId,
   };
 
@@ -100,6 +100,6 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
     over: retirements.over,
     presentNodes: nodes.present,
     knewNodes: Object.keys(fieldOf(stored, "node")).length > 0,
-    hasSilentHosts: surveyed.hasSilentHosts,
+    hasUnreachableHosts: surveyed.hasUnreachableHosts,
   };
 }

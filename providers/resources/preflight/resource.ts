@@ -52,7 +52,7 @@ export const preflight = {
     "survey",
     "ansible",
     "git",
-    "forReturn",
+    "returnFacts",
     "profiles",
   ],
   plan: () => [],
@@ -67,10 +67,10 @@ export const preflight = {
       redeclared.length > 0
         ? redeclared
         : [...refuseWrongReturnHost(world, change), ...refuseEmptyMachines(world, change, before)];
-    if (first.length > 0) return { refusals: first, passing: [], notes: [] };
+    if (first.length > 0) return { refusals: first, transient: [], notes: [] };
     const resumed = resumedRetirements(stored);
     const result = runPreflightChecks(world, change, before, fieldOf(ledger, "identity"), acknowledged, resumed);
-    const isRefused = result.refusals.length + result.passing.length > 0;
+    const isRefused = result.refusals.length + result.transient.length > 0;
     return isRefused ? { ...result, refusals: [...unclear, ...result.refusals] } : result;
   },
   recordObserved: (world, change, { ledger, stored, acknowledged }) => {

@@ -77,7 +77,7 @@ export function runPreflightChecks(
   resumed: readonly string[] = [],
 ): PreflightResult {
   const cause = refuseAllUnreachable(world, change);
-  if (cause !== undefined) return { refusals: [cause], passing: [], notes: [] };
+  if (cause !== undefined) return { refusals: [cause], transient: [], notes: [] };
   const unknown = refuseUnknownAddresses(world, change);
   const wrongHosts = [
     // A mistyped address is reported together with the other changes to the list of masters.
@@ -90,7 +90,7 @@ export function runPreflightChecks(
     ...refuseEtcdElsewhere(world, change),
     ...refuseOcOnLeavingMaster(world, change),
   ];
-  if (wrongHosts.length > 0) return { refusals: wrongHosts, passing: [], notes: [] };
+  if (wrongHosts.length > 0) return { refusals: wrongHosts, transient: [], notes: [] };
   const checks: PreflightCheck[] = [
     checkListChange,
     checkStayingHosts,
@@ -140,12 +140,12 @@ export function runPreflightChecks(
   results.push(runCheck("checkDependents", () => checkDependents(world, withLeavingNodes(change), resumed)));
   results.push(runCheck("sameHosts", () => checkChangedHosts(world, change, { known, before, acknowledged })));
   const all = mergeCheckResults(results);
-  const [refusals, passing] = [dedupeRefusals(all.refusals), dedupeRefusals(all.passing)];
+  const [refusals, transient] = [dedupeRefusals(all.refusals), dedupeRefusals(all.transient)];
   const isTemporary = isElectingLeader(world, change);
   return {
     ...all,
     refusals: isTemporary ? [] : refusals,
-    passing: isTemporary ? [...refusals, ...passing] : passing,
+    transient: isTemporary ? [...refusals, ...transient] : transient,
     notes: [...new Set(all.notes)],
   };
 }

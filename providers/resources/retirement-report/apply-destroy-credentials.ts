@@ -31,12 +31,12 @@ export async function destroyCredentials(
   { host: name }: Pick<Step<"destroy-credentials">, "host">,
   root = "",
 ): Promise<void> {
-  const { session, change, say } = context;
+  const { session, change, log } = context;
   const table = destroyableCredentials(name, change.settings.backup.directory, retiredAs(name, change));
   const host = remoteHostOf(context, name);
   const found = await probeDestroyableFiles(host, table, root);
   if (found.length === 0) {
-    say(`${name}: none of the credentials that may be destroyed is there`);
+    log(`${name}: none of the credentials that may be destroyed is there`);
     return;
   }
   const machine = await checkPermission(context, name);
@@ -60,18 +60,18 @@ export async function destroyCredentials(
   const stillPresent = new Set((await probeDestroyableFiles(host, table, root)).map(({ path }) => path));
   const left = archived.filter(({ path }) => stillPresent.has(path));
   if (left.length > 0) throw new Error(describeRemainingFiles(name, left, errors));
-  say(`${name}: ${archived.length} files with credentials are destroyed; the archives in ${folder} hold them`);
+  log(`${name}: ${archived.length} files with credentials are destroyed; the archives in ${folder} hold them`);
   const unsaved = found.filter((file) => !archived.includes(file)).map(({ path }) => path);
-  if (unsaved.length > 0) say(`${name}: left there, since no archive holds them: ${truncatedList(unsaved, 12)}`);
+  if (unsaved.length > 0) log(`${name}: left there, since no archive holds them: ${truncatedList(unsaved, 12)}`);
 }
 
 /** Returns the host's machine id. @throws Refusal if its credentials must not be destroyed */
-async function checkPermission({ session, learnt, change: wanted }: StepContext, name: string): Promise<string> {
+async function checkPermission({ session, sharedFacts, change: wanted }: StepContext, name: string): Promise<string> {
   session.forget();
-  const { world, change } = await session.look(wanted);
+  const { world, change } = await session.collectFacts(wanted);
   const localMachineId = await readOwnMachineId();
-  const reason = findReasonNotToDestroy(name, { world, change, known: learnt.known, here: localMachineId });
-  const machine = learnt.known[name]?.machine;
+  const reason = findReasonNotToDestroy(name, { world, change, known: sharedFacts.known, here: localMachineId });
+  const machine = sharedFacts.known[name]?.machine;
   if (reason !== undefined || machine === undefined)
     throw credentialsKept(name, reason ?? "its machine id is not known");
   return machine;

@@ -32,7 +32,7 @@ export async function reportRetirement(context: StepContext, step: Step<"report"
     dependents: ownValue(recordedDependents(context.change), step.host),
     destroyed: step.destroyed === true,
   });
-  for (const line of renderReport(step.host, record)) context.say(line);
+  for (const line of renderReport(step.host, record)) context.log(line);
   return record;
 }
 
@@ -40,13 +40,13 @@ export async function reportRetirement(context: StepContext, step: Step<"report"
 const pollIntervalSeconds = (pauses: number): number => (pauses < 6 ? 1.5 : 4);
 
 export async function verifyCluster(context: StepContext, step: Step<"prove-cluster">): Promise<ClusterVerification> {
-  const { learnt, change } = context;
+  const { sharedFacts, change } = context;
   const names = new Map(
     Object.entries(hostNamesOf(change)).flatMap(([name, { node }]) => (node ? [[node, name]] : [])),
   );
   const masters = stayingMasters(change);
   const started = Date.now();
-  let [progress, queries] = [{ ...noProgress, first: learnt.heard }, 0];
+  let [progress, queries] = [{ ...noProgress, first: sharedFacts.lastHeard }, 0];
   const troubles = await pollUntilDone(
     context,
     "the cluster goes on as before",
@@ -58,7 +58,7 @@ export async function verifyCluster(context: StepContext, step: Step<"prove-clus
       const elapsed = now - started / 1000;
       progress = updateProgress(progress, facts, now);
       const current: Regression[] = findRegressions(facts, progress, now, {
-        before: learnt.before,
+        before: sharedFacts.before,
         leaving: Object.keys(leavingAs(withLeavingNodes(change), "node")),
         declared: (node) => names.get(node) ?? node,
         since: step.since,
@@ -66,12 +66,12 @@ export async function verifyCluster(context: StepContext, step: Step<"prove-clus
       });
       // Finish just before `pollUntilDone` would time out, because problems are reported here and do not fail the run.
       return elapsed >= maxVerifySeconds - 1 || !current.some(({ passes }) => passes)
-        ? { done: current.map(({ says }) => says) }
-        : { seen: current.map(({ says }) => says).join("; ") };
+        ? { done: current.map(({ message }) => message) }
+        : { seen: current.map(({ message }) => message).join("; ") };
     },
     pollIntervalSeconds,
   );
-  for (const line of troubles) context.say(line);
-  if (troubles.length === 0) context.say("every Node is Ready, the controllers are led, and no moved pod waits");
+  for (const line of troubles) context.log(line);
+  if (troubles.length === 0) context.log("every Node is Ready, the controllers are led, and no moved pod waits");
   return { troubles };
 }

@@ -7,7 +7,7 @@ import { groupBy } from "../../formats/collections.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 
 export interface Regression {
-  readonly says: string;
+  readonly message: string;
   /** True if the problem may be temporary, so the verification keeps waiting. */
   readonly passes: boolean;
 }
@@ -26,7 +26,7 @@ export const updateProgress = (
   { nodes, leases: current }: VerificationFacts,
   at: number,
 ): VerifyProgress => ({
-  first: { ...Object.fromEntries(nodes.map(({ name, heard }) => [name, heard])), ...first },
+  first: { ...Object.fromEntries(nodes.map(({ name, lastHeard }) => [name, lastHeard])), ...first },
   leases: watchLeases(leases, current, at),
 });
 
@@ -63,10 +63,13 @@ export function findRegressions(
   const more = all.slice(maxSentences);
   return more.length === 0
     ? all
-    : [...all.slice(0, maxSentences), { says: `and ${more.length} more`, passes: more.some(({ passes }) => passes) }];
+    : [
+        ...all.slice(0, maxSentences),
+        { message: `and ${more.length} more`, passes: more.some(({ passes }) => passes) },
+      ];
 }
 
-const transientRegression = (says: string): Regression => ({ says, passes: true });
+const transientRegression = (message: string): Regression => ({ message, passes: true });
 
 function nodeRegressions(
   nodes: readonly NodeHeartbeat[],
@@ -76,12 +79,14 @@ function nodeRegressions(
   const { before, leaving, declared, since } = known;
   const wasReady = before.nodes ?? {};
   const staying = nodes
-    .map((node) => ({ ...node, name: declared(node.name), first: first[node.name] ?? node.heard }))
+    .map((node) => ({ ...node, name: declared(node.name), first: first[node.name] ?? node.lastHeard }))
     .filter(({ name }) => !leaving.includes(name));
   const existing = new Set(staying.map(({ name }) => name));
   const gone = Object.keys(wasReady).filter((name) => wasReady[name] && !existing.has(name) && !leaving.includes(name));
   const hasHeartbeat = (node: (typeof staying)[number]): boolean =>
-    node.heard === 0 || node.heard > node.first || (since > 0 && node.heard > (since + maxClockSkew) * 1000);
+    node.lastHeard === 0 ||
+    node.lastHeard > node.first ||
+    (since > 0 && node.lastHeard > (since + maxClockSkew) * 1000);
   const down = staying.filter(({ ready }) => !ready);
   const old = down.filter(({ name }) => wasReady[name] === false);
   const why = ({ message }: NodeHeartbeat): string => (message === "" ? "it gives no reason" : message);
@@ -94,7 +99,7 @@ function nodeRegressions(
     ...describeByReason(
       old,
       (names, isSingle) => ({
-        says: `${names} ${isSingle ? "was" : "were"} NotReady before this run, and still ${isSingle ? "is" : "are"}: `,
+        message: `${names} ${isSingle ? "was" : "were"} NotReady before this run, and still ${isSingle ? "is" : "are"}: `,
         passes: false,
       }),
       why,
@@ -121,7 +126,7 @@ function podRegressions(pending: readonly PendingPod[], { before, leaving, elaps
   return describeByReason(
     replacements.map((pod) => ({ ...pod, name: escapeControls(`${pod.namespace}/${pod.name}`) })),
     (names, isSingle, { placed, reason }) => ({
-      says: `${names}, in place of ${isSingle ? "a pod" : "pods"} that the drain moved, ${isSingle ? "is" : "are"} Pending: `,
+      message: `${names}, in place of ${isSingle ? "a pod" : "pods"} that the drain moved, ${isSingle ? "is" : "are"} Pending: `,
       passes: placed || reason === "" || elapsed < secondsToReschedule,
     }),
     ({ reason }) => (reason === "" ? "nobody says why" : reason),
@@ -136,7 +141,7 @@ function describeByReason<T extends { readonly name: string }>(
 ): Regression[] {
   return [...groupBy(items, reason)].map(([why, group]) => {
     const names = group.map(({ name }) => name);
-    const { says, passes } = head(truncatedList(names, maxNames), group.length === 1, group[0]);
-    return { says: `${says}${why}`, passes };
+    const { message, passes } = head(truncatedList(names, maxNames), group.length === 1, group[0]);
+    return { message: `${message}${why}`, passes };
   });
 }

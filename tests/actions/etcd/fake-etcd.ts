@@ -216,8 +216,8 @@ export class FakeEtcd {
       driver: sshDriver,
       forget: () => undefined,
       step: (work: () => Promise<unknown>) => work(),
-      permit: () => (this.dead ? Promise.reject(new Error("pulumi is gone")) : Promise.resolve()),
-      look: (asked: Change) => Promise.resolve({ world: this.world, change: asked }),
+      requirePermission: () => (this.dead ? Promise.reject(new Error("pulumi is gone")) : Promise.resolve()),
+      collectFacts: (asked: Change) => Promise.resolve({ world: this.world, change: asked }),
       hosts: () => Promise.resolve(this.world.hosts),
       host: (name: string, address: string) => {
         const run = (script: string, options: CommandOptions) =>
@@ -228,8 +228,8 @@ export class FakeEtcd {
     return {
       session: session as unknown as StepContext["session"],
       change: this.change,
-      learnt: noSharedFacts,
-      say: (text) => this.said.push(text),
+      sharedFacts: noSharedFacts,
+      log: (text) => this.said.push(text),
     };
   }
 

@@ -215,18 +215,18 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
   ],
 ];
 describe("etcd's health", () => {
-  for (const [what, state, refusals, passing, notes] of cases)
+  for (const [what, state, refusals, transient, notes] of cases)
     it(what, () => {
       const found = withRefusalMessages(etcdHealth(state, change, undefined));
       assertMessages(found.refusals, refusals);
-      assertMessages(found.passing, passing);
+      assertMessages(found.transient, transient);
       assertMessages(found.notes, notes);
       // Each of these is also a reason not to remove a member now, and Preflight reports each once.
-      assertMessages(refusalTexts(checkedRefusals(etcdRefusals(state, change))), [...refusals, ...passing]);
+      assertMessages(refusalTexts(checkedRefusals(etcdRefusals(state, change))), [...refusals, ...transient]);
       const result = judge(state, change, mastersOf(4));
-      for (const message of [...(found.refusals ?? []), ...(found.passing ?? []), ...(found.notes ?? [])])
+      for (const message of [...(found.refusals ?? []), ...(found.transient ?? []), ...(found.notes ?? [])])
         assert.equal(
-          [...result.refusals, ...result.passing, ...result.notes].filter((each) => each === message).length,
+          [...result.refusals, ...result.transient, ...result.notes].filter((each) => each === message).length,
           1,
         );
     });
@@ -246,7 +246,7 @@ describe("etcd's health", () => {
   for (const [what, state, of] of idle)
     it(`refuses nothing, but reports the certificate, if ${what}`, () => {
       const found = withRefusalMessages(etcdHealth(state, of, undefined));
-      assert.deepEqual([found.refusals ?? [], found.passing ?? []], [[], []]);
+      assert.deepEqual([found.refusals ?? [], found.transient ?? []], [[], []]);
       assertMessages(found.notes, [/^master-1\.example\.com: \/etc\/etcd\/peer\.crt expired on/]);
       assert.deepEqual(etcdRefusals(state, of), []);
     });

@@ -24,8 +24,12 @@ class FakeHaproxies {
   answers: (name: string, what: string) => Promise<number> = () => Promise.resolve(0);
 
   takeOut(meanwhile?: () => Promise<void>): Promise<void> {
-    const session = { run: "run", permit: () => Promise.resolve(), host: (name: string) => this.#host(name) };
-    const context = { session, change, learnt: noSharedFacts, say: () => undefined } as unknown as StepContext;
+    const session = {
+      run: "run",
+      requirePermission: () => Promise.resolve(),
+      host: (name: string) => this.#host(name),
+    };
+    const context = { session, change, sharedFacts: noSharedFacts, log: () => undefined } as unknown as StepContext;
     return takeOutOfPools(context, [lb0, lb1], identityOf(master(0), change), meanwhile);
   }
   #host(name: string): object {

@@ -53,16 +53,16 @@ class RecordingBalancer {
   /** The number of connections to lose before a drain responds. */
   lost = 0;
   dead = false;
-  permit(): Promise<void> {
+  requirePermission(): Promise<void> {
     return this.dead ? Promise.reject(new Error("pulumi is gone")) : Promise.resolve();
   }
   get context(): StepContext {
-    const session = { run: "run", host: () => this, permit: () => this.permit() };
+    const session = { run: "run", host: () => this, requirePermission: () => this.requirePermission() };
     return {
       session: session as unknown as StepContext["session"],
       change,
-      learnt: noSharedFacts,
-      say: () => undefined,
+      sharedFacts: noSharedFacts,
+      log: () => undefined,
     };
   }
 }

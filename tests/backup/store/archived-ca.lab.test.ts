@@ -245,7 +245,7 @@ const context = (identity?: string): StepContext =>
       ),
       settings: { backup: { identity }, loadBalancers: {}, nodes: {}, inventory: {} },
     },
-    say: (text: string) => lines.push(text),
+    log: (text: string) => lines.push(text),
   }) as unknown as StepContext;
 
 /** Builds a handover step from the newest archive, or from a host's own folder if `from` is given. */

@@ -44,13 +44,13 @@ class FakeSession extends SharedFactsHolder {
   forget(): void {
     // This fake has no cache.
   }
-  permit(): Promise<void> {
+  requirePermission(): Promise<void> {
     return Promise.resolve();
   }
   step<T>(work: () => Promise<T>): Promise<T> {
     return work();
   }
-  async look(change: Change): Promise<{ world: World; change: Change }> {
+  async collectFacts(change: Change): Promise<{ world: World; change: Change }> {
     return { world: { ...this.world, ...(await collectLeftovers(this.session, this.world, change)) }, change };
   }
   host(name: string) {

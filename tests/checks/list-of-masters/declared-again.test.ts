@@ -33,7 +33,7 @@ const decided = (known: object): Decision => ({
 const refusalsFor = (world: World, known: object) =>
   withRefusalMessages(preflight.checkChange(world, change, mastersOf(3), decided(known))).refusals;
 
-const noEtcd = { etcd: undefined, etcdSeen: "nothing listens on port 2379" };
+const noEtcd = { etcd: undefined, etcdOutput: "nothing listens on port 2379" };
 const worlds: [string, World][] = [
   [
     "it is as its retirement left it",

@@ -32,7 +32,7 @@ const retiredWorld: World = {
       listeners: [],
       nodeService: undefined,
       etcd: undefined,
-      etcdSeen: "nothing listens on port 2379",
+      etcdOutput: "nothing listens on port 2379",
     },
   },
 };
@@ -47,8 +47,8 @@ describe("a master that was retired after the state was written", () => {
     );
   });
   it("only gets a note if it is unreachable and nothing refers to it", () => {
-    const { refusals, passing, notes } = judge(unreachable(retiredWorld, m3), change, four);
-    assert.deepEqual([refusals, passing], [[], []]);
+    const { refusals, transient, notes } = judge(unreachable(retiredWorld, m3), change, four);
+    assert.deepEqual([refusals, transient], [[], []]);
     assert.ok(
       notes.includes(
         `${m3} leaves, cannot be reached (${m3}: Timed out while waiting for handshake), and nothing in the cluster names it any more: it was retired already, after this state was written`,

@@ -171,7 +171,7 @@ describe("a different host at a known address", () => {
     const state = withEtcd(world, ({ members }) => ({ members: members.filter(({ id }) => id !== memberIdOf(3)) }));
     assert.deepEqual(checkChangedHosts(state, change, lastUpWith(known)), {
       refusals: [],
-      passing: [],
+      transient: [],
       notes: [],
       left: [],
     });

@@ -99,8 +99,8 @@ it("reads heartbeats and Pending pods", async () => {
   const pending = { namespace: "demo", owner: "", controller: "", placed: false };
   assert.deepEqual(parseVerificationFacts(await run(verificationProbe())), {
     nodes: [
-      { name: "m1", ready: true, heard: Date.parse(heartbeatTime), message: "a|b & c=d" },
-      { name: "n1", ready: false, heard: 0, message: "" },
+      { name: "m1", ready: true, lastHeard: Date.parse(heartbeatTime), message: "a|b & c=d" },
+      { name: "n1", ready: false, lastHeard: 0, message: "" },
     ],
     leases: {
       "openshift-master-controllers": { holder: "m1", renewed: heartbeatTime },
@@ -119,7 +119,7 @@ it("reads Lease objects, if the cluster has that API", async () => {
   const { nodes, leases } = parseVerificationFacts(
     await run(verificationProbe(), [...clusterObjects, ...leaseObjects]),
   );
-  assert.equal(nodes[0]?.heard, Date.parse(renewTime));
+  assert.equal(nodes[0]?.lastHeard, Date.parse(renewTime));
   assert.deepEqual(leases["kube-scheduler"], { holder: "m3", renewed: renewTime });
 });
 

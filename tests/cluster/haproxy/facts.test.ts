@@ -33,7 +33,7 @@ describe("the configuration files", () => {
       facts.config.files.map(({ text }) => text),
       ["# /etc/haproxy/global.cfg\n", `# ${declared}\n`],
     );
-    assert.equal(facts.filesSeen, "");
+    assert.equal(facts.filesOutput, "");
   });
   it("keep their order if there are more than nine", () => {
     const many = Array.from({ length: 12 }, (_, n) => `/etc/haproxy/conf.d/${String(n).padStart(2, "0")}.cfg`);
@@ -52,25 +52,25 @@ describe("the configuration files", () => {
   });
   it("are not inside a declared folder whose name is only a prefix", () => {
     const parts = { configured: "/etc/haproxy/conf\n", ...file(1, "/etc/haproxy/conf.d/10-api.cfg") };
-    const { config, filesSeen } = factsWith(parts, "/etc/haproxy/conf");
-    assert.deepEqual([config.files, filesSeen], [[], "haproxy there reads /etc/haproxy/conf.d/10-api.cfg instead"]);
+    const { config, filesOutput } = factsWith(parts, "/etc/haproxy/conf");
+    assert.deepEqual([config.files, filesOutput], [[], "haproxy there reads /etc/haproxy/conf.d/10-api.cfg instead"]);
   });
   it("may be the target of a declared link, and are shown by haproxy's path", () => {
     const facts = factsWith({ configured: "/srv/lb.cfg\n", ...file(1, "/run/lb.cfg", "a\n", "/srv/lb.cfg") });
     assert.deepEqual(pathsOf(facts), ["/run/lb.cfg"]);
   });
   it("are reported if they are not the declared file", () => {
-    const { config, filesSeen } = factsWith({ ...file(1, "/opt/a.cfg"), ...file(2, "/opt/b\x1b.cfg") });
-    assert.deepEqual([config.files, filesSeen], [[], "haproxy there reads /opt/a.cfg and /opt/b\\x1b.cfg instead"]);
+    const { config, filesOutput } = factsWith({ ...file(1, "/opt/a.cfg"), ...file(2, "/opt/b\x1b.cfg") });
+    assert.deepEqual([config.files, filesOutput], [[], "haproxy there reads /opt/a.cfg and /opt/b\\x1b.cfg instead"]);
   });
   it("do not match a declared path that does not exist", () => {
-    const { config, filesSeen } = factsWith({ configured: "", ...file(1, "/opt/a.cfg") }, "/nowhere/haproxy.cfg");
-    assert.deepEqual([config.files, filesSeen], [[], "haproxy there reads /opt/a.cfg instead"]);
+    const { config, filesOutput } = factsWith({ configured: "", ...file(1, "/opt/a.cfg") }, "/nowhere/haproxy.cfg");
+    assert.deepEqual([config.files, filesOutput], [[], "haproxy there reads /opt/a.cfg instead"]);
   });
   for (const state of ["absent", "large", "unreadable"])
     it(`are not edited if one of them is ${state}, which is reported`, () => {
-      const { config, filesSeen } = factsWith({ ...file(1, declared), ...file(2, "/etc/haproxy/b.cfg", { state }) });
-      assert.deepEqual([config.files, filesSeen], [[], `/etc/haproxy/b.cfg: ${state}`]);
+      const { config, filesOutput } = factsWith({ ...file(1, declared), ...file(2, "/etc/haproxy/b.cfg", { state }) });
+      assert.deepEqual([config.files, filesOutput], [[], `/etc/haproxy/b.cfg: ${state}`]);
     });
   it("are listed by Preflight if they are not the declared file", () => {
     const { world, change } = removalPlanOf(4, [3]);

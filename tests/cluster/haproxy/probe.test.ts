@@ -203,7 +203,7 @@ describe("the binary", () => {
     startHaproxy(["-f", "a.cfg"]);
     const { facts } = await probeBalancer({ config: host.at("a.cfg") });
     assert.deepEqual([facts.valid, facts.version], [false, "1.5.18"]);
-    assert.match(facts.validSeen, /\[ALERT\] bad$/);
+    assert.match(facts.checkOutput, /\[ALERT\] bad$/);
   });
 });
 
@@ -247,7 +247,7 @@ describe("the configuration files", () => {
     startHaproxy(["-f", "other.cfg"]);
     const { facts } = await probeBalancer();
     assert.deepEqual(
-      [facts.config.files, facts.filesSeen],
+      [facts.config.files, facts.filesOutput],
       [[], `haproxy there reads ${host.at("other.cfg")} instead`],
     );
   });
@@ -256,25 +256,25 @@ describe("the configuration files", () => {
     startHaproxy(["-f", "other.cfg"]);
     const { facts } = await probeBalancer({ config: "/nowhere/at/all/haproxy.cfg" });
     assert.deepEqual(
-      [facts.config.files, facts.filesSeen],
+      [facts.config.files, facts.filesOutput],
       [[], `haproxy there reads ${host.at("other.cfg")} instead`],
     );
   });
   it("reports a missing file", async () => {
     host.file("haproxy.cfg", "#\n");
     startHaproxy(["-f", "haproxy.cfg", "-f", "gone.cfg"]);
-    assert.equal((await probeBalancer()).facts.filesSeen, `${host.at("gone.cfg")}: absent`);
+    assert.equal((await probeBalancer()).facts.filesOutput, `${host.at("gone.cfg")}: absent`);
   });
   it("reports a file that is larger than 4 MiB", async () => {
     host.file("haproxy.cfg", "#".repeat(4 * 2 ** 20 + 1));
     startHaproxy(["-f", "haproxy.cfg"]);
-    assert.equal((await probeBalancer()).facts.filesSeen, `${host.at("haproxy.cfg")}: large`);
+    assert.equal((await probeBalancer()).facts.filesOutput, `${host.at("haproxy.cfg")}: large`);
   });
   it("reads at most 64 files of a folder, and does not treat them as the complete list", async () => {
     for (let n = 0; n < 66; n += 1) host.file(`conf.d/${String(n).padStart(3, "0")}.cfg`, "#\n");
     startHaproxy(["-f", "conf.d"]);
     const { facts } = await probeBalancer({ config: host.at("conf.d") });
-    assert.deepEqual([facts.config.files, facts.filesSeen], [[], "the 65th file: large"]);
+    assert.deepEqual([facts.config.files, facts.filesOutput], [[], "the 65th file: large"]);
   });
   it("reports each file's modification time and the time of its newest copy", async () => {
     const path = host.file("haproxy.cfg", "#\n");

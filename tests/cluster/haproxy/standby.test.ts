@@ -32,10 +32,10 @@ async function probeAndCheck(bind: string, places: Record<string, Record<string,
       parseBalancerFacts(probeOutput({ ...parts, ...(places[api ?? ""] ?? noResponse) }), entry.config, api),
     ),
   );
-  const { refusals, passing, notes } = preflightTexts(withBalancer(world, name, facts), change, mastersOf(4));
+  const { refusals, transient, notes } = preflightTexts(withBalancer(world, name, facts), change, mastersOf(4));
   return {
     api: facts.api,
-    refused: [...refusals, ...passing].join(),
+    refused: [...refusals, ...transient].join(),
     note: notes.find((note) => note.includes("standby")),
   };
 }

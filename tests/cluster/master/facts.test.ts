@@ -232,7 +232,7 @@ describe("parseMasterFacts", () => {
     assert.equal(facts.backupNeed, 1300 * 1024);
     assert.deepEqual(facts.authority, []);
     assert.deepEqual(facts.readiness, { ready: true, asked: "/healthz/ready", seen: "HTTP 200" });
-    assert.equal(facts.etcdSeen, "");
+    assert.equal(facts.etcdOutput, "");
     assert.equal(facts.etcd?.via, "host");
     assert.equal(facts.etcd.healthy, true);
     assert.equal(facts.etcd.v2, true);
@@ -258,7 +258,7 @@ describe("parseMasterFacts", () => {
     const facts = parseMasterFacts("");
     assert.deepEqual(facts.files, {});
     assert.equal(facts.etcd, undefined);
-    assert.equal(facts.etcdSeen, "neither etcdctl nor master-exec nor oc is there");
+    assert.equal(facts.etcdOutput, "neither etcdctl nor master-exec nor oc is there");
     assert.equal(facts.readiness.ready, false);
     assert.equal(facts.readiness.seen, "HTTP no answer");
     assert.equal(facts.nodeService, undefined);
@@ -348,13 +348,13 @@ describe("parseMasterFacts", () => {
 
   describe("etcd", () => {
     const etcd = (parts: Record<string, FakePart | undefined>) => {
-      const { etcd, etcdSeen } = factsWith(parts);
-      return { etcd, etcdSeen };
+      const { etcd, etcdOutput } = factsWith(parts);
+      return { etcd, etcdOutput };
     };
     const assertNoEtcdFacts = (parts: Record<string, FakePart | undefined>, reason: RegExp) => {
-      const { etcd: facts, etcdSeen } = etcd(parts);
+      const { etcd: facts, etcdOutput } = etcd(parts);
       assert.equal(facts, undefined);
-      assert.match(etcdSeen, reason);
+      assert.match(etcdOutput, reason);
     };
     it("reports that nothing listens if etcd was not queried", () =>
       assertNoEtcdFacts(
@@ -515,18 +515,18 @@ describe("parseBalancerFacts", () => {
   it("handles empty output", () => {
     const facts = parseBalancerFacts("", "/c");
     assert.deepEqual(
-      [facts.config.files, facts.filesSeen, facts.valid, facts.active, facts.stats, facts.version],
+      [facts.config.files, facts.filesOutput, facts.valid, facts.active, facts.stats, facts.version],
       [[], "no answer", false, false, undefined, "unknown"],
     );
   });
   for (const state of ["absent", "large", "unreadable"])
     it(`reports a configuration that is ${state}`, () => {
       const facts = balancerFrom({ "config:1": { state } });
-      assert.deepEqual([facts.config.files, facts.filesSeen], [[], `/etc/haproxy/haproxy.cfg: ${state}`]);
+      assert.deepEqual([facts.config.files, facts.filesOutput], [[], `/etc/haproxy/haproxy.cfg: ${state}`]);
     });
   it("keeps the last four lines of `haproxy -c`, escaped", () => {
     const facts = balancerFrom({ valid: ["1\n2\n[ALERT] \x1b[31mparsing\n4\n5\n", 1] });
-    assert.deepEqual([facts.valid, facts.validSeen], [false, "2 / [ALERT] \\x1b[31mparsing / 4 / 5"]);
+    assert.deepEqual([facts.valid, facts.checkOutput], [false, "2 / [ALERT] \\x1b[31mparsing / 4 / 5"]);
   });
   it("leaves the statistics undefined if no socket provides them", () => {
     assert.equal(balancerFrom({ stats: undefined }).stats, undefined);

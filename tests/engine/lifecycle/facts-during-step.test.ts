@@ -16,8 +16,8 @@ it("facts that were requested before a step finished are not reused by later req
     if (name in change.settings.loadBalancers) await balancersAnswer;
     throw new Error(seen);
   });
-  const leaverIn = async (look: ReturnType<typeof looks.at>): Promise<string> =>
-    JSON.stringify((await look).world.hosts[master(3)]);
+  const leaverIn = async (collectFacts: ReturnType<typeof looks.at>): Promise<string> =>
+    JSON.stringify((await collectFacts).world.hosts[master(3)]);
 
   const beside = looks.at(change);
   standing = "after the step";

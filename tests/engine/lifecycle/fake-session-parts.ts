@@ -30,14 +30,14 @@ export function loggingRecord(messages: string[]): FakeAuditRecord {
 /** A base class that stores shared facts as a real session does. */
 export class SharedFactsHolder {
   readonly driver = sshDriver;
-  learnt: SharedFacts = noSharedFacts;
-  learn(more: Partial<SharedFacts>): void {
-    this.learnt = { ...this.learnt, ...more };
+  sharedFacts: SharedFacts = noSharedFacts;
+  shareFacts(more: Partial<SharedFacts>): void {
+    this.sharedFacts = { ...this.sharedFacts, ...more };
   }
 }
 
 export const noConnections = () => ({
   stats: { connections: 2, commands: 7 },
   sentTo: new Map<string, number>(),
-  tellJournals: () => Promise.resolve(),
+  flushJournals: () => Promise.resolve(),
 });

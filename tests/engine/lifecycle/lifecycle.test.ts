@@ -55,7 +55,7 @@ class FakeSession extends SharedFactsHolder {
   );
   record = silentRecord;
   readonly commands: string[] = [];
-  /** The calls of `permit` (as "leave") and the restarts, in order. */
+  /** The calls of `requirePermission` (as "leave") and the restarts, in order. */
   readonly events: string[] = [];
   readonly asked: { change: Change; begun: string[] }[] = [];
   permits = 0;
@@ -82,14 +82,14 @@ class FakeSession extends SharedFactsHolder {
   forget(): void {
     this.forgot += 1;
   }
-  look(change: Change, begun: ReadonlySet<string> = new Set()): Promise<{ world: World; change: Change }> {
+  collectFacts(change: Change, begun: ReadonlySet<string> = new Set()): Promise<{ world: World; change: Change }> {
     return Promise.resolve().then(() => {
       this.seen();
       this.asked.push({ change, begun: [...begun] });
       return { world: this.world, change };
     });
   }
-  permit(): Promise<void> {
+  requirePermission(): Promise<void> {
     this.permits += 1;
     this.events.push("leave");
     return this.locked ? Promise.reject(new Error("held by another run")) : Promise.resolve();
@@ -229,7 +229,7 @@ describe("check", () => {
     assert.deepEqual(given, [inputs]);
   });
   it("stores no facts if the change is refused", async () => {
-    const fakeCheck = () => ({ refusals: refusalsWithMessages("no"), passing: [], notes: [] });
+    const fakeCheck = () => ({ refusals: refusalsWithMessages("no"), transient: [], notes: [] });
     const storeFacts: ResourceKind["storedFacts"] = () => assert.fail("not asked");
     const { inputs } = await checkInputs(
       fakeProvider(new FakeSession(), { checkChange: fakeCheck, storedFacts: storeFacts }),
@@ -251,7 +251,7 @@ describe("check", () => {
   });
   it("causes an update if a later resource has undone the work, although the host list is unchanged", async () => {
     const hosts = new FakeSession(m0);
-    hosts.learn({ decision: decisionToRetire({ [m3]: "192.168.55.21" }) });
+    hosts.shareFacts({ decision: decisionToRetire({ [m3]: "192.168.55.21" }) });
     const provider = fakeProvider(hosts);
     const olds = { masters: three, ledger: retiringLedger({ [m3]: "192.168.55.21" }) };
     const { inputs } = await checkInputs(provider, olds, { masters: three });
@@ -263,7 +263,7 @@ describe("check", () => {
   it("follows Preflight's decision, and plans nothing for a superseded retirement", async () => {
     const hosts = new FakeSession();
     const ledger = updateOperations(retiringLedger({ [m3]: "192.168.55.21" }), () => ({ state: "superseded" }));
-    hosts.learn({ decision: { ...noDecision, ledger } });
+    hosts.shareFacts({ decision: { ...noDecision, ledger } });
     const { inputs } = await checkInputs(fakeProvider(hosts), { masters: four }, { masters: three });
     assert.deepEqual([retirementsIn(inputs), leavingIn(hosts.asked[0])], [{}, {}]);
   });
@@ -274,7 +274,7 @@ describe("check", () => {
       [[], {}],
       [["server"], leaves],
     ] as const) {
-      hosts.learn({ decision: decisionToRetire(leaves, { named: { [m3]: at } }) });
+      hosts.shareFacts({ decision: decisionToRetire(leaves, { named: { [m3]: at } }) });
       await checkInputs(
         plainProvider(loadBalancerPool, () => hosts.session),
         { servers: four },
@@ -299,7 +299,7 @@ describe("check", () => {
   });
 
   it("combines Preflight's refusals into one failure, with control characters escaped", async () => {
-    const fakeCheck = () => ({ refusals: refusalsWithMessages("one\x07", "two"), passing: [], notes: ["a note"] });
+    const fakeCheck = () => ({ refusals: refusalsWithMessages("one\x07", "two"), transient: [], notes: ["a note"] });
     const hosts = new FakeSession(m0);
     const { failures } = await checkInputs(
       fakeProvider(hosts, { checkChange: fakeCheck }),
@@ -318,7 +318,7 @@ describe("check", () => {
     const before: unknown[] = [];
     const fakeCheck: ResourceKind["checkChange"] = (_world, _change, hosts) => {
       before.push(hosts);
-      return { refusals: [], passing: [], notes: [] };
+      return { refusals: [], transient: [], notes: [] };
     };
     const provider = fakeProvider(new FakeSession(), { checkChange: fakeCheck });
     await checkInputs(provider, {}, { masters: three });
@@ -330,7 +330,7 @@ describe("check", () => {
     let attempts = 0;
     const fakeCheck = () => ({
       refusals: [],
-      passing: attempts++ === 0 ? refusalsWithMessages("the API restarts") : [],
+      transient: attempts++ === 0 ? refusalsWithMessages("the API restarts") : [],
       notes: [],
     });
     const checked = checkInputs(
@@ -346,7 +346,7 @@ describe("check", () => {
   it("does not wait if there is also a permanent refusal, and reports both", async () => {
     const fakeCheck = () => ({
       refusals: refusalsWithMessages("lasting"),
-      passing: refusalsWithMessages("the API restarts"),
+      transient: refusalsWithMessages("the API restarts"),
       notes: [],
     });
     const { failures } = await checkInputs(
@@ -379,7 +379,7 @@ describe("check", () => {
       const hosts = new FakeSession(m0);
       const fakeCheck = () => ({
         refusals: [],
-        passing: refusalsWithMessages("the API restarts", "a server is DOWN"),
+        transient: refusalsWithMessages("the API restarts", "a server is DOWN"),
         notes: ["a note"],
       });
       const found: Awaited<ReturnType<typeof checkInputs>>[] = [];
@@ -484,12 +484,12 @@ describe("LoadBalancerPool stores the server lines of haproxy's files", () => {
   it("shares them with later resources of the run, which a blocked drain needs", async () => {
     const hosts = new FakeSession();
     const { inputs } = await checkInputs(of(hosts), {}, newsOf(4));
-    assert.deepEqual(hosts.learnt.lines, { [lb]: inputs["lines"] });
+    assert.deepEqual(hosts.sharedFacts.lines, { [lb]: inputs["lines"] });
     // A killed run has removed the lines without recording that.
     const later = new FakeSession();
     later.world = withHaproxyConfig(later.world, lb, (text) => text.replace(/ {4}server {6}master3 .*\n/, ""));
     await checkInputs(of(later), inputs, newsOf(3));
-    assert.deepEqual(later.learnt.lines, { [lb]: inputs["lines"] });
+    assert.deepEqual(later.sharedFacts.lines, { [lb]: inputs["lines"] });
   });
   it("keeps the stored lines while the host is unreachable or a line is missing", async () => {
     const olds = (await checkInputs(of(new FakeSession()), {}, newsOf(4))).inputs;
@@ -652,7 +652,7 @@ describe("update", () => {
     const hosts = new FakeSession(m0, m1);
     const messages: string[] = [];
     hosts.record = loggingRecord(messages);
-    hosts.connections.tellJournals = () => Promise.resolve(void messages.push("journals"));
+    hosts.connections.flushJournals = () => Promise.resolve(void messages.push("journals"));
     await update(fakeProvider(hosts), { masters: four }, { masters: three });
     hosts.left = [m2];
     hosts.broken = m2;
@@ -766,7 +766,7 @@ describe("update", () => {
 
   it("runs Preflight's checks during `up` too, before any change", async () => {
     const hosts = new FakeSession(m0);
-    const fakeCheck = () => ({ refusals: refusalsWithMessages("one", "two"), passing: [], notes: [] });
+    const fakeCheck = () => ({ refusals: refusalsWithMessages("one", "two"), transient: [], notes: [] });
     const error = await failure(update(fakeProvider(hosts, { checkChange: fakeCheck }), olds, { masters: three }));
     assert.match(error.message, /one; two/);
     assert.deepEqual([hosts.permits, hosts.commands], [0, []]);
@@ -776,8 +776,8 @@ describe("update", () => {
   it("waits for a temporary refusal during `up` too, and collects fresh facts", async () => {
     mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
     const hosts = new FakeSession(m0);
-    const passing = [refusalsWithMessages("the API restarts"), []];
-    const fakeCheck = () => ({ refusals: [], passing: passing.shift() ?? [], notes: [] });
+    const transient = [refusalsWithMessages("the API restarts"), []];
+    const fakeCheck = () => ({ refusals: [], transient: transient.shift() ?? [], notes: [] });
     const updated = update(fakeProvider(hosts, { checkChange: fakeCheck }), olds, { masters: three });
     await withFakeClock(() => updated);
     const outs = await updated;
@@ -863,7 +863,7 @@ describe("create", () => {
   it("finishes and records a retirement that was started with another state", async () => {
     const hosts = new FakeSession(m0);
     const leaving = { [m3]: "192.168.55.21" };
-    hosts.learn({ decision: decisionToRetire(leaving) });
+    hosts.shareFacts({ decision: decisionToRetire(leaving) });
     const provider = fakeProvider(hosts);
     const { inputs } = await checkInputs(provider, {}, { masters: three });
     assert.deepEqual(inputs, { masters: three, ledger: retiringLedger(leaving) });
@@ -879,12 +879,12 @@ describe("create", () => {
     );
     // A finished retirement is not planned again.
     hosts.asked.length = 0;
-    hosts.learn({ decision: noDecision });
+    hosts.shareFacts({ decision: noDecision });
     await checkInputs(provider, inputs, { masters: three });
     assert.deepEqual(hosts.asked.map(leavingIn), [{}]);
   });
   describe("Preflight decides which hosts leave", () => {
-    const fakeCheck = () => ({ refusals: [], passing: [], notes: [] });
+    const fakeCheck = () => ({ refusals: [], transient: [], notes: [] });
     const leaves = { [m3]: "192.168.55.21" };
     const first = (hosts: FakeSession, decision: Decision) =>
       fakeProvider(hosts, { checkChange: fakeCheck, decide: () => Promise.resolve(decision) });
@@ -893,7 +893,7 @@ describe("create", () => {
       const hosts = new FakeSession();
       const { inputs } = await checkInputs(first(hosts, decisionToRetire(leaves)), {}, { masters: three });
       assert.deepEqual(inputs, { masters: three, ledger: retiringLedger(leaves) });
-      assert.deepEqual(retirementsIn(hosts.learnt.decision), leaves);
+      assert.deepEqual(retirementsIn(hosts.sharedFacts.decision), leaves);
     });
     it("reports only the decision's refusals if it has any", async () => {
       const provider = first(new FakeSession(), { ...noDecision, refusals: refusalsWithMessages("it has a new name") });

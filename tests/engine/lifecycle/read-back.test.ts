@@ -124,7 +124,7 @@ describe("conditions that the plan does not cover are checked too", () => {
       "its API is not ready (HTTP no answer)",
     );
     assert.equal(
-      done("restart-flannel", (world) => withMaster(world, m0, { etcd: undefined, etcdSeen: "nothing listens" })),
+      done("restart-flannel", (world) => withMaster(world, m0, { etcd: undefined, etcdOutput: "nothing listens" })),
       "its etcd is not healthy (nothing listens)",
     );
   });

@@ -96,9 +96,9 @@ class FakeHostSession {
     return { ...masterParts(Object.keys(four).indexOf(name), 3), ...clusterParts(3, this.withPods) };
   }
   /** Collects facts, and also returns the nodes that were queried. */
-  async look(asks: readonly ExtraFacts[] = [], retired: readonly string[] = []) {
+  async collectFacts(asks: readonly ExtraFacts[] = [], retired: readonly string[] = []) {
     this.asked = [];
-    const { world, change } = await this.session.look(this.change, new Set(retired), asks);
+    const { world, change } = await this.session.collectFacts(this.change, new Set(retired), asks);
     return {
       world,
       leaving: leavingHostNames(change),
@@ -115,10 +115,10 @@ describe("an unreachable master", () => {
   const asks = async (acknowledge: readonly string[], seconds: number) => {
     const fake = new FakeHostSession(0, acknowledge);
     fake.silent.add(m3);
-    await fake.look();
+    await fake.collectFacts();
     mock.timers.tick(seconds * 1000);
     fake.session.forget();
-    const { world } = await fake.look();
+    const { world } = await fake.collectFacts();
     assert.deepEqual(world.hosts[m3], { unreachable: `${m3} is silent` });
     return fake.asked.filter((name) => name === m3).length;
   };
@@ -132,25 +132,25 @@ describe("an unreachable master", () => {
 describe("nodes", () => {
   it("are all in the World, and are queried 20 at a time", async () => {
     const fake = new FakeHostSession(45);
-    const { world, nodes } = await fake.look();
+    const { world, nodes } = await fake.collectFacts();
     assert.deepEqual([Object.keys(world.nodes).length, nodes.length, fake.most], [45, 45, 20]);
   });
   it("are not queried if the control plane has never changed, except for a leaving node", async () => {
     const fake = new FakeHostSession(3);
     const change = withNodesLeaving(withLeaving(fake.change, {}), asNodes({ [node(7)]: "10.1.1.7" }));
-    await fake.session.look(change, new Set(), ["nodes", "leftovers"]);
+    await fake.session.collectFacts(change, new Set(), ["nodes", "leftovers"]);
     assert.deepEqual(
       fake.asked.filter((name) => name.startsWith("node")),
       [node(7)],
     );
-    const { world } = await fake.session.look(withRetired(change, { [m3]: "192.168.55.21" }));
+    const { world } = await fake.session.collectFacts(withRetired(change, { [m3]: "192.168.55.21" }));
     assert.equal(Object.keys(world.nodes).length, 3);
   });
   it("are queried only once by two concurrent requests", async () => {
     const fake = new FakeHostSession(30);
     await Promise.all([
-      fake.session.look(fake.change),
-      fake.session.look(withLeaving(fake.change, {}), new Set(), ["nodes", "undeclared"]),
+      fake.session.collectFacts(fake.change),
+      fake.session.collectFacts(withLeaving(fake.change, {}), new Set(), ["nodes", "undeclared"]),
     ]);
     assert.deepEqual([fake.asked.filter((name) => name.startsWith("node")).length, fake.most], [30, 20]);
   });
@@ -165,32 +165,32 @@ describe("nodes", () => {
   for (const [what, seconds, asks, asked] of cases)
     it(`${what}: ${asked ? "queried again" : "not queried again"}, while masters are always queried`, async () => {
       const fake = new FakeHostSession(2);
-      await fake.look();
+      await fake.collectFacts();
       mock.timers.tick(seconds * 1000);
       fake.session.forget();
-      const { nodes, world } = await fake.look(asks);
+      const { nodes, world } = await fake.collectFacts(asks);
       assert.deepEqual([nodes.length, Object.keys(world.nodes).length], [asked ? 2 : 0, 2]);
       assert.ok(fake.asked.includes(m0));
     });
   it("are queried again after a step on that node, even if the step failed", async () => {
     const fake = new FakeHostSession(3);
-    await fake.look();
+    await fake.collectFacts();
     await fake.session.step(() => Promise.resolve(), node(1));
-    assert.deepEqual((await fake.look()).nodes, [node(1)]);
+    assert.deepEqual((await fake.collectFacts()).nodes, [node(1)]);
     await assert.rejects(fake.session.step(() => Promise.reject(new Error("no")), node(2)));
-    assert.deepEqual((await fake.look()).nodes, [node(2)]);
+    assert.deepEqual((await fake.collectFacts()).nodes, [node(2)]);
     await fake.session.step(() => Promise.resolve(), m0);
-    assert.deepEqual((await fake.look()).nodes, []);
+    assert.deepEqual((await fake.collectFacts()).nodes, []);
   });
   it("are not retried on every request if they are unreachable", async () => {
     const fake = new FakeHostSession(2);
     fake.silent.add(node(1));
-    const { world } = await fake.look();
+    const { world } = await fake.collectFacts();
     assert.deepEqual(world.nodes[node(1)], { unreachable: `${node(1)} is silent` });
     fake.session.forget();
-    assert.deepEqual((await fake.look()).nodes, []);
+    assert.deepEqual((await fake.collectFacts()).nodes, []);
     mock.timers.tick(60_000);
-    assert.deepEqual((await fake.look(["nodes"])).nodes, [node(0), node(1)]);
+    assert.deepEqual((await fake.collectFacts(["nodes"])).nodes, [node(0), node(1)]);
   });
 });
 
@@ -212,43 +212,43 @@ describe("after a step", () => {
   for (const [changes, host, asked] of cases)
     it(`on ${host} that changes ${changes}, only the invalidated facts are collected again`, async () => {
       const fake = new FakeHostSession(1);
-      await fake.look();
+      await fake.collectFacts();
       await fake.session.step(() => Promise.resolve(), host, changes);
-      await fake.look();
+      await fake.collectFacts();
       assert.deepEqual(fake.asked.toSorted(), asked.toSorted());
     });
   it("a step that does not declare its changes sees only fresh facts", async () => {
     const fake = new FakeHostSession(1);
-    await fake.look();
-    await fake.session.step(() => fake.look(), m0);
+    await fake.collectFacts();
+    await fake.session.step(() => fake.collectFacts(), m0);
     assert.deepEqual(fake.asked.toSorted(), everything.toSorted());
   });
   it("a step that declares its changes starts with cached facts, and invalidates them when it finishes", async () => {
     const fake = new FakeHostSession(1);
-    await fake.look();
-    await fake.session.step(() => fake.look(), m3, "host");
+    await fake.collectFacts();
+    await fake.session.step(() => fake.collectFacts(), m3, "host");
     assert.deepEqual(fake.asked, []);
-    await fake.look();
+    await fake.collectFacts();
     assert.deepEqual(fake.asked, [m3]);
   });
   it("the PDBs are invalidated by a step on the cluster, but not by a step on a host", async () => {
     const fake = new FakeHostSession(1);
     fake.withPods = [m3];
-    const { budgets } = (await fake.look(["budgets"])).world;
+    const { budgets } = (await fake.collectFacts(["budgets"])).world;
     assert.ok(budgets);
     await fake.session.step(() => Promise.resolve(), m3, "host");
-    assert.equal((await fake.look(["budgets"])).world.budgets, budgets);
+    assert.equal((await fake.collectFacts(["budgets"])).world.budgets, budgets);
     await fake.session.step(() => Promise.resolve(), m3, "cluster");
-    assert.notEqual((await fake.look(["budgets"])).world.budgets, budgets);
+    assert.notEqual((await fake.collectFacts(["budgets"])).world.budgets, budgets);
   });
   it("facts that no step has invalidated are cached for a minute", async () => {
     const fake = new FakeHostSession(1);
-    await fake.look();
+    await fake.collectFacts();
     mock.timers.tick(59_000);
-    await fake.look();
+    await fake.collectFacts();
     assert.deepEqual(fake.asked, []);
     mock.timers.tick(1000);
-    await fake.look();
+    await fake.collectFacts();
     assert.deepEqual(fake.asked.toSorted(), everything.toSorted());
   });
 });
@@ -256,14 +256,14 @@ describe("after a step", () => {
 describe("a host that was retired earlier", () => {
   it("is not queried, and is dropped from the change, if nothing refers to it", async () => {
     const fake = new FakeHostSession(2);
-    const { leaving } = await fake.look([], [m3]);
+    const { leaving } = await fake.collectFacts([], [m3]);
     assert.deepEqual([leaving, fake.asked.includes(m3)], [[], false]);
   });
   it("stays in the change while a node's flannel lists it, even if it is unreachable", async () => {
     const fake = new FakeHostSession(2);
     fake.silent.add(m3);
     fake.naming = node(1);
-    const { leaving, world } = await fake.look(["nodes"], [m3]);
+    const { leaving, world } = await fake.collectFacts(["nodes"], [m3]);
     assert.deepEqual([leaving, world.hosts[m3]], [[m3], { unreachable: `${m3} is silent` }]);
     assert.deepEqual(
       planFlannel(world, fake.change).map(({ do: what, host, apart }) => [what, host, apart]),
@@ -293,10 +293,10 @@ describe("facts from the 30 s before the lock was taken", () => {
     it(what, async () => {
       const fake = new FakeHostSession(0);
       fake.lockLine = line;
-      await fake.look();
+      await fake.collectFacts();
       mock.timers.tick(30_000);
-      await fake.session.permit(fake.change);
-      await fake.look();
+      await fake.session.requirePermission(fake.change);
+      await fake.collectFacts();
       await fake.session.close();
       assert.equal(fake.asked.includes(m3), isQueriedAgain);
     });
@@ -327,8 +327,10 @@ describe("the permit to change a host", () => {
     return {
       session,
       asked,
-      permit: () =>
-        session.permit(withLeaving(withStaying({ hosts: {} }, asMasters(survivors)), asMasters({ [m3]: address }))),
+      requirePermission: () =>
+        session.requirePermission(
+          withLeaving(withStaying({ hosts: {} }, asMasters(survivors)), asMasters({ [m3]: address })),
+        ),
     };
   };
   beforeEach(() => {
@@ -336,10 +338,10 @@ describe("the permit to change a host", () => {
   });
 
   it("starts the audit record once, right after the lock is taken", async () => {
-    const { session, asked, permit } = lockingSession();
+    const { session, asked, requirePermission } = lockingSession();
     assert.equal(existsSync(transcript), false, "who only looks has no record");
-    await Promise.all([permit(), permit()]);
-    await permit();
+    await Promise.all([requirePermission(), requirePermission()]);
+    await requirePermission();
     assert.deepEqual(asked, ["", "", ""], "the locks of three masters, and nothing written");
     const [first, ...more] = entries();
     assert.ok(first?.kind === "run" && first.state === "begin" && more.length === 0);
@@ -352,16 +354,19 @@ describe("the permit to change a host", () => {
   });
   it("is refused before the lock is requested if the transcript cannot be written", async () => {
     mkdirSync(transcript, { recursive: true });
-    const { session, asked, permit } = lockingSession();
-    await assert.rejects(permit(), { name: "Refusal", message: /transcript\.jsonl.*nothing was touched/ });
+    const { session, asked, requirePermission } = lockingSession();
+    await assert.rejects(requirePermission(), { name: "Refusal", message: /transcript\.jsonl.*nothing was touched/ });
     assert.deepEqual(asked, []);
     await session.close();
   });
   it("writes nothing to the transcript if another run holds the lock", async () => {
-    const { session, permit } = lockingSession("held by run x");
+    const { session, requirePermission } = lockingSession("held by run x");
     mock.timers.reset();
     mock.timers.enable({ apis: ["Date", "setTimeout"] });
-    const refused = assert.rejects(permit(), { name: "Refusal", message: /another run works on this cluster/ });
+    const refused = assert.rejects(requirePermission(), {
+      name: "Refusal",
+      message: /another run works on this cluster/,
+    });
     for (let n = 0; n < 100; n += 1) {
       mock.timers.tick(2000);
       await new Promise((resolve) => setImmediate(resolve));

@@ -99,7 +99,7 @@ describe("the check for skipped resources", () => {
         chain: retirementChain,
         settings,
         pages: { log: { hasEngine: true } },
-        learnt: { checked },
+        sharedFacts: { checked },
       } as unknown as Session,
       label,
     );

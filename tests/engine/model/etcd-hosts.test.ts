@@ -49,8 +49,8 @@ function buildCluster(
 }
 
 const refusalMessages = (world: World, change: Change, before?: Record<string, string>): string[] => {
-  const { refusals, passing } = judge(world, change, before);
-  return [...refusals, ...passing];
+  const { refusals, transient } = judge(world, change, before);
+  return [...refusals, ...transient];
 };
 
 /** Runs every step of the chain, planning each from the facts that the previous step leaves. */

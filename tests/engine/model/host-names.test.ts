@@ -116,8 +116,8 @@ for (const [shape, names] of Object.entries(namings))
     it("is adopted", () => {
       const { world, change } = buildCluster([], names);
       assert.deepEqual(judge(world, change, undefined).refusals, []);
-      const { passing, notes } = judge(world, change, undefined);
-      assert.deepEqual(passing, []);
+      const { transient, notes } = judge(world, change, undefined);
+      assert.deepEqual(transient, []);
       assert.doesNotMatch(notes.join(), /is not declared/);
       const isOther = names.declared(1) !== names.node(1);
       assert.equal(notes.join().includes(`${names.declared(1)} is the Node ${names.node(1)}`), isOther);
@@ -200,13 +200,13 @@ describe("APIs and load balancers on port 443, with the controllers on the defau
   };
   it("is adopted", () => {
     const { world, change } = hosts([]);
-    const { refusals, passing } = judge(world, change, undefined);
-    assert.deepEqual([...refusals, ...passing], []);
+    const { refusals, transient } = judge(world, change, undefined);
+    assert.deepEqual([...refusals, ...transient], []);
   });
   it("stops the leaving API on its own port, and takes the others out of the pools while they restart", () => {
     const { world, change } = hosts([3]);
-    const { refusals, passing } = judge(world, change, mastersOf(count));
-    assert.deepEqual([...refusals, ...passing], []);
+    const { refusals, transient } = judge(world, change, mastersOf(count));
+    assert.deepEqual([...refusals, ...transient], []);
     const steps = change.removals.flatMap(({ plan }) => plan(world, change));
     assert.deepEqual(
       steps.flatMap((step) => (step.do === "disable-manifest" ? [step.port] : [])),

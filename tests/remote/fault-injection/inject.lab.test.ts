@@ -200,7 +200,7 @@ it("no kind of fault leaves a backup under its final name, and the next backup c
           archive: file("archive"),
           run: name,
           date: "20261130",
-          say: () => undefined,
+          log: () => undefined,
           kind: "etcd-config",
           content,
         }),

@@ -170,7 +170,7 @@ describe("a host that returns arbitrary output", () => {
         [undefined, false, [], undefined],
       );
       assert.ok(JSON.stringify(facts).length < 100_000);
-      assert.doesNotMatch(`${facts.etcdSeen}${facts.readiness.seen}`, /[\x00-\x1f\x7f-\x9f]/);
+      assert.doesNotMatch(`${facts.etcdOutput}${facts.readiness.seen}`, /[\x00-\x1f\x7f-\x9f]/);
     });
 });
 
@@ -214,7 +214,7 @@ describe("a shell rc file that prints text", () => {
 
 describe("an unusable backup folder", () => {
   const order = (directory: string) => {
-    const more = { archive: join(sshd.folder, "archive"), run: "1", date: "20261130", say: () => undefined };
+    const more = { archive: join(sshd.folder, "archive"), run: "1", date: "20261130", log: () => undefined };
     return {
       directory,
       ...more,

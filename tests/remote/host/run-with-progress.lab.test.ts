@@ -23,8 +23,8 @@ after(async () => {
 
 const most = 2 ** 20;
 const host = () => connections.host({ name: "lb-0.example.com", address: "127.0.0.1" });
-const drainWith = (script: string, heard: (line: string) => void = () => undefined, over: object = {}) =>
-  runWithProgress(host(), script, { what: "draining master3", deadline: 60, idle: 60, ...over }, heard);
+const drainWith = (script: string, onLine: (line: string) => void = () => undefined, over: object = {}) =>
+  runWithProgress(host(), script, { what: "draining master3", deadline: 60, idle: 60, ...over }, onLine);
 async function failure(promise: Promise<unknown>): Promise<RemoteError> {
   const error: unknown = await promise.then(
     () => assert.fail("did not fail"),
@@ -49,10 +49,10 @@ echo one; heard one; printf 'tw'; sleep 0.3; echo o; heard two; echo three`,
     assert.deepEqual([code, lines, all], [0, ["one", "two", "three"], ["one", "two", "three"]]);
   });
   test("include a last line that has no newline, and no extra empty line", async () => {
-    const heard: string[] = [];
-    const { lines } = await drainWith("printf 'a\\n\\nb'", (line) => heard.push(line));
+    const received: string[] = [];
+    const { lines } = await drainWith("printf 'a\\n\\nb'", (line) => received.push(line));
     assert.deepEqual(
-      [lines, heard],
+      [lines, received],
       [
         ["a", "", "b"],
         ["a", ""],
@@ -109,11 +109,11 @@ test("the idle timeout and the deadline both stop the command", async () => {
   );
 });
 test("a lost connection is an error, regardless of the output so far", async () => {
-  const heard: string[] = [];
+  const received: string[] = [];
   const lost = drainWith("echo a; sleep 60", (line) => {
-    heard.push(line);
+    received.push(line);
     sshd.cutConnections();
   });
   assert.equal((await failure(lost)).outcome, "unknown");
-  assert.deepEqual(heard, ["a"]);
+  assert.deepEqual(received, ["a"]);
 });

@@ -28,13 +28,13 @@ const end = async () => {
 };
 
 const verbs: Readonly<Record<string, (lock: Lock) => Promise<void>>> = {
-  prove: (lock) => lock.prove(),
+  verify: (lock) => lock.verify(),
   work: async () => {
     for (const host of hosts) await host.run("echo worked >>/run/lock/work", { what: "working", deadline: 60 });
   },
   /** Verifies the lock, and is then suspended before it sends the command. */
   sleep: async (lock) => {
-    await lock.prove();
+    await lock.verify();
     process.kill(process.pid, "SIGSTOP");
     await verbs["work"]?.(lock);
   },

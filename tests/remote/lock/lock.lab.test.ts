@@ -156,7 +156,7 @@ describe("several runs at once", () => {
       `^another run works on this cluster: the lock ${lockPath} on \\d-master-0.* is held by run run-${winner} of \\S+@\\S+, process ${started[winner]?.child.pid ?? 0}, since 20.*Z; wait`,
     );
     for (const [n, { why }] of answers.entries()) if (n !== winner) assert.match(why ?? "", expected);
-    assert.equal((await started[winner]?.told("prove"))?.did, "prove");
+    assert.equal((await started[winner]?.told("verify"))?.did, "verify");
     await started[winner]?.end();
     await freeAt(2);
   });
@@ -205,12 +205,12 @@ describe("an owner that is gone", () => {
     assert.equal((await run.answer()).did, "locked");
     // The lock is held beyond the host's timeout, because the heartbeats still arrive.
     await sleep(times.freed * 1000 + 1000);
-    assert.equal((await run.told("prove")).did, "prove");
+    assert.equal((await run.told("verify")).did, "verify");
     const free = freeAt(0);
     await sleep(500);
     link.freeze();
-    let answer = await run.told("prove");
-    while (answer.did === "prove") answer = await run.told("prove");
+    let answer = await run.told("verify");
+    while (answer.did === "verify") answer = await run.told("verify");
     assert.match(
       answer.why ?? "",
       /the lock on the masters was lost, nothing more is done: master-0\S* did not answer for \d+ s/,
@@ -234,7 +234,7 @@ describe("an owner that is gone", () => {
     );
     assert.match((await run.told("work")).why ?? "", /nothing was done/);
     assert.deepEqual([await worked(0), await worked(1)], ["", ""]);
-    await other.prove();
+    await other.verify();
     other.release();
   });
 
@@ -282,7 +282,7 @@ it("verifying the lock leaves no timer that would keep a finished process alive"
   const timers = (): number => process.getActiveResourcesInfo().filter((kind) => kind === "Timeout").length;
   const lock = await lockAll([masterHost(target(0))], "a", longTimeouts);
   const before = timers();
-  await lock.prove(0);
+  await lock.verify(0);
   const left = timers();
   lock.release();
   assert.ok(left <= before, `${left} timers, and ${before} before`);

@@ -187,11 +187,11 @@ describe("deciding whether the owner is gone", () => {
       /not one of this program's/,
     ],
   ];
-  for (const [what, who, here, by, gone, says] of table)
+  for (const [what, who, here, by, gone, message] of table)
     it(`${what}: ${gone ? "yes" : "not proved"}`, () => {
       const verdict = checkOwnerGone(who, here, by);
       assert.equal(verdict.gone, gone, JSON.stringify(verdict));
-      assert.match(verdict.gone ? verdict.proof : verdict.why, says);
+      assert.match(verdict.gone ? verdict.proof : verdict.why, message);
     });
   it("parses addresses in the formats that ss prints", () => {
     const forms = ["10.0.0.9:5", "[::ffff:10.0.0.9]:5", "[fe80::1]%eth0:5", "[2001:db8::1]:5", "::ffff:10.0.0.9:5"];
@@ -202,8 +202,8 @@ describe("deciding whether the owner is gone", () => {
 describe("inspecting the lock", () => {
   const line = `${ownerLine(owner)}; holder 900 start 55 `;
   const held = (...more: string[]) => parseLockFacts(["state held", `line ${line}`, ...more, ""].join("\n"));
-  const holdersOf = (look: ReturnType<typeof parseLockFacts>) =>
-    look.state === "held" ? look.holders.map(({ pid }) => pid) : "free";
+  const holdersOf = (collectFacts: ReturnType<typeof parseLockFacts>) =>
+    collectFacts.state === "held" ? collectFacts.holders.map(({ pid }) => pid) : "free";
 
   it("takes the holder from the kernel, or else from the lock file, and ignores processes that only try to lock", () => {
     assert.deepEqual(holdersOf(held("open 900 55 yes sh", "open 901 60 no sh")), [900]);
@@ -213,12 +213,12 @@ describe("inspecting the lock", () => {
     assert.deepEqual(holdersOf(old), [900, 901]);
   });
   it("does not clear the lock if no holder can be identified, even if the owner is gone", () => {
-    const look = held(
+    const collectFacts = held(
       "open 901 60 no sh",
       'sock CLOSE-WAIT 0 0 10.0.0.1:22 10.0.0.9:50000 users:(("sshd",pid=800,fd=4))',
       "kin 901 800",
     );
-    assert.equal(look.state === "held" && checkLockClearable(look, hereIs()).gone, false);
+    assert.equal(collectFacts.state === "held" && checkLockClearable(collectFacts, hereIs()).gone, false);
   });
   for (const users of [
     '(("sshd",pid=800,fd=4))',
@@ -231,13 +231,20 @@ describe("inspecting the lock", () => {
         'sock ESTAB 0 0 10.0.0.1:22 10.0.0.7:1 users:(("sshd",pid=80,fd=4)) timer:(keepalive,9min,0)',
         `sock ESTAB 0 36 10.0.0.1:22 10.0.0.9:50000 users:${users} timer:(on,1.2sec,4)`,
       ];
-      const look = held("open 900 55 yes sh", "kin 900 850", "kin 900 800", "kin 900 1", "kin 7 80", ...sockets);
-      assert.deepEqual(look.state === "held" && look.link, {
+      const collectFacts = held(
+        "open 900 55 yes sh",
+        "kin 900 850",
+        "kin 900 800",
+        "kin 900 1",
+        "kin 7 80",
+        ...sockets,
+      );
+      assert.deepEqual(collectFacts.state === "held" && collectFacts.link, {
         peer: "10.0.0.9:50000",
         state: "ESTAB",
         timer: "on,1.2sec,4",
       });
-      assert.deepEqual(formatLock(look, hereIs()).slice(0, 2), [
+      assert.deepEqual(formatLock(collectFacts, hereIs()).slice(0, 2), [
         `held by ${describeOwner(owner)}`,
         "  on the master by process 900 (sh), through SSH from 10.0.0.9:50000 (does not acknowledge what is sent: 4 times so far, next in 1.2sec)",
       ]);

@@ -63,7 +63,7 @@ describe("reporting a missing plugin", () => {
 
   it("shows what needs it, where it was searched for, and how to install it with and without internet access", () => {
     const missing = missingCommandPlugin({ loadBalancers: { f5, lb: haproxy, aws: f5 } }, absent);
-    assert.equal(missing?.hopeless, false);
+    assert.equal(missing?.cannotDownload, false);
     for (const part of [
       "openshift-masters:loadBalancers.f5 and openshift-masters:loadBalancers.aws (kind: command)",
       `plugin "command" ${version}`,
@@ -78,7 +78,7 @@ describe("reporting a missing plugin", () => {
   it("is fatal only if the engine may not download the plugin", () => {
     const asked = (value: string) =>
       missingCommandPlugin({ loadBalancers: { f5 } }, { ...absent, PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION: value })
-        ?.hopeless;
+        ?.cannotDownload;
     assert.deepEqual(["1", "true", "", "0", "false"].map(asked), [true, true, false, false, false]);
   });
   it("reports nothing if the plugin is installed or not needed", () => {

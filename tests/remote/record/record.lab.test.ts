@@ -138,7 +138,7 @@ LABCANARY3
 cat >/dev/null`;
     const options = { what: "writing", ...quick, stdin: "LABCANARY4", secrets: ["LABCANARY1"] };
     await candidate.step("node-1", "edit", () => candidate.host("node-1").run(script, options));
-    await candidate.connections.tellJournals();
+    await candidate.connections.flushJournals();
     for (const text of [candidate.text(), recorder.journal().join("\n")]) {
       assert.match(text, /cat >\/dev\/null/);
       assert.doesNotMatch(text, /LABCANARY/);
@@ -240,7 +240,7 @@ describe("a host's journal", () => {
     ]);
     const commands = candidate.connections.stats.commands;
     await candidate.host("lb-0").ask("true", { what: "asking", ...quick });
-    await candidate.connections.tellJournals();
+    await candidate.connections.flushJournals();
     // The lines for lb-0 were sent with a query. Those for master-0 needed a separate command.
     assert.equal(candidate.connections.stats.commands, commands + 2);
     assert.deepEqual(journalSummary().slice(5), [
@@ -248,14 +248,14 @@ describe("a host's journal", () => {
       "command end master-0 restarting done 0",
       "step end restart done",
     ]);
-    await candidate.connections.tellJournals();
+    await candidate.connections.flushJournals();
     assert.equal(candidate.connections.stats.commands, commands + 2);
   });
 
   it("gets no lines if the host is only queried", async () => {
     await candidate.begin();
     await candidate.step("node-1", "edit", () => candidate.host("node-1").ask("true", { what: "asking", ...quick }));
-    await candidate.connections.tellJournals();
+    await candidate.connections.flushJournals();
     assert.deepEqual(journalSummary(), []);
   });
 
@@ -293,7 +293,7 @@ describe("a host's journal", () => {
           await candidate.host("node-1").run("true", { what: "first", ...quick });
           return candidate.host("node-1").run("echo out; echo err >&2", { what: "second", ...quick });
         });
-        await candidate.connections.tellJournals();
+        await candidate.connections.flushJournals();
         assert.deepEqual([result.stdout, result.stderr], ["out\n", "err\n"]);
         assert.equal(printed.length, 1, printed.join("\n"));
         assert.match(printed[0] ?? "", /^\[record\] the journal of node-1 cannot be written \(/);

@@ -623,8 +623,8 @@ describe("becoming root", () => {
       ],
     ];
     try {
-      for (const [says, seen] of table) {
-        writeFileSync(join(path, "sudo"), sh`#!/bin/sh\necho ${says} >&2; exit 1\n`, { mode: 0o755 });
+      for (const [message, seen] of table) {
+        writeFileSync(join(path, "sudo"), sh`#!/bin/sh\necho ${message} >&2; exit 1\n`, { mode: 0o755 });
         const error = await failure(host.run("echo never", { ...quick, ok: "any" }));
         assert.match(error.message, seen);
         assert.equal(error.outcome, "not-done");

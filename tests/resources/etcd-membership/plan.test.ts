@@ -44,7 +44,7 @@ const stopped = (n: number) => (world: World) =>
     pods: ["apiserver.yaml"],
     listeners: [],
     etcd: undefined,
-    etcdSeen: "nothing listens on port 2379",
+    etcdOutput: "nothing listens on port 2379",
   });
 const unstarted = (n: number) => (world: World) =>
   withEtcd(stopped(n)(world), ({ members }) => ({

@@ -111,7 +111,7 @@ const testRestoreOptionsFor = (s: Snapshot, over: Partial<TestRestoreOptions> = 
   revision: s.revision,
   keys: s.keys,
   clusterVersion: version,
-  say: () => undefined,
+  log: () => undefined,
   ...over,
 });
 
@@ -185,7 +185,7 @@ describe("a test restore", { skip }, () => {
     assert.notEqual(good.keys, good.total);
     const lines: string[] = [];
     const { seconds, ...rest } = (await testRestore(
-      testRestoreOptionsFor(good, { say: (text) => lines.push(text) }),
+      testRestoreOptionsFor(good, { log: (text) => lines.push(text) }),
     )) as {
       seconds: number;
     };
@@ -322,8 +322,8 @@ describe("a test restore", { skip }, () => {
     const later = "3.99.1";
     const bin = fake("etcd", `echo "etcd Version: ${later}"`);
     for (const tool of ["etcdctl", "etcdutl"]) {
-      const says = `case "$*" in *version*) echo "${tool} version: ${later}";; *) echo "unknown storage version" >&2; exit 1;; esac`;
-      writeFileSync(join(bin, tool), `#!/bin/sh\n${says}\n`);
+      const message = `case "$*" in *version*) echo "${tool} version: ${later}";; *) echo "unknown storage version" >&2; exit 1;; esac`;
+      writeFileSync(join(bin, tool), `#!/bin/sh\n${message}\n`);
       chmodSync(join(bin, tool), 0o755);
     }
     prependToPath(bin);

@@ -83,7 +83,7 @@ describe("a snapshot", { skip }, () => {
     archive,
     run,
     date: "20261123",
-    say: () => undefined,
+    log: () => undefined,
     endpoint: "https://192.0.2.1:2379",
     via: "host",
     liveRevision: "1",
@@ -96,7 +96,7 @@ describe("a snapshot", { skip }, () => {
 
   test("is compared with the live key count and test-restored, and its manifest has the cluster, members and version", async () => {
     const lines: string[] = [];
-    const record = await takeSnapshot(host, order("good", { say: (text) => lines.push(text) }));
+    const record = await takeSnapshot(host, order("good", { log: (text) => lines.push(text) }));
     const { rehearsal } = record;
     assert.ok(rehearsal.rehearsed, JSON.stringify(rehearsal));
     assert.deepEqual([record.liveKeys, rehearsal.keys, rehearsal.revision], [8, 8, record.revision]);
@@ -116,7 +116,7 @@ describe("a snapshot", { skip }, () => {
 
   test("without a test restore says so in the record, the manifest and the output", async () => {
     const lines: string[] = [];
-    const record = await takeSnapshot(host, order("quiet", { rehearsal: "nowhere", say: (text) => lines.push(text) }));
+    const record = await takeSnapshot(host, order("quiet", { rehearsal: "nowhere", log: (text) => lines.push(text) }));
     assert.deepEqual(record.rehearsal, { rehearsed: false, why: "backup.rehearsal is false" });
     assert.match(readFileSync(manifestPath(record.archive), "utf8"), /"why":"backup\.rehearsal is false"/);
     assert.match(lines.join("\n"), /the restore is NOT rehearsed: backup\.rehearsal is false/);
@@ -125,7 +125,7 @@ describe("a snapshot", { skip }, () => {
   test("whose revision was compacted before it was counted is taken again, once", async () => {
     compact(1);
     const lines: string[] = [];
-    const record = await takeSnapshot(host, order("again", { say: (text) => lines.push(text) }));
+    const record = await takeSnapshot(host, order("again", { log: (text) => lines.push(text) }));
     assert.equal(record.liveKeys, 8);
     assert.match(lines.join("\n"), /has compacted the snapshot's revision .*taking it again/);
     compact(2);

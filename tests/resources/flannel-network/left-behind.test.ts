@@ -82,22 +82,22 @@ class FlannelHosts {
     return this as unknown as Session;
   }
   /** Imitates Preflight: the retirement of master-3 stays open while a node's file may still list it. */
-  get learnt(): SharedFacts {
+  get sharedFacts(): SharedFacts {
     const isNamed = JSON.stringify(this.world.nodes).includes(m3);
     const decision = decisionToRetire({ [m3]: four[m3] ?? "" });
     const ledger = updateOperations(decision.ledger, () => ({ state: isNamed ? "open" : "done" }));
     return { ...noSharedFacts, decision: { ...decision, ledger } };
   }
-  learn(): void {
-    // Nothing is stored, because `learnt` is computed each time.
+  shareFacts(): void {
+    // Nothing is stored, because `sharedFacts` is computed each time.
   }
   forget(): void {
     // This fake has no cache.
   }
-  look(change: Change): Promise<{ world: World; change: Change }> {
+  collectFacts(change: Change): Promise<{ world: World; change: Change }> {
     return Promise.resolve({ world: this.world, change });
   }
-  permit(): Promise<void> {
+  requirePermission(): Promise<void> {
     return this.locked ? Promise.reject(new Error("held by another run")) : Promise.resolve();
   }
   step<T>(work: () => Promise<T>): Promise<T> {

@@ -31,7 +31,7 @@ function contextWithLeases(renews: (name: string, now: number) => number): {
     });
   };
   const session = { host: () => ({ ask: run }) } as unknown as StepContext["session"];
-  return { context: { session, change, learnt: noSharedFacts, say: () => undefined }, asked: () => asked };
+  return { context: { session, change, sharedFacts: noSharedFacts, log: () => undefined }, asked: () => asked };
 }
 
 beforeEach(() => mock.timers.enable({ apis: ["setTimeout", "Date"], now: startTime }));

@@ -67,10 +67,13 @@ class RestartedApi {
     const session = {
       run: "120000-abcdef",
       host: (name: string, address: string) => ({ name, address, ask: run, run }),
-      permit: () => Promise.resolve(),
+      requirePermission: () => Promise.resolve(),
       pages: { found: show, log: { page: show } },
     } as unknown as StepContext["session"];
-    return restartMaster({ session, change, learnt: noSharedFacts, say: () => undefined }, { ...step, balancers: [] });
+    return restartMaster(
+      { session, change, sharedFacts: noSharedFacts, log: () => undefined },
+      { ...step, balancers: [] },
+    );
   }
   #answer(what: string): string {
     const at = Math.min(Math.floor(this.seconds / 10), this.#states.length - 1);

@@ -35,8 +35,17 @@ function fakeContextWith(answers: Record<string, (string | Error)[]>) {
     return ask(script, options);
   };
   const pages = { found: (note: string) => notes.push(note) };
-  const session = { host: () => ({ ask, run }), permit: () => Promise.resolve(), pages } as unknown as Session;
-  const context: StepContext = { session, change: changeWithout(4, []), learnt: noSharedFacts, say: () => undefined };
+  const session = {
+    host: () => ({ ask, run }),
+    requirePermission: () => Promise.resolve(),
+    pages,
+  } as unknown as Session;
+  const context: StepContext = {
+    session,
+    change: changeWithout(4, []),
+    sharedFacts: noSharedFacts,
+    log: () => undefined,
+  };
   return { context, sent, notes };
 }
 
@@ -74,10 +83,10 @@ describe("the wait for the network", () => {
     ["the pod alone", pods(pod(3)), "", /the pod sdn-3 has not written \/etc\/cni/],
     ["another Node's pod", pods(pod(0)), "yes\n", /its Node has no sdn pod$/],
   ];
-  for (const [title, listed, file, says] of cases)
+  for (const [title, listed, file, message] of cases)
     it(`does not accept ${title}`, async () => {
       const { context } = fakeContextWith({ kubelet: ["yes\n"], pods: [listed], "CNI file": [file] });
-      assert.match(await failureWithFakeClock(() => awaitNetworkBeforeApi(context, sdn)), says);
+      assert.match(await failureWithFakeClock(() => awaitNetworkBeforeApi(context, sdn)), message);
     });
 
   it("does not delay an API that the host's own kubelet needs", async () => {

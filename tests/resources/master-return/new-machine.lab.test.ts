@@ -166,10 +166,10 @@ describe("the archive", () => {
       /srv\/audit\/x\S* is a hard link to a file that is not put back/,
     ],
   ];
-  for (const [name, more, says] of cases)
+  for (const [name, more, message] of cases)
     it(`is rejected: ${name}`, async () => {
       if (more !== undefined) await archived(name, 2025, more);
-      assert.match(JSON.stringify((await collectEmptyMachine(name)).archive), says);
+      assert.match(JSON.stringify((await collectEmptyMachine(name)).archive), message);
     });
 });
 

@@ -23,8 +23,8 @@ it("waits for the HostSubnet, and puts back only the egress IPs that are still f
   };
   const run = (script: string) => Promise.resolve(sent.push(script.replace(/.* oc /, "")));
   const change = changeWithout(4, []);
-  const session = { host: () => ({ ask, run }), permit: () => Promise.resolve() } as unknown as Session;
-  const context: StepContext = { session, change, learnt: noSharedFacts, say: (text) => said.push(text) };
+  const session = { host: () => ({ ask, run }), requirePermission: () => Promise.resolve() } as unknown as Session;
+  const context: StepContext = { session, change, sharedFacts: noSharedFacts, log: (text) => said.push(text) };
   const failure = await withFakeClock(() =>
     restoreNode(context, {
       do: "restore-node",

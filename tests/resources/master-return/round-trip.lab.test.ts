@@ -64,8 +64,8 @@ async function retire(shell = "dash") {
   const host = tree.remote(shell);
   const said: string[] = [];
   const session = { settings: change.settings, archive: tree.at("archive"), set: "20260101-120000-abcdef" };
-  const say = (line: string) => said.push(line);
-  const context = { change, say, session: { ...session, host: () => host } } as unknown as StepContext;
+  const log = (line: string) => said.push(line);
+  const context = { change, log, session: { ...session, host: () => host } } as unknown as StepContext;
   const step = { do: "backup", what: "master", host: name, title: "", withCredentials: true } as const;
   const paths = (await contentOfBackup(context, step, tree.root)).paths.filter((path) => existsSync(tree.path(path)));
   const archive = tree.at("archive", name, "1.tar");
@@ -78,29 +78,29 @@ async function retire(shell = "dash") {
   const files = await probeDestroyableFiles(host, destroyableCredentials(name, "/backup"), tree.root);
   await tree.run(destroyFilesScript(machine, files, tree.root), shell);
   const returning = { address: "10.0.0.1", roles: ["master"], left: "1", wasOut: true, machine } as const;
-  const look = async () => ifKnown(await collectCredentials(context.session, name, returning, tree.root));
+  const collectFacts = async () => ifKnown(await collectCredentials(context.session, name, returning, tree.root));
   const restore = (missing: readonly string[] = []) =>
     restoreCredentials(context, { host: name, archive, paths: missing }, tree.root);
-  return { paths, look, restore, said };
+  return { paths, collectFacts, restore, said };
 }
 
 for (const shell of shells)
   test(`everything that was destroyed comes back with its owner and mode (${shell})`, async () => {
     const before = listFiles();
-    const { paths, look, restore } = await retire(shell);
+    const { paths, collectFacts, restore } = await retire(shell);
     assert.deepEqual(paths.slice(2), ["/var/roothome/.kube/config", ops, "/var/roothome/.docker/config.json"]);
     assert.equal(inTree("grep -rl LABCANARY . | sort"), `.${dev}\n./nfs/far/.kube/config\n`);
-    const missing = await look();
+    const missing = await collectFacts();
     assert.equal(missing?.masterEnv?.text, cloudKey);
     await restore(missing.paths);
     assert.equal(listFiles(), before);
-    assert.deepEqual([await look(), readdirSync(tree.path("/home/ops/.kube"))], [undefined, ["config"]]);
+    assert.deepEqual([await collectFacts(), readdirSync(tree.path("/home/ops/.kube"))], [undefined, ["config"]]);
   });
 
 test("a file that was deleted and is not a credential stays deleted, and a deleted .kube is created again", async () => {
-  const { look, restore } = await retire();
+  const { collectFacts, restore } = await retire();
   inTree("rm -r etc/origin/broker/notes home/ops/.kube");
-  await restore((await look())?.paths);
+  await restore((await collectFacts())?.paths);
   assert.equal(inTree("ls etc/origin/broker; stat -c '%a %u:%g' home/ops/.kube"), "client_key\n700 1000:1000\n");
 });
 
@@ -117,15 +117,15 @@ const changes: Readonly<Record<string, () => void>> = {
 };
 for (const [what, make] of Object.entries(changes))
   test(`the return continues without a kubeconfig if ${what}`, async () => {
-    const { look, restore, said } = await retire();
-    const planned = (await look())?.paths ?? assert.fail();
+    const { collectFacts, restore, said } = await retire();
+    const planned = (await collectFacts())?.paths ?? assert.fail();
     make();
     assert.deepEqual(
-      (await look())?.paths,
+      (await collectFacts())?.paths,
       planned.filter((path) => path !== ops),
     );
     await restore(planned);
     assert.match(said.join(), /not put back, .*: \/home\/ops\/\.kube\/config$/);
     assert.deepEqual([existsSync(tree.path(ops)), existsSync(tree.path("/etc/config"))], [false, false]);
-    assert.equal(await look(), undefined);
+    assert.equal(await collectFacts(), undefined);
   });

@@ -80,7 +80,7 @@ class FakeNodes {
     });
     const session = {
       chain: retirementChain,
-      permit: () => Promise.resolve(),
+      requirePermission: () => Promise.resolve(),
       interruption: { require: nothing },
       step: (work: () => Promise<unknown>) => work(),
       record: { require: nothing, step: (_place: unknown, _step: unknown, work: () => Promise<unknown>) => work() },
@@ -89,7 +89,7 @@ class FakeNodes {
     } as unknown as Session;
     const steps = planDrain(worldWithWorkers(), withLeavingNodes(change));
     return applyPlannedSteps(
-      { session, change, learnt: noSharedFacts, say: nothing },
+      { session, change, sharedFacts: noSharedFacts, log: nothing },
       { resource: "NodeDrain", steps, refused: nothing, begin: nothing, note: nothing },
       { begun: new Map(), done: new Set(), records: [], left: new Map() },
     );

@@ -159,8 +159,8 @@ class FakeDrainCluster {
     const session = {
       run: "run",
       forget: () => undefined,
-      permit: () => (this.dead ? Promise.reject(new Error("pulumi is gone")) : Promise.resolve()),
-      look: (asked: Change) => Promise.resolve({ world: this.world, change: asked }),
+      requirePermission: () => (this.dead ? Promise.reject(new Error("pulumi is gone")) : Promise.resolve()),
+      collectFacts: (asked: Change) => Promise.resolve({ world: this.world, change: asked }),
       host: (name: string, address: string) => {
         const run = async (script: string, options: CommandOptions) => ({
           stderr: "",
@@ -173,8 +173,8 @@ class FakeDrainCluster {
     return {
       session: session as unknown as StepContext["session"],
       change: of,
-      learnt: noSharedFacts,
-      say: (text) => this.said.push(text),
+      sharedFacts: noSharedFacts,
+      log: (text) => this.said.push(text),
     };
   }
 }
@@ -499,7 +499,10 @@ describe("a Node is deleted only after its etcd member is removed", () => {
     planNodeRemoval(healthyWorld(4, [node]), change).find((step) => step.do === "delete-node") ?? assert.fail();
   const context = (state: World): StepContext => {
     const { session, ...rest } = fakeCluster.context();
-    return { ...rest, session: Object.assign(session, { look: () => Promise.resolve({ world: state, change }) }) };
+    return {
+      ...rest,
+      session: Object.assign(session, { collectFacts: () => Promise.resolve({ world: state, change }) }),
+    };
   };
   it("refuses while etcd still lists the member", async () => {
     assert.match(
@@ -510,7 +513,7 @@ describe("a Node is deleted only after its etcd member is removed", () => {
   });
   it("refuses if no host can list the members", async () => {
     const silent = [0, 1, 2].reduce(
-      (state, n) => withMaster(state, master(n), { etcd: undefined, etcdSeen: "no answer" }),
+      (state, n) => withMaster(state, master(n), { etcd: undefined, etcdOutput: "no answer" }),
       fakeCluster.world,
     );
     assert.match(await failureWithFakeClock(() => deleteNode(context(silent), step)), /no master that stays could say/);

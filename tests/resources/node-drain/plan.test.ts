@@ -80,9 +80,9 @@ const withPutBack = (wanted: Change): Change => ({
 
 describe("the preview simulates the drain", () => {
   it("a PDB that allows no disruption blocks it temporarily, and is reported with its numbers, pods and the fix", () => {
-    const judged = judge(withPods(world, web, exhaustedPdb), change, four);
-    assert.deepEqual(judged.refusals, []);
-    assert.deepEqual(judged.passing, [
+    const addPreflightResult = judge(withPods(world, web, exhaustedPdb), change, four);
+    assert.deepEqual(addPreflightResult.refusals, []);
+    assert.deepEqual(addPreflightResult.transient, [
       "the drain of master-3.example.com would be blocked: the budget demo/web (minAvailable 4) allows 0 disruptions: 4 of 4 pods are healthy, 4 have to be, " +
         "and it selects demo/web-1, demo/web-2 there; give it room (more replicas, or a budget that asks for less)",
     ]);
@@ -90,7 +90,7 @@ describe("the preview simulates the drain", () => {
   it("advises repairing unhealthy pods first", () => {
     const sick = fakePdb("web", { allowed: 0, healthy: 3 });
     assert.match(
-      judge(withPods(world, web, sick), change, four).passing.join(),
+      judge(withPods(world, web, sick), change, four).transient.join(),
       /3 of 4 pods are healthy, 3 have to be, .*; repair the pods that are not healthy, or give it room/,
     );
   });
@@ -98,17 +98,17 @@ describe("the preview simulates the drain", () => {
     const all = fakePdb("all", {
       selector: { labels: new Map(), requirements: [{ key: "app", operator: "Exists", values: [] }] },
     });
-    const judged = judge(withPods(world, [pod("web-1")], fakePdb("web"), all), change, four);
-    assert.deepEqual(judged.passing, []);
-    assert.deepEqual(judged.refusals, [
+    const addPreflightResult = judge(withPods(world, [pod("web-1")], fakePdb("web"), all), change, four);
+    assert.deepEqual(addPreflightResult.transient, []);
+    assert.deepEqual(addPreflightResult.refusals, [
       "the drain of master-3.example.com would be blocked for ever: demo/web-1 is selected by 2 budgets (demo/web, demo/all), and the eviction API refuses such a pod; " +
         "change their selectors so that one is left",
     ]);
   });
   it("a PDB that allows only some of the evictions causes a note that the pods are evicted in turn", () => {
-    const judged = judge(withPods(world, web, fakePdb("web")), change, four);
-    assert.deepEqual([judged.refusals, judged.passing], [[], []]);
-    assert.deepEqual(judged.notes.slice(2, -1), [
+    const addPreflightResult = judge(withPods(world, web, fakePdb("web")), change, four);
+    assert.deepEqual([addPreflightResult.refusals, addPreflightResult.transient], [[], []]);
+    assert.deepEqual(addPreflightResult.notes.slice(2, -1), [
       `${node}: the drain moves 2 pods (demo/web-1, demo/web-2); it leaves no pods of daemon sets and no static pods where they are`,
       `${node}: the budget demo/web (minAvailable 3) allows 1 disruption: 4 of 4 pods are healthy, 3 have to be; 2 pods under it have to move, so they go one after the other, as the earlier ones become ready elsewhere`,
     ]);
@@ -116,20 +116,23 @@ describe("the preview simulates the drain", () => {
   it("PDBs for other pods and other namespaces block nothing", () => {
     const elsewhere = fakePdb("web", { allowed: 0, namespace: "shop" });
     const others = fakePdb("api", { allowed: 0, selector: { labels: new Map([["app", "api"]]), requirements: [] } });
-    const judged = judge(withPods(world, web, elsewhere, others), change, four);
-    assert.deepEqual([judged.refusals, judged.passing], [[], []]);
+    const addPreflightResult = judge(withPods(world, web, elsewhere, others), change, four);
+    assert.deepEqual([addPreflightResult.refusals, addPreflightResult.transient], [[], []]);
   });
   it("DaemonSet pods and static pods are not evicted, even if a PDB selects them", () => {
     const staying = [pod("sdn", { owner: "DaemonSet" }), pod("api", { mirror: true, owner: "" })];
-    const judged = judge(withPods(world, staying, exhaustedPdb), change, four);
-    assert.deepEqual([judged.refusals, judged.passing, judged.notes.length], [[], [], 3]);
+    const addPreflightResult = judge(withPods(world, staying, exhaustedPdb), change, four);
+    assert.deepEqual(
+      [addPreflightResult.refusals, addPreflightResult.transient, addPreflightResult.notes.length],
+      [[], [], 3],
+    );
   });
   it("finished pods are deleted and reported, and their PDBs block nothing", () => {
     const ended = [pod("job-1", { phase: "Succeeded", localData: true }), pod("web-0", { phase: "Failed" })];
-    const judged = judge(withPods(world, ended, exhaustedPdb), change, four);
-    assert.deepEqual([judged.refusals, judged.passing], [[], []]);
+    const addPreflightResult = judge(withPods(world, ended, exhaustedPdb), change, four);
+    assert.deepEqual([addPreflightResult.refusals, addPreflightResult.transient], [[], []]);
     assert.equal(
-      judged.notes[2],
+      addPreflightResult.notes[2],
       `${node}: the drain moves no pods and deletes 2 that ended (demo/job-1, demo/web-0), with logs and local data; it leaves no pods of daemon sets and no static pods where they are`,
     );
     // Nothing is left to drain.
@@ -139,7 +142,7 @@ describe("the preview simulates the drain", () => {
     const part = (phase: string) => pod("sum-1", { owner: "Job", controller: "sum", phase });
     const messageFrom = (phase: string, ...jobs: string[]) => {
       const state = withPods(world, [part(phase)]);
-      return judge({ ...state, budgets: { ...factsOf([part(phase)]), jobs: new Set(jobs) } }, change, four).passing;
+      return judge({ ...state, budgets: { ...factsOf([part(phase)]), jobs: new Set(jobs) } }, change, four).transient;
     };
     assert.deepEqual(messageFrom("Succeeded", "demo/sum"), [
       "the drain of master-3.example.com would make Jobs do again what is done: demo/sum-1 there succeeded, and a Job that is not over yet counts its pods; " +
@@ -154,36 +157,43 @@ describe("the preview simulates the drain", () => {
         withPods(world, web, { ...exhaustedPdb, empty: true, selector: { labels: new Map(), requirements: [] } }),
         change,
         four,
-      ).passing.join(),
+      ).transient.join(),
       /4 have to be \(its selector is empty, which selects every pod of its namespace\), and it selects demo\/web-1, demo\/web-2 there/,
     ));
   it("an empty policy/v1beta1 selector selects no pod, which causes a note", () => {
-    const judged = judge(withPods(world, web, { ...exhaustedPdb, empty: true, selector: undefined }), change, four);
-    assert.deepEqual([judged.refusals, judged.passing], [[], []]);
+    const addPreflightResult = judge(
+      withPods(world, web, { ...exhaustedPdb, empty: true, selector: undefined }),
+      change,
+      four,
+    );
+    assert.deepEqual([addPreflightResult.refusals, addPreflightResult.transient], [[], []]);
     assert.match(
-      judged.notes.join("\n"),
+      addPreflightResult.notes.join("\n"),
       /^the budget demo\/web has an empty selector: before policy\/v1 that selects no pod/m,
     );
   });
   it("refuses if the PDBs cannot be queried, but only while a pod must be evicted", () => {
     const unknown = (pods: PodFacts[]) => ({ ...withPods(world, pods), budgets: { unknown: "budgets: Forbidden" } });
     assert.match(
-      judge(unknown(web), change, four).passing.join(),
+      judge(unknown(web), change, four).transient.join(),
       /^the drain of master-3\.example\.com cannot be rehearsed, since its disruption budgets could not be asked \(budgets: Forbidden\); make `oc get poddisruptionbudget/,
     );
-    assert.deepEqual(judge(unknown([pod("sdn", { owner: "DaemonSet" })]), change, four).passing, []);
-    assert.deepEqual(judge(unknown([pod("web-0", { phase: "Failed" })]), change, four).passing, []);
-    assert.equal(judge(unknown([pod("sum-1", { phase: "Succeeded", owner: "Job" })]), change, four).passing.length, 1);
+    assert.deepEqual(judge(unknown([pod("sdn", { owner: "DaemonSet" })]), change, four).transient, []);
+    assert.deepEqual(judge(unknown([pod("web-0", { phase: "Failed" })]), change, four).transient, []);
+    assert.equal(
+      judge(unknown([pod("sum-1", { phase: "Succeeded", owner: "Job" })]), change, four).transient.length,
+      1,
+    );
     const unanswered = Object.entries(withPods(world, web)).filter(([part]) => part !== "budgets");
     assert.match(
-      judge(Object.fromEntries(unanswered) as unknown as World, change, four).passing.join(),
+      judge(Object.fromEntries(unanswered) as unknown as World, change, four).transient.join(),
       /\(they were not asked\)/,
     );
   });
   it("a pod with unknown labels is not assumed to have no PDB", () => {
     const state = { ...withPods(world, web), budgets: factsOf([], exhaustedPdb) };
     assert.match(
-      judge(state, change, four).passing.join(),
+      judge(state, change, four).transient.join(),
       /the labels of demo\/web-1, demo\/web-2 were not seen; run this again/,
     );
   });
@@ -195,13 +205,13 @@ describe("the preview simulates the drain", () => {
   it("the refusal describes the state that an interrupted run left behind", () => {
     const out = withHaproxyConfig(cordoned(withPods(world, web, exhaustedPdb)), lb0, () => haproxyText(3, false));
     assert.match(
-      judge(out, change, four).passing.join(),
+      judge(out, change, four).transient.join(),
       /asks for less\)\. Until then master-3\.example\.com stays as it is: out of the pools of lb-0\.example\.com and unschedulable$/,
     );
   });
   it("long lists of pods are truncated, and control characters are escaped", () => {
     const many = Array.from({ length: 40 }, (_, n) => pod(`web-${n}\x1b[2J`));
-    const [message = ""] = judge(withPods(world, many, exhaustedPdb), change, four).passing;
+    const [message = ""] = judge(withPods(world, many, exhaustedPdb), change, four).transient;
     assert.match(message, /web-4\\x1b\[2J and 35 more there/);
   });
 

@@ -155,7 +155,7 @@ describe("the first preview", () => {
     assert.ok(cluster.asked.some(([name, at]) => name === m3 && at === masterAddress(3)));
     const leaves = { [m3]: masterAddress(3) };
     assert.deepEqual(retirementsIn(inputs), leaves);
-    assert.deepEqual(retirementsIn(cluster.session.learnt.decision), leaves);
+    assert.deepEqual(retirementsIn(cluster.session.sharedFacts.decision), leaves);
     assert.ok(
       printedLines.some((line) => line.includes(`${m3} (192.168.55.21) is not declared and is half retired`)),
       printedLines.join("\n"),
@@ -167,7 +167,7 @@ describe("the first preview", () => {
       failures?.map(({ reason }) => reason.replace(/declared.*/, "declared")),
       [`refused, nothing was touched: ${m3} (192.168.55.21) is not declared${manualReference("The list of masters")}`],
     );
-    assert.deepEqual([inputs["ledger"], retirementsIn(cluster.session.learnt.decision)], [undefined, {}]);
+    assert.deepEqual([inputs["ledger"], retirementsIn(cluster.session.sharedFacts.decision)], [undefined, {}]);
   });
   it("recognizes a master that a run only took out of a pool by that run's entries in the load balancer's journal", async () => {
     cluster.outOfPools = true;
@@ -188,7 +188,7 @@ describe("the first preview", () => {
       cluster.session.forget();
       cluster.journal = `${lines.join("\n")}\n`;
       await checkedBy({});
-      return Object.keys(retirementsIn(cluster.session.learnt.decision));
+      return Object.keys(retirementsIn(cluster.session.sharedFacts.decision));
     };
     assert.deepEqual(await leavesFor(), []);
     assert.deepEqual(await leavesFor(lineOf("211501-ab12cd", [master(5)])), []);
@@ -213,14 +213,14 @@ describe("the first preview", () => {
 
 describe("the resources after Preflight", () => {
   staged();
-  const unjudged = { ...preflight, extraFacts: [], checkChange: () => ({ refusals: [], passing: [], notes: [] }) };
+  const unjudged = { ...preflight, extraFacts: [], checkChange: () => ({ refusals: [], transient: [], notes: [] }) };
   it("a newly created resource treats the host as leaving, and so does the next run after a failure", async () => {
     cluster.begun = true;
-    cluster.session.learn({ decision: decisionToRetire({ [m3]: masterAddress(3) }) });
+    cluster.session.shareFacts({ decision: decisionToRetire({ [m3]: masterAddress(3) }) });
     const { inputs } = await checkedBy({}, nodeDrain);
     assert.deepEqual(retirementsIn(inputs), { [m3]: masterAddress(3) });
     const facts = (
-      await cluster.session.look(
+      await cluster.session.collectFacts(
         withLeaving(
           withStaying({ hosts: {}, ...changeBasis(cluster.session.settings) }, asMasters(three)),
           asMasters({ [m3]: masterAddress(3) }),
@@ -233,11 +233,11 @@ describe("the resources after Preflight", () => {
     cluster.begun = true;
     const retired = { [m3]: masterAddress(3) };
     const { inputs } = await checkedBy({ masters: three, retired, begun: retired }, unjudged);
-    assert.deepEqual([retirementsIn(inputs), retirementsIn(cluster.session.learnt.decision)], [retired, retired]);
+    assert.deepEqual([retirementsIn(inputs), retirementsIn(cluster.session.sharedFacts.decision)], [retired, retired]);
   });
   it("Preflight opens no retirement if the state records it as finished", async () => {
     cluster.begun = true;
     await checkedBy({ masters: three, retired: { [m3]: masterAddress(3) }, begun: {} }, unjudged);
-    assert.deepEqual(retirementsIn(cluster.session.learnt.decision), {});
+    assert.deepEqual(retirementsIn(cluster.session.sharedFacts.decision), {});
   });
 });

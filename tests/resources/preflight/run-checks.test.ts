@@ -46,7 +46,7 @@ const [lb0, lb1, node0] = ["lb-0.example.com", "lb-1.example.com", "node-0.examp
 const both = ["below-three-masters", "even-members"];
 const four = mastersOf(4);
 /** Returns all refusals, including the temporary ones. */
-const allRefused = ({ refusals, passing }: ResultWithMessages): string[] => [...refusals, ...passing];
+const allRefused = ({ refusals, transient }: ResultWithMessages): string[] => [...refusals, ...transient];
 const refusals = (world: World, change: Change, before: HostAddresses = four) =>
   allRefused(judge(world, change, before));
 const adopting = (world: World, change: Change) => allRefused(judge(world, change, undefined));
@@ -142,8 +142,8 @@ it("a check that crashes is reported by name and stops the run", () => {
 
 /** Returns the refusals and the notes. */
 const refusalsAndNotes = (...asked: Parameters<typeof judge>) => {
-  const { refusals: reasons, passing, notes } = judge(...asked);
-  return { refusals: reasons, passing, notes };
+  const { refusals: reasons, transient, notes } = judge(...asked);
+  return { refusals: reasons, transient, notes };
 };
 
 describe("nothing is refused", () => {
@@ -151,7 +151,7 @@ describe("nothing is refused", () => {
     const { world, change } = removalPlanOf(4, [3]);
     assert.deepEqual(refusalsAndNotes(world, change, four), {
       refusals: [],
-      passing: [],
+      transient: [],
       notes: [
         "etcd 4→3: tolerates 1 failure, as before (quorum 2)",
         "etcd loses master-3.example.com (ed4f0efd277d7599): 4 of 4 healthy, quorum 3, 1 may fail → 3 of 3 healthy, quorum 2, 1 may fail",
@@ -184,7 +184,7 @@ describe("nothing is refused", () => {
     assert.ok(judge(sick, change, four).refusals.length > 0);
     const electing = judge(withMaster(sick, master(3), { disabledPods: ["etcd.yaml"] }), change, four);
     assert.deepEqual(electing.refusals, []);
-    assert.match(electing.passing.join(), /the etcd member on master-1\.example\.com is not healthy/);
+    assert.match(electing.transient.join(), /the etcd member on master-1\.example\.com is not healthy/);
   });
 
   it("if the leaving member is dead and its host is reachable", () => {
@@ -235,7 +235,7 @@ describe("each single problem causes one refusal when one of four masters is ret
     ],
     [
       "a haproxy that does not accept its file",
-      lb({ valid: false, validSeen: "[ALERT] parsing" }),
+      lb({ valid: false, checkOutput: "[ALERT] parsing" }),
       /^lb-0\.example\.com: haproxy does not accept its own configuration \/etc\/haproxy\/haproxy\.cfg as it is now: \[ALERT\] parsing; repair it first$/,
     ],
     [
@@ -245,7 +245,7 @@ describe("each single problem causes one refusal when one of four masters is ret
     ],
     [
       "no haproxy.cfg",
-      lb({ config: new HaproxyConfig([]), filesSeen: "absent" }),
+      lb({ config: new HaproxyConfig([]), filesOutput: "absent" }),
       /^lb-0\.example\.com: \/etc\/haproxy\/haproxy\.cfg cannot be read \(absent\): correct the path in openshift-masters:loadBalancers$/,
     ],
     [
@@ -374,7 +374,7 @@ describe("each single problem causes one refusal when one of four masters is ret
     ],
     [
       "etcd that cannot be asked",
-      withMaster(world, master(1), { etcd: undefined, etcdSeen: "nothing listens on port 2379" }),
+      withMaster(world, master(1), { etcd: undefined, etcdOutput: "nothing listens on port 2379" }),
       /^etcd on master-1\.example\.com cannot be asked \(nothing listens on port 2379\): /,
     ],
     [
@@ -510,7 +510,7 @@ describe("risks", () => {
     const { world, change } = removalPlanOf(3, [2], both);
     assert.deepEqual(refusalsAndNotes(world, change, three), {
       refusals: [],
-      passing: [],
+      transient: [],
       notes: [
         "etcd 3→2: tolerates no failure, 1 before (quorum 2)",
         "etcd loses master-2.example.com (fd422379fda50e48): 3 of 3 healthy, quorum 2, 1 may fail → 2 of 2 healthy, quorum 2, none may fail",
@@ -694,7 +694,7 @@ describe("adoption", () => {
     const bare = healthyWorld(4);
     const state = { ...bare, hosts: { ...bare.hosts, [master(4)]: healthyWorld(5).hosts[master(4)] ?? assert.fail() } };
     const found = refusals(
-      withMaster(state, master(4), { etcd: undefined, etcdSeen: "nothing listens on port 2379" }),
+      withMaster(state, master(4), { etcd: undefined, etcdOutput: "nothing listens on port 2379" }),
       fifth,
     );
     assertRefusals(found, [
@@ -865,8 +865,8 @@ describe("the certificate authorities", () => {
       assertRefusals(refusals(gone, acknowledged), lostCaPatterns(0)));
     it("acknowledging authority-lost allows the change, and the manual steps are reported", () => {
       const lossy = removalPlanOf(4, [0], [`host-gone:${master(0)}`, "authority-lost"]).change;
-      const { refusals: no, passing, notes, left } = judge(gone, lossy, four);
-      assert.deepEqual([...no, ...passing], []);
+      const { refusals: no, transient, notes, left } = judge(gone, lossy, four);
+      assert.deepEqual([...no, ...transient], []);
       assert.ok(
         notes.some((message) => /^etcd has no certificate authority any more: .* no member can be added/.test(message)),
       );
@@ -996,22 +996,22 @@ describe("only problems that may clear by themselves are temporary refusals", ()
       ["at adoption", undefined, changeWithout(4, [])],
     ] as const)
       it(`${what}, ${when}`, () => {
-        const { refusals: permanent, passing } = judge(state, asked, before);
+        const { refusals: permanent, transient } = judge(state, asked, before);
         assert.deepEqual(permanent, []);
-        assertRefusals(passing, expected);
+        assertRefusals(transient, expected);
       });
-  it("a healthy cluster has no temporary refusals", () => assert.deepEqual(judge(world, change, four).passing, []));
+  it("a healthy cluster has no temporary refusals", () => assert.deepEqual(judge(world, change, four).transient, []));
   it("does not wait for the leaving master's API or server", () => {
     const state = status(withMaster(world, master(3), { readiness }), lb0, "master3", "DOWN");
-    assert.deepEqual(judge(state, change, four).passing, []);
+    assert.deepEqual(judge(state, change, four).transient, []);
   });
   for (const now of ["MAINT", "DRAIN", "NOLB", "no check", "UP 1/2"])
     it(`does not wait for a remaining master whose server is ${now}`, () =>
-      assert.deepEqual(judge(status(world, lb0, "master1", now), change, four).passing, []));
+      assert.deepEqual(judge(status(world, lb0, "master1", now), change, four).transient, []));
   it("temporary and permanent refusals are listed separately", () => {
-    const { refusals: permanent, passing } = judge(unreachable(slow, lb0), change, four);
+    const { refusals: permanent, transient } = judge(unreachable(slow, lb0), change, four);
     assertRefusals(permanent, [/^the load balancer lb-0\.example\.com cannot be reached/]);
-    assertRefusals(passing, [sentences.slow]);
+    assertRefusals(transient, [sentences.slow]);
   });
   it("a permanent problem is never a temporary refusal", () => {
     for (const state of [
@@ -1022,9 +1022,9 @@ describe("only problems that may clear by themselves are temporary refusals", ()
       { ...world, inventory: { unreachable: "ENOENT" } },
       unreachable(world, master(3)),
     ]) {
-      const { refusals: permanent, passing } = judge(state, change, four);
+      const { refusals: permanent, transient } = judge(state, change, four);
       assert.ok(permanent.length > 0);
-      assert.deepEqual(passing, []);
+      assert.deepEqual(transient, []);
     }
   });
 });
@@ -1116,7 +1116,7 @@ describe("an interrupted retirement passes the checks, at whichever step it stop
     }));
     for (const state of [
       half,
-      withMaster(half, master(3), { etcd: undefined, etcdSeen: "nothing listens on port 2379" }),
+      withMaster(half, master(3), { etcd: undefined, etcdOutput: "nothing listens on port 2379" }),
     ])
       assertRefusals(refusals(state, change), [
         /^etcd has an alarm: NOSPACE on member 91bc3c398fb3c146: clear its cause first$/,
@@ -1130,7 +1130,7 @@ describe("notes", () => {
     const { world: two, change: last } = removalPlanOf(2, [1], ["below-three-masters"]);
     assert.deepEqual(refusalsAndNotes(two, last, mastersOf(2)), {
       refusals: [],
-      passing: [],
+      transient: [],
       notes: [
         "etcd 2→1: tolerates no failure, as before (quorum 1)",
         "etcd loses master-1.example.com (91bc3c398fb3c146): 2 of 2 healthy, quorum 2, none may fail → 1 of 1 healthy, quorum 1, none may fail",
@@ -1162,7 +1162,7 @@ describe("notes", () => {
     const expected = /^f5: its own health check must notice when a staying master's API restarts/m;
     const refusalsAndNotes = judge(world, withF5(change), four);
     assert.match(refusalsAndNotes.notes.join("\n"), expected);
-    assert.deepEqual([refusalsAndNotes.refusals, refusalsAndNotes.passing], [[], []]);
+    assert.deepEqual([refusalsAndNotes.refusals, refusalsAndNotes.transient], [[], []]);
     assert.doesNotMatch(notes(world), expected);
     const adopted = removalPlanOf(4, []);
     assert.doesNotMatch(judge(adopted.world, withF5(adopted.change), four).notes.join("\n"), expected);

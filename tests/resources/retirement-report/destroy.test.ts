@@ -118,12 +118,12 @@ function archived(files: Readonly<Record<string, string>>, more: object = {}, fi
 
 const context = (world: World = retiredChange, more: object = {}): StepContext => ({
   change,
-  say: (text) => lines.push(text),
-  learnt: { ...noSharedFacts, known },
+  log: (text) => lines.push(text),
+  sharedFacts: { ...noSharedFacts, known },
   session: {
     archive: host.at("archive"),
     forget: () => undefined,
-    look: (asked: Change) => Promise.resolve({ world, change: asked }),
+    collectFacts: (asked: Change) => Promise.resolve({ world, change: asked }),
     host: (asked: string) => {
       const run = (script: string) => {
         // The scripts must never run on this machine's own files.

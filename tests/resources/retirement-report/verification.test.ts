@@ -44,7 +44,7 @@ class FakeCluster {
   asked: string[] = [];
   readonly said: string[] = [];
 
-  learnt = noSharedFacts;
+  sharedFacts = noSharedFacts;
 
   get context(): StepContext {
     const host = (name: string) => ({
@@ -65,9 +65,14 @@ class FakeCluster {
         return Promise.resolve({ code: 0, stdout, stderr: "" });
       },
     });
-    const learn = (more: Partial<SharedFacts>): void => void (this.learnt = { ...this.learnt, ...more });
-    const session = { host, learn, learnt: this.learnt } as unknown as StepContext["session"];
-    return { session, change, learnt: { ...this.learnt, before: this.before }, say: (text) => this.said.push(text) };
+    const shareFacts = (more: Partial<SharedFacts>): void => void (this.sharedFacts = { ...this.sharedFacts, ...more });
+    const session = { host, shareFacts, sharedFacts: this.sharedFacts } as unknown as StepContext["session"];
+    return {
+      session,
+      change,
+      sharedFacts: { ...this.sharedFacts, before: this.before },
+      log: (text) => this.said.push(text),
+    };
   }
 
   async proved(): Promise<readonly string[]> {

@@ -42,7 +42,10 @@ async function commandsByHost(name: string, wanted: Change, broken = ""): Promis
     },
   });
   const session = { host } as unknown as StepContext["session"];
-  await withdrawEndpoint({ session, change: wanted, learnt: noSharedFacts, say: (text) => lines.push(text) }, name);
+  await withdrawEndpoint(
+    { session, change: wanted, sharedFacts: noSharedFacts, log: (text) => lines.push(text) },
+    name,
+  );
   return { asked: all, said: lines };
 }
 

@@ -32,7 +32,7 @@ import { type SightingPlace, undeclaredSightings } from "./sightings.ts";
 export interface UndeclaredVerdict {
   readonly undeclared: UndeclaredHost;
   /** `leaves`: this change retires the host. `refused`: the run is refused. `told`: the host only gets a note. */
-  readonly says: "leaves" | "refused" | "told";
+  readonly message: "leaves" | "refused" | "told";
   readonly text: string;
   readonly refusal?: Refusal;
 }
@@ -81,7 +81,7 @@ export const undeclaredToProbe = (world: World, change: Change): HostAddresses =
 export const halfRetiredHosts = (world: World, change: Change): HostAddresses =>
   Object.fromEntries(
     classifyUndeclared(world, change)
-      .filter(({ says }) => says === "leaves")
+      .filter(({ message }) => message === "leaves")
       .map(({ undeclared }) => [undeclared.name, firstAddressOf(undeclared)]),
   );
 
@@ -93,11 +93,11 @@ export const classifyUndeclared = (world: World, change: Change): UndeclaredVerd
 
 function classifyHost(undeclared: UndeclaredHost, world: World, change: Change): UndeclaredVerdict | undefined {
   const isActive = isActiveInCluster(undeclared);
-  const verdict = (says: "leaves" | "told", text: string): UndeclaredVerdict => ({ undeclared, says, text });
+  const verdict = (message: "leaves" | "told", text: string): UndeclaredVerdict => ({ undeclared, message, text });
   const refused = (code: RefusalCode, text: string, risks: readonly string[] = []): UndeclaredVerdict => {
     if (!isActive) return verdict("told", `${text}; it stays as it is`);
     const refusal = new Refusal(code, text, { about: describeHost(undeclared), risks });
-    return { undeclared, says: "refused", text, refusal };
+    return { undeclared, message: "refused", text, refusal };
   };
   if (isSeenIn(undeclared, "new") && (isActive || isListedAsMaster(undeclared)))
     return refused(

@@ -70,26 +70,26 @@ export function parseVarsFiles(
     digest,
     groups: variablesByOwner(files, "group_vars"),
     hosts: variablesByOwner(files, "host_vars"),
-    unread: files.flatMap(({ path, flaw }) => (flaw === undefined ? [] : `${folder}/${path} (${flaw})`)),
+    unread: files.flatMap(({ path, problem }) => (problem === undefined ? [] : `${folder}/${path} (${problem})`)),
     repeated: files.map(({ path, repeated = [] }) => ({ path: `${folder}/${path}`, lines: repeated })),
   };
 }
 
-type EntryVariables = Partial<ReturnType<typeof readVariableFile>> & { readonly flaw?: string };
+type EntryVariables = Partial<ReturnType<typeof readVariableFile>> & { readonly problem?: string };
 
 function readEntryVariables({ part }: VariableEntry): EntryVariables {
   if (part === undefined) return {};
-  if (part.state === "large") return { flaw: `with it they are larger than ${maxFileBytes / 2 ** 20} MiB` };
-  if (part.state !== 0) return { flaw: "it may not be read" };
-  if (part.bytes.includes(0)) return { flaw: "it holds zero bytes, as UTF-16 does: save it as UTF-8" };
+  if (part.state === "large") return { problem: `with it they are larger than ${maxFileBytes / 2 ** 20} MiB` };
+  if (part.state !== 0) return { problem: "it may not be read" };
+  if (part.bytes.includes(0)) return { problem: "it holds zero bytes, as UTF-16 does: save it as UTF-8" };
   try {
     const { variables, repeated } = readVariableFile(partUtf8(part));
     return { variables: usedVariables(variables), repeated };
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
-    if (error.code === "inventory-encrypted") return { flaw: "encrypted by ansible-vault" };
+    if (error.code === "inventory-encrypted") return { problem: "encrypted by ansible-vault" };
     // The parser's error message is not shown, because it may quote a secret.
-    return { flaw: `line ${error instanceof LineRefusal ? error.line : 1} is not \`name: value\` in YAML` };
+    return { problem: `line ${error instanceof LineRefusal ? error.line : 1} is not \`name: value\` in YAML` };
   }
 }
 

@@ -2,10 +2,14 @@
 import { recordEndScript } from "../providers/actions/apply-record-end.ts";
 import { cleanUpScript, linksScript, restoreScript, statFilesScript } from "../providers/backup/restore/script.ts";
 import { capacityProbe, workloadProbe } from "../providers/cluster/api/capacity-probe.ts";
+import {
+  deleteLeaseScript,
+  deletePodsScript,
+  evictScript,
+  removeEndpointScript,
+} from "../providers/cluster/api/change-scripts.ts";
 import { pdbProbe } from "../providers/cluster/api/disruption-budgets.ts";
-import { deletePodsScript, evictScript } from "../providers/cluster/api/drain-script.ts";
 import { egressProbe } from "../providers/cluster/api/egress.ts";
-import { deleteLeaseScript, removeEndpointScript } from "../providers/cluster/api/endpoint-scripts.ts";
 import { clusterProbe, endpointsProbe, leasesProbe, nodeListProbe, podsProbe } from "../providers/cluster/api/probe.ts";
 import { sdnProbe } from "../providers/cluster/api/sdn.ts";
 import { serverProbe, volumeProbe } from "../providers/cluster/api/storage.ts";

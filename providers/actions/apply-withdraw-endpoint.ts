@@ -1,5 +1,5 @@
 /** Removes an API server's address from the `kubernetes` Service. */
-import { removeEndpointScript, deleteLeaseScript } from "../cluster/api/endpoint-scripts.ts";
+import { removeEndpointScript, deleteLeaseScript } from "../cluster/api/change-scripts.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import { stayingAs, stayingMasters } from "../engine/model/change-hosts.ts";

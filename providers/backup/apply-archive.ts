@@ -20,11 +20,10 @@ import {
 import { probeDestroyableFiles } from "../cluster/credentials/collect.ts";
 import { destroyableCredentials } from "../cluster/credentials/table.ts";
 import { pathsOutside } from "../cluster/master/pod-mounts.ts";
-import type { StoredFile } from "../engine/lifecycle/probes.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import type { Step } from "../engine/model/step.ts";
-import { serialFiles } from "../formats/archive-entries.ts";
+import { type StoredFile, serialFiles } from "../formats/archive-entries.ts";
 import { type BackupKind, type BackupLocation, backupLocation } from "../formats/backup-names.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
@@ -33,9 +32,9 @@ import { noteBackupAfterHandOver } from "./in-service.ts";
 import { laterSetName } from "./sets.ts";
 import { RawJson } from "./store/local-archive.ts";
 import { type ReceivedFile, megabytes, receiveFile } from "./store/receive.ts";
-import { storedFileSchema, findReplacement } from "./store/stored-sets.ts";
+import { findReplacement, storedFileSchema } from "./store/stored-sets.ts";
 import { readEntries } from "./store/tar-entries.ts";
-import { checkCounts, discardOnFailure, parseHostOutput, finalizeOnHost, storedBackup } from "./store/verify-copy.ts";
+import { checkCounts, discardOnFailure, finalizeOnHost, parseHostOutput, storedBackup } from "./store/verify-copy.ts";
 
 /** A backup whose local copy and host copy were both verified. */
 export interface BackupRecord extends StoredFile {

@@ -39,7 +39,7 @@ function resolveLinks(path: string, entries: ReadonlyMap<string, ArchiveEntry>, 
 }
 
 /** @throws Refusal if the archive is altered or cannot be decrypted */
-export async function readArchivedContents(
+async function readArchivedContents(
   wanted: ItemFiles,
   { archive, paths }: NonNullable<ProfileQuery["restored"]>,
   settings: Settings,

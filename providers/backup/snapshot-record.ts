@@ -1,5 +1,5 @@
 /** What the stack's state stores about an etcd snapshot. */
-import type { StoredFile } from "../engine/lifecycle/probes.ts";
+import type { StoredFile } from "../formats/archive-entries.ts";
 import type { DrillSummary } from "./drill/report.ts";
 
 /** A file that exists both on the host and on the local machine. */

@@ -1,6 +1,5 @@
 /** Checks that each load balancer works, and keeps at least one server in service during the whole change. */
-import { withAdoptedServers } from "../actions/pools/adopted-servers.ts";
-import { emptiableSections } from "../actions/pools/emptied-pools.ts";
+import { emptiableSections, withAdoptedServers } from "../actions/pools/changed-pools.ts";
 import type { BalancerFacts } from "../cluster/haproxy/facts.ts";
 import {
   apiThroughBalancer,
@@ -10,7 +9,7 @@ import {
   sectionsServedOnlyBy,
 } from "../cluster/haproxy/server-state.ts";
 import { hasOperation, leavingMasters, stayingMasters } from "../engine/model/change-hosts.ts";
-import { type PreflightResult, type PreflightCheck, mergeCheckResults } from "../engine/model/check-result.ts";
+import { type PreflightCheck, type PreflightResult, mergeCheckResults } from "../engine/model/check-result.ts";
 import { withLeavingNodes } from "../engine/model/nodes.ts";
 import { hasNoOperations } from "../engine/model/planner.ts";
 import { identityAtBalancer } from "../engine/model/pools.ts";
@@ -18,7 +17,7 @@ import type { Change, World } from "../engine/model/world.ts";
 import type { HostIdentity } from "../formats/addresses.ts";
 import { groupBy } from "../formats/collections.ts";
 import { ifReachable, isReachable } from "../formats/facts.ts";
-import { type Bind, describeBind, bindsFor, isBoundAt } from "../formats/haproxy/binds.ts";
+import { type Bind, bindsFor, describeBind, isBoundAt } from "../formats/haproxy/binds.ts";
 import { type ServerFileEntry, apiLines } from "../formats/haproxy/edit.ts";
 import { loneServerRisk } from "../formats/haproxy/refusals.ts";
 import { escapeControls } from "../formats/text/quote.ts";

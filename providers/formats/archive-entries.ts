@@ -1,4 +1,4 @@
-/** The contents of a backup archive, as listed in its manifest. */
+/** What is recorded about a backup: its file on this machine, and the entries in its manifest. */
 
 export interface ArchiveEntry {
   /** The path relative to `/`, e.g. `etc/origin/master/ca.crt`. Bytes that are not valid UTF-8 become U+FFFD. */
@@ -34,3 +34,14 @@ export const serialFiles: readonly string[] = [
   "etc/etcd/ca/serial",
   "etc/origin/master/etc/etcd/ca/serial",
 ];
+
+/** A local backup. `sha256` and `bytes` describe the plaintext, and `stored` describes the encrypted file. */
+export interface StoredFile {
+  /** The local path of the file. */
+  archive: string;
+  sha256: string;
+  bytes: number;
+  stored?: { sha256: string; bytes: number };
+}
+
+export type ArchiveState = "there" | "gone" | "altered";

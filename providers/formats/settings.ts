@@ -428,8 +428,6 @@ export function declaredHosts(
   return hosts;
 }
 
-export type LogIns = Readonly<Record<string, LogInSettings>>;
-
 /** Returns the host's own SSH settings, or undefined if it has none or is not declared. */
 export function hostLoginSettings(
   { masters, loadBalancers, nodes, etcd }: Settings,

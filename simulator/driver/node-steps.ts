@@ -7,7 +7,7 @@ import { nodeNameOf } from "../../providers/engine/model/identity.ts";
 import { memberOfHost } from "../../providers/engine/model/members.ts";
 import { isLeavingNode } from "../../providers/engine/model/nodes.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
-import type { SdnHost } from "../../providers/resources/master-return/network.ts";
+import type { SdnHost } from "../../providers/resources/master-return/plan-host.ts";
 import { egressFactsOf, sdnFactsOf } from "../model/facts.ts";
 import { type Component, type Unit, isActive, isStarted } from "../model/machine.ts";
 import { evictPods } from "../model/workloads.ts";

@@ -14,9 +14,9 @@ import type {
   InventoryProbes,
   LocalProbes,
   Probes,
-  StoredFile,
 } from "../../providers/engine/lifecycle/probes.ts";
 import { nodeNameOf, nodeNames } from "../../providers/engine/model/identity.ts";
+import type { StoredFile } from "../../providers/formats/archive-entries.ts";
 import { parseBackupSet } from "../../providers/formats/backup-names.ts";
 import { mapValues, memoizeRecent } from "../../providers/formats/collections.ts";
 import { type Unknown, type Unreachable, isReachable } from "../../providers/formats/facts.ts";

@@ -16,7 +16,7 @@ import { type LoadResult, describeLoad, startLoad } from "../../lab/load.ts";
 import { type ServiceLoadResult, startServiceLoad } from "../../lab/service-load.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { type WriteResult, describeWrites, startWriter } from "../../lab/writer.ts";
-import { removeEndpointScript } from "../../providers/cluster/api/endpoint-scripts.ts";
+import { removeEndpointScript } from "../../providers/cluster/api/change-scripts.ts";
 import { planVariable } from "../../providers/engine/lifecycle/approval.ts";
 import { type PlanDocument, planSchema } from "../../providers/engine/pages/document.ts";
 import type { RetirementRecord } from "../../providers/engine/pages/follow-up.ts";

@@ -21,7 +21,7 @@ export const describeController = ({ namespace, controller }: ControlledPod): st
   namespacedName({ namespace, name: controller });
 
 /** Checks whether the pod is a replica, which means that its controller can replace it on another Node. */
-export const isReplica = (pod: Pick<PodFacts, "owner" | "mirror">): boolean =>
+const isReplica = (pod: Pick<PodFacts, "owner" | "mirror">): boolean =>
   pod.owner !== "" && pod.owner !== "Job" && !staysOnNode(pod);
 
 /** Returns a key that is the same for all pods of one application. */
@@ -34,7 +34,7 @@ const applicationCache = new WeakMap<
 >();
 
 /** Pods that share a controller, DeploymentConfig, PDB or Service, even indirectly, form one application. */
-export function findApplications({ room, budgets }: World): ApplicationOf {
+function findApplications({ room, budgets }: World): ApplicationOf {
   const [facts, pdbs] = [ifKnown(room), ifKnown(budgets)?.budgets];
   if (facts === undefined) return controllerKey;
   const cached = applicationCache.get(facts);

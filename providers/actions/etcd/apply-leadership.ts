@@ -1,20 +1,20 @@
 /** Moves etcd's leadership away from a leaving member. */
 import { quorum, quorumState } from "../../cluster/etcd/quorum.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { requireChangeAllowed, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
+import { pollUntilDone, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
-import { isUnsupportedCommand, findEtcdctlError } from "../../formats/etcd/etcdctl-output.ts";
+import { findEtcdctlError, isUnsupportedCommand } from "../../formats/etcd/etcdctl-output.ts";
 import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
-import { etcdRetrySeconds, backoffSeconds, recheckRemoval } from "./apply-recheck.ts";
+import { backoffSeconds, etcdRetrySeconds, recheckRemoval } from "./apply-recheck.ts";
 import { disableEtcd } from "./apply-stop.ts";
 import {
   type MemberView,
   agreedLeader,
-  queryStayingMembers,
-  queryLeader,
   describeLeaders,
   noLeader,
+  queryLeader,
+  queryStayingMembers,
   runEtcdctl,
 } from "./apply-view.ts";
 

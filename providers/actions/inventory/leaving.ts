@@ -45,7 +45,7 @@ export const leavingIdentities = (change: KnownHosts): LeavingIdentity[] =>
   });
 
 /** Returns the leaving hosts that will have no line left in the inventory. */
-export const fullyRemovedHosts = (all: Inventories, change: KnownHosts): LeavingIdentity[] =>
+const fullyRemovedHosts = (all: Inventories, change: KnownHosts): LeavingIdentity[] =>
   leavingIdentities(change).filter((host) =>
     host.onlyEtcd
       ? !(host.name in stayingHosts(change)) &&
@@ -114,7 +114,7 @@ export const caHoldersByGroup = (world: World, change: Change): FirstOfGroup[] =
     return caHost === undefined ? [] : [{ group: caDetails[name].group, host: identityOf(caHost, change) }];
   });
 
-export const holdersAfterRemoval = (world: World, change: Change): readonly FirstOfGroup[] =>
+const holdersAfterRemoval = (world: World, change: Change): readonly FirstOfGroup[] =>
   holdersToPutFirst(leavingHostNames(change), change, caHoldersByGroup(world, change));
 
 /**

@@ -5,17 +5,20 @@ import {
   type ExpectedServer,
   balancerExitCodes,
   formatHaproxyOutput,
-  verifyBalancerScript,
   reloadScript,
+  verifyBalancerScript,
 } from "../../cluster/haproxy/scripts.ts";
 import { type PoolServer, apiThroughBalancer, checkCommand, isServerUp } from "../../cluster/haproxy/server-state.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { applyEdit, remoteHostOf, keptCopyPath, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
+import { applyEdit, keptCopyPath, remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
+import type { Step } from "../../engine/model/step.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import { readFile } from "../../remote/host/files.ts";
-import { undrainServers } from "./apply-drain.ts";
-import { haproxySettings, verifySeconds } from "./collect.ts";
+import { withBackgroundTasks } from "../../remote/machine/concurrently.ts";
+import { drainServers, undrainServers } from "./apply-drain.ts";
+import { awaitOthersUp, haproxySettings, queryBalancer, verifySeconds } from "./collect.ts";
+import { serversNeedingOthers } from "./plan.ts";
 
 export const expectServers = (what: ExpectedServer["be"], servers: readonly PoolServer[]): ExpectedServer[] =>
   servers.map((server) => ({ server, be: what }));
@@ -150,4 +153,23 @@ async function restoreOldFiles(
     );
     return `taken back: the old files are in place, but could not be loaded:\n${reason}\n${liveState}`;
   }
+}
+
+/** Drains the servers if possible, then edits, reloads and verifies haproxy. Rolls back on failure. */
+export async function editPools(context: StepContext, step: Step<"balance">): Promise<void> {
+  const { host: name, on, drain, edits, peers } = step;
+  const wanted = [...expectServers("gone", step.gone), ...expectServers("up", step.up)];
+  // The statistics in the plan may be a minute old.
+  const current = on.stats === undefined ? on : await queryBalancer(context, name);
+  await awaitOthersUp(context, name, current, serversNeedingOthers(step));
+  if (drain.length === 0)
+    return withBackgroundTasks((begin) => {
+      const loaded = () => begin(() => drainServers(context, name, on, { servers: [], peers, then: [] }));
+      return editAndReload(context, name, on, edits, wanted, { gone: step.gone, drained: [], loaded });
+    });
+  await drainServers(context, name, on, { servers: drain, peers, then: [] }).catch(async (error: unknown) => {
+    await undrainServers(context, name, on, drain);
+    throw error;
+  });
+  return editAndReload(context, name, on, edits, wanted, { gone: step.gone, drained: drain });
 }

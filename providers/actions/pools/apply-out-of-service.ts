@@ -8,10 +8,10 @@ import {
   serverStateEdits,
   toggleableApiLines,
 } from "../../cluster/haproxy/server-state.ts";
-import { balancerBatches } from "../../engine/lifecycle/declared-resources.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import { acknowledgedSections, identityAtBalancer } from "../../engine/model/pools.ts";
+import { balancerBatches } from "../../engine/model/schedule.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import { runConcurrently, withBackgroundTasks } from "../../remote/machine/concurrently.ts";

@@ -34,8 +34,7 @@ import { addressPart } from "../../formats/haproxy/servers.ts";
 import type { HaproxySettings } from "../../formats/settings.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused, withRefusalContext } from "../../formats/text/refusal.ts";
-import { adoptedServers, factsAfterReload } from "./adopted-servers.ts";
-import { emptiableSections } from "./emptied-pools.ts";
+import { adoptedServers, emptiableSections, factsAfterReload } from "./changed-pools.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {

@@ -1,5 +1,5 @@
 /** Plans to stop the API servers of leaving masters, and provides the steps with which other plans stop static pods. */
-import { withdrawCommands } from "../../cluster/api/endpoint-scripts.ts";
+import { withdrawCommands } from "../../cluster/api/change-scripts.ts";
 import { type Leases, describeRemainingLeader } from "../../cluster/api/leases.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { apiPod, controllersPod, etcdPod, masterPaths } from "../../cluster/paths.ts";

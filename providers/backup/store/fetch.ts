@@ -1,6 +1,6 @@
 /** Downloads a backup that a host has just created, verifies the copy, and gives both files their final names. */
 import { join } from "node:path";
-import type { StoredFile } from "../../engine/lifecycle/probes.ts";
+import type { StoredFile } from "../../formats/archive-entries.ts";
 import type { BackupKind, BackupLocation } from "../../formats/backup-names.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { RemoteError } from "../../remote/host/errors.ts";

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { chmod, lstat, mkdir, open, readFile, readdir, rename, rm, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import type { ArchiveState, StoredFile } from "../../engine/lifecycle/probes.ts";
+import type { ArchiveState, StoredFile } from "../../formats/archive-entries.ts";
 
 /** Archives up to this size in bytes are hashed to detect changes. Larger ones are compared only by size. */
 const maxHashedBytes = 256 * 1024 * 1024;

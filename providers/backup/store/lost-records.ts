@@ -1,7 +1,8 @@
 /** Finds recorded archives that are missing or altered. Those of retired hosts cannot be created again. */
-import type { LocalProbes, StoredFile } from "../../engine/lifecycle/probes.ts";
+import type { LocalProbes } from "../../engine/lifecycle/probes.ts";
 import type { StepRecord } from "../../engine/lifecycle/resource-definition.ts";
-import { mapValuesAsync, filterKeys } from "../../formats/collections.ts";
+import type { StoredFile } from "../../formats/archive-entries.ts";
+import { filterKeys, mapValuesAsync } from "../../formats/collections.ts";
 import { lostBackups } from "./local-archive.ts";
 
 /** Keyed by host name. */

@@ -2,13 +2,14 @@
 import { lstat, readdir } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { z } from "zod";
-import type { StoredFile, StoredSnapshot } from "../../engine/lifecycle/probes.ts";
+import type { StoredSnapshot } from "../../engine/lifecycle/probes.ts";
+import type { StoredFile } from "../../formats/archive-entries.ts";
 import { type BackupKind, parseBackupSet } from "../../formats/backup-names.ts";
 import { isHostName } from "../../formats/settings.ts";
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
 import { errorCode } from "../../remote/host/errors.ts";
-import { type ListedBackup, backupSetsOf, backupFilesIn, isCompleteSet, newestFirst, timeOfSet } from "../sets.ts";
-import type { TestRestore, SnapshotRecord } from "../snapshot-record.ts";
+import { type ListedBackup, backupFilesIn, backupSetsOf, isCompleteSet, newestFirst, timeOfSet } from "../sets.ts";
+import type { SnapshotRecord, TestRestore } from "../snapshot-record.ts";
 import { archiveState, isUnaltered, readManifest } from "./local-archive.ts";
 
 const namesIn = (folder: string): Promise<string[]> =>

@@ -1,7 +1,7 @@
 /** Compares the two copies of a backup, and gives the host's copy its final name. */
 import { type ArchiveCounts, parseSizeAndHash } from "../../cluster/archive/script.ts";
 import { discardBackupScript, finalizeBackupScript, verifyBackupScript } from "../../cluster/archive/shell.ts";
-import type { StoredFile } from "../../engine/lifecycle/probes.ts";
+import type { StoredFile } from "../../formats/archive-entries.ts";
 import type { BackupLocation } from "../../formats/backup-names.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";

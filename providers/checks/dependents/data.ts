@@ -2,19 +2,20 @@
 import { firstFew, hasPodTerminated, namespacedName } from "../../actions/drain/dry-run.ts";
 import type { CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import type { PodFacts } from "../../cluster/api/facts.ts";
-import type { StorageFacts } from "../../cluster/api/storage.ts";
+import type { ServerAddresses, StorageFacts } from "../../cluster/api/storage.ts";
 import type { PersistentVolume, RemoteSources } from "../../cluster/api/volumes.ts";
-import { leavesAs } from "../../engine/model/change-hosts.ts";
+import { leavesAs, loginsOf } from "../../engine/model/change-hosts.ts";
 import { type Dependent, type Dependents, type Loss, joinDependents } from "../../engine/model/dependent.ts";
+import { isIdentifyingName } from "../../engine/model/host-names.ts";
 import { identityOf, nodeNameOf } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { canonicalAddress, isIpLiteral, mayBeSameHost } from "../../formats/addresses.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { ifKnown, ifReachable } from "../../formats/facts.ts";
 import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { dataPathsOf, findVolumesOnHost } from "./host-folders.ts";
-import { serverMatcher } from "./server-names.ts";
 
 export function findStoredData(name: string, world: World, change: Change): Dependents {
   const { storage, room } = world;
@@ -157,4 +158,45 @@ function findStorageGroups(name: string, { inventory }: World, change: Change): 
     inventories?.resolved.groups.has(group) === true &&
     undefinedIfRefused(() => hostsInGroupOrder(inventories, group, [identityOf(name, change)]).length) === 1;
   return storageGroups.filter(isInGroup).map((group) => ({ relation: `is in the inventory's group [${group}]` }));
+}
+
+function aliasesOf(name: string, { cluster, hosts }: World, change: Change): string[] {
+  const node = ifReachable(cluster)?.nodes.find((candidate) => candidate.name === name);
+  const { hostname = "", fullName = "", addresses = [] } = ifReachable(hosts[name])?.identity ?? {};
+  // Some addresses, such as that of the docker bridge, are the same on every host.
+  const isShared = (address: string): boolean =>
+    Object.entries(hosts).some(
+      ([other, facts]) => other !== name && ifReachable(facts)?.identity.addresses?.includes(address),
+    );
+  return [
+    name,
+    ...identityOf(name, change).addresses,
+    loginsOf(change)[name]?.sshAddress ?? "",
+    ...(node?.addresses ?? []),
+    hostname,
+    fullName,
+    ...addresses.filter((address) => !isShared(address)),
+  ]
+    .filter(isIdentifyingName)
+    .map(canonicalAddress);
+}
+
+/** The returned function gives undefined if a server name neither resolves nor resembles a name of the host. */
+export function serverMatcher(
+  name: string,
+  { resolved }: ServerAddresses,
+  world: World,
+  change: Change,
+): (server: string) => boolean | undefined {
+  const aliases = new Set(aliasesOf(name, world, change));
+  const names = [...aliases].filter((alias) => !isIpLiteral(alias));
+  // Compare short names only if the domain is unknown. The same short name in another domain is a different host.
+  const qualified = names.filter((alias) => alias.includes("."));
+  const comparable = qualified.length > 0 ? qualified : names;
+  return (server) => {
+    const addresses = isIpLiteral(server) ? [] : resolved.get(server);
+    if ([server, ...(addresses ?? [])].some((word) => aliases.has(canonicalAddress(word)))) return true;
+    if (addresses !== undefined) return false;
+    return comparable.some((alias) => mayBeSameHost(canonicalAddress(server), alias)) || undefined;
+  };
 }

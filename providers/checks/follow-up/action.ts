@@ -2,7 +2,7 @@
 import { groupBy } from "../../formats/collections.ts";
 
 /** Listed in the recommended order. A retirement counts as complete when only `wipe-disk` is left. */
-export const actionKinds = [
+const actionKinds = [
   "finish-retirement",
   "check-again",
   "restart-apis",

@@ -12,8 +12,7 @@ import type { RemoteHost } from "../../remote/host/host.ts";
 import { collectStorage } from "../dependents/collect.ts";
 import { findServedVolumes } from "../dependents/data.ts";
 import { findCleanupBlocker, findClusterUse, hostsDueForCleanup, withCleanupHostsLeaving } from "./due.ts";
-import { entryOwners } from "./entry-owners.ts";
-import { namePatterns } from "./verdicts.ts";
+import { entryOwners, namePatterns } from "./verdicts.ts";
 
 /** The search command includes the name of every retired host, and a command line is limited to 128 KiB. */
 const namesPerSearch = 50;

@@ -6,12 +6,11 @@ import { identityOf } from "../../engine/model/identity.ts";
 import { type RemovalSteps, planRemovals, plannedRemoval } from "../../engine/model/planned-removals.ts";
 import { editOfHostFile } from "../../engine/model/planner.ts";
 import type { Change, World } from "../../engine/model/world.ts";
-import { isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
+import { canonicalAddress, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
 import { groupBy, mapValues } from "../../formats/collections.ts";
-import { type FileFacts, type FileReplacement, isReachable } from "../../formats/facts.ts";
+import { type FileFacts, type FileReplacement, ifReachable, isReachable } from "../../formats/facts.ts";
 import { type HostsEntry, parseHostsEntries, withRestoredEntries } from "../../formats/hosts-file.ts";
 import { withCleanupHostsLeaving } from "./due.ts";
-import { entryOwners } from "./entry-owners.ts";
 
 /** The entries of one retired host in one file. */
 export interface EntryVerdict {
@@ -106,4 +105,29 @@ export function findRestorations(world: World, change: Change): Record<string, F
     );
     return edit && (facts.readOnly ?? edit);
   });
+}
+
+/**
+ * An entry belongs to a host if all its names belong only to that host, and no other host in the cluster has its
+ * address. Names match both with and without their domain.
+ */
+export function entryOwners({ cluster }: World, change: Change): (entry: HostsEntry) => string | undefined {
+  const owners = new Map<string, Set<string>>();
+  const addOwner = (host: string, aliases: readonly (string | undefined)[]): void => {
+    const known = aliases.flatMap((alias) => (alias ? [canonicalAddress(alias)] : []));
+    const short = known.flatMap((alias) => (isIpLiteral(alias) ? [] : alias.split(".", 1)));
+    for (const alias of [...known, ...short]) owners.set(alias, (owners.get(alias) ?? new Set()).add(host));
+  };
+  for (const name of Object.keys(change.hosts))
+    if (addressInChange(name, change) !== undefined)
+      addOwner(name, [name, ...identityOf(name, change).addresses, loginsOf(change)[name]?.sshAddress]);
+  for (const name of Object.keys(change.settings.loadBalancers)) addOwner(name, [name]);
+  for (const { name, called, address, addresses = [] } of ifReachable(cluster)?.nodes ?? [])
+    addOwner(name, [name, called, address, ...addresses]);
+  const ownersOf = (alias: string): string[] => [...(owners.get(canonicalAddress(alias)) ?? [])];
+  return ({ address, names }) => {
+    const [owner] = ownersOf(names[0] ?? "");
+    const isKnown = names.every((name) => ownersOf(name).length > 0);
+    return isKnown && [address, ...names].flatMap(ownersOf).every((other) => other === owner) ? owner : undefined;
+  };
 }

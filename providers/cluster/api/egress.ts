@@ -62,7 +62,7 @@ export function parseEgress(stdout: string): EgressFacts | Unknown {
 }
 
 /** An IP address or a CIDR. */
-export const egressAddressPattern = /^[\da-fA-F.:]{2,45}(?:\/\d{1,3})?$/;
+const egressAddressPattern = /^[\da-fA-F.:]{2,45}(?:\/\d{1,3})?$/;
 
 const addressesSchema = z.array(z.string().regex(egressAddressPattern)).readonly();
 

@@ -1,6 +1,6 @@
 /** The environment of `oc` on a master. `oc` caches API discovery under HOME, which is slower than a query itself. */
 import { cleanupOnExit } from "../../formats/text/shell-cleanup.ts";
-import { runCacheCheck, runCachePath } from "../../remote/lock/run-cache.ts";
+import { runCacheCheck, runCachePath } from "../../formats/text/run-cache.ts";
 import { masterPaths } from "../paths.ts";
 
 /** Runs `oc` as system:admin. HOME is the run's cache while the lock is held, and otherwise unwritable, in /proc. */

@@ -2,6 +2,7 @@
 import { addressesOf } from "../../formats/roles.ts";
 import { type Settings, haproxiesIn } from "../../formats/settings.ts";
 import { type Inputs, resourceLabel } from "../model/inputs.ts";
+import { balancerBatches } from "../model/schedule.ts";
 
 /** The part of a resource's definition that determines how it appears in a stack. */
 export interface DeclaredKind<I = object> {
@@ -74,22 +75,4 @@ export function allDependenciesOf(chain: StackResourceKinds, settings: Settings,
   for (const known of earlier) for (const other of order.get(known) ?? []) earlier.add(other);
   const labels = declaredResources(chain, settings).map(({ kind, inputs }) => resourceLabel(kind, inputs));
   return labels.filter((other) => earlier.has(other));
-}
-
-/**
- * Groups load balancers into batches. The first runs alone, as a canary. Later haproxies run in parallel, except one
- * that needs a restart, which causes downtime. Load balancers of the kind `command` always run alone.
- */
-export function balancerBatches(names: readonly string[], { loadBalancers }: Settings): string[][] {
-  const canRunInParallel = (name: string | undefined): boolean => {
-    const entry = loadBalancers[name ?? ""];
-    return entry?.kind === "haproxy" && !entry.restart;
-  };
-  const batches: string[][] = [];
-  for (const name of names) {
-    const last = batches.length > 1 ? batches.at(-1) : undefined;
-    if (last !== undefined && canRunInParallel(name) && canRunInParallel(last[0])) last.push(name);
-    else batches.push([name]);
-  }
-  return batches;
 }

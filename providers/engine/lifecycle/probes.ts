@@ -15,13 +15,14 @@ import type { CertificateList, PendingRequests } from "../../cluster/host/certif
 import type { MachineProbeResult } from "../../cluster/host/collect.ts";
 import type { HostsFileFacts } from "../../cluster/host/hosts-file.ts";
 import type { KeptFile } from "../../cluster/host/kept-copies.ts";
-import type { AnsibleVerdict, AnsibleCheck } from "../../cluster/inventory/ansible-check.ts";
+import type { AnsibleCheck, AnsibleVerdict } from "../../cluster/inventory/ansible-check.ts";
 import type { InventoryFacts } from "../../cluster/inventory/facts.ts";
 import type { ClusterLeftovers } from "../../cluster/leftovers/cluster.ts";
 import type { HostLeftovers, SearchedHost, SearchedNode } from "../../cluster/leftovers/host-files.ts";
 import type { MasterFacts, NodeFacts } from "../../cluster/master/facts.ts";
 import type { ProfileFacts, ProfileQuery } from "../../cluster/master/profile.ts";
 import type { ArchivedCredentials, KeptTexts, NewMachineFacts } from "../../cluster/master/return-facts.ts";
+import type { ArchiveState, StoredFile } from "../../formats/archive-entries.ts";
 import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import type { InventoryTexts } from "../../formats/inventory/texts.ts";
 import type { Settings } from "../../formats/settings.ts";
@@ -133,14 +134,3 @@ export interface Clock {
   now(): number;
   sleep(seconds: number): Promise<void>;
 }
-
-/** A local backup. `sha256` and `bytes` describe the plaintext, and `stored` describes the encrypted file. */
-export interface StoredFile {
-  /** The local path of the file. */
-  archive: string;
-  sha256: string;
-  bytes: number;
-  stored?: { sha256: string; bytes: number };
-}
-
-export type ArchiveState = "there" | "gone" | "altered";

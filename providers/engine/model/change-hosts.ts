@@ -82,8 +82,6 @@ export interface ReturningMaster extends ClusterHost {
   readonly lostMember?: string | undefined;
 }
 
-export type ReturningMasters = Readonly<Record<string, ReturningMaster>>;
-
 /** Builds a function that maps host names to one field. Results are cached, as planners call it for every node. */
 function selector<T>(select: (host: ChangeHost) => T | undefined): (change: KnownHosts) => Readonly<Record<string, T>> {
   const cache = new WeakMap<KnownHosts["hosts"], Record<string, T>>();

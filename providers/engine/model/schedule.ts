@@ -1,4 +1,5 @@
-/** Decides the order of a plan's steps, and which of them run in parallel. */
+/** Decides the order of a plan's steps, and which steps and load balancers are worked on in parallel. */
+import type { Settings } from "../../formats/settings.ts";
 import type { Step } from "./step.ts";
 
 /** Chains of steps that may run in parallel. The next stage waits for all of them. */
@@ -40,3 +41,21 @@ const chainOf = ({ wave, host }: Step): string => wave?.node ?? host;
 
 const areBackups = (chains: readonly (readonly Step[])[]): boolean =>
   chains.flat().every(({ do: kind }) => kind === "backup");
+
+/**
+ * Groups load balancers into batches. The first runs alone, as a canary. Later haproxies run in parallel, except one
+ * that needs a restart, which causes downtime. Load balancers of the kind `command` always run alone.
+ */
+export function balancerBatches(names: readonly string[], { loadBalancers }: Settings): string[][] {
+  const canRunInParallel = (name: string | undefined): boolean => {
+    const entry = loadBalancers[name ?? ""];
+    return entry?.kind === "haproxy" && !entry.restart;
+  };
+  const batches: string[][] = [];
+  for (const name of names) {
+    const last = batches.length > 1 ? batches.at(-1) : undefined;
+    if (last !== undefined && canRunInParallel(name) && canRunInParallel(last[0])) last.push(name);
+    else batches.push([name]);
+  }
+  return batches;
+}

@@ -2,7 +2,6 @@
 import { groupBy, sumOf } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
-import { balancerBatches } from "../lifecycle/declared-resources.ts";
 import {
   adoptedMasters,
   hasOperation,
@@ -22,10 +21,10 @@ import {
 import { nodeNameOf } from "../model/identity.ts";
 import { isLeavingNode, leavingNodeNames } from "../model/nodes.ts";
 import { formatRetirementDate } from "../model/returns.ts";
-import { scheduleOf } from "../model/schedule.ts";
+import { balancerBatches, scheduleOf } from "../model/schedule.ts";
 import type { Step } from "../model/step.ts";
 import { type Change, type World, isAcknowledgedGone } from "../model/world.ts";
-import { nodesInChange, describeStatusAfter } from "./cluster-status.ts";
+import { describeStatusAfter, nodesInChange } from "./cluster-status.ts";
 import { pluralize, shortNames } from "./layout.ts";
 
 /** A resource's line in the plan: its action in a word or two (`what`), and the target (`on`). */

@@ -1,7 +1,7 @@
 /** The shell scripts that take, inspect and clear the lock on a master. */
 import { quote, sh } from "../../formats/text/quote.ts";
 import type { LockHolder } from "./owner.ts";
-import { runCacheShell } from "./run-cache.ts";
+import { runCacheShell } from "../../formats/text/run-cache.ts";
 
 export const lockPath = "/run/lock/openshift-masters.lock";
 

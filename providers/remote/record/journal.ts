@@ -16,10 +16,10 @@ export interface CarriedLines {
   /** Handles any journal error in the command's stderr, and returns stderr without that error. */
   readonly takeStderr: (stderr: string) => string;
   /** Puts the lines back in the queue. Call it if the command was not sent. */
-  readonly back: () => void;
+  readonly requeue: () => void;
 }
 
-export const noLines: CarriedLines = { script: "", takeStderr: (stderr) => stderr, back: () => undefined };
+export const noLines: CarriedLines = { script: "", takeStderr: (stderr) => stderr, requeue: () => undefined };
 
 export class Journal {
   readonly host: string;
@@ -47,7 +47,7 @@ export class Journal {
     return {
       script: journalScript(lines, marker),
       takeStderr: (stderr) => this.#checkStderr(stderr),
-      back: () => this.#queue.unshift(...(this.#broken ? [] : lines)),
+      requeue: () => this.#queue.unshift(...(this.#broken ? [] : lines)),
     };
   }
 

@@ -184,7 +184,7 @@ const recordedReason = (error: unknown): string => escapeControls(maskedReason(m
 const recordedText = (text: string): string => truncateMiddle(escapeControls(text), 400, " … ");
 
 /** @param then an earlier value of `performance.now()` */
-export const secondsSince = (then: number): number => Math.round(performance.now() - then) / 1000;
+const secondsSince = (then: number): number => Math.round(performance.now() - then) / 1000;
 
 export type StepDescription = Omit<StepBegins, "kind" | "state">;
 

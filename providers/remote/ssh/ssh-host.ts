@@ -155,7 +155,7 @@ export class SshHost implements RemoteHost {
     const { what, deadline, secrets } = options;
     const intent = { kind, what, script, line, deadline, secrets };
     const call = await sendCommand(context, intent).catch((error: unknown) => {
-      if (error instanceof RemoteError && error.outcome === "not-done") carried.back();
+      if (error instanceof RemoteError && error.outcome === "not-done") carried.requeue();
       throw error;
     });
     return { ...call, carried };

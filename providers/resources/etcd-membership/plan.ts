@@ -178,7 +178,7 @@ function planEtcdStop(world: World, change: Change, host: string, stopped: boole
   ];
 }
 
-export const initialClusterEditor = (reader: ConfReader, world: World, change: Change): ListEditor => ({
+const initialClusterEditor = (reader: ConfReader, world: World, change: Change): ListEditor => ({
   add: (text, name) => addInitialMember(text, joiningMember(name, world, change), reader),
   drop: (text, name) => dropFromInitialCluster(text, identityOf(name, change), reader),
 });

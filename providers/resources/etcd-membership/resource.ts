@@ -21,7 +21,7 @@ import { bracketIpv6 } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { joinMember } from "./apply-join.ts";
-import { planConfEdits, planMembership, findRemovalProblem } from "./plan.ts";
+import { findRemovalProblem, planConfEdits, planMembership } from "./plan.ts";
 
 const planMembers: Planner = (world, change) =>
   noHostLeaves(change) && incomingMembers(change).length > 0

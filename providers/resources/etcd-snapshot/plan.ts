@@ -91,7 +91,7 @@ function describePlannedTestRestore({ settings }: Change): string {
 }
 
 /** The drill boots a remaining master's backup, because a leaving master may be broken. */
-export function planDrill(world: World, change: Change): Step[] {
+function planDrill(world: World, change: Change): Step[] {
   const { drill, programs, archive } = change.settings.backup;
   const [master] = stayingMasters(change);
   if (!drill || master === undefined) return [];

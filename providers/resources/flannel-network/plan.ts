@@ -49,7 +49,7 @@ export const planFlannel: Planner = (world, change) => {
 };
 
 /** Plans the remaining masters one at a time, and then all reachable nodes in parallel. */
-export function planOnEveryHost(
+function planOnEveryHost(
   world: World,
   change: Change,
   editOf: (host: string, file: FileFacts) => Step | undefined,
@@ -69,7 +69,7 @@ export function planOnEveryHost(
 export const unreachableNodes = (world: World): Record<string, string> =>
   mapValues(world.nodes, (facts) => (isReachable<NodeFacts>(facts) ? undefined : facts.unreachable));
 
-export const endpointsEditor = (world: World, change: Change): ListEditor => ({
+const endpointsEditor = (world: World, change: Change): ListEditor => ({
   add: (text, name) => addEndpoint(text, (urls) => clientUrlToAdd(urls, name, world, change)),
   drop: (text, name) => dropEndpoint(text, identityOf(name, change)),
 });

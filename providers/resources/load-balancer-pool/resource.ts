@@ -4,8 +4,8 @@
  * that the other servers are UP and the API answers through haproxy. Otherwise it rolls back. It never leaves a pool
  * without a server. Deleting the resource changes no host.
  */
+import { editPools } from "../../actions/pools/apply-edit-and-reload.ts";
 import { putBackInPools } from "../../actions/pools/apply-out-of-service.ts";
-import { editPools } from "../../actions/pools/apply.ts";
 import { planBalancer, serversNotUp } from "../../actions/pools/plan.ts";
 import { backendOf } from "../../cluster/haproxy/server-state.ts";
 import type { ResourceDefinition, StoresFacts } from "../../engine/lifecycle/resource-definition.ts";

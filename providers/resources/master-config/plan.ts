@@ -1,7 +1,7 @@
 /** Plans the edits of master-config.yaml and master.env on the remaining masters, and the restarts of their APIs. */
-import { withAdoptedServers } from "../../actions/pools/adopted-servers.ts";
+import { withAdoptedServers } from "../../actions/pools/changed-pools.ts";
 import { describeTakeOut, putBackStep } from "../../actions/pools/plan-out-of-service.ts";
-import { withdrawCommands } from "../../cluster/api/endpoint-scripts.ts";
+import { withdrawCommands } from "../../cluster/api/change-scripts.ts";
 import { leasesHeldBy } from "../../cluster/api/leases.ts";
 import { apiManifestPath, restartAnnotation } from "../../cluster/master/restart-annotation.ts";
 import { masterPaths } from "../../cluster/paths.ts";

@@ -4,11 +4,11 @@ import { sdnNamespace } from "../../cluster/api/sdn.ts";
 import { kubeletQueryCommand } from "../../cluster/commands.ts";
 import { sdnCniFile } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { remoteHostOf, requireChangeAllowed, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
+import { pollUntilDone, remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { queryHost } from "../../remote/host/host.ts";
-import type { SdnHost } from "./network.ts";
+import type { SdnHost } from "./plan-host.ts";
 
 const networkSeconds = 300;
 

@@ -6,6 +6,7 @@ import { planEgressRestore } from "../../actions/remembered-egress.ts";
 import { disableManifestSteps } from "../../actions/static-pods/plan.ts";
 import { type HostEgress, patchSubnetArgs } from "../../cluster/api/egress.ts";
 import { returnedAnnotation } from "../../cluster/api/node-labels.ts";
+import { usesOpenShiftSdn } from "../../cluster/api/sdn.ts";
 import { enableManifestCommand, ocCommand, unitCommand } from "../../cluster/commands.ts";
 import { type MasterFacts, runsEtcd } from "../../cluster/master/facts.ts";
 import { type FirstStart, clusterDnsName, formatFirstStart, secondaryPorts } from "../../cluster/master/first-start.ts";
@@ -16,7 +17,7 @@ import { type ReturningMaster, stayingMasters } from "../../engine/model/change-
 import { identityOf, nodeNameOf } from "../../engine/model/identity.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
 import { hasMember } from "../../engine/model/members.ts";
-import { requireClusterFacts, editOfHostFile, fileEditStep, requireMasterFacts } from "../../engine/model/planner.ts";
+import { editOfHostFile, fileEditStep, requireClusterFacts, requireMasterFacts } from "../../engine/model/planner.ts";
 import {
   afterReturn,
   asRejoining,
@@ -27,10 +28,9 @@ import {
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { hostApiPort } from "../../formats/addresses.ts";
-import { type FileFacts, ifKnown } from "../../formats/facts.ts";
+import { type FileFacts, ifKnown, ifReachable } from "../../formats/facts.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
-import { escapeControls, truncatedList, sh } from "../../formats/text/quote.ts";
-import { type SdnHost, sdnHostOf } from "./network.ts";
+import { escapeControls, sh, truncatedList } from "../../formats/text/quote.ts";
 import { firstStartOf, lostMemberSteps, restoreSteps, takeOutSteps } from "./new-machine/plan.ts";
 import { withCurrentClientUrls, withCurrentEndpoints, withCurrentNoProxy } from "./own-lists.ts";
 
@@ -235,4 +235,18 @@ function nodeStep(node: string, master: ReturningMaster, world: World, change: C
     title: `wait until the Node ${nodeName} is Ready${sdn ? " and its pod network works" : ""}; make it schedulable${marks ? ", with the labels and taints that it had" : ""}${egress ? "; put its egress IPs back" : ""}`,
     commands: [...first, ...(egress ? [patchSubnetArgs(nodeName, egress)] : []), last].map(ocCommand),
   };
+}
+
+export interface SdnHost {
+  /** The returning master's declared name. */
+  readonly name: string;
+  /** The remaining master on which `oc` is run to list the `sdn` pods. */
+  readonly through: string;
+}
+
+/** Returns undefined if the cluster uses a network plugin other than OpenShift SDN. */
+export function sdnHostOf(name: string, world: World, change: Change): SdnHost | undefined {
+  const [through = ""] = stayingMasters(change);
+  const config = ifReachable(world.hosts[through])?.files.masterConfig?.text ?? "";
+  return usesOpenShiftSdn(config) ? { name, through } : undefined;
 }

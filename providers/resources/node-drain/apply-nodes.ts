@@ -12,7 +12,7 @@ import type { Step } from "../../engine/model/step.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { makeSchedulable } from "./apply-rollback.ts";
-import { awaitPods } from "./apply-wait.ts";
+import { awaitPods } from "./apply-scheduling.ts";
 import { scaleArgs } from "./plan-nodes.ts";
 
 /** The maximum wait for the controllers and the scheduler to react. */

@@ -1,5 +1,5 @@
 /** After a blocked drain, uncordons the leaving master, restores its server lines, and starts its controllers again. */
-import { editPools } from "../../actions/pools/apply.ts";
+import { editPools } from "../../actions/pools/apply-edit-and-reload.ts";
 import { planBalancerReturn } from "../../actions/pools/plan-put-back.ts";
 import { moveManifestBack, waitForPort } from "../../actions/static-pods/apply.ts";
 import { uncordonCommand } from "../../cluster/commands.ts";
@@ -12,7 +12,7 @@ import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Change } from "../../engine/model/world.ts";
 import { asMasters } from "../../formats/roles.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
-import { uncordonNode } from "./apply-cordon.ts";
+import { uncordonNode } from "./apply-scheduling.ts";
 import type { DrainRollback } from "./plan.ts";
 
 /** The result of one rollback action. */

@@ -1,14 +1,14 @@
 /** Drains a node, reports which pods the drain is waiting for, and explains what blocks it. */
 import { PassThrough } from "node:stream";
 import { probePdbs } from "../../actions/collect-cluster.ts";
-import { firstFew, isFinished, mustMove, namespacedName, describeRemainingPods } from "../../actions/drain/dry-run.ts";
-import { nodeServiceStatus, describeNodeStatus } from "../../actions/drain/node-status.ts";
+import { describeRemainingPods, firstFew, isFinished, mustMove, namespacedName } from "../../actions/drain/dry-run.ts";
+import { describeNodeStatus, nodeServiceStatus } from "../../actions/drain/node-status.ts";
+import { deletePodsScript, evictScript } from "../../cluster/api/change-scripts.ts";
 import type { PdbFacts } from "../../cluster/api/disruption-budgets.ts";
-import { deletePodsScript, evictScript } from "../../cluster/api/drain-script.ts";
 import type { PodFacts } from "../../cluster/api/facts.ts";
 import { uncordonCommand } from "../../cluster/commands.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { remoteHostOf, requireChangeAllowed, queryPods, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
+import { pollUntilDone, queryPods, remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Unknown } from "../../formats/facts.ts";
@@ -18,7 +18,7 @@ import { type RemoteError, unknownOutcomes } from "../../remote/host/errors.ts";
 import type { CommandResult } from "../../remote/host/host.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
 import { returnToService } from "./apply-rollback.ts";
-import { awaitEvictedPods } from "./apply-wait.ts";
+import { awaitEvictedPods } from "./apply-scheduling.ts";
 
 type DrainStep = Step<"drain" | "drain-node">;
 

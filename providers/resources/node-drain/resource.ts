@@ -14,8 +14,8 @@ import { type PartSummary, formatHosts } from "../../engine/pages/outline.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
-import { cordonNode } from "./apply-cordon.ts";
 import { scaleWorkload } from "./apply-nodes.ts";
+import { cordonNode } from "./apply-scheduling.ts";
 import { deleteFinishedPods, drainNode } from "./apply.ts";
 import { planDrain } from "./plan.ts";
 

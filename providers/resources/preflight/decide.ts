@@ -13,7 +13,10 @@ import {
   type Ledger,
   type OperationRole,
   fieldOf,
+  isUnfinished,
+  listOperations,
   operationsOn,
+  updateOperations,
   withDeclaredLines,
   withField,
   withOperations,
@@ -27,8 +30,8 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
-import { resumeInherited, unclearOperations } from "./inherited.ts";
 
 export interface DecisionContext {
   /** The id of this run, which includes its date. */
@@ -103,3 +106,23 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
     hasUnreachableHosts: surveyed.hasUnreachableHosts,
   };
 }
+
+const resumeRisk = (name: string): string => `resume:${name}`;
+
+/** Resumes an operation as a new one if the last run's transcript or the administrator confirms the interruption. */
+export const resumeInherited = (ledger: Ledger, facts: DecisionFacts, newId: DecisionInput["newId"]): Ledger =>
+  updateOperations(ledger, ({ name, role, operation }) => {
+    if (operation.inherited !== true || operation.direction !== "in" || !isUnfinished(operation)) return undefined;
+    // The transcript only applies to the run that stored the state `open`. Later, it may come from any other run.
+    const isInterrupted = facts.wasInterrupted && operation.state === "open";
+    const isConfirmed = isInterrupted || facts.survey.settings.acknowledge.includes(resumeRisk(name));
+    return isConfirmed ? { id: newId(role, name), inherited: undefined, followUp: undefined } : undefined;
+  });
+
+/** Returns a refusal for each inherited operation that would start a service and is waiting for an acknowledgement. */
+export const unclearOperations = (ledger: Ledger): Refusal[] =>
+  listOperations(ledger).flatMap(({ name, role, operation: { inherited, followUp, direction, state } }) => {
+    if (inherited !== true || followUp === true || direction !== "in" || state !== "waiting") return [];
+    const text = `an earlier release began to ${role === "etcd" ? `join ${name} to etcd` : `restore ${name}`}, and did not record whether it finished. The host is not fully in service, and nothing is started there. If that run was interrupted, acknowledge \`${resumeRisk(name)}\``;
+    return new Refusal("operation-unclear", text, { about: name, risks: [resumeRisk(name)] });
+  });

@@ -6,8 +6,8 @@
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { afterEach, describe, it, mock } from "node:test";
+import { editPools } from "../../../providers/actions/pools/apply-edit-and-reload.ts";
 import { takeOutOfPools } from "../../../providers/actions/pools/apply-out-of-service.ts";
-import { editPools } from "../../../providers/actions/pools/apply.ts";
 import { planBalancer } from "../../../providers/actions/pools/plan.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { identityOf } from "../../../providers/engine/model/identity.ts";

@@ -5,13 +5,13 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { kubernetes } from "../../../lab/kubernetes.ts";
+import { evictScript } from "../../../providers/cluster/api/change-scripts.ts";
 import {
   type PdbFacts,
   parsePdbFacts,
   pdbProbe,
   selectsPod,
 } from "../../../providers/cluster/api/disruption-budgets.ts";
-import { evictScript } from "../../../providers/cluster/api/drain-script.ts";
 import { beginDrainScript } from "../../resources/node-drain/begin-script.ts";
 import { FakeShellHost } from "../../support/fake-host.ts";
 

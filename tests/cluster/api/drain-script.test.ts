@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import { deletePodsScript, evictScript } from "../../../providers/cluster/api/drain-script.ts";
+import { deletePodsScript, evictScript } from "../../../providers/cluster/api/change-scripts.ts";
 import { beginDrainScript } from "../../resources/node-drain/begin-script.ts";
 import { FakeShellHost, shells } from "../../support/fake-host.ts";
 

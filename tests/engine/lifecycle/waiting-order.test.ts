@@ -2,15 +2,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import {
-  balancerBatches,
-  declaredResources,
-  resourceDependencies,
-} from "../../../providers/engine/lifecycle/declared-resources.ts";
+import { declaredResources, resourceDependencies } from "../../../providers/engine/lifecycle/declared-resources.ts";
 import { refuseSkippedResources } from "../../../providers/engine/lifecycle/lifecycle.ts";
 import { RunPages } from "../../../providers/engine/lifecycle/run-pages.ts";
 import type { Session } from "../../../providers/engine/lifecycle/session.ts";
 import { resourceLabel } from "../../../providers/engine/model/inputs.ts";
+import { balancerBatches } from "../../../providers/engine/model/schedule.ts";
 import { type Settings, checkSettings } from "../../../providers/formats/settings.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
 import { mastersOf, removalPlanOf, settingsWith } from "../../support/world.ts";

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { clusterShell } from "../../../providers/cluster/api/oc-environment.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { probeHostLock } from "../../../providers/remote/lock/inspect.ts";
-import { runCachePath } from "../../../providers/remote/lock/run-cache.ts";
+import { runCachePath } from "../../../providers/formats/text/run-cache.ts";
 import { lockPath } from "../../../providers/remote/lock/script.ts";
 import { type LockTimes, lockAll } from "../../../providers/remote/lock/take-lock.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";

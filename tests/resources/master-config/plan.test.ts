@@ -1,7 +1,7 @@
 /** Tests MasterConfig's plan: its edits, the order of the API restarts, and the report after a failed restart. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { withdrawCommands } from "../../../providers/cluster/api/endpoint-scripts.ts";
+import { withdrawCommands } from "../../../providers/cluster/api/change-scripts.ts";
 import { withLeaving, withRetired } from "../../../providers/engine/model/change-edits.ts";
 import { leavingHosts } from "../../../providers/engine/model/change-hosts.ts";
 import { mastersOutOfPools } from "../../../providers/engine/model/pools.ts";

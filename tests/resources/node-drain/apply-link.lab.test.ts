@@ -4,7 +4,7 @@ import { chmodSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { after, afterEach, before, beforeEach, describe, it } from "node:test";
-import { evictScript } from "../../../providers/cluster/api/drain-script.ts";
+import { evictScript } from "../../../providers/cluster/api/change-scripts.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import { Connections } from "../../../providers/remote/ssh/connections.ts";
 import { type Sshd, startSshd } from "../../remote/sshd.ts";

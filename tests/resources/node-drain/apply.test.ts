@@ -16,7 +16,7 @@ import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { CommandOptions } from "../../../providers/remote/host/host.ts";
 import { rememberedLines } from "../../../providers/resources/load-balancer-pool/remembered-lines.ts";
-import { cordonNode } from "../../../providers/resources/node-drain/apply-cordon.ts";
+import { cordonNode } from "../../../providers/resources/node-drain/apply-scheduling.ts";
 import { deleteFinishedPods, drainNode } from "../../../providers/resources/node-drain/apply.ts";
 import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
 import { deleteNode } from "../../../providers/resources/node-removal/apply.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { withdrawEndpoint } from "../../../providers/actions/apply-withdraw-endpoint.ts";
-import { removeEndpointScript } from "../../../providers/cluster/api/endpoint-scripts.ts";
+import { removeEndpointScript } from "../../../providers/cluster/api/change-scripts.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { withStaying } from "../../../providers/engine/model/change-edits.ts";
 import { stayingHosts } from "../../../providers/engine/model/change-hosts.ts";

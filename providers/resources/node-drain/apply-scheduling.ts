@@ -1,11 +1,13 @@
-/** Waits for pods: until they are ready again after a drain, or until the scheduler has tried them. */
+/** Cordons and uncordons Nodes, and waits for evicted pods to be rescheduled. */
 import { describeController } from "../../actions/drain/applications.ts";
 import { firstFew } from "../../actions/drain/dry-run.ts";
 import type { CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import { probeWorkloads } from "../../cluster/api/collect.ts";
 import { controllerKey } from "../../cluster/api/facts.ts";
+import { ocAsAdmin } from "../../cluster/commands.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { remoteHostOf, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
+import { pollUntilDone, queryNodes, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
+import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { groupBy } from "../../formats/collections.ts";
 
@@ -50,4 +52,22 @@ export async function awaitEvictedPods(context: StepContext, step: Step<"drain" 
       });
       return notReady.length === 0 ? undefined : firstFew(notReady);
     });
+}
+
+export async function cordonNode(context: StepContext, step: Step<"cordon">): Promise<void> {
+  await remoteHostOf(context, step.host).run(ocAsAdmin(["adm", "cordon", nodeNameOf(step.node, context.change)]), {
+    what: `making ${step.node} unschedulable`,
+    deadline: 60,
+  });
+  if (!(await queryNodes(context, step.host)).some((node) => node.name === step.node && node.unschedulable))
+    throw new Error(`${step.node} is still schedulable after oc adm cordon`);
+}
+
+export async function uncordonNode(context: StepContext, through: string, node: string): Promise<void> {
+  await remoteHostOf(context, through).run(ocAsAdmin(["adm", "uncordon", nodeNameOf(node, context.change)]), {
+    what: `making ${node} schedulable again`,
+    deadline: 60,
+  });
+  if (!(await queryNodes(context, through)).some((candidate) => candidate.name === node && !candidate.unschedulable))
+    throw new Error(`${node} is still unschedulable after oc adm uncordon`);
 }

@@ -1,5 +1,5 @@
 /** A cache folder on each remaining master, shared by the commands of one run. */
-import { sh } from "../../formats/text/quote.ts";
+import { sh } from "./quote.ts";
 
 /** Like the lock file, this folder is never deleted: on some hosts, any user could then create it in /run/lock. */
 const outerFolder = "/run/lock/openshift-masters.cache";

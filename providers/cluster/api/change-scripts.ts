@@ -1,4 +1,4 @@
-/** The scripts that remove an API server's address from the `kubernetes` Service. */
+/** The scripts that change the cluster: they drain a Node, delete finished pods, and withdraw an API's endpoint. */
 import { quote, sh } from "../../formats/text/quote.ts";
 import { etcdShell } from "../etcd/shell.ts";
 import { ocExports } from "./oc-environment.ts";
@@ -33,3 +33,31 @@ exit 1`;
 /** The commands that the plan shows for removing an API server's address before that server stops. */
 export const withdrawCommands = (address: string): string =>
   sh`etcdctl del ${`/kubernetes.io/masterleases/${address}`}; oc patch endpoints kubernetes -n default … # without ${address}: no pod is sent there any more`;
+
+/** Runs `oc adm drain`, and stops it if standard input closes: evictions must not outlive the run or the connection. */
+export const evictScript = (node: string, flags: readonly string[], seconds: number): string =>
+  `${ocExports}\n` +
+  sh`exec 3<&0
+oc adm drain ${node} ${flags} ${`--timeout=${seconds}s`} </dev/null 2>&1 3<&- & drain=$!
+( while read -r line; do :; done; kill "$drain" ) <&3 >/dev/null 2>&1 3<&- & watch=$!
+exec 3<&-
+wait "$drain"; code=$?
+kill "$watch" 2>/dev/null
+exit "$code"
+`;
+
+/** Deletes each pod only if it is on the node, finished, and has the same UID. 3.11's `oc` has no conditional delete. */
+export const deletePodsScript = (
+  node: string,
+  namespace: string,
+  pods: readonly { readonly name: string; readonly uid: string }[],
+): string =>
+  `${ocExports}\n` +
+  sh`exec 2>&1
+now=$(timeout 20 oc --request-timeout=15s get pods -n ${namespace} --field-selector ${`spec.nodeName=${node}`} -o ${'jsonpath={range .items[*]}{.metadata.name}/{.metadata.uid}/{.status.phase}{" "}{end}'}) || exit 1
+set -- ${pods.map(({ name, uid }) => `${name}/${uid}`)}
+for pod; do shift
+  case " $now " in *" $pod/Succeeded "*|*" $pod/Failed "*) set -- "$@" "\${pod%%/*}" ;; esac
+done
+[ $# = 0 ] || timeout 60 oc delete pod "$@" -n ${namespace} --ignore-not-found
+`;

@@ -1,0 +1,87 @@
+/** Pools that gain a server for an adopted master, and pools that lose their last server. */
+import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
+import { apiThroughBalancer } from "../../cluster/haproxy/server-state.ts";
+import {
+  adoptedMasters,
+  hasOperation,
+  leavingAs,
+  leavingMasters,
+  stayingMasters,
+} from "../../engine/model/change-hosts.ts";
+import { establishedMasters } from "../../engine/model/joining.ts";
+import { identityAtBalancer } from "../../engine/model/pools.ts";
+import type { Change, World } from "../../engine/model/world.ts";
+import { groupBy, mapValues } from "../../formats/collections.ts";
+import { fileWithText, isReachable } from "../../formats/facts.ts";
+import { clientPorts } from "../../formats/haproxy/binds.ts";
+import { HaproxyConfig } from "../../formats/haproxy/config.ts";
+import { apiLines } from "../../formats/haproxy/edit.ts";
+import { addHostServers } from "../../formats/haproxy/new-servers.ts";
+import { type ServerLine, portPart, serversOfHost } from "../../formats/haproxy/servers.ts";
+import type { HaproxySettings } from "../../formats/settings.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
+
+/**
+ * Adds server lines for the adopted masters that have none. Existing lines are assumed to be intentional.
+ * @throws Refusal if the correct line cannot be derived with certainty
+ */
+export function adoptedServers(facts: BalancerFacts, change: Change): { config: HaproxyConfig; added: string[] } {
+  const identity = (name: string) => identityAtBalancer(facts, name, change);
+  const added = adoptedMasters(change).filter((name) => apiLines(facts.config, identity(name)).length === 0);
+  if (added.length === 0) return { config: facts.config, added };
+  const staying = Object.keys(establishedMasters(change));
+  const others = (staying.length > 0 ? staying : leavingMasters(change)).map(identity);
+  const config = added.reduce<HaproxyConfig>(
+    (current, name) => addHostServers(current, identity(name), others),
+    facts.config,
+  );
+  return { config, added };
+}
+
+/** Returns the facts as they will be once this configuration is written and loaded. */
+export function factsAfterReload(facts: BalancerFacts, { files }: HaproxyConfig): BalancerFacts {
+  const written = facts.config.files.map((file, at) => fileWithText(file, files[at]?.text ?? file.text));
+  return { ...facts, config: new HaproxyConfig(written), unloaded: false };
+}
+
+/** Returns the World as it will be once the adopted masters have been added to the load balancers. */
+export function withAdoptedServers(world: World, change: Change): World {
+  if (!hasOperation(change, "adoption")) return world;
+  const balancers = mapValues(world.balancers, (facts) =>
+    isReachable(facts)
+      ? (undefinedIfRefused(() => factsAfterReload(facts, adoptedServers(facts, change).config)) ?? facts)
+      : facts,
+  );
+  return { ...world, balancers };
+}
+
+/**
+ * Returns the titles of the sections that contain only leaving hosts, except for the API's pool. A pool counts as the
+ * API's if it receives the traffic of the API port, and no pool with a remaining master receives that traffic too.
+ * @param config the haproxy configuration, including the server lines that the change adds first
+ */
+export function emptiableSections(
+  config: HaproxyConfig,
+  facts: BalancerFacts,
+  settings: HaproxySettings,
+  change: Change,
+): string[] {
+  const identity = (name: string) => identityAtBalancer(facts, name, change);
+  const leaving = new Set(
+    Object.keys(leavingAs(change, "master", "node")).flatMap((name) => serversOfHost(config.servers, identity(name))),
+  );
+  const pools = [...groupBy(config.servers, ({ section }) => section.title).values()];
+  const emptied = pools.filter((servers) => servers.every((server) => leaving.has(server))).map(([first]) => first);
+  if (emptied.length === 0) return [];
+  const portsInto = clientPorts(config.lines);
+  const apiPort = portPart(apiThroughBalancer(settings, facts));
+  const served = new Set(
+    stayingMasters(change).flatMap((name) => apiLines(config, identity(name)).map(({ section }) => section)),
+  );
+  const getsApiPort = ({ section }: ServerLine): boolean => portsInto(section).some((port) => port === apiPort);
+  const isApiServed = pools.some(([first]) => served.has(first.section.title) && getsApiPort(first));
+  // If the files do not show a pool's ports, the pool is needed unless another pool has a remaining master.
+  const isNeeded = (server: ServerLine): boolean =>
+    portsInto(server.section).length === 0 ? served.size === 0 : getsApiPort(server) && !isApiServed;
+  return emptied.filter((server) => !isNeeded(server)).map(({ section }) => section.title);
+}

@@ -60,7 +60,6 @@ export const withNodesLeaving = editOperation("nodeRemoval");
 export const withReturning = editOperation("return");
 export const withAdopted = byNames(editOperation("adoption"), { after: "scale-up" });
 export const withRetired = editLost("master");
-export const withRemovedMembers = editLost("etcd");
 export const withRetiredNodes = editLost("node");
 export const withHostNames = editField("names");
 export const withLogIns = editField("logIn");

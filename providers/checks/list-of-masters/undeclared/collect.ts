@@ -5,11 +5,11 @@ import type { Change, World } from "../../../engine/model/world.ts";
 import { mapValuesAsync, filterKeys, mapValues } from "../../../formats/collections.ts";
 import { ifReachable } from "../../../formats/facts.ts";
 import { haproxiesIn } from "../../../formats/settings.ts";
-import { undeclaredToProbe } from "./verdicts.ts";
+import { undeclaredToQuery } from "./verdicts.ts";
 
 /** Collects `world.undeclared`, or nothing if every master is declared. Never throws. */
 export async function collectUndeclared(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
-  const targets = undeclaredToProbe(world, change);
+  const targets = undeclaredToQuery(world, change);
   if (Object.keys(targets).length === 0) return {};
   const notProbed = filterKeys(targets, (name) => !(name in world.hosts));
   const [hosts, kept] = await Promise.all([session.hosts(notProbed), collectKeptFiles(session, world)]);

@@ -47,12 +47,12 @@ function surveyed(world: World, dead: readonly number[]): World {
 const noEtcd = { etcd: undefined, etcdOutput: "nothing listens on port 2379" };
 const causes: [what: string, broken: (world: World) => World, reason: RegExp][] = [
   [
-    "a member of etcd that is not healthy",
+    "an unhealthy etcd member",
     (world) => surveyed(withEtcd(world, { healthy: false, detail: "refused" }, master(1)), [1]),
     /^the etcd member on master-1.* must run a healthy member; repair it first, or retire master-1\.example\.com instead/,
   ],
   [
-    "a member of etcd that is stopped",
+    "a stopped etcd member",
     (world) => surveyed(withMaster(world, master(1), noEtcd), [1]),
     /^etcd on master-1\.example\.com cannot be asked .*; repair it first, or retire master-1\.example\.com instead/,
   ],
@@ -83,7 +83,7 @@ const causes: [what: string, broken: (world: World) => World, reason: RegExp][] 
     /^the etcd member 91bc3c398fb3c146 of master-1\.example\.com has never started/,
   ],
   [
-    "etcd as a whole",
+    "an outage of the whole etcd cluster",
     (world) => {
       const silent = [lb0, lb1].reduce((current, name) => withBalancer(current, name, { through: notReady }), world);
       const off = { ...noEtcd, readiness: notReady };
@@ -102,7 +102,7 @@ const causes: [what: string, broken: (world: World) => World, reason: RegExp][] 
     /^lb-0\.example\.com: the service is not running/,
   ],
   [
-    "a load balancer through which nobody answers",
+    "a load balancer through which no API answers",
     (world) => withBalancer(world, lb0, { through: notReady }),
     /^lb-0\.example\.com: the API does not answer through it/,
   ],

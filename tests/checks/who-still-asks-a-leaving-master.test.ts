@@ -163,27 +163,27 @@ describe("the advice for a remaining kubelet", () => {
       "https://api.example.com:443",
     ],
     [
-      "the leaving master is what all certificates have: no guess",
+      "no URL is guessed if the certificates share only the leaving master's name",
       (world) => withMasterUrl(`https://${m0}:8443`)(withCertNames(world, () => [m0])),
       placeholderUrl,
     ],
     [
-      "a name that one certificate lacks: no guess",
+      "no URL is guessed if one certificate lacks the name",
       (world) => withCertNames(world, (n) => (n === 2 ? [] : ["lb-0.example.com"])),
       placeholderUrl,
     ],
     [
-      "a load balancer's address that is in them",
+      "a load balancer's address that is in the certificates",
       (world) => withCertNames(world, () => ["192.168.55.5"]),
       "https://192.168.55.5:8443",
     ],
     [
-      "a certificate for all names of a domain",
+      "a wildcard certificate",
       (world) => withCertNames(world, () => ["*.example.com"]),
       "https://lb-0.example.com:8443",
     ],
     [
-      "a name for which another certificate is shown: no guess",
+      "no URL is guessed if a named certificate is served for the name",
       (world) =>
         staying.reduce(
           (current, name) =>

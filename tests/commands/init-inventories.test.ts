@@ -113,9 +113,13 @@ describe("names that the configuration does not accept", () => {
   });
 
   for (const [what, line, refusal] of [
-    ["two become the same", "MASTER0 ansible_host=127.0.0.3", /would both be declared as master0/],
-    ["nothing is left", "__ ansible_host=127.0.0.3", /__ is not a host name/],
-    ["a retirement could not find it", "m_1 ansible_host=127.0.0.3 openshift_ip=127.0.0.4", /or rename it to m-1/],
+    ["two names become the same", "MASTER0 ansible_host=127.0.0.3", /would both be declared as master0/],
+    ["no valid character is left", "__ ansible_host=127.0.0.3", /__ is not a host name/],
+    [
+      "a retirement could not find the host",
+      "m_1 ansible_host=127.0.0.3 openshift_ip=127.0.0.4",
+      /or rename it to m-1/,
+    ],
   ] as const)
     it(`are refused if ${what}`, () => assert.rejects(init(oneMaster + line), refusal));
 });

@@ -77,11 +77,11 @@ describe("the record", () => {
   });
 
   const alterations: [what: string, alter: (all: string[]) => string[]][] = [
-    ["a result is another", (all) => all.map((line) => line.replace('"exit":3', '"exit":0'))],
-    ["all seals are taken out", (all) => all.map((line) => line.replace(/"after":"\w+",/, ""))],
-    ["a line is taken out", (all) => all.filter((_, at) => at !== 3)],
-    ["a line is there twice", (all) => all.flatMap((line, at) => (at === 3 ? [line, line] : [line]))],
-    ["two have changed places", ([a = "", b = "", c = "", ...rest]) => [a, c, b, ...rest]],
+    ["a result was changed", (all) => all.map((line) => line.replace('"exit":3', '"exit":0'))],
+    ["all seals were removed", (all) => all.map((line) => line.replace(/"after":"\w+",/, ""))],
+    ["a line was removed", (all) => all.filter((_, at) => at !== 3)],
+    ["a line was duplicated", (all) => all.flatMap((line, at) => (at === 3 ? [line, line] : [line]))],
+    ["two lines were swapped", ([a = "", b = "", c = "", ...rest]) => [a, c, b, ...rest]],
   ];
   for (const [what, alter] of alterations)
     it(`shows that ${what}`, () => {

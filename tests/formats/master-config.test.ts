@@ -37,7 +37,7 @@ test("preserves CRLF line endings", () => {
 const urls = (list: string): string => `etcdClientInfo:\n  urls:${list}\nlast: 1 # end\n`;
 const CASES: [what: string, before: string, after: string][] = [
   [
-    "comments of other lines stay",
+    "comments on other lines are kept",
     "\n  # all\n  - https://a:1 # a\n  # gone\n  - https://192.168.55.21:2379 # c\n  # b\n  - https://b:1\n  # tail",
     "\n  # all\n  - https://a:1 # a\n  # gone\n  # b\n  - https://b:1\n  # tail",
   ],
@@ -52,23 +52,27 @@ const CASES: [what: string, before: string, after: string][] = [
     "\n  - https://a:1",
   ],
   [
-    "192.168.55.210 stays",
+    "192.168.55.210 is kept",
     "\n  - https://192.168.55.210:2379\n  - https://a:1",
     "\n  - https://192.168.55.210:2379\n  - https://a:1",
   ],
-  ["flow, first", " [https://192.168.55.21:2379, https://a:1]", " [https://a:1]"],
+  ["flow style, first item", " [https://192.168.55.21:2379, https://a:1]", " [https://a:1]"],
   [
-    "flow, middle",
+    "flow style, middle item",
     " [ https://a:1, 'https://192.168.55.21:2379', https://b:1 ] # x",
     " [ https://a:1, https://b:1 ] # x",
   ],
-  ["flow, last", " [https://a:1, https://192.168.55.21:2379]", " [https://a:1]"],
+  ["flow style, last item", " [https://a:1, https://192.168.55.21:2379]", " [https://a:1]"],
   [
-    "flow over lines",
+    "multi-line flow style",
     " [\n    https://a:1, # a\n    https://192.168.55.21:2379, # c\n    https://b:1\n  ]",
     " [\n    https://a:1, # a\n    https://b:1\n  ]",
   ],
-  ["flow over lines, last", " [\n    https://a:1,\n    https://192.168.55.21:2379\n  ]", " [\n    https://a:1\n  ]"],
+  [
+    "multi-line flow style, last item",
+    " [\n    https://a:1,\n    https://192.168.55.21:2379\n  ]",
+    " [\n    https://a:1\n  ]",
+  ],
   [
     "an anchored list",
     " &etcd\n  - https://a:1\n  - https://192.168.55.21:2379\nsame: *etcd",
@@ -146,11 +150,15 @@ const REFUSED: [what: string, yaml: string, message: RegExp][] = [
   ["a list", "- a\n", /not a YAML mapping/],
   ["two documents", "a: 1\n---\nb: 1\n", /line 2: more than one/],
   ["a syntax error", 'a: 1\nb: "x\n', /line [23]: not valid YAML/],
-  ["our key twice", `${urls("\n  - https://a:1")}etcdClientInfo: {}\n`, /etcdClientInfo stands there twice/],
+  [
+    "a duplicate of the key to edit",
+    `${urls("\n  - https://a:1")}etcdClientInfo: {}\n`,
+    /etcdClientInfo stands there twice/,
+  ],
   ["the list twice", urls("\n  - https://a:1\n  urls: []"), /line 2 and line 4: urls stands there twice/],
   ["no URL left", urls("\n  - https://192.168.55.21:2379"), /line 3: refusing to leave etcdClientInfo.urls empty/],
   [
-    "no URL left in a flow",
+    "no URL left in a flow-style list",
     urls(" [https://master-3.example.com:1, https://192.168.55.21:2379]"),
     /line 2: refusing to leave/,
   ],
@@ -164,7 +172,7 @@ const REFUSED: [what: string, yaml: string, message: RegExp][] = [
   ],
   ["an anchored URL", urls("\n  - https://a:1\n  - &x https://192.168.55.21:2379"), /line 4: .*anchor/],
   ["a number in the list", urls("\n  - 1"), /line 3: .*not a plain URL/],
-  ["a text for the list", urls(" https://a:1"), /line 2: .*not a list/],
+  ["a string instead of the list", urls(" https://a:1"), /line 2: .*not a list/],
   ["comments around the comma", urls(" [https://a:1, # x\n    https://192.168.55.21:2379]"), /line 3: .*comments/],
   ["a count in words", "kubernetesMasterConfig:\n  masterCount: four\n", /line 2: .*whole number/],
   ["a count by alias", "n: &n 4\nkubernetesMasterConfig:\n  masterCount: *n\n", /line 3: masterCount is an alias/],

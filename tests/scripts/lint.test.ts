@@ -18,7 +18,7 @@ async function lintFindings(file: string, text: string): Promise<string[]> {
 }
 
 const pure: [string, string][] = [
-  [`export const a = (text: string): string => text.trim();\n`, "text work"],
+  [`export const a = (text: string): string => text.trim();\n`, "text processing"],
   [`import { parse } from "yaml";\nexport const a: unknown = parse("a: 1");\n`, "a parser"],
   [
     `import { createHash } from "node:crypto";\nexport const a = createHash("sha256").update("a").digest("hex");\n`,

@@ -110,7 +110,7 @@ describe("a retired master is not retired again, whichever host has its name or 
       declare(addMaster(stack.cluster, { ...fourth, name: masterName(9) }, { id, everywhere: true })),
     "a new master has its name": () =>
       declare(addMaster(stack.cluster, { name: m3, address: "192.168.55.70" }, { everywhere: true })),
-    "another machine is there, which lets nobody log in": () => (addNode(stack.cluster, infra).ssh = false),
+    "another machine has replaced it, and refuses all logins": () => (addNode(stack.cluster, infra).ssh = false),
   };
   for (const [what, reuse] of Object.entries(reuses))
     for (const isLater of [false, true])

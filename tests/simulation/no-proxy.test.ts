@@ -27,10 +27,15 @@ describe("a new master is added to NO_PROXY under the same kinds of names as the
 
   for (const [title, declaredAs, listed, gained] of [
     ["host name and address", undefined, [...names, ...addresses], [fourth.name, fourth.address]],
-    ["the same if it is declared by an alias", aliasOf, [...names, ...addresses], [fourth.name, fourth.address]],
+    [
+      "host name and address, even if it is declared by an alias",
+      aliasOf,
+      [...names, ...addresses],
+      [fourth.name, fourth.address],
+    ],
     ["the alias too", aliasOf, [...names, ...three.map(aliasOf)], ["master3", fourth.name]],
     ["its name, if the list has its address", undefined, [...names, ...addresses, fourth.address], [fourth.name]],
-    ["no kind that one of the others lacks", aliasOf, [...names.slice(1), ...addresses], [fourth.address]],
+    ["no kind of entry that another master lacks", aliasOf, [...names.slice(1), ...addresses], [fourth.address]],
     ["nothing if a domain covers the masters", undefined, [".example.com"], []],
   ] as const)
     it(title, async () => {

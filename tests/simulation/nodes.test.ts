@@ -232,12 +232,12 @@ describe("retiring a node is refused if it", () => {
       [node1],
       /acknowledge `host-gone:node-1\.example\.com`/,
     ],
-    "is answered for by another machine": [
+    "has another machine answering at its address": [
       (cluster) => (cluster.machine(node1).id = "abc"),
       [node1],
       /answers another machine: its machine id is abc/,
     ],
-    "is answered for by a clone with another Node's name": [
+    "has a clone with another Node's name answering at its address": [
       (cluster) => (cluster.machine(node1).name = node2),
       [node1],
       /answers another machine: it calls itself node-2/,

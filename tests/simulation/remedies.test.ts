@@ -84,7 +84,7 @@ const scenarios: Readonly<Record<string, Scenario>> = {
       return stack.putLine(m1);
     },
   },
-  "a remaining host of etcd is off": {
+  "a remaining etcd host is powered off": {
     codes: ["host-unreachable"],
     risks: ["member-down"],
     provoke: async () => powerOff(await withEtcdApart(3), etcdName(2)).deleteLine(m3),
@@ -107,32 +107,32 @@ const scenarios: Readonly<Record<string, Scenario>> = {
       return stack.deleteLine(m3);
     },
   },
-  "one of three masters is off and leaves": {
+  "one of three masters is powered off and leaves": {
     codes: ["below-three-masters", "even-members", "leaving-unreachable"],
     risks: ["below-three-masters", "even-members", "host-gone"],
     provoke: async () => powerOff(await adoptedStack({ masters: 3 }), m2).deleteLine(m2),
   },
-  "a leaving host of etcd is off": {
+  "a leaving etcd host is powered off": {
     codes: ["leaving-unreachable"],
     risks: ["host-gone"],
     provoke: async () => powerOff(await withEtcdApart(4), etcdName(3)).deleteLine(etcdName(3)),
   },
-  "a leaving node is off": {
+  "a leaving node is powered off": {
     codes: ["leaving-unreachable"],
     risks: ["host-gone"],
     provoke: async () => powerOff(await withNodes(), node0).deleteLine(node0),
   },
-  "an undeclared master is off": {
+  "an undeclared master is powered off": {
     codes: ["undeclared-unreachable"],
     risks: ["host-gone"],
     provoke: () => Promise.resolve(powerOff(new Stack(installCluster()), m3).deleteLine(m3)),
   },
-  "an undeclared master is off, and two are left": {
+  "an undeclared master is powered off, and two are left": {
     codes: ["undeclared-unreachable", "below-three-masters", "even-members"],
     risks: ["host-gone", "below-three-masters", "even-members"],
     provoke: () => Promise.resolve(powerOff(new Stack(installCluster({ masters: 3 })), m2).deleteLine(m2)),
   },
-  "the holder of the CAs is off, and no archive has them": {
+  "the holder of the CAs is powered off, and no archive has them": {
     codes: ["leaving-unreachable", "authority-lost"],
     risks: ["host-gone", "authority-lost"],
     provoke: async () => {
@@ -239,12 +239,12 @@ const scenarios: Readonly<Record<string, Scenario>> = {
       return withPool(stack, "shard443", [site.node(0)], 443).deleteLine(node0);
     },
   },
-  "a leaving node is off, and had a pod without a controller": {
+  "a leaving node is powered off, and had a pod without a controller": {
     codes: ["leaving-unreachable", "bare-pods"],
     risks: ["host-gone", "evict-bare-pods"],
     provoke: async () => powerOff(withBarePod(await withNodes(), node0), node0).deleteLine(node0),
   },
-  "more nodes serve volumes than a page has reasons": {
+  "more nodes serve volumes than a page can list": {
     codes: ["replicas-stored"],
     risks: ["lost-replicas"],
     provoke: async () => {

@@ -294,9 +294,9 @@ describe("collecting the survey for the World", () => {
     assert.deepEqual(survey, { unknown: `${second} does not answer` });
   });
   const idle: [what: string, state: World, of: Change][] = [
-    ["nobody leaves", world, changeWithout(4, [])],
+    ["no master is being retired", world, changeWithout(4, [])],
     ["the member is gone already", withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) })), change],
-    ["nobody could say who is a member", withEtcd(world, { healthy: false }), change],
+    ["no host could list the members", withEtcd(world, { healthy: false }), change],
   ];
   for (const [what, state, of] of idle)
     it(`queries no host if ${what}`, async () => {

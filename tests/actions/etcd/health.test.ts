@@ -74,7 +74,7 @@ function assertMessages(found: readonly string[] = [], sentences: readonly RegEx
 const renew =
   "renew etcd's certificates first \\(openshift-ansible's playbooks/openshift-etcd/redeploy-certificates\\.yml\\)$";
 const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[], notes: RegExp[]][] = [
-  ["a healthy cluster that nobody counted", world, [], [], []],
+  ["a healthy cluster whose members were not surveyed", world, [], [], []],
   ["a healthy cluster", withSurvey(), [], [], []],
   [
     "differing data",
@@ -87,7 +87,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
   ],
   ["a dead leaving member", withSurvey({ 3: surveyedMember(3, { dead: "context deadline exceeded" }) }), [], [], []],
   [
-    "a survivor that does not answer the others",
+    "a remaining member that does not answer the others",
     withSurvey({ 1: surveyedMember(1, { dead: "connection refused" }) }),
     [],
     [
@@ -96,7 +96,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     [],
   ],
   [
-    "no round at all",
+    "a survey that failed completely",
     { ...world, survey: { unknown: "master-0: connection lost\x1b[2J" } },
     [],
     [/^how far the etcd members are, .* could not be asked \(master-0: connection lost\\x1b\[2J\): run this again$/],
@@ -110,7 +110,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     [/^this etcd has no hash of its data \(it came with 3\.3\): that all members hold the same is not proved$/],
   ],
   [
-    "one of them without",
+    "one member without hashes",
     withSurvey({ 2: surveyedMember(2, { hash: "none" }) }),
     [],
     [],
@@ -124,14 +124,14 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     [/^the hash of etcd's data could not be had of master-2\.example\.com: context deadline exceeded$/],
   ],
   [
-    "compacted differently",
+    "members compacted at different revisions",
     withSurvey({ 2: surveyedMember(2, { compacted: "5", hash: "99" }) }),
     [],
     [],
     [/^the etcd members were compacted at different revisions on 3 looks: their data was not compared$/],
   ],
   [
-    "patches that differ",
+    "different patch versions",
     withSurvey({ 2: surveyedMember(2, { version: "3.2.33" }) }),
     [],
     [],
@@ -140,7 +140,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     ],
   ],
   [
-    "a certificate that has ended",
+    "an expired certificate",
     withCertificateExpiry(-1, "peer", 1),
     [
       new RegExp(
@@ -151,7 +151,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     [],
   ],
   [
-    "certificates that end within a week",
+    "certificates that expire within a week",
     withCertificateExpiry(7 * day - 1, "ca", 0, withCertificateExpiry(3600, "server", 2)),
     [
       new RegExp(
@@ -174,7 +174,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     [],
   ],
   [
-    "certificates that end within a month",
+    "certificates that expire within a month",
     withCertificateExpiry(7 * day, "peer", 1, withCertificateExpiry(30 * day - 1, "ca", 2)),
     [],
     [],
@@ -183,9 +183,15 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
       /^master-2\.example\.com: \/etc\/etcd\/ca\.crt expires on .*, in 29 days, by the clock of that host$/,
     ],
   ],
-  ["a month and more", withCertificateExpiry(30 * day, "peer", 1), [], [], []],
-  ["certificates of a host that leaves", withCertificateExpiry(-day, "peer", 3), [], [], []],
-  ["of a host that is gone", unreachable(withCertificateExpiry(-day, "peer", 3), master(3)), [], [], []],
+  ["a certificate that is valid for a month or more", withCertificateExpiry(30 * day, "peer", 1), [], [], []],
+  ["an expired certificate on a leaving host", withCertificateExpiry(-day, "peer", 3), [], [], []],
+  [
+    "an expired certificate on an unreachable leaving host",
+    unreachable(withCertificateExpiry(-day, "peer", 3), master(3)),
+    [],
+    [],
+    [],
+  ],
   [
     "a host without openssl",
     withMaster(world, master(1), { openssl: false, certificates: [] }),
@@ -194,7 +200,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     [/^master-1\.example\.com: openssl is not there to tell when etcd's certificates end$/],
   ],
   [
-    "certificates that are not there, or not understood",
+    "certificates that are missing or cannot be parsed",
     withMaster(world, master(1), ({ certificates }) => ({
       certificates: certificates
         .slice(0, 2)
@@ -236,7 +242,7 @@ describe("etcd's health", () => {
     withCertificateExpiry(-day, "peer", 1),
   );
   const idle: [what: string, state: World, of: Change][] = [
-    ["nobody leaves", sick, changeWithout(4, [])],
+    ["no master is being retired", sick, changeWithout(4, [])],
     [
       "the member that leaves is gone already",
       withEtcd(sick, ({ members }) => ({ members: members.slice(0, 3) })),
@@ -255,12 +261,12 @@ describe("etcd's health", () => {
 describe("every reason not to remove a member now", () => {
   const reasons: [what: string, state: World, sentences: RegExp[]][] = [
     [
-      "a survivor that is sick",
+      "an unhealthy remaining member",
       withUnhealthyMember(1),
       [/survivor master-1\.example\.com \(91bc3c398fb3c146\) is not healthy/],
     ],
     [
-      "nobody who can be asked",
+      "no member can be queried",
       withEtcd(world, { healthy: false }),
       [/^no master that stays could say who the etcd members are$/],
     ],
@@ -270,7 +276,7 @@ describe("every reason not to remove a member now", () => {
       [/master-3\.example\.com \(ed4f0efd277d7599\) has an alarm \(NOSPACE\)/],
     ],
     [
-      "a survivor far behind, and versions",
+      "a remaining member that is far behind, and mixed versions",
       withSurvey({
         1: surveyedMember(1, { revision: "100", version: "3.3.27" }),
         2: surveyedMember(2, { revision: "1200" }),
@@ -281,14 +287,14 @@ describe("every reason not to remove a member now", () => {
       ],
     ],
     [
-      "a learner that stays",
+      "a remaining member that is a learner",
       withEtcd(world, ({ members }) => ({
         members: members.map((member) => (member.id === memberIdOf(2) ? { ...member, learner: true } : member)),
       })),
       [/survivor master-2.* is a learner/, /`below-three-masters`/, /`even-members`/],
     ],
     [
-      "two members fit one host",
+      "two members match one host",
       withEtcd(world, ({ members }) => ({
         members: members.map((member) =>
           member.id === memberIdOf(2) ? { ...member, peerURLs: ["https://192.168.55.12:2380"] } : member,

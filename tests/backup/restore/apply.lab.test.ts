@@ -238,9 +238,9 @@ describe("an archive is refused entirely", () => {
     return archive;
   }
   const bad: [string, Parameters<typeof crafted>, RegExp][] = [
-    ["an absolute name", [{ name: "/etc/origin/x", content: "x" }], /an absolute name/],
+    ["an absolute path", [{ name: "/etc/origin/x", content: "x" }], /an absolute name/],
     ["..", [{ name: "etc/origin/../../etc/shadow", content: "x" }], /name with/],
-    ["outside its paths", [{ name: "etc/cron.d/x", content: "x" }], /outside the paths/],
+    ["a file outside the allowed paths", [{ name: "etc/cron.d/x", content: "x" }], /outside the paths/],
     [
       "a file through a link",
       [
@@ -412,7 +412,7 @@ describe("an interrupted restore", () => {
     ["while the archive arrives", /^names=/m],
     ["before the check", /^\[ -z "\$\(find "\$work\/tree"/m],
     ["prepared, nothing renamed", /^renaming=yes$/m],
-    ["all renamed, nothing said", /^ended=yes$/m],
+    ["all files renamed, success not yet reported", /^ended=yes$/m],
   ];
   for (const [what, where] of places)
     test(`${what}: the next run finishes the restore and cleans up`, async () => {

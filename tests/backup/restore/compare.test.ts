@@ -55,11 +55,11 @@ describe("validating an archive", () => {
     ["..", [file("etc/origin/../shadow")], /"\."/],
     [".. at the end", [folder("etc/origin/..")], /"\."/],
     [".", [file("./etc/origin/x")], /"\."/],
-    ["empty part", [file("etc/origin//x")], /empty part/],
+    ["an empty path component", [file("etc/origin//x")], /empty part/],
     ["device", [{ ...file("etc/origin/x"), type: "other" }], /a device or a pipe/],
     ["outside", [file("etc/shadow")], /outside the paths/],
-    ["a name that only begins so", [file("etc/origin-other/x")], /outside the paths/],
-    ["outside: a link", [link("etc/cron.d", "/tmp")], /outside the paths/],
+    ["a path that only shares a prefix with an allowed one", [file("etc/origin-other/x")], /outside the paths/],
+    ["a link outside the allowed paths", [link("etc/cron.d", "/tmp")], /outside the paths/],
     [
       "through a link",
       [link("etc/origin/l", "/etc"), file("etc/origin/l/shadow")],
@@ -67,7 +67,11 @@ describe("validating an archive", () => {
     ],
     ["through a link that comes later", [file("etc/origin/l/m/x"), link("etc/origin/l", "/")], /below etc\/origin\/l/],
     ["below a file", [file("etc/origin/f"), file("etc/origin/f/x")], /below etc\/origin\/f/],
-    ["twice, different", [file("etc/origin/x"), file("etc/origin/x", { mode: "4755" })], /there twice/],
+    [
+      "two different entries with the same name",
+      [file("etc/origin/x"), file("etc/origin/x", { mode: "4755" })],
+      /there twice/,
+    ],
     ["a link and a file of one name", [link("etc/origin/x", "/etc/shadow"), file("etc/origin/x")], /there twice/],
     ["control characters are not shown", [file("etc/\x1b[2J")], /\\x1b\[2J: outside/],
   ];

@@ -40,10 +40,10 @@ const worlds: [string, World][] = [
     withMaster(withoutFourthMember, m3, { ...noEtcd, pods: [], disabledPods: ["apiserver.yaml"], listeners: [] }),
   ],
   [
-    "it was dead and woke up: its API and controllers work, its etcd was told to go",
+    "it was down and came back: its API and controllers run, but its etcd member was removed",
     withMaster(withoutFourthMember, m3, noEtcd),
   ],
-  ["it is off", unreachable(withoutFourthMember, m3)],
+  ["it is powered off", unreachable(withoutFourthMember, m3)],
 ];
 
 describe("a retired master is declared again with another address", () => {

@@ -118,7 +118,7 @@ describe("a load balancer that is no longer declared", () => {
 describe("a different host at a known address", () => {
   for (const [what, requested] of [
     ["nobody leaves", noChange],
-    ["a removal", change],
+    ["during a removal", change],
   ] as const)
     it(`another machine is refused: ${what}`, () =>
       assert.deepEqual(refusals(reinstalled(1), requested), [

@@ -26,15 +26,15 @@ describe("backup file names", () => {
   });
 
   const invalidCases: [string, string, Partial<BackupRun>][] = [
-    ["a host name that leaves the folder", "../etc/passwd", {}],
+    ["a host name that escapes the folder", "../etc/passwd", {}],
     ["a host name that is an option", "-rf", {}],
     ["no host name", "", {}],
     ["a run with a slash", "m", { run: "a/b" }],
     ["a run in capitals", "m", { run: "A" }],
     ["a date with dashes", "m", { date: "2026-11-23" }],
     ["a relative folder", "m", { directory: "backup" }],
-    ["the root", "m", { directory: "/" }],
-    ["a folder that climbs", "m", { directory: "/backup/../etc" }],
+    ["the root folder", "m", { directory: "/" }],
+    ["a folder with a .. component", "m", { directory: "/backup/../etc" }],
     ["a folder with a newline", "m", { directory: "/a\nb" }],
   ];
   for (const [what, host, part] of invalidCases)
@@ -55,10 +55,10 @@ describe("recognizing this program's backups by name", () => {
 
   const others: [string, string][] = [
     ["the vendor's own archive", "m1.example.com-20261123.tar.gz"],
-    ["another host's", "m11example.com-20261123-213301-0a1b2c.tar.gz"],
-    ["a host whose name ends alike", `x${name}.tar.gz`],
-    ["another kind's", `etcd-config-${name}.tar.gz`],
-    ["an unfinished one", `${name}.tar.gz.part`],
+    ["another host's archive", "m11example.com-20261123-213301-0a1b2c.tar.gz"],
+    ["the archive of a host whose name has the same suffix", `x${name}.tar.gz`],
+    ["an archive of another kind", `etcd-config-${name}.tar.gz`],
+    ["an unfinished archive", `${name}.tar.gz.part`],
     ["a manifest", `${name}.tar.gz.json`],
     ["a copy", `${name}.tar.gz~`],
   ];

@@ -178,7 +178,7 @@ describe("the CA checks", () => {
   const foreignCa = pem("stranger.crt");
   for (const [what, attempt, cause] of [
     [
-      "the clients' authority",
+      "the client CA",
       checking({ "ca.crt": foreignCa }),
       /admin\.kubeconfig of master-0 is signed by a "ca" that is not in \S+\/ca\.crt of master-0, which holds "stranger"/,
     ],
@@ -188,24 +188,24 @@ describe("the CA checks", () => {
       /master\.server\.crt of master-0 is signed by a "stranger"/,
     ],
     [
-      "etcd's authority on the master",
+      "the etcd CA on the master",
       checking({ "master.etcd-ca.crt": foreignCa }),
       /server\.crt of etcd-1 .* not in \S+master\.etcd-ca\.crt of master-0/,
     ],
     [
-      "etcd's authority on the member",
+      "the etcd CA on the member",
       checking({}, { "ca.crt": foreignCa }),
       /etcd-client\.crt of master-0 .* not in \/etc\/etcd\/ca\.crt of etcd-1/,
     ],
-    ["the authority's key", checking({ "ca.key": pem("stranger.key") }), /master\/ca\.key is not the key of /],
+    ["the CA key", checking({ "ca.key": pem("stranger.key") }), /master\/ca\.key is not the key of /],
     [
-      "the key of etcd's authority",
+      "the etcd CA key",
       checking({}, { "ca/ca.crt": foreignCa, "ca/ca.key": "" }),
       /\/etc\/etcd\/ca\/ca\.key is not the key of /,
     ],
     ["an empty file", checking({ "ca.crt": "" }), /ca\.crt of master-0 holds no certificate/],
     [
-      "a certificate that has ended",
+      "an expired certificate",
       checking({}, {}, now + 31 * 86_400_000),
       /admin\.kubeconfig of master-0 ended on 20\d\d-/,
     ],

@@ -42,19 +42,19 @@ describe("selecting an etcd version", () => {
       { version: "3.4.23", etcd: "/usr/bin/etcd", restorer: "/usr/bin/etcdctl" },
     ],
     [
-      "an older patch",
+      "an older patch version",
       "3.4.23",
       etcdAndCtl("3.4.1"),
       { version: "3.4.1", etcd: "/usr/bin/etcd", restorer: "/usr/bin/etcdctl" },
     ],
     [
-      "a later minor",
+      "a later minor version",
       "3.2.32",
       etcdAndCtl("3.4.23"),
       { version: "3.4.23", etcd: "/usr/bin/etcd", restorer: "/usr/bin/etcdctl" },
     ],
     [
-      "the nearest of several, wherever",
+      "the closest of several versions, in any folder",
       "3.4.0",
       [...etcdAndCtl("3.3.9", "/a"), ...allPrograms("3.10.0", "/b"), ...allPrograms("3.5.2", "/c")],
       { version: "3.5.2", etcd: "/c/etcd", restorer: "/c/etcdutl" },
@@ -66,13 +66,13 @@ describe("selecting an etcd version", () => {
       { version: "3.6.5", etcd: "/b/etcd", restorer: "/b/etcdutl" },
     ],
     [
-      "the tool beside it first",
+      "the etcdctl in the same folder as etcd is preferred",
       "3.4.0",
       ["etcdctl 3.4.9 /usr/bin/etcdctl", ...etcdAndCtl("3.4.23", "/opt/etcd")],
       { version: "3.4.23", etcd: "/opt/etcd/etcd", restorer: "/opt/etcd/etcdctl" },
     ],
     [
-      "a later one whose tools are there, when the nearer has none",
+      "a later version with its tools, if the closer version has none",
       "3.4.0",
       ["etcd 3.4.23 /a/etcd", ...allPrograms("3.5.0", "/b")],
       { version: "3.5.0", etcd: "/b/etcd", restorer: "/b/etcdutl" },
@@ -87,15 +87,15 @@ describe("selecting an etcd version", () => {
 
   const refusedCases: [string, string, string[], string][] = [
     ["none", "3.4.23", [], "no etcd on this machine: install etcd 3.4 or later"],
-    ["one that says nothing", "3.4.23", ["etcd - /e"], "no etcd on this machine: install etcd 3.4 or later"],
+    ["an etcd that reports no version", "3.4.23", ["etcd - /e"], "no etcd on this machine: install etcd 3.4 or later"],
     [
-      "an older one",
+      "an older etcd",
       "3.4.23",
       etcdAndCtl("3.3.1"),
       "etcd 3.3.1 on this machine is older than the cluster's 3.4.23: install etcd 3.4 or later on this machine",
     ],
     [
-      "3.10 is later than 3.9, and 3.9 older than 3.10",
+      "versions are compared as numbers: 3.9 is older than 3.10",
       "3.10.0",
       etcdAndCtl("3.9.9"),
       "etcd 3.9.9 on this machine is older than the cluster's 3.10.0: install etcd 3.10 or later on this machine",

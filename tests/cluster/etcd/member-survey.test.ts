@@ -62,15 +62,15 @@ describe("endpoint hashkv", () => {
   for (const none of ["[]", "null"])
     it(`parses ${none} as an empty list`, () => assert.deepEqual(parseHashes(none), []));
   const invalidCases: [what: string, text: string][] = [
-    ["no JSON", "Error: unknown flag: --rev"],
-    ["no list", "{}"],
+    ["not JSON", "Error: unknown flag: --rev"],
+    ["not a list", "{}"],
     ["cut off", hashJson("1", 1, 1).slice(0, 100)],
     ["no hash", hashJson("1", 1, 1).replace('"hash":1,', "")],
-    ["a hash that is none", hashJson("1", 1, 1).replace('"hash":1', '"hash":"x"')],
+    ["an invalid hash", hashJson("1", 1, 1).replace('"hash":1', '"hash":"x"')],
     ["no member", hashJson("1", 1, 1).replace('"member_id":1,', "")],
     ["no endpoint", hashJson("1", 1, 1).replace("https://10.0.0.1:2379", "")],
-    ["a compaction that is none", hashJson("1", 1, 1).replace('"compact_revision":1', '"compact_revision":"x"')],
-    ["a list of nothing", "[null]"],
+    ["an invalid compaction revision", hashJson("1", 1, 1).replace('"compact_revision":1', '"compact_revision":"x"')],
+    ["a list that contains null", "[null]"],
   ];
   for (const [what, text] of invalidCases)
     it(`refuses the output: ${what}`, () =>
@@ -141,7 +141,7 @@ describe("parsing the members' responses", () => {
       ["", ""],
     ],
     [
-      "a dead one",
+      "a dead member",
       {
         "status:0": [statusJson(a, "7"), 0],
         "status:1": ['{"level":"warn"}\nFailed to get it\nError: context deadline exceeded\n[]\n', 1],
@@ -157,19 +157,19 @@ describe("parsing the members' responses", () => {
       ["no answer", "no answer"],
     ],
     [
-      "what would write in the terminal",
+      "terminal control characters",
       { "status:0": ["\x1b[2JError: \x1b[31mboo\n", 1], "status:1": [statusJson(b, "8"), 0] },
       ["", "8"],
       ["\\x1b[2JError: \\x1b[31mboo", ""],
     ],
     [
-      "another member",
+      "another member answers",
       { "status:0": [statusJson(b, "7"), 0], "status:1": [statusJson(b, "8"), 0] },
       ["", "8"],
       [`member ${b} answers there, and not ${a}`, ""],
     ],
     [
-      "cut off",
+      "truncated output",
       { "status:0": [statusJson(a, "7").slice(0, 50), 0], "status:1": [statusJson(b, "8"), 0] },
       ["", "8"],
       [/cannot make out/, ""],
@@ -194,12 +194,12 @@ describe("parsing the members' responses", () => {
   );
   const fixture34 = new URL("../../fixtures/etcdctl/v3.4-endpoint-hashkv-of-3.2.txt", import.meta.url);
   const unsupportedCases: [by: string, said: string][] = [
-    ["etcdctl of 3.2", "Error: unknown flag: --rev\n"],
-    ["etcdctl of 3.2, its help", "NAME:\n\tendpoint - Endpoint related commands\n"],
+    ["etcdctl 3.2", "Error: unknown flag: --rev\n"],
+    ["etcdctl 3.2, which prints its help", "NAME:\n\tendpoint - Endpoint related commands\n"],
     ["an older command line", 'Error: unknown command "hashkv" for "etcdctl endpoint"\n'],
-    ["etcd of 3.2", "Error: rpc error: code = Unimplemented desc = unknown method HashKV\n"],
-    ["etcd of 3.2, asked by etcdctl of 3.4", readFileSync(fixture34, "utf8")],
-    ["etcd of 3.1", "Error: unknown method HashKV for service etcdserverpb.Maintenance\n"],
+    ["etcd 3.2", "Error: rpc error: code = Unimplemented desc = unknown method HashKV\n"],
+    ["etcd 3.2, queried by etcdctl 3.4", readFileSync(fixture34, "utf8")],
+    ["etcd 3.1", "Error: unknown method HashKV for service etcdserverpb.Maintenance\n"],
   ];
   for (const [by, text] of unsupportedCases)
     it(`treats hashing as unsupported by ${by}`, () => {
@@ -248,19 +248,19 @@ function surveyFrom(...spec: string[]): MemberSurvey {
 
 describe("evaluating a survey", () => {
   const cases: [what: string, picture: string[], common: string, groups: string[][], settled: boolean][] = [
-    ["all the same", ["7:5@3", "7:5@3", "7:5@3"], "7", [], true],
-    ["asked at the least revision", ["9:5@3", "7:5@3", "8:5@3"], "7", [], true],
-    ["no further behind than is allowed", ["1007:5@3", "7:5@3"], "7", [], true],
-    ["one that is far behind is not waited for", ["1009:5@3", "8!", "1010:5@3"], "1009", [], false],
-    ["one differs", ["7:5@3", "7:6@3", "7:5@3"], "7", [["m0", "m2"], ["m1"]], false],
-    ["all differ", ["7:5@3", "7:6@3", "7:4@3"], "7", [["m0"], ["m1"], ["m2"]], false],
+    ["all hashes are equal", ["7:5@3", "7:5@3", "7:5@3"], "7", [], true],
+    ["hashes are compared at the lowest revision", ["9:5@3", "7:5@3", "8:5@3"], "7", [], true],
+    ["a member is behind by exactly the allowed amount", ["1007:5@3", "7:5@3"], "7", [], true],
+    ["a member that is far behind is not waited for", ["1009:5@3", "8!", "1010:5@3"], "1009", [], false],
+    ["one hash differs", ["7:5@3", "7:6@3", "7:5@3"], "7", [["m0", "m2"], ["m1"]], false],
+    ["all hashes differ", ["7:5@3", "7:6@3", "7:4@3"], "7", [["m0"], ["m1"], ["m2"]], false],
     ["compacted differently: not compared", ["7:5@3", "7:6@4"], "7", [], false],
     ["compacted differently, and one differs", ["7:5@3", "7:6@4", "7:7@4"], "7", [["m1"], ["m2"]], false],
-    ["one does not answer", ["7:5@3", "?", "7:5@3"], "7", [], true],
-    ["one was compacted between", ["7:5@3", "7!"], "7", [], false],
+    ["one member does not answer", ["7:5@3", "?", "7:5@3"], "7", [], true],
+    ["one member was compacted between the queries", ["7:5@3", "7!"], "7", [], false],
     ["no hashes", ["7", "7"], "7", [], true],
-    ["nobody answers", ["?", "?"], "", [], true],
-    ["above 2^53", ["9007199254740993:5@3", "9007199254740992:5@3"], "9007199254740992", [], true],
+    ["no member answers", ["?", "?"], "", [], true],
+    ["revisions above 2^53", ["9007199254740993:5@3", "9007199254740992:5@3"], "9007199254740992", [], true],
   ];
   for (const [what, spec, common, groups, settled] of cases)
     it(what, () => {

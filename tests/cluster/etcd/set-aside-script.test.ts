@@ -32,11 +32,15 @@ for (const shell of shells)
       }
     });
     const cases: [what: string, state: () => unknown, told: RegExp][] = [
-      ["its manifest is there", () => host.file("pods/etcd.yaml", ""), /^etcd\.yaml is still among the static pods$/m],
-      ["its port is open", () => ss("echo 'LISTEN 0 4096 *:2379'"), /^port 2379 is still open$/m],
-      ["nobody can tell whether it is", () => ss("exit 3"), /^$/],
       [
-        "the name is taken",
+        "etcd's manifest is still in place",
+        () => host.file("pods/etcd.yaml", ""),
+        /^etcd\.yaml is still among the static pods$/m,
+      ],
+      ["etcd's port is open", () => ss("echo 'LISTEN 0 4096 *:2379'"), /^port 2379 is still open$/m],
+      ["the port cannot be checked", () => ss("exit 3"), /^$/],
+      [
+        "the target name already exists",
         () => host.file("etcd of it/member.removed-run", "x"),
         /member\.removed-run is there already$/m,
       ],

@@ -133,21 +133,21 @@ describe("detecting an edit that haproxy has not loaded", () => {
     "kept:1": `${kept}\n`,
   });
   const cases: [what: string, parts: Record<string, FakePart>, unloaded: boolean][] = [
-    ["after the youngest process, with a copy kept for it", parts(probedAt, probedAt - 1), true],
+    ["written after the newest process started, with a backup copy", parts(probedAt, probedAt - 1), true],
     ["the copy was kept a minute before", parts(probedAt, probedAt - 60), true],
     [
-      "a copy of an earlier edit, more than a minute old: somebody else wrote since",
+      "the copy is more than a minute older, so someone else has edited the file since",
       parts(probedAt, probedAt - 61),
       false,
     ],
-    ["the copy was touched long after", parts(probedAt, probedAt + 61), false],
-    ["nobody kept a copy: an administrator's own edit", parts(probedAt, ""), false],
-    ["before the process began", parts(startedAt - 1, startedAt - 1), false],
-    ["within the same second", parts(startedAt, startedAt), false],
-    ["within the next, which ps may have counted before", parts(startedAt + 1, startedAt), false],
-    ["two seconds after it", parts(startedAt + 2, startedAt), true],
+    ["the copy was modified much later", parts(probedAt, probedAt + 61), false],
+    ["there is no copy, so an administrator made the edit", parts(probedAt, ""), false],
+    ["written before the process started", parts(startedAt - 1, startedAt - 1), false],
+    ["written in the second in which the process started", parts(startedAt, startedAt), false],
+    ["written one second later, which may be a rounding error of ps", parts(startedAt + 1, startedAt), false],
+    ["written two seconds after the process started", parts(startedAt + 2, startedAt), true],
     ["no process", parts(probedAt, probedAt, ""), false],
-    ["a process of no age that could be told", parts(probedAt, probedAt, 0), false],
+    ["a process of unknown age", parts(probedAt, probedAt, 0), false],
   ];
   for (const [what, given, unloaded] of cases) it(what, () => assert.equal(factsWith(given).unloaded, unloaded));
   it("checks every configuration file", () => {

@@ -130,17 +130,17 @@ for (const shell of shells)
         ["-dr", "-dV"],
       ],
       ["-sf 1 2 -x sock -Ws", ["-sf", "1", "2", "-x", "/run/s.sock", "-f", "a.cfg", "-Ws"], ["a.cfg"], []],
-      ["-f behind process ids", ["-st", "17", "-f", "a.cfg"], ["a.cfg"], []],
+      ["-f after process ids", ["-st", "17", "-f", "a.cfg"], ["a.cfg"], []],
       ["-S with its options", ["-Ws", "-S", "/run/master.sock,level,admin", "-f", "a.cfg"], ["a.cfg"], []],
       [
-        "the value of one is no word of its own",
+        "an option's value is not parsed as an option",
         ["-p", "-f", "-x", "-f", "-S", "--", "-L", "--", "-f", "a.cfg"],
         ["a.cfg"],
         ["-L", "--"],
       ],
-      ["blanks and quotes", ["-f", "my haproxy/it's $HOME \\n.cfg"], ["my haproxy/it's $HOME \\n.cfg"], []],
-      ["blanks around it", ["-f", " a b.cfg "], [" a b.cfg "], []],
-      ["an absolute one", ["-f", "/dev/null"], ["/dev/null"], []],
+      ["a path with spaces and quotes", ["-f", "my haproxy/it's $HOME \\n.cfg"], ["my haproxy/it's $HOME \\n.cfg"], []],
+      ["a path with leading and trailing spaces", ["-f", " a b.cfg "], [" a b.cfg "], []],
+      ["an absolute path", ["-f", "/dev/null"], ["/dev/null"], []],
     ];
     for (const [what, args, paths, options] of cases)
       it(what, async () => {
@@ -314,18 +314,26 @@ describe("the start time of the unit's newest process", () => {
 describe("the stats socket", () => {
   const cases: [what: string, lines: readonly string[], socket: string][] = [
     ["level admin", ["stats socket /run/a mode 600 level admin expose-fd listeners"], "0 /run/a"],
-    ["none said", ["stats socket /run/a"], "1 /run/a"],
+    ["no level is set", ["stats socket /run/a"], "1 /run/a"],
     ["level operator", ["stats socket /run/a level operator"], "1 /run/a"],
     ["level admin in a comment", ["stats socket /run/a # level admin"], "1 /run/a"],
     [
-      "the admin-level one of several",
+      "the admin-level socket among several",
       ["stats socket /run/a level user", "stats socket unix@/run/b level admin", "stats socket /run/c level admin"],
       "0 /run/b",
     ],
-    ["the first of several that are not", ["stats socket /run/b", "stats socket /run/a level operator"], "1 /run/b"],
+    [
+      "the first socket, if none has level admin",
+      ["stats socket /run/b", "stats socket /run/a level operator"],
+      "1 /run/b",
+    ],
     ["in quotes, with tabs and CRLF", ['stats\tsocket\t"/run/a"\tlevel\tadmin\r'], "0 /run/a"],
-    ["a commented line is none", ["# stats socket /run/a level admin", "#stats socket /run/b level admin"], ""],
-    ["over TCP it is not asked", ["stats socket ipv4@127.0.0.1:9999 level admin", "stats socket /run/a"], "1 /run/a"],
+    ["a commented-out line is ignored", ["# stats socket /run/a level admin", "#stats socket /run/b level admin"], ""],
+    [
+      "a TCP socket is not queried",
+      ["stats socket ipv4@127.0.0.1:9999 level admin", "stats socket /run/a"],
+      "1 /run/a",
+    ],
     ["none", ["stats timeout 2m"], ""],
   ];
   for (const [what, lines, socket] of cases)

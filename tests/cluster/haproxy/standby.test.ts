@@ -52,7 +52,7 @@ for (const [bind, api] of [
 
 for (const [what, places, listening] of [
   ["answers", { "192.168.55.8:9443": {} }, true],
-  ["is silent", { "192.168.55.8:9443": { ...noResponse, listening: "" } }, false],
+  ["does not answer", { "192.168.55.8:9443": { ...noResponse, listening: "" } }, false],
 ] as const)
   it(`does not mistake a master's own API for its haproxy, which ${what}`, async () => {
     const { change } = removalPlanOf(4, [3]);

@@ -37,7 +37,7 @@ describe("the default inventory", () => {
     ["another user's home", "~nobody-else/hosts", /another user's home/],
     ["quotes", "'hosts'", /takes quotes .* for a part of the name: write the path alone/],
     ["nothing", "", /ansible\.cfg says `inventory` without a path: name a file or folder/],
-    ["two of them", "a\ninventory = b", /names the inventory 2 times \(a; b\)/],
+    ["two inventory settings", "a\ninventory = b", /names the inventory 2 times \(a; b\)/],
     ["a line that Ansible does not understand", "a\nb", /cannot read \S+ansible\.cfg: line 5 is neither a section nor/],
   ];
   for (const [what, value, message] of refused)

@@ -108,7 +108,10 @@ describe("transferring etcd's CA from a host", () => {
   for (const [what, configuration] of [
     ["the lab's openssl.cnf", labConfiguration],
     ["openshift-ansible's openssl.cnf, with SAN from the environment", ansibleConfiguration],
-    ["another's, whose section only default_ca names", labConfiguration.replaceAll("etcd_ca", "my-ca")],
+    [
+      "a custom openssl.cnf, whose CA section is found only through default_ca",
+      labConfiguration.replaceAll("etcd_ca", "my-ca"),
+    ],
     ["no openssl.cnf", undefined],
   ] as const)
     test(`${what}: verifies and installs the CA without changing its index and serial`, async () => {
@@ -391,7 +394,7 @@ describe("OpenShift's serial", () => {
     assert.equal(readFileSync(join(to, name), "utf8"), "3A7F");
   });
   const cases: [what: string, spoil: () => void, reason: RegExp][] = [
-    ["no number", () => writeFileSync(join(from, name), "3A7G"), /it cannot sign/],
+    ["a serial that is not a number", () => writeFileSync(join(from, name), "3A7G"), /it cannot sign/],
     [
       "a link",
       () => {
@@ -400,7 +403,7 @@ describe("OpenShift's serial", () => {
       },
       /no file and no folder/,
     ],
-    ["no key of the CA", () => rmSync(join(to, "ca.key")), /ca\.key is not there/],
+    ["a missing CA key", () => rmSync(join(to, "ca.key")), /ca\.key is not there/],
     ["the key of another", () => cpSync(join(caFolders.foreign, "ca.key"), join(to, "ca.key")), /it cannot sign/],
   ];
   for (const [what, corrupt, reason] of cases)

@@ -14,14 +14,14 @@ const invalid = `Invalid MasterConfig /etc/origin/master/master-config.yaml
 
 describe("the last error in the API's log", () => {
   const cases: [what: string, log: string, words: string][] = [
-    ["what ended it, whatever came after", `${info}\n${fatalLine}\n${info}\n`, fatalLine],
-    ["that before a complaint", `${fatalLine}\n${errorLine}\n`, fatalLine],
-    ["a complaint before the rest", `${errorLine}\n${info}\n`, errorLine],
-    ["with the line that belongs to it", `${info}\n${invalid}`, invalid.trim().replace(/\n\s*/, " / ")],
-    ["else the last line", `${info}\nbye\n\n`, "bye"],
+    ["the fatal line, whatever follows it", `${info}\n${fatalLine}\n${info}\n`, fatalLine],
+    ["a fatal line is preferred to an error line", `${fatalLine}\n${errorLine}\n`, fatalLine],
+    ["an error line is preferred to other lines", `${errorLine}\n${info}\n`, errorLine],
+    ["a continuation line is included", `${info}\n${invalid}`, invalid.trim().replace(/\n\s*/, " / ")],
+    ["the last line, if there is no error", `${info}\nbye\n\n`, "bye"],
     ["nothing", "\n", ""],
-    ["nothing that a terminal would obey", "error: \x1b[2J", "error: \\x1b[2J"],
-    ["no password", "error: bindPassword: hunter2", "error: bindPassword: [masked]"],
+    ["terminal control characters are escaped", "error: \x1b[2J", "error: \\x1b[2J"],
+    ["passwords are masked", "error: bindPassword: hunter2", "error: bindPassword: [masked]"],
   ];
   for (const [what, log, expected] of cases) it(what, () => assert.equal(lastErrorIn(log), expected));
   it("is truncated if it is very long", () => assert.ok(lastErrorIn(`error: ${"no ".repeat(5000)}`).length < 500));

@@ -75,8 +75,12 @@ describe("the keys of an older state", () => {
   const operations: readonly (readonly [what: string, keys: Record<string, unknown>, expected: string[]])[] = [
     ["retirements of format 1", { retired }, ["c: master out, open", "d: master out, open"]],
     ["retirements of format 2", { retired, begun: { d: retired.d } }, ["c: master out, done", "d: master out, open"]],
-    ["a begun return", { begunReturns: { b: returning } }, ["b: master in from disk, open"]],
-    ["a begun replacement", { begunReturns: { b: { ...returning, anew: true } } }, ["b: master in from archive, open"]],
+    ["an unfinished return", { begunReturns: { b: returning } }, ["b: master in from disk, open"]],
+    [
+      "an unfinished replacement",
+      { begunReturns: { b: { ...returning, anew: true } } },
+      ["b: master in from archive, open"],
+    ],
     ["a finished return", { lastReturn: { b: "9" } }, ["b: master in from disk, done"]],
     ["a retirement after a return", { lastReturn: { c: "9" }, retired: { c: retired.c } }, ["c: master out, open"]],
     [
@@ -89,7 +93,7 @@ describe("the keys of an older state", () => {
       { membersOut: { f: member, g: member }, begunMembers: ["g"] },
       ["f: etcd out, done", "g: etcd out, open"],
     ],
-    ["a begun rejoin", { begunMembers: ["b"] }, ["b: etcd in from disk, open"]],
+    ["an unfinished rejoin", { begunMembers: ["b"] }, ["b: etcd in from disk, open"]],
     ["a retired node", { nodesOut: { n: { address: "10.0.1.1" } } }, ["n: node out, done"]],
   ];
   for (const [what, keys, expected] of operations)

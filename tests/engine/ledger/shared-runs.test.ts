@@ -115,21 +115,21 @@ const conflicts: Readonly<Record<string, Conflict>> = {
     code: returnCode,
     wayOut: "retire the lost machine",
   },
-  "a begun retirement and a replacement": {
+  "an unfinished retirement and a replacement": {
     start: "five masters",
     interrupted: [retire(m4), "remove-member"],
     edits: [replace(m3)],
     code: returnCode,
     wayOut: "retire the lost machine",
   },
-  "a begun return and a dead master's retirement": {
+  "an unfinished return and a dead master's retirement": {
     start: "one retired",
     interrupted: [declare(m4), "join-member"],
     edits: [lose(m3)],
     code: returnCode,
     wayOut: "delete the line",
   },
-  "a begun rejoin and a dead master's retirement": {
+  "an unfinished rejoin and a dead master's retirement": {
     start: "one without a member",
     interrupted: [declare(m4), "join-member"],
     edits: [lose(m3)],

@@ -438,17 +438,17 @@ describe("check", () => {
 
 describe("diff", () => {
   const cases: [what: string, olds: Inputs, news: Inputs, changed: boolean][] = [
-    ["the same", { masters: four, pending: [] }, { masters: four }, false],
+    ["the same masters", { masters: four, pending: [] }, { masters: four }, false],
     [
-      "the same in another order",
+      "the same masters in another order",
       { masters: four },
       { masters: Object.fromEntries(Object.entries(four).reverse()) },
       false,
     ],
-    ["one fewer", { masters: four }, { masters: three }, true],
+    ["one master fewer", { masters: four }, { masters: three }, true],
     ["another address", { masters: four }, { masters: { ...four, [m0]: "10.0.0.1" } }, true],
-    ["a further input", { masters: four, stamp: "a" }, { masters: four, stamp: "b" }, true],
-    ["a further input that was not there", { masters: four }, { masters: four, stamp: "b" }, true],
+    ["an additional input that changed", { masters: four, stamp: "a" }, { masters: four, stamp: "b" }, true],
+    ["an additional input that is new", { masters: four }, { masters: four, stamp: "b" }, true],
     ["an input that is not compared", { masters: four, other: 1 }, { masters: four, other: 2 }, false],
     [
       "files and retired hosts are not a change",

@@ -31,10 +31,10 @@ const allAwaited = (order: ReadonlyMap<string, readonly string[]>, label: string
 describe("the batches of load balancers", () => {
   const cases: [what: string, sorts: BalancerSort[], turns: string][] = [
     ["none", [], ""],
-    ["the first goes alone", ["reloads", "reloads"], "0 1"],
-    ["later haproxies go together", ["reloads", "reloads", "reloads", "reloads"], "0 123"],
-    ["one that restarts goes alone", ["reloads", "reloads", "restarts", "reloads", "reloads"], "0 1 2 34"],
-    ["so does each command", ["reloads", "command", "command", "reloads"], "0 1 2 3"],
+    ["the first load balancer is updated alone", ["reloads", "reloads"], "0 1"],
+    ["later haproxies are updated together", ["reloads", "reloads", "reloads", "reloads"], "0 123"],
+    ["a haproxy that restarts is updated alone", ["reloads", "reloads", "restarts", "reloads", "reloads"], "0 1 2 34"],
+    ["each command load balancer is updated alone", ["reloads", "command", "command", "reloads"], "0 1 2 3"],
   ];
   for (const [what, sorts, turns] of cases)
     it(what, () => {

@@ -18,7 +18,12 @@ const hostsOfStages = (stages: readonly ScheduleStage[]) =>
 describe("scheduleOf", () => {
   const cases: [what: string, steps: Step[], stages: string[][][], atOnce: number[]][] = [
     ["nothing", [], [], []],
-    ["steps of masters one by one", [restart("a"), restart("a"), restart("b")], [[["a"]], [["a"]], [["b"]]], [1, 1, 1]],
+    [
+      "steps on masters run one at a time",
+      [restart("a"), restart("a"), restart("b")],
+      [[["a"]], [["a"]], [["b"]]],
+      [1, 1, 1],
+    ],
     [
       "backups of several hosts at the same time",
       [backup("a"), backup("b"), backup("c")],
@@ -26,18 +31,33 @@ describe("scheduleOf", () => {
       [3],
     ],
     ["a second backup of a host waits", [backup("a"), backup("b"), backup("a")], [[["a"], ["b"]], [["a"]]], [2, 1]],
-    ["a step between parts them", [backup("a"), restart("a"), backup("b")], [[["a"]], [["a"]], [["b"]]], [1, 1, 1]],
     [
-      "one that goes beside joins the stage before",
+      "a step between two backups separates them",
+      [backup("a"), restart("a"), backup("b")],
+      [[["a"]], [["a"]], [["b"]]],
+      [1, 1, 1],
+    ],
+    [
+      "a parallel step joins the previous stage",
       [backup("a"), backup("b"), joining("c")],
       [[["a"], ["b"], ["c"]]],
       [3],
     ],
-    ["in a chain of its own, on the same host too", [restart("a"), joining("a")], [[["a"], ["a"]]], [2]],
-    ["it stands alone where there is none before", [joining("a"), restart("b")], [[["a"]], [["b"]]], [1, 1]],
-    ["and the next waits for both", [backup("a"), joining("b"), backup("c")], [[["a"], ["b"]], [["c"]]], [2, 1]],
+    ["a parallel step gets its own chain, even on the same host", [restart("a"), joining("a")], [[["a"], ["a"]]], [2]],
     [
-      "hosts that go apart: a chain each, however their steps are mixed",
+      "a parallel step runs alone if there is no previous stage",
+      [joining("a"), restart("b")],
+      [[["a"]], [["b"]]],
+      [1, 1],
+    ],
+    [
+      "the next step waits for both the stage and the parallel step",
+      [backup("a"), joining("b"), backup("c")],
+      [[["a"], ["b"]], [["c"]]],
+      [2, 1],
+    ],
+    [
+      "independent hosts get one chain each, in whatever order their steps come",
       [restart("m"), apart("a"), apart("b"), apart("a"), apart("c"), restart("m")],
       [[["m"]], [["a", "a"], ["b"], ["c"]], [["m"]]],
       [1, 7, 1],

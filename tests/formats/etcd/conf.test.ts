@@ -39,19 +39,19 @@ const CASES: [what: string, value: string, member: typeof leaving, after: string
     "m-10=https://h10:2380",
   ],
   [
-    "the port counts",
+    "the port must match",
     "a=https://h:2380,b=https://h:12380",
     { name: "", peerURLs: ["https://h:12380"] },
     "a=https://h:2380",
   ],
   [
-    "all URLs of a member go",
+    "all URLs of a member are removed",
     "m=https://h1:2380,a=https://h2:2380,m=https://h3:2380",
     { name: "m", peerURLs: ["https://h3:2380", "https://h1:2380"] },
     "a=https://h2:2380",
   ],
   [
-    "by name, all entries go",
+    "a match by name removes all entries with that name",
     "m=https://h1:2380,a=https://h2:2380,m=https://h3:2380",
     { name: "m", peerURLs: [] },
     "a=https://h2:2380",
@@ -63,17 +63,12 @@ const CASES: [what: string, value: string, member: typeof leaving, after: string
     "a=https://[fd00::1]:2380",
   ],
   [
-    "keeps quotes and blanks",
+    "keeps quotes and spaces",
     `"a=https://h1:2380, b=https://h2:2380" # b`,
     { name: "b", peerURLs: ["https://h2:2380"] },
     `"a=https://h1:2380" # b`,
   ],
-  [
-    "nothing of the member there",
-    "a=https://h1:2380",
-    { name: "b", peerURLs: ["https://h2:2380"] },
-    "a=https://h1:2380",
-  ],
+  ["the member is not listed", "a=https://h1:2380", { name: "b", peerURLs: ["https://h2:2380"] }, "a=https://h1:2380"],
 ];
 for (const [what, value, member, after] of CASES) {
   test(what, () => assert.equal(dropMember(line(value), member).text, line(after)));
@@ -101,7 +96,7 @@ const REFUSED: [what: string, value: string, member: typeof leaving, message: Re
   ["an entry without a name", "https://h1:2380", { name: "m", peerURLs: [] }, /line 1: .*not name=url/],
   ["an entry without a URL", "a=https://h1:2380,b=", { name: "m", peerURLs: [] }, /not name=url/],
   ["an expansion", "$ALL", leaving, /line 1: .*ETCD_INITIAL_CLUSTER.*expansion/],
-  ["a peer URL that is none", "a=https://h1:2380", { name: "m", peerURLs: ["https://h 1"] }, /not a URL/],
+  ["an invalid peer URL", "a=https://h1:2380", { name: "m", peerURLs: ["https://h 1"] }, /not a URL/],
 ];
 for (const [what, value, member, message] of REFUSED) {
   test(`refuses ${what}`, () => assert.throws(() => dropMember(line(value), member), { name: "Refusal", message }));

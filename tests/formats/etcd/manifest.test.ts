@@ -35,17 +35,21 @@ const stock = (endpoints: string) =>
 
 describe("finds the endpoints of the liveness probe", () => {
   const cases: [string, string, string[]][] = [
-    ["two words", stock(url), [url]],
-    ["one word", manifest(["etcdctl", `--endpoints=${url}`, "cluster-health"]), [url]],
-    ["a shell's one word", manifest(["sh", "-c", `ETCDCTL_API=3 etcdctl --endpoints "${url}" endpoint health`]), [url]],
+    ["the option and its value as two arguments", stock(url), [url]],
+    ["the option and its value as one argument", manifest(["etcdctl", `--endpoints=${url}`, "cluster-health"]), [url]],
+    [
+      "the option inside a shell command",
+      manifest(["sh", "-c", `ETCDCTL_API=3 etcdctl --endpoints "${url}" endpoint health`]),
+      [url],
+    ],
     ["several", stock(`${url},https://b:2379`), [url, "https://b:2379"]],
     ["none", manifest(["true"]), []],
     ["the option without its value", manifest(["etcdctl", "--endpoints"]), []],
     ["no probe", "spec: { containers: [{ name: etcd }] }", []],
     ["no containers", "kind: Pod\n", []],
     ["an empty file", "", []],
-    ["a command that is no list", "spec: {containers: [{livenessProbe: {exec: {command: {a: --endpoints}}}}]}", []],
-    ["a number as a word", "spec: {containers: [{livenessProbe: {exec: {command: [7, --endpoints, 7]}}}]}", []],
+    ["a command that is not a list", "spec: {containers: [{livenessProbe: {exec: {command: {a: --endpoints}}}}]}", []],
+    ["a number as an argument", "spec: {containers: [{livenessProbe: {exec: {command: [7, --endpoints, 7]}}}]}", []],
   ];
   for (const [what, yaml, endpoints] of cases) test(what, () => assert.deepEqual(livenessEndpoints(yaml), endpoints));
 });
@@ -55,9 +59,9 @@ describe("finds the host's own endpoint", () => {
     ["its address", url, url],
     ["its name", "https://master-1.example.com:2379", "https://master-1.example.com:2379"],
     ["its address among others", `https://192.168.55.13:2379,${url}`, url],
-    ["loopback counts as none", "https://127.0.0.1:2379", undefined],
-    ["localhost too", "https://localhost:2379", undefined],
-    ["and [::1]", "https://[::1]:2379", undefined],
+    ["127.0.0.1 is ignored", "https://127.0.0.1:2379", undefined],
+    ["localhost is ignored", "https://localhost:2379", undefined],
+    ["[::1] is ignored", "https://[::1]:2379", undefined],
     ["another port is kept", "https://192.168.55.12:4001", "https://192.168.55.12:4001"],
   ];
   for (const [what, named, value] of cases) test(what, () => assert.equal(findOwnEndpoint(stock(named), host), value));

@@ -309,26 +309,34 @@ describe("the binds that lead to a host", () => {
       ["frontend f 2 10.0.0.5 1"],
     ],
     [
-      "a listen's use_backend",
+      "use_backend in a listen section",
       ["listen f", "bind lb.example.com:1", "use_backend own"],
       ["listen f 2 lb.example.com 1"],
     ],
     ["another backend", ["frontend f", "bind :1", "default_backend other"], []],
     ["a computed name", ["frontend f", "bind :1", "use_backend %[hdr(host)]"], []],
-    ["that of defaults", ["defaults", "default_backend api", "frontend f", "bind :1"], ["frontend f 4  1"]],
     [
-      "its own before that of defaults",
+      "the default_backend of the defaults section",
+      ["defaults", "default_backend api", "frontend f", "bind :1"],
+      ["frontend f 4  1"],
+    ],
+    [
+      "a frontend's default_backend overrides the defaults section",
       ["defaults", "default_backend api", "frontend f", "bind :1", "default_backend other"],
       [],
     ],
-    ["new defaults", ["defaults", "default_backend api", "defaults", "frontend f", "bind :1"], []],
+    [
+      "a new defaults section resets the previous one",
+      ["defaults", "default_backend api", "defaults", "frontend f", "bind :1"],
+      [],
+    ],
     [
       "several addresses, families and ranges",
       ["frontend f", "default_backend api", "bind [::]:1,:::2,ipv6@:::3,ipv4@*:4-9", 'bind "10.0.0.1":5 v6only # :6'],
       ["frontend f 3 :: 1", "frontend f 3 :: 2", "frontend f 3 :: 3", "frontend f 3 * 4", "frontend f 4 10.0.0.1 5"],
     ],
     [
-      "no sockets",
+      "binds that are not TCP addresses are ignored",
       [
         "frontend f",
         "default_backend api",
@@ -338,7 +346,11 @@ describe("the binds that lead to a host", () => {
       ],
       [],
     ],
-    ["no number", ["frontend f", "default_backend api", 'bind "*:${PORT}"'], ["frontend f 3 * undefined"]],
+    [
+      "a port that is not a number",
+      ["frontend f", "default_backend api", 'bind "*:${PORT}"'],
+      ["frontend f 3 * undefined"],
+    ],
     ["haproxy 1.5", ["frontend f *:5000", "default_backend api", "listen stats :9000"], ["frontend f 1 * 5000"]],
   ];
   for (const [why, lines, expected] of cases) {

@@ -29,13 +29,13 @@ describe("the new line is modeled on the lines of the other masters", () => {
     ],
     ["short names, no port", (n) => `  server m-${n} 192.0.2.1${n} check`, "  server m-3 192.0.2.13 check"],
     [
-      "names of no pattern",
+      "names that follow no pattern",
       (n) => `  server ${n === 1 ? "left" : "right"} 192.0.2.1${n}:8443`,
       "  server m-3 192.0.2.13:8443",
     ],
     ["no comment", (n) => `${stock(n)} # rack ${n}`, "  server master3 192.0.2.13:8443 check"],
     [
-      "not the mark of a killed restart",
+      "the marker left by a killed restart is not copied",
       (n) => `${stock(n)}${n === 2 ? " disabled #openshift-masters" : ""}`,
       "  server master3 192.0.2.13:8443 check",
     ],
@@ -68,7 +68,7 @@ describe("refuses when the new line cannot be derived with certainty", () => {
     ["options differ", pool((n) => `${stock(n)} weight ${n}`), /line 4 \(listen api\) has other options than line 3/],
     ["an option of one server", pool((n) => `${stock(n)} cookie a`), /has an option that is that server's alone/],
     ["a condition", `listen api\n${stock(1)}\n.if true\n${stock(2)}\n.endif\n`, /stands between \.if and \.endif/],
-    ["no pool has all", `listen api\n${stock(1)}\n`, /no pool of the API has all other masters/],
+    ["no pool has all other masters", `listen api\n${stock(1)}\n`, /no pool of the API has all other masters/],
   ];
   for (const [what, text, pattern] of cases) it(what, () => assert.throws(() => added(text), pattern));
 

@@ -151,12 +151,12 @@ describe("dropServers refuses", () => {
   const cases: { why: string; lines: string[]; message: RegExp }[] = [
     { why: "an empty backend", lines: [leavingLine], message: /line 2 \(backend api\).*no server that takes traffic;/ },
     {
-      why: "only disabled ones left",
+      why: "only disabled servers left",
       lines: [leavingLine, `${stays} disabled`],
       message: /line 2 .*only m2 \(disabled\)/,
     },
     {
-      why: "only default-disabled ones left",
+      why: "only servers disabled by default left",
       lines: ["default-server disabled", `${leavingLine} enabled`, stays],
       message: /line 3 .*only m2 \(disabled\)/,
     },
@@ -199,13 +199,17 @@ describe("dropServers refuses", () => {
       lines: [stays, ".if defined(X)", leavingLine, ".endif"],
       message: /line 4 \(backend api\).*\.if/,
     },
-    { why: "an open condition", lines: [".endif", stays, ".if defined(X)", leavingLine], message: /line 5 / },
+    { why: "an unclosed condition", lines: [".endif", stays, ".if defined(X)", leavingLine], message: /line 5 / },
     { why: "a continued line", lines: [stays, `${leavingLine} \\`, "  weight 3"], message: /line 3 .*backslash/ },
-    { why: "an open quote", lines: [stays, 'server m1 "192.168.55.12:8443'], message: /line 3 \(backend api\).*quote/ },
-    { why: "a nameless line", lines: [stays, "server m1"], message: /line 3 .*without a name/ },
-    { why: "the environment", lines: [stays, 'server m1 "${M1}:8443"'], message: /line 3 .*environment/ },
     {
-      why: "a name and an address at odds",
+      why: "an unclosed quote",
+      lines: [stays, 'server m1 "192.168.55.12:8443'],
+      message: /line 3 \(backend api\).*quote/,
+    },
+    { why: "a nameless line", lines: [stays, "server m1"], message: /line 3 .*without a name/ },
+    { why: "an environment variable", lines: [stays, 'server m1 "${M1}:8443"'], message: /line 3 .*environment/ },
+    {
+      why: "a name and an address that conflict",
       lines: ["server master-1.example.com 10.9.9.9:8443", leavingLine, stays],
       message: /line 2 .*line 3 gives/,
     },

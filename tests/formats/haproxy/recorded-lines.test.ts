@@ -81,37 +81,49 @@ describe("restoring server lines", () => {
   const knownLines = recordServerLines(configOf(previous), [rememberedHost]);
   const cases: { why: string; now: ConfigFile; after: ConfigFile }[] = [
     { why: "nothing is lost", now: previous, after: previous },
-    { why: "it is there, disabled", now: backend(m(1, " disabled"), m(2)), after: backend(m(1, " disabled"), m(2)) },
     {
-      why: "it is there by another name",
+      why: "the server is present but disabled",
+      now: backend(m(1, " disabled"), m(2)),
+      after: backend(m(1, " disabled"), m(2)),
+    },
+    {
+      why: "the server is present under another name",
       now: backend("  server x 192.168.55.12:1", m(2)),
       after: backend("  server x 192.168.55.12:1", m(2)),
     },
     {
-      why: "its name is another's, and it is there",
+      why: "another host has its name, and the server is present under another name",
       now: backend("  server m1 10.0.0.1:1", "  server x 192.168.55.12:1"),
       after: backend("  server m1 10.0.0.1:1", "  server x 192.168.55.12:1"),
     },
-    { why: "only it is lost", now: withoutLine(previous, "m1"), after: previous },
+    { why: "only the server's line is missing", now: withoutLine(previous, "m1"), after: previous },
     {
-      why: "the comment above went too",
+      why: "the comment above was removed too",
       now: backend("  mode tcp", m(0), m(2)),
       after: backend("  mode tcp", m(0), m(1), m(2)),
     },
     { why: "the server above changed", now: backend(m(0, " check"), m(2)), after: backend(m(0, " check"), m(1), m(2)) },
-    { why: "only one below is left", now: backend("  mode http", m(3)), after: backend("  mode http", m(1), m(3)) },
-    { why: "none is left", now: backend("  a", m(7), "  b"), after: backend("  a", m(7), m(1), "  b") },
     {
-      why: "the section is bare",
+      why: "only a server below is left",
+      now: backend("  mode http", m(3)),
+      after: backend("  mode http", m(1), m(3)),
+    },
+    {
+      why: "none of the neighboring servers is left",
+      now: backend("  a", m(7), "  b"),
+      after: backend("  a", m(7), m(1), "  b"),
+    },
+    {
+      why: "the section is empty",
       now: fileWithLines("backend api", "", "# next", "backend x"),
       after: fileWithLines("backend api", m(1), "", "# next", "backend x"),
     },
     {
-      why: "its name is another host's",
+      why: "another host has its name",
       now: backend(m(0), "  server m1 10.0.0.1:1", m(2)),
       after: backend(m(0), m(1).replace("m1", "m3"), "  server m1 10.0.0.1:1", m(2)),
     },
-    { why: "the last line has no end", now: { path, text: `backend api\n${m(0)}` }, after: backend(m(0), m(1)) },
+    { why: "the last line has no newline", now: { path, text: `backend api\n${m(0)}` }, after: backend(m(0), m(1)) },
   ];
   for (const { why, now, after } of cases) {
     it(`when ${why}`, () => {
@@ -220,11 +232,11 @@ describe("restoring server lines", () => {
       message: /^backend api is no longer in \/etc\/haproxy\/haproxy\.cfg/,
     },
     {
-      why: "the place is conditional",
+      why: "the position is inside an .if block",
       now: backend(".if 1", m(0), m(2), ".endif"),
       message: /haproxy\.cfg line 3 \(backend api\) stands between \.if and \.endif/,
     },
-    { why: "the place is conditional to the end", now: backend(".if 1", m(0)), message: /line 3 .*\.endif/ },
+    { why: "the position is inside an unclosed .if block", now: backend(".if 1", m(0)), message: /line 3 .*\.endif/ },
   ];
   for (const { why, now, message } of refused) {
     it(`refuses when ${why}`, () =>

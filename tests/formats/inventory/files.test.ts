@@ -74,7 +74,7 @@ describe("an inventory with several files", () => {
   });
 
   const refused: [what: string, texts: Record<string, string>, why: RegExp][] = [
-    ["a line of the second that is not understood", { a: "[m]\nm2\n", b: "[m\n" }, /Refusal: b: inventory line 1 /],
+    ["a line in the second file that cannot be parsed", { a: "[m]\nm2\n", b: "[m\n" }, /Refusal: b: inventory line 1 /],
     ["a group that no file declares", { a: "[m]\nm2\n", b: "[x:children]\nnone\n" }, /group none/],
     [
       "two names of one address with different ports",

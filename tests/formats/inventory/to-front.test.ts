@@ -24,23 +24,23 @@ const first = (text: string, form: InventoryFormat, group = "masters", who = m2)
 
 describe("moving a host to the front of its group", () => {
   const ini: [string, string, string][] = [
-    ["already there", "[masters]\nm2\nm1\n", "[masters]\nm2\nm1\n"],
+    ["already first", "[masters]\nm2\nm1\n", "[masters]\nm2\nm1\n"],
     ["not in the group", "[masters]\nm1\n[etcd]\nm2\n", "[masters]\nm1\n[etcd]\nm2\n"],
     ["with its variables", "[masters]\nm1 a=b\nm2 c='d e' # f\nm3\n", "[masters]\nm2 c='d e' # f\nm1 a=b\nm3\n"],
     [
-      "with the comments above it, behind those of the group",
+      "with the comments above it, below the group's own comments",
       "[masters]\n# the masters\n\n# one\nm1\n# two\n; still two\nm2\n# three\nm3\n",
       "[masters]\n# the masters\n\n# two\n; still two\nm2\n# one\nm1\n# three\nm3\n",
     ],
-    ["below what is said under the header", "[masters]\n# the masters\nm1\nm2\n", "[masters]\n# the masters\nm2\nm1\n"],
+    ["below the comment under the header", "[masters]\n# the masters\nm1\nm2\n", "[masters]\n# the masters\nm2\nm1\n"],
     ["out of a range", "[masters]\nm[1:3] a=b # r\n", "[masters]\nm2 a=b # r\nm1 a=b # r\nm3 a=b # r\n"],
-    ["out of a range behind", "[masters]\nm0\nm[1:9]\n", "[masters]\nm2\nm0\nm1\nm[3:9]\n"],
+    ["out of a later range", "[masters]\nm0\nm[1:9]\n", "[masters]\nm2\nm0\nm1\nm[3:9]\n"],
     [
       "out of another section",
       "[masters]\nm1\n[etcd]\nm1\n[masters]\nm2\nm3\n",
       "[masters]\nm2\nm1\n[etcd]\nm1\n[masters]\nm3\n",
     ],
-    ["without a final line end", "[masters]\r\nm1\r\nm2", "[masters]\r\nm2\r\nm1"],
+    ["without a final newline", "[masters]\r\nm1\r\nm2", "[masters]\r\nm2\r\nm1"],
     ["as an alias", "[masters]\nm1\nb ansible_host=10.0.0.2\n", "[masters]\nb ansible_host=10.0.0.2\nm1\n"],
     [
       "in the child that comes first",
@@ -71,22 +71,26 @@ describe("moving a host to the front of its group", () => {
       "masters:\n  hosts:\n    m2:\n      a: b\n    m1:\n      a: b\n    m3:\n      a: b\n",
     ],
     [
-      "out of a range behind",
+      "out of a later range",
       'masters:\n  hosts:\n    m0:\n    "m[1:3]":',
       'masters:\n  hosts:\n    "m2":\n    m0:\n    "m1":\n    "m3":',
     ],
     [
-      "in flow",
+      "in flow style",
       "masters: {hosts: {m1: {a: b}, m2: {c: d}, m3: }}\n",
       "masters: {hosts: {m2: {c: d}, m1: {a: b}, m3: }}\n",
     ],
-    ["last, in flow", "masters: {hosts: {m1: {a: b}, m2: {c: d}}}\n", "masters: {hosts: {m2: {c: d}, m1: {a: b}}}\n"],
+    [
+      "last, in flow style",
+      "masters: {hosts: {m1: {a: b}, m2: {c: d}}}\n",
+      "masters: {hosts: {m2: {c: d}, m1: {a: b}}}\n",
+    ],
     [
       "through an alias",
       "etcd:\n  hosts: &h\n    m1:\n    m2:\nmasters:\n  hosts: *h\n",
       "etcd:\n  hosts: &h\n    m2:\n    m1:\nmasters:\n  hosts: *h\n",
     ],
-    ["without a final line end", "masters:\n  hosts:\n    m1:\n    m2:", "masters:\n  hosts:\n    m2:\n    m1:"],
+    ["without a final newline", "masters:\n  hosts:\n    m1:\n    m2:", "masters:\n  hosts:\n    m2:\n    m1:"],
   ];
   for (const [what, text, wanted] of yaml)
     it(`YAML: ${what}`, () => {

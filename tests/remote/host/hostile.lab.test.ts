@@ -143,14 +143,18 @@ describe("a host that returns arbitrary output", () => {
   const cases: [what: string, script: string, seen: RegExp][] = [
     ["garbage", `${wanted}; head -c 200000 /dev/urandom`, /^$/],
     ["one line of a megabyte", `${wanted}; head -c 1000000 /dev/zero | tr '\\0' x`, /^$/],
-    ["what is not UTF-8, in a part's form", `${wanted}; printf 'hostname 0 \\377\\376\\n\\300\\257 0 eA==\\n'`, /^$/],
+    ["invalid UTF-8 formatted like a part", `${wanted}; printf 'hostname 0 \\377\\376\\n\\300\\257 0 eA==\\n'`, /^$/],
     [
-      "terminal escapes, in base64 and beside it",
+      "terminal escapes, inside and outside base64",
       `${wanted}; printf '\\033[2Jhostname 0 G1sySg==\\nhostname 0 G1sySg==\\n'`,
       /^$/,
     ],
-    ["without end", `${wanted}; exec yes garbage`, /more than \d+ bytes of output, so it was ended/],
-    ["an error of escapes", `${wanted}; printf '\\033]0;owned\\007' >&2; kill -9 $$`, /killed|no exit code|exit 137/],
+    ["endless output", `${wanted}; exec yes garbage`, /more than \d+ bytes of output, so it was ended/],
+    [
+      "terminal escapes on stderr",
+      `${wanted}; printf '\\033]0;owned\\007' >&2; kill -9 $$`,
+      /killed|no exit code|exit 137/,
+    ],
   ];
   for (const [what, script, seen] of cases)
     it(`${what}: gives a short error, no facts, and no terminal control characters`, async () => {

@@ -130,7 +130,7 @@ describe("the run's cache", () => {
   it("is accessible only to root", () =>
     whileLocked(async () => assert.equal(await onHost(`stat -c %a ${folder} ${runCachePath}`), "700\n700\n")));
   for (const [what, make] of [
-    ["somebody else's folder", `mkdir -p ${runCachePath}; chown nobody ${folder}`],
+    ["another user's folder", `mkdir -p ${runCachePath}; chown nobody ${folder}`],
     ["a link", `mkdir -p /run/lock/other/run; ln -s other ${folder}`],
   ])
     it(`is neither used nor emptied if its path is ${what}`, async () => {

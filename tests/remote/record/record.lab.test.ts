@@ -280,7 +280,7 @@ describe("a host's journal", () => {
 
   const failures: [what: string, logger: string, seen: RegExp][] = [
     ["that cannot be written", "echo 'socket /dev/log: no such file' >&2; exit 1", /socket \/dev\/log: no such file/],
-    ["that takes no end", "exec sleep 60", /logger did not end in time/],
+    ["that hangs", "exec sleep 60", /logger did not end in time/],
   ];
   for (const [what, logger, seen] of failures)
     it(`${what} causes no failure, is reported once, and is not written to again`, async (context) => {

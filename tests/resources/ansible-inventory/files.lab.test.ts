@@ -128,7 +128,7 @@ describe("finding an inventory", () => {
   });
 
   const refused: [what: string, make: () => string, why: RegExp][] = [
-    ["nothing there", () => join(folder, "none"), /none is not there$/],
+    ["a path that does not exist", () => join(folder, "none"), /none is not there$/],
     [
       "UTF-16",
       () => {
@@ -148,7 +148,7 @@ describe("finding an inventory", () => {
     ["a plugin's YAML", () => put("x.aws_ec2.yml", "---\nplugin: aws_ec2\n"), /configuration of an inventory plugin/],
     ["a large file", () => put("hosts", "#".repeat(4 * 2 ** 20 + 1)), /hosts is larger than 4 MiB/],
     [
-      "files that are large together",
+      "files that are too large in total",
       () => {
         for (let n = 0; n < 5; n += 1) put(`hosts${n}`, "#".repeat(3.9 * 2 ** 20));
         return folder;
@@ -546,17 +546,17 @@ describe("checking an edit with ansible-inventory", () => {
 
     const differences: [what: string, program: string, says: string][] = [
       [
-        "it would not come",
+        "the host would not be added",
         `echo '{"etcd": {"hosts": ["master-3.example.com"]}}'`,
         "master-3.example.com would not be there",
       ],
       [
-        "it would leave another group",
+        "the host would leave another group",
         `case $* in *after*) echo '{"a": {"hosts": ["master-3.example.com"]}, "c": {"hosts": ["master-3.example.com"]}}' ;; *) echo '{"b": {"hosts": ["master-3.example.com"]}}' ;; esac`,
         "master-3.example.com would leave the group b",
       ],
       [
-        "another would come with it",
+        "another host would be added with it",
         `case $* in *after*) echo '{"a": {"hosts": ["m9", "master-3.example.com"]}}' ;; *) echo '{}' ;; esac`,
         "m9 would join the group a",
       ],

@@ -211,7 +211,7 @@ describe("a returning master and the [etcd] group", () => {
       /would put it into \[etcd\] too/,
     ],
     [
-      "only its line in [etcd] has its log-in",
+      "only its line in [etcd] has its login",
       ini({ masters: two, etcd: two }),
       ini({ masters: three, etcd: [...two, `${m2} ansible_user=ops`] }),
       /only its former line in \[etcd\] sets ansible_user/,

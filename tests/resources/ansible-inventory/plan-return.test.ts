@@ -154,8 +154,8 @@ describe("a working master that is missing from the inventory", () => {
 
   const gone = worldWithCopies(without1, [before]);
   const none: [what: string, world: World, told: RegExp | undefined][] = [
-    ["one that is there", worldWithCopies(before, [before]), undefined],
-    ["one that cannot be reached", unreachable(gone, m(1)), undefined],
+    ["a master that is already listed", worldWithCopies(before, [before]), undefined],
+    ["a master that cannot be reached", unreachable(gone, m(1)), undefined],
     [
       "a master whose API is not ready",
       withMaster(gone, m(1), { readiness: { ready: false, asked: "", seen: "" } }),

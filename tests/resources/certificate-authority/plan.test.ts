@@ -136,9 +136,9 @@ describe("choosing the source and the target of a hand-over", () => {
   const { world, change } = fourth;
   const cases: [what: string, held: Record<number, MasterFacts["authority"]>, steps: string[]][] = [
     ["nobody", {}, []],
-    ["the very same", { 0: [caFactsAt(etcdSerialPath, "0A")], 1: [caFactsAt(etcdSerialPath, "0A")] }, []],
+    ["identical CAs", { 0: [caFactsAt(etcdSerialPath, "0A")], 1: [caFactsAt(etcdSerialPath, "0A")] }, []],
     [
-      "the same serial and another tree",
+      "the same serial but different files",
       {
         0: [caFactsAt(etcdSerialPath, "0A")],
         1: [caFactsAt(etcdSerialPath, "0A", { digest: sha256OfText("half") })],
@@ -146,18 +146,22 @@ describe("choosing the source and the target of a hand-over", () => {
       ["etcd 0A 0>1"],
     ],
     [
-      "the successor has an older one",
+      "the successor has an older serial",
       { 0: [caFactsAt(etcdSerialPath, "0A")], 1: [caFactsAt(etcdSerialPath, "09")] },
       ["etcd 0A 0>1"],
     ],
     [
-      "the successor has a newer one",
+      "the successor has a newer serial",
       { 0: [caFactsAt(etcdSerialPath, "0A")], 1: [caFactsAt(etcdSerialPath, "0B")] },
       [],
     ],
-    ["by number, not by text", { 0: [caFactsAt(etcdSerialPath, "9")], 1: [caFactsAt(etcdSerialPath, "10")] }, []],
     [
-      "beyond 2^64",
+      "serials are compared as numbers, not as text",
+      { 0: [caFactsAt(etcdSerialPath, "9")], 1: [caFactsAt(etcdSerialPath, "10")] },
+      [],
+    ],
+    [
+      "serials beyond 2^64",
       {
         0: [caFactsAt(etcdSerialPath, "FFFFFFFFFFFFFFFFFE")],
         1: [caFactsAt(etcdSerialPath, "FFFFFFFFFFFFFFFFFF")],
@@ -165,39 +169,35 @@ describe("choosing the source and the target of a hand-over", () => {
       [],
     ],
     [
-      "another that stays has a newer one",
+      "another remaining master has a newer serial",
       { 0: [caFactsAt(etcdSerialPath, "0A")], 2: [caFactsAt(etcdSerialPath, "0B")] },
       ["etcd 0B 2>1"],
     ],
-    ["only another that stays has one", { 2: [caFactsAt(etcdSerialPath, "0B")] }, ["etcd 0B 2>1"]],
-    ["the slip place of the leaver", { 0: [caFactsAt(slip, "0A")] }, ["etcd 0A 0>1"]],
+    ["only another remaining master has the CA", { 2: [caFactsAt(etcdSerialPath, "0B")] }, ["etcd 0B 2>1"]],
+    ["the leaving master has a misplaced CA", { 0: [caFactsAt(slip, "0A")] }, ["etcd 0A 0>1"]],
     [
-      "the slip place of the leaver is newer",
+      "the leaving master's misplaced CA is newer",
       { 0: [caFactsAt(etcdSerialPath, "01"), caFactsAt(slip, "0A")] },
       ["etcd 0A 0>1"],
     ],
+    ["the successor's misplaced CA is newer", { 0: [caFactsAt(etcdSerialPath, "01")], 1: [caFactsAt(slip, "0A")] }, []],
     [
-      "the slip place of the successor is newer",
-      { 0: [caFactsAt(etcdSerialPath, "01")], 1: [caFactsAt(slip, "0A")] },
-      [],
-    ],
-    [
-      "the successor's has no key",
+      "the successor's CA has no key",
       { 0: [caFactsAt(etcdSerialPath, "01")], 1: [caFactsAt(etcdSerialPath, "0A", { key: false })] },
       ["etcd 01 0>1"],
     ],
     [
-      "the successor's serial is spoilt",
+      "the successor's serial is corrupt",
       { 0: [caFactsAt(etcdSerialPath, "01")], 1: [caFactsAt(etcdSerialPath, "0x")] },
       ["etcd 01 0>1"],
     ],
     [
-      "the serial is on some, older or newer",
+      "some remaining masters have an older serial, or none",
       { 0: [caFactsAt(serial, "1F")], 1: [caFactsAt(serial, "1F")], 2: [caFactsAt(serial, "1E")] },
       ["openshift 1F 0>2", "openshift 1F 0>3"],
     ],
     [
-      "one that stays has the newest serial",
+      "a remaining master has the newest serial",
       { 0: [caFactsAt(serial, "1F")], 2: [caFactsAt(serial, "20")] },
       ["openshift 20 2>1", "openshift 20 2>3"],
     ],
@@ -293,8 +293,8 @@ describe("choosing the source and the target of a hand-over", () => {
     });
     for (const [what, inventory] of [
       ["cannot be read", { unreachable: "ENOENT" }],
-      ["is not understood", inventoryOfFile("/h", "[etcd\n")],
-      ["lists nobody", inventoryOfFile("/h", "[lb]\nlb-0.example.com\n")],
+      ["cannot be parsed", inventoryOfFile("/h", "[etcd\n")],
+      ["lists no hosts", inventoryOfFile("/h", "[lb]\nlb-0.example.com\n")],
     ] as const)
       it(`the declared order is used if the inventory ${what}`, () =>
         assert.deepEqual(summarizeHandOvers({ ...world, inventory }, change), summarizeHandOvers(world, change)));

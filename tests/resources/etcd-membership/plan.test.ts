@@ -77,7 +77,7 @@ const cases: readonly PlanCase[] = [
     steps: ["move master-3", removedByMaster0(3), "off master-3"],
   },
   {
-    what: "the leader leaves, 3.2: its pod first",
+    what: "the leader leaves, 3.2: its pod is stopped first",
     count: 4,
     leaving: [3],
     leader: 3,
@@ -93,7 +93,7 @@ const cases: readonly PlanCase[] = [
     steps: ["stop master-2", removedByMaster0(2)],
   },
   {
-    what: "the leader leaves, 2→1, 3.2: the removal ends it",
+    what: "the leader leaves, 2→1, 3.2: it is removed before its pod is stopped",
     count: 2,
     leaving: [1],
     leader: 1,
@@ -109,7 +109,7 @@ const cases: readonly PlanCase[] = [
     steps: ["move master-1", removedByMaster0(1), "off master-1"],
   },
   {
-    what: "the leader leaves, a version that is not known: tried",
+    what: "the leader leaves, unknown version: a leadership transfer is tried",
     count: 4,
     leaving: [3],
     leader: 3,
@@ -117,7 +117,7 @@ const cases: readonly PlanCase[] = [
     steps: ["move master-3", removedByMaster0(3), "off master-3"],
   },
   {
-    what: "3.2, its pod was stopped by a run that was killed: no word of leadership, though the others may still believe in it",
+    what: "3.2, a killed run stopped its pod: no leadership step, even if the others still report it as leader",
     count: 4,
     leaving: [3],
     leader: 3,
@@ -125,7 +125,7 @@ const cases: readonly PlanCase[] = [
     steps: [removedByMaster0(3)],
   },
   {
-    what: "the first master leaves: through another",
+    what: "the first master leaves: another master removes it",
     count: 4,
     leaving: [0],
     leader: 1,
@@ -146,10 +146,22 @@ const cases: readonly PlanCase[] = [
     arrange: [dead(3)],
     steps: [removedByMaster0(3), "off master-3"],
   },
-  { what: "never started", count: 4, leaving: [3], arrange: [unstarted(3)], steps: [removedByMaster0(3)] },
-  { what: "removed already: its pod", count: 4, leaving: [3], arrange: [removed(3)], steps: ["off master-3"] },
-  { what: "removed and off already", count: 4, leaving: [3], arrange: [removed(3), stopped(3)], steps: [] },
-  { what: "removed already, and gone", count: 4, leaving: [3], arrange: [removed(3), unreachableMaster(3)], steps: [] },
+  { what: "the member never started", count: 4, leaving: [3], arrange: [unstarted(3)], steps: [removedByMaster0(3)] },
+  {
+    what: "already removed: only its pod is stopped",
+    count: 4,
+    leaving: [3],
+    arrange: [removed(3)],
+    steps: ["off master-3"],
+  },
+  { what: "already removed and stopped", count: 4, leaving: [3], arrange: [removed(3), stopped(3)], steps: [] },
+  {
+    what: "already removed, and the host is gone",
+    count: 4,
+    leaving: [3],
+    arrange: [removed(3), unreachableMaster(3)],
+    steps: [],
+  },
   {
     what: "several: one after the other",
     count: 5,
@@ -157,7 +169,7 @@ const cases: readonly PlanCase[] = [
     steps: [removedByMaster0(3), "off master-3", removedByMaster0(4), "off master-4"],
   },
   {
-    what: "several: the pod of one that is removed before the next is",
+    what: "several: a removed member's pod is stopped before the next removal",
     count: 5,
     leaving: [3, 4],
     arrange: [removed(4)],
@@ -187,14 +199,14 @@ const cases: readonly PlanCase[] = [
     steps: [removedByMaster0(4), "move master-3", removedByMaster0(3), "off master-3"],
   },
   {
-    what: "data aside, after the pod",
+    what: "the data is moved aside after the pod is stopped",
     count: 4,
     leaving: [3],
     purge: true,
     steps: [removedByMaster0(3), "off master-3", "aside master-3"],
   },
   {
-    what: "data aside, where the pod went first",
+    what: "the data is moved aside last if the pod was stopped first",
     count: 4,
     leaving: [3],
     leader: 3,
@@ -203,7 +215,7 @@ const cases: readonly PlanCase[] = [
     steps: ["stop master-3", removedByMaster0(3), "aside master-3"],
   },
   {
-    what: "data aside, of a member that is removed",
+    what: "the data of an already removed member is moved aside",
     count: 4,
     leaving: [3],
     arrange: [removed(3), stopped(3)],

@@ -234,7 +234,7 @@ describe("a test restore", { skip }, () => {
 
   const ways: [string, (script: string) => string][] = [
     ["under bash, which is RHEL's sh", (s) => sh`ln -sf /bin/bash ${folder}/sh; exec ${folder}/sh -c ${s}`],
-    ["by runuser, where there is no setpriv", (s) => `PATH=${fake("setpriv", "exit 1")}:$PATH; ${s}`],
+    ["with runuser, if setpriv is not available", (s) => `PATH=${fake("setpriv", "exit 1")}:$PATH; ${s}`],
   ];
   if (root)
     ways.push([
@@ -264,18 +264,18 @@ describe("a test restore", { skip }, () => {
       /exit 4; [^]*required revision is a future revision[^]*does not hold revision \d+/,
     ],
     [
-      "cut on the way",
+      "a snapshot truncated in transit",
       (s) => ({ open: () => Readable.from([s.bytes.subarray(0, 5000)]) }),
       /5000 bytes of sha256 .* came, expected were \d+ of/,
     ],
-    ["nothing came", () => ({ open: () => Readable.from([]) }), /0 bytes of sha256/],
+    ["no data received", () => ({ open: () => Readable.from([]) }), /0 bytes of sha256/],
     [
-      "more than announced",
+      "more data than announced",
       (s) => ({ open: () => Readable.from(Array.from({ length: 900 }, () => s.bytes)) }),
       /: exit 1; [^]*bytes of sha256/,
     ],
     [
-      "a bit flipped on the way",
+      "a bit flipped in transit",
       (s) => ({ open: () => Readable.from([flipped(s)]) }),
       /bytes of sha256 .* came, expected were/,
     ],
@@ -285,7 +285,7 @@ describe("a test restore", { skip }, () => {
       /exit 3; etcd \S+ did not restore the snapshot of an etcd \S+: take the snapshot again[^]*sha256[^]*restoring failed with exit/,
     ],
     [
-      "no snapshot at all",
+      "data that is not a snapshot",
       () => ({ open: () => Readable.from([Buffer.alloc(4096)]), bytes: 4096, sha256: sha256(Buffer.alloc(4096)) }),
       /exit 3; /,
     ],

@@ -480,15 +480,15 @@ describe("restoring server lines", () => {
     assert.equal(nodeServiceStatus(again, change, node).out.includes(lb1), false);
   });
   const refused: [what: string, state: World, knownLines: typeof knownLines, why: RegExp][] = [
-    ["nothing is remembered", out, {}, /^where its lines stood is not remembered$/],
+    ["the position of its lines was not recorded", out, {}, /^where its lines stood is not remembered$/],
     [
       "its API is not ready",
       withMaster(out, node, { readiness: { ready: false, asked: "/readyz", seen: "HTTP 500" } }),
       knownLines,
       /^its API is not ready \(\/readyz: HTTP 500\)$/,
     ],
-    ["it cannot be asked", unreachable(out, node), knownLines, /cannot be asked whether its API is ready$/],
-    ["the load balancer cannot be asked", unreachable(out, lb1), knownLines, /handshake/],
+    ["it cannot be queried", unreachable(out, node), knownLines, /cannot be asked whether its API is ready$/],
+    ["the load balancer cannot be queried", unreachable(out, lb1), knownLines, /handshake/],
     [
       "its section is gone",
       withHaproxyConfig(out, lb1, (text) => text.replaceAll("atomic-openshift-api", "x")),

@@ -254,14 +254,14 @@ describe("each single problem causes one refusal when one of four masters is ret
       /^the load balancer lb-1\.example\.com cannot be reached: lb-1/,
     ],
     [
-      "a survivor that is DOWN",
+      "a remaining master that is DOWN",
       lb(({ stats }) => ({
         stats: (stats ?? []).map((row) => (row.server === "master1" ? { ...row, status: "DOWN 1/2" } : row)),
       })),
       /^lb-0\.example\.com: the server atomic-openshift-api\/master1 of a master that stays is DOWN 1\/2; repair it first$/,
     ],
     [
-      "a pool with none but the leaving one",
+      "a pool with only the leaving master",
       withHaproxyConfig(world, lb0, (text) => text.replace(/ {4}server {6}master[0-2].*\n/g, "")),
       /^lb-0\.example\.com: \/etc\/haproxy\/haproxy\.cfg line \d+ \(backend atomic-openshift-api\) is master-3\.example\.com, and without it .*no server that takes traffic/,
     ],
@@ -281,7 +281,7 @@ describe("each single problem causes one refusal when one of four masters is ret
       /^master-3\.example\.com runs pods with local data that a drain deletes \(shop\/till\): .*`local-data:master-3\.example\.com`$/,
     ],
     [
-      "an authority that cannot be handed over",
+      "a CA that cannot be transferred",
       withMaster(withMaster(world, master(0), { authority: [] }), master(3), { authority: holdsInvalidCas }),
       ...badSerials(3),
     ],
@@ -291,7 +291,7 @@ describe("each single problem causes one refusal when one of four masters is ret
       /^the inventory cannot be read \(this machine: \.\/hosts\): ENOENT$/,
     ],
     [
-      "an inventory that is not understood",
+      "an inventory that cannot be parsed",
       { ...world, inventory: inventoryOfFile("/h", "[masters\n") },
       /^the inventory is not understood \(this machine: \.\/hosts\): /,
       /^this machine: \/h: /,
@@ -308,32 +308,32 @@ describe("each single problem causes one refusal when one of four masters is ret
       /^this machine: \/h: taking out master-3\.example\.com would change the inventory otherwise: node-9 would have another value of x; edit it by hand$/,
     ],
     [
-      "too little room",
+      "too little disk space",
       withMaster(world, master(1), { freeForBackup: 50 * 2 ** 20, backupNeed: 3 * 2 ** 20 }),
       /^master-1\.example\.com: 50 MiB are free for backups below \/backup and 54 MiB are needed: make room first$/,
     ],
     [
-      "too little room on the leaving host",
+      "too little disk space on the leaving host",
       withMaster(world, master(3), { freeForBackup: 1 }),
       /^master-3\.example\.com: 1 MiB are free/,
     ],
     [
-      "a manifest of etcd that leads to another host",
+      "an etcd manifest that points to another host",
       withFile(world, master(1), "manifest", () => etcdManifestText("https://192.168.55.120:2379")),
       /^master-1\.example\.com: \/etc\/origin\/node\/pods\/etcd\.yaml: the liveness probe of etcd asks https:\/\/192\.168\.55\.120:2379, which is not master-1\.example\.com \(192\.168\.55\.12\); put this host's own endpoint there, or correct its address/,
     ],
     [
-      "a manifest of etcd that is no YAML",
+      "an etcd manifest that is not valid YAML",
       withFile(world, master(0), "manifest", () => "a: [\n"),
       /^master-0\.example\.com: \/etc\/origin\/node\/pods\/etcd\.yaml: it is no YAML/,
     ],
     [
-      "a cluster that cannot be asked",
+      "a cluster that cannot be queried",
       { ...world, cluster: { unreachable: "refused" } },
       /^the cluster could not be asked: refused$/,
     ],
     [
-      "a question it does not answer",
+      "a query that the cluster does not answer",
       withCluster(world, { unknown: ["pods:x: forbidden", "nodes: timeout"] }),
       /^the cluster could not be asked: pods:x: forbidden$/,
       /^the cluster could not be asked: nodes: timeout$/,
@@ -344,19 +344,19 @@ describe("each single problem causes one refusal when one of four masters is ret
       /^refusing to change membership while master-1\.example\.com \(91bc3c398fb3c146\) has an alarm \(NOSPACE\)/,
     ],
     [
-      "an etcd.conf that takes a shell",
+      "an etcd.conf that needs shell expansion",
       withFile(world, master(1), "etcdConf", (text) =>
         replaceOrThrow(text, "ETCD_INITIAL_CLUSTER=", "ETCD_INITIAL_CLUSTER=$X,"),
       ),
       /^master-1\.example\.com: \/etc\/etcd\/etcd\.conf: .*expansion/,
     ],
     [
-      "a master-config that is no YAML",
+      "a master-config that is not valid YAML",
       withFile(world, master(2), "masterConfig", (text) => `${text}- [\n`),
       /^master-2\.example\.com: \/etc\/origin\/master\/master-config\.yaml: .*not valid YAML/,
     ],
     [
-      "a master.env that takes a shell",
+      "a master.env that needs shell expansion",
       withFile(world, master(0), "masterEnv", (text) => replaceOrThrow(text, "NO_PROXY=", "NO_PROXY=`x`,")),
       /^master-0\.example\.com: \/etc\/origin\/master\/master\.env: .*expansion/,
     ],
@@ -373,17 +373,17 @@ describe("each single problem causes one refusal when one of four masters is ret
       /^the etcd member on master-1\.example\.com is not healthy \(refused\): .*; repair it first, or retire master-1\.example\.com instead\. To go on meanwhile, acknowledge `member-down:master-1\.example\.com`; `etcd: false` in its line takes the member alone out$/,
     ],
     [
-      "etcd that cannot be asked",
+      "an etcd that cannot be queried",
       withMaster(world, master(1), { etcd: undefined, etcdOutput: "nothing listens on port 2379" }),
       /^etcd on master-1\.example\.com cannot be asked \(nothing listens on port 2379\): /,
     ],
     [
-      "a survivor that cannot be reached",
+      "a remaining master that cannot be reached",
       unreachable(world, master(2)),
       /^master-2\.example\.com cannot be reached, and every master that stays must be: .*handshake; make it answer, or, if the machine is lost for good, retire master-2\.example\.com instead, which asks for `host-gone:master-2\.example\.com`$/,
     ],
     [
-      "a survivor that never started",
+      "a remaining member that never started",
       withEtcd(world, ({ members }) => ({
         members: members.map((member) =>
           member.id === memberIdOf(2) ? { ...member, name: "", started: false } : member,
@@ -392,7 +392,7 @@ describe("each single problem causes one refusal when one of four masters is ret
       /^the etcd member fd422379fda50e48 of master-2\.example\.com has never started: start or remove it first$/,
     ],
     [
-      "a member nobody declared",
+      "an undeclared member",
       withEtcd(world, ({ members }) => ({
         members: [
           ...members,
@@ -403,7 +403,7 @@ describe("each single problem causes one refusal when one of four masters is ret
       /`even-members` is not acknowledged/,
     ],
     [
-      "nobody who could say who is in etcd",
+      "no host that can list the etcd members",
       withEtcd(world, { healthy: false }),
       /^no master that stays could say who the etcd members are, since no member answers there \(master-0.*master-2.*\): repair/,
     ],
@@ -473,10 +473,10 @@ describe("accepts pods that can be evicted safely", () => {
   const cases: [string, object][] = [
     ["a static pod with local data", { mirror: true, owner: "", localData: true }],
     ["a static pod of a newer cluster", { mirror: false, owner: "Node", localData: true }],
-    ["a daemon's pod with local data", { owner: "DaemonSet", localData: true }],
-    ["a bare pod that has ended", { owner: "", phase: "Succeeded" }],
+    ["a DaemonSet pod with local data", { owner: "DaemonSet", localData: true }],
+    ["a bare pod that has finished", { owner: "", phase: "Succeeded" }],
     ["a pod with local data that has failed", { localData: true, phase: "Failed" }],
-    ["a pod that something starts again", {}],
+    ["a pod that a controller recreates", {}],
   ];
   for (const [what, over] of cases) it(what, () => assert.deepEqual(refusals(withPods(world, over), change), []));
   it("accepts a risk that is acknowledged for this host", () => {
@@ -975,15 +975,15 @@ describe("only problems that may clear by themselves are temporary refusals", ()
     ["an API that is not ready", slow, sentences.slow],
     ["a server that is DOWN", down, sentences.down],
     ["a server on its way up", status(world, lb1, "master2", "DOWN 1/2"), /^lb-1.*\/master2 .* is DOWN 1\/2;/],
-    ["a cluster that cannot be asked", silent, sentences.silent],
+    ["a cluster that cannot be queried", silent, sentences.silent],
     [
-      "a cluster that does not answer everything",
+      "a cluster that does not answer every query",
       unknown,
       /^the cluster could not be asked: nodes: timeout$/,
       /^the cluster could not be asked: endpoints: timeout$/,
     ],
     [
-      "all of it",
+      "all of these at once",
       { ...status(slow, lb0, "master2", "DOWN"), cluster: silent.cluster },
       /API of master-1/,
       /master2/,

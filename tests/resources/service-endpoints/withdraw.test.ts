@@ -77,9 +77,9 @@ const three = [other, third, own];
 /** Each case: a title, the addresses at each query, each patch's exit status, the patched indexes, the final status. */
 const races: [string, string[][], number[], number[], number][] = [
   ["it is still there", [three], [0], [2], 0],
-  ["it is gone before the look", [[other, third]], [], [], 0],
-  ["it goes between the look and the patch", [three, [other, third]], [1], [2], 0],
-  ["another goes between the look and the patch", [three, [other, own]], [1, 0], [2, 1], 0],
+  ["it is gone before the read", [[other, third]], [], [], 0],
+  ["it disappears between the read and the patch", [three, [other, third]], [1], [2], 0],
+  ["another address disappears between the read and the patch", [three, [other, own]], [1, 0], [2, 1], 0],
   ["every patch is refused", [three, three], [1, 1], [2, 2], 1],
   ["it is the last one", [[own]], [], [], 1],
 ];

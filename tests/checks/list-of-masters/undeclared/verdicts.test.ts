@@ -294,11 +294,11 @@ describe("a master that is undeclared by mistake is never retired", () => {
   describe("if it is missing from a pool, but listed in a backup copy of the configuration", () => {
     const section = "backend b\n server master3 192.168.55.21:8443\n";
     const copies: [what: string, text: string, at: number, left: readonly string[] | undefined][] = [
-      ["from before it was set up", section, 1_600_000_000, [m3]],
+      ["that is older than the host's installation", section, 1_600_000_000, [m3]],
       ["which has another host's line", section.replace("21:", "210:"), probedAt, [m3]],
-      ["of a run that retired another master", section, probedAt, ["master-4.example.com"]],
-      ["of a run that retired nobody", section, probedAt, []],
-      ["of a run that no journal tells of any more", section, probedAt, undefined],
+      ["from a run that retired another master", section, probedAt, ["master-4.example.com"]],
+      ["from a run that retired no master", section, probedAt, []],
+      ["from a run that is no longer in any journal", section, probedAt, undefined],
     ];
     for (const [what, text, at, left] of copies)
       it(what, () => {

@@ -38,29 +38,29 @@ describe("the verification of an edit", () => {
   });
 
   const cases: [string, string, string][] = [
-    ["it is left somewhere", good.replace("n1", "n1\nm1"), "m1 would still be in nodes"],
-    ["another host goes", good.replace("n1\n", ""), "n1 would be gone"],
-    ["one comes", good.replace("n1", "n1\nn2"), "n2 would be added"],
+    ["the host is still listed somewhere", good.replace("n1", "n1\nm1"), "m1 would still be in nodes"],
+    ["another host is removed", good.replace("n1\n", ""), "n1 would be gone"],
+    ["a host is added", good.replace("n1", "n1\nn2"), "n2 would be added"],
     ["a host leaves a group", good.replace("[masters]\nm0\n", "[masters]\n"), "m0 would leave the group masters"],
     ["a host joins a group", good.replace("[empty]\n", "[empty]\nn1\n"), "n1 would join the group empty"],
     ["a host's variable changes", good.replace("'b'", "'c'"), "m0 would have another value of label"],
-    ["a host's variable goes", good.replace(/ label=.*/, ""), "m0 would have another value of label"],
-    ["a host's variable comes", good.replace("n1", "n1 y=2"), "n1 would have another value of y"],
+    ["a host's variable is removed", good.replace(/ label=.*/, ""), "m0 would have another value of label"],
+    ["a host's variable is added", good.replace("n1", "n1 y=2"), "n1 would have another value of y"],
     ["a group's variable changes", good.replace("CANARY", "OTHER"), "m0 would have another value of secret"],
     [
-      "a variable of a group without hosts",
+      "a variable of a group without hosts changes",
       `${good}[empty:vars]\nx=1\n`,
       "the group empty would have another value of x",
     ],
-    ["a group goes", good.replace("[empty]\n", ""), "the group empty would be gone"],
+    ["a group is removed", good.replace("[empty]\n", ""), "the group empty would be gone"],
     [
-      "a group's priority",
+      "a group's priority changes",
       good.replace("secret", "ansible_group_priority=9\nsecret"),
       "the group nodes would have another priority",
     ],
-    ["a group's parents", `${good}[nodes:children]\nempty\n`, "the group empty would have other parents"],
+    ["a group's parents change", `${good}[nodes:children]\nempty\n`, "the group empty would have other parents"],
     [
-      "the order",
+      "the order changes",
       good.replace(`m0 label="{'a': 'b'}"\nn1`, `n1\nm0 label="{'a': 'b'}"`),
       "the group all would have its hosts in another order",
     ],
@@ -101,13 +101,17 @@ describe("merging variables", () => {
     );
   const groups = "[a]\nm\n[b]\nm\n[a:vars]\nx=a\n[b:vars]\nx=b\n";
   const cases: [string, string, string][] = [
-    ["by name", groups, "b"],
-    ["by priority", `${groups}[a:vars]\nansible_group_priority=2\n`, "a"],
-    ["by depth before that", `${groups}[a:vars]\nansible_group_priority=2\n[c:children]\nb\n`, "b"],
-    ["the host's last", `${groups}[z]\nm x='m n'\n`, "m n"],
-    ["its last line's", "[a]\nm x=1\n[b]\nm x=2\n", "2"],
-    ["all's first", "[all:vars]\nx=all\nansible_group_priority=99\n[a]\nm\n[a:vars]\nx=a\n", "a"],
-    ["on the group of that name, once it is known", "[m]\nm x=1\n[n]\nm\n[m:vars]\nx=2\n[m:children]\n", "2"],
+    ["groups are ordered by name", groups, "b"],
+    ["groups are ordered by priority", `${groups}[a:vars]\nansible_group_priority=2\n`, "a"],
+    ["group depth outranks priority", `${groups}[a:vars]\nansible_group_priority=2\n[c:children]\nb\n`, "b"],
+    ["the host's own variable wins", `${groups}[z]\nm x='m n'\n`, "m n"],
+    ["the host's last line wins", "[a]\nm x=1\n[b]\nm x=2\n", "2"],
+    [
+      "the group all has the lowest precedence",
+      "[all:vars]\nx=all\nansible_group_priority=99\n[a]\nm\n[a:vars]\nx=a\n",
+      "a",
+    ],
+    ["a group with the same name as the host", "[m]\nm x=1\n[n]\nm\n[m:vars]\nx=2\n[m:children]\n", "2"],
   ];
   for (const [what, text, value] of cases) it(what, () => assert.equal(of(text)["x"], value));
 

@@ -32,14 +32,14 @@ describe("a host is restored to a YAML inventory", () => {
     });
 
   const whole: [what: string, text: string][] = [
-    ["the only one of its group", "a:\n  hosts:\n    m1:\n      k: v # w\n"],
-    ["the last one, without a final newline", "a:\n  hosts:\n    m0:\n    m1: {k: v}"],
+    ["the only host of its group", "a:\n  hosts:\n    m1:\n      k: v # w\n"],
+    ["the last host, without a final newline", "a:\n  hosts:\n    m0:\n    m1: {k: v}"],
     ["with CRLF", "a:\r\n  hosts:\r\n    m0:\r\n    m1: # one\r\n    m2:\r\n"],
-    ["behind a blank line and a comment", "a:\n  hosts:\n    m0:\n\n    # room 2\n    m1:\n\n    m2:\n"],
+    ["after a blank line and a comment", "a:\n  hosts:\n    m0:\n\n    # room 2\n    m1:\n\n    m2:\n"],
     ["a range, cut in two", "a:\n  hosts:\n    m[0:3]: # all\n      k: v\n    m7:\n"],
     ["a range in quotes", 'a:\n  hosts:\n    "m[1:2]": {k: v}\n'],
-    ["in flow", "a: {hosts: {m0: , m1: {k: v}, m2: }}\n"],
-    ["the last one in flow, on a line of its own", 'a: {\n  "hosts": {\n    "m0": {},\n    "m1": {"k": 1}\n  }\n}\n'],
+    ["in flow style", "a: {hosts: {m0: , m1: {k: v}, m2: }}\n"],
+    ["the last host in flow style, on a line of its own", 'a: {\n  "hosts": {\n    "m0": {},\n    "m1": {"k": 1}\n  }\n}\n'],
     ["with the anchor that moved", "a:\n  hosts:\n    m1: &x # one\n      k: v\n    m2: *x # c\n    m3: *x\n"],
     ["in an anchored mapping", "a:\n  hosts: &h\n    m0:\n    m1: {k: v}\nb:\n  hosts: *h\nc:\n  hosts:\n    <<: *h\n    m9:\n"],
     ["twice in a row", "a:\n  hosts:\n    m1:\n      ansible_host: 10.0.0.1\n    other:\n      ansible_host: 10.0.0.1\n    m2:\n"],
@@ -65,8 +65,8 @@ describe("a host is restored to a YAML inventory", () => {
     ],
     ["the host above is gone", "a:\n  hosts:\n    m2:\n", `a:\n  hosts:\n${back}    m2:\n`],
     ["the host below is gone", "a:\n  hosts:\n    m0: {}\n  vars:\n", `a:\n  hosts:\n    m0: {}\n${back}  vars:\n`],
-    ["all are gone", "a:\n  hosts: # none\n  vars: {}\n", `a:\n  hosts: # none\n${back}  vars: {}\n`],
-    ["others are there", "a:\n  hosts:\n    n0:\n      x: 1\n\n# b\n", `a:\n  hosts:\n    n0:\n      x: 1\n${back}\n# b\n`],
+    ["all other hosts are gone", "a:\n  hosts: # none\n  vars: {}\n", `a:\n  hosts: # none\n${back}  vars: {}\n`],
+    ["different hosts are listed", "a:\n  hosts:\n    n0:\n      x: 1\n\n# b\n", `a:\n  hosts:\n    n0:\n      x: 1\n${back}\n# b\n`],
     ["no final newline", "a:\n  hosts:\n    m0:", `a:\n  hosts:\n    m0:\n${back}`],
     [
       "the groups are in another order",
@@ -96,13 +96,13 @@ describe("a host is restored to a YAML inventory", () => {
 
   const refused: [what: string, now: string, former: string, why: RegExp][] = [
     ["its group is gone", "b:\n  hosts:\n    m0:\n", former, /mapping of line 4 .* no longer there, .*; put it back by hand, where the former file has it: a \(line 4\)$/],
-    ["the file is indented otherwise", "a:\n   hosts:\n      m0: {x: 1}\n      m2:\n", former, /line 4 .* now indented otherwise/],
-    ["its group has become flow", "a:\n  hosts: {m0: {x: 1}, m2: }\n", former, /by hand/],
+    ["the file is indented differently", "a:\n   hosts:\n      m0: {x: 1}\n      m2:\n", former, /line 4 .* now indented otherwise/],
+    ["its group is now in flow style", "a:\n  hosts: {m0: {x: 1}, m2: }\n", former, /by hand/],
     ["its group is an alias now", "z: &z\n  hosts:\n    m0:\na: *z\n", former, /by hand/],
     ["its flow mapping was changed", "a:\n  hosts: {m0: , m3: }\n", "a:\n  hosts: {m0: , m1: {pw: canary}, m2: }\n", /line 2 of the former file was "hosts" and would be "hosts" without it, and the inventory has neither now/],
     ["the anchor it needs is gone", "a:\n  hosts:\n    m0:\n", "a:\n  hosts:\n    m0: &x {k: v}\n    m1: *x\n", /by hand/],
     ["the anchor it needs has another value", "a:\n  hosts:\n    m0: &x {k: w}\n", "a:\n  hosts:\n    m0: &x {k: v}\n    m1: *x\n", /m1 would have another value of k than it had/],
-    ["the anchor it gave is elsewhere", "a:\n  hosts:\n    m3: *x\n    m2: &x {k: v}\n", "a:\n  hosts:\n    m1: &x {k: v}\n    m2: *x\n    m3: *x\n", /by hand|no YAML|cannot be understood/],
+    ["the anchor it defined is now elsewhere", "a:\n  hosts:\n    m3: *x\n    m2: &x {k: v}\n", "a:\n  hosts:\n    m1: &x {k: v}\n    m2: *x\n    m3: *x\n", /by hand|no YAML|cannot be understood/],
   ]; // prettier-ignore
   for (const [what, now, then, why] of refused)
     it(`but not if ${what}`, () =>

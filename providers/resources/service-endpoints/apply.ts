@@ -2,10 +2,12 @@
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { queryEndpoints, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
+import { endpointsWaitSeconds } from "./plan.ts";
 
 /** The API servers remove a stopped API's address themselves, either immediately or when its lease expires. */
 export async function awaitEndpoints(context: StepContext, step: Step<"await-endpoints">): Promise<void> {
-  await pollUntilDone(context, "the kubernetes service names exactly the masters that stay", 90, async () => {
+  const what = "the kubernetes service names exactly the masters that stay";
+  await pollUntilDone(context, what, endpointsWaitSeconds, async () => {
     const addresses = (await queryEndpoints(context, step.host)).addresses.toSorted();
     return addresses.join() === step.addresses.toSorted().join()
       ? { done: true }

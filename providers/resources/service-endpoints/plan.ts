@@ -9,6 +9,8 @@ declare module "../../engine/model/step.ts" {
   }
 }
 
+export const endpointsWaitSeconds = 90;
+
 export const planEndpoints: Planner = (world, change) => {
   if (noHostLeaves(change)) return [];
   const wanted = Object.values(stayingAs(change, "master")).toSorted();
@@ -16,6 +18,6 @@ export const planEndpoints: Planner = (world, change) => {
     Object.values(leavingAs(change, "master")).includes(address),
   );
   if (stale.length === 0) return [];
-  const title = `wait (90 s at most) until the kubernetes service no longer has ${stale.join(", ")}`;
+  const title = `wait (${endpointsWaitSeconds} s at most) until the kubernetes service no longer has ${stale.join(", ")}`;
   return [{ do: "await-endpoints", host: stayingMasters(change)[0] ?? "", addresses: wanted, title }];
 };

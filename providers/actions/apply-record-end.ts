@@ -10,7 +10,7 @@ import type { Step } from "../engine/model/step.ts";
 import { sh } from "../formats/text/quote.ts";
 import { messageOf } from "../formats/text/refusal.ts";
 
-/** Appends the lines, keeps only the newest ones, and replaces the file atomically. */
+/** Appends the lines to the file of finished operations, keeps only the newest, and replaces the file atomically. */
 export const recordEndScript = (lines: readonly string[], path: string = masterPaths.finished): string =>
   sh`set -e; umask 077; f=${path}; mkdir -p "\${f%/*}"; rm -f "$f.new"
 { [ ! -f "$f" ] || tail -c 131072 "$f" | awk 1; printf '%s\n' ${lines}; } | awk '!seen[$0]++' | tail -n ${maxFinishedLines} >"$f.new"

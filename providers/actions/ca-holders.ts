@@ -24,11 +24,11 @@ import { hostsInGroupOrder } from "../formats/inventory/files.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
 import { sha256Hex } from "../formats/text/sha256.ts";
 
-/** One copy of a CA, either on a host or in an archive of that host. */
+/** One copy of a CA, either on a host or in a backup archive of that host. */
 export interface CaCopy extends CaFacts {
   readonly host: string;
   readonly archive?: ArchivedCa;
-  /** True for a newly generated serial, which replaces one that was lost with a dead host. */
+  /** True if the serial number was newly generated, because the old one was lost with a dead host. */
   readonly made?: true;
 }
 
@@ -44,9 +44,9 @@ export interface CaHolders {
   readonly name: CaName;
   /** The declared hosts in the order of the inventory's group, followed by those that the group does not list. */
   readonly order: readonly string[];
-  /** The copies on reachable hosts. */
+  /** The copies of the CA on reachable hosts. */
   readonly held: readonly CaCopy[];
-  /** The newest copy, which may be in the archive of an unreachable host. */
+  /** The copy of the CA with the highest serial. It may be in the backup archive of an unreachable host. */
   readonly holder: CaCopy | undefined;
   readonly handOvers: readonly CaHandover[];
   /** The remaining host that takes over the CA from a leaving host, even if the copy has already been made. */
@@ -69,7 +69,7 @@ const isUsableCopy = (copy: CaCopy): boolean => hasCertificateAndKey(copy) && se
 const isAsNewAs = (copy: CaCopy, other: CaCopy): boolean =>
   hasSameCertificate(copy.certificate, other.certificate) && serialOrLowest(copy) >= serialOrLowest(other);
 
-/** Keeps only the removals that affect this CA. For example, a master that only leaves etcd keeps OpenShift's CA. */
+/** Keeps only the removals that affect this CA. A master that leaves only etcd still holds OpenShift's CA. */
 export const changeForCa = (change: Change, name: CaName): Change => onlyLeavingAs(change, caDetails[name].role);
 
 export function findCaHolders(world: World, fullChange: Change, name: CaName): CaHolders {
@@ -106,16 +106,15 @@ export function findCaHolders(world: World, fullChange: Change, name: CaName): C
 }
 export const caLostRisk = "authority-lost";
 
-/** Returns the unreachable leaving host with which the CA was lost, if the user has acknowledged the loss. */
+/** Returns the unreachable leaving host that held the CA, if the user has acknowledged that the CA is lost. */
 const findDeadHolder = (world: World, change: Change): string | undefined =>
   change.settings.acknowledge.includes(caLostRisk)
     ? leavingHostNames(change).find((host) => !isReachable(world.hosts[host]))
     : undefined;
 
 /**
- * Generates a serial to replace the one lost with the first master; all masters have the CA's key. Serials count up
- * from 1, so ten digits exceed every issued serial. The value grows with the date, so it also exceeds earlier generated
- * ones.
+ * Generates a CA serial number to replace the one lost with the first master. (The CA's key is on every master.)
+ * Serials count up from 1, so ten digits exceed all issued ones. A later date gives a higher generated number.
  */
 function generateSerial(world: World, change: Change): CaCopy[] {
   const facts = stayingMasters(change)
@@ -130,7 +129,7 @@ function generateSerial(world: World, change: Change): CaCopy[] {
   return [{ host: dead, path, serial, certificate: facts.trust.openshift, key: true, digest, made: true }];
 }
 
-/** The sort is stable, so on a tie the inventory's order decides, and archives come last. */
+/** Returns the CA copy with the highest serial, or the first such copy on a tie. */
 const newestOf = (copies: readonly CaCopy[]): CaCopy | undefined =>
   copies.toSorted((a, b) =>
     serialOrLowest(a) > serialOrLowest(b) ? -1 : serialOrLowest(a) < serialOrLowest(b) ? 1 : 0,
@@ -159,7 +158,7 @@ function archivedCaCopies(world: World, change: Change, host: string, name: CaNa
   return [];
 }
 
-/** Sorts the declared hosts in the inventory's order. Hosts that it does not list follow in the declared order. */
+/** Sorts the hosts by their position in the CA's inventory group. Unlisted hosts follow in the configuration's order. */
 function caHostOrder(world: World, change: Change, name: CaName): string[] {
   const { role, group } = caDetails[name];
   const hosts = [...Object.keys(allWithRole(change, role)), ...(name === "etcd" ? membersDown(change) : [])];
@@ -175,10 +174,10 @@ function listedHosts({ inventory }: World, group: string, hosts: readonly string
 interface FoundCopies {
   readonly order: readonly string[];
   readonly held: readonly CaCopy[];
-  /** The copies on leaving hosts and in their archives. */
+  /** The copies of the CA on leaving hosts and in their backup archives. */
   readonly leaving: readonly CaCopy[];
   readonly holder: CaCopy;
-  /** True if the old serial is lost. If an interrupted run generated a new one, the other masters get it too. */
+  /** True if the CA's serial file was lost. A serial that an interrupted run generated then goes to all masters. */
   readonly isLost: boolean;
 }
 
@@ -222,7 +221,7 @@ export function caHolderAfter(world: World, change: Change, name: CaName): strin
   return currentCaHolder(world, change, name) || undefined;
 }
 
-/** Formats a copy as `master-0: /etc/etcd/ca, ca.crt 0123456789ab`. For an archive, its local path comes first. */
+/** Formats a CA copy as `master-0: /etc/etcd/ca, ca.crt 0123456789ab`. An archived copy starts with its local path. */
 export const describeCaCopy = ({ host, path, archive, certificate }: CaCopy): string =>
   `${archive === undefined ? host : `${archive.archive} (of ${host})`}: ${path.replace(/\/serial$/, "")}, ${certificate[0] === undefined ? "no ca.crt" : `ca.crt ${certificate[0].slice(0, 12)}`}`;
 
@@ -235,7 +234,7 @@ export function describeCaConflicts({ name, held }: CaHolders): string[] {
     : [`${caDetails[name].what} is not one but several: ${fullChange.map(describeCaCopy).join("; ")}`];
 }
 
-/** Describes drift that `pulumi up` cannot repair: the recorded holder has lost the CA, or hosts have different CAs. */
+/** Describes drift that `pulumi up` cannot repair: the recorded CA host has lost the CA, or hosts have different CAs. */
 export function caDriftNotes(world: World, change: Change, recorded: unknown): string[] {
   const before = (recorded ?? {}) as Readonly<Partial<Record<CaName, string>>>;
   return (["openshift", "etcd"] as const).flatMap((name) => {

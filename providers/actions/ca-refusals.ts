@@ -18,7 +18,7 @@ import {
   serialNumberOf,
 } from "./ca-holders.ts";
 
-/** Refuses nothing if no host leaves. In that case no CA is handed over, and the resource's `read` reports problems. */
+/** Returns the reasons not to hand over the CA. If no host leaves, the resource's `read` reports CA problems instead. */
 export function refuseCaHandover(world: World, fullChange: Change, holders: CaHolders): Refusal[] {
   const change = changeForCa(fullChange, holders.name);
   return noHostLeaves(change) ? [] : dedupeRefusals([...handoverRefusals(world, change, holders)]);

@@ -15,7 +15,7 @@ import { messageOf } from "../formats/text/refusal.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import { isEvictable, isFinished } from "./drain/dry-run.ts";
 
-/** Never throws. If the query fails, the result is `unknown` with the reason. */
+/** Queries the PDBs and the pods of these nodes. A failed query returns `unknown` with the reason. */
 export async function probePdbs(
   host: RemoteHost,
   nodes: readonly string[],
@@ -26,7 +26,7 @@ export async function probePdbs(
     const { stdout } = await host.ask(pdbProbe(nodes, jobs, nodeNames(nodes, change)), {
       what: "asking for the disruption budgets",
       deadline: 90,
-      // The output is base64-encoded, which makes it larger.
+      // The limit is doubled because base64 encoding makes the output larger.
       limit: 2 * maxPdbOutputBytes,
       ok: "any",
     });
@@ -80,7 +80,7 @@ export async function collectEgress(session: FactSource, world: World, change: C
   return host === undefined ? {} : { egress: await session.driver.probes.egress(host) };
 }
 
-/** Records the Nodes' heartbeats after the last restart, so the final verification waits less for newer ones. */
+/** Records Node heartbeats after the last restart. The final check needs newer ones, so recording early saves time. */
 export async function recordHeartbeats(context: StepContext): Promise<void> {
   const [host] = stayingMasters(context.change);
   if (host === undefined || Object.keys(context.session.sharedFacts.lastHeard).length > 0) return;

@@ -8,7 +8,7 @@ import { mapValues } from "../formats/collections.ts";
 import { ifKnown } from "../formats/facts.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 
-/** An empty HostSubnet never overwrites the record. It may be new, and an unfinished return has yet to fill it. */
+/** Saves retiring masters' egress settings in the ledger. Empty ones are ignored, as the HostSubnet may be new. */
 export function withRememberedEgress(ledger: Ledger, world: World, change: Change): Ledger {
   const subnets = ifKnown(world.egress)?.subnets ?? [];
   const operations = mapValues(operationsOn(ledger, "master"), (operation, name) => {
@@ -24,7 +24,7 @@ export function withRememberedEgress(ledger: Ledger, world: World, change: Chang
 export interface EgressRestore {
   /** The new fields of the Node's HostSubnet. Undefined if nothing has to change. */
   readonly patch: Partial<HostEgress> | undefined;
-  /** The IPs that are not restored, each with the Node that has it now. */
+  /** The egress IPs that are not restored, each with the Node that has it now. */
   readonly taken: readonly { readonly ip: string; readonly node: string }[];
 }
 

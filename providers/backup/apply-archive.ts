@@ -42,7 +42,7 @@ export interface BackupRecord extends StoredFile {
   path: string;
   /** The number of entries that are not folders. */
   files: number;
-  /** ISO 8601, in UTC. */
+  /** The time of the backup, in ISO 8601 (UTC). */
   takenAt: string;
 }
 
@@ -53,7 +53,7 @@ export interface BackupOptions {
   archive: string;
   /** The run id, which matches `[a-z0-9-]+`. */
   run: string;
-  /** The date as YYYYMMDD. */
+  /** The date in the backup's file name, as YYYYMMDD. */
   date: string;
   /** If set, the local copies are encrypted. */
   encryption?: Encryption | undefined;
@@ -239,11 +239,11 @@ export const backupOptions = async ({ session, change, log }: StepContext): Prom
   log,
 });
 
-/** A backup after a CA handover gets a new set name, so that it never overwrites an already verified file. */
+/** Returns the backup set's name. A backup after a CA handover gets a new one, so it overwrites no verified file. */
 export const setOfBackup = ({ session }: StepContext, step: Step<"backup">): string =>
   step.afterHandOver ? laterSetName(session.set, session.driver.clock.now()) : session.set;
 
-/** @param root a prefix for every path on the host, used by tests */
+/** Returns the paths to archive for this step. `root` is a prefix for every path on the host, used by tests. */
 export async function contentOfBackup(context: StepContext, step: Step<"backup">, root = ""): Promise<ArchiveContent> {
   if (step.what !== "master") return etcdConfigContent;
   const paths = [...masterArchiveContent.paths, ...(step.mounted ?? [])];
@@ -254,7 +254,7 @@ export async function contentOfBackup(context: StepContext, step: Step<"backup">
   return { ...masterArchiveContent, paths: [...paths, ...elsewhere.map(({ path }) => path)] };
 }
 
-/** Runs a `backup` step. Each archive of the set is created once per run, even if a drill also requests it. */
+/** Runs a `backup` step. Each archive is created once per run, even if a backup drill also requests it. */
 export async function backUp(context: StepContext, step: Step<"backup">): Promise<BackupRecord> {
   const { session } = context;
   const { what: kind, leftOut = [] } = step;

@@ -1,4 +1,4 @@
-/** The step that deletes old backups once this run's set can replace them. */
+/** The step that deletes old backups once this run's backup set can replace them. */
 import type { StepContext } from "../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import type { Step } from "../engine/model/step.ts";
@@ -8,11 +8,11 @@ import { lastDrillsIn } from "./drill/collect-last-drills.ts";
 import { type PruneOptions, removeExpiredBackups } from "./store/retention.ts";
 
 export interface PruneRequest extends Omit<PruneOptions, "spared"> {
-  /** If true, old backups are deleted only after this run's set has booted in a drill. */
+  /** If true, old backups are deleted only after this run's backup set has passed a backup drill (a test boot). */
   readonly drill: boolean;
 }
 
-/** Never throws. The new backups are already safe, so a failure here is only a warning. */
+/** Deletes expired backups. The new backups are already safe, so a failure is only a warning and is never thrown. */
 export async function pruneBackups(request: PruneRequest): Promise<void> {
   try {
     const { passed, damaged } = await lastDrillsIn(request.archive);

@@ -23,7 +23,7 @@ import { readBackup } from "./restore/apply.ts";
 import { readVerifiedFiles } from "./store/master-archives.ts";
 import { decryptionOptionsFor } from "./store/open-archive.ts";
 
-/** This limit stops a loop of symbolic links. */
+/** The maximum number of symbolic links to follow, in case they form a loop. */
 const maxLinkDepth = 20;
 
 /** Resolves the archive's symbolic links in any component of the path. */
@@ -38,7 +38,7 @@ function resolveLinks(path: string, entries: ReadonlyMap<string, ArchiveEntry>, 
   return path;
 }
 
-/** @throws Refusal if the archive is altered or cannot be decrypted */
+/** Reads certificates and secrets' hashes from an archive. @throws Refusal if it is altered or cannot be decrypted */
 async function readArchivedContents(
   wanted: ItemFiles,
   { archive, paths }: NonNullable<ProfileQuery["restored"]>,
@@ -64,7 +64,7 @@ async function readArchivedContents(
   };
 }
 
-/** Never throws. */
+/** Collects the certificates and file hashes by which a master is compared with the others. Never throws. */
 export async function probeProfile(
   { settings }: ProbeContext,
   host: RemoteHost,
@@ -72,7 +72,7 @@ export async function probeProfile(
 ): Promise<ProfileFacts | Unknown> {
   const options = { what: "hashing the files that masters share", deadline: 180, limit: 2 ** 24 };
   const facts = await queryOrUnknown(host, profileProbe(query), options, (stdout) => parseProfile(stdout, query));
-  // The last lines of interrupted output could contain hashes of secrets, so they are removed.
+  // The error quotes the last lines of output, which could contain hashes of secrets, so the quote is removed.
   if ("unknown" in facts) return { unknown: withoutQuotedOutput(facts.unknown) };
   if (query.restored === undefined) return facts;
   return readArchivedContents(query, query.restored, settings).then(

@@ -33,7 +33,7 @@ const essentialFiles = [
   ),
 ];
 
-/** Returns undefined if nothing is missing or needs restoring. Never throws. `root` is a path prefix for tests. */
+/** Finds the credentials to restore on a returning master, if any. Never throws. `root` is a path prefix for tests. */
 export async function collectCredentials(
   session: ProbeContext,
   name: string,
@@ -74,7 +74,7 @@ export async function collectCredentials(
   return unusable.length === 0 ? undefined : { unknown: `it lacks ${unusable.join(", ")}, and ${problem}` };
 }
 
-/** Runs a script that selects some of `items`. @throws RemoteError; Error if the output is incomplete */
+/** Returns the `items` that a script on the host selects. @throws RemoteError; Error if the output is incomplete */
 async function selectOnHost<T>(host: RemoteHost, script: string, items: readonly T[], stdin?: Buffer): Promise<T[]> {
   const options = { what: "looking for credentials", deadline: 120, ok: "any", ...(stdin && { stdin }) } as const;
   const chosen = parseSelectedItems((await host.ask(script, options)).stdout, items);
@@ -82,7 +82,7 @@ async function selectOnHost<T>(host: RemoteHost, script: string, items: readonly
   return chosen;
 }
 
-/** Reads credentials from an archive. A file that is not listed by name must match the content search. */
+/** Reads credentials from an archive. A file whose path is not a known credential path must contain a credential. */
 async function readCredentials(
   archive: string,
   paths: readonly string[],
@@ -104,7 +104,7 @@ async function readCredentials(
 
 export const belongsInHome = ({ entry }: ArchivedFile): boolean => isHomeKubeconfig(`/${entry.path}`);
 
-/** @throws Refusal if a cluster file cannot be restored to its original path */
+/** Decides which credential files can be restored. @throws Refusal if one outside the home folders cannot be */
 async function planRestore(
   host: RemoteHost,
   archive: string,

@@ -1,4 +1,4 @@
-/** Decides which hosts are in service. A backup of any other host must not replace the archive that has its keys. */
+/** Decides which hosts are in service. Backing up any other host could expire the old archive that has its keys. */
 import { type MasterFacts, runsEtcd } from "../cluster/master/facts.ts";
 import { apiPod } from "../cluster/paths.ts";
 import { withStaying } from "../engine/model/change-edits.ts";
@@ -9,26 +9,26 @@ import { ifReachable, isReachable } from "../formats/facts.ts";
 import { type Role, withRole } from "../formats/roles.ts";
 import { Refusal } from "../formats/text/refusal.ts";
 
-/** A backup of an empty or retired machine would become the host's newest, and cause the good ones to expire. */
+/** Checks that the host runs this role. A backup of a reinstalled or retired host would expire its good backups. */
 const servesAs = (role: Role, facts: MasterFacts): boolean =>
   role === "master"
     ? facts.files.masterConfig !== undefined && facts.pods.includes(apiPod.manifest)
     : role === "etcd" && facts.files.etcdConf !== undefined && runsEtcd(facts);
 
-/** Lists the leaving hosts that respond but are out of service. They may have lost keys, so no archive expires. */
+/** Lists reachable leaving hosts that are out of service. They may have lost keys, so their old archives are kept. */
 export const leavingOutOfService = (world: World, change: Change): string[] =>
   Object.keys(leavingAs(change, "master", "etcd")).filter((name) => {
     const facts = world.hosts[name];
     return isReachable(facts) && !servesAs(leavesAs(name, change, "master") ? "master" : "etcd", facts);
   });
 
-/** Detects an empty machine or a master with destroyed credentials. A new archive could not restore such a host. */
+/** Detects a freshly installed machine, or a master whose credentials were destroyed. Neither is worth backing up. */
 export const isEmptiedMaster = (facts: MasterFacts): boolean =>
   facts.files.masterConfig === undefined && facts.unreadable.length === 0 && !facts.pods.includes(apiPod.manifest);
 
 /**
- * Limits the change to the masters and etcd members that respond and are in service, with a message for each other one.
- * This is for backups outside `up`, where the configuration has not been checked against the cluster.
+ * Limits the change to the masters and etcd members that are reachable and in service, and reports the others. This is
+ * for backups outside `up`, where the configuration has not been checked against the cluster.
  * @throws Refusal if the members belong to different etcd clusters
  */
 export function hostsInService(world: World, change: Change): { change: Change; missed: string[] } {

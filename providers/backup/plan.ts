@@ -18,9 +18,9 @@ declare module "../engine/model/step.ts" {
       readonly mounted?: readonly string[];
       /** Mounted paths that are not backed up, each with the reason. */
       readonly leftOut?: readonly string[];
-      /** Also saves the credentials outside those paths that will be destroyed. They are listed when the step runs. */
+      /** Whether to also save the credentials that will be destroyed. The step searches for them when it runs. */
       readonly withCredentials?: true;
-      /** Set if the host took over a CA after the run's set was created. The archive then gets a new, later set name. */
+      /** True if the host took over a CA after this run's first backups. The archive then starts a new backup set. */
       readonly afterHandOver?: true;
     };
   }
@@ -47,7 +47,7 @@ export function masterBackupStep(host: string, world: World, change: Change): St
   const facts = world.hosts[host];
   const { saved, leftOut } = mountsOf(isReachable(facts) ? facts.manifests : []);
   const { directory, archive, encrypt } = change.settings.backup;
-  // Credentials are destroyed only if an archive holds them, so they are backed up too.
+  // Credentials are destroyed only if an archive contains them, so this backup has to include them.
   const destroyed = change.settings.credentials === "destroy" && leavesAs(host, change, "master");
   const files = destroyed ? destroyableCredentials(host, directory).flatMap(({ files = [] }) => files) : [];
   const mounted = pathsOutside(masterArchiveContent.paths, saved);

@@ -7,13 +7,13 @@ import { type ListedBackup, backupSetsOf, isCompleteSet } from "./sets.ts";
 declare module "../engine/model/step.ts" {
   interface Steps {
     prune: {
-      /** @see RetentionPolicy.outOfService */
+      /** Hosts whose old archives are all kept, because their new archives may lack keys. */
       readonly outOfService?: readonly string[];
     };
   }
 }
 
-/** MasterBackup and EtcdSnapshot run in parallel and both end with this step. The later one sees a complete set. */
+/** MasterBackup and EtcdSnapshot both end with this step. Only the one that finishes last has a complete backup set. */
 export const pruneStep = (
   { keep, drill }: Settings["backup"],
   outOfService: readonly string[] = [],
@@ -33,11 +33,11 @@ export interface BackupCopy extends ListedBackup {
 
 export interface RetentionPolicy {
   readonly keep: number;
-  /** The name of this run's set. */
+  /** The name of this run's backup set. */
   readonly current: string;
-  /** Milliseconds since the epoch. */
+  /** The current time, in milliseconds since the epoch. */
   readonly now: number;
-  /** Sets that are kept in full, regardless of their age. */
+  /** The names of backup sets that are kept in full, regardless of their age. */
   readonly spared: readonly string[];
   /** Hosts whose archives are all kept, because this run's archives may lack keys that older ones have. */
   readonly outOfService?: readonly string[] | undefined;
@@ -47,7 +47,7 @@ export interface RetentionPolicy {
 export const seriesOf = ({ kind, host }: ListedBackup): string =>
   kind === "etcd-snapshot" || kind === "etcd-v2" ? "snapshot" : `${kind} ${host}`;
 
-/** Returns the sets that must be kept in full, including the newest `keep` that are complete and verified. */
+/** Returns the backup sets that must be kept in full, including the newest `keep` that are complete and verified. */
 export function setsToKeep(copies: readonly BackupCopy[], { keep, current, now, spared }: RetentionPolicy): string[] {
   const restorable = backupSetsOf(copies, now).filter(
     (set) => !set.isAhead && isCompleteSet(set) && set.files.every(({ verified }) => verified),
@@ -56,10 +56,9 @@ export function setsToKeep(copies: readonly BackupCopy[], { keep, current, now, 
 }
 
 /**
- * A file expires if its series has `keep` newer verified entries and its set is not in `setsToKeep`. Nothing expires in
- * a series that has no file from this run (its host is retired or down), or whose host is out of service. A set dated
- * in the future neither counts nor expires, because its real age is unknown. The caller must check that this run's set
- * is complete.
+ * Returns the files that have `keep` newer verified backups in their series (see `seriesOf`) and are not in
+ * `setsToKeep`. Nothing expires for a host that this run did not back up, or that is out of service. Backups dated in
+ * the future are ignored, as their age is unknown. The caller must check that this run's backup set is complete.
  */
 export function expiredBackups<T extends BackupCopy>(copies: readonly T[], policy: RetentionPolicy): T[] {
   const spared = new Set(setsToKeep(copies, policy));

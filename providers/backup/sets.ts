@@ -8,16 +8,16 @@ import { Refusal } from "../formats/text/refusal.ts";
 export interface ListedBackup {
   readonly kind: BackupKind;
   readonly host: string;
-  /** The name of its set, such as `20261124-213301-a1b2c3`. */
+  /** The name of the file's backup set, such as `20261124-213301-a1b2c3`. */
   readonly set: string;
-  /** The file's path on the machine where it was listed. */
+  /** The file's path, on this machine for a local copy and on the host for a host's copy. */
   readonly archive: string;
 }
 
 export interface BackupSet<T extends ListedBackup = ListedBackup> {
   readonly name: string;
   readonly files: readonly T[];
-  /** True if the set is dated in the future. */
+  /** True if the backup set is dated in the future. */
   readonly isAhead: boolean;
 }
 
@@ -32,13 +32,13 @@ export const backupFilesIn = (names: readonly string[], folder: string, host: st
       .map((name) => ({ kind, host, set: parseBackupSet(name), archive: `${folder}/${name}` }));
   });
 
-/** Returns the start time of the set's run, in milliseconds since the epoch. */
+/** Returns the time in a backup set's name (the start of its run), in milliseconds since the epoch. */
 export function timeOfSet(name: string): number {
   const digits = (from: number, length = 2): number => Number(name.slice(from, from + length));
   return Date.UTC(digits(0, 4), digits(4) - 1, digits(6), digits(9), digits(11), digits(13));
 }
 
-/** Returns a set name for later backups of the same run. It sorts after `set`, and ends with the same id. */
+/** Returns a backup set name for later backups of the same run. It sorts after `set`, and ends with the same id. */
 export function laterSetName(set: string, now: number): string {
   const time = new Date(Math.max(now, timeOfSet(set) + 1000)).toISOString().replaceAll(/[-:]/g, "");
   return `${time.slice(0, 8)}-${time.slice(9, 15)}${set.slice(15)}`;
@@ -49,13 +49,13 @@ const clockTolerance = 3_600_000;
 
 export const isInFuture = (time: number, now: number): boolean => time > now + clockTolerance;
 
-/** Backups dated in the future come last. A clock was wrong, and they would otherwise hide every later backup. */
+/** Sorts backups newest first. Those dated in the future (by a wrong clock) come last, or they would hide new ones. */
 export const newestFirst = <T>(items: readonly T[], timeOf: (item: T) => number, now: number): T[] =>
   items.toSorted(
     (a, b) => Number(isInFuture(timeOf(a), now)) - Number(isInFuture(timeOf(b), now)) || timeOf(b) - timeOf(a),
   );
 
-/** Groups the files into sets, sorted as by `newestFirst`. */
+/** Groups the files into backup sets, sorted as by `newestFirst`. */
 export function backupSetsOf<T extends ListedBackup>(files: readonly T[], now: number): BackupSet<T>[] {
   const sets = [...groupBy(files, ({ set }) => set)]
     .map(([name, group]) => ({ name, files: group, isAhead: isInFuture(timeOfSet(name), now) }))
@@ -69,20 +69,20 @@ const neededToBoot = {
   "etcd-config": `archive of a member's ${masterPaths.etcdFolder}`,
 } as const;
 
-/** Describes the files that a set is missing in order to boot. Empty if the set is complete. */
+/** Describes the files that a backup set lacks for starting a cluster. Empty if it is complete. */
 const listGaps = ({ files }: Pick<BackupSet, "files">): string =>
   Object.entries(neededToBoot)
     .flatMap(([kind, label]) => (files.some((file) => file.kind === kind) ? [] : `no ${label}`))
     .join(", ");
 
-/** A set is complete if a cluster can be started from it. It can still lack a host that was down. */
+/** A backup set is complete if a cluster can be started from it. It can still lack a host that was down. */
 export const isCompleteSet = (set: Pick<BackupSet, "files">): boolean => listGaps(set) === "";
 
 /**
- * Chooses the newest complete set, or the named one. Also returns a message for each newer set that was skipped.
+ * Chooses the newest complete backup set, or the named one, and reports each newer one that was skipped.
  * @param sets sorted newest first
- * @param named a set's name, its run id, or one of its files
- * @throws Refusal if there is no such complete set
+ * @param named a backup set's name, its run id, or one of its files
+ * @throws Refusal if there is no such complete backup set
  */
 export function chooseBackupSet(
   sets: readonly BackupSet[],

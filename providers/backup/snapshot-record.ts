@@ -12,7 +12,7 @@ export interface StoredCopy extends StoredFile {
 export type TestRestore =
   | {
       rehearsed: true;
-      /** `this machine`, or the name of the host that ran the test restore. */
+      /** Where the test restore ran: `this machine`, or a host's name. */
       where: string;
       /** The version of etcd that restored the snapshot. */
       etcd: string;
@@ -34,9 +34,9 @@ export interface SnapshotRecord extends StoredCopy {
   rehearsal: TestRestore;
   /** The name of the host on which the snapshot was taken. */
   member: string;
-  /** ISO 8601, in UTC. */
+  /** The time of the snapshot, in ISO 8601 (UTC). */
   takenAt: string;
   v2: StoredCopy | null;
-  /** The result of booting the snapshot's set. Present only if `backup.drill` is enabled. */
+  /** The result of the backup drill that booted this snapshot. Present only if `backup.drill` is enabled. */
   drill?: DrillSummary;
 }

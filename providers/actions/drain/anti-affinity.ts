@@ -10,7 +10,7 @@ interface PlacedPod {
 
 /** The cached result for one anti-affinity term. */
 interface TermState {
-  /** Append-only lists that contain every pod that can match. `read` counts the entries already examined. */
+  /** Append-only lists of the pods that may match the term. `read` counts the pods already examined. */
   readonly candidates: readonly { readonly pods: readonly PlacedPod[]; read: number }[];
   readonly taken: Set<string>;
 }

@@ -27,7 +27,7 @@ const isReplica = (pod: Pick<PodFacts, "owner" | "mirror">): boolean =>
 /** Returns a key that is the same for all pods of one application. */
 type ApplicationOf = (pod: ControlledPod) => string;
 
-/** Caches the grouping, which indexes all pods. Preflight and the drain's plan need it several times. */
+/** Caches the grouping of pods into applications, which Preflight and the drain's plan need several times. */
 const applicationCache = new WeakMap<
   CapacityFacts,
   { readonly pdbs: readonly Pdb[] | undefined; readonly applicationOf: ApplicationOf }
@@ -70,7 +70,7 @@ function groupApplications(facts: CapacityFacts, pdbs: readonly Pdb[]): Applicat
   return (pod) => rootOf(controllerKey(pod));
 }
 
-/** Returns a selector lookup that is indexed by label, since a namespace may have thousands of Services and pods. */
+/** Returns a function that finds a selector's pods. It uses an index, as a namespace may have thousands of Services. */
 function indexPodsByLabel(pods: readonly CapacityPod[]): (by: Pick<Pdb, "namespace" | "selector">) => CapacityPod[] {
   const entries = pods.flatMap((pod) =>
     [[], ...pod.labels].map((label) => ({ pod, key: [pod.namespace, ...label].join("\0") })),
@@ -98,8 +98,8 @@ export function podsToMove(name: string, world: World): PodFacts[] {
 }
 
 /**
- * For each host, lists the controllers that must be ready before it is drained: those that belong to the same
- * application as one of its pods, and lost pods in an earlier drain. `hosts` must be in drain order.
+ * For each host, lists the controllers that must be ready before its drain: those that had pods evicted by an earlier
+ * drain and belong to an application that also runs on this host. `hosts` must be in drain order.
  */
 export function planAwaitedPods(hosts: readonly string[], world: World, change: Change): Map<string, ReadyPods[]> {
   const facts = ifKnown(world.room);
@@ -159,7 +159,7 @@ export interface NodeToDrain {
   readonly name: string;
   readonly isSchedulable: boolean;
   readonly pods: readonly PodFacts[];
-  /** The PDBs and applications that its pods belong to. */
+  /** The PDBs and applications that the node's pods belong to. */
   readonly shares: ReadonlySet<string>;
   readonly isBlocked: boolean;
 }

@@ -34,7 +34,7 @@ export const isRouterPod = ({ namespace, labels, images }: CapacityPod): boolean
 export const isRouterOrRegistryPod = (pod: CapacityPod): boolean =>
   isRouterPod(pod) || (pod.namespace === "default" && pod.labels.has("docker-registry"));
 
-/** Returns undefined if the pod has another kind of controller, such as a DaemonSet. */
+/** Returns the workload that scales this pod, or undefined for other controllers, such as a DaemonSet. */
 function scalableWorkloadOf({ namespace, owner, controller, config, labels }: CapacityPod): Workload | undefined {
   if (owner === "ReplicationController")
     return config === ""
@@ -71,8 +71,8 @@ export function simulateRescheduling(facts: CapacityFacts, change: Change): Resc
 }
 
 /**
- * Scales down only workloads that can run on a leaving node. A leaving master causes no scale-down, as it may return.
- * @param nonMasters the leaving Nodes that are not masters
+ * Places the evicted pods, and scales down routers and registries that do not fit. Only workloads that can run on a
+ * leaving non-master are scaled down, because a leaving master may return.
  */
 function placeAndScale(
   facts: CapacityFacts,

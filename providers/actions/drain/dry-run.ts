@@ -11,7 +11,7 @@ export const hasPodTerminated = ({ phase }: PodFacts): boolean => phase === "Suc
 
 export const isEvictable = (pod: PodFacts): boolean => !staysOnNode(pod) && !hasPodTerminated(pod);
 
-/** Checks whether the pod must be gone before its host counts as drained. Pods of `pinned` controllers are exempt. */
+/** Checks whether a drain must remove the pod. Pods of `pinned` controllers (which set `nodeName`) are exempt. */
 export const mustMove = (pod: PodFacts, pinned: readonly string[]): boolean =>
   isEvictable(pod) && !pinned.includes(controllerKey(pod));
 
@@ -72,7 +72,7 @@ export interface DrainDryRun {
   readonly slow: readonly PdbWithPods[];
 }
 
-/** @param pods all pods on the Node */
+/** Predicts which pods a drain evicts, and which PDBs get in its way. `pods` must be all pods on the Node. */
 export function dryRunDrain(node: string, pods: readonly PodFacts[], facts: PdbFacts): DrainDryRun {
   const moves = pods.filter(isEvictable).map((pod): MovingPod => ({
     pod,
@@ -99,7 +99,6 @@ export const namespacedName = ({ namespace, name }: { readonly namespace: string
   return escapeControls(fullName.length > 300 ? `${fullName.slice(0, 300)}…` : fullName);
 };
 
-/** Lists the first five items, and says how many more there are. */
 export const firstFew = (all: readonly string[]): string => truncatedList(all, 5);
 
 /** Formats a PDB as `demo/web (minAvailable 2) allows 0 disruptions: 2 of 2 pods are healthy, 2 have to be`. */

@@ -7,7 +7,7 @@ import { hostServerEntries } from "../../formats/haproxy/edit.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 export interface NodeServiceStatus {
-  /** Load balancers that have no server line for this host. Those of kind `command` are always included. */
+  /** Load balancers whose haproxy.cfg does not list this host, and all load balancers of kind `command`. */
   readonly out: readonly string[];
   /** Load balancers whose configuration could not be read. */
   readonly unanswered: readonly string[];
@@ -32,7 +32,7 @@ export function nodeServiceStatus(world: World, change: Change, node: string): N
   };
 }
 
-/** Ignores load balancers of kind `command`, because their pools cannot be read. */
+/** Load balancers of kind `command` are ignored here, because their pools cannot be read. */
 export function isCordonedOrOutOfPool(name: string, world: World, change: Change): boolean {
   const { unschedulable, out } = nodeServiceStatus(world, change, name);
   return unschedulable || out.some((balancer) => balancer in world.balancers);
@@ -44,7 +44,7 @@ function countServerLines(world: World, change: Change, balancer: string, node: 
   return undefinedIfRefused(() => hostServerEntries(facts.config, identityAtBalancer(facts, node, change)).length);
 }
 
-/** Returns, for example, `out of the pools of lb-0, lb-1 and unschedulable`, or "" for a host in full service. */
+/** Returns text such as `out of the pools of lb-0, lb-1 and unschedulable`, or "" for a host in full service. */
 export function describeNodeStatus({ out, unanswered, unschedulable }: NodeServiceStatus): string {
   const text = [
     ...(out.length > 0 ? [`out of the pools of ${out.join(", ")}`] : []),

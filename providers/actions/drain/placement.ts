@@ -16,9 +16,9 @@ export interface Placement {
   /** The pods that have to be scheduled on a remaining host. */
   readonly moving: readonly CapacityPod[];
   readonly unplaced: readonly UnplacedPod[];
-  /** The number of remaining hosts that at least one of these pods may use, and their current free CPU and memory. */
+  /** The number of remaining hosts that any evicted pod may use, and their current free CPU and memory. */
   readonly free: ResourceAmounts & { readonly hosts: number };
-  /** The fraction of memory that pods request on these hosts: now (with the leaving hosts), and after the change. */
+  /** The requested fraction of the usable hosts' memory: now (with the leaving hosts), and after the change. */
   readonly memoryShare: readonly [now: number, afterwards: number];
 }
 

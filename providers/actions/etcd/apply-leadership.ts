@@ -43,7 +43,7 @@ export async function transferLeadership(context: StepContext, host: string, mem
       await requireChangeAllowed(context);
       const output = await requestLeaderMove(context, host, successor);
       if (!isUnsupportedCommand(output)) return { seen: `${describeLeaders(views)}; ${findEtcdctlError(output)}` };
-      // Stopping the leader loses a vote. If the others are too few for a quorum, let the removal end its leadership.
+      // Stopping the leader costs a vote. If that would lose the quorum, skip it: the removal forces an election.
       if (healthyViews(views).length < quorum(views[0]?.etcd?.members.length ?? 0)) return { done: true };
       context.log("move-leader is not offered there: stopping the leaving etcd gracefully instead");
       await disableEtcd(context, host);
@@ -63,7 +63,7 @@ const gracefulStopSeconds = 40;
 export const waitForHandover = (context: StepContext, member: string): Promise<void> =>
   waitForOtherLeader(context, member, Date.now() + gracefulStopSeconds * 1000);
 
-/** @param giveUpAt the time at which to return without an error; by default the wait fails after `electionSeconds` */
+/** Waits for a new leader. Throws after `electionSeconds`, but returns without an error at the time `giveUpAt`. */
 async function waitForOtherLeader(context: StepContext, member: string, giveUpAt = Infinity): Promise<void> {
   await pollUntilDone(context, `another member than ${member} leads etcd`, electionSeconds, async () => {
     const { leader, seen } = await queryLeader(context);
@@ -78,7 +78,7 @@ function chooseNextLeader(views: readonly MemberView[], preferred: string): stri
   return ids.includes(preferred) ? preferred : ids[0];
 }
 
-/** Returns etcdctl's output, or "no answer" if the remote command failed. */
+/** Runs `etcdctl move-leader`. Returns its output, or "no answer" if the remote command failed. */
 async function requestLeaderMove(context: StepContext, host: string, to: string): Promise<string> {
   try {
     return await runEtcdctl(context, host, ["move-leader", to], "moving etcd's leadership");

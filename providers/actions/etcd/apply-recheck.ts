@@ -9,7 +9,7 @@ import { etcdRefusals } from "./health.ts";
 /** Seconds to wait for a temporary fault to clear. etcd reports `unhealthy cluster` for about 5 s after any restart. */
 export const etcdRetrySeconds = 90;
 
-/** Waits 1, 2, 4, 8 and then always 16 seconds between attempts. */
+/** Returns the pause before the next attempt: 1, 2, 4, 8 and then always 16 seconds. */
 export const backoffSeconds = (tries: number): number => Math.min(2 ** tries, 16);
 
 export interface RemovalCheck {
@@ -22,7 +22,7 @@ export interface RemovalCheck {
   readonly reachable: boolean;
 }
 
-/** Queries every master and etcd host again, bypassing the cache. */
+/** Checks that the removal is still safe, with fresh facts from every master and etcd host. */
 export async function recheckRemoval({ session, change: wanted }: StepContext, leaving: string): Promise<RemovalCheck> {
   session.forget("members");
   const { world, change } = await session.collectFacts(wanted, new Set(), ["survey"]);
@@ -30,7 +30,7 @@ export async function recheckRemoval({ session, change: wanted }: StepContext, l
   const members = view === undefined ? [] : observedMembers(world, change, view.etcd);
   const alarms = Object.values(world.hosts).flatMap((facts) => (isReachable(facts) ? (facts.etcd?.alarms ?? []) : []));
   return {
-    // This also checks the planned order. If a member has died since the preview, another order may be safer.
+    // This also checks the planned order of removals. If a member has died since, another order may be safer.
     refusals: etcdRefusals(world, change, [leaving]),
     lasting: alarms.length > 0,
     members,

@@ -36,7 +36,7 @@ export async function queryMember(context: StepContext, host: string): Promise<M
 export const queryStayingMembers = (context: StepContext): Promise<MemberView[]> =>
   Promise.all(Object.keys(stayingAs(context.change, "etcd")).map((host) => queryMember(context, host)));
 
-/** Returns all member ids, from `first` or the next remaining host that responds. Undefined if none responds. */
+/** Lists etcd's member ids through the host `first`, or else another remaining host. Undefined if none responds. */
 export async function listMemberIds(context: StepContext, first: string): Promise<string[] | undefined> {
   const others = Object.keys(stayingAs(context.change, "etcd")).filter((host) => host !== first);
   for (const host of [first, ...others]) {
@@ -64,7 +64,7 @@ export const describeLeaders = (views: readonly MemberView[]): string =>
 /** The leader id that etcd's status reports when there is no leader. */
 export const noLeader = "0";
 
-/** Returns the leader that all etcd hosts report, or `noLeader`. Only the status query works without a leader. */
+/** Returns the leader that all etcd hosts report, or `noLeader`. Uses `endpoint status`, which needs no leader. */
 export async function queryLeader(context: StepContext): Promise<{ leader: string; seen: string }> {
   const options = { what: "asking who leads etcd", deadline: 30 };
   const parse = (stdout: string) => ({

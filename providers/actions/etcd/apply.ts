@@ -87,7 +87,7 @@ export async function removeMember(context: StepContext, step: RemoveMemberStep)
   await waitUntilSettled(context, memberIds);
 }
 
-/** Returns etcdctl's output, or "no answer" if the response was lost. */
+/** Runs `etcdctl member` with these arguments. Returns its output, or "no answer" if the response was lost. */
 export async function requestMemberChange(
   context: StepContext,
   host: string,
@@ -106,7 +106,7 @@ export async function requestMemberChange(
   }
 }
 
-/** Waits until all remaining members are healthy, list exactly `memberIds` and agree on a leader, twice, 2 s apart. */
+/** Waits for two checks, 2 s apart, in which all members are healthy, list exactly `memberIds` and agree on a leader. */
 export async function waitUntilSettled(context: StepContext, memberIds: readonly string[]): Promise<void> {
   let successes = 0;
   await pollUntilDone(

@@ -21,7 +21,7 @@ import { waitSeconds } from "../../remote/machine/clock.ts";
 const maxAttempts = 3;
 const retrySeconds = 2;
 
-/** Collects `world.survey` if a member is to be removed. Never throws: a failed query gives `unknown`. */
+/** Collects each member's revision and data hash (`world.survey`) if a member is to be removed. Never throws. */
 export async function surveyMembers(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const listed = stayingEtcd(world, change)?.etcd.members ?? [];
   if (!leavingHostNames(change).some((name) => matchingMembers(name, change, listed).length > 0)) return {};
@@ -42,7 +42,7 @@ export async function surveyMembers(session: FactSource, world: World, change: C
 const coversStayingMembers = ({ members }: MemberSurvey, change: Change): boolean =>
   Object.entries(members).every(([name, { status }]) => status !== undefined || !staysAs(name, change, "etcd"));
 
-/** @throws RemoteError if the host cannot be queried */
+/** Queries all members through one host, and retries while the result is inconclusive. @throws RemoteError */
 export async function surveyThrough(
   host: Pick<RemoteHost, "name" | "address" | "ask">,
   members: Readonly<Record<string, MemberAddress>>,

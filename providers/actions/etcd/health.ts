@@ -17,12 +17,12 @@ import { isReachable } from "../../formats/facts.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
-/** A remaining host's certificate causes a refusal with under `minDays` left, and a note with under `warningDays`. */
+/** A certificate that expires within `minDays` causes a refusal. One that expires within `warningDays` causes a note. */
 const minDays = 7;
 const warningDays = 30;
 const day = 86_400;
 
-/** Refuses only while a member still has to be removed. Expiring certificates are always reported. */
+/** Checks etcd's health. It refuses only if a member is still to be removed, but always reports expiring certificates. */
 export const etcdHealth: PreflightCheck = (world, change) => {
   const view = stayingEtcd(world, change);
   const observed = view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));
@@ -45,14 +45,14 @@ export const etcdHealth: PreflightCheck = (world, change) => {
     refusals: [...refusals, ...refuseDifferingData(survey, change)],
     transient: refuseUnresponsive(survey, world, change),
     notes: [...notes, ...noteMissingHashes(survey), ...noteUncomparedData(survey)],
-    // This note is routine, because the etcd that comes with 3.11 cannot hash its data.
+    // This note is expected on every 3.11 cluster, because its etcd version cannot hash its data.
     routine: noteMissingHashes(survey),
   };
 };
 
 /**
  * Returns every reason not to remove a member now, or nothing if no leaving host is still a member.
- * @param world facts that include the survey of the members
+ * @param world facts that include each member's revision and data hash (`survey`)
  * @param planned the leaving hosts, in the order of the plan that is being applied
  */
 export function etcdRefusals(world: World, change: Change, planned?: readonly string[]): Refusal[] {
@@ -69,7 +69,7 @@ export function etcdRefusals(world: World, change: Change, planned?: readonly st
 interface CertificateExpiry {
   readonly text: string;
   readonly host: string;
-  /** The certificate's path. Empty if the text is about several certificates. */
+  /** The certificate's path. Empty if the message in `text` is about several certificates. */
   readonly path: string;
   /** The days until expiry, if known. */
   readonly days?: number;
@@ -90,7 +90,7 @@ const certificateRefusal = ({ text, host, path }: CertificateExpiry): Refusal =>
       );
 };
 
-/** Refuses certificates that have expired or expire soon. The flags select etcd's, and the API's and controllers'. */
+/** Refuses expired or expiring certificates: etcd's if `ofEtcd` is set, the API's and controllers' if `ofApi` is. */
 export const refuseExpiringCerts = (name: string, facts: MasterFacts, ofEtcd = true, ofApi = false): Refusal[] =>
   findExpiringCerts(name, facts, true)
     .filter(({ path, days = minDays }) => days < minDays && (etcdCertificatePaths.includes(path) ? ofEtcd : ofApi))
@@ -130,7 +130,7 @@ function formatDays(seconds: number): string {
   return days === 0 ? "less than a day" : days === 1 ? "1 day" : `${days} days`;
 }
 
-/** Accepts differing data only on hosts that leave just etcd, and only if the others agree and are a majority. */
+/** Refuses if members hold different data, unless only members that leave etcd differ from an agreeing majority. */
 function refuseDifferingData(survey: MemberSurvey, change: Change): Refusal[] {
   const groups = groupsWithDifferentData(survey);
   const [kept, ...others] = groups.filter(({ names }) => names.some((name) => !leavingMembers(change).includes(name)));
@@ -145,7 +145,7 @@ function refuseDifferingData(survey: MemberSurvey, change: Change): Refusal[] {
   ];
 }
 
-/** Refuses healthy remaining members that did not respond to the survey. Other checks report unhealthy members. */
+/** Refuses if a healthy remaining member did not answer the status query. Other checks report unhealthy members. */
 const refuseUnresponsive = (survey: MemberSurvey, { hosts }: World, change: Change): Refusal[] =>
   Object.entries(survey.members)
     .filter(([name, { status }]) => status === undefined && staysAs(name, change, "etcd"))

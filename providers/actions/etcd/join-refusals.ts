@@ -10,7 +10,7 @@ import { refuseExpiringCerts } from "./health.ts";
 
 const secondMemberRisk = "second-member";
 
-/** Refuses unless every member is healthy and has no alarms. */
+/** Refuses to add a member to etcd unless every existing member is healthy and has no alarms. */
 export function memberJoinRefusals(host: string, world: World, change: Change): Refusal[] {
   const view = stayingEtcd(world, change);
   const members = view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));

@@ -30,7 +30,7 @@ export const setAsideStep = (host: string): Step => ({
   commands: [`mv -T ${masterPaths.etcdData} ${masterPaths.etcdData}.removed-<run>`],
 });
 
-/** @throws FactsUnavailable if etcd.conf could not be read */
+/** Returns the host's etcd.conf and how it is parsed. @throws FactsUnavailable if the file could not be read */
 export function etcdConfOf(world: World, host: string): { file: FileFacts; reader: ConfReader } {
   const facts = requireMasterFacts(world, host);
   const file = facts.files.etcdConf;
@@ -42,7 +42,7 @@ export function etcdConfOf(world: World, host: string): { file: FileFacts; reade
 export const etcdManifest = `${masterPaths.pods}/${etcdPod.manifest}`;
 
 /**
- * Returns the etcd endpoint in the host's manifest (`named` is then true), or else the one at its declared address.
+ * Returns the etcd URL in the host's static pod manifest (`named` is then true), or else one with the host's address.
  * @throws Refusal if the manifest refers to another host
  */
 export function snapshotEndpoint(host: string, world: World, change: Change): { endpoint: string; named: boolean } {

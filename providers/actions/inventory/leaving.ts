@@ -1,4 +1,4 @@
-/** How the inventory changes when hosts leave: their names, their variables, and which hosts come first as CA holders. */
+/** How the Ansible inventory changes when hosts leave: their entries, their `host_vars`, and the order of CA hosts. */
 import type { CaName } from "../../cluster/archive/archived-ca.ts";
 import { type InventoryFacts, hostVarsOf } from "../../cluster/inventory/facts.ts";
 import { editInventoryFolder } from "../../cluster/inventory/ignored-files.ts";
@@ -31,7 +31,7 @@ export const maxNamesInTitle = 5;
 export const leavesAsNode = (name: string, change: KnownHosts): boolean =>
   leavesAs(name, change, "node") && !leavesAs(name, change, "master");
 
-/** Masters and nodes leave all groups, except those of the roles that they keep. Other hosts leave only `[etcd]`. */
+/** Lists the leaving hosts, each with the inventory groups that it keeps. `onlyEtcd` hosts leave just `[etcd]`. */
 export const leavingIdentities = (change: KnownHosts): LeavingIdentity[] =>
   leavingHostNames(change).map((name) => {
     const identity = identityOf(name, change);
@@ -67,7 +67,7 @@ export function describeGroupRemoval(hosts: readonly LeavingIdentity[]): string 
   return `take ${parts.join(" and ")}`;
 }
 
-/** The CA holders are moved to the top of their groups only if a master or an etcd member leaves. */
+/** The hosts that hold a CA move to the top of their inventory groups only if a master or an etcd member leaves. */
 export const holdersToPutFirst = (
   names: readonly string[],
   change: KnownHosts,
@@ -87,7 +87,7 @@ export function leavingHostVars(inventory: InventoryFacts, change: Change): stri
   return hostVarsOf(inventory, new Set([...names, ...aliasesByHostVars(inventory, change)]));
 }
 
-/** Returns the aliases that only `host_vars` links to a leaving host, even if their inventory lines are gone. */
+/** Returns inventory aliases that only a `host_vars` file identifies as a leaving host, even if no longer listed. */
 export function aliasesByHostVars({ texts }: InventoryFacts, change: Change): Set<string> {
   const { hosts } = texts.beside;
   if (hosts.size === 0) return new Set();
@@ -118,8 +118,8 @@ const holdersAfterRemoval = (world: World, change: Change): readonly FirstOfGrou
   holdersToPutFirst(leavingHostNames(change), change, caHoldersByGroup(world, change));
 
 /**
- * Returns the hosts that must stay first in their groups when a master returns. The returning master may be first
- * again, unless its former CA has issued a certificate since, or a removal in the same run needs the CA holders first.
+ * Returns the CA hosts that must stay first in their inventory groups when a master returns. The returning master may
+ * be first again, unless the CA has issued a certificate since it left, or this run also removes a host.
  */
 export function holdersAfterReturn(world: World, change: Change): readonly FirstOfGroup[] {
   const ofRemoval = holdersAfterRemoval(world, change);

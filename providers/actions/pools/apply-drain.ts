@@ -15,7 +15,7 @@ interface DrainedServers {
   readonly then: readonly string[];
 }
 
-/** The wait has a time limit, because a watch connection stays open until the API server closes it. */
+/** Drains the servers. The wait has a time limit, because watch connections stay open until the API closes them. */
 export async function drainServers(
   context: StepContext,
   name: string,

@@ -31,7 +31,7 @@ interface DroppedServers {
   readonly loaded?: () => void;
 }
 
-/** On failure, restores the old files and throws an error that describes both the failure and the rollback. */
+/** Edits haproxy's files and reloads it. On failure, restores the old files and throws an error that says so. */
 export async function editAndReload(
   context: StepContext,
   name: string,
@@ -43,7 +43,7 @@ export async function editAndReload(
   const done: FileReplacement[] = [];
   try {
     for (const edit of edits) {
-      // Pulumi may have exited during the preceding drain.
+      // Check again before each edit, because Pulumi may have exited during the preceding drain.
       await requireChangeAllowed(context);
       await editCheckedFile(context, name, facts, edit);
       done.push(edit);
@@ -69,7 +69,7 @@ export async function editAndReload(
   }
 }
 
-/** Has haproxy validate the new file together with the other files, in the way that the systemd unit loads them. */
+/** Edits one file, after haproxy has validated it together with the other files that its systemd unit loads. */
 function editCheckedFile(
   context: StepContext,
   name: string,
@@ -82,7 +82,7 @@ function editCheckedFile(
   return applyEdit(context, remoteHostOf(context, name), edit, check);
 }
 
-/** @throws Error with the output of the failed reload, or with the expectations that were not met in time */
+/** Reloads haproxy if `mode` is "load", then waits for the `wanted` server states. @throws Error if either fails */
 export async function loadAndVerify(
   context: StepContext,
   name: string,
@@ -142,7 +142,7 @@ async function restoreOldFiles(
   const wanted = expectServers("up", wereUp);
   try {
     await loadAndVerify(context, name, facts, wanted, "load");
-    await undrainServers(context, name, facts, drained); // A state file may have preserved the drain.
+    await undrainServers(context, name, facts, drained); // haproxy's state file may keep them drained.
     return "taken back, and the old configuration is loaded and proved again";
   } catch (error) {
     const reason = messageOf(error);
@@ -159,7 +159,7 @@ async function restoreOldFiles(
 export async function editPools(context: StepContext, step: Step<"balance">): Promise<void> {
   const { host: name, on, drain, edits, peers } = step;
   const wanted = [...expectServers("gone", step.gone), ...expectServers("up", step.up)];
-  // The statistics in the plan may be a minute old.
+  // Query haproxy again, because the statistics in the plan may be a minute old.
   const current = on.stats === undefined ? on : await queryBalancer(context, name);
   await awaitOthersUp(context, name, current, serversNeedingOthers(step));
   if (drain.length === 0)

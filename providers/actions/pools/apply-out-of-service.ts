@@ -20,7 +20,7 @@ import { editAndReload, expectServers, loadAndVerify } from "./apply-edit-and-re
 import { awaitOthersUp, queryBalancer } from "./collect.ts";
 
 /**
- * Takes a master out of all haproxies, and waits for its connections on all of them at once. Reloads are staggered.
+ * Takes a master out of all haproxies, and waits on all of them at once for its connections to close.
  * @param meanwhile work to run concurrently; if it fails, the master is put back
  */
 export async function takeOutOfPools(
@@ -68,7 +68,7 @@ export async function takeOutOfPools(
   }
 }
 
-/** @param reloads maps the name of each load balancer to the function that reloads it */
+/** Reloads the load balancers batch by batch. `reloads` maps each name to the function that reloads it. */
 async function reloadInTurns(context: StepContext, reloads: ReadonlyMap<string, () => Promise<void>>): Promise<void> {
   for (const turn of balancerBatches([...reloads.keys()], context.change.settings)) {
     await requireChangeAllowed(context);
@@ -76,7 +76,7 @@ async function reloadInTurns(context: StepContext, reloads: ReadonlyMap<string, 
   }
 }
 
-/** Never throws, so that the original error is not hidden. If this fails, the next run puts the master back. */
+/** Only logs a failure to put the master back, so that the original error is not hidden. The next run retries. */
 async function tryPutBack(context: StepContext, name: string, node: HostIdentity): Promise<void> {
   try {
     await requireChangeAllowed(context);
@@ -87,7 +87,6 @@ async function tryPutBack(context: StepContext, name: string, node: HostIdentity
   }
 }
 
-/** Puts a master back into service in one load balancer, and verifies that its servers are UP. */
 export async function putBackInPools(context: StepContext, name: string, node: HostIdentity): Promise<void> {
   await returnToPools(context, name, await queryBalancer(context, name), node);
 }

@@ -1,4 +1,4 @@
-/** Pools that gain a server for an adopted master, and pools that lose their last server. */
+/** Finds the haproxy pools that gain a server for an adopted master, and those that lose their last server. */
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import { apiThroughBalancer } from "../../cluster/haproxy/server-state.ts";
 import {
@@ -22,7 +22,7 @@ import type { HaproxySettings } from "../../formats/settings.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 /**
- * Adds server lines for the adopted masters that have none. Existing lines are assumed to be intentional.
+ * Adds haproxy `server` lines for the adopted masters that have none. Existing lines are assumed to be intentional.
  * @throws Refusal if the correct line cannot be derived with certainty
  */
 export function adoptedServers(facts: BalancerFacts, change: Change): { config: HaproxyConfig; added: string[] } {
@@ -38,7 +38,7 @@ export function adoptedServers(facts: BalancerFacts, change: Change): { config: 
   return { config, added };
 }
 
-/** Returns the facts as they will be once this configuration is written and loaded. */
+/** Returns the load balancer's facts as they will be once this haproxy configuration is written and loaded. */
 export function factsAfterReload(facts: BalancerFacts, { files }: HaproxyConfig): BalancerFacts {
   const written = facts.config.files.map((file, at) => fileWithText(file, files[at]?.text ?? file.text));
   return { ...facts, config: new HaproxyConfig(written), unloaded: false };
@@ -56,8 +56,8 @@ export function withAdoptedServers(world: World, change: Change): World {
 }
 
 /**
- * Returns the titles of the sections that contain only leaving hosts, except for the API's pool. A pool counts as the
- * API's if it receives the traffic of the API port, and no pool with a remaining master receives that traffic too.
+ * Returns the titles of the haproxy sections that contain only leaving hosts and may become empty. A section may not
+ * become empty if it receives the API port's traffic and no section with a remaining master receives it too.
  * @param config the haproxy configuration, including the server lines that the change adds first
  */
 export function emptiableSections(
@@ -80,7 +80,7 @@ export function emptiableSections(
   );
   const getsApiPort = ({ section }: ServerLine): boolean => portsInto(section).some((port) => port === apiPort);
   const isApiServed = pools.some(([first]) => served.has(first.section.title) && getsApiPort(first));
-  // If the files do not show a pool's ports, the pool is needed unless another pool has a remaining master.
+  // If a pool's client ports are unknown, assume that it serves the API, unless a remaining master is in some pool.
   const isNeeded = (server: ServerLine): boolean =>
     portsInto(server.section).length === 0 ? served.size === 0 : getsApiPort(server) && !isApiServed;
   return emptied.filter((server) => !isNeeded(server)).map(({ section }) => section.title);

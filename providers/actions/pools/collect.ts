@@ -30,7 +30,7 @@ export async function queryBalancer(context: StepContext, name: string): Promise
   return facts;
 }
 
-/** Waits until each pool has another server UP, so that none is left empty. A leaving server that is DOWN is exempt. */
+/** Waits until each pool of a leaving server has another server UP. A leaving server that is DOWN needs no wait. */
 export async function awaitOthersUp(
   context: StepContext,
   name: string,

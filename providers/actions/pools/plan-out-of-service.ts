@@ -1,4 +1,4 @@
-/** Plans to take a remaining master out of the pools for a while, and to put it back. */
+/** Plans to take a remaining master out of the load balancer pools for a while, and to put it back. */
 import {
   canSetState,
   runtimeCommand,
@@ -47,7 +47,7 @@ export function poolsToLeave(name: string, world: World, change: Change): string
   return Object.keys(haproxiesIn(change.settings)).filter((balancer) => {
     const facts = requireBalancerFacts(world, change, balancer);
     const lines = toggleableApiLines(facts.config, identityAtBalancer(facts, name, change));
-    // A pending reload runs first, and resets any state that was set through the runtime socket.
+    // If haproxy has an unloaded edit, its reload comes first and undoes any drain set through the runtime socket.
     return lines.length > 0 && !isOutOfPool(world, after, balancer, name, facts.unloaded);
   });
 }

@@ -12,7 +12,7 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { planBalancer } from "./plan.ts";
 
 export interface BalancerReturn {
-  /** Undefined if nothing needs to be done, or nothing can be done. */
+  /** The step that restores the haproxy server lines. Undefined if that is unnecessary or impossible. */
   readonly step: Step<"balance"> | undefined;
   /** The hosts that will still be missing from the pools, each with the reason. */
   readonly missing: Readonly<Record<string, string>>;
@@ -51,7 +51,7 @@ export function planBalancerReturn(
   }
 }
 
-/** Returns undefined if the host has all its server lines. */
+/** Returns why the host's haproxy server lines are still missing, or undefined if it has them all. */
 function reasonLinesMissing(
   config: HaproxyConfig,
   knownLines: RecordedLines,

@@ -51,7 +51,7 @@ declare module "../../engine/model/step.ts" {
       /** After the step, the servers in `gone` must be absent, and the servers in `up` must be UP. */
       readonly gone: readonly PoolServer[];
       readonly up: readonly PoolServer[];
-      /** The sections that lose their last server, which requires the `lone-server` acknowledgement. */
+      /** The haproxy sections that lose their last server, which requires the `lone-server` acknowledgement. */
       readonly emptied?: readonly string[];
     };
     "put-back": { readonly node: HostIdentity; readonly balancer: string };
@@ -70,10 +70,7 @@ export function serversNotUp(step: Step<"balance">, world: World): string | unde
   return down.length === 0 ? undefined : `not seen UP: ${down.map(({ server }) => server).join(", ")}`;
 }
 
-/**
- * Refuses a server name that does not resolve. It may be the leaving host, unless the pool has another line for that
- * host.
- */
+/** Refuses a `server` host name that does not resolve and so may be the leaving master, if that has no other line. */
 function refuseUnknownNames(facts: BalancerFacts, change: Change): void {
   const all = allWithRole(change, "master");
   const names = Object.keys(all).map((name) => identityAtBalancer(facts, name, change));
@@ -99,7 +96,7 @@ function refuseUnknownNames(facts: BalancerFacts, change: Change): void {
     }
 }
 
-/** Refuses a name that resolves to both a leaving host and other hosts. Its line can be neither kept nor removed. */
+/** Refuses a `server` host name that resolves to a leaving host and to others. Keeping or removing it would be wrong. */
 function refuseSharedNames(facts: BalancerFacts, change: Change): void {
   const lines = [...serverEntries(facts.config), ...findServerTemplates(facts.config)];
   for (const [name, address] of Object.entries(leavingAs(change, "master", "node"))) {
@@ -119,8 +116,8 @@ function refuseSharedNames(facts: BalancerFacts, change: Change): void {
 }
 
 /**
- * Also repeats a reload that an interrupted run missed. A master that still serves traffic is removed only after the
- * adopted masters are verified to be UP.
+ * Plans one haproxy's edits, and any reload that an interrupted run missed. A master that still serves traffic is
+ * removed only after the adopted masters are verified to be UP.
  * @param knownLines the last known positions of the remaining masters' server lines
  */
 export const planBalancer =
@@ -148,9 +145,9 @@ interface PoolsToPlan {
   readonly balancer: string;
   readonly settings: HaproxySettings;
   readonly knownLines: RecordedLines;
-  /** The masters whose lost server lines are restored. */
+  /** The masters whose missing haproxy server lines are restored. */
   readonly back: readonly string[];
-  /** The configuration after adding the adopted masters, which are listed in `added`. */
+  /** The haproxy configuration after adding the adopted masters, which are listed in `added`. */
   readonly grown: HaproxyConfig;
   readonly added: readonly string[];
 }
@@ -238,7 +235,7 @@ function hasUnloadedEdit(world: World, balancer: string): boolean {
   return isReachable(facts) && facts.unloaded;
 }
 
-/** Returns the remaining, ready masters that have lost a server line which can be restored. */
+/** Returns the remaining, ready masters whose haproxy server line is missing and can be restored. */
 function mastersWithLostLines(world: World, change: Change, balancer: string, knownLines: RecordedLines): string[] {
   const facts = world.balancers[balancer];
   if (Object.entries(knownLines).length === 0 || !isReachable(facts) || facts.config.files.length === 0) return [];
@@ -257,7 +254,7 @@ const expectedUp = (config: HaproxyConfig, facts: BalancerFacts, change: Change)
       .map(serverOf),
   );
 
-/** Checks for an edit that haproxy has not loaded, or (unless templates are used) a live server that the files lack. */
+/** Checks whether haproxy needs a reload: an edit is not loaded, or it has a server that its files do not list. */
 function hasStaleServers(facts: BalancerFacts): boolean {
   if (facts.unloaded) return true;
   if (facts.config.files.some(({ text }) => /^\s*server-template\s/m.test(text))) return false;
@@ -267,7 +264,7 @@ function hasStaleServers(facts: BalancerFacts): boolean {
   return (facts.stats ?? []).some((row) => backends.has(row.backend) && !inFile.has(`${row.backend}/${row.server}`));
 }
 
-/** Restores the master's lost server lines. Returns the same object if none are lost, or if they cannot be placed. */
+/** Restores the master's missing haproxy server lines. Returns `config` itself if there is nothing it can restore. */
 export function withLostLines(
   config: HaproxyConfig,
   facts: BalancerFacts,

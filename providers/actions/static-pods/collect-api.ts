@@ -7,7 +7,7 @@ import { quote } from "../../formats/text/quote.ts";
 /** The longest wait for a restarted API server. The kubelet's back-off lasts up to 5 min, and startup up to 1 min. */
 export const restartSeconds = 390;
 
-/** The value "api" means the port that is configured in the master's master-config.yaml. */
+/** A port number, or "api" for the port that is configured in the master's master-config.yaml. */
 type ApiPort = number | "api";
 
 /** Tries `/healthz/ready` (3.11), then `/readyz` (later releases). A ready API server responds with the body `ok`. */

@@ -14,7 +14,7 @@ declare module "../../engine/model/step.ts" {
     "disable-manifest": {
       readonly manifest: string;
       readonly port: number;
-      /** Whether the step also waits until remaining masters hold the controllers' leases. */
+      /** Whether the step also waits until remaining masters hold the controllers' leader election leases. */
       readonly lease: boolean;
     };
   }

@@ -60,7 +60,7 @@ export interface BootResult {
 
 const mebibyte = 2 ** 20;
 
-/** @throws Refusal if the backups do not boot, or if this machine cannot run the drill */
+/** Starts etcd and the API from the backups. @throws Refusal if they do not start, or if this machine is unsuitable */
 export function bootBackups(input: BootInput): Promise<BootResult> {
   const { master, member, memberUrl, snapshot, programs } = input;
   const files = master.unpacked + member.unpacked + 2 * snapshot.bytes;
@@ -160,7 +160,7 @@ async function restoreEtcd(sandbox: Sandbox, input: BootInput): Promise<string> 
   return revision;
 }
 
-/** Starts a program and returns its first response. @throws Refusal with its last lines of output if it fails */
+/** Starts a program in the sandbox and returns its first response. @throws Refusal if it does not become ready */
 async function startProgram(
   sandbox: Sandbox,
   program: string,
@@ -173,7 +173,7 @@ async function startProgram(
   throw new Refusal("drill-failed", `${program} ${how} from its backup: ${lastErrorIn(output) || "it says nothing"}`);
 }
 
-/** Reading is retried, because the API reports ready shortly before it serves the OpenShift API groups. */
+/** Reading the objects is retried, because the API reports ready shortly before it serves the OpenShift API groups. */
 const maxReadAttempts = 3;
 
 async function readObjects(sandbox: Sandbox, { master, today }: BootInput): Promise<CountedObjects> {

@@ -1,4 +1,4 @@
-/** Runs a drill: chooses a backup set, verifies it, boots it, and compares it with the live cluster. */
+/** Runs a backup drill: chooses a backup set, verifies it, boots it, and compares it with the live cluster. */
 import { existsSync, lstatSync } from "node:fs";
 import { readMasterBoot, readMemberBoot, urlOfMember } from "../../cluster/drill/boot-settings.ts";
 import { requireMatchingCas } from "../../cluster/drill/certificates.ts";
@@ -21,11 +21,11 @@ import { type CheckedDrillFile, openForBoot, verifyDrillFile } from "./collect-s
 import { type BootedSet, type DrillReport, certificateExpiries, drillSummaryOf, findRestoreGaps } from "./report.ts";
 
 export interface DrillRequest extends ProgramSources {
-  /** The set to boot. The default is the newest complete set. */
+  /** The name of the backup set to boot. The default is the newest complete one. */
   readonly set?: string | undefined;
-  /** The master whose API is booted. The default is the snapshot's host, or else the first master in the set. */
+  /** The master whose API is booted. The default is the snapshot's host, or else the backup set's first master. */
   readonly master?: string | undefined;
-  /** A local folder with the programs to use, instead of copying them from the hosts. */
+  /** A local folder with the `openshift` and etcd binaries to use, instead of copying them from the hosts. */
   readonly programs?: string | undefined;
   readonly opening: DecryptionOptions;
   readonly warn: (text: string) => void;
@@ -33,20 +33,20 @@ export interface DrillRequest extends ProgramSources {
 
 export interface DrillOutcome {
   readonly report: DrillReport;
-  /** The reason why the drill did not pass. The code links to a section of the manual. */
+  /** The reason why the backup drill did not pass. The code links to a section of the manual. */
   readonly code?: RefusalCode;
 }
 
-/** These refusals mean that the drill could not run, not that the backups are bad. */
+/** These refusals mean that the backup drill could not run, not that the backups are bad. */
 const notTriedCodes: readonly RefusalCode[] = ["drill-impossible", "backup-identity", "no-backup"];
 
 /**
- * Changes nothing on the hosts. The result is saved for the `doctor` command.
+ * Runs a backup drill, and saves its result for the `doctor` command. Changes nothing on the hosts.
  * @returns a report whose result is "failed" if the backups are at fault, or "not tried" for any other failure
  */
 export async function drillBackups(order: DrillRequest): Promise<DrillOutcome> {
   const outcome = await chooseAndBoot(order);
-  // A mistyped name is not saved as a result, because it is unrelated to the nightly drill.
+  // A mistyped backup set or master name says nothing about the backups, so that result is not saved.
   const isMistyped = outcome.code === "no-backup" && (order.set ?? order.master) !== undefined;
   // Failing to save is only a warning, so that backups on read-only media can still be tested.
   if (!isMistyped && existsSync(order.archive))
@@ -121,7 +121,7 @@ async function bootSet(order: DrillRequest, set: BackupSet, verified: readonly C
   };
 }
 
-/** Chooses the master to boot and an etcd member that it uses: preferably its own, then the snapshot's, then any. */
+/** Chooses the master to boot and one of its etcd members: preferably on the same host, then on the snapshot's host. */
 async function chooseHosts(
   { master: named, opening }: DrillRequest,
   set: BackupSet,
@@ -170,7 +170,7 @@ async function countLiveObjects(masters: readonly RemoteHost[]): Promise<Counted
   return first ?? { unreachable: "no master is declared" };
 }
 
-/** Returns the reason why this machine cannot run a drill, or undefined if it can. */
+/** Returns the reason why this machine cannot run a backup drill, or undefined if it can. */
 export async function findDrillProblem({ backup: { programs } }: Settings): Promise<string | undefined> {
   try {
     const files = programs === undefined ? {} : (await programsInFolder(programs)).files;

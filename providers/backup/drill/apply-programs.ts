@@ -1,4 +1,4 @@
-/** Gets the programs that a drill runs: from a local folder, or copied from the hosts and cached by their hash. */
+/** Gets the binaries that a backup drill runs: from a local folder, or copied from the hosts and cached by hash. */
 import { access, chmod, constants, readdir, realpath, rm, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { z } from "zod";
@@ -26,10 +26,9 @@ export interface FoundPrograms {
   readonly from: string;
 }
 
-/** The maximum number of files that are used from a folder's `libexec`. */
 const maxHelpers = 50;
 
-/** Finds the four programs in a folder, and their helpers in `libexec`. @throws Refusal if one is not executable */
+/** Finds the drill's binaries in a folder, and their helpers in `libexec`. @throws Refusal if one is not executable */
 export async function programsInFolder(given: string): Promise<FoundPrograms> {
   const folder = resolve(expandHome(given));
   const helpers = (await readdir(join(folder, "libexec")).catch(() => [])).slice(0, maxHelpers);
@@ -109,7 +108,7 @@ async function cachedProgramsIn(folder: string): Promise<CachedProgram[]> {
     const path = join(folder, name);
     const { data } = cacheSchema.safeParse(await readManifest(path));
     if (data?.sha256 !== name || (await hashFile(path)) !== name) continue;
-    // A run may have been killed before it set the mode. On read-only media, the mode is already set.
+    // A run may have been killed before its chmod. Errors are ignored, as read-only media already have the mode.
     await chmod(path, 0o700).catch(() => undefined);
     cached.push({ ...data, path });
   }

@@ -1,4 +1,4 @@
-/** Creates the isolated sandbox for a drill, and runs commands in it one at a time. */
+/** Creates the isolated sandbox for a backup drill, and runs commands in it one at a time. */
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import type { Readable, Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
@@ -22,11 +22,11 @@ export interface SandboxResult {
 }
 
 export interface SandboxCommand {
-  /** The purpose of the command in its -ing form, for messages. */
+  /** What the command does, for error messages, such as "measuring the memory". */
   readonly what: string;
   /** Timeout in seconds, after which the whole sandbox is killed. */
   readonly deadline: number;
-  /** Input on file descriptor 4. The script must read all of it. */
+  /** Data that the script receives on file descriptor 4. The script must read all of it. */
   readonly data?: Readable;
 }
 
@@ -102,7 +102,7 @@ class SandboxProcess {
     throw isolationRefusal(this.#stderr || "no answer");
   }
 
-  /** @throws Refusal if the command times out, or if `data` cannot be read */
+  /** Runs a script in the sandbox. @throws Refusal if it times out, or if `data` cannot be read */
   async ask(script: string, { what, deadline, data }: SandboxCommand): Promise<SandboxResult> {
     const started = Date.now();
     let readError: unknown;
@@ -133,7 +133,7 @@ class SandboxProcess {
     signalGroup(this.#child, "SIGKILL");
   }
 
-  /** When the sandbox's first process exits, the kernel kills all its other processes. */
+  /** Stops the sandbox. When its first process exits, the kernel kills all its other processes. */
   async close(): Promise<void> {
     const timer = setTimeout(() => this.#kill(), setupSeconds * 1000);
     for (const stream of [this.#child.stdin, this.#child.stdout, this.#commands, this.#data]) stream.destroy();

@@ -1,4 +1,4 @@
-/** Stores the results of the latest drills in the backup folder, for `doctor` and for retention. */
+/** Stores the results of the latest backup drills in the backup folder, for `doctor` and for retention. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
@@ -14,7 +14,7 @@ export const lastDrillsSchema = z.object({
 });
 export type LastDrills = z.infer<typeof lastDrillsSchema>;
 
-/** The file is `_drills.json`. The manifest functions that read and write it add the extension. */
+/** The path of `_drills.json` without the extension, which `readManifest` and `writeManifest` add. */
 const drillsPath = (archive: string): string => join(archive, "_drills");
 
 export async function lastDrillsIn(archive: string): Promise<LastDrills> {
@@ -24,7 +24,7 @@ export async function lastDrillsIn(archive: string): Promise<LastDrills> {
   return data ?? { damaged: `${path} was damaged or unreadable. Run a drill that passes, or delete the file.` };
 }
 
-/** Milliseconds to wait for another drill that is saving its result. */
+/** Milliseconds to wait for another backup drill that is saving its result. */
 const lockTimeout = 30_000;
 
 export async function saveDrillResult(archive: string, drill: DrillSummary): Promise<void> {

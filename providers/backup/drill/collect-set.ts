@@ -1,4 +1,4 @@
-/** Verifies the files of a set against their manifests, and reads from its archives what is needed to boot them. */
+/** Verifies the files of a backup set against their manifests, and reads what is needed to boot from its archives. */
 import { stat } from "node:fs/promises";
 import { Readable } from "node:stream";
 import { z } from "zod";
@@ -26,7 +26,7 @@ export type CheckedDrillFile = ListedBackup & z.infer<typeof drillManifest>;
 const damaged = (archive: string, seen: string): Refusal =>
   new Refusal("backup-altered", `${archive} is damaged: ${seen}; take a fresh backup, and look at this machine's disk`);
 
-/** @throws Refusal if the file does not match its manifest */
+/** Checks a backup file's size and hash. @throws Refusal if they do not match its manifest */
 export async function verifyDrillFile(file: ListedBackup): Promise<CheckedDrillFile> {
   const { data } = drillManifest.safeParse(await readManifest(file.archive));
   if (data === undefined)
@@ -40,7 +40,7 @@ export async function verifyDrillFile(file: ListedBackup): Promise<CheckedDrillF
   return { ...data, ...file };
 }
 
-/** Streams the decrypted bytes. Fails if the size differs from the manifest, as the sandbox waits for that size. */
+/** Streams a decrypted backup. Fails unless it has the manifest's size, as the sandbox waits for that many bytes. */
 export async function openDrillFile(
   { archive, bytes }: CheckedDrillFile,
   decryption: DecryptionOptions,
@@ -69,7 +69,7 @@ export interface OpenedArchive {
 const [maxFileSize, maxTotalSize] = [2 ** 20, 2 ** 26];
 const capturedNames = /\.(?:crt|cer|cert|pem|key|yaml|conf|kubeconfig)$|^packages\.txt$/;
 
-/** @throws Refusal if the archive cannot be decrypted or is incomplete */
+/** Reads an archive's configuration files into memory. @throws Refusal if it is incomplete or cannot be decrypted */
 export async function openForBoot(backup: CheckedDrillFile, decryption: DecryptionOptions): Promise<OpenedArchive> {
   const entries: ArchiveEntry[] = [];
   const kept = new Map<string, string>();

@@ -1,4 +1,4 @@
-/** The report of a drill, as printed by `drill --json`. */
+/** The report of a backup drill, as printed by `drill --json`. */
 import { z } from "zod";
 import type { ArchivedFiles } from "../../cluster/drill/archived-files.ts";
 import { certificateFactsOf, certificatePaths, etcdCertificatePaths } from "../../cluster/master/certificates.ts";
@@ -61,7 +61,7 @@ export const notTriedReport = (made: Date, cause: string): DrillReport => ({
   cause,
 });
 
-/** A short result of a drill, for the audit record, the stack's state and `doctor`. */
+/** A short result of a backup drill, for the audit record, the stack's state and `doctor`. */
 export const drillSummarySchema = z.object({
   at: z.iso.datetime(),
   set: stringField,
@@ -91,10 +91,10 @@ export const certificateExpiries = (master: ArchivedFiles, member: ArchivedFiles
 
 export interface RestoreGapSources {
   readonly master: ArchivedFiles;
-  /** The paths that the master's manifest lists as absent or skipped. */
+  /** The paths that the manifest of the master's archive lists as absent or skipped. */
   readonly listed: { readonly absent: readonly string[]; readonly leftOut: readonly string[] };
   readonly set: BackupSet;
-  /** The paths of the CA serial files in all archives of the set. */
+  /** The paths of the CA serial files in all archives of the backup set. */
   readonly serials: readonly string[];
   /** The names of the currently declared masters. */
   readonly declared: readonly string[];

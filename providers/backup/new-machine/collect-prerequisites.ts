@@ -16,7 +16,7 @@ import {
 import { type Unknown, isReachable } from "../../formats/facts.ts";
 import { type RemoteHost, queryHost, queryOrUnknown } from "../../remote/host/host.ts";
 
-/** `archived` has the archive's packages.txt and static pod images. @throws Error if `host` does not respond */
+/** Lists the archive's packages and images that the machine lacks. @throws Error if `host` does not respond */
 export async function collectPrerequisites(
   host: RemoteHost,
   peers: readonly RemoteHost[],

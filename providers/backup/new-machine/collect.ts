@@ -1,4 +1,4 @@
-/** Finds the archive to restore on an empty machine, and checks that the machine has what the archive needs. */
+/** Finds the archive to restore on a freshly installed machine, and checks that the required software is there. */
 import { join } from "node:path";
 import {
   predictRestoredFacts,
@@ -24,10 +24,10 @@ import { type EntriesToRestore, type FileDifference, compareFiles, entriesToRest
 import { archivesOfMaster, readArchivedFiles, skippedArchives } from "../store/master-archives.ts";
 import { collectPrerequisites } from "./collect-prerequisites.ts";
 
-/** An existing file is kept, as the machine may need it to boot from a SAN. openshift-ansible keeps it too. */
+/** A restore keeps the machine's own copy, which it may need to boot from a SAN. openshift-ansible does the same. */
 const multipathConf = "/etc/multipath.conf";
 
-/** Never throws. @param peers the remaining masters that are reachable */
+/** Chooses the archive to restore and predicts the result. Never throws. `peers` are the other reachable masters. */
 export async function collectNewMachine(
   session: ProbeContext,
   host: RemoteHost,

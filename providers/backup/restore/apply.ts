@@ -28,7 +28,7 @@ export interface VerifiedBackup {
   /** The size of the decrypted archive, as it is sent to the host. */
   readonly bytes: number;
   readonly compressed: boolean;
-  /** This field and the next two come from the manifest, and are undefined if there is no manifest. */
+  /** The backed-up host. Like `machineId` and `takenAt`, it is undefined if the archive has no manifest. */
   readonly host?: string;
   readonly machineId?: string;
   readonly takenAt?: string;
@@ -134,7 +134,7 @@ export interface RestoreRequest {
   readonly root?: string;
 }
 
-/** The timeout is this many seconds for checks and renames, plus the upload time at `minBytesPerSecond`. */
+/** The time that a restore may take for checks and renames. The upload time at `minBytesPerSecond` is added to it. */
 const restoreSeconds = 600;
 const minBytesPerSecond = 2_000_000;
 

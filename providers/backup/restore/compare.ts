@@ -18,12 +18,12 @@ export interface RestoreChoice {
 export interface ChosenEntries {
   /** The files and folders to restore, with each folder before its contents. */
   readonly chosen: readonly ArchiveEntry[];
-  /** One escaped line for each entry that was requested but is not restored. */
+  /** A printable message for each entry that was requested but is not restored. */
   readonly leftOut: readonly string[];
 }
 
 /**
- * @param archived the entries of an archive that passed `findArchiveProblems`
+ * Selects the entries to restore from an archive that passed `findArchiveProblems`.
  * @throws Refusal that lists every requested path that is missing, every link, and files that need a manual restore
  */
 export function chooseEntries(archived: readonly ArchiveEntry[], choice: RestoreChoice): ChosenEntries {
@@ -64,7 +64,7 @@ export function chooseEntries(archived: readonly ArchiveEntry[], choice: Restore
   };
 }
 
-/** The user could redirect writes in a home folder. Only the script for a returning master is safe against that. */
+/** A home folder's owner could redirect root's writes with a link, so a general restore skips kubeconfigs there. */
 const isInUserHome = ({ path }: ArchiveEntry): boolean =>
   isHomeKubeconfig(`/${path}`) && !/^(?:root|var\/roothome)\/\.kube\//.test(path);
 
@@ -118,7 +118,7 @@ export interface FileDifference {
   readonly in: readonly string[];
 }
 
-/** `seen` must be in the same order as `chosen`. @throws Refusal if a path has another file type on the host */
+/** Compares each entry with the host's file at the same index of `seen`. @throws Refusal if their types differ */
 export function compareFiles(chosen: readonly ArchiveEntry[], seen: readonly FileOnHost[]): FileDifference[] {
   const refused = chosen.flatMap((entry, n) => typeConflict(entry, seen[n] ?? { is: "absent" }));
   if (refused.length > 0)
@@ -148,13 +148,13 @@ export function formatFileDiff({ entry, state, in: changes }: FileDifference): s
   return `${state.padEnd(8)} ${entry.mode} ${entry.uid}:${entry.gid}  ${shown(entry)}${entry.type === "folder" ? "/" : ""}${there}`;
 }
 
-/** Daemons load every non-hidden file in these folders. A copy of etcd's manifest would start a second etcd. */
+/** Daemons load every non-hidden file in these folders. A saved copy of etcd.yaml would start a second etcd. */
 const daemonConfigFolders = /(^|\/)(pods|dnsmasq\.d|anchors|net\.d|network-scripts|[a-z]+\.d)$/;
 
 export interface RestoreFileNames {
-  /** The parent folder. All three paths are relative to `/`. */
+  /** The restored file's parent folder. Like the other two paths, it is relative to `/`. */
   readonly folder: string;
-  /** The path at which the new file is staged, once the run id is appended. */
+  /** The temporary path of the new file, without the run id that is appended to it. */
   readonly stem: string;
   /** The path at which the old file is saved. */
   readonly kept: string;
@@ -186,7 +186,7 @@ export interface EntriesToRestore {
   readonly links: readonly ArchiveEntry[];
 }
 
-/** @throws Refusal if an entry cannot be restored */
+/** Selects the entries to restore on a freshly installed machine. @throws Refusal if one cannot be restored */
 export function entriesToRestore(entries: readonly ArchiveEntry[], paths: readonly string[]): EntriesToRestore {
   const isWanted = ({ path }: ArchiveEntry): boolean => !manifestPaths.includes(`/${path}`);
   const files = chooseEntries(entries, { files: paths, skipLinks: true }).chosen.filter(isWanted);

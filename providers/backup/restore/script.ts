@@ -22,8 +22,8 @@ const forEach = (fields: number, variable: string): string =>
   `xargs -0rx -s 1000000 -n ${fields * 20} sh -c "$${variable}" restore`;
 
 /**
- * `through FOLDER` tests whether the path contains a link, and caches the last folder that does not. The dot preserves
- * a trailing newline, which `$( )` would drop. `sum FILE` uses sha256sum, which beats openssl on many small files.
+ * Defines two shell functions. `through FOLDER` tests whether the path contains a link (`echo .` keeps `$( )` from
+ * dropping a trailing newline). `sum FILE` uses sha256sum, which is faster than openssl on many small files.
  */
 const sharedShell = `sound=
 through() { [ "$1" != "$sound" ] || return 1; [ "$(readlink -mn -- "$1"; echo .)" != "$1." ] || { sound=$1; return 1; }; }
@@ -41,7 +41,7 @@ look() {
 }
 while [ $# -gt 0 ]; do look "$1" "$2" "$3"; shift 3; done`;
 
-/** The script reads `statList` on stdin, and `parseFileStats` parses its output. */
+/** Prints the type, mode, owner and hash of each path in `statList` (read from stdin), for `parseFileStats`. */
 export const statFilesScript = (root: RestoreRoot): string =>
   [
     sh`root=${root}; export root
@@ -56,7 +56,7 @@ export const statList = (chosen: readonly ArchiveEntry[]): Buffer =>
 const nulTerminated = (rows: readonly (readonly string[])[]): Buffer =>
   Buffer.from(rows.map((row) => row.map((field) => `${field}\0`).join("")).join(""));
 
-/** @throws Refusal if the output does not cover every entry */
+/** Parses the output of `statFilesScript`. @throws Refusal if it does not cover all `count` entries */
 export function parseFileStats(stdout: string, count: number): { machineId: string; seen: FileOnHost[] } {
   const lines = stdout.split("\n");
   const machineId = /^machine ([0-9a-f]{32})$/m.exec(stdout)?.[1] ?? "";
@@ -89,7 +89,7 @@ export interface RestorePlace {
 export interface RestoreInput extends RestorePlace {
   /** The entries that are new or differ. */
   readonly changes: readonly FileDifference[];
-  /** Whether the archive that follows the list is gzipped. */
+  /** Whether the archive, which follows the file list on stdin, is gzipped. */
   readonly compressed: boolean;
 }
 
@@ -150,7 +150,7 @@ const stageEach = entryLoop(`  if [ "$kind" = folder ]; then
   touch -- "$temp" && [ "$(stat -c %a:%u:%g -- "$temp")" = "$mode:$owner" ] && [ "$(sum "$temp")" = "$hash" ] || no "owner, mode or content cannot be put on $temp"
   [ "$was" = absent ] || { cp -dT --preserve=all -- "$at" "$kept" && chmod 600 -- "$kept" && cmp -s -- "$at" "$kept"; } || no "the old $at cannot be kept"`);
 
-/** Keeps the SELinux label from the archive. If the archive has none, applies the policy's default label. */
+/** Moves each staged file into place. It keeps its SELinux label from the archive, or else gets the default label. */
 const renameEach =
   entryLoop(`  if [ "$kind" = folder ]; then [ -d "$at" ] && [ ! -L "$at" ] && chown -- "$owner" "$at" && chmod -- "$mode" "$at" || no "owner and mode cannot be put on $at"; continue; fi
   ! through "$above" && is_as_seen || no "$at changed in the meantime; what was renamed before it stays, list again"
@@ -180,12 +180,12 @@ find "$folder" -xdev -mindepth 1 -maxdepth 1 -name '.restore-*.work' | while IFS
 done`,
   ].join("\n");
 
-/** Cleans up after a killed run. It is used when there is nothing to restore. */
+/** Cleans up after a killed restore. This script runs instead of `restoreScript` if there is nothing to restore. */
 export const cleanUpScript = (options: RestorePlace): string => beginRestore(options);
 
 /**
- * Reads the list (whose length and SHA-256 are in the script) and then the archive from stdin. Prints `restored` on
- * success, or the reason as the last line of stderr. A failure before the first rename removes everything written.
+ * Reads the file list (of the given length and SHA-256) and then the archive from stdin. Prints `restored` on success,
+ * or the reason as the last line of stderr. A failure before the first rename removes everything written.
  */
 export function restoreScript(options: RestoreInput, list: { bytes: number; sha256: string; kib: number }): string {
   return [
@@ -223,7 +223,7 @@ if [ -s "$work/names" ]; then
   ${compressed ? "gzip -dc | " : ""}tar $kept -xpf - --numeric-owner --no-wildcards --no-unquote --no-recursion -C "$work/tree" --null -T "$work/names" || die "the archive did not arrive, or cannot be unpacked; is the disk of $folder full?"
 else cat >/dev/null; fi`;
 
-/** A link that is already correct is kept. Anything else at its path is renamed first. */
+/** Creates each link, unless it is already correct. Anything else at its path is renamed first. */
 const linkEach = `set -u
 ${sharedShell}
 aside() { { [ ! -e "$at" ] && [ ! -L "$at" ]; } || mv -T -- "$at" "$kept"; }

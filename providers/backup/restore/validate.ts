@@ -87,7 +87,6 @@ function countOf(entries: readonly ArchiveEntry[]): ReadonlyMap<string, number> 
   return counts;
 }
 
-/** Joins all fields that must match into one string. */
 function comparableText(entry: ArchiveEntry): string {
   return [
     entry.path,

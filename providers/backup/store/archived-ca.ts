@@ -26,7 +26,7 @@ const manifest = z.object({
   stored: z.object({ sha256, bytes: z.number() }).optional(),
 });
 
-/** Returns only archives that match their manifests. Stops once every CA that any manifest lists has been found. */
+/** Returns the host's intact archives that contain a CA, newest first. Stops as soon as each CA has been found. */
 export async function findCaArchives(folder: string, host: string): Promise<ArchivedCa[]> {
   const archives = await tarArchivesIn(join(folder, host));
   const read = await Promise.all(archives.map((archive) => readCaArchive(archive, host)));

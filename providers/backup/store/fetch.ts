@@ -10,7 +10,7 @@ import { type ReceivedFile, receiveFile } from "./receive.ts";
 import { finalizeOnHost, storedBackup } from "./verify-copy.ts";
 
 /**
- * @param onHost the file's size and hash on the host
+ * Downloads a backup file whose size and hash on the host are given in `onHost`.
  * @param verify checks the copy and returns extra fields for its manifest. If it throws, the copy is discarded.
  * @throws RemoteError as `receiveFile` does, or if the size or hash differs; any error from `verify`
  */

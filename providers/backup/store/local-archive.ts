@@ -7,7 +7,7 @@ import type { ArchiveState, StoredFile } from "../../formats/archive-entries.ts"
 /** Archives up to this size in bytes are hashed to detect changes. Larger ones are compared only by size. */
 const maxHashedBytes = 256 * 1024 * 1024;
 
-/** Checks an archive against its record. @throws any file system error other than a missing file */
+/** Checks that an archive exists with its recorded size and hash. @throws file system errors, except a missing file */
 export async function archiveState(record: StoredFile): Promise<ArchiveState> {
   const { sha256, bytes } = record.stored ?? record;
   const stats = await lstat(record.archive).catch((error: unknown) => {
@@ -90,7 +90,7 @@ export function manifestPath(archive: string): string {
   return `${archive}.json`;
 }
 
-/** Writes a manifest atomically. `onWritten` runs before it appears, as a manifest marks its archive complete. */
+/** Writes a manifest atomically. `onWritten` runs before the rename, as the manifest marks its archive as complete. */
 export async function writeManifest(archive: string, content: object, onWritten: () => Promise<void>): Promise<void> {
   const path = manifestPath(archive);
   const part = `${path}.part`;

@@ -5,10 +5,10 @@ import type { StoredFile } from "../../formats/archive-entries.ts";
 import { filterKeys, mapValuesAsync } from "../../formats/collections.ts";
 import { lostBackups } from "./local-archive.ts";
 
-/** Keyed by host name. */
+/** The recorded backup archive of each host, by host name. */
 export type ArchiveRecords = Readonly<Record<string, StoredFile>>;
 
-/** The lost archives of one resource output, with one message for each. */
+/** One message for each recorded archive that is missing or altered. */
 export interface LostArchives {
   /** Archives that the next `up` creates again. */
   readonly renewable: string[];
@@ -16,7 +16,7 @@ export interface LostArchives {
   readonly final: string[];
 }
 
-/** @param left an object whose keys are the retired hosts */
+/** Finds the recorded archives that are missing or altered. The keys of `retired` are the retired hosts. */
 export async function findLostArchives(
   records: ArchiveRecords,
   left: object,
@@ -32,15 +32,15 @@ export async function findLostArchives(
 
 const finalRemedy = "its host has left, so it cannot be taken again, and `up` removes its record";
 
-/** Builds the output `notes`, which the next plan shows. */
+/** Reports the permanently lost archives in the resource output `notes`, which the next printed plan shows. */
 export const notesOfLoss = ({ final }: LostArchives): { notes?: string[] } =>
   final.length === 0 ? {} : { notes: final };
 
-/** Drops the records whose loss is in `pending`, so that the loss is not reported again after every refresh. */
+/** Drops the archives that a message in `pending` reports as lost, so that a refresh does not report them again. */
 export const withoutLostRecords = (records: ArchiveRecords, pending: readonly string[] = []): ArchiveRecords =>
   filterKeys(records, (_host, { archive }) => !pending.some((line) => line.startsWith(`${archive} is `)));
 
-/** The records of this run's backup steps, by host. */
+/** Returns the archives that this run's backup steps created, by host. */
 export const archiveRecordsOf = (records: readonly StepRecord[]): ArchiveRecords =>
   Object.fromEntries(
     records.flatMap(({ step, record }) => (step.do === "backup" ? [[step.host, record as StoredFile]] : [])),

@@ -18,7 +18,7 @@ export interface DecryptionOptions {
   readonly encrypted?: boolean;
 }
 
-/** @param identity the identity file's path, from the configuration or a command-line option */
+/** `identity` is the path of the age identity file, from the configuration or a command-line option. */
 export const decryptionOptionsFor = (identity: string | undefined): DecryptionOptions =>
   identity === undefined ? {} : { identityFile: expandHome(identity) };
 

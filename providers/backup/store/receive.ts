@@ -17,7 +17,7 @@ import { openArchive } from "./open-archive.ts";
 export interface FileTransfer {
   /** The script that prints the file's content to stdout. */
   readonly script: string;
-  /** The purpose of the transfer in its -ing form, for messages: `copying /backup/…`. */
+  /** What the transfer does, for error messages, such as `copying /backup/…`. */
   readonly what: string;
   /** The size in bytes that the host reported in advance. */
   readonly announced: number;
@@ -33,7 +33,7 @@ export interface FileTransfer {
 export interface ReceivedFile {
   /** The unencrypted size, which is the size on the host. */
   readonly bytes: number;
-  /** Returns the hash of the unencrypted bytes. It is read back from disk, or computed in transit if encrypted. */
+  /** Returns the hash of the unencrypted bytes, computed from the local file or, if that is encrypted, in transit. */
   readonly sha256: () => Promise<string>;
   /** The final local path. */
   readonly archive: string;
@@ -53,7 +53,7 @@ const reservedBytes = 64 * 2 ** 20;
 const diskCheckBytes = 32 * 2 ** 20;
 
 /**
- * The file gets its final name only after the command has succeeded and `verify` has returned.
+ * Downloads a file. It gets its final name only after the command has succeeded and `verify` has returned.
  * @param verify checks the download and returns its manifest. If it throws, the file is discarded.
  * @throws RemoteError if the transfer or a local write fails; Refusal if less than twice the file's size is free
  */
@@ -142,7 +142,7 @@ async function copy(host: RemoteHost, transfer: FileTransfer, archive: string, p
   const [written, ending] = await Promise.allSettled([writing, done]);
   if (written.status === "rejected" || ending.status === "rejected" || ending.value.code !== 0)
     transfer.tap?.destroy(new Error("the transfer broke"));
-  // However, the host's own error is more useful than a write error that only says that the stream ended.
+  // The host's exit status is more useful than a write error that only says that the stream ended.
   if (ending.status === "fulfilled" && ending.value.code !== 0 && noLocalWriteError(written))
     throw new RemoteError({
       host: host.name,
@@ -209,13 +209,13 @@ async function writeFile(path: string, pieces: AsyncIterable<Uint8Array>): Promi
 }
 const blockSize = 1 << 20;
 
-/** Writes a chunk to the tap, and returns whether its reader is ready for more. */
+/** Writes a chunk to the second output stream, and returns whether its reader is ready for more. */
 function writeToTap(tap: Writable, chunk: Uint8Array): boolean {
   if (tap.destroyed) throw tap.errored ?? new Error("nobody reads the archive any more");
   return tap.write(chunk);
 }
 
-/** Waits until the tap's reader is ready for more. @throws if the reader has stopped */
+/** Waits until the stream's reader is ready for more data. @throws if the reader has stopped */
 async function waitForDrain(tap: Writable): Promise<void> {
   const abort = new AbortController();
   try {
@@ -266,9 +266,8 @@ export function megabytes(bytes: number): string {
 }
 
 /**
- * ssh2's buffers are outside the V8 heap, and V8 lets 64 MiB of them accumulate, which is more than a download may use.
- * An occasional minor garbage collection (about 1 ms) prevents that. Node has no public API for it, so nothing happens
- * if the flag does not work.
+ * V8 lets 64 MiB of ssh2's buffers pile up outside its heap, which is too much for a download. A minor garbage
+ * collection (about 1 ms) frees them. Node has no public API for that, so it is skipped if `--expose-gc` fails.
  */
 type Collector = (options: { type: "minor" }) => void;
 

@@ -16,14 +16,14 @@ export interface PruneOptions extends RetentionPolicy {
   readonly archive: string;
   /** The backup folder on the hosts. */
   readonly directory: string;
-  /** Called only for hosts that have a file in this run's set. */
+  /** Returns the connection to a host. It is called only for hosts that this run has backed up. */
   readonly host: (name: string) => RemoteHost;
   readonly log: (text: string) => void;
   /** Reports a problem that an administrator needs to investigate. */
   readonly warn: (text: string) => void;
 }
 
-/** Does nothing unless this run's set is complete. A host that fails is reported, and the others are still pruned. */
+/** Deletes expired backups if this run's backup set is complete. If one host fails, the others are still pruned. */
 export async function removeExpiredBackups(options: PruneOptions): Promise<void> {
   const stored = await storedBackups(options.archive);
   const current = (await checkBackups(stored.filter(({ set }) => set === options.current))).filter(
@@ -56,9 +56,8 @@ async function clusterIdOf(files: readonly ListedBackup[]): Promise<string | und
 }
 
 /**
- * Two stacks of a project share `./backups` by default, and must not delete each other's snapshots. A set is ours if it
- * shares a host or the etcd cluster id with this run. Either is enough: hosts get replaced, and a restore changes the
- * id.
+ * Selects this cluster's backups, because two stacks may share `./backups`. A backup set is ours if it shares a host or
+ * the etcd cluster id with this run. Either is enough, as hosts get replaced and a restore changes the id.
  */
 async function ofThisCluster(
   stored: readonly ListedBackup[],
@@ -82,7 +81,7 @@ async function ofThisCluster(
   return own;
 }
 
-/** Excludes the old archives of retired hosts. They neither count nor expire, so they do not need to be read. */
+/** Excludes the old archives of retired hosts. Retention ignores them, so they do not need to be hashed. */
 function relevantFiles(stored: readonly ListedBackup[], current: readonly ListedBackup[]): ListedBackup[] {
   const series = new Set(current.map(seriesOf));
   const withSnapshot = new Set(stored.filter(({ kind }) => kind === "etcd-snapshot").map(({ set }) => set));
@@ -105,8 +104,8 @@ function warnAboutIgnored(local: readonly CheckedBackup[], { current, now, archi
 }
 
 /**
- * A host's copy was verified when it was created, and is not read again, as that would load etcd's disk every night. It
- * counts as verified unless its size has changed or the local copy is damaged.
+ * Lists the backups on a host. They are not hashed again, as that would load etcd's disk every night. A file counts as
+ * verified unless its size has changed or the local copy is damaged.
  */
 async function listCopies(
   host: RemoteHost,

@@ -21,7 +21,7 @@ const namesIn = (folder: string): Promise<string[]> =>
     },
   );
 
-/** @param archive the local backup folder @throws Refusal if the folder exists but cannot be read */
+/** Lists the backup files in the local backup folder. @throws Refusal if the folder exists but cannot be read */
 export async function storedBackups(archive: string): Promise<ListedBackup[]> {
   const hosts = (await namesIn(archive)).filter(isHostName);
   const each = hosts.map(async (host) => backupFilesIn(await namesIn(join(archive, host)), join(archive, host), host));
@@ -60,7 +60,7 @@ export async function checkBackups(files: readonly ListedBackup[]): Promise<Chec
   return checked;
 }
 
-/** Returns, for each master, the time (in epoch milliseconds) of the newest complete, verified set that has it. */
+/** Returns, for each master, the time (epoch milliseconds) of its newest complete and verified backup set. */
 export async function lastCompleteBackups(
   archive: string,
   masters: readonly string[],

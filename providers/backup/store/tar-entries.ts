@@ -8,7 +8,7 @@ import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { sumOf } from "../../formats/collections.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
-/** This is more than any master has. The limit keeps a malicious archive from exhausting local memory. */
+/** No master has this many files. The limit keeps a malicious archive from exhausting local memory. */
 const maxEntries = 1_000_000;
 /** Sparse files up to this size in bytes, including holes, are hashed. Larger ones are listed without a hash. */
 const maxSparseBytes = 2 ** 36;

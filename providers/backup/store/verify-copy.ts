@@ -30,7 +30,7 @@ export async function finalizeOnHost(host: RemoteHost, received: ReceivedFile, p
   return local;
 }
 
-/** Builds what the state and the manifest store about a finished backup. */
+/** Returns the paths, size and hash of a finished backup, as stored in the Pulumi state and the manifest. */
 export const storedBackup = (
   place: BackupLocation,
   { archive, stored, bytes }: Omit<ReceivedFile, "sha256">,

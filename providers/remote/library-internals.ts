@@ -3,7 +3,7 @@ import type { Duplex } from "node:stream";
 import type { Resource } from "@pulumi/pulumi";
 import type { Client } from "ssh2";
 
-/** Logs a message under the resource `urn`, or the stack. An `ephemeral` message disappears when the run finishes. */
+/** Logs a message for the resource `urn`, or else for the stack. An `ephemeral` message disappears after the run. */
 export type EngineLogger = (urn: string, text: string, ephemeral: boolean) => Promise<void>;
 
 /** Connects the Pulumi SDK's logger to the engine. In a provider process, the SDK does not know the address. */
@@ -11,13 +11,13 @@ export async function connectEngineLog(address: string): Promise<EngineLogger> {
   const { runtime, getProject, log, output } = await import("@pulumi/pulumi");
   runtime.resetOptions(getProject(), "", -1, address, "", false, "");
   return async (urn, text, ephemeral) => {
-    // The SDK reads only the URN of a resource, and the engine crashes on an invalid URN.
+    // The SDK reads only the URN of this stub. An invalid URN is left out, because it would crash the engine.
     const resource = { urn: output(urn.startsWith("urn:pulumi:") ? urn : "") } as unknown as Resource;
     await log.info(text, resource, 0, ephemeral);
   };
 }
 
-/** Pulumi's dynamic provider server ignores the engine's Cancel request, so this hooks into the gRPC server. */
+/** Calls `listener` when the engine sends Cancel. Pulumi's provider server ignores that request, so gRPC is patched. */
 export async function onCancelRequest(listener: () => void): Promise<void> {
   const { Server } = await import("@grpc/grpc-js");
   const server = Server.prototype as unknown as { _retrieveHandler?: (path: string) => unknown };
@@ -30,7 +30,7 @@ export async function onCancelRequest(listener: () => void): Promise<void> {
   };
 }
 
-/** ssh2's `destroy` does nothing after `end`, so a hung host would keep this process alive for 15 minutes. */
+/** Destroys the TCP socket. ssh2's `destroy` is a no-op after `end`, so a hung host could delay our exit by 15 min. */
 export function destroySshSocket(client: Client): void {
   (client as unknown as { _sock?: Duplex })._sock?.destroy();
 }

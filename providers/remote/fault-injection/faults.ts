@@ -6,7 +6,7 @@ import { Refusal } from "../../formats/text/refusal.ts";
 
 const phases = ["before", "in", "after"] as const;
 
-/** `before` the step starts, `in` its first command that changes something, or `after` the step was verified. */
+/** When a fault occurs: `before` the step, `in` its first command that changes a host, or `after` it was verified. */
 export type FaultPhase = (typeof phases)[number];
 
 const anyPhase = { phases, why: "" };
@@ -42,10 +42,10 @@ export interface Fault {
   readonly kind: FaultKind;
 }
 
-/** Identifies the step that is currently running. */
+/** Identifies a running step, so that the configured faults can be matched against it. */
 export interface FaultPoint {
   readonly resource: string;
-  /** The step's position, starting at 1, among the steps that were pending when the resource started. */
+  /** The step's position, starting at 1, among the steps that were pending when its resource began to run. */
   readonly number: number;
   readonly does: string;
 }
@@ -86,7 +86,6 @@ export const findFault = <F extends Fault>(faults: readonly F[], at: FaultPoint,
 /** An injected hang is stopped after this many seconds, even if the command's own deadline is longer. */
 const maxHangSeconds = 3;
 
-/** A script and its timeout in seconds. */
 export interface TimedScript {
   readonly script: string;
   readonly deadline: number;

@@ -1,4 +1,4 @@
-/** Injects the faults listed in `OPENSHIFT_MASTERS_FAULT`. Each fault occurs once, and only in a lab. */
+/** Injects the faults listed in `OPENSHIFT_MASTERS_FAULT`. Each fault occurs once, and only in the test lab. */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { readFileSync, readdirSync } from "node:fs";
 import {
@@ -15,7 +15,7 @@ import {
 
 let faults: Fault[] = [];
 
-/** A fault affects only the step's own host, not a load balancer that the step also uses. */
+/** A step and its host. Faults affect only that host, not a load balancer that the step also uses. */
 interface HostFaultPoint extends FaultPoint {
   readonly host: string;
 }
@@ -36,7 +36,7 @@ const faultsAfterSend = [
 /** The faults that need no SSH connection, and so also apply to local commands. */
 export const localFaultKinds = ["kill-engine", "kill-provider"] as const satisfies readonly FaultKind[];
 
-/** Loads the faults. Outside a lab the variable is ignored. @throws Refusal if a fault is invalid */
+/** Loads the faults from the environment, but only in the test lab. @throws Refusal if a fault is invalid */
 export function loadFaults(isLab: boolean): void {
   faults = isLab ? parseFaults(process.env["OPENSHIFT_MASTERS_FAULT"] ?? "") : [];
 }
@@ -59,7 +59,7 @@ async function injectAt(point: FaultPoint, phase: "before" | "after", disconnect
   if (kind === "fail") throw new Error(`fault: the step failed on purpose, ${phase} it was done`);
 }
 
-/** Returns the running step if `host` is that step's host. */
+/** Returns the fault state of the running step, or undefined if that step does not work on `host`. */
 function currentStepOn(host: string): RunningStepFaults | undefined {
   const running = currentStep.getStore();
   return running?.point.host === host ? running : undefined;
@@ -80,7 +80,7 @@ export function withCommandFault<O extends { deadline: number }>(
   return [sent.script, { ...options, deadline: sent.deadline }];
 }
 
-/** Call this after sending a command that changes the host. The caller must simulate the returned fault. */
+/** Triggers the fault, if any, that is due after a change was sent to `host`. The caller simulates a network fault. */
 export function faultAfterSend(host: string, kinds: readonly FaultKind[] = faultsAfterSend): FaultKind | undefined {
   const running = currentStepOn(host);
   return running && triggerFault(running.point, "in", kinds);
@@ -93,7 +93,7 @@ function triggerFault<K extends FaultKind>(point: FaultPoint, phase: FaultPhase,
   faults = faults.filter((each) => each !== fault);
   console.log(`fault: ${fault.kind} ${phase} ${point.resource} ${point.number} (${point.does})`);
   if (fault.kind === "kill-engine") {
-    // Give pulumi time to print the line above, because tests wait for it.
+    // Give pulumi time to print the `fault: …` log line before it is killed, because tests wait for that line.
     blockFor(300);
     killEngine();
   }
@@ -120,7 +120,7 @@ function killEngine(): void {
     const [, name, parent] = /^\d+ \((.*)\) \S (\d+)/.exec(stat) ?? [];
     if (name === "pulumi") {
       process.kill(pid, "SIGKILL");
-      // Its port stays open until its last thread exits. Without this wait, the next step could still start.
+      // Pulumi's port stays open until its last thread exits. Until then it seems alive, and another step could start.
       for (let pauses = 0; pauses < 500 && countThreads(pid) > 1; pauses += 1) blockFor(10);
       return;
     }

@@ -6,7 +6,7 @@ import { escapeControls, lastLines } from "../../formats/text/quote.ts";
  */
 export type FailureOutcome = "not-done" | "failed" | "unknown";
 
-/** A step damaged its host and could damage the next one. The run stops, even if failed hosts are normally skipped. */
+/** A step damaged its host and could damage other hosts too. The run stops instead of skipping the failed host. */
 export class FatalHostError extends Error {
   override readonly name = "Harm";
 }

@@ -1,4 +1,4 @@
-/** Reads and replaces files on a host, byte for byte. A file is replaced only if its hash is unchanged. */
+/** Reads and replaces files on a host, byte for byte. A file is replaced only if it is unchanged since it was read. */
 import { randomBytes } from "node:crypto";
 import { posix } from "node:path";
 import { type FileFacts, fileFromBytes } from "../../formats/facts.ts";
@@ -62,7 +62,7 @@ export async function readFile(
   return { ...file, bytes };
 }
 
-/** Uses stat's error message, because `test -e` cannot distinguish a missing file from an inaccessible folder. */
+/** Prints a file's real path, hash and content. It uses `stat`, as `test -e` treats an inaccessible file as missing. */
 function readScript(path: string, limit: number): string {
   return sh`set -eu
 if ! seen=$(stat -L -c %F -- ${path} 2>&1); then
@@ -161,7 +161,7 @@ export async function replaceFile(host: ScriptRunner, options: Replacement): Pro
     remedy,
     command: script,
     exit: code,
-    // A validator may quote the line that it rejects, and that line could contain a secret.
+    // The validator's output is masked, because it may quote a rejected line that contains a secret.
     output: failed === replaceFailures.validation ? stderr.split("\n").map(maskLine).join("\n") : stderr,
     took,
   });

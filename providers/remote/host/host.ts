@@ -6,7 +6,7 @@ import type { RemoteError } from "./errors.ts";
 export interface CommandOptions {
   /** The purpose of the command in its -ing form, for error messages: `reading haproxy.cfg`. */
   readonly what: string;
-  /** Timeout in seconds, counted from when the command is sent. It is enforced both here and on the host. */
+  /** Timeout in seconds, counted from when the command is sent. Both this process and the host enforce it. */
   readonly deadline: number;
   /** Standard input, or a function that opens it. The default is /dev/null. It is never shown in messages. */
   readonly stdin?: string | Buffer | (() => Readable);
@@ -23,7 +23,7 @@ export const defaultOutputLimit = 4 * 1024 * 1024;
 export const isAcceptedExit = (code: number, ok: CommandOptions["ok"] = [0]): boolean =>
   ok === "any" || ok.includes(code);
 
-/** `stdout` and `stderr` are decoded as UTF-8, which is suitable for display and for parsing ASCII. */
+/** A finished command's exit code and output. `stdout` and `stderr` are decoded as UTF-8, so binary data is lost. */
 export interface CommandResult {
   readonly code: number;
   readonly stdout: string;
@@ -48,13 +48,13 @@ export interface HoldOptions {
   readonly deadline: number;
 }
 
-/** A long-running command that holds something on the host, such as the lock. */
+/** A command that keeps running on the host in order to hold a lock. */
 export interface HeldCommand {
   /** The first line that the command printed. */
   readonly line: string;
   /** Resolves if the command exits, or the connection is lost, before `release` is called. Never rejects. */
   readonly lost: Promise<RemoteError>;
-  /** Writes to the command's stdin, and resolves when it prints a line in response. Otherwise never resolves. */
+  /** Writes to the command's stdin. Resolves when the command replies with a line, and never if it does not. */
   ask(text: string): Promise<void>;
   /** Closes the command's standard input, and a second later its channel. Safe to call twice. */
   release(): void;
@@ -81,14 +81,14 @@ export interface RemoteHost {
     options: StreamOptions,
   ): Promise<{ stdout: Readable; done: Promise<{ code: number; stderr: string }> }>;
   /**
-   * Starts a script that holds something, such as a lock. The script must print a line once it has acquired it, and
-   * release it when stdin closes. That happens on `release`, and when this process dies.
+   * Starts a script that holds a lock. The script must print a line once it has the lock, and release the lock when its
+   * stdin closes. Stdin closes when `release` is called, or when this process dies.
    * @throws RemoteError if the script exits or times out before its first line
    */
   hold(script: string, options: HoldOptions): Promise<HeldCommand>;
 }
 
-/** A remote host or the local machine. */
+/** Something that can run scripts: a remote host or the local machine. */
 export type ScriptRunner = Pick<RemoteHost, "name" | "ask" | "run">;
 
 /** Runs a read-only script and parses its stdout, regardless of the exit code. Never throws. */

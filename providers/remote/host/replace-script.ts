@@ -1,8 +1,7 @@
-/** The script that replaces a file on its host. Its standard input is the new content. */
 import { sh } from "../../formats/text/quote.ts";
 import { cleanupOnExit, flushShell } from "../../formats/text/shell-cleanup.ts";
 
-/** The failures that can occur before the rename. In each case, the original file is unchanged. */
+/** The ways in which replacing a file can fail, with their exit codes. Each leaves the original file unchanged. */
 export const replaceFailures = {
   changed: {
     exit: 81,
@@ -28,23 +27,23 @@ export const replaceFailures = {
 } as const;
 
 export interface ReplaceScriptOptions {
-  /** The resolved path, which contains no symbolic links. */
+  /** The path of the file to replace, with all symbolic links resolved. */
   readonly path: string;
-  /** Must be on the same file system as `path`, so that the rename is atomic. */
+  /** Where the new content is written first. It must be on the file system of `path`, so the rename is atomic. */
   readonly temporary: string;
   readonly keepAs: string;
-  /** `expected` is the SHA-256 of the old content, and `arrives` that of the new content. */
+  /** The SHA-256 that the old file must still have. */
   readonly expected: string;
   readonly arrives: string;
   readonly validation: string | undefined;
-  /** Full paths of files to delete at the end. */
+  /** Full paths of other files to delete after the file has been replaced. */
   readonly remove: readonly string[];
   readonly keepsTime?: boolean;
 }
 
 /**
- * The old file's hash is checked before anything is written, and again just before the rename, as validation can be
- * slow. A trap deletes the temporary file after a timeout (SIGTERM) or a lost connection (end of input).
+ * Builds the script that replaces a file. It checks the old file's hash at the start and again just before the rename,
+ * as validation can be slow. A trap deletes the temporary file after a timeout (SIGTERM) or a lost connection (EOF).
  */
 export function replaceScript(options: ReplaceScriptOptions): string {
   const { path, temporary, keepAs } = options;
@@ -75,8 +74,8 @@ flush ${parentFolder(path)} || :`,
 }
 
 /**
- * `--preserve=all` copies extended attributes and the SELinux label but ignores failures, so the label is verified. The
- * modification time is updated, because tools that watch for changes would otherwise miss the new file.
+ * Copies the old file's attributes to the new file. `cp --preserve=all` ignores failures, so the SELinux label is
+ * verified. The modification time is updated, because tools that watch for changes would otherwise miss the new file.
  */
 function copyAttributes(path: string, temporary: string): string {
   const { exit } = replaceFailures.attributes;
@@ -90,7 +89,7 @@ touch -- ${temporary} || exit ${exit}`;
 
 const parentFolder = (path: string): string => path.replace(/\/[^/]*$/, "") || "/";
 
-/** Backups are numbered, so that a second run with the same `keepAs` does not overwrite the original file's backup. */
+/** Copies the old file to its backup path. A different backup at that path is kept under a numbered name. */
 function backUpOldFile(path: string, keepAs: string): string {
   const { exit } = replaceFailures.keeping;
   return sh`mkdir -p -- ${parentFolder(keepAs)} || exit ${exit}
@@ -98,7 +97,7 @@ cmp -s -- ${path} ${keepAs} || cp -pT --backup=numbered -- ${path} ${keepAs} || 
 chmod 600 -- ${keepAs} && cmp -s -- ${path} ${keepAs} || exit ${exit}`;
 }
 
-/** Deletes only regular files. The replacement succeeds even if a file cannot be deleted. */
+/** Deletes the regular files among `remove`. The replacement still succeeds if one of them cannot be deleted. */
 const removeScript = (path: string, { arrives, remove }: ReplaceScriptOptions): string =>
   sh`[ "$(hash ${path})" = ${arrives} ] || exit 0
 for one in ${remove}; do [ ! -f "$one" ] || [ -L "$one" ] || rm -f -- "$one" || :; done

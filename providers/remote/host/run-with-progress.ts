@@ -1,11 +1,13 @@
-/** Runs a script and passes on each line of output as it arrives, so that long tasks can report progress. */
 import { RemoteError } from "./errors.ts";
 import type { RemoteHost, StreamOptions } from "./host.ts";
 
-/** The output is limited because a host could print forever. */
+/** Limits the output that is kept in memory, because a script could print forever. */
 const maxOutputBytes = 2 ** 20;
 
-/** Only the last part of stderr is returned. @throws RemoteError as `stream` does, or for too much output */
+/**
+ * Runs a script and calls `onLine` for each line of stdout as it arrives, so that long tasks can report progress. Only
+ * the end of stderr is returned. @throws RemoteError as `RemoteHost.stream` does, or for too much output
+ */
 export async function runWithProgress(
   host: RemoteHost,
   script: string,

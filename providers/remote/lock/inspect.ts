@@ -5,7 +5,7 @@ import type { LocalMachine, OwnerVerdict } from "./owner.ts";
 import { clearLockScript, inspectLockScript } from "./script.ts";
 import { type LockFacts, checkLockClearable, parseLockFacts } from "./status.ts";
 
-/** @throws RemoteError; Error if the host's output cannot be parsed */
+/** Queries who holds the lock on a host. @throws RemoteError, or Error if the host's output cannot be parsed */
 export async function probeHostLock(host: RemoteHost): Promise<LockFacts> {
   return parseLockFacts(
     (await host.ask(inspectLockScript, { what: "looking at the lock", deadline: 30, limit: 1 << 20 })).stdout,
@@ -18,9 +18,9 @@ export type ClearingResult =
   | { readonly did: "kept"; readonly why: string };
 
 /**
- * Kills the process that holds the lock on a host, if the lock's owner is certainly gone. The lock is queried twice,
- * because a process that is only trying to take it could appear in one query. Just before the kill, the host checks
- * that the lock file and the processes are unchanged.
+ * Kills the process that holds the lock on a host, if the run that owns the lock is certainly gone. Only processes seen
+ * in two queries are killed, because a single query may also show a process that is just trying to take the lock. Just
+ * before the kill, the host checks that the lock file and the processes are unchanged.
  * @throws RemoteError
  */
 export async function clearHostLock(host: RemoteHost, here: () => LocalMachine): Promise<ClearingResult> {

@@ -1,6 +1,6 @@
-/** Parses the lock's owner from the lock file, and decides whether that owner is certainly gone. */
+/** Parses which run owns the lock (its owner) from the lock file, and decides whether that run is certainly gone. */
 
-/** Identifies a machine, as seen by one of its processes. */
+/** The ids that show whether two processes run on the same machine, since the same boot, in the same PID namespace. */
 export interface MachineIds {
   /** A hash of the machine id, as 16 hex digits. */
   readonly machine: string;
@@ -10,11 +10,11 @@ export interface MachineIds {
   readonly pidns: string;
 }
 
-/** Identifies the owner's process exactly. Lock files written by earlier versions lack these fields. */
+/** Identifies the process that owns the lock. Lock files written by earlier versions lack these fields. */
 export interface OwnerProcess extends MachineIds {
   /** The start time in clock ticks since boot, which distinguishes the process from a later one with the same PID. */
   readonly start: string;
-  /** The local `address:port` of the Pulumi engine that the process serves, if there is one. */
+  /** The local `address:port` of the Pulumi engine that started this provider process, if there is one. */
   readonly engine?: string | undefined;
 }
 
@@ -29,7 +29,7 @@ export interface LockOwner {
   readonly origin?: OwnerProcess | undefined;
 }
 
-/** The process on the master that holds the lock on behalf of its owner. */
+/** The shell process on the master that holds the lock on behalf of the run that owns it. */
 export interface LockHolder {
   readonly pid: number;
   /** The process's start time, in clock ticks since the master booted. */
@@ -39,7 +39,7 @@ export interface LockHolder {
 export const describeOwner = ({ run, user, host, pid, since }: Omit<LockOwner, "origin">): string =>
   `run ${run} of ${user}@${host}, process ${pid}, since ${since}`;
 
-/** Formats the line for the lock file. The script on the host appends the holder process to it. */
+/** Formats the lock's owner for the lock file. The host's script appends the PID and start time of its own shell. */
 export function ownerLine(owner: LockOwner): string {
   const { origin } = owner;
   if (origin === undefined) return describeOwner(owner);
@@ -72,17 +72,17 @@ export interface LocalMachine extends MachineIds {
   readonly bootedAt: number;
   /** The IP addresses of this machine. */
   readonly addresses: readonly string[];
-  /** Returns a local process's start time: undefined if the PID does not exist, or "" if the time is hidden. */
+  /** Returns a local process's start time: undefined if the PID does not exist, or "" if /proc hides the process. */
   readonly startOf: (pid: number) => string | undefined;
 }
 
-/** The SSH connection that started the holder process, as seen by the master's kernel. */
+/** The SSH connection that started the process that holds the lock, as seen by the master's kernel. */
 export interface HolderConnection {
   /** The `address:port` of the client. */
   readonly peer: string;
   /** The TCP state, as printed by `ss`. */
   readonly state: string;
-  /** The timer as printed by `ss`, such as `keepalive,118min,0`. Empty if no timer is running. */
+  /** The socket's TCP timer as printed by `ss`, such as `keepalive,118min,0`. Empty if no timer is running. */
   readonly timer: string;
 }
 
@@ -90,11 +90,11 @@ export type OwnerVerdict =
   { readonly gone: true; readonly proof: string } | { readonly gone: false; readonly why: string };
 
 /**
- * Decides whether the owner is gone. That is certain only in these cases:
- * - The client has closed the connection.
- * - The connection came from this machine, and either the owner's process no longer exists (in its own PID namespace)
+ * Decides whether the run that owns the lock is gone. That is certain only in these cases:
+ * - The SSH client has closed the connection that took the lock.
+ * - That connection came from this machine, and either the owner's process no longer exists (in its own PID namespace)
  * or the machine has rebooted since.
- * The address must be this machine's, because a cloned VM has the same ids and name, and even the same boot id if it
+ * The client's address is checked too, because a cloned VM has the same ids and name, and even the same boot id if it
  * was cloned while running. A client that does not respond is not necessarily gone: it could be a suspended laptop.
  */
 export function checkOwnerGone(

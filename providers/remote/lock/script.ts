@@ -8,18 +8,18 @@ export const lockPath = "/run/lock/openshift-masters.lock";
 /** Seconds without a heartbeat after which a host frees the lock, for example when the owner's machine is off. */
 export const lockTimeoutSeconds = 60;
 
-/** `begun <pid>` prints the start time (field 22 of stat). It skips the process name, which can contain spaces. */
+/** Defines `begun <pid>`, which prints a process's start time (stat field 22, even if its name contains spaces). */
 const startFunction = `begun() { sed 's/.*) //' "/proc/$1/stat" 2>/dev/null | cut -d' ' -f20; }`;
-/** `opens <pid>` tests whether a process has the lock file open. `is_free` takes the lock briefly to test it. */
+/** Defines `opens <pid>` (true if the process has the lock file open) and `is_free` (briefly takes the lock). */
 const lockFunctions = sh`opens() { find -L "/proc/$1/fd" -maxdepth 1 -samefile ${lockPath} 2>/dev/null | grep -q .; }
 is_free() { [ ! -e ${lockPath} ] || ( flock -n 8 ) 8<${lockPath}; }
 line() { head -c 1000 ${lockPath} | tr '\n' ' '; }`;
 
 /**
- * Takes the lock and prints `locked <seconds>`, the minimum time for which it was free. If another run holds it, prints
- * `held` and that run's line. The script then answers each `.` on stdin with a blank line, and frees the lock when
- * stdin closes or no `.` arrives for `seconds`. Child processes do not inherit the lock, so it is freed when this shell
- * exits. Only root may open the file, because any user who can open it can lock it.
+ * Takes the lock and prints `locked <seconds for which it was at least free>`. The script then answers each heartbeat
+ * (`.` on stdin) with a blank line, and frees the lock when stdin closes or no heartbeat arrives for `seconds`. If
+ * another run has the lock, it prints `held` and the lock file's content. Child processes do not inherit the lock, so
+ * it is freed when this shell exits. Only root may open the file, because any user who can open it can lock it.
  */
 export const takeLockScript = (owner: string, seconds = lockTimeoutSeconds): string => `umask 077; ${startFunction}
 ${runCacheShell}
@@ -48,9 +48,9 @@ ss -tanpo 2>/dev/null | grep sshd | sed 's/^/sock /'
 exit 0`;
 
 /**
- * Kills these processes, if the lock file is unchanged and each is still the same process and has the file open. Prints
- * `free`, `changed` (nothing was done), `cleared` or `stuck` (still alive 10 s after SIGKILL). The file is not deleted,
- * because the next run could then lock a new file while the old one is still locked.
+ * Kills the processes that hold the lock, if the lock file is unchanged and each is still the same process and has the
+ * file open. Prints `free`, `changed` (nothing was done), `cleared` or `stuck` (still alive 10 s after SIGKILL). The
+ * file is not deleted, because the next run could then lock a new file while the old one is still locked.
  */
 export const clearLockScript = (line: string, holders: readonly LockHolder[]): string => {
   const all = (join: string, forHolder: (holder: LockHolder) => string) => holders.map(forHolder).join(join);

@@ -1,4 +1,4 @@
-/** Parses and formats the state of the lock on a master: its owner, holder processes and SSH connection. */
+/** Parses and formats the state of a master's lock: the run that owns it, and its processes and SSH connection. */
 import { escapeControls } from "../../formats/text/quote.ts";
 import {
   type HolderConnection,
@@ -18,7 +18,7 @@ export type LockFacts =
       /** The raw line from the lock file. */
       readonly line: string;
       readonly owner: LockOwner | undefined;
-      /** The processes on the master that hold the lock on behalf of the owner. */
+      /** The processes on the master that hold the lock on behalf of the run that owns it. */
       readonly holders: readonly (LockHolder & { readonly name: string })[];
       readonly link: HolderConnection | undefined;
     };
@@ -39,8 +39,8 @@ export function parseLockFacts(stdout: string): LockFacts {
 }
 
 /**
- * A process that has the file open may only be trying to take the lock. Kernels from 4.1 on report the actual holder.
- * On RHEL 7 it is read from the lock file, unless an earlier version of this program wrote that file.
+ * Finds the processes that hold the lock, among all that have the lock file open. Kernels from 4.1 on report which one
+ * holds it. On RHEL 7 only the PID in the lock file shows that, and earlier versions of this program did not write it.
  */
 function parseHolders(stdout: string, recorded: LockHolder | undefined): (LockHolder & { name: string })[] {
   const open = linesWithKey(stdout, "open").flatMap((words) => {
@@ -54,7 +54,7 @@ function parseHolders(stdout: string, recorded: LockHolder | undefined): (LockHo
 }
 
 /**
- * Finds the connection of an sshd that is an ancestor of a holder. `ss` prints it as `ESTAB 0 0 10.0.0.1:22
+ * Finds the SSH connection of the sshd that started a lock-holding process. `ss` prints it as `ESTAB 0 0 10.0.0.1:22
  * 10.0.0.9:4711 users:(("sshd",pid=7,fd=4)) timer:(…)`, or with `("sshd",7,4)` in older versions.
  */
 function parseConnection(stdout: string, holders: readonly LockHolder[]): HolderConnection | undefined {
@@ -88,7 +88,7 @@ export function formatLock(facts: LockFacts, here: LocalMachine): string[] {
   ].map((text) => escapeControls(text));
 }
 
-/** Reports the owner as gone only if the process that holds the lock on its behalf is also identified. */
+/** A lock can be cleared only if the run that owns it is gone and the process that holds it has been identified. */
 export function checkLockClearable(facts: Extract<LockFacts, { state: "held" }>, here: LocalMachine): OwnerVerdict {
   const verdict = checkOwnerGone(facts.owner, here, facts.link);
   if (!verdict.gone || facts.holders.length > 0) return verdict;

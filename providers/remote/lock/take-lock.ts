@@ -13,7 +13,7 @@ import { localMachine, thisLockOwner } from "../machine/process.ts";
 import { type LockOwner, describeOwner, ownerLine, parseLockLine } from "./owner.ts";
 import { lockTimeoutSeconds, lockPath, takeLockScript } from "./script.ts";
 
-/** All values are in seconds. */
+/** The timeouts and intervals of the lock, all in seconds. */
 export interface LockTimes {
   /** How long after the last heartbeat a host frees the lock. */
   readonly freed: number;
@@ -21,7 +21,7 @@ export interface LockTimes {
   readonly beat: number;
   /** How long to wait for another run's lock. That run may have just finished without the host noticing yet. */
   readonly ending: number;
-  /** How long to wait for the local provider of a killed run to finish its step or lose the lock. */
+  /** How long to wait for the lock of a killed local run, whose provider process may still be finishing a step. */
   readonly orphan: number;
 }
 const defaults: LockTimes = { freed: lockTimeoutSeconds, beat: 10, ending: 3, orphan: lockTimeoutSeconds + 15 };
@@ -53,7 +53,6 @@ export async function lockAll(hosts: readonly RemoteHost[], run: string, times: 
   }
 }
 
-/** The lock on all remaining masters. */
 export class Lock {
   readonly #times: LockTimes;
   readonly #locks: HostLock[] = [];
@@ -61,7 +60,7 @@ export class Lock {
   #lost: Error | undefined;
   /** When this process was last seen running. A long gap means that the machine was suspended. */
   #lastAwake = currentMoment();
-  /** True if this process was paused so long that a host may have freed the lock, until the lock is verified. */
+  /** Set when this process was paused so long that a host may have freed the lock. `verify` resets it. */
   #mayBeLost = false;
 
   constructor(times: LockTimes) {
@@ -111,7 +110,7 @@ export class Lock {
     for (const { held } of this.#locks) held.release();
   }
 
-  /** The longest pause, in milliseconds, that needs no new verification. The lock survives two such pauses. */
+  /** The longest pause of this process, in ms, after which the lock is still trusted: a third of its timeout. */
   get #maxPause(): number {
     return (this.#times.freed * 1000) / 3;
   }
@@ -126,7 +125,7 @@ export class Lock {
     clearInterval(this.#heartbeat);
   }
 
-  /** Sends heartbeats until a reply is recent enough. A reply can be stale if the machine was suspended. */
+  /** Sends heartbeats until the host has confirmed the lock recently. After a suspend, a reply can be too old. */
   async #confirm(hostLock: HostLock, maxAge: number): Promise<void> {
     const askedAt = currentMoment();
     const isRecent = () =>
@@ -144,7 +143,7 @@ export class Lock {
     }
   }
 
-  /** Resolves when the lock is lost on any host. By then, the handler in `add` has stored the reason. */
+  /** Resolves when the lock is lost on any host. By then, the reason has been stored in `#lost`. */
   async #anyLost(): Promise<void> {
     await Promise.race(this.#locks.map(({ held }) => held.lost));
   }
@@ -170,14 +169,14 @@ async function lockOne(host: RemoteHost, owner: LockOwner, times: LockTimes): Pr
     held.release();
     const line = held.line.replace(/^held ?/, "");
     const other = parseLockLine(line)?.owner;
-    // If the lock file is empty, another run is taking or releasing the lock right now.
+    // An empty lock file means that another run is taking or releasing the lock right now, so wait longer.
     const timeout = (await isOrphan(other)) ? times.orphan : line.trim() === "" ? 10 * times.ending : times.ending;
     if (elapsedSince(started) > timeout * 1000) throw new Refusal("lock-held", lockHeldMessage(host.name, line, other));
     await waitSeconds(Math.min(2, timeout / 5));
   }
 }
 
-/** Checks whether the owner is a local run whose process or engine has exited. Remote runs cannot be checked. */
+/** Checks whether the lock's owner is a run on this machine whose provider process or Pulumi engine has exited. */
 async function isOrphan(owner: LockOwner | undefined): Promise<boolean> {
   const { boot, pidns, startOf } = localMachine();
   const origin = owner?.origin;

@@ -1,6 +1,6 @@
 /**
- * Pulumi starts three processes for a preview, and each would have to strip types from, resolve and compile about 400
- * files. A checkout therefore caches them as one bundle, named after the hash of all its inputs.
+ * Pulumi starts three processes for a preview, and each would have to compile about 400 TypeScript files. When run from
+ * a git checkout, the program therefore caches them as one bundle, named after the hash of all its inputs.
  */
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import type * as esbuild from "esbuild";
 import { codeFolder, isCheckout } from "../../formats/text/own-command.ts";
 
 /**
- * Loads a module from its bundle. If bundling fails, loads the source, through a `.mjs` of the same name if one exists.
+ * Loads a module from its cached bundle. If bundling fails, loads its `.mjs` wrapper if it has one, or else its source.
  * @param entry the module's source file, relative to the root of the checkout
  */
 export function loadBundled(entry: string, root = codeFolder): unknown {
@@ -23,7 +23,7 @@ export function loadBundled(entry: string, root = codeFolder): unknown {
 function cachedBundle(entry: string, root: string): string | undefined {
   try {
     const [stem, hash] = [basename(entry, ".ts"), hashOfSources(root, entry)];
-    // Inside node_modules, the bundle can resolve its external packages, and is deleted when they are reinstalled.
+    // The bundle is kept in node_modules, so that it finds external packages and is deleted when they are reinstalled.
     const path = join(root, "node_modules/.cache/openshift-masters", `${stem}.${hash}.cjs`);
     if (existsSync(path)) return path;
     mkdirSync(dirname(path), { recursive: true });
@@ -35,7 +35,7 @@ function cachedBundle(entry: string, root: string): string | undefined {
     renameSync(`${path}.${process.pid}`, path);
     return path;
   } catch {
-    // Fall back to the sources. They behave the same, and Node reports any error in them.
+    // Bundling failed, so the caller loads the source files. They behave the same, and Node reports errors in them.
     return undefined;
   }
 }

@@ -22,5 +22,5 @@ export interface Moment {
 
 export const currentMoment = (): Moment => ({ wall: Date.now(), up: uptime() * 1000 });
 
-/** Returns the elapsed milliseconds, using whichever clock has advanced more. */
+/** Returns the milliseconds since `then`, by the wall clock or by the uptime, whichever has advanced more. */
 export const elapsedSince = (then: Moment): number => Math.max(Date.now() - then.wall, uptime() * 1000 - then.up);

@@ -11,11 +11,11 @@ type EngineEnvironment = Readonly<Record<string, string | undefined>>;
 export interface MissingPlugin {
   /** The message for the user: what needs the plugin, where it was searched for, and how to install it. */
   readonly told: string;
-  /** True if the engine is not allowed to download the plugin automatically. */
+  /** True if the Pulumi engine is not allowed to download the plugin automatically. */
   readonly cannotDownload: boolean;
 }
 
-/** Returns undefined if the plugin is installed, or if no declared load balancer needs it. */
+/** Describes the missing `command` plugin. Returns undefined if it is installed or no load balancer needs it. */
 export function missingCommandPlugin(
   { loadBalancers }: Pick<Settings, "loadBalancers">,
   environment: EngineEnvironment,
@@ -33,7 +33,7 @@ export function missingCommandPlugin(
   };
 }
 
-/** Searches the same places as the engine's `GetPluginPath`: first PATH, then the plugin folder of this version. */
+/** Finds the plugin's executable as Pulumi's `GetPluginPath` does: first on PATH, then in Pulumi's plugin folder. */
 export function commandPlugin(environment: EngineEnvironment): string | undefined {
   const path = isTrue(environment["PULUMI_IGNORE_AMBIENT_PLUGINS"]) ? "" : (environment["PATH"] ?? "");
   return [...path.split(delimiter).filter((folder) => folder !== ""), pluginFolder(environment)]

@@ -1,4 +1,3 @@
-/** Helpers that run tasks concurrently, with a limit. */
 import { messageOf } from "../../formats/text/refusal.ts";
 
 /**
@@ -30,7 +29,7 @@ export async function runConcurrently<W, T>(
   return results;
 }
 
-/** Runs `work` and waits for the background tasks that it starts with `begin`. Throws as `runConcurrently` does. */
+/** Runs `work` and waits for the background tasks that it starts. Errors are combined as in `runConcurrently`. */
 export async function withBackgroundTasks(
   work: (begin: (task: () => Promise<void>) => void) => Promise<void>,
 ): Promise<void> {

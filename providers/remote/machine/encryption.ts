@@ -1,7 +1,7 @@
 /**
- * Encrypts the off-host copies to the administrator's public key, as age files (age-encryption.org/v1) that `age -d -i
+ * Encrypts local backups to the administrator's public key, as age files (age-encryption.org/v1) that `age -d -i
  * <identity>` can decrypt. Each file is also encrypted to a temporary key that only this run knows. The run can
- * therefore verify and test-restore the stored copy, without ever writing it to disk unencrypted.
+ * therefore verify and test-restore the stored backup, without ever writing it to disk unencrypted.
  */
 import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
@@ -19,7 +19,7 @@ export interface Encryption {
   readonly ownRecipient: string;
 }
 
-/** Reads the public key file of `backup.encrypt`. @throws Refusal if it is unreadable or has no age recipient */
+/** Reads the public key file set in `backup.encrypt`. @throws Refusal unless it has exactly one age public key */
 export async function readEncryption(file: string): Promise<Encryption> {
   const path = resolve(expandHome(file));
   const text = await readFile(path, "utf8").catch((cause: unknown) => {
@@ -63,5 +63,5 @@ export async function* encryptBytes(source: AsyncIterable<Uint8Array>, to: Encry
   yield* Readable.fromWeb(stream as ReadableStream) as AsyncIterable<Uint8Array>;
 }
 
-/** Node's web streams and the DOM's are compatible at run time, but have different TypeScript types. */
+/** Converts a Node stream to the DOM's stream type. Node's own web stream type differs only for TypeScript. */
 export const toWebStream = (stream: Readable): globalThis.ReadableStream<Uint8Array> => Readable.toWeb(stream);

@@ -1,4 +1,4 @@
-/** A provider keeps running if `pulumi` is killed, so it checks that the engine is alive before every change. */
+/** A provider keeps running if the Pulumi engine is killed, so it checks that the engine is alive before each change. */
 import { connect } from "node:net";
 
 /** The engine's address is the provider's first argument, `127.0.0.1:port`. In tests there is no such argument. */
@@ -13,7 +13,6 @@ for (const stream of [process.stdout, process.stderr]) stream.on("error", () => 
 /** Returns the engine's `address:port`, or undefined if there is no engine. */
 export const engineAddress = (): string | undefined => address?.[0];
 
-/** Checks whether the engine's port accepts a connection within 3 s. */
 export const isEngineAlive = (): Promise<boolean> =>
   address === null ? Promise.resolve(true) : isPortOpen(address[1] ?? "", Number(address[2]));
 
@@ -32,7 +31,6 @@ export function isPortOpen(host: string, port: number): Promise<boolean> {
   });
 }
 
-/** @throws Error when the engine is gone */
 export async function requireEngine(): Promise<void> {
   if (await isEngineAlive()) return;
   throw new Error(

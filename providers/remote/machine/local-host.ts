@@ -1,4 +1,4 @@
-/** Runs local scripts as if on a host. Each gets its own process group, so that its children can be killed too. */
+/** Runs scripts on the local machine. Each gets its own process group, so that its children can be killed too. */
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { filterKeys } from "../../formats/collections.ts";
@@ -20,7 +20,7 @@ const graceMs = 10_000;
 export const userEnvironment = (): Record<string, string | undefined> =>
   filterKeys(process.env, (name) => !/^(?:PULUMI|OPENSHIFT_MASTERS)_/.test(name));
 
-/** Returns an empty string if this machine has no machine id. */
+/** Reads the local /etc/machine-id. Returns an empty string if it cannot be read. */
 export const readOwnMachineId = async (): Promise<string> =>
   (await readFile("/etc/machine-id", "utf8").catch(() => "")).trim();
 
@@ -35,7 +35,7 @@ export const thisMachine: ScriptRunner = {
     ),
 };
 
-/** @throws RemoteError as `RemoteHost.run` does */
+/** Runs a script with the local /bin/sh. @throws RemoteError in the same cases as `RemoteHost.run` */
 async function runLocally(script: string, options: CommandOptions, onStart: () => void): Promise<CommandResult> {
   const started = performance.now();
   // Only PATH and TMPDIR are passed on, to keep out ETCD_* variables, proxy settings and secrets.
@@ -100,7 +100,7 @@ function watch(child: ChildProcessWithoutNullStreams, options: CommandOptions): 
   });
 }
 
-/** A script need not read all of its input, so a broken pipe is ignored and only the exit code matters. */
+/** Writes the script's stdin. A broken pipe is ignored, because a script need not read all of its input. */
 function feed(child: ChildProcessWithoutNullStreams, stdin: CommandOptions["stdin"], stop: (why: Error) => void): void {
   child.stdin.on("error", () => undefined);
   if (typeof stdin !== "function") {

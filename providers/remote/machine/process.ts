@@ -1,4 +1,4 @@
-/** Identifies this process and this machine, for writing a lock's owner and for checking another owner. */
+/** Identifies this process and this machine, to record who owns the lock and to check whether an owner still runs. */
 import { readFileSync, readlinkSync } from "node:fs";
 import { hostname, networkInterfaces, uptime, userInfo } from "node:os";
 import { sha256Hex } from "../../formats/text/sha256.ts";
@@ -6,7 +6,7 @@ import { errorCode } from "../host/errors.ts";
 import type { LocalMachine, MachineIds, OwnerProcess, LockOwner } from "../lock/owner.ts";
 import { engineAddress } from "./engine.ts";
 
-/** systemd recommends keeping machine ids private, and hashes are enough to compare them. */
+/** Hashes the id in a file, because systemd recommends keeping machine ids private. Hashes can still be compared. */
 const hashIdFile = (path: string): string | undefined => {
   const text = orUndefined(() => readFileSync(path, "utf8").trim()) ?? "";
   return text === "" ? undefined : sha256Hex(`openshift-masters ${text}`).slice(0, 16);
@@ -20,7 +20,7 @@ function orUndefined<T>(read: () => T): T | undefined {
   }
 }
 
-/** Returns undefined if /proc does not provide the ids, as on systems other than Linux. */
+/** Reads this machine's ids. Returns undefined if /proc does not provide them, as on systems other than Linux. */
 function machineIds(): MachineIds | undefined {
   const machine = hashIdFile("/etc/machine-id") ?? "0";
   const boot = hashIdFile("/proc/sys/kernel/random/boot_id");
@@ -28,7 +28,7 @@ function machineIds(): MachineIds | undefined {
   return boot === undefined || pidns === undefined ? undefined : { machine, boot, pidns };
 }
 
-/** Returns a process's start time in clock ticks since boot: undefined if it does not exist, or "" if hidden. */
+/** Returns a process's start time in clock ticks since boot, undefined if it has exited, or "" if /proc hides it. */
 function startOf(pid: number): string | undefined {
   const [state, ...fields] = (orUndefined(() => readFileSync(`/proc/${pid}/stat`, "utf8")) ?? "")
     .replace(/^[^]*\) /, "")
@@ -37,7 +37,7 @@ function startOf(pid: number): string | undefined {
   return fields[18] ?? (processExists(pid) ? "" : undefined);
 }
 
-/** Uses signal 0, because /proc can hide the processes of other users (hidepid). */
+/** Tests for the process with signal 0, because /proc can hide the processes of other users (hidepid). */
 function processExists(pid: number): boolean {
   try {
     return process.kill(pid, 0);
@@ -57,7 +57,7 @@ export function thisLockOwner(run: string): LockOwner {
   return { run, ...names, pid: process.pid, since: new Date().toISOString(), origin };
 }
 
-/** Falls back to the numeric user id if the user has no passwd entry. */
+/** Returns the current user's name, or the numeric user id if the user has no passwd entry. */
 const userName = (): string => orUndefined(() => userInfo().username) ?? String(process.getuid?.() ?? "unknown");
 
 export function localMachine(): LocalMachine {

@@ -1,4 +1,4 @@
-/** Optional profiling of a run: writes one JSON line for each collection of facts, step and remote command. */
+/** Optional profiling: writes one JSON line with the duration of each step, remote command and fact collection. */
 import { appendFileSync } from "node:fs";
 
 /** The environment variable that holds the path of the file to append the timings to. */
@@ -7,7 +7,7 @@ export const timingsVariable = "OPENSHIFT_MASTERS_TIMINGS";
 export interface Timing {
   readonly of: "look" | "step" | "command";
   readonly what: string;
-  /** Milliseconds since the epoch. */
+  /** The start time, in milliseconds since the epoch. */
   readonly from: number;
   readonly until: number;
 }

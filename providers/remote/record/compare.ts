@@ -1,4 +1,4 @@
-/** Detects changes to the audit record. Each line has a seal (the previous line's hash), and journals hold copies. */
+/** Detects edits to the audit record, from each line's seal (the previous line's hash) and the hosts' journals. */
 import { escapeControls } from "../../formats/text/quote.ts";
 import { type RecordEntry, type RunBegins, truncateMiddle, formatJournalLine, sealOf } from "./entries.ts";
 import { type EntryLine, parseRecordLines } from "./read.ts";
@@ -8,11 +8,11 @@ function* entriesIn(lines: Iterable<string>): Iterable<EntryLine> {
 }
 
 export interface SealCheck {
-  /** One message for each place where the record was altered. */
+  /** One message for each place where the audit record's hash chain is broken. */
   readonly broken: readonly string[];
-  /** The ids of runs that have no seals, and may come from a version that did not write seals. */
+  /** The ids of runs whose lines have no seals (hashes), possibly because an early version wrote them. */
   readonly unsealed: readonly string[];
-  /** The number of runs that have seals. */
+  /** The number of runs whose lines have seals (each line holds the previous line's hash). */
   readonly sealed: number;
 }
 
@@ -35,7 +35,7 @@ export function checkSeals(lines: Iterable<string>): SealCheck {
     run.last = line;
   }
   const all = [...runs.values()];
-  // A run's first line never has a seal.
+  // A run with only one line is skipped, because a first line has no previous line whose hash it could hold.
   const noSeal = all.filter(({ first, last, hasSeals }) => !hasSeals && last.entry !== first).map(({ first }) => first);
   for (const { run } of noSeal.filter(writesSeals))
     broken.push(`${escapeControls(run)} has no seals, although its version writes them`);
@@ -46,25 +46,25 @@ export function checkSeals(lines: Iterable<string>): SealCheck {
   };
 }
 
-/** The commits of releases 0.2.0 and 0.12.0. When run from a checkout, they recorded a commit but no version. */
+/** The commits of releases 0.2.0 and 0.12.0, which write seals but record no version when run from a checkout. */
 const sealingCommits = ["ede7d90", "b761816e"];
 
-/** Seals were added in 0.2.0. Returns false if the run's first line does not show its version. */
+/** Checks whether the run's version is known to be 0.2.0 or later, from which on each line has a seal (hash). */
 function writesSeals(first: RecordEntry): boolean {
   const { program = "", version } = first as Partial<RunBegins>;
   const [, major, minor] = /^(?:version )?(\d+)\.(\d+)\./.exec(version ?? program) ?? [];
   return Number(major) > 0 || Number(minor) >= 2 || sealingCommits.some((commit) => program.startsWith(commit));
 }
 
-/** The result of comparing the hosts' journals with the local record. */
+/** The result of comparing the hosts' journals with the local audit record. */
 export interface RecordComparison {
-  /** The number of lines that are identical in both. */
+  /** The number of journal lines that are identical in the local audit record. */
   readonly same: number;
-  /** Journal lines that are missing or different in the record. Only runs recorded without gaps are checked. */
+  /** Journal lines that are missing or different in the local audit record. Runs with lost lines are skipped. */
   readonly others: readonly string[];
 }
 
-/** @param journals the journal lines of each host, by host name */
+/** Compares the local audit record's `lines` with `journals`, which has each host's journal lines by host name. */
 export function compareWithJournals(
   lines: Iterable<string>,
   journals: Readonly<Record<string, readonly string[]>>,
@@ -77,7 +77,7 @@ export function compareWithJournals(
     if (!inJournals.has(entry.run)) continue;
     if (entry.kind === "run" && entry.state === "begin") complete.add(entry.run);
     if (entry.kind === "gap") complete.delete(entry.run);
-    // Journals have no `begin` line for a command, so their `end` line contains the command text.
+    // Journals have no `begin` line for a command, so the expected `end` line must include the command's text.
     const isEnd = entry.kind === "command" && entry.state === "end";
     if (entry.kind === "command" && entry.state === "begin") commands.set(`${entry.run} ${entry.id}`, entry.command);
     const command = isEnd ? { command: commands.get(`${entry.run} ${entry.id}`) ?? "" } : {};

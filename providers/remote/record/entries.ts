@@ -1,4 +1,4 @@
-/** The lines of a run's audit record, which are written to the local transcript and to the hosts' journals. */
+/** The lines of a run's audit record. They are written to a local file (the transcript) and to the hosts' journals. */
 import { maskLine } from "../../formats/text/mask.ts";
 import { truncatedList, withoutQuotedOutput } from "../../formats/text/quote.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
@@ -6,16 +6,16 @@ import { sha256Hex } from "../../formats/text/sha256.ts";
 /** `left behind` means that the step failed and its host was skipped. The next run retries that host. */
 export type StepResult = "done" | "failed" | "left behind";
 
-/** `interrupted` means a signal or Ctrl-C. `pulumi is gone` means that the provider exited between two steps. */
+/** `interrupted` means a signal or Ctrl-C. `pulumi is gone` means that the run stopped because pulumi had exited. */
 export type RunResult = "done" | "failed" | "interrupted" | "pulumi is gone";
 
-/** `not-done` means never sent. `unknown` means interrupted, so the command may have done all, some or nothing. */
+/** `not-done`: the command never ran. `unknown`: it was interrupted, and may have done any part of its work. */
 type CommandOutcome = "done" | "failed" | "not-done" | "unknown";
 
 export interface RunBegins {
   readonly kind: "run";
   readonly state: "begin";
-  /** The user of the process. `sudo` (SUDO_USER) and `from` (the SSH client's address) are added if they are known. */
+  /** The user who started the run. `sudo` (SUDO_USER) and `from` (the SSH client's address) are added if known. */
   readonly user: string;
   readonly sudo?: string;
   readonly from?: string;
@@ -23,26 +23,26 @@ export interface RunBegins {
   readonly pid: number;
   /** The program's git commit, with `+changes` if files were modified. Outside a git checkout, its version. */
   readonly program: string;
-  /** The program's version, even in a git checkout. Lines written before 0.13.0 do not have it. */
+  /** The program's version, which is recorded even in a git checkout. Missing in lines written before 0.13.0. */
   readonly version?: string;
   readonly project?: string;
   readonly stack?: string;
-  /** The approved plan that the run had to follow. */
+  /** The name of the approved plan that the run had to follow. */
   readonly plan?: string;
   /** The names of the masters that are retired (`leaves`) and of those that remain (`stays`). */
   readonly leaves: readonly string[];
   readonly stays: readonly string[];
-  /** The hosts that only lose their etcd member. Omitted if there are none. */
+  /** The hosts that only lose their etcd member, and are not retired. Omitted if there are none. */
   readonly members?: readonly string[];
   /** The nodes that are retired. Omitted if there are none. */
   readonly nodes?: readonly string[];
   /** The retired masters that are restored. Omitted if there are none. */
   readonly returns?: readonly string[];
-  /** The masters whose etcd members rejoin. Omitted if there are none, and by earlier releases. */
+  /** The masters that rejoin etcd. Omitted if there are none. Earlier releases did not write this field. */
   readonly joins?: readonly string[];
-  /** The masters that are adopted after a scale-up. Omitted if there are none, and by earlier releases. */
+  /** The masters adopted after a scale-up. Omitted if there are none. Earlier releases did not write this field. */
   readonly adopts?: readonly string[];
-  /** Set if the run comes from the `backup` command, and does nothing else. */
+  /** Set if the run was started by the `backup` command, and so only takes a backup. */
   readonly only?: "backup";
 }
 
@@ -64,10 +64,10 @@ export interface ResourceEnds {
 export interface StepBegins {
   readonly kind: "step";
   readonly state: "begin";
-  /** The step's number in this run. */
+  /** The step's sequence number within the whole run. */
   readonly step: number;
   readonly resource: string;
-  /** The step's position within its resource, starting at 1. */
+  /** The step's position among the steps of its resource, starting at 1. */
   readonly number: number;
   readonly of: number;
   readonly does: string;
@@ -85,7 +85,7 @@ export interface StepEnds extends Omit<StepBegins, "state"> {
 export interface CommandBegins {
   readonly kind: "command";
   readonly state: "begin";
-  /** The command's number in this run. Steps and commands share one counter. */
+  /** The command's sequence number within the run. Steps and commands share one counter. */
   readonly id: number;
   /** The number of the step that sent the command. */
   readonly step: number;
@@ -96,14 +96,14 @@ export interface CommandBegins {
 
 export interface CommandEnds extends Omit<CommandBegins, "state" | "command"> {
   readonly state: "end";
-  /** Present only in journals, which have no `begin` line for a command. */
+  /** The command's text. Present only in the hosts' journals, which have no `begin` line for a command. */
   readonly command?: string;
   readonly outcome: CommandOutcome;
   readonly exit?: number;
   readonly seconds: number;
 }
 
-/** Notes that a host was skipped, that its step succeeded despite a lost response, or that it test-booted backups. */
+/** An event on a host: it was skipped, its step succeeded despite a lost response, or it ran a backup drill. */
 export interface HostNote {
   readonly kind: "host";
   readonly state: "left behind" | "read back" | "booted";
@@ -112,7 +112,7 @@ export interface HostNote {
   readonly reason: string;
 }
 
-/** Marks a place where lines could not be written. */
+/** Marks a place in the audit record where lines are missing because they could not be written. */
 interface Gap {
   readonly kind: "gap";
   readonly state: "end";
@@ -123,12 +123,12 @@ export type EntryContent =
   RunBegins | RunEnds | ResourceEnds | StepBegins | StepEnds | CommandBegins | CommandEnds | HostNote | Gap;
 
 /**
- * One line of the record. `after` is the seal (hash) of the run's previous line, so that altering a single line can be
- * detected. A run's first line has no seal, and neither do lines written by early versions.
+ * One line of the audit record. `after` is the seal (hash) of the run's previous line, so that an edit to a single line
+ * can be detected. A run's first line has no seal, and neither do lines written by early versions.
  */
 export type RecordEntry = { readonly at: string; readonly run: string; readonly after?: string } & EntryContent;
 
-/** Computes a line's seal, which is the first half of its SHA-256. */
+/** Computes a line's seal: the first half of its SHA-256, which the next line stores so that edits can be detected. */
 export const sealOf = (line: string): string => sha256Hex(line).slice(0, 32);
 
 /** Formats an entry as ASCII-only JSON, so that no terminal or log viewer interprets part of it as a control code. */
@@ -163,10 +163,10 @@ function shortenLongestField(fields: Readonly<Record<string, unknown>>): Record<
 }
 
 const maxCommandLength = 2000;
-/** Each line is cut to this many characters before it is masked. */
+/** Each line of a command or error is cut to this many characters before its secrets are masked. */
 const maxLineLength = 4000;
 
-/** Prepares a command for the record: masks likely secrets, and omits the middle of a long command. */
+/** Prepares a command for the audit record: masks likely secrets, and omits the middle of a long command. */
 export function maskedCommand(script: string): string {
   let inPemBlock = false;
   const lines = script.split("\n").map((line) => {
@@ -178,7 +178,7 @@ export function maskedCommand(script: string): string {
   return truncateMiddle(lines.join("\n"), maxCommandLength);
 }
 
-/** Returns the first line, masked and cut to 500 characters. Later lines are raw host output and are dropped. */
+/** Returns an error's first line, with secrets masked and cut to 500 characters. Later lines are raw host output. */
 export function maskedReason(text: string): string {
   const [first = ""] = withoutQuotedOutput(text).split("\n");
   return truncateMiddle(maskLine(first.slice(0, maxLineLength)), 500, " … ");

@@ -1,4 +1,4 @@
-/** Shell code that writes audit lines to a host's journal. It is prepended to a script that is sent anyway. */
+/** Shell code that writes audit lines to a host's journal, and reads them back. */
 import { sh } from "../../formats/text/quote.ts";
 
 /** The syslog tag, as in `journalctl -t openshift-masters`. */
@@ -7,8 +7,8 @@ const journalTag = "openshift-masters";
 const maxSeconds = 5;
 
 /**
- * Writes the lines without affecting the script that follows: it sets no variables, reads no input, and its exit code
- * is ignored. A failure is reported only by a line on stderr that starts with `marker`.
+ * Builds shell code that logs the lines to the journal, and can be prepended to any script: it sets no variables, reads
+ * no input, and its exit code is ignored. It reports a failure only by a line on stderr that starts with `marker`.
  * @param lines at most `maxJournalLineBytes` bytes each
  */
 export const journalScript = (lines: readonly string[], marker: string): string =>

@@ -3,13 +3,13 @@ import { randomBytes } from "node:crypto";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { splitJournalError, journalScript } from "./journal-script.ts";
 
-/** The marker is random, so that a host cannot predict it. */
+/** Marks a journal error in a command's stderr. It is random, so that a host cannot predict it. */
 const marker = `openshift-masters-journal-${randomBytes(6).toString("hex")}`;
 
-/** The number of lines is limited because the whole command must fit in one argument of 128 KiB. */
+/** Limits the journal lines sent with one command, because the command must fit in one argument of 128 KiB. */
 const maxLinesPerCommand = 20;
 
-/** Journal lines that are sent along with a command. */
+/** Audit lines for a host's journal that are sent together with another command. */
 export interface CarriedLines {
   /** The shell code to prepend to the command's script. */
   readonly script: string;
@@ -51,7 +51,7 @@ export class Journal {
     };
   }
 
-  /** Stops writing to this journal. */
+  /** Reports that this journal cannot be written, and drops all queued and future lines. */
   fail(reason: string): void {
     if (this.#broken) return;
     this.#broken = true;

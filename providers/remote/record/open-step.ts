@@ -5,10 +5,10 @@ import { redact, RemoteError } from "../host/errors.ts";
 import { maskedCommand, type CommandEnds } from "./entries.ts";
 import type { Journal } from "./journal.ts";
 
-/** A command that may change something, and is about to be sent. */
+/** A command that is about to be sent, and belongs in the audit record because it may change something. */
 export interface RecordableCommand {
   readonly host: string;
-  /** Undefined for the local machine, where the transcript is the only record. */
+  /** The host's journal. Undefined for local commands, which are recorded only in the local audit file. */
   readonly journal?: Journal | undefined;
   readonly what: string;
   readonly script: string;
@@ -17,7 +17,7 @@ export interface RecordableCommand {
 
 export type RecordedOutcome = Pick<CommandEnds, "outcome" | "exit">;
 
-/** A step that records its commands. */
+/** A running step, which writes its commands to the audit record. */
 export interface OpenStep {
   /** Records that a command is about to be sent. Returns a function to call when the command has finished. */
   command(sent: RecordableCommand): (ended: RecordedOutcome) => void;

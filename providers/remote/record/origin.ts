@@ -39,7 +39,7 @@ export async function programVersion(folder: string = programRoot): Promise<stri
   return `${commit}${changed === undefined ? ", perhaps with changes" : changed === "" ? "" : "+changes"}`;
 }
 
-/** @throws if package.json cannot be read */
+/** Reads the version from package.json. @throws if that file cannot be read */
 export const packageVersion = (folder: string = programRoot): string =>
   (JSON.parse(readFileSync(join(folder, "package.json"), "utf8")) as { version: string }).version;
 

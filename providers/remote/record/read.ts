@@ -13,18 +13,18 @@ import type {
 
 type Stamped<S> = S & Pick<RecordEntry, "at" | "run">;
 
-/** The two entries of a step or command. If `end` is missing, it was interrupted or is still running. */
+/** The audit entries for the start and end of a step or command. Without `end`, it was interrupted or still runs. */
 interface BeginAndEnd<B, E> {
   readonly begin: Stamped<B>;
   end?: Stamped<E>;
 }
 
-/** The data kept for each run while a whole transcript is read. Its size does not grow with the number of lines. */
+/** A summary of one run in the audit record. Its size does not grow with the number of lines. */
 export interface RunSummary {
   readonly run: string;
-  /** The run's id, prefixed with its date. In ten years of nightly backups, two runs could get the same id. */
+  /** The run's id prefixed with its date, because the id alone could repeat over years of nightly backups. */
   readonly dated: string;
-  /** Undefined if the run's first line is missing. */
+  /** The run's first audit entry. Undefined if that line is missing. */
   begin?: Stamped<RunBegins>;
   end?: Stamped<RunEnds>;
   stepCount: number;
@@ -54,11 +54,11 @@ export interface RecordedRuns<Run = RecordedRun> {
   readonly unread: number;
 }
 
-/** A line that was parsed successfully. */
+/** A line of the audit record that was parsed successfully. */
 export interface EntryLine {
   readonly text: string;
   readonly entry: RecordEntry;
-  /** @see RunSummary.dated */
+  /** The id of the line's run, prefixed with the run's date to make it unique. */
   readonly dated: string;
 }
 
@@ -76,11 +76,11 @@ export function* parseRecordLines(lines: Iterable<string>): Iterable<EntryLine |
   }
 }
 
-/** Keeps only a summary of each run, so it can handle a transcript of any length. */
+/** Parses the audit record into one summary per run, so that a record of any length fits in memory. */
 export const summarizeRecord = (lines: Iterable<string>): RecordedRuns<RunSummary> =>
   collectRuns(lines, emptySummary, addToSummary);
 
-/** Keeps every step and command. Unknown kinds and states, as a later version might write, are skipped. */
+/** Parses the audit record with every step and command. Entry types that only later versions know are skipped. */
 export const parseRecord = (lines: Iterable<string>): RecordedRuns => collectRuns(lines, emptyRun, addToRun);
 
 function collectRuns<Run>(
@@ -99,7 +99,7 @@ function collectRuns<Run>(
   return { runs: [...runs.values()], unread };
 }
 
-/** Returns undefined if the line is incomplete or was not written by this program. */
+/** Parses one line of the audit record. Returns undefined if it is incomplete or was not written by this program. */
 export function parseRecordEntry(line: string): RecordEntry | undefined {
   let value: unknown;
   try {
@@ -109,13 +109,13 @@ export function parseRecordEntry(line: string): RecordEntry | undefined {
   }
   if (typeof value !== "object" || value === null) return undefined;
   const fields = value as Record<string, unknown>;
-  // In a shortened journal line, each list is a single string, and an empty list is an empty string.
+  // Shortening a line for a journal turns each list into one string (empty for an empty list). Make it a list again.
   for (const key of listFields) if (isText(fields[key])) fields[key] = fields[key] === "" ? [] : [fields[key]];
   const isOurs = ["at", "run", "kind"].every((key) => isText(fields[key])) && Object.entries(fields).every(isWellTyped);
   return isOurs && hasRequiredFields(fields) ? (value as RecordEntry) : undefined;
 }
 
-/** The fields that the formatting code relies on, keyed by kind, or by kind and state. */
+/** The fields that an audit entry needs in order to be displayed, keyed by its `kind`, or by `kind` and `state`. */
 const requiredFields = new Map([
   ["step", ["host", "title"]],
   ["command begin", ["command"]],
@@ -169,7 +169,7 @@ function addToSummary(run: RunSummary, entry: RecordEntry): void {
     if (!run.openSteps.delete(entry.step)) run.stepCount += 1;
     if (entry.state === "begin") run.openSteps.set(entry.step, entry);
   } else if (entry.kind === "command") {
-    // Exactly one line has the command text: the `begin` line in the transcript, or the `end` line in a journal.
+    // Count each command once: only its `begin` line (local file) or its `end` line (journal) has the command text.
     if (entry.command !== undefined) run.commandCount += 1;
   } else if (entry.kind === "gap") run.missed += entry.missed;
 }
@@ -182,7 +182,7 @@ function addToRun(run: RecordedRun, entry: RecordEntry): void {
   else if (entry.kind === "host") run.hosts.push(entry);
 }
 
-/** If the `begin` entry is missing because of a gap in the record, it is reconstructed from the `end` entry. */
+/** Stores a `begin` or `end` entry. If the `begin` line was lost, it is reconstructed from the `end` entry. */
 function addBeginOrEnd<B extends { state: "begin" }, E extends { state: "end" }>(
   all: Map<number, BeginAndEnd<B, E>>,
   number: number,
@@ -196,7 +196,7 @@ function addBeginOrEnd<B extends { state: "begin" }, E extends { state: "end" }>
   }
 }
 
-/** @param isAlive whether the run's process is still running */
+/** Describes how a run finished, or which step it reached. `isAlive` is whether its process is still running. */
 export function describeRunEnd(run: RunSummary, isAlive: boolean): string {
   const gap = run.missed > 0 ? `, ${run.missed} lines missing` : "";
   if (run.end !== undefined) return `${run.end.result}${gap}`;

@@ -20,12 +20,12 @@ import { RecordWriter } from "./writer.ts";
 
 export interface StepPlace {
   readonly resource: string;
-  /** The step's position within its resource, starting at 1. */
+  /** The step's position among the steps of its resource, starting at 1. */
   readonly number: number;
   readonly of: number;
 }
 
-/** The fields of a step that the record needs. */
+/** The fields of a step that the audit record needs. */
 export interface StepToRecord {
   readonly do: string;
   readonly host: string;
@@ -50,12 +50,12 @@ export class RunRecord {
   #failed = false;
   #isInterrupted = false;
 
-  /** `archive` is the local backup folder and `run` is the run's id. `log` prints warnings about failed writes. */
+  /** `backupFolder` is where the audit record is written. `log` prints warnings about failed writes. */
   constructor(archive: string, run: string, log: (text: string) => void = console.log) {
     this.#writer = new RecordWriter(archive, run, (text) => log(`[record] ${escapeControls(text)}`));
   }
 
-  /** Call this before anything is changed. @throws Refusal if the transcript cannot be written */
+  /** Creates the audit file. Call this before anything is changed. @throws Refusal if it cannot be written */
   prepare(): void {
     try {
       this.#writer.prepare();
@@ -64,7 +64,7 @@ export class RunRecord {
     }
   }
 
-  /** Writes the run's first line, once. @throws Refusal when it cannot be written */
+  /** Writes the run's first audit line, unless that was done already. @throws Refusal if it cannot be written */
   begin(subject: RunSubject): Promise<void> {
     this.#begun ??= this.#begin(subject).catch((error: unknown) => {
       this.#begun = undefined;
@@ -81,7 +81,7 @@ export class RunRecord {
     for (const signal of signals) process.once(signal, this.#onSignal);
   }
 
-  /** The engine stops its providers with SIGINT when it is done with them. The other signals also finish the run. */
+  /** Writes the run's last line before the process dies. SIGINT is also how Pulumi normally stops a provider. */
   readonly #onSignal = (signal: NodeJS.Signals): void => {
     this.end();
     process.kill(process.pid, signal);
@@ -94,7 +94,7 @@ export class RunRecord {
     );
   }
 
-  /** @throws Error if lines could not be written, in which case no further step may start */
+  /** Throws if audit lines could not be written, in which case no further step may start. */
   require(): void {
     this.#writer.require();
   }
@@ -135,7 +135,7 @@ export class RunRecord {
       this.#writer.write({ kind: "host", state: "left behind", resource, host, reason: recordedReason(why) });
   }
 
-  /** Records that a step succeeded after all. It was recorded as failed because the host's response was lost. */
+  /** Records that a step did succeed, although it was first recorded as failed because the host's response was lost. */
   readBack(resource: string, { host, title }: { readonly host: string; readonly title: string }): void {
     if (this.#isOpen)
       this.#writer.write({
@@ -147,7 +147,7 @@ export class RunRecord {
       });
   }
 
-  /** Records the result of test-booting the run's backups. */
+  /** Records the result of the backup drill, which boots a control plane from this run's backups. */
   booted(host: string, result: string): void {
     if (this.#isOpen)
       this.#writer.write({
@@ -164,7 +164,7 @@ export class RunRecord {
     this.#isInterrupted = true;
   }
 
-  /** Writes the run's last line, once, if the run has started. */
+  /** Writes the run's last audit line, unless the run never started or has already finished. */
   end(result: RunResult = this.#result()): void {
     if (!this.#isOpen) return;
     this.#writer.write({ kind: "run", state: "end", result, seconds: secondsSince(this.#since) }, true);
@@ -178,12 +178,12 @@ export class RunRecord {
   }
 }
 
-/** Formats an error as a single line for the record, with secrets masked. */
+/** Formats an error as a single line for the audit record, with secrets masked. */
 const recordedReason = (error: unknown): string => escapeControls(maskedReason(messageOf(error)));
 
 const recordedText = (text: string): string => truncateMiddle(escapeControls(text), 400, " … ");
 
-/** @param then an earlier value of `performance.now()` */
+/** Returns the seconds since `then`, which is an earlier value of `performance.now()`. */
 const secondsSince = (then: number): number => Math.round(performance.now() - then) / 1000;
 
 export type StepDescription = Omit<StepBegins, "kind" | "state">;

@@ -10,7 +10,6 @@ const escaped = (text: string): string => {
   return safe.length > maxLineWidth ? `${safe.slice(0, maxLineWidth)}…` : safe;
 };
 
-/** Aligns the rows in columns. The last column is not padded. */
 export function alignedColumns(rows: readonly (readonly string[])[]): string[] {
   const widths = (rows[0] ?? []).map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0)));
   return rows.map((row) =>

@@ -1,4 +1,4 @@
-/** The transcript is a local, append-only file. Each line is added with a single write. */
+/** The transcript is the local, append-only file of the audit record. Each line is added with a single write. */
 import {
   chmodSync,
   closeSync,
@@ -12,7 +12,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 
-/** Returns the path of the transcript, which is in the backup folder. */
+/** Returns the path of the transcript (the audit record's local file) in the backup folder. */
 export const transcriptPathIn = (archive: string): string => join(archive, "transcript.jsonl");
 
 const { O_APPEND, O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_RDWR } = constants;
@@ -36,7 +36,7 @@ export class Transcript {
   }
 
   /**
-   * The file is reopened for each line, so a new transcript is started if the old one was moved away.
+   * Appends a line. The file is reopened each time, so a new file is started if the old one was moved away.
    * @param durable whether the line must survive a power failure
    * @throws a file system error. Readers ignore a partly written line.
    */

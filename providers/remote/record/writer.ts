@@ -1,4 +1,4 @@
-/** Writes the audit lines of one run. A failed write is reported at once, and `require` then blocks further steps. */
+/** Writes the audit lines of one run. A failed write is reported at once, and no further step may start after it. */
 import { messageOf } from "../../formats/text/refusal.ts";
 import { type RecordEntry, type EntryContent, formatJournalLine, formatRecordLine, sealOf } from "./entries.ts";
 import type { Journal } from "./journal.ts";
@@ -8,10 +8,10 @@ export class RecordWriter {
   readonly #run: string;
   readonly #transcript: Transcript;
   readonly #log: (text: string) => void;
-  /** The run's first line, which is sent to each journal before any other line. */
+  /** The run's first audit line, which is sent to each host's journal before any other line. */
   #first: RecordEntry | undefined;
   readonly #hasFirstLine = new WeakSet<Journal>();
-  /** The seal (hash) of the last line in the transcript. */
+  /** The hash of the last line written, which is stored in the next line. */
   #lastSeal: string | undefined;
   #counter = 0;
   #missed = 0;
@@ -27,12 +27,12 @@ export class RecordWriter {
     return this.#transcript.path;
   }
 
-  /** Returns the next number for a step or a command. */
+  /** Returns the next sequence number. Steps and commands share one counter. */
   next(): number {
     return (this.#counter += 1);
   }
 
-  /** @throws a file system error */
+  /** Creates the audit file if needed. @throws a file system error */
   prepare(): void {
     this.#transcript.prepare();
   }
@@ -44,7 +44,7 @@ export class RecordWriter {
     this.#first = first;
   }
 
-  /** Never throws. A failed write is counted, and later recorded as a gap. */
+  /** Appends an entry and never throws. Failed writes are counted, and a later `gap` entry records how many. */
   write(content: EntryContent, durable = false): RecordEntry {
     try {
       if (this.#missed > 0) this.#append(this.#entry({ kind: "gap", state: "end", missed: this.#missed }));
@@ -72,7 +72,7 @@ export class RecordWriter {
     );
   }
 
-  /** @throws Error if lines could not be written */
+  /** Throws if any audit lines could not be written. */
   require(): void {
     if (this.#missed === 0) return;
     throw new Error(

@@ -4,9 +4,9 @@ import { splitHostLine } from "../../formats/inventory/ini/tokens.ts";
 import type { Bastion } from "./settings.ts";
 
 export interface SshArguments {
-  /** Keyed by lowercase ssh_config name, or else by flag (`-F`). If an option is repeated, the first value wins. */
+  /** The option values, by lowercase ssh_config name or else by flag (`-F`). Of repeated options, the first wins. */
   readonly options: ReadonlyMap<string, string>;
-  /** The destination and the command. */
+  /** The arguments that are not options: the destination host and the remote command. */
   readonly operands: readonly string[];
 }
 

@@ -10,21 +10,20 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { expandHome } from "../machine/home.ts";
 import { userEnvironment } from "../machine/local-host.ts";
 
-/** Maps a lowercase option name to its values. */
+/** Maps the lowercase name of an ssh_config option to its values. */
 export type ClientOptions = ReadonlyMap<string, readonly string[]>;
 
 /** Timeout for `ssh -G` in seconds. It is needed because `Match exec` can run any command. */
 const timeoutSeconds = 20;
-/** A placeholder user name that no real configuration contains. */
 const placeholderUser = "openshift-masters-no-user";
 
-/** Caches every result, so that a host is reached in the same way throughout a run. */
+/** Queries the OpenSSH configuration. Results are cached, so a host is reached in the same way throughout a run. */
 export class ClientConfig {
-  /** Undefined if ssh should read its default configuration files. */
+  /** The file to pass to `ssh -F`. Undefined if ssh should read its default configuration files. */
   readonly #file: string | undefined;
   readonly #cache = new Map<string, Promise<ClientOptions>>();
 
-  /** @param config the value of the setting `ssh.config` */
+  /** @param config the setting `ssh.config`: the path of a configuration file, or true for the default files */
   constructor(config: true | string) {
     const defaultFile = expandHome("~/.ssh/config");
     if (config !== true) this.#file = resolve(expandHome(config));
@@ -32,7 +31,7 @@ export class ClientConfig {
     else if (existsSync(defaultFile) && homedir() !== userInfo().homedir) this.#file = defaultFile;
   }
 
-  /** Returns ssh's built-in defaults. @throws Refusal */
+  /** Returns ssh's built-in default options. @throws Refusal if ssh cannot be run */
   defaults(): Promise<ClientOptions> {
     return this.#cached("", () => querySsh("/dev/null", "localhost", []));
   }
@@ -55,7 +54,7 @@ export class ClientConfig {
     });
   }
 
-  /** Checks whether `User` is set explicitly: if it is not, a placeholder appended to the files takes effect. */
+  /** Checks whether the configuration sets `User` for the host, by appending a dummy user and seeing if ssh uses it. */
   async #hasExplicitUser(host: string): Promise<boolean> {
     const files = this.#file === undefined ? [expandHome("~/.ssh/config"), "/etc/ssh/ssh_config"] : [this.#file];
     const texts = await Promise.all(files.map((file) => readFile(file, "utf8").catch(() => "")));
@@ -78,7 +77,7 @@ export class ClientConfig {
 
 function querySsh(file: string | undefined, host: string, extra: readonly string[]): Promise<ClientOptions> {
   const refusal = (text: string): Refusal => new Refusal("ssh-config", `ssh.config: ${escapeControls(text)}`);
-  // ssh inserts the host name into shell commands without quoting it.
+  // Refuse unusual host names, because ssh inserts the name into shell commands without quoting it.
   if (!/^[\w:][\w.:-]*$/.test(host)) return Promise.reject(refusal(`${host} is no name that ssh can be asked about`));
   const args = ["-G", "-T", ...(file === undefined ? [] : ["-F", file]), ...extra, "--", host];
   return new Promise((resolve, reject) => {

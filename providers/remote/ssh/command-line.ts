@@ -10,9 +10,9 @@ export interface WrapOptions {
 }
 
 /**
- * Runs the script under the host's `timeout`. This works even if the connection is lost, the user may not signal a
- * process started by sudo, or sshd does not forward signals (before 7.9, as on RHEL 7). On a host without coreutils,
- * only our own timer applies.
+ * Runs the script under the host's `timeout`, because we cannot always stop it: the connection may be lost, the user
+ * may not signal a process started by sudo, and sshd before 7.9 (RHEL 7) does not forward signals. On a host without
+ * coreutils, only our own timer applies.
  */
 const hostTimeoutShell = `command -v timeout >/dev/null 2>&1 && exec timeout -k 5 "$0" /bin/sh -c "$s"; `;
 
@@ -27,7 +27,7 @@ const variablesToUnset = [
   ...["KUBECONFIG", "LANGUAGE", "GREP_OPTIONS", "TAR_OPTIONS", "GZIP", "POSIXLY_CORRECT", "ENV", "BASH_ENV", "CDPATH"],
 ];
 
-/** Extends PATH with all standard directories, because sudo's default PATH omits /usr/local/bin. */
+/** Sets up a script's environment. PATH gets all standard directories, because sudo's PATH omits /usr/local/bin. */
 const commandEnvironment = `unset ${variablesToUnset.join(" ")}; PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; LC_ALL=C; export PATH LC_ALL; `;
 
 /**

@@ -11,7 +11,6 @@ import { SshConnection } from "./connection.ts";
 import type { HostKeyCheck } from "./host-key.ts";
 import type { SshIdentity } from "./private-key.ts";
 
-/** Milliseconds allowed for connecting and logging in. */
 const connectTimeoutMs = 10_000;
 
 export interface Endpoint {
@@ -42,7 +41,7 @@ export class HostKeyMismatch extends NoConnection {}
 export class OnlyGroupExchange extends NoConnection {}
 
 /**
- * Connects and logs in, with a timeout of 10 s (60 s with group exchange).
+ * Connects and logs in, with a timeout of 10 s (60 s with Diffie-Hellman group exchange).
  * @param slowKex whether to use group exchange, in which checking the host's prime blocks this process for 1 to 5 s
  * @throws OnlyGroupExchange if the host requires group exchange; otherwise NoConnection
  */
@@ -122,7 +121,7 @@ function clientOptions(endpoint: Endpoint, check: HostKeyCheck, logIn: LogInAtte
     hostVerifier: (key: Buffer) => check.accepts(key),
     algorithms: {
       ...(check.algorithms.length > 0 && { serverHostKey: check.algorithms }),
-      // A longer cipher key makes ssh2 request a longer prime, and checking an 8,192-bit prime takes a minute.
+      // Group exchange uses only 128-bit ciphers: for longer keys ssh2 requests a prime that takes a minute to check.
       ...(slowKex
         ? { kex: [groupExchange], cipher: ["aes128-gcm@openssh.com", "aes128-gcm", "aes128-ctr"] }
         : { kex: { append: [], prepend: [], remove: [groupExchange] } }),

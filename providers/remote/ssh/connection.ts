@@ -49,7 +49,7 @@ export class SshConnection {
     this.#queue.shift()?.();
   }
 
-  /** Lowers the channel limit after sshd refused a session. Returns whether waiting for another command can help. */
+  /** Lowers the channel limit after sshd refused a session. Returns true if another command will free a channel. */
   narrow(): boolean {
     this.#limit = Math.max(1, this.#busy - 1);
     return this.#busy > 1;

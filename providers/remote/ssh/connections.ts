@@ -30,9 +30,9 @@ export class Connections {
   /** Connections that are open or being opened, by host. Failed and lost connections are removed. */
   readonly #connections = new Map<string, Promise<SshConnection>>();
   readonly #identities = new Map<string, Promise<SshIdentity>>();
-  /** Serializes key exchanges that block this process for seconds, so that other connections can run in between. */
+  /** Runs slow key exchanges one at a time. Each blocks this process for seconds, which stalls other connections. */
   readonly #slowKexQueue = createLimiter(1);
-  /** ProxyCommands may share a bastion, and its sshd drops logins beyond 10 at a time (MaxStartups). */
+  /** Limits concurrent ProxyCommand logins. They may share a bastion, whose sshd allows only 10 (MaxStartups). */
   readonly #proxyQueue = createLimiter(5);
   #closed = false;
   #journalErrors = 0;
@@ -46,7 +46,7 @@ export class Connections {
     this.#log = log;
   }
 
-  /** Sets the check that runs before each command is sent. */
+  /** Sets the check that runs before each command is sent, and blocks the command if the lock was lost. */
   guardBy(guard: HostContext["guard"]): void {
     this.#guard = guard;
   }
@@ -180,7 +180,7 @@ export class Connections {
     });
   }
 
-  /** Returns undefined for a direct connection. No command is run on a bastion, because it may not allow any. */
+  /** Returns the stream through a bastion or ProxyCommand, if any. A bastion only forwards: it may forbid commands. */
   async #socketFor({ through, proxyCommand, address, port }: SshRoute): Promise<Duplex | undefined> {
     if (through === undefined) return proxyCommand === undefined ? undefined : startProxyCommand(proxyCommand);
     const bastion = await this.#connection(bastionKey(through), () => this.#logIn(through)).catch((error: unknown) => {
@@ -196,7 +196,7 @@ const journalConcurrency = 20;
 /** The maximum number of hosts for which a journal write failure is reported. */
 const maxJournalWarnings = 5;
 
-/** The leading space keeps this map key distinct from those of hosts, whose names contain no spaces. */
+/** A bastion's key in the connection pool. The leading space distinguishes it from the keys of ordinary hosts. */
 const bastionKey = ({ id }: BastionRoute): string => ` bastion ${id}`;
 const isBastion = (key: string): boolean => key.startsWith(" ");
 

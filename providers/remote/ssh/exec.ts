@@ -9,7 +9,7 @@ export interface CommandEnding {
   readonly lost?: Error;
 }
 
-/** The caller must read the command's output, or the command never finishes. */
+/** A command that has been started. The caller must read its output, or the command never finishes. */
 export interface RunningCommand {
   readonly channel: ClientChannel;
   /** Resolves when all output has arrived or the connection is lost. Never rejects. */
@@ -23,7 +23,7 @@ export class StartTimeout extends Error {
 /** Milliseconds that a command gets to clean up after SIGTERM, before its channel is closed. */
 const graceMs = 1000;
 
-/** @throws StartTimeout, or ssh2's error (which has a numeric `reason` if the host refused to open a channel) */
+/** Starts a command. @throws StartTimeout, or ssh2's error (with a numeric `reason` if the channel was refused) */
 export function startCommand(connection: SshConnection, command: string, timeoutMs: number): Promise<RunningCommand> {
   return new Promise((resolve, reject) => {
     let timedOut = false;
@@ -31,7 +31,7 @@ export function startCommand(connection: SshConnection, command: string, timeout
       timedOut = true;
       reject(new StartTimeout("the host did not begin the command"));
     }, timeoutMs);
-    // ssh2 never calls back on a connection that is being closed.
+    // Fail when the connection is lost, because ssh2 never calls the `exec` callback on a closing connection.
     const unsubscribe = connection.onLost((cause) => {
       clearTimeout(timer);
       reject(cause);

@@ -14,7 +14,7 @@ export interface HostKeyLookup {
   /** The host's names and addresses, in order of precedence. */
   readonly names: readonly string[];
   readonly port: number;
-  /** Whether to fall back to an entry without a port if no entry has the port, as OpenSSH does. */
+  /** Whether to accept a known_hosts entry for plain `host` if there is none for `[host]:port`, as OpenSSH does. */
   readonly orWithoutPort?: boolean;
 }
 
@@ -25,7 +25,7 @@ export interface HostKeyCheck {
   accepts(key: Buffer): boolean;
   /** Returns why the key was rejected, or undefined if it was accepted or the host never presented one. */
   refused(): { verdict: HostKeyVerdict; seen: string; remedy: string } | undefined;
-  /** The host's keys in `file`. */
+  /** The keys that the known_hosts file lists for the host. */
   readonly keys: readonly Buffer[];
   /** The known_hosts file that the key is checked against. */
   readonly file: string;
@@ -41,7 +41,7 @@ const algorithmsByType: Readonly<Record<string, readonly ServerHostKeyAlgorithm[
   "ssh-rsa": ["rsa-sha2-512", "rsa-sha2-256", "ssh-rsa"],
 };
 
-/** Rereads known_hosts on every call, so new entries apply at once. @throws Refusal if no file can be read */
+/** Builds a host key verifier. known_hosts is reread on every call. @throws Refusal if no file can be read */
 export async function hostKeyCheck({
   files,
   names,

@@ -20,18 +20,18 @@ export interface KnownKeys {
   /** The types of the keys (`ssh-ed25519`, `ssh-rsa`, …), in file order. Empty if the host is unknown. */
   readonly types: string[];
   readonly keys: Buffer[];
-  /** The line numbers of the keys, starting at 1. */
+  /** The line numbers of the host's keys in known_hosts, starting at 1. */
   readonly lines: number[];
   /** True if the host matches only an `@cert-authority` line, which is not supported. */
   readonly onlyAuthority: boolean;
-  /** Checks the raw key that the host presented. */
+  /** Compares the raw key that the host presented with the host's known_hosts entries. */
   accepts(key: Buffer): HostKeyVerdict;
   /** Finds another host's entry with this key, and describes it as `line 3 (master-2.example.com)`. */
   ownerOf(key: Buffer): string | undefined;
 }
 
 /**
- * @param text the whole known_hosts file. Malformed lines are skipped, as ssh does.
+ * Finds a host's entries in `text`, a whole known_hosts file. Malformed lines are skipped, as ssh does.
  * @param names the host's names and addresses. Only the first that has a key of the presented type is checked.
  * @param port for any port other than 22, the names are looked up only as `[name]:port`
  */
@@ -73,7 +73,7 @@ export function lookupName(name: string, port: number): string {
   return port === 22 ? lower : `[${lower}]:${String(port)}`;
 }
 
-/** The result is cached, because every host is looked up in the same few files. */
+/** Parses a known_hosts file and caches the result, because every host is looked up in the same few files. */
 const parseCached = memoizeRecent(4, parse);
 
 function parse(text: string): { entries: KnownHostsLine[]; authorities: string[] } {
@@ -94,7 +94,7 @@ function parse(text: string): { entries: KnownHostsLine[]; authorities: string[]
   return { entries, authorities };
 }
 
-/** A line applies to a host if at least one of its patterns matches, and no negated pattern does. */
+/** A known_hosts line applies to a host if at least one of its patterns matches, and no negated pattern does. */
 function matchesHost(hosts: string, name: string): boolean {
   if (hosts.startsWith("|")) return matchesHash(hosts, name);
   const patterns = hosts.split(",");

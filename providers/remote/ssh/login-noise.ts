@@ -9,7 +9,7 @@ import type { SshConnection } from "./connection.ts";
 import { type RunningCommand, isChannelRefused, startCommand } from "./exec.ts";
 import { type CollectOptions, type CollectedOutput, collectOutput } from "./output.ts";
 
-/** The ASCII record separator, which no login banner starts with. */
+/** Marks where a command's own output starts. It is the ASCII record separator, which no login banner starts with. */
 const marker = "\x1e";
 
 export const printMarkShell = "printf '\\036'; ";
@@ -37,13 +37,12 @@ export async function collectMarkedOutput(
   );
 }
 
-/** Timeout in milliseconds for the command that only prints the marker. */
 const deadline = 15_000;
-/** The output limit in bytes. It exceeds one SSH packet, so that the start of endless output is kept. */
+/** The output limit in bytes. It is larger than one SSH packet, so the first text of a noisy shell is always kept. */
 const limit = 65_536;
 
 /**
- * Checks the login shell with a separate command. Other problems on the host are reported by the next command.
+ * Checks, with a separate command, that the login shell prints nothing. Other failures are left to the next command.
  * @throws NoConnection if the shell prints something; ssh2's error if the host has no free session
  */
 export async function requireQuietLogin(connection: SshConnection): Promise<void> {

@@ -49,7 +49,7 @@ export async function collectOutput(running: RunningCommand, options: CollectOpt
     void ended.then(() => source.destroy());
   } else if (options.stdin !== undefined) channel.end(options.stdin);
   const timer = setTimeout(() => abort("deadline"), options.deadline);
-  // sshd ignores requests to close the channel until the command has exited, so do not wait only for `ended`.
+  // Also stop waiting after an abort, because sshd does not close the channel until the command has exited.
   const end = await Promise.race([ended, stopped.promise]);
   clearTimeout(timer);
   return {
@@ -61,7 +61,7 @@ export async function collectOutput(running: RunningCommand, options: CollectOpt
   };
 }
 
-/** The reason why a stream was aborted. */
+/** Why a stream was aborted: the overall timeout, no output for too long, or the reader closed the stream. */
 export type StallReason = "deadline" | "idle" | "reader";
 
 /**
@@ -92,7 +92,7 @@ export function watchOutput(
   const timer = setTimeout(() => abort("deadline"), options.deadline);
   channel.on("data", () => (idleMs = 0));
   const stderr = keepTail(channel.stderr, () => (idleMs = 0));
-  // The caller ends the stream, once it has the exit code.
+  // `stdout` is left open here. The caller ends it after checking the command's exit code.
   channel.pipe(stdout, { end: false });
   stdout.on("error", () => undefined);
   stdout.once("close", () => abort("reader"));
@@ -114,7 +114,7 @@ export function keepTail(stream: Readable, onData: () => void = () => undefined)
   return () => kept.toString("utf8");
 }
 
-/** Returns the first line without its newline, or undefined after 64 KiB without one. Discards later output. */
+/** Reads a stream's first line, and discards the rest. Returns undefined if the first 64 KiB contain no newline. */
 export function readFirstLine(stream: Readable): Promise<{ text: string } | undefined> {
   return new Promise((resolve) => {
     let text = Buffer.alloc(0);

@@ -18,7 +18,7 @@ export interface KeyChoice {
 
 interface OpenSshKeys {
   readonly files: readonly string[];
-  /** The path of the agent's socket. */
+  /** The path of the ssh-agent's socket. */
   readonly socket: string | undefined;
   /** The option `IdentitiesOnly`: an agent key is used only if it matches one of `files`. */
   readonly onlyFiles: boolean;
@@ -37,7 +37,7 @@ export interface SshIdentity {
   readonly certificate?: string;
 }
 
-/** Reads and validates the key before any connection is opened. @throws Refusal if the key cannot be used */
+/** Loads and validates the SSH keys before any connection is opened. @throws Refusal if no key can be used */
 export async function loadIdentity(settings: KeyChoice, passphrase: string | undefined): Promise<SshIdentity> {
   if (settings.ofSsh !== undefined) return loadKeys(settings, settings.ofSsh, passphrase);
   const socket = process.env["SSH_AUTH_SOCK"] ?? "";
@@ -92,7 +92,7 @@ async function publicKeyOf(file: string): Promise<ParsedKey | undefined> {
   return key instanceof Error ? undefined : key;
 }
 
-/** Offers the preferred keys first, or only those, because sshd aborts the login after six rejected keys. */
+/** An ssh-agent client that offers the preferred keys first, or only those, because sshd allows only six attempts. */
 class FilteringAgent extends ssh2.OpenSSHAgent {
   readonly #preferred: readonly (ParsedKey | undefined)[];
   readonly #only: boolean;
@@ -114,7 +114,7 @@ class FilteringAgent extends ssh2.OpenSSHAgent {
   }
 }
 
-/** @throws Refusal if the agent does not respond */
+/** Counts the keys in the ssh-agent at `socket`. @throws Refusal if the agent does not respond */
 function countAgentKeys(socket: string): Promise<number> {
   return new Promise((resolve, reject) => {
     ssh2.createAgent(socket).getIdentities((cause, keys) => {
@@ -131,7 +131,7 @@ function countAgentKeys(socket: string): Promise<number> {
   });
 }
 
-/** @param setting the name of the setting that holds the path, for error messages */
+/** Loads a private key file. `setting` is the name of the setting that holds its path, for error messages. */
 async function loadKey(
   configured: string,
   passphrase: string | undefined,

@@ -4,11 +4,11 @@ import { Duplex } from "node:stream";
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";
 import { userEnvironment, signalGroup } from "../machine/local-host.ts";
 
-/** Closing the returned stream stops the command. Errors never quote the command, as it may contain a password. */
+/** Starts a ProxyCommand, which runs until the stream is closed. Errors omit the command, as it may hold a password. */
 export function startProxyCommand(command: string): Duplex {
   const { SHELL = "" } = process.env;
   const shell = /sh$/.test(SHELL) ? SHELL : "/bin/sh";
-  // The command gets its own process group, so that Ctrl-C does not break the step that is still finishing.
+  // The command gets its own process group, so that Ctrl-C does not cut the connection while a step is finishing.
   const child = spawn(shell, ["-c", `exec ${command}`], { env: userEnvironment(), detached: true });
   const stream = new Duplex({
     read: () => child.stdout.resume(),

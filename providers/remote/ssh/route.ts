@@ -25,19 +25,19 @@ export interface SshRoute {
   readonly proxyCommand?: string;
   /** True if the OpenSSH configuration sets a supported option for this host. */
   readonly isConfigured: boolean;
-  /** The options in the OpenSSH configuration that this program does not support. */
+  /** The options that the OpenSSH configuration sets for this host, but that this program does not support. */
   readonly ignored: readonly string[];
 }
 
 export interface BastionRoute extends SshRoute {
-  /** Hosts whose bastions have the same id share one connection to the bastion. */
+  /** Identifies the bastion and the route to it. Hosts whose bastions have the same id share one connection to it. */
   readonly id: string;
 }
 
 /** Returns the bastions in connection order, followed by the host itself. */
 export const hopsOf = (route: SshRoute): SshRoute[] => [...(route.through ? hopsOf(route.through) : []), route];
 
-/** A longer chain of bastions is treated as a loop. */
+/** A chain of more bastions than this is treated as a loop in the configuration. */
 const maxBastions = 8;
 const noOptions: ClientOptions = new Map();
 
@@ -50,7 +50,7 @@ interface HopInput {
   readonly address: string;
   readonly settings: SshSettings;
   readonly options: ClientOptions;
-  /** If undefined, the bastions are taken from `options`. */
+  /** The bastions to go through. If undefined, they are taken from the OpenSSH `options`. */
   readonly bastions: readonly Bastion[] | undefined;
   /** The number of hops from this host to the target, which is 0 for the target itself. */
   readonly depth: number;
@@ -66,7 +66,7 @@ export class SshRoutes {
     this.#config = config === false ? undefined : new ClientConfig(config);
   }
 
-  /** @throws Refusal if the OpenSSH configuration cannot be read or applied */
+  /** Determines the route to a host. @throws Refusal if the OpenSSH configuration cannot be read or applied */
   async to({ name, address, logIn = {} }: SshTarget): Promise<SshRoute> {
     const settings = sshSettingsFor(this.#settings, logIn);
     const { sshAddress } = logIn;
@@ -82,7 +82,10 @@ export class SshRoutes {
     return (await this.#config?.about(host, user)) ?? noOptions;
   }
 
-  /** Unless the name's options define a route, merges in the address's options. Name-specific options win. */
+  /**
+   * Merges the OpenSSH options for a host's name and for its address. Options set specifically for the name win. If the
+   * name has a HostName or a proxy, the options for the address are ignored.
+   */
   async #mergedOptions(name: string, address: string, user: string | undefined): Promise<ClientOptions> {
     const ofName = await this.#optionsFor(name, user);
     if (["hostname", "proxyjump", "proxycommand"].some((option) => ofName.has(option))) return ofName;
@@ -127,7 +130,7 @@ export class SshRoutes {
     };
   }
 
-  /** Returns the route to the last bastion. By default, it uses the key of the host behind it (`nextHop`). */
+  /** Returns the route to the last bastion, which by default gets the same private key as the next hop. */
   async #bastionRoute(all: readonly Bastion[], nextHop: SshSettings, depth: number): Promise<BastionRoute | undefined> {
     const last = all.at(-1);
     if (last === undefined) return undefined;
@@ -154,7 +157,7 @@ const expandTokens = (text: string, tokens: PercentTokens, escape = (value: stri
 const expandPathTokens = (text: string, tokens: PercentTokens): string =>
   expandTokens(text, tokens).replace(/\$\{(\w+)\}/g, (match, name: string) => process.env[name] ?? match);
 
-/** Returns undefined if there is no bastion, or if the ProxyCommand has to be run as a command. */
+/** Returns the bastions in ProxyJump or in a plain `ssh -W` ProxyCommand, or undefined if there are none. */
 function bastionsInOptions(options: ClientOptions, tokens: PercentTokens): Bastion[] | undefined {
   const [jumps] = options.get("proxyjump") ?? [];
   if (jumps === undefined) {
@@ -183,7 +186,7 @@ function keysInOptions(
   const variable = /^(?:\$\w+|SSH_AUTH_SOCK)$/.test(agent) ? agent.replace("$", "") : undefined;
   const socket = variable === undefined ? expandPathTokens(agent, tokens) : process.env[variable];
   const files = options.get("identityfile") ?? defaults.get("identityfile") ?? [];
-  // A file for `ssh -F` is usually used from its own folder, so relative key paths are also tried there.
+  // Relative key paths are also tried in the config file's folder, because `ssh -F` is usually run from there.
   const folders = typeof config === "string" ? [".", dirname(expandHome(config))] : ["."];
   const paths = files.map((file) => expandHome(expandPathTokens(file, tokens)));
   return {
@@ -193,7 +196,7 @@ function keysInOptions(
   };
 }
 
-/** `/dev/null` is ignored: it is used to disable host key checking, which this program does not allow. */
+/** Lists the known_hosts files to use. `/dev/null` is skipped, because host key checking may not be disabled. */
 function knownHostsInOptions(options: ClientOptions, defaults = noOptions): string[] {
   const filesOf = (lines: readonly string[] = []): string[] =>
     lines.flatMap((line) => line.split(/ (?=[/~.])/)).filter((file) => file !== "/dev/null" && file !== "none");

@@ -18,11 +18,11 @@ export interface HostContext {
   readonly settings: SshSettings;
   /** Returns the host's shared connection, and opens it if necessary. */
   readonly open: () => Promise<SshConnection>;
-  /** Returns a second connection, which ordinary commands do not use. */
+  /** Returns a second connection to the host, which is reserved for the command that holds the lock. */
   readonly openAside: () => Promise<SshConnection>;
-  /** Checks that a command issued at `issuedAt` may still be sent: undefined if so, else a promise that may reject. */
+  /** Checks the lock before a command is sent. Returns undefined to allow it, or a promise that rejects to block it. */
   readonly guard: (issuedAt: Moment) => Promise<void> | undefined;
-  /** Called after a command was sent. In a lab, it can return a fault to simulate. */
+  /** Called after a command was sent. In the test lab, it can return a fault to simulate. */
   readonly sent: (changes: boolean) => FaultKind | undefined;
   /** The audit lines that are queued for the host's journal. */
   readonly journal: Journal;
@@ -60,7 +60,7 @@ export interface SentCommand {
   readonly failEnded: (end: CommandEnding, output: string) => RemoteError;
 }
 
-/** A refused session is retried even if we have no other session open, as sshd may still be closing the last one. */
+/** How often to retry when sshd refuses our only session, which can happen while it still closes the previous one. */
 const maxRetries = 10;
 const secondsBetweenRetries = 0.2;
 
@@ -83,7 +83,7 @@ export async function sendCommand(context: HostContext, intent: CommandToSend): 
     let since = performance.now();
     const took = () => performance.now() - since;
     try {
-      // A query can check the login shell itself, because it changes nothing and `collect` reads its output.
+      // A read-only command can safely test for login shell output itself. Other commands need a separate test first.
       const isMarked = intent.kind === "query" && !connection.isLoginQuiet;
       if (intent.kind !== "query" && !connection.isLoginQuiet && !isLost(connection)) {
         await requireQuietLogin(connection);
@@ -136,7 +136,7 @@ const withLostAnswer = (running: RunningCommand): RunningCommand => ({
   ended: running.ended.then(({ lost = new Error("fault: the answer was lost") }) => ({ code: null, lost })),
 });
 
-/** The guard did not allow the command to be sent. */
+/** The command was not sent, because the check before sending failed (the lock was lost). */
 class BlockedByGuard extends Error {}
 
 /** The connection was lost while the command was waiting for a free channel. */

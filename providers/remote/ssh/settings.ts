@@ -1,8 +1,8 @@
 import type { LogInSettings } from "../../formats/settings.ts";
 
-/** In paths, `~` is the home directory of the user who runs pulumi. */
+/** The `ssh` settings of the stack. In paths, `~` is the home directory of the user who runs pulumi. */
 export interface SshSettings {
-  /** Takes options that are not set here from `~/.ssh/config` (if true), or from the file at this path. */
+  /** The OpenSSH configuration that supplies options not set here: a file's path, or true for `~/.ssh/config`. */
   readonly config?: boolean | string | undefined;
   readonly user?: string | undefined;
   /** Whether to run every command as root with `sudo -n`. */
@@ -19,10 +19,10 @@ export interface SshSettings {
 
 export interface Bastion {
   readonly host: string;
-  /** Defaults to the user in the OpenSSH configuration, and then to the local user. */
+  /** The login user on the bastion. Defaults to the user in the OpenSSH configuration, and then to the local user. */
   readonly user?: string | undefined;
   readonly port?: number | undefined;
-  /** Defaults to the key of the host behind the bastion. */
+  /** The private key for the bastion. Defaults to the key that is used for the host behind the bastion. */
   readonly privateKeyPath?: string | undefined;
 }
 

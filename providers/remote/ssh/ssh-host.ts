@@ -57,7 +57,7 @@ export class SshHost implements RemoteHost {
     const output = failureOutput(result.stdout, stderr);
     if (result.cut === "limit")
       throw call.fail({ outcome: "unknown", seen: `more than ${limit} bytes of output, so it was ended`, output });
-    // The host's own `timeout` can fire slightly before our timer.
+    // The host's `timeout` can fire just before our timer, so a failure after the deadline also counts as a timeout.
     if (result.cut === "deadline" || (result.code !== 0 && !result.lost && took >= options.deadline * 1000))
       throw call.fail({
         outcome: "unknown",
@@ -107,7 +107,7 @@ export class SshHost implements RemoteHost {
     const stderr = () => call.carried.takeStderr(rawStderr());
     const finished = call.running.ended.then((end) => {
       if (end.code === null || this.#refusedBySudo(end.code, stderr())) throw call.failEnded(end, stderr());
-      // As in `run`, the host's own `timeout` can fire slightly before our timer.
+      // A failure after the deadline counts as a timeout, because the host's `timeout` can fire before our timer.
       if (end.code !== 0 && performance.now() - call.since >= options.deadline * 1000)
         throw call.fail({ outcome: "unknown", seen: seen.deadline, output: stderr() });
       return { code: end.code, stderr: stderr() };
@@ -174,7 +174,7 @@ export class SshHost implements RemoteHost {
 /** Returns the output to show for a failed command: stderr, or the end of stdout if stderr is empty. */
 function failureOutput(stdout: Buffer, stderr: string): string {
   if (stderr.trim() !== "") return stderr;
-  // Probes print whole files as base64, and those files can contain secrets.
+  // Long base64 lines are hidden, because probes print whole files that way and the files can contain secrets.
   return stdout.toString("utf8", Math.max(0, stdout.length - 65_536)).replace(/^[A-Za-z\d+/=]{100,}$/gm, "(encoded)");
 }
 

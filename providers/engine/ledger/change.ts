@@ -1,4 +1,4 @@
-/** Derives the Change that planners work with from the open operations of a ledger. */
+/** Builds a Change (what a run does to each host) from the open operations in the ledger. */
 import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { type ClusterHost, addressesOf, hasAnyRole } from "../../formats/roles.ts";
@@ -47,7 +47,6 @@ const returningMaster = (operation: ReturnOperation): ReturningMaster => {
   return { ...asHost(operation), left, wasOut, machine, ...optional, ...(source === "archive" && { anew: true }) };
 };
 
-/** Returns the object without its undefined fields. */
 const omitUndefined = <T extends object>(fields: { readonly [K in keyof T]: T[K] | undefined }): T =>
   filterKeys({ ...fields }, (_key, value) => value !== undefined) as T;
 
@@ -91,7 +90,7 @@ function uncleanedHostOf(record: HostRecord): UncleanedHost | undefined {
   return { id: removal.id, host: asHost(removal), ...(names && { names }), ...(logIn && { logIn }) };
 }
 
-/** @param masters the masters to use instead of the configured ones */
+/** Builds the Change for the ledger's open operations. @param masters replaces the configured list of masters */
 export function changeOf(
   ledger: Ledger,
   { settings, removals, planners }: ChangeBasis,
@@ -122,7 +121,7 @@ export function changeOf(
       uncleaned: settings.etcHosts === "clean" && declaredHost === undefined ? uncleanedHostOf(record) : undefined,
       isAdoptedLater: isWaitingAdoption(record.operations?.master) || undefined,
       machine: operations.removal && !isDeclared ? record.identity?.machine : undefined,
-      // The other names of a host that was retired earlier may belong to another host by now.
+      // A retired host's aliases are omitted, because they may belong to another host by now.
       names: isControlPlane || operations.return ? record.names : undefined,
       logIn: ownLogIn ?? lastLogIn ?? (operations.nodeRemoval && record.node?.logIn),
     });
@@ -135,7 +134,7 @@ export function changeOf(
 export const withoutOpenOperations = (ledger: Ledger): Ledger =>
   updateOperations(ledger, ({ operation }) => (operation.state === "open" ? { state: "waiting" } : undefined));
 
-/** Opens retirements for these masters without Preflight's decision. Not to be used for a whole run. */
+/** Adds open retirements for these masters to the ledger, bypassing Preflight. Not to be used for a whole run. */
 export const withRetirements = (ledger: Ledger, masters: HostAddresses): Ledger =>
   withOperations(ledger, "master", {
     ...operationsOn(ledger, "master"),
@@ -148,7 +147,7 @@ export const withRetirements = (ledger: Ledger, masters: HostAddresses): Ledger 
     })),
   });
 
-/** Records the other names and SSH settings of the change's hosts, and keeps those of retired hosts. */
+/** Records the aliases and SSH settings of the change's hosts in the ledger, and keeps those of retired hosts. */
 export function withNamesOf(ledger: Ledger, change: Change): Ledger {
   const left = { ...retiredMasters(change), ...removedMembers(change) };
   const onlyRetired = <T>(all: Record<string, T>): Record<string, T> => filterKeys(all, (name) => name in left);

@@ -1,4 +1,4 @@
-/** Preflight's decision about the operations of a run, and the inputs to that decision. */
+/** Preflight's decision about which operations (retire, return, adopt) a run performs, and the inputs to it. */
 import type { Refusal } from "../../formats/text/refusal.ts";
 import type { PreflightResult } from "../model/check-result.ts";
 import type { Change, RemainingReference, World } from "../model/world.ts";
@@ -6,9 +6,9 @@ import { type Ledger, type Operation, type OperationRole, emptyLedger } from "./
 
 export interface DecisionFacts {
   readonly world: World;
-  /** The change for which the facts were collected: see `preflight/collect.ts`. */
+  /** The provisional change for which `world` was collected: see `preflight/collect.ts`. */
   readonly survey: Change;
-  /** True if the transcript shows that the last `up` did not finish. Only used for inherited operations. */
+  /** True if the local transcript shows that the last `up` did not finish. Only used when migrating an old state. */
   readonly wasInterrupted: boolean;
 }
 
@@ -20,7 +20,7 @@ export interface Decision {
   /** The risks that were acknowledged at the last `up`. */
   readonly acknowledged: readonly string[];
   readonly refusals: readonly Refusal[];
-  /** Refusals about inherited operations that may be unfinished, which may explain why a change is refused. */
+  /** Refusals about migrated operations that may be unfinished. They may explain why a change is refused. */
   readonly unclear: readonly Refusal[];
   readonly remarks: Partial<Pick<PreflightResult, "notes" | "left">>;
   /** Leaving masters that are no longer in the cluster, with the places that still list them as masters. */
@@ -49,11 +49,11 @@ export const noDecision: Decision = {
   hasUnreachableHosts: false,
 };
 
-/** The input to the decision about each kind of operation. */
+/** The input to the functions that decide which hosts to retire, bring back or adopt. */
 export interface DecisionInput {
   readonly ledger: Ledger;
   readonly world: World;
-  /** The declared hosts. Returning masters are only marked as such once their return is decided. */
+  /** The declared hosts. No master is marked as returning here until that has been decided. */
   readonly change: Change;
   /** True if the stack has no state yet, so the cluster is being adopted. */
   readonly isFirstRun: boolean;

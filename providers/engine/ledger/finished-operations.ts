@@ -1,6 +1,6 @@
 /**
  * Records which operations have finished. Preflight runs first and cannot read the last resource's state, so the last
- * step writes their ids to a file on every master. That file can only close operations, and may be missing.
+ * step writes their ids to a file on every master. The file may be missing, and never starts an operation.
  */
 import { masterPaths } from "../../cluster/paths.ts";
 import { ifReachable } from "../../formats/facts.ts";
@@ -11,12 +11,12 @@ import { type Ledger, updateOperations } from "./ledger.ts";
 
 declare module "../model/step.ts" {
   interface Steps {
-    /** The ids differ between a preview and its `up`, so the plan does not show them. */
+    /** The operation ids differ between a preview and its `up`, so the printed plan does not show them. */
     "record-end": { readonly ids: readonly string[] };
   }
 }
 
-/** The line for an operation that is finished except on hosts that were left for the next run. */
+/** Marks an operation as finished, except on hosts that were skipped until the next run. */
 const followUpLine = (id: string): string => `${id}+follow-up`;
 
 export const hostsCleanedLine = (id: string): string => `${id}+etc-hosts`;
@@ -36,7 +36,7 @@ export function planRecordFinished(change: Change): Step[] {
 export const recordedLines = ({ hosts }: World, { settings }: Change): Set<string> =>
   new Set(Object.keys(settings.masters).flatMap((name) => ifReachable(hosts[name])?.finished ?? []));
 
-/** Closes the operations that a declared master has recorded as finished. */
+/** Updates the ledger's operations that any declared master has recorded as finished. */
 export function closeFinishedOperations(ledger: Ledger, world: World, change: Change): Ledger {
   const lines = recordedLines(world, change);
   return updateOperations(ledger, ({ operation: { id, state } }) => {

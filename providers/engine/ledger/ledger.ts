@@ -6,11 +6,11 @@ import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { logInFields } from "../../formats/settings.ts";
 
-/** State formats 1 and 2 had no ledger: see `migrate.ts`. */
+/** The version of the state format. Formats 1 and 2 had no ledger: see `migrate.ts`. */
 export const ledgerVersion = 3;
 
 const hexId = z.string().regex(/^[0-9a-f]{1,64}$/);
-/** Seconds since the epoch. */
+/** A time in seconds since the epoch. */
 export const timeSchema = z.string().regex(/^\d{1,12}$/);
 export const rolesSchema = z.array(z.enum(["master", "etcd", "node"])).readonly();
 
@@ -57,11 +57,11 @@ const operationFields = {
    * - `superseded`: another host has the name or address now, or an operation on the whole master includes it
    */
   state: z.enum(["open", "waiting", "done", "ended", "superseded"]),
-  /** Set if migrated from a state without a ledger, which does not show whether its last run finished. */
+  /** Set if the operation was migrated from an old state format, which does not show whether it finished. */
   inherited: z.literal(true).optional(),
-  /** Set if the work on the host is finished, but hosts that an earlier run skipped may still need an edit. */
+  /** Set if the operation's own host is finished, but hosts that an earlier run skipped may still need an edit. */
   followUp: z.literal(true).optional(),
-  /** Set if only the lists on other hosts are edited, and not the host itself. */
+  /** Set if the operation only edits files on other hosts, and does not touch its own host. */
   listsOnly: z.literal(true).optional(),
 };
 
@@ -74,31 +74,31 @@ const removalSchema = z.object({
   marks: nodeMarksSchema.optional(),
   /** The egress settings of the master's HostSubnet, if it had any. */
   egress: hostEgressSchema.optional(),
-  /** Descriptions of what depends on the host. They are stored because the drain hides some of these facts. */
+  /** Descriptions of what depends on the host. They are stored because some cannot be found after the drain. */
   dependents: z.array(z.string()).readonly().optional(),
-  /** Set once the host's entries have been deleted from /etc/hosts, as far as that was allowed. */
+  /** Set once the host's entries have been deleted from every /etc/hosts file that this program may edit. */
   hostsCleaned: z.literal(true).optional(),
   hadMember: z.literal(true).optional(),
-  /** The lost machine's etcd member, which may still exist if this retirement cancels a replacement. */
+  /** The id of the lost machine's etcd member. It may still exist if the master is retired while being replaced. */
   lostMember: z.string().optional(),
 });
 
-/** The data that is stored for a master's return. */
+/** The data that is stored while a retired or lost master is brought back. */
 export const returnSchema = z.object({
   /**
    * The time when the retirement began, or `0` if unknown. For a lost machine that was never retired, a number that no
    * earlier return of this master used. The last step on the host writes it into an annotation of the Node.
    */
   left: timeSchema,
-  /** True if the master had left etcd (if it had no member: lost its Node). False if it is only half retired. */
+  /** True if the master had left etcd or, without an etcd member, had lost its Node. False if only half retired. */
   wasOut: z.boolean(),
-  /** The machine id. Empty if it was never read. */
+  /** The content of the master's /etc/machine-id. Empty if it was never read. */
   machine: z.string(),
   /** The labels and taints that the Node had before the retirement. */
   marks: nodeMarksSchema.optional(),
   /** The egress settings that the HostSubnet had before the retirement. */
   egress: hostEgressSchema.optional(),
-  /** The etcd member whose data was lost with the old machine, if etcd still listed it. */
+  /** The id of the etcd member whose data was lost with the old machine, if etcd still listed that member. */
   lostMember: z.string().optional(),
 });
 
@@ -116,7 +116,7 @@ const hostRecordSchema = z.object({
   identity: identitySchema.optional(),
   /** The Node and the machine that the host's entry in `nodes` refers to. */
   node: nodeBindingSchema.optional(),
-  /** The host's other names and SSH settings, which cannot be looked up once the host or its line is gone. */
+  /** The host's aliases and SSH settings. They cannot be looked up once the host is gone or no longer declared. */
   names: namesSchema.optional(),
   logIn: logInSchema.optional(),
   /** The latest operation on each role. A master's operation includes its etcd member and its Node. */
@@ -156,7 +156,7 @@ export const isUnfinished = (operation: Operation | undefined): boolean =>
 export const isReturn = (operation: Operation | undefined): operation is ReturnOperation =>
   operation?.direction === "in" && "wasOut" in operation;
 
-/** True if a run may have finished the operation and the host was changed since, so no service may be started. */
+/** True if the operation may have finished earlier. Starting a service could then undo a later change to the host. */
 export const forbidsStarts = ({ inherited, followUp }: Operation): boolean => inherited === true || followUp === true;
 
 /** Returns one field of every host record that has it, by host name. */
@@ -171,7 +171,7 @@ export const operationsOn = <R extends OperationRole>({ hosts }: Ledger, role: R
 export const removalsOn = ({ hosts }: Ledger, role: OperationRole): Record<string, Removal> =>
   mapValues(hosts, ({ operations }) => (operations?.[role]?.direction === "out" ? operations[role] : undefined));
 
-/** Finds a host's removal, trying the roles master, node and etcd in turn. Undefined if it is superseded. */
+/** Finds the operation that removes a host as a master, node or etcd host. Undefined if it is superseded. */
 export function retirementIn({ operations = {} }: HostRecord): { role: OperationRole; removal: Removal } | undefined {
   const role = (["master", "node", "etcd"] as const).find((candidate) => operations[candidate]?.direction === "out");
   const removal = role && operations[role];
@@ -189,7 +189,7 @@ export const listOperations = (ledger: Ledger): ListedOperation[] =>
     Object.entries(operationsOn(ledger, role)).map(([name, operation]) => ({ name, role, operation })),
   );
 
-/** Returns the hosts that were declared in this list at the last `up`. */
+/** Returns the hosts that were declared in `masters` or in `etcd.hosts` at the last `up`. */
 export const declaredHostsIn = ({ hosts }: Ledger, list: "master" | "etcd"): HostAddresses =>
   mapValues(hosts, ({ lines }) => lines?.[list]);
 
@@ -199,7 +199,7 @@ const withoutEmpty = <T extends object>(fields: T): T =>
     (_key, value) => typeof value === "string" || Object.keys(value ?? {}).length > 0,
   ) as T;
 
-/** Replaces one field in all records. Hosts without a value lose the field, and empty records are removed. */
+/** Replaces one field in all host records. Hosts without a value lose the field, and empty records are removed. */
 export function withField<K extends keyof HostRecord>(
   ledger: Ledger,
   key: K,

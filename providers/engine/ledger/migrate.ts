@@ -25,7 +25,7 @@ const byName = <T extends z.ZodType>(value: T) => z.record(z.string(), value).de
 const names = z.array(z.string()).default([]);
 const returning = returnSchema.extend({ address: z.string(), roles: rolesSchema, anew: z.literal(true).optional() });
 
-/** Only Preflight stored `known`, `knownNodes` and the keys that start with `begun`. */
+/** The keys of the older state formats. Only Preflight stored `known`, `knownNodes` and the `begun…` keys. */
 export const olderKeysSchema = z.object({
   known: byName(identitySchema.extend({ left: timeSchema.optional(), marks: nodeMarksSchema.optional() })),
   called: byName(namesSchema),
@@ -45,7 +45,7 @@ export const olderKeysSchema = z.object({
 
 type OlderKeys = z.infer<typeof olderKeysSchema>;
 
-/** All keys of the older formats, including those that only described one run. An update removes them. */
+/** All keys of the older state formats, including those that only described one run. An update removes them. */
 export const olderKeys: readonly string[] = [
   ...Object.keys(olderKeysSchema.shape),
   ...["leaving", "unfinished", "leavingMembers", "returning", "leavingNodes"],
@@ -115,7 +115,7 @@ const nodeOperations = ({ nodesOut }: OlderKeys): Operations<"node"> =>
   }));
 
 export function migrateToLedger(keys: OlderKeys, lines: DeclaredLines): Ledger {
-  // A member id that was stored during a replacement may belong to the old machine.
+  // An etcd member id that was stored while a machine was being replaced may be the old machine's, so drop it.
   const identities = mapValues(keys.known, ({ machine, member, node }, name) =>
     filterKeys(
       { machine, member: keys.begunReturns[name]?.anew === true ? undefined : member, node },

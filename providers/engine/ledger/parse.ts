@@ -1,4 +1,3 @@
-/** Parses and validates a stored ledger. */
 import type { z } from "zod";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";

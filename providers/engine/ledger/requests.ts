@@ -9,21 +9,21 @@ import { sharedBalancerState } from "./shared-balancers.ts";
 
 type Lists = Pick<Settings, "masters">;
 
-/** Masters whose lines were deleted from the configuration since the last `up`. */
+/** Returns the masters that were deleted from the configuration since the last `up`. */
 export const deletedMasters = (ledger: Ledger, { masters }: Lists): HostAddresses =>
   filterKeys(declaredHostsIn(ledger, "master"), (name) => !(name in masters));
 
-/** Masters whose retirement an earlier run began, and may not have finished. */
+/** Returns the masters whose retirement an earlier run began, and may not have finished. */
 export const begunRetirements = (ledger: Ledger, { masters }: Lists): HostAddresses =>
   addressesOf(filterKeys(removalsOn(ledger, "master"), (name, removal) => isUnfinished(removal) && !(name in masters)));
 
-/** Masters that were not declared at the last `up`. */
+/** Returns the masters that were added to the configuration since the last `up`. */
 export function addedMasters(ledger: Ledger, { masters }: Lists): string[] {
   const before = declaredHostsIn(ledger, "master");
   return Object.keys(masters).filter((name) => !(name in before));
 }
 
-/** Masters from which `etcd: false` was removed. Only a member that this program removed can rejoin etcd. */
+/** Returns the masters whose `etcd: false` was deleted. Only a member that this program removed can rejoin etcd. */
 export const rejoinCandidates = (ledger: Ledger, settings: Lists): string[] =>
   Object.keys(settings.masters).filter((name) => {
     const { lines, operations: { etcd } = {} } = ledger.hosts[name] ?? {};
@@ -76,8 +76,8 @@ export function requestsOf(ledger: Ledger, settings: Settings): RequestedOperati
 }
 
 /**
- * Omits nodes that were only renamed or moved to another list. A node that was already declared as an etcd host or a
- * load balancer has not moved.
+ * Omits deleted nodes that were only renamed, or moved to another key of the configuration. A node that was already
+ * declared as an etcd host or a load balancer does not count as moved.
  */
 function withoutMovedNodes(nodes: HostAddresses, ledger: Ledger, settings: Settings): string[] {
   const members = declaredHostsIn(ledger, "etcd");

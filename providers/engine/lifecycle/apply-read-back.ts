@@ -21,9 +21,9 @@ export interface FreshPlan {
 export const reasonUndone = (step: Step, { world, change, due }: FreshPlan, chain: Chain): string | undefined =>
   isStillDue(step, due) ? "the hosts show it undone" : actionOf(step, chain).whyUnverified?.(step, world, change);
 
-/** Returns how long to wait for a step's effect. A command may keep running after its connection is lost. */
+/** Returns how long to wait for a step's effect, because a command may keep running after its connection is lost. */
 function settleSecondsOf(step: Step, error: unknown, chain: Chain): number {
-  // If the lost response was a load balancer's, no command is running on the master itself.
+  // If the lost response came from a load balancer, no command is still running on the step's own host.
   const isOnStepHost = unknownOutcomes(error).some(({ host }) => host === step.host);
   return (isOnStepHost ? actionOf(step, chain).settleSeconds : undefined) ?? 10;
 }

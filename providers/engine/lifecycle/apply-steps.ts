@@ -22,14 +22,14 @@ export interface StepProgress {
   readonly begun: Map<Step, number>;
   readonly done: Set<Step>;
   readonly records: StepRecord[];
-  /** The hosts that were left for the next run, with the reason. */
+  /** The hosts whose steps are postponed to the next run, each with the reason. */
   readonly left: Map<string, string>;
 }
 
 export interface PlannedSteps {
   readonly resource: string;
   readonly steps: readonly Step[];
-  /** Checks whether a step is allowed. It is called for all steps before the first one starts. */
+  /** Returns a refusal if the step is not allowed. It is called for all steps before the first one starts. */
   readonly refused: (step: Step) => Refusal | undefined;
   /** Reports progress: the step that starts (`2/3 master-0: …`), or the number of finished hosts. */
   readonly begin: (text: string, step?: Step) => void;
@@ -39,7 +39,7 @@ export interface PlannedSteps {
 
 export const isSkipped = (step: Step, { left }: StepProgress): boolean => step.needsAllHosts === true && left.size > 0;
 
-/** @throws Refusal before any change, or the error of a failed step once no other step is running */
+/** Runs all steps. @throws Refusal before any change, or a failed step's error once no other step is running */
 export async function applyPlannedSteps(
   context: StepContext,
   plan: PlannedSteps,
@@ -75,7 +75,7 @@ export async function applyPlannedSteps(
 
 /** Throws if the error must stop the whole run, and not only the work on one host. */
 async function throwIfFatal(context: StepContext, error: unknown): Promise<void> {
-  // If pulumi has exited, the lock is lost or the audit record cannot be written, the host is not the cause.
+  // These two calls throw if pulumi has exited, the lock is lost or the audit record cannot be written.
   await requireChangeAllowed(context);
   context.session.record.require();
   if (error instanceof FatalHostError || error instanceof Interrupted) throw error;
@@ -94,7 +94,7 @@ async function applyAndReportStep(
   context.log(`${position} done in ${took}`);
 }
 
-/** @returns the formatted duration */
+/** Runs a step, records it in `progress`, and returns its duration as text. */
 async function applyAndTimeStep(
   context: StepContext,
   { resource, steps, note }: PlannedSteps,
@@ -117,7 +117,7 @@ async function applyAndTimeStep(
   return took;
 }
 
-/** Works on several hosts in parallel. A failed host is left for the next run, unless the error is fatal. */
+/** Works on several hosts in parallel. A host that fails is skipped until the next run, unless the error is fatal. */
 async function applyPerHost(
   context: StepContext,
   plan: PlannedSteps,
@@ -190,7 +190,7 @@ export function applyStep(context: StepContext, step: Step, place?: StepPlace): 
 
 const statusTimeoutSeconds = 20;
 
-/** Describes the cluster's status after a failure, and what to do next. Empty without a Pulumi engine. */
+/** Describes the cluster's status after a failure, and what to do next. Empty if not running under Pulumi. */
 export async function describeClusterAfterFailure(session: Session, change: Change): Promise<string> {
   if (!session.pages.log.hasEngine) return "";
   session.forget();

@@ -53,7 +53,7 @@ interface ReadFile {
   readonly sha256: string;
 }
 
-/** Finds all files in the facts, at any depth. */
+/** Finds every object with a `path` and a `sha256` in the collected facts, at any depth. */
 function filesIn(facts: unknown): ReadFile[] {
   if (typeof facts !== "object" || facts === null || ArrayBuffer.isView(facts)) return [];
   const files =

@@ -8,13 +8,13 @@ import { balancerBatches } from "../model/schedule.ts";
 export interface DeclaredKind<I = object> {
   /** The last word of the resource's type, e.g. `LoadBalancerPool`. */
   readonly type: string;
-  /** The resource's name in a stack. Without a name, there is one resource for each load balancer. */
+  /** The resource's name in a stack. If undefined, there is one resource per load balancer, named after it. */
   readonly name?: string;
   /** The type of the preceding resource, if the two run at the same time. The next resource waits for both. */
   readonly beside?: string;
-  /** The input that maps host names to addresses, written as `https://a:2380`, `a:8443` or `a`. */
+  /** The name of the input that maps host names to addresses (`https://a:2380`, `a:8443` or `a`). */
   readonly list: string;
-  /** Returns inputs that are added to the list of masters, or replace it. */
+  /** Returns the resource's additional inputs. They may override the default input, the list of masters. */
   inputs?(settings: Settings, name: string): I;
 }
 
@@ -34,7 +34,7 @@ export const declaredInputs = (kind: DeclaredKind, settings: Settings, name: str
   ...kind.inputs?.(settings, name),
 });
 
-/** Returns the resources in the chain's order, without load balancers of the kind `command`. */
+/** Returns the stack's resources in the order in which they run, without load balancers of the kind `command`. */
 export function declaredResources<Kind extends DeclaredKind>(
   chain: StackResourceKinds<Kind>,
   settings: Settings,
@@ -49,10 +49,10 @@ export function declaredResources<Kind extends DeclaredKind>(
   );
 }
 
-/** Maps each resource's label, in the chain's order, to its direct dependencies. Includes all load balancers. */
+/** Maps each resource's label to its direct dependencies, in execution order. Includes all load balancers. */
 export function resourceDependencies(chain: StackResourceKinds, settings: Settings): Map<string, readonly string[]> {
   const order = new Map<string, readonly string[]>();
-  // The dependencies of the previous resource, and those of the next resource.
+  // `start` has the dependencies of the previous resource, and `ends` has those of the next resource.
   let [start, ends]: [readonly string[], readonly string[]] = [[], []];
   for (const kind of chain.kinds(settings)) {
     const batches =
@@ -68,7 +68,7 @@ export function resourceDependencies(chain: StackResourceKinds, settings: Settin
   return order;
 }
 
-/** Returns the labels of all direct and indirect dependencies of a resource, in the chain's order. */
+/** Returns the labels of all direct and indirect dependencies of a resource, in execution order. */
 export function allDependenciesOf(chain: StackResourceKinds, settings: Settings, label: string): string[] {
   const order = resourceDependencies(chain, settings);
   const earlier = new Set(order.get(label));

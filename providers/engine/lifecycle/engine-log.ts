@@ -1,11 +1,11 @@
-/** Sends messages to Pulumi's log, because Pulumi shows stdout twice. Without an engine, they are printed. */
+/** Sends messages to Pulumi's log, because Pulumi shows stdout twice. Outside Pulumi, messages are printed. */
 import { existsSync, readFileSync, readlinkSync } from "node:fs";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { type EngineLogger, connectEngineLog } from "../../remote/library-internals.ts";
 import { engineAddress } from "../../remote/machine/engine.ts";
 import { isRefreshedPlan } from "./refresh-option.ts";
 
-/** In characters. Pulumi's limit is 4 MiB. */
+/** The maximum length of one log message, in characters. Pulumi's limit is 4 MiB. */
 const maxMessageLength = 1_000_000;
 
 export class EngineLog {
@@ -46,7 +46,7 @@ export class EngineLog {
         await this.#log("", text.slice(from, from + maxMessageLength), false);
   }
 
-  /** Logs each warning only once per run. Without an engine, it goes to stderr. */
+  /** Logs each warning only once per run. Outside Pulumi, warnings go to stderr. */
   warn(text: string): void {
     if (this.#warned.has(text)) return;
     this.#warned.add(text);
@@ -70,7 +70,7 @@ export const withLabel = (label: string, text: string): string =>
 
 const rowText = (line: string): string => (line.length > 120 ? `${line.slice(0, 119)}…` : line);
 
-/** Used by tests and benchmarks, which run the resources without an engine. */
+/** Prints to stdout for tests and benchmarks, which run the resources without Pulumi. */
 function printLines(label: string, text: string): void {
   for (const line of withLabel(label, text).split("\n")) console.log(escapeControls(line));
 }
@@ -81,13 +81,13 @@ export interface EngineCommand {
   readonly diff: boolean;
   /** True for `pulumi refresh`, which makes no plan. */
   readonly refreshes: boolean;
-  /** True for a preview or an `up` with a refresh. That refresh queries no host, because the plan finds the drift. */
+  /** True for a preview or `up` with a refresh. The refresh then queries no host, as planning detects the drift. */
   readonly plansDrift: boolean;
   /** True if the output goes to a terminal. Otherwise every progress line is kept in a log. */
   readonly terminal: boolean;
 }
 
-/** Returns undefined if there is no engine, or if /proc cannot be read. */
+/** Returns undefined if this process was not started by Pulumi, or if /proc cannot be read. */
 function engineCommand(): EngineCommand | undefined {
   if (engineAddress() === undefined) return undefined;
   try {
@@ -107,7 +107,7 @@ function engineCommand(): EngineCommand | undefined {
   return undefined;
 }
 
-/** Pulumi starts a provider in the project's folder. */
+/** Reads Pulumi's project file from the current folder, because Pulumi starts a provider in the project's folder. */
 const readProjectFile = (): string =>
   ["Pulumi.json", "Pulumi.yaml", "Pulumi.yml"].filter(existsSync).map((path) => readFileSync(path, "utf8"))[0] ?? "";
 

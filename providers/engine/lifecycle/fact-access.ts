@@ -1,4 +1,4 @@
-/** The part of the session that fact collectors use. */
+/** The interface and the helpers that fact collectors use to query hosts. */
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { type HostAddresses, type Unreachable, isReachable } from "../../formats/facts.ts";
@@ -13,7 +13,7 @@ export interface FactSource extends ProbeContext {
   hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>>;
 }
 
-/** Each collector returns its part of the World, and never throws. */
+/** One collector for each kind of optional facts. It returns some fields of the World, and never throws. */
 export type FactCollectors = Readonly<
   Record<
     ExtraFacts,
@@ -33,7 +33,7 @@ export function masterToQuery(session: FactSource, world: World, change: Change)
 /** Limits concurrency, because there may be hundreds of nodes. */
 export const maxParallelProbes = 20;
 
-/** Returns undefined if the host was not queried. */
+/** Returns a host's facts as a master, a load balancer or a node. Undefined if the host was not queried. */
 export const factsInAnyRole = ({ hosts, balancers, nodes }: World, name: string): object | undefined =>
   hosts[name] ?? balancers[name] ?? nodes[name];
 

@@ -65,10 +65,10 @@ interface FactOrigin {
 
 const ofCluster: FactOrigin = { of: "cluster" };
 const ofSeveral: FactOrigin = { of: "several" };
-/** Extra facts that come only from the cluster's API. */
+/** The optional facts that come only from the cluster's API. */
 const clusterExtras: readonly ExtraFacts[] = ["budgets", "storage", "egress", "sdn", "room"];
 
-/** The sources that each kind of change invalidates. Facts from `several` sources are invalidated by every change. */
+/** For each value of `ChangedFacts`, the origins of the cached facts to drop. `several` is always dropped. */
 const invalidatedSources: Record<Exclude<ChangedFacts, "nothing">, readonly (FactOrigin["of"] | "step's host")[]> = {
   host: ["step's host"],
   cluster: ["cluster"],
@@ -92,7 +92,7 @@ export class FactCache {
   readonly #collectors: FactCollectors;
   readonly #entries = new Map<string, { at: number; seen: Promise<object>; source: FactOrigin }>();
   readonly #nodeEntries = new Map<string, { at: number; facts: NodeFacts | Unreachable }>();
-  /** Unreachable hosts that are acknowledged as gone or down. */
+  /** The cached results for unreachable hosts that are acknowledged as gone or down. */
   readonly #gone = new Map<string, { at: number; facts: Unreachable }>();
   /** The inventory files as last read, kept so that unchanged files are not parsed again. */
   #texts: InventoryTexts | undefined;
@@ -174,7 +174,7 @@ export class FactCache {
     const result = query();
     const entry = { at: this.#now(), seen: result, source };
     this.#entries.set(key, entry);
-    // The age of a result is counted from its arrival.
+    // A cache entry's age is counted from when the query finished, not from when it started.
     void result.then(
       () => (entry.at = this.#now()),
       () => undefined,
@@ -262,13 +262,13 @@ export class FactCache {
       !hasNoOperations(change) ||
       (!noHostEverLeft(change) && usesFlannel(await observed));
     if (!areNeeded) return {};
-    // The same command searches for the leaving hosts, so it needs the names that those hosts report.
+    // The nodes' probe also searches for references to the leaving hosts, so it needs the names that they report.
     const world = noHostLeaves(change) ? undefined : { ...(await observed), nodes: {} };
     const retiring = world ? leavingPatterns(world, withLeavingNodes(withObservedNames(world, change))) : [];
     return this.#nodes(extras.includes("nodes") ? cacheSeconds : nodeCacheSeconds, retiring);
   }
 
-  /** Queries of the nodes are queued, so that each can reuse the facts of the previous one. */
+  /** Probes the nodes. Calls are queued, so that each call can reuse the facts that the previous one cached. */
   #nodes(maxAgeSeconds: number, retiring: readonly SearchedHost[]): Promise<World["nodes"]> {
     const queued = this.#nodeQueue.then(() => this.#probeNodes(maxAgeSeconds, retiring));
     this.#nodeQueue = queued;
@@ -324,7 +324,7 @@ export class FactCache {
     let last: ClusterFacts | Unreachable = { unreachable: "no master to ask" };
     const leaving = Object.keys(leavingAs(withLeavingNodes(change), "node"));
     const staying = stayingAs(change, "master");
-    // It may not be decided yet whether the only master is staying or returning.
+    // The only master may be marked as returning before that is decided, so fall back to the returning masters.
     const masters = Object.keys(staying).length > 0 ? staying : returningMasters(change);
     for (const [name, address] of Object.entries(masters)) {
       last = await this.#probes.cluster(this.#session.host(name, address), leaving, change);

@@ -62,7 +62,7 @@ import { ledgerForResource, ledgerWithoutDecision, storedLedger, unprocessedOper
 import type { RunPages } from "./run-pages.ts";
 import type { Session } from "./session.ts";
 
-/** How long Preflight and the summary wait for a temporary problem to clear. */
+/** How long Preflight and the final summary wait for a temporary problem to clear. */
 const maxWaitSeconds = 60;
 
 const onlyForPlans: readonly ExtraFacts[] = ["ansible", "sdn"];
@@ -137,8 +137,8 @@ export class Lifecycle {
       this.#pages.planned(kind, this.#label(news), steps, isDue);
       if (isDue && steps.length > 0)
         this.#pages.detail(this.#label(news), `to do, in this order:\n${renderSteps(steps)}`);
-      // Steps can be due although the inputs are unchanged: after drift, or after a later resource has undone this
-      // one's work. For example, a blocked drain restores the server lines.
+      // Steps can be needed although the inputs are unchanged: after drift, or after a later resource has undone this
+      // one's work. For example, a blocked drain restores the haproxy server lines.
       const isUnchanged = kind.always !== true && !this.#isDue(olds, inputs);
       const repairs =
         isUnchanged && (this.#pages.log.command.plansDrift || !hasNoOperations(changeToPlan(kind, change)));
@@ -160,14 +160,14 @@ export class Lifecycle {
     }
   }
 
-  /** Controllers, endpoints and health checks lag behind an API restart, so new faults get some time to clear. */
+  /** Shows the final summary. New faults get time to clear, as controllers and health checks lag behind a restart. */
   async #showSummary(wanted: Change, olds: Inputs, news: Inputs): Promise<void> {
     if (!this.#pages.hasSummary) return;
     const session = this.#session();
     const { clock } = session.driver;
     const deadline = clock.now() + maxWaitSeconds * 1000;
     for (;;) {
-      // A step on one master may have stopped the controllers of another.
+      // Drop all cached facts, because a step on one master may have stopped the controllers of another.
       session.forget();
       const { world, change } = await session.collectFacts(wanted, undefined, ["sdn"]);
       const [fault] = this.#pages.newFaults(world, change);
@@ -180,7 +180,7 @@ export class Lifecycle {
     }
   }
 
-  /** Preflight decides the operations, and every other resource follows its decision. */
+  /** Returns this resource's ledger. Preflight decides the operations, and all other resources follow its decision. */
   async #ledgerToCheck(olds: Inputs, news: Inputs): Promise<Ledger> {
     const [kind, session] = [this.#kind, this.#session()];
     if (kind.decide !== undefined) {
@@ -194,7 +194,7 @@ export class Lifecycle {
     return ledgerForResource({ kind, decision, removals, isLast: this.#isLast }, olds);
   }
 
-  /** Returns the ledger as an input, with the observed facts added. Preflight shares it with later resources. */
+  /** Builds the `ledger` input, with the observed facts added. Preflight also shares it with later resources. */
   #ledgerInput(checked: Ledger, world: World, change: Change): Inputs {
     const session = this.#session();
     const { decision } = session.sharedFacts;
@@ -206,7 +206,7 @@ export class Lifecycle {
 
   #changeOf(ledger: Ledger, inputs: Inputs): Change {
     const { chain, settings, sharedFacts } = this.#session();
-    // Only Preflight stores the identities.
+    // Only Preflight's ledger has the hosts' identities, so other resources take them from the shared facts.
     const identified = withField(ledger, "identity", { ...sharedFacts.known, ...fieldOf(ledger, "identity") });
     return changeOf(identified, chain.basis(settings), addressesOfInput(inputs[this.#kind.list]));
   }
@@ -215,7 +215,7 @@ export class Lifecycle {
     return this.#kind.plan(world, changeToPlan(this.#kind, change), inputs);
   }
 
-  /** If another machine has a leaving host's address, that host counts as unreachable. */
+  /** Collects facts. If another machine has a leaving host's address, that host counts as unreachable. */
   async #collectFacts(wanted: Change, more: readonly ExtraFacts[] = []): Promise<{ world: World; change: Change }> {
     const session = this.#session();
     const { world, change } = await session.collectFacts(wanted, undefined, [
@@ -257,13 +257,13 @@ export class Lifecycle {
     if (kind.checkChange === undefined) return nothing;
     const decision = this.#session().sharedFacts.decision ?? noDecision;
     const { refusals, over, remarks } = decision;
-    // The checks are skipped, because their refusals could be about the wrong host.
+    // If the decision itself was refused, skip the checks, because they could report on the wrong host.
     if (refusals.length > 0) return { ...nothing, refusals };
     const checked = kind.checkChange(world, change, before && withoutHosts(before, over), decision);
     return mergeCheckResults([remarks, checked, { notes: Object.values(over).filter((reason) => reason !== "") }]);
   }
 
-  /** Checks whether the inputs alone require an update. `differs` also considers pending steps. */
+  /** Checks whether the inputs alone require an update, without considering pending steps. */
   #isDue(olds: Inputs, news: Inputs): boolean {
     return !(this.#kind.list in olds) || this.#changed(olds, news);
   }
@@ -278,7 +278,7 @@ export class Lifecycle {
     return unprocessedOperations(this.#kind, storedLedger(this.#kind, news), olds);
   }
 
-  /** Returns the hosts of the last update, plus retiring masters that this resource has never had as inputs. */
+  /** Returns this resource's hosts at its last update, plus retiring masters that were never among its inputs. */
   #hostsBefore(olds: Inputs, news: Inputs): HostAddresses | undefined {
     const { list } = this.#kind;
     if (!(list in olds)) return undefined;
@@ -291,14 +291,14 @@ export class Lifecycle {
   differs(olds: Outputs, news: Inputs): boolean {
     const pending = asStringList(olds["pending"]);
     const [before, current] = [storedLedger(this.#kind, olds), storedLedger(this.#kind, news)];
-    // The pending steps of a reversed operation will never be run.
+    // If an operation was reversed, its pending steps will never run, so they are not shown.
     const isReversed = openReturnsIn(current).length > 0 || hasReplacedOperation(before, current);
     if (pending.length > 0) this.#pages.isDue(this.#label(news), isReversed ? [] : pending);
     this.#showNotes(asStringList(olds["notes"]), current);
     return this.#changed(olds, news) || pending.length > 0 || asStringList(news["due"]).length > 0;
   }
 
-  /** Replaces a refresh: with the facts of `check`, shows drift that no update repairs and compares the outputs. */
+  /** Replaces the skipped refresh: shows drift that no update repairs, and compares outputs with the facts. */
   async hasOutdatedOutputs(olds: Outputs, news: Inputs): Promise<boolean> {
     const kind = this.#kind;
     if (!this.#pages.log.command.plansDrift || (kind.renewsOutputs ?? kind.notes) === undefined) return false;
@@ -319,7 +319,7 @@ export class Lifecycle {
     return facts.some(([key, value]) => sortedKeysJson(value) !== sortedKeysJson(olds[key]));
   }
 
-  /** Notes about a returning master are hidden, because the return restores what its machine has lost. */
+  /** Shows the notes, except those about a returning master, because its lost files are about to be restored. */
   #showNotes(notes: readonly string[], ledger: Ledger): void {
     const returned = openReturnsIn(ledger);
     for (const note of notes) if (!returned.some((name) => note.startsWith(`${name} `))) this.#pages.note(note);
@@ -329,12 +329,12 @@ export class Lifecycle {
   async carryOut(news: Inputs, olds: Outputs): Promise<Outputs> {
     const kind = this.#kind;
     const session = this.#session();
-    // An empty ledger is omitted from the inputs.
+    // An empty ledger is omitted from the inputs, so its absence does not mean that Preflight was skipped.
     const isDecided = "ledger" in news || session.sharedFacts.decision !== undefined;
     const ledger = isDecided ? storedLedger(kind, news) : ledgerWithoutDecision(kind, olds, news);
     const wanted = this.#changeOf(ledger, news);
     const earlier = structuredClone((olds["record"] ?? {}) as RetirementSteps);
-    // Finished returns count too, because a killed run may have finished one before this resource was updated.
+    // Include masters that have already returned: a killed run may not have updated this resource afterwards.
     const returned = listOperations(ledger).flatMap(({ name, operation }) => (isReturn(operation) ? [name] : []));
     const record = filterKeys(earlier, (name) => !returned.includes(name));
     const progress: StepProgress = { begun: new Map(), done: new Set(), records: [], left: new Map() };
@@ -428,7 +428,7 @@ export class Lifecycle {
           : await describeClusterAfterFailure(session, wanted);
       const manual = error instanceof Refusal ? `\n\n${manualLineOf(error)}` : "";
       const message = `${messageOf(error)}${describeRunningSteps(left, progress.begun)}${current}${manual}`;
-      // The report, and resources that retire nodes, must run again even if the operation is done by the next run.
+      // The report, and resources that retire nodes, must run again even if the next run finds the operation done.
       const isNodeMissed =
         kind.retiresNodes === "until done" && this.#unprocessed(olds, news).some(({ role }) => role === "node");
       const keepsInputs = this.#isLast || isNodeMissed;
@@ -438,7 +438,7 @@ export class Lifecycle {
     }
   }
 
-  /** After an error, the outputs keep their last values. A bug here is reported, but must not stop a retirement. */
+  /** Computes outputs from the facts. An error must not stop a retirement, so the last values are then kept. */
   async #liveOutputs(world: World, change: Change, inputs: Inputs, before: Outputs): Promise<Outputs> {
     try {
       return { ...this.#kind.liveOutputs?.(world, change, inputs, before) };
@@ -489,14 +489,14 @@ export class Lifecycle {
         unreachable,
       };
     } catch (error) {
-      // Reporting the bug fails too if there is no session.
+      // Without a session, `#reportBug` fails too, and that error is ignored.
       if (!(error instanceof Refusal)) await this.#reportBug(props, error).catch(() => undefined);
       return { ...props, unreachable: [messageOf(error)] };
     }
   }
 }
 
-/** An operation that may start services must not stay open after the run that finishes it. */
+/** Checks for an open return, rejoin or adoption. These may start services, so they must be closed once finished. */
 const hasOpenArrival = (ledger: Ledger): boolean =>
   listOperations(ledger).some(
     ({ operation }) => operation.state === "open" && operation.direction === "in" && !forbidsStarts(operation),
@@ -517,7 +517,7 @@ function hasReplacedOperation(before: Ledger, current: Ledger): boolean {
   return listOperations(before).some(({ operation }) => operation.state === "open" && !ids.has(operation.id));
 }
 
-/** Newer backups are searched for only if a file is lost, because each search hashes all of them. */
+/** Finds lost backup files, and only then looks for newer backups, because that search hashes all backups. */
 async function keptFilesOf(
   kind: ResourceKind,
   outputs: Outputs,
@@ -540,7 +540,7 @@ const refusedCheck = (
 
 const urnOf = ({ urn }: Inputs): string | undefined => (typeof urn === "string" ? urn : undefined);
 
-/** On a lab, this environment variable allows a run of only some resources. */
+/** On a lab cluster, this environment variable allows a run that skips some resources. */
 const partsVariable = "OPENSHIFT_MASTERS_PARTS";
 
 /** @throws Refusal if `--target` or `--exclude` skipped earlier resources, which include checks and backups */

@@ -14,10 +14,10 @@ import type { ResourceKind, StepRecord } from "./resource-definition.ts";
 /** With more hosts than this, only the total number of commands is shown. */
 const maxListedHosts = 20;
 
-/** The inputs that `check` adds, in this release or an earlier one. */
+/** The input keys that `check` adds, in this release or an earlier one. */
 export const checkedKeys: readonly string[] = ["ledger", "due", "files", ...olderKeys];
 
-/** Outputs that every update overwrites. */
+/** The output keys that every update overwrites. */
 const overwrittenKeys = new Set<string>([...checkedKeys, "notes", "pending", "unreachable", "record", "__provider"]);
 
 /** The time and the completed steps of each host's retirement. */
@@ -33,7 +33,7 @@ export const keptOutputs = (
   ...news,
 });
 
-/** Describes how many commands were sent to the hosts of these steps since `before`. */
+/** Describes how many SSH commands these steps' hosts were sent. `before` has the earlier count per host. */
 export function describeCommandsSent(
   steps: readonly Step[],
   before: ReadonlyMap<string, number>,
@@ -49,7 +49,7 @@ export function describeCommandsSent(
   return `commands: ${counts}; ssh so far: ${stats.connections} connections, ${stats.commands} commands`;
 }
 
-/** Returns the leaving hosts to whose retirement a step belongs. A step about a node belongs only to that node. */
+/** Returns the hosts whose retirement records list this step. A step about a node is listed only for that node. */
 export function hostsRetiredBy(kind: ResourceKind, step: Step, change: Change): string[] {
   const about = "node" in step && typeof step.node === "string" ? step.node : step.host;
   if (kind.retiresNodes === undefined) return retiringHosts(change);
@@ -91,9 +91,9 @@ export function failureForEngine(
   { news, olds, left, records, record, keepsInputs }: FailedUpdate,
 ): Error {
   const message = escapeControls(text, true);
-  // A failed create stores no resource, so the next run creates it again.
+  // Pulumi stores no resource after a failed create, so the next run creates it again.
   if (!(kind.list in olds)) return new Error(message);
-  // If the error had properties, Pulumi would store the new inputs.
+  // Return a plain error, because Pulumi stores the new inputs if the error has `properties`.
   if (keepsInputs) return new Error(message);
   const properties = {
     ...keptOutputs(kind, news, olds),
@@ -117,7 +117,7 @@ export function describeRunningSteps(left: readonly Step[], begun: ReadonlyMap<S
   return at.length === 0 ? "" : `\nin this step: ${at.join("; ")}`;
 }
 
-/** Returns the hosts that were left for the next run, each with a one-line reason. */
+/** Returns the hosts whose steps are postponed to the next run, each with a one-line reason. */
 export function hostsLeftBehind(
   unreachable: readonly (readonly [string, string])[],
   undone: readonly Step[],
@@ -144,7 +144,7 @@ export function plannedFileHashes(steps: readonly Step[]): Record<string, string
   return Object.fromEntries([...byFile].map(([file, group]) => [file, group.map(({ sha256 }) => sha256).join(" ")]));
 }
 
-/** Refuses an edit that `check` did not show, or whose file has changed since. */
+/** Refuses a file edit that was not in the plan shown to the user, or whose file has changed since. */
 export function refusalOfUnshownEdit(step: Step, inputs: Inputs): Refusal | undefined {
   const files = asStringMap(inputs["files"]);
   for (const edit of editsOfStep(step)) {

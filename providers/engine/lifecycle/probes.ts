@@ -30,7 +30,6 @@ import type { RemoteHost, ScriptRunner } from "../../remote/host/host.ts";
 import type { KnownHosts, ReturningMaster } from "../model/change-hosts.ts";
 import type { LocalFacts } from "../model/world.ts";
 
-/** The part of the session that a probe may use. */
 export interface ProbeContext {
   readonly settings: Settings;
   /** The local backup folder. */
@@ -45,13 +44,13 @@ export interface HostProbes {
   /** Probes a master, an etcd host, or a node that is being retired. */
   master(host: RemoteHost, backupDirectory: string): Promise<MasterFacts | Unreachable>;
   node(host: RemoteHost): Promise<NodeFacts | Unreachable>;
-  /** Combines `node` and `parseHostLeftovers` in one command. */
+  /** Collects a node's facts and searches its files for the retiring hosts, in one SSH command. */
   searchedNode(host: RemoteHost, retiring: readonly SearchedHost[]): Promise<SearchedNode | Unreachable>;
-  /** @param api set if `probe.api` is neither the configured endpoint nor the default one */
+  /** @param api the API's `host:port`, if an endpoint other than the configured or default one is being tried */
   balancer(host: RemoteHost, probe: BalancerProbeOptions, api?: string): Promise<BalancerFacts | Unreachable>;
-  /** Reads the newest copy that an earlier run kept of each of these files. */
+  /** Reads the newest copy of each of these files that an earlier run saved before editing it. */
   keptBalancerFiles(host: RemoteHost, paths: readonly string[]): Promise<KeptFile[]>;
-  /** Reads the copies that earlier runs kept of these files, if they match `pattern`. */
+  /** Reads the copies of these files that earlier runs saved before editing them, if they match `pattern`. */
   keptTexts(host: RemoteHost, paths: readonly string[], pattern: string): Promise<KeptTexts | Unknown>;
   /** Finds the files that still refer to the hosts being retired. */
   hostLeftovers(host: RemoteHost, retiring: readonly SearchedHost[]): Promise<HostLeftovers | Unreachable>;
@@ -64,7 +63,7 @@ export interface HostProbes {
     name: string,
     master: ReturningMaster,
   ): Promise<ArchivedCredentials | Unknown | undefined>;
-  /** Finds the archive for an empty machine, and computes the facts that it will have after the restore. */
+  /** Finds the backup for a freshly installed machine, and computes the machine's facts after the restore. */
   newMachine(
     context: ProbeContext,
     host: RemoteHost,
@@ -77,10 +76,10 @@ export interface HostProbes {
 }
 
 export interface ClusterProbes {
-  /** @param nodes the hosts whose pods are listed */
+  /** @param nodes the hosts whose pods are listed; `known` has the names of their Nodes */
   cluster(host: RemoteHost, nodes: readonly string[], known: NodeNames): Promise<ClusterFacts | Unreachable>;
   budgets(host: RemoteHost, nodes: readonly string[], known: NodeNames, withJobs: boolean): Promise<PdbFacts | Unknown>;
-  /** @param capacity if undefined, the volumes are listed by a separate query */
+  /** @param capacity the facts that already list the volumes; if undefined, a separate query lists them */
   storage(host: RemoteHost, capacity: CapacityFacts | undefined): Promise<StorageFacts | Unknown>;
   egress(host: RemoteHost): Promise<EgressFacts | Unknown>;
   sdn(host: RemoteHost): Promise<SdnFacts | Unknown>;
@@ -92,18 +91,17 @@ export interface ClusterProbes {
   clusterLeftovers(host: RemoteHost, retiring: readonly SearchedHost[]): Promise<ClusterLeftovers | Unreachable>;
 }
 
-/** Supplies the names of Nodes that differ from the declared names. */
 export type NodeNames = KnownHosts;
 
 export interface InventoryProbes {
-  /** Searches the vars files for `pattern` too. Files that are unchanged from `earlier` are not parsed again. */
+  /** Reads the inventory, and searches the vars files for `pattern`. Files unchanged from `earlier` are not parsed. */
   inventory(
     machine: ScriptRunner,
     path: string,
     pattern: string,
     earlier?: InventoryTexts,
   ): Promise<InventoryFacts | Unreachable>;
-  /** Adds the copies of the inventory that earlier runs kept. */
+  /** Adds to `facts` the copies of the inventory that earlier runs saved before editing it. */
   inventoryCopies(machine: ScriptRunner, facts: InventoryFacts): Promise<InventoryFacts>;
   git(facts: InventoryFacts): Promise<InventoryFacts>;
   /** Checks a planned edit with `ansible-inventory`. @throws RemoteError if the machine is unreachable */
@@ -115,7 +113,7 @@ export interface LocalProbes {
   local(context: ProbeContext): Promise<LocalFacts>;
   /** Finds a host's verified archives that contain a CA, newest first. */
   archivedCas(folder: string, host: string): Promise<ArchivedCa[]>;
-  /** Reads the transcript in this folder to find out whether the last `up` finished. */
+  /** Reads the transcript of earlier runs in `folder`, to find out whether the last `up` finished. */
   wasLastRunInterrupted(folder: string): Promise<boolean>;
   archiveState(file: StoredFile): Promise<ArchiveState>;
   /** Returns `record` if its file is intact, and otherwise a later backup of the same host if there is one. */
@@ -130,7 +128,7 @@ export interface StoredSnapshot extends StoredFile {
 export type Probes = HostProbes & ClusterProbes & InventoryProbes & LocalProbes;
 
 export interface Clock {
-  /** Milliseconds since the epoch. */
+  /** Returns the current time in milliseconds since the epoch. */
   now(): number;
   sleep(seconds: number): Promise<void>;
 }

@@ -52,11 +52,11 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
     );
   const applyUpdate = (news: Inputs, olds: Outputs): Promise<Outputs> =>
     provider.carryOut(unhideProperties(news), unhideProperties(olds)).then(hidden, (error: unknown) => {
-      // These properties are stored in the state after a failure.
+      // Pulumi stores an error's `properties` in the state, so they need the `__` prefix too.
       if (error instanceof Error && "properties" in error) error.properties = hidden(error.properties as Outputs);
       throw error;
     });
-  // Hiding a property that an earlier release stored without the prefix would show it as deleted in the diff.
+  // Leaves a property unprefixed if an earlier release stored it that way, or the diff would show it as deleted.
   const hideAsBefore = (properties: Outputs, before: Outputs): Outputs =>
     hideProperties(
       properties,
@@ -74,7 +74,7 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
     diff: async (_id, stored: Outputs, checked: Inputs) => {
       const [olds, news] = [unhideProperties(stored), unhideProperties(checked)];
       if (await provider.hasOutdatedOutputs(olds, news)) return { changes: true };
-      // An unreadable state is refused by the check. It must not fail the refresh that precedes `destroy`.
+      // `check` refuses an unreadable state. `diff` must not, or the refresh before `destroy` would fail.
       return { changes: undefinedIfRefused(() => provider.differs(olds, news)) ?? true };
     },
     create: async (inputs: Inputs) => ({
@@ -86,12 +86,12 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
       props: hideAsBefore(await provider.read(unhideProperties(props)), props),
     }),
     update: async (_id, olds: Outputs, news: Inputs) => ({ outs: await applyUpdate(news, olds) }),
-    // Changes no host, because Pulumi runs deletes last, and a destroy must leave the cluster as it is.
+    // Deleting changes no host, because Pulumi runs deletes last, and a destroy must leave the cluster as it is.
     delete: () => Promise.resolve(),
   } satisfies pulumi.dynamic.ResourceProvider;
 }
 
-/** Creates one provider for each type. All of them share one session. */
+/** Creates one provider for each resource type. All providers share one session. */
 export function createProviders(
   kinds: readonly ResourceKind[],
   chain: Chain,

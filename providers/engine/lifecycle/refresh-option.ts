@@ -12,13 +12,10 @@ function alwaysRefreshes(projectFile: string): boolean {
   }
 }
 
-/** With these options, a resource that is updated only to renew its outputs would make the run fail. */
+/** With these `pulumi` options, an update that only refreshes a resource's outputs would make the run fail. */
 const strictOption = /^--(?:expect-no-changes|plan|save-plan)(?:=|$)/;
 
-/**
- * Takes the arguments of `pulumi` and the text of Pulumi.yaml. Returns false if in doubt, because the refresh then
- * queries the hosts itself, which only takes longer.
- */
+/** True for a preview or `up` with a refresh. False if in doubt, because that only makes the refresh slower. */
 export function isRefreshedPlan(
   args: readonly string[],
   environment: Readonly<Record<string, string | undefined>>,

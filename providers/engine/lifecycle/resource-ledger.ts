@@ -1,4 +1,4 @@
-/** A resource's copy of the ledger has the operations that it has processed. It works on the open ones in this run. */
+/** Each resource stores its own copy of the ledger, which shows the operations that the resource has processed. */
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { withoutOpenOperations, withRetirements } from "../ledger/change.ts";
 import type { Decision } from "../ledger/decision.ts";
@@ -10,7 +10,7 @@ import type { ResourceKind } from "./resource-definition.ts";
 
 type Kind = Pick<ResourceKind, "type" | "list" | "retiresNodes" | "always">;
 
-/** @throws Refusal if the stored ledger is invalid */
+/** Reads the ledger from a resource's inputs or outputs. @throws Refusal if it is invalid */
 export const storedLedger = ({ list }: Pick<Kind, "list">, properties: Inputs): Ledger =>
   parseLedger(properties, {
     masters: addressesOfInput(properties[list]),
@@ -40,9 +40,9 @@ function worksOn({ name, role, operation }: ListedOperation, isNew: boolean, run
   const { kind, decision, removals, isLast } = run;
   const { state, direction } = operation;
   if (state === "superseded") return false;
-  // A run may be killed after it has recorded the operation as finished, but before Pulumi has stored the report.
+  // Repeat the report if a run was killed after it marked the operation finished, but before Pulumi saved the report.
   if (state === "ended") return isLast && isNew && direction === "out";
-  // A rejoin that was interrupted after its last edit must still be verified and recorded as finished.
+  // A master's etcd rejoin that was interrupted after its last edit must still be verified and recorded as finished.
   const isUnverified = isLast && isNew && role === "etcd" && state === "done" && operation.inherited !== true;
   if (direction === "in") return state === "open" || isUnverified;
   if (role === "node") return decision.presentNodes.includes(name) || (isNew && kind.retiresNodes === "until done");
@@ -54,7 +54,7 @@ function worksOn({ name, role, operation }: ListedOperation, isNew: boolean, run
   return isNew || (state === "open" && (kind.always !== true || references === undefined));
 }
 
-/** Copies Preflight's ledger without identities and declared nodes, and opens this resource's operations. */
+/** Copies Preflight's ledger without identities and declarations. Only this resource's operations are `open`. */
 export function ledgerForResource(run: ResourceRun, olds: Inputs): Ledger {
   const { ledger } = run.decision;
   const newIds = new Set(unprocessedOperations(run.kind, ledger, olds).map(({ operation }) => operation.id));
@@ -67,7 +67,7 @@ export function ledgerForResource(run: ResourceRun, olds: Inputs): Ledger {
   });
 }
 
-/** If a run skips Preflight, only the resource's own list of masters shows which hosts are leaving. */
+/** Builds the ledger if a run skips Preflight. The leaving masters are those deleted from the resource's inputs. */
 export const ledgerWithoutDecision = (kind: Kind, olds: Inputs, news: Inputs): Ledger =>
   withRetirements(
     withField(withoutOpenOperations(storedLedger(kind, olds)), "lines", {}),

@@ -47,7 +47,6 @@ interface ShownPart extends PlannedPart {
 
 export class RunPages {
   readonly log: RunLog;
-  /** True if this run is a preview. */
   previews = false;
   readonly #archive: string;
   readonly #parts: ShownPart[] = [];
@@ -91,7 +90,7 @@ export class RunPages {
     this.#notes.add(text);
   }
 
-  /** @param due whether the steps will run; for a resource that takes backups, `isDue` may change this later */
+  /** Records a resource's plan. @param due whether the steps will run; `isDue` may set this later for backups */
   planned(
     { type, beside, summarize }: Pick<PlannedPart, "type" | "beside" | "summarize">,
     label: string,
@@ -101,7 +100,7 @@ export class RunPages {
     this.#parts.push({ type, beside, label, steps, due, open: [], ...(summarize === undefined ? {} : { summarize }) });
   }
 
-  /** Marks a resource as due because it has pending steps, although its inputs are unchanged. */
+  /** Marks a resource as needing an update because it has pending steps, although its inputs are unchanged. */
   isDue(label: string, open: readonly string[]): void {
     for (const part of this.#parts) {
       if (part.label !== label || part.open.length > 0) continue;
@@ -110,7 +109,7 @@ export class RunPages {
     }
   }
 
-  /** Adds a detail for `--diff`. A preview shows it before the plan, and any other run shows it immediately. */
+  /** Adds text that only `--diff` shows. A preview prints it before the plan, and other runs print it immediately. */
   detail(label: string, text: string): void {
     if (!this.log.hasEngine || (this.log.command.diff && !this.previews)) this.log.now(undefined, label, text);
     else if (this.log.command.diff) this.#details.push({ label, text });
@@ -127,10 +126,7 @@ export class RunPages {
     if (this.log.hasEngine && this.log.command.refreshes) await this.log.page(this.#drift.splice(0).join("\n"));
   }
 
-  /**
-   * Called after the last resource of a preview. Returns a refusal if the plan is not the approved one.
-   * @param labels the labels of all resources, in the chain's order
-   */
+  /** Prints a preview's plan, or returns a refusal if it is not the approved one. `labels` orders the resources. */
   async showPlan(
     world: World,
     change: Change,
@@ -138,7 +134,7 @@ export class RunPages {
     labels: readonly string[],
   ): Promise<Refusal | undefined> {
     if (!this.log.hasEngine) return undefined;
-    // Resources that run in parallel are checked in any order.
+    // Pulumi checks parallel resources in any order, so their output is sorted.
     const inOrder = <T extends { readonly label: string }>(items: readonly T[]): T[] =>
       items.toSorted((a, b) => labels.indexOf(a.label) - labels.indexOf(b.label));
     const parts = inOrder(this.#parts).filter(({ due }) => due);
@@ -173,7 +169,7 @@ export class RunPages {
     this.#running.set(step, Date.now());
   }
 
-  /** After Ctrl-C, reports the running step that must finish first. Of several, it reports the slowest. */
+  /** After Ctrl-C, reports which running step must finish first: the one with the most time remaining. */
   async interrupted(): Promise<void> {
     const running = [...this.#running];
     const secondsOf = await loadStepEstimator(this.#archive);
@@ -199,7 +195,7 @@ export class RunPages {
     if (!this.#findings.has(note)) void this.log.page(`note: ${note}`);
     this.#findings.add(note);
   }
-  /** Records the result of a step of the last resource. */
+  /** Records the result of a report or verification step, for the final summary. */
   reported(step: Step, record: object): void {
     if (step.do === "report") this.#reports.push({ findings: step.findings, record: record as RetirementRecord });
     else if (step.do === "prove-cluster") this.#troubles.push(...(record as ClusterVerification).troubles);

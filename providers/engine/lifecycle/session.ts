@@ -37,7 +37,7 @@ import { Interruption } from "./interruption.ts";
 import type { Clock, Probes } from "./probes.ts";
 import { RunPages } from "./run-pages.ts";
 
-/** An unused connection is closed after this time. */
+/** An SSH connection that is unused for this long is closed. */
 const idleSeconds = 120;
 
 /**
@@ -56,12 +56,12 @@ export interface Driver {
   openRecord(archive: string, run: string, warn: (text: string) => void): AuditRecord;
 }
 
-/** All that the engine knows about the resources. `resources/chain.ts` implements it. */
+/** The interface through which the engine uses all resources. `resources/chain.ts` implements it. */
 export interface Chain extends StackResourceKinds {
   readonly actions: StepActions;
   readonly collectors: FactCollectors;
   basis(settings: Settings): ChangeBasis;
-  /** Cleans up after the last wave of drains, and returns the error message. `blocked` maps nodes to reasons. */
+  /** Cleans up after the last node drains if some failed, and returns the error text. `blocked` has each reason. */
   endBlockedDrains(context: StepContext, steps: readonly Step[], blocked: ReadonlyMap<string, string>): Promise<string>;
 }
 
@@ -74,9 +74,9 @@ export interface StepAction<Name extends keyof Steps> {
   readonly apply: (context: StepContext, step: Step<Name>) => Promise<unknown>;
   /** The cached facts that the step invalidates. The default is all of them. */
   readonly changes?: ChangedFacts | ((step: Step<Name>) => ChangedFacts);
-  /** After a lost response, repeats the checks of `apply` that the plan does not cover. Returns the problem. */
+  /** If a command's response was lost, repeats the checks of `apply` that replanning omits. Returns any problem. */
   readonly whyUnverified?: (step: Step<Name>, world: World, change: Change) => string | undefined;
-  /** After a lost response, how long the effect may take to appear on the step's host. The default is 10. */
+  /** If a command's response was lost, how long to wait for the step's effect on its host. The default is 10. */
   readonly settleSeconds?: number;
 }
 
@@ -99,7 +99,7 @@ export interface StepContext {
 
 export interface SessionOptions {
   readonly pages?: RunPages;
-  /** Set for the audit record if the run is not an `up`. */
+  /** Set if the `backup` command started the run. It is written to the audit record. */
   readonly only?: RunSubject["only"];
 }
 
@@ -122,7 +122,7 @@ export class Session {
   /** The id of this run in file names, locks and messages. */
   readonly run: string;
   readonly date: string;
-  /** The name of this run's set of backups. */
+  /** The name of the backup set that this run creates. */
   readonly set: string;
   readonly #createdAt = currentMoment();
   #shared = noSharedFacts;
@@ -130,7 +130,7 @@ export class Session {
   #lock: Promise<ClusterLock> | undefined;
   readonly #once = new Map<string, Promise<unknown>>();
   readonly #only: RunSubject["only"];
-  /** The SSH settings of hosts whose lines were deleted. */
+  /** The SSH settings of hosts that were deleted from the configuration. */
   readonly #logIns: Record<string, LogInSettings> = {};
   #runningSteps = 0;
   readonly #engineWatch: NodeJS.Timeout;
@@ -185,7 +185,6 @@ export class Session {
     this.#factCache.forget(changes);
   }
 
-  /** Collects the facts for a change: see `FactCache.at`. */
   async collectFacts(
     change: Change,
     begun?: ReadonlySet<string>,
@@ -207,7 +206,7 @@ export class Session {
     return this.once("encryption", async () => (encrypt === undefined ? undefined : readEncryption(encrypt)));
   }
 
-  /** Runs `work` only once per run and name. Failures are not cached. */
+  /** Runs `work` once for each `name`, and caches the result for this run. Failures are not cached. */
   once<T>(name: string, work: () => Promise<T>): Promise<T> {
     const known = this.#once.get(name) as Promise<T> | undefined;
     if (known !== undefined) return known;
@@ -254,7 +253,7 @@ export class Session {
   /** Runs a step and invalidates the facts that it changes. If pulumi is killed, the step still finishes. */
   async step<T>(work: () => Promise<T>, host: string, changes: ChangedFacts = "everything"): Promise<T> {
     this.#runningSteps += 1;
-    // A step that declares what it changes must request fresh facts itself when it needs them.
+    // Only steps that may change everything start with an empty cache. Other steps must request fresh facts.
     if (changes === "everything") this.#factCache.forget(changes, host);
     try {
       return await work();
@@ -264,7 +263,7 @@ export class Session {
     }
   }
 
-  /** If pulumi is killed, the provider would keep running and hold the lock, so it exits between two steps. */
+  /** Exits between two steps if pulumi was killed. Otherwise the provider would keep running and hold the lock. */
   #watchEngine(): NodeJS.Timeout {
     return setInterval(() => {
       this.connections.rest(idleSeconds);

@@ -1,4 +1,4 @@
-/** Probes for `doctor`, which checks each master's retirement. Each query is sent once, and its result is shared. */
+/** Cached probes for `doctor`, which checks the retirement of every master but sends each query only once. */
 import type { MemberSurvey } from "../../cluster/etcd/member-survey.ts";
 import type { SearchedHost } from "../../cluster/leftovers/host-files.ts";
 import { filterKeys } from "../../formats/collections.ts";
@@ -6,7 +6,7 @@ import { isReachable } from "../../formats/facts.ts";
 import { nodeNames } from "../model/identity.ts";
 import type { Probes } from "./probes.ts";
 
-/** If a result is incomplete, another master may return a better one. */
+/** True if a query failed fully or partly, so that another master may return a better result. */
 function isIncomplete(result: object): boolean {
   if ("members" in result) return Object.values((result as MemberSurvey).members).some(({ status }) => !status);
   if ("unknown" in result) return !Array.isArray(result.unknown) || result.unknown.length > 0;
@@ -28,12 +28,12 @@ function createQueryCache() {
   return { once, fromCluster };
 }
 
-/** The cluster query always lists the pods of all `masters`, even if no host is leaving. */
+/** Returns cached probes. The cluster query always lists the pods of all `masters`, even if none is leaving. */
 export function sharedFactProbes(probes: Probes, masters: readonly string[]): Partial<Probes> {
   const { once, fromCluster } = createQueryCache();
   return {
     cluster: async (host, nodes, known) => {
-      // The Node names are in the key, because the query is repeated if other names are discovered.
+      // The Node names are in the cache key, so that the query is repeated if other names are discovered.
       const key = `cluster ${JSON.stringify(nodeNames(masters, known))}`;
       const facts = await fromCluster(key, host.name, () => probes.cluster(host, masters, known));
       return isReachable(facts) ? { ...facts, pods: filterKeys(facts.pods, (name) => nodes.includes(name)) } : facts;
@@ -49,7 +49,7 @@ export function sharedFactProbes(probes: Probes, masters: readonly string[]): Pa
   };
 }
 
-/** Shares the searches for leftovers. @param masters the masters with their search patterns */
+/** Returns cached probes that search once for references to all `masters`, and filter the result for each caller. */
 export function sharedSearchProbes(probes: Probes, masters: readonly SearchedHost[]): Partial<Probes> {
   const { once, fromCluster } = createQueryCache();
   const searched = new Set(masters.map((master) => JSON.stringify(master)));

@@ -12,7 +12,7 @@ import { withDeclaredNames } from "../model/host-names.ts";
 import { nodeNameOf } from "../model/identity.ts";
 import type { StepContext } from "./session.ts";
 
-/** Finds a host of the change, or the inventory's host, by name. */
+/** Returns the connection to the named host, which must be in the change or hold the Ansible inventory. */
 export function remoteHostOf(context: StepContext, name: string): RemoteHost {
   const { inventory } = context.change.settings;
   const address = addressInChange(name, context.change) ?? (inventory.host === name ? inventory.address : undefined);
@@ -51,17 +51,17 @@ export async function pollUntilDone<T>(
   }
 }
 
-/** The seconds between two polls, for a cheap query whose result all later steps wait for. */
+/** The poll interval in seconds for a cheap query that all later steps wait for. */
 export const shortPause = 0.25;
 
-/** The path includes the run's id, so that no run overwrites the copy of another run. */
+/** Where a file is saved before an edit. The run's id keeps one run from overwriting the copy of another. */
 export const keptCopyPath = (context: StepContext, path: string): string => `${path}.before-${context.session.run}`;
 
-/** Lists the cluster's Nodes through `host`. Like the next two functions, it throws if the query fails. */
+/** Lists the cluster's Nodes by running a query on `host`. Throws if the query fails. */
 export const queryNodes = async (context: StepContext, host: string): Promise<ClusterFacts["nodes"]> =>
   (await queryCluster(context, host, nodeListProbe(), "nodes")).nodes;
 
-/** Lists the endpoints of the `kubernetes` Service. */
+/** Lists the endpoints of the `kubernetes` Service. Throws if the query fails. */
 export const queryEndpoints = async (context: StepContext, host: string): Promise<ClusterFacts["endpoints"]> =>
   (await queryCluster(context, host, endpointsProbe(), "endpoints")).endpoints;
 

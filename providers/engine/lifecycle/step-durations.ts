@@ -1,10 +1,10 @@
-/** Estimates the duration of a step from earlier runs on this cluster, or else from measurements on the lab. */
+/** Estimates the duration of a step from earlier runs on this cluster, or else from measurements on a lab cluster. */
 import { median } from "../../formats/collections.ts";
 import type { RecordEntry } from "../../remote/record/entries.ts";
 import type { Step } from "../model/step.ts";
 import { readTranscriptTail } from "./transcript-end.ts";
 
-/** Unlisted steps take one second. `leases` is the time from stopping the controllers until others lead. */
+/** Typical durations; other steps take 1 s. `leases` is how long the controllers take to fail over once stopped. */
 const measuredSeconds: Partial<Record<Step["do"] | "leases", number>> = {
   backup: 4,
   snapshot: 6,

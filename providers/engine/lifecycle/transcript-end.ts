@@ -1,15 +1,15 @@
-/** Reads the end of the local transcript, which is in the `archive` folder. */
+/** Reads the end of the transcript, the log of earlier runs in the local backup folder. */
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { runOrigin } from "../../remote/record/origin.ts";
 import { type RecordedRun, parseRecord } from "../../remote/record/read.ts";
 
-/** The last resource in all releases that had no ledger. */
+/** The resource that ran last in the releases from before the ledger existed. */
 const lastResource = "RetirementReport";
 
 const maxTranscriptBytes = 2 ** 21;
 
-/** Backups, `restore` and other stacks use the same transcript. A run that started no step changed nothing. */
+/** True for an `up` of this stack that started work. Backups, `restore` and other stacks share the transcript. */
 function isUpOfThisStack({ begin, steps, resources }: RecordedRun): boolean {
   if (begin === undefined || begin.only !== undefined) return false;
   const { stack } = runOrigin();
@@ -18,7 +18,7 @@ function isUpOfThisStack({ begin, steps, resources }: RecordedRun): boolean {
   return types.some((type) => type !== "restore");
 }
 
-/** Returns false unless the transcript shows an interruption. */
+/** Returns true only if the transcript shows that the last `up` did not finish. */
 export async function wasLastRunInterrupted(archive: string): Promise<boolean> {
   const { runs } = parseRecord((await readTranscriptTail(archive)).split("\n"));
   const last = runs.findLast(isUpOfThisStack);
@@ -27,7 +27,6 @@ export async function wasLastRunInterrupted(archive: string): Promise<boolean> {
   return !last.resources.some(({ resource, result }) => resource === lastResource && result === "done");
 }
 
-/** Returns an empty string if there is no transcript. */
 export async function readTranscriptTail(archive: string): Promise<string> {
   const file = await open(join(archive, "transcript.jsonl")).catch(() => undefined);
   if (file === undefined) return "";

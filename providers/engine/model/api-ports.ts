@@ -9,8 +9,8 @@ import { type KnownHosts, allWithRole, returningMasters, stayingMasters } from "
 import { identityAtBalancer } from "./pools.ts";
 
 /**
- * Tries the configured or default port, then the `bind` addresses for the masters, then their SNI names. A response
- * from this haproxy is preferred to one from its failover partner. If none responds, a bound address's facts are used.
+ * Probes the API through a haproxy: at the configured or default port, then its `bind` addresses, then its SNI names. A
+ * response from this haproxy is preferred to one from its failover partner, and a bound address to an unbound one.
  * @param query receives `host:port`, or undefined for the first try
  */
 export async function probeBalancerApi<T extends BalancerFacts | Unreachable>(
@@ -51,7 +51,7 @@ const isApiReady = ({ listening, through }: BalancerFacts): boolean => listening
 /** Returns the first few `host:port` endpoints at which haproxy accepts requests for the masters. */
 function boundEndpoints(binds: readonly Bind[], sniNames: readonly string[], ownAddress: string): string[] {
   const endpoints = binds.flatMap((bind) => {
-    // An address that contains an environment variable cannot be used as written.
+    // If the bind address contains an environment variable, the load balancer's own address is used instead.
     const isSpecific = !bindsEveryAddress(bind) && /^[\w.:-]+$/.test(bind.address);
     return bind.port === undefined ? [] : `${bracketIpv6(isSpecific ? bind.address : ownAddress)}:${bind.port}`;
   });

@@ -1,4 +1,4 @@
-/** Functions that copy a change and replace one field in all its hosts. A host that is not passed loses the field. */
+/** Functions that copy a Change and replace one field in all its hosts. Hosts without a new value lose the field. */
 import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
 import { type ClusterHosts, type Role, withoutEtcdRole } from "../../formats/roles.ts";
 import {
@@ -43,7 +43,7 @@ const editOperation = <K extends keyof HostOperations>(kind: K): Edit<HostOperat
 const editLost = <K extends keyof LostRoles>(role: K): Edit<LostRoles[K]> =>
   edit<LostRoles[K]>((host, value) => withValue(host, "lost", withValue(host?.lost, role, value)));
 
-/** Adapts an edit so that it sets the same value for a list of host names. */
+/** Wraps one of these edit functions so that it takes a list of host names, and sets the same value for each. */
 const byNames =
   <V>(withValues: Edit<V>, value: NonNullable<V>) =>
   <T extends KnownHosts>(change: T, names: readonly string[]): T =>
@@ -75,7 +75,7 @@ export const withRejoining = <T extends KnownHosts>(change: T, names: readonly s
 export const withMembersMarkedDown = <T extends KnownHosts>(change: T, names: readonly string[]): T =>
   byNames(editField("isMemberDown"), true)(withoutMembers(change, names), names);
 
-/** Keeps only the removals of hosts that give up this role. */
+/** Returns a copy of the change in which only the hosts that give up this role are leaving. */
 export const onlyLeavingAs = <T extends KnownHosts>(change: T, role: Role): T =>
   withLeaving(
     change,

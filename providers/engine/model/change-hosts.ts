@@ -1,4 +1,4 @@
-/** The per-host records of a change, and the selectors with which planners read them. */
+/** What a Change records about each host, and the functions that planners use to read it. */
 import type { HostEgress } from "../../cluster/api/egress.ts";
 import type { NodeMarks } from "../../cluster/api/node-labels.ts";
 import { mapValues, ownValue } from "../../formats/collections.ts";
@@ -8,12 +8,12 @@ import type { LogInSettings } from "../../formats/settings.ts";
 import type { NodeBinding } from "../ledger/ledger.ts";
 
 export interface KnownHosts {
-  /** Keyed by declared name. The staying hosts come first, in the order in which they are queried. */
+  /** The hosts by declared name. The staying hosts come first, in the order in which they are queried. */
   readonly hosts: Readonly<Record<string, ChangeHost>>;
 }
 
 export interface ChangeHost {
-  /** The roles that the host keeps. Undefined if it is not declared, or is a returning master. */
+  /** The host's address and remaining roles. Undefined if the host is not declared, or is a returning master. */
   readonly keeps?: ClusterHost;
   readonly operations?: HostOperations;
   /** The roles that the host has lost, in this change or earlier. This field causes no action on the host. */
@@ -22,7 +22,7 @@ export interface ChangeHost {
   readonly sharedBalancer?: "declared" | "deleted";
   /** Descriptions of what depends on a host that is being retired, as recorded by Preflight. */
   readonly dependents?: readonly string[];
-  /** Set with `etcHosts: clean` if the host is retired (now or earlier) and may still be in /etc/hosts. */
+  /** Set if `etcHosts` is `clean`, and the host is retired (now or earlier) but may still be listed in /etc/hosts. */
   readonly uncleaned?: UncleanedHost;
   /** Set if the host's etcd member is acknowledged as down. The host then lacks the role `etcd`. */
   readonly isMemberDown?: true;
@@ -34,14 +34,14 @@ export interface ChangeHost {
 }
 
 export interface HostOperations {
-  /** The roles that the host gives up. If there are none, it has left already and is only removed from files. */
+  /** The roles that the host gives up. If there are none, the host has left already and is only removed from files. */
   readonly removal?: ClusterHost;
   /** Set if the host was deleted from `nodes`. Only resources that retire nodes treat this as a removal. */
   readonly nodeRemoval?: ClusterHost;
   readonly return?: ReturningMaster;
   /** Set if the host's member rejoins etcd. Until then, the host lacks the role `etcd`. */
   readonly rejoin?: true;
-  /** Set for a working master that a scale-up or an interrupted return has left out of pools or lists. */
+  /** Set for a running master that is missing from pools or config files after a scale-up or an interrupted return. */
   readonly adoption?: { readonly after: "scale-up" | "return" };
 }
 
@@ -60,7 +60,6 @@ export interface UncleanedHost {
   readonly logIn?: LogInSettings;
 }
 
-/** The other names of a declared host. */
 export interface HostNames {
   /** The name of the host's Node, if it differs from the declared name. */
   readonly node?: string | undefined;
@@ -77,12 +76,12 @@ export interface ReturningMaster extends ClusterHost {
   readonly machine: string;
   readonly marks?: NodeMarks | undefined;
   readonly egress?: HostEgress | undefined;
-  /** Set if the machine was empty, so the master's files are restored from an archive. */
+  /** Set if the machine is freshly installed, so the master's files are restored from a backup. */
   readonly anew?: true | undefined;
   readonly lostMember?: string | undefined;
 }
 
-/** Builds a function that maps host names to one field. Results are cached, as planners call it for every node. */
+/** Builds a function that returns one field of every host. Results are cached, as planners call it for every node. */
 function selector<T>(select: (host: ChangeHost) => T | undefined): (change: KnownHosts) => Readonly<Record<string, T>> {
   const cache = new WeakMap<KnownHosts["hosts"], Record<string, T>>();
   return ({ hosts }) => {
@@ -124,7 +123,7 @@ export function hasOperation({ hosts }: KnownHosts, ...kinds: readonly (keyof Ho
   return kinds.some((kind) => present.has(kind));
 }
 
-/** If a leaving host's name has been reused by another host, this returns the leaving host's address. */
+/** Returns a host's address. If a new host has reused a leaving host's name, the leaving host's address wins. */
 export function addressInChange(name: string, { hosts }: KnownHosts): string | undefined {
   const { keeps, operations = {} } = ownValue(hosts, name) ?? {};
   return (operations.removal ?? keeps ?? operations.return ?? operations.nodeRemoval)?.address;
@@ -152,7 +151,7 @@ export const leavingHostNames = (change: KnownHosts): string[] => Object.keys(le
 
 export const isLeaving = (name: string, change: KnownHosts): boolean => Object.hasOwn(leavingHosts(change), name);
 
-/** The names are in the declared order. */
+/** Returns the names of the remaining masters, in the declared order. */
 export const stayingMasters = (change: KnownHosts): string[] => Object.keys(stayingAs(change, "master"));
 
 export const leavingMasters = (change: KnownHosts): string[] => Object.keys(leavingAs(change, "master"));
@@ -163,7 +162,7 @@ export const returningMasters = (change: KnownHosts): HostAddresses => addresses
 export const leavingMembers = (change: KnownHosts): string[] =>
   Object.keys(leavingAs(change, "etcd")).filter((name) => !leavesAs(name, change, "master"));
 
-/** Returns the masters and etcd hosts whose lines were deleted from the configuration. */
+/** Returns the masters and etcd hosts that were deleted from the configuration. */
 export const retiringHosts = (change: KnownHosts): string[] =>
   Object.keys(leavingAs(change, "master", "etcd")).filter(
     (name) => leavesAs(name, change, "master") || !staysAs(name, change, "master"),

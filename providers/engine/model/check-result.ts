@@ -14,7 +14,7 @@ export interface PreflightResult {
   readonly left?: readonly string[];
   /** Describes the capacity that the evicted pods request, and which of them would stay Pending. */
   readonly room?: readonly string[];
-  /** One sentence for each dependent of the retiring hosts, and for each check that could not be made. */
+  /** One sentence for each thing that depends on the retiring hosts, and for each check that could not be made. */
   readonly dependents?: readonly string[];
   readonly degraded?: readonly MasterFault[];
 }
@@ -55,7 +55,7 @@ export type HealthPart = (typeof healthParts)[number];
 export interface MasterFault {
   readonly master: string;
   readonly part: HealthPart;
-  /** A sentence that includes the master's name. */
+  /** A sentence that describes the fault and includes the master's name. */
   readonly problem: string;
   readonly fix: string;
 }

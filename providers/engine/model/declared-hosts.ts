@@ -1,4 +1,4 @@
-/** Protects declared hosts: their names and addresses are never removed on behalf of a leaving host. */
+/** Protects declared hosts: retiring another host never removes a name or address that a declared host uses. */
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { withRole } from "../../formats/roles.ts";
@@ -20,7 +20,7 @@ export interface Successor {
   readonly name: string;
   /** The configuration key that declares the host, such as `masters` or `nodes`. */
   readonly role: string;
-  /** Describes the name or address that both hosts have. */
+  /** The name or address that both hosts have, as text such as `the address 10.0.0.1`. */
   readonly by: string;
 }
 
@@ -67,7 +67,7 @@ function onlyLeavesEtcd(name: string, declared: string | undefined, change: Chan
   return isSameAddress && !(name in hostsOfStayingMembers(change));
 }
 
-/** Omits the leaving hosts that have a successor, because no plan may be made for them. */
+/** Omits leaving hosts whose name or address a declared host now uses, because their steps would affect that host. */
 function withoutReplacedHosts(change: Change): Change {
   const leaves = filterKeys(leavingHosts(change), (name) => successorOf(name, change) === undefined);
   return Object.keys(leaves).length === leavingHostNames(change).length ? change : withLeaving(change, leaves);
@@ -79,7 +79,7 @@ export function changeToPlan({ retiresNodes }: { readonly retiresNodes?: string 
   return retiresNodes === undefined ? hosts : withLeavingNodes(hosts);
 }
 
-/** Returns a sentence to append to advice to shut a host down. Empty unless a declared haproxy runs on it. */
+/** Returns a warning to append when advising to shut a host down. Empty unless a declared haproxy runs on it. */
 export const balancerWarning = (name: string, { settings }: Pick<Change, "settings">): string =>
   settings.loadBalancers[name]?.kind === "haproxy"
     ? `. ${name} also runs a declared load balancer: move its clients to another one first`

@@ -1,10 +1,10 @@
-/** Something that depends on a host, and what retiring that host means for it. */
+/** Describes things that depend on a host, such as volumes, and what happens to them if the host is retired. */
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 
 export interface Dependent {
   /** A sentence about the host without its subject, such as `serves the NFS volume pv-1 (demo/data)`. */
   readonly relation: string;
-  /** Set if the host has the only copy, or is the last provider. */
+  /** Set if retiring the host loses something, because no other host has the data or provides the service. */
   readonly loss?: Loss;
   /** The manual step that remains if the host is retired anyway. */
   readonly followUp?: string;
@@ -18,10 +18,9 @@ export interface Loss {
   readonly remedy: string;
 }
 
-/** A check that could not be made. */
 export interface Unchecked {
   readonly text: string;
-  /** Set if the change must not start without this check. */
+  /** Set if the change must not start until this check succeeds or the risk is acknowledged. */
   readonly loss?: Loss;
 }
 

@@ -40,12 +40,12 @@ function foreignReason(
   const other = describeMachineChange(facts.identity.machineId, known[name]?.machine);
   if (other !== undefined) return `at ${address} answers another machine: ${other}`;
   if (!leavesAs(name, change, "master")) {
-    // A removed member is never healthy, so a healthy one may belong to another cluster.
+    // A removed etcd member is never healthy, so a healthy etcd on this host may belong to another cluster.
     const isOtherCluster =
       facts.etcd?.healthy === true && hasMember(name, world, change) === false && !isOurEtcd(facts, world, change);
     return isOtherCluster ? `the machine at ${address} runs the etcd of another cluster` : undefined;
   }
-  // Clones of one image share their machine id, so an equal id is not enough.
+  // Clones of one image share their machine id, so an equal id does not prove that this is the same machine.
   if (isEmptyMachine(facts) && facts.listeners.length > 0)
     return `the machine at ${address} has no master's files, and runs other services on a master's ports`;
   return areServicesStopped(facts) || isKnownToCluster(name, world, change)
@@ -60,7 +60,7 @@ const isOurEtcd = ({ etcd }: MasterFacts, world: World, change: Change): boolean
 const areServicesStopped = ({ pods, listeners, nodeService }: MasterFacts): boolean =>
   !pods.includes(apiPod.manifest) && listeners.length === 0 && nodeService?.active !== true;
 
-/** Returns true if the cluster could not be queried, because nothing is done in that case anyway. */
+/** True if the host has an etcd member, a Node or an endpoint. Also true if unknown, as no step runs in that case. */
 function isKnownToCluster(name: string, world: World, change: Change): boolean {
   if (isTraceUnknown(world, change)) return true;
   const { members, node, serves } = clusterTraceOf(name, world, change);
@@ -80,7 +80,7 @@ function foreignNodeReason(name: string, { identity }: MasterFacts, world: World
     : undefined;
 }
 
-/** What the cluster still contains of a host that may be retired. */
+/** The etcd members, Node and API endpoint that the cluster still has for a host that may be retired. */
 export interface ClusterTrace {
   /** The ids of the etcd members that match the host. */
   readonly members: readonly string[];

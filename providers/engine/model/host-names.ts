@@ -29,8 +29,8 @@ import { type Change, type World, memberDownRisk } from "./world.ts";
 type HostsAndCluster = Pick<World, "hosts" | "cluster">;
 
 /**
- * Adds the other names and addresses of the change's hosts, except those that two hosts share. The Nodes in `world` may
- * have either the cluster's names or the declared names.
+ * Adds the aliases and addresses of the change's hosts, except those that two hosts share. The Nodes in `world` may
+ * have their real names, or may already be renamed by `withDeclaredNames`.
  */
 export function withObservedNames(world: HostsAndCluster, change: Change): Change {
   const { nodes, loadBalancers } = change.settings;
@@ -71,7 +71,7 @@ function withMembersDown({ hosts }: HostsAndCluster, change: Change): Change {
   return found.length === 0 ? change : withMembersMarkedDown(change, [...membersDown(change), ...found]);
 }
 
-/** Removes the role `etcd` from masters that run no etcd while other hosts do, or whose member is out or down. */
+/** Removes the role `etcd` from masters that run no etcd while others do, or whose member is removed or down. */
 function withEtcdRoles(world: HostsAndCluster, change: Change): ClusterHosts {
   const masters = stayingAs(change, "master");
   const without = Object.keys(masters).filter((name) => !canHaveEtcd(world.hosts[name]));
@@ -106,7 +106,7 @@ interface ObservedNames {
   readonly apiPort: number;
 }
 
-/** Undefined if a retiring host's address belongs to another machine, or a master's address to an empty machine. */
+/** Returns a host's facts, unless its address now belongs to another machine or to a freshly installed master. */
 function ownFacts({ hosts }: HostsAndCluster, change: Change, name: string): MasterFacts | undefined {
   const facts = ifReachable(hosts[name]);
   if (facts === undefined) return undefined;
@@ -157,7 +157,7 @@ export function possibleNodes(world: HostsAndCluster, change: Change, name: stri
   return unclaimed.filter((node) => [node.address ?? "", ...(node.addresses ?? [])].some(isHost));
 }
 
-/** Renames the Nodes and lease holders in the cluster's facts to their declared names. */
+/** Replaces the names of Nodes and controller lease holders with the host names in the configuration. */
 export function withDeclaredNames<T extends ClusterFacts | Unreachable>(cluster: T, change: KnownHosts): T {
   if (!isReachable<ClusterFacts>(cluster) || Object.keys(hostNamesOf(change)).length === 0) return cluster;
   const nodes = new Map<string, string>();

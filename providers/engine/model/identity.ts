@@ -20,7 +20,6 @@ const otherHostsOfMembers = (change: KnownHosts): HostAddresses => ({
   ...withRole(returningHosts(change), "etcd"),
 });
 
-/** All hosts that have, or may have, an etcd member. */
 export const hostsOfMembers = (change: KnownHosts): HostAddresses => ({
   ...allWithRole(change, "etcd"),
   ...otherHostsOfMembers(change),
@@ -36,11 +35,10 @@ export const nodeNameOf = (name: string, { hosts }: KnownHosts): string => ownVa
 export const nodesBeingRemoved = (change: KnownHosts): ReadonlySet<string> =>
   new Set(Object.keys(leavingAs(change, "node")).map((name) => nodeNameOf(name, change)));
 
-/** Maps declared host names to the names of their Nodes. */
 export const nodeNames = (names: readonly string[], change: KnownHosts): Record<string, string> =>
   Object.fromEntries(names.map((name) => [name, nodeNameOf(name, change)]));
 
-/** Returns undefined unless both machine ids are known and differ. */
+/** Describes a changed machine id. Returns undefined unless both ids are known and differ. */
 export const describeMachineChange = (id: string, known: string | undefined): string | undefined =>
   known !== undefined && /^[0-9a-f]+$/.test(id) && id !== known
     ? `its machine id is ${id}, and was ${known}`

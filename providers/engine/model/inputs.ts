@@ -21,16 +21,16 @@ export const resourceLabel = (
 export type Inputs = Record<string, unknown>;
 export type Outputs = Record<string, unknown>;
 
-/** Backend → server → `address:port`. */
+/** The `address:port` of each haproxy server, keyed by backend and then by server name. */
 export type PoolsOutput = Record<string, Record<string, string>>;
 
-/** The stack's outputs that a return changes. */
+/** The stack outputs that change when a master returns. */
 export interface OutputsAfterReturn {
   /** The host that holds each CA. */
   certificateAuthorities: { openshift: string; etcd: string };
   etcd: { members: Record<string, { id: string; peerURL: string }>; leader: string; faultTolerance: number };
-  /** `address:port` of the `kubernetes` Service's endpoints. */
+  /** The `address:port` of each endpoint of the `kubernetes` Service. */
   endpoints: { https: string[]; dns: string[] };
-  /** Keyed by load balancer. */
+  /** The haproxy pools, keyed by load balancer. */
   pools: Record<string, PoolsOutput>;
 }

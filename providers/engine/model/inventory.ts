@@ -28,12 +28,12 @@ export const namesOfEntries = (entries: readonly MissingEntry[]): string[] => [
   ...new Set(entries.map(({ name }) => name)),
 ];
 
-/** A master whose member is down also lacks the role `etcd`, so this has to check the configuration instead. */
+/** True if the master is meant to have no etcd member. Its roles cannot show this: a down member lacks `etcd` too. */
 export const isWithoutMember = (name: string, change: DeclaredHosts): boolean =>
   (change.settings !== undefined && mastersWithoutEtcd(change.settings).includes(name)) ||
   (Object.hasOwn(returningHosts(change), name) && !hasRole(returningHosts(change), name, "etcd"));
 
-/** `[masters]` must list every master, and `[etcd]` every master whose member rejoins or returns. @throws Refusal */
+/** Finds masters missing from `[masters]`, and rejoining or returning ones missing from `[etcd]`. @throws Refusal */
 export function missingEntries(texts: InventoryTexts, change: DeclaredHosts): MissingEntry[] {
   const missingFrom = (group: MissingEntry["group"], names: readonly string[]): MissingEntry[] => {
     const listed = hostsInGroupOrder(

@@ -1,4 +1,4 @@
-/** Adds a rejoining, returning or adopted master to the lists of etcd members and masters. */
+/** Adds a rejoining, returning or adopted master to config files that list the etcd members or the masters. */
 import { applyPatch, structuredPatch } from "diff";
 import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { type HostIdentity, bracketIpv6, canonicalAddress, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
@@ -26,7 +26,7 @@ import { type ListEditor, editOfHostFile, fileEditStep, requireMasterFacts } fro
 import type { Step } from "./step.ts";
 import type { Change, World } from "./world.ts";
 
-/** Reads the member from the host's own etcd.conf. @throws Refusal if the file is missing or is another host's */
+/** Reads a host's etcd member from its etcd.conf. @throws Refusal if the file is missing or is for another host */
 export function joiningMember(name: string, world: World, change: Change): NamedMember {
   const conf = requireMasterFacts(world, name).files.etcdConf;
   return withRefusalContext(`${name}: ${masterPaths.etcdConf}`, () => {
@@ -40,8 +40,8 @@ export function joiningMember(name: string, world: World, change: Change): Named
 }
 
 /**
- * Returns the client URL to add for a member, by name or by address like the others in the list. Undefined if the list
- * already has it, or has no member at all and so reaches etcd in another way.
+ * Returns the etcd client URL to add to `urls` for a host, with a name or an address like the existing URLs. Undefined
+ * if the host is already listed, or if no member is listed, which means that etcd is reached in another way.
  */
 export function clientUrlToAdd(
   urls: readonly string[],
@@ -53,28 +53,28 @@ export function clientUrlToAdd(
   const entryOf = (member: string) => listed.find(({ host }) => isAddressOf(identityOf(member, change), host));
   const [example] = Object.keys(allWithRole(change, "etcd")).flatMap((member) => entryOf(member) ?? []);
   if (example === undefined || entryOf(name) !== undefined) return undefined;
-  // The member's certificate is valid for both its name and its address.
+  // The URL may use the member's name or its address, because the member's certificate is valid for both.
   const memberName = joiningMember(name, world, change).name;
   const isByName =
     !isIpLiteral(example.host) && isAddressOf(identityOf(name, change), memberName) && isHostName(memberName);
   return `https://${isByName ? memberName : bracketIpv6(stayingHosts(change)[name]?.address ?? name)}:${example.port || etcdPod.port}`;
 }
 
-/** Returns the masters whose etcd members must be added to the lists. */
+/** Returns the masters whose etcd members must be added to other hosts' lists of etcd members. */
 export const incomingMembers = (change: Change): string[] => [
   ...rejoiningMasters(change),
   ...adoptedMasters(change).filter((name) => staysAs(name, change, "etcd")),
 ];
 
-/** Returns the remaining masters that were already in pools and lists before this change. */
+/** Returns the remaining masters, without those that this change adopts. */
 export const establishedMasters = (change: Change): HostAddresses =>
   filterKeys(stayingAs(change, "master"), (name) => !adoptedMasters(change).includes(name));
 
-/** Groups a host's names by kind. One name can be of several kinds, and a kind can be empty. */
+/** Groups a host's names by kind, such as FQDN or address. Kinds may overlap or be empty. */
 function namesByKind(name: string, change: Change) {
   const [address = name] = identityOf(name, change).addresses;
   const node = nodeNameOf(name, change);
-  // `others` omits a name that equals the Node's name, the declared name or the declared address.
+  // A reported name is not stored in `others` if it equals the Node's name, declared name or address, so try those.
   const reported = (isOfKind: (value: string) => boolean): string[] => {
     const others = (hostNamesOf(change)[name]?.others ?? []).filter(isOfKind);
     return others.length > 0 ? others : [node, name, address].filter(isOfKind).slice(0, 1);
@@ -89,7 +89,7 @@ function namesByKind(name: string, change: Change) {
   };
 }
 
-/** Returns the entries to add to NO_PROXY: one for each kind of name under which it lists all other masters. */
+/** Returns a master's entries to add to NO_PROXY, in each form (FQDN, address, …) in which all others are listed. */
 export function noProxyItems(items: readonly string[], name: string, change: Change): string[] {
   const staying = establishedMasters(change);
   const masters = Object.keys(Object.keys(staying).length > 0 ? staying : leavingAs(change, "master"));
@@ -103,16 +103,16 @@ export function noProxyItems(items: readonly string[], name: string, change: Cha
   return [...new Set(lacking)];
 }
 
-/** True once the last step of the return is done. Later changes to the host or Node are the administrator's. */
+/** True once a returning master's Node is restored. Later differences are treated as the administrator's changes. */
 export const isNodeRestored = (name: string, { cluster }: World, change: Change): boolean =>
   ifReachable(cluster)?.nodes.some(
     (node) => node.name === name && node.returned === (returningHosts(change)[name]?.left ?? ""),
   ) === true;
 
 /**
- * Undoes a retirement's edit with the newest copy that lists the hosts. Returns that copy if nothing else has changed
- * since. Otherwise it patches the lines into the current text, or returns that text if the patch fails.
- * @param copies the newest first
+ * Undoes a retirement's edit of a file, using the newest saved copy that lists the hosts. Returns that copy if nothing
+ * else has changed. Otherwise patches the deleted lines into `current`, or returns `current` if the patch fails.
+ * @param copies the saved copies, newest first
  * @param without applies the retirement's edit
  */
 export function restoreFromKeptCopy(
@@ -132,19 +132,19 @@ export function restoreFromKeptCopy(
   return current;
 }
 
-/** Returns the copies of a file that earlier runs kept, newest first. @throws FactsUnavailable if unreadable */
+/** Returns the copies of a file that earlier runs saved, newest first. @throws FactsUnavailable if unreadable */
 export function keptTextsOf(host: string, path: string, { returnFacts }: World): readonly string[] {
   const kept = returnFacts?.kept[host];
   if (kept === undefined || "texts" in kept) return kept?.texts[path] ?? [];
   throw new FactsUnavailable(`${host}: the copies kept of ${path} could not be read: ${kept.unknown}`, { about: host });
 }
 
-/** Edits one kind of list for returning masters. `add` is used if no kept copy restores the entry. */
+/** Adds returning masters to a list in a config file. `add` is used if no saved copy of the file has the entry. */
 export interface ListReturn extends ListEditor {
   /** The name of the list, for the step's title. */
   readonly where: string;
   readonly role: "master" | "etcd";
-  /** An edit that is first applied to the file and to its copies. */
+  /** An edit that is applied to the file and to its saved copies before the masters are added. */
   readonly prepare?: (text: string) => string;
 }
 
@@ -167,10 +167,10 @@ export function listReturnStep(
   return edit && fileEditStep(host, edit, title, []);
 }
 
-/** The input for updating a returning master's own lists, which have missed every change since it left. */
+/** The input for updating the host lists in a returning master's own config files, which are outdated by now. */
 export interface OwnLists {
   readonly name: string;
-  /** A remaining master whose lists are up to date. */
+  /** A remaining master whose config files are up to date. */
   readonly peer: string;
   readonly world: World;
   /** The change in which the returning masters count as staying hosts. */
@@ -179,11 +179,11 @@ export interface OwnLists {
 
 const hostOfUrl = (url: string): string => hostAndPort(url)?.host ?? "";
 
-/** Compares etcd URLs with the peer's. `lacking` has the missing members, and `stale` the non-members to remove. */
+/** Compares a master's etcd URLs with a peer's. `lacking` has the URLs to add, and `stale` the hosts to remove. */
 export function urlDifferences(own: readonly string[], peerValues: readonly string[], { name, change }: OwnLists) {
   const members = Object.keys(hostsOfStayingMembers(change)).map((member) => identityOf(member, change));
   const memberAt = (url: string) => members.find((member) => isAddressOf(member, hostOfUrl(url)))?.name;
-  // A list without any member reaches etcd in another way, so it is not compared.
+  // If a list of URLs has no etcd member, etcd is reached in another way, so the lists are not compared.
   if (![own, peerValues].every((urls) => urls.some((url) => memberAt(url) !== undefined)))
     return { lacking: [], stale: [] };
   const isListed = (url: string): boolean => own.some((other) => memberAt(other) === memberAt(url));

@@ -14,7 +14,7 @@ import { type KnownHosts, leavingAs, leavingMembers, membersDown, stayingAs } fr
 import { hostsOfMembers, hostsOfStayingMembers, identityOf } from "./identity.ts";
 import type { Change, World } from "./world.ts";
 
-/** Returns the members whose status is queried: those of declared hosts that are listed and have started. */
+/** Returns the etcd members whose status is to be queried: the started members of staying and leaving hosts. */
 export function membersToSurvey(world: World, change: Change): Record<string, MemberAddress> {
   const listed = stayingEtcd(world, change)?.etcd.members ?? [];
   const hosts = { ...leavingAs(change, "etcd"), ...stayingAs(change, "etcd") };
@@ -42,7 +42,7 @@ export function matchingMembers(name: string, change: KnownHosts, members: reado
   return byUrl.length > 0 ? byUrl : members.filter((member) => [name, ...identity.addresses].includes(member.name));
 }
 
-/** @throws Refusal if several members match the host */
+/** Finds a host's etcd member. @throws Refusal if several members match the host */
 export function memberOfHost(
   name: string,
   change: KnownHosts,
@@ -96,13 +96,12 @@ export function observedMembers(world: World, change: Change, etcd: EtcdFacts): 
       learner: member.learner,
       alarms: etcd.alarms.filter((alarm) => alarm.memberId === member.id).map((alarm) => alarm.alarm),
       version: versionOf(status ?? (isReachable(facts) ? facts.etcd?.status : undefined)),
-      // Only the survey queries all members at once. On a busy cluster, other revisions are not comparable.
+      // Use only revisions that were queried at the same moment. On a busy cluster, others are not comparable.
       revision: revisionOf(status),
     };
   });
 }
 
-/** Builds the input for the check of whether the leaving members may be removed. */
 export const memberRemovalInput = (members: readonly ObservedMember[], change: Change): MemberRemovalRequest => ({
   members,
   leaving: Object.keys(leavingAs(change, "etcd")),
@@ -112,6 +111,6 @@ export const memberRemovalInput = (members: readonly ObservedMember[], change: C
 
 const hasMasterWithoutEtcd = ({ settings }: Change): boolean => mastersWithoutEtcd(settings).length > 0;
 
-/** Returns an empty string if the value does not look like a version. */
+/** Returns the member's etcd version, or an empty string if the reported value does not look like a version. */
 const versionOf = (status: EndpointStatus | undefined): string =>
   /^\d+\.\d+[\w.+-]{0,40}$/.test(status?.version ?? "") ? (status?.version ?? "") : "";

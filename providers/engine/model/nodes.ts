@@ -31,7 +31,7 @@ export const withoutLeavingNodes = <T extends KnownHosts>(change: T): T =>
       )
     : change;
 
-/** Sets the hosts' other names, and adds the recorded names of the leaving nodes. */
+/** Sets the aliases of the change's hosts to `names`, plus the recorded aliases of the leaving nodes. */
 export const withNamesOfNodes = <T extends KnownHosts>(change: T, names: Readonly<Record<string, HostNames>>): T =>
   withHostNames(change, {
     ...names,

@@ -8,7 +8,7 @@ import type { Change, World } from "./world.ts";
 
 export type RemovalSteps = readonly { type: string; steps: readonly Step[] }[];
 
-/** A refused plan counts as having no steps. */
+/** Returns the steps with which each resource removes the leaving hosts. A refused plan counts as having no steps. */
 export const planRemovals = (world: World, change: Change): RemovalSteps =>
   change.removals.map(({ type, plan }) => ({ type, steps: undefinedIfRefused(() => plan(world, change)) ?? [] }));
 

@@ -19,7 +19,7 @@ import { hasMember } from "./members.ts";
 import type { Step } from "./step.ts";
 import { type Change, type Planner, type World, isAcknowledgedGone } from "./world.ts";
 
-/** Applies a pure editor to a host's file. If the editor refuses, the host and path are added to the message. */
+/** Computes the edit of a host's file, without writing it. If `edit` refuses, the message gets the host and path. */
 export function editOfHostFile(
   host: string,
   file: FileFacts,
@@ -42,7 +42,7 @@ export const fileEditStep = (
   takesOut,
 });
 
-/** Edits one kind of list in a file, for retirements, adoptions and returns. */
+/** Edits a list of hosts in a config file, such as the etcd client URLs or NO_PROXY. */
 export interface ListEditor {
   /** Adds a host unless it is already listed. */
   readonly add: (text: string, name: string) => string;
@@ -50,14 +50,13 @@ export interface ListEditor {
 }
 
 export interface ListEdit extends ListEditor {
-  /** The hosts to add to the list. */
   readonly coming: readonly string[];
 }
 
 export interface EditedList {
   readonly edit: FileReplacement;
   readonly added: readonly string[];
-  /** May be empty, because a file can change without listing any leaving host. */
+  /** The hosts that were removed. It may be empty, because a file can change without listing any leaving host. */
   readonly dropped: readonly string[];
 }
 
@@ -86,7 +85,7 @@ export function editedList(
   return edit && { edit, added, dropped };
 }
 
-/** Example: `put master-4 into NO_PROXY, take master-1 out`. */
+/** Describes the edit for a step's title, e.g. `put master-4 into NO_PROXY, take master-1 out`. */
 export const describeListEdit = ({ added, dropped }: Omit<EditedList, "edit">, list: string): string =>
   [
     ...(added.length === 0 ? [] : [`put ${added.join(", ")} into ${list}`]),
@@ -103,7 +102,7 @@ function requireFacts<T extends object>(name: string, facts: T | Unreachable | u
 
 export const requireMasterFacts = (world: World, name: string): MasterFacts => requireFacts(name, world.hosts[name]);
 
-/** Undefined for an unreachable host that is acknowledged as gone, or whose Node (or else member) is removed. */
+/** Returns a leaving host's facts. Undefined if it is unreachable, and acknowledged as gone or out of the cluster. */
 export function leavingMasterFacts(world: World, change: Change, name: string): MasterFacts | undefined {
   const facts = world.hosts[name];
   if (isReachable(facts)) return facts;
@@ -151,13 +150,13 @@ export const clusterPlans = (change: Change): Planner[] =>
 /** True for an edit that removes no leaving host, such as one that only changes `masterCount`. */
 const removesNoHost = (step: Step): boolean => step.do === "edit" && step.takesOut?.length === 0;
 
-/** Checks, without contacting them, whether the cluster still refers to the leaving hosts. True if unknown. */
+/** Checks whether the cluster still refers to the leaving hosts, without contacting those hosts. True if unknown. */
 export const isStillReferenced = (world: World, change: Change): boolean =>
   clusterPlans(change).some((plan) => {
     const steps = undefinedIfRefused(() =>
       plan(world, withRetiredNodes(withNodesLeaving(withAdopted(withRejoining(change, []), []), {}), {})),
     );
-    // An administrator may have disabled the server, and a pending restart means that the file is clean already.
+    // Ignore re-enabling a server (an administrator may have disabled it) and restarts (the file is already edited).
     return (
       steps === undefined ||
       steps.some((step) => !["put-back", "restart-master", "restart-flannel"].includes(step.do) && !removesNoHost(step))

@@ -30,7 +30,7 @@ import { leavingNodeNames } from "./nodes.ts";
 import { requireBalancerFacts, hasNoOperations } from "./planner.ts";
 import type { Change, World } from "./world.ts";
 
-/** Adds the host's names and addresses on this load balancer. An alias must resolve only to the host's addresses. */
+/** Returns a host's identity, plus the aliases that this load balancer resolves only to the host's addresses. */
 export function identityAtBalancer(facts: BalancerFacts, name: string, change: KnownHosts): HostIdentity {
   const { addresses, ...known } = identityOf(name, change);
   const ofHost = new Set(addresses.flatMap((address) => [...addressesAtBalancer(facts, address)]));
@@ -40,7 +40,7 @@ export function identityAtBalancer(facts: BalancerFacts, name: string, change: K
   return { ...known, addresses: [...new Set([...addresses, ...ofHost, ...names])] };
 }
 
-/** Returns the sections acknowledged with `lone-server`, in which the host stays enabled during its restart. */
+/** Returns the haproxy sections in which the host stays enabled during a restart (`lone-server` is acknowledged). */
 export const acknowledgedSections = (
   facts: BalancerFacts,
   node: HostIdentity,
@@ -93,7 +93,7 @@ export function serversSharingNodePools(
 }
 
 /**
- * Checks whether the host's servers are disabled, by this program's mark in the files or at run time.
+ * Checks whether the host's haproxy servers are disabled, either in the files (by this program) or at run time.
  * @param onlyMarked ignores the runtime state, which an administrator may have set
  */
 export function isOutOfPool(world: World, change: Change, balancer: string, name: string, onlyMarked = false): boolean {

@@ -12,7 +12,7 @@ import { noHostEverLeft } from "./planner.ts";
 import { afterReturn, asRejoining } from "./returns.ts";
 import type { Change, World } from "./world.ts";
 
-/** In seconds since the epoch. Undefined if the API is not running, or its start time is unknown. */
+/** The API's start time in seconds since the epoch. Undefined if the API is not running, or the time is unknown. */
 const apiStartOf = ({ listeners, apiPort }: MasterFacts): number | undefined =>
   listeners.find(({ port, since }) => port === apiPort && since > 0)?.since;
 
@@ -27,8 +27,8 @@ export const isRestartUnderWay = (facts: MasterFacts): boolean =>
   (apiStartOf(facts) ?? Infinity) + clockTolerance < (facts.restartRequested ?? 0);
 
 /**
- * A running API never picks up new etcd endpoints. If it knows no more members than etcd can lose, a failure that etcd
- * survives can still cut the API off. `isEdited` means that this run adds members to its configuration.
+ * True if the API is connected to so few etcd members that a failure which etcd survives could cut it off. A running
+ * API never picks up new etcd endpoints. `isEdited` means that this run adds members to the API's configuration.
  */
 export function knowsTooFewMembers(facts: MasterFacts, change: Change, isEdited: boolean): boolean {
   const configured = () => undefinedIfRefused(() => clientUrls(facts.files.masterConfig?.text ?? ""));
@@ -39,11 +39,11 @@ export function knowsTooFewMembers(facts: MasterFacts, change: Change, isEdited:
   const after = hasOperation(change, "return") ? asRejoining(change) : change;
   const members = Object.keys(hostsOfStayingMembers(after)).map((name) => identityOf(name, after));
   const known = members.filter((member) => hosts.some((host) => isAddressOf(member, host))).length;
-  // A list without any member reaches etcd in another way, such as through a proxy.
+  // If no URL matches a member, the API reaches etcd in another way, such as through a proxy.
   return known > 0 && known <= faultTolerance(members.length);
 }
 
-/** A return does not perform a pending restart, so these masters are restarted by the next run. */
+/** Returns the masters whose pending API restart waits for the next run, because this run brings back a master. */
 export const mastersRestartedAfterReturn = (world: World, change: Change): string[] =>
   hasOperation(change, "return") && change.settings.restart === "now" && !noHostEverLeft(afterReturn(change))
     ? stayingMasters(change).filter((host) => {

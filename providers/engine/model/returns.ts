@@ -1,4 +1,4 @@
-/** Derives the changes and facts that apply during and after a master's return, including a replaced machine's. */
+/** Derives the Change and the facts that apply while a retired or lost master is brought back, and afterwards. */
 import type { ArchivedCredentials, MasterArchive } from "../../cluster/master/return-facts.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { type FileFacts, ifKnown, ifReachable, isReachable } from "../../formats/facts.ts";
@@ -18,7 +18,7 @@ export function afterReturn(change: Change): Change {
   return withStaying(withReturning(change, {}), { ...stayingHosts(change), ...returned });
 }
 
-/** Like `afterReturn`, but the members of those masters still have to rejoin etcd. */
+/** Returns the change in which the returning masters are staying masters that still have to rejoin etcd. */
 export const asRejoining = (change: Change): Change =>
   withRejoining(afterReturn(change), Object.keys(withRole(returningHosts(change), "etcd")));
 
@@ -43,7 +43,7 @@ export function withoutLostMember(name: string, world: World, change: Change): W
   return { ...world, hosts };
 }
 
-/** Returns the change that removes the old machine's member. It is replaced, so risks about size are accepted. */
+/** Returns the change that removes a lost machine's etcd member. The size risks are accepted, as it is replaced. */
 export function lostMemberRemoval(name: string, change: Change): Change {
   const acknowledge = [...change.settings.acknowledge, "below-three-masters", "even-members"];
   const leaves = asMembers(filterKeys(returningMasters(change), (other) => other === name));

@@ -2,18 +2,18 @@
 import type { Settings } from "../../formats/settings.ts";
 import type { Step } from "./step.ts";
 
-/** Chains of steps that may run in parallel. The next stage waits for all of them. */
+/** A group of step sequences (`chains`) that may run in parallel. The next stage waits for all of them. */
 export interface ScheduleStage {
   readonly chains: readonly (readonly Step[])[];
-  /** The maximum number of chains that run at the same time. */
+  /** The maximum number of step sequences that run at the same time. */
   readonly atOnce: number;
-  /** True if each chain is for one host, and a failure only leaves that host for the next run. */
+  /** True if each sequence is for one host, and a failure only postpones that host to the next run. */
   readonly apart: boolean;
 }
 
 /**
- * Groups the steps into stages, keeping each host's order. Backups share a stage, as do `apart` steps and the steps of
- * one wave. A `beside` step joins the previous stage. `atOnce` limits how many hosts run `apart` steps at once.
+ * Groups the steps into stages, keeping each host's order. Consecutive steps run in parallel if they are backups, are
+ * marked `apart` (on at most `atOnce` hosts), or have the same `wave`. A `beside` step joins the previous stage.
  */
 export function scheduleOf(steps: readonly Step[], atOnce: number): ScheduleStage[] {
   const stages: { chains: Step[][]; atOnce: number; apart: boolean }[] = [];

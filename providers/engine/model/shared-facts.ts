@@ -5,19 +5,19 @@ import type { Decision } from "../ledger/decision.ts";
 import type { RememberedHosts } from "./world.ts";
 
 export interface SharedFacts {
-  /** Undefined until Preflight has decided. */
+  /** The operations of this run. Undefined until Preflight has decided on them. */
   readonly decision: Decision | undefined;
-  /** True if a resource has left a host for the next run. */
+  /** True if a resource has postponed a host's steps to the next run. */
   readonly hasLeftBehind: boolean;
   /** The identities of the hosts at the last `up`. */
   readonly known: RememberedHosts;
-  /** The current or former positions of the server lines, by load balancer. */
+  /** The current or former positions of the haproxy server lines, by load balancer. */
   readonly lines: Readonly<Record<string, RecordedLines>>;
   /** The cluster's state when this run first queried it. */
   readonly before: InitialClusterState;
   /** The time of each Node's last kubelet heartbeat, as read after the last restart of an API or flanneld. */
   readonly lastHeard: Readonly<Record<string, number>>;
-  /** The labels of the resources that have been checked. */
+  /** The labels of the resources for which Pulumi's `check` has succeeded in this run. */
   readonly checked: readonly string[];
 }
 

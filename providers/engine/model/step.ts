@@ -9,20 +9,20 @@ export interface Steps {
 export interface ShownStep {
   /** The host that the step acts on, or `this machine` for local files. */
   readonly host: string;
-  /** A one-sentence description, without the host's name. */
+  /** A one-sentence description of the step, without the host's name. */
   readonly title: string;
   /** The commands that will be run, as far as they are known in advance. */
   readonly commands?: readonly string[];
   readonly notes?: readonly string[];
-  /** Runs in parallel with other hosts. If the step fails, its host is left for the next run and this run continues. */
+  /** The step runs in parallel with other hosts' steps. If it fails, the run continues without its host. */
   readonly apart?: true;
-  /** Skips the step if any host of the plan was left for the next run. */
+  /** The step is skipped if the work on any host of the plan was postponed to the next run. */
   readonly needsAllHosts?: true;
   /** Nodes of the same wave are drained in parallel. If one drain fails, the other nodes are still drained. */
   readonly wave?: { readonly number: number; readonly node: string };
   /** Starts the step in parallel with the previous step. */
   readonly beside?: true;
-  /** Selects the step's line in the plan summary, if its resource has several lines. */
+  /** The key of the step's row in the plan summary, if its resource has several rows. */
   readonly line?: string;
   /** The leaving hosts that the step removes from a file. */
   readonly takesOut?: readonly string[];

@@ -27,10 +27,10 @@ import type { Step } from "./step.ts";
 
 /** All facts at one point in time. An optional field is undefined if it was not requested or is not needed. */
 export interface World {
-  /** The masters, the etcd hosts and the leaving nodes. */
+  /** The facts of the masters, the etcd hosts and the leaving nodes. */
   readonly hosts: Readonly<Record<string, MasterFacts | Unreachable>>;
   readonly balancers: Readonly<Record<string, BalancerFacts | Unreachable>>;
-  /** The declared nodes. Empty if the change does not affect them. */
+  /** The facts of the declared nodes. Empty if the change does not affect them. */
   readonly nodes: Readonly<Record<string, NodeFacts | Unreachable>>;
   readonly inventory: InventoryFacts | Unreachable;
   readonly cluster: ClusterFacts | Unreachable;
@@ -45,11 +45,11 @@ export interface World {
   readonly sdn?: SdnFacts | Unknown;
   /** The resource requests of pods and the capacity of Nodes, if any pods are evicted. */
   readonly room?: CapacityFacts | Unknown;
-  /** The current or former positions of the server lines, by load balancer. */
+  /** The current or former positions of the haproxy server lines, by load balancer. */
   readonly knownLines?: Readonly<Record<string, RecordedLines>>;
   /** The places that still refer to the leaving hosts. */
   readonly leftovers?: Leftovers;
-  /** /etc/hosts on the declared hosts, if a cleanup is due. */
+  /** The /etc/hosts files of the declared hosts, if retired hosts still have to be removed from them. */
   readonly hostsCleanup?: HostsCleanupFacts;
   /** The /etc/hosts files from which a cleanup may have deleted a returning master's entries. */
   readonly hostsRestore?: Readonly<Record<string, RestorableHostsFile | Unreachable>>;
@@ -57,12 +57,10 @@ export interface World {
   readonly survey?: MemberSurvey | Unknown;
   /** The result of checking the inventory's planned edit with `ansible-inventory`. */
   readonly ansible?: AnsibleVerdict;
-  /** Facts about masters that are not declared. */
   readonly undeclared?: UndeclaredFacts;
   readonly returnFacts?: ReturnFacts;
   /** The properties by which a returning master is compared with the other masters. */
   readonly profiles?: Readonly<Record<string, MasterProfile | Unknown>>;
-  /** Facts about the machine that runs pulumi. */
   readonly local: LocalFacts;
 }
 
@@ -71,11 +69,11 @@ export interface LocalFacts {
   readonly freeForArchive: number | undefined;
   /** The reason why the key in `backup.encrypt` is unusable, if it is. */
   readonly keyProblem: string | undefined;
-  /** The reason why the test restore of `backup.drill` cannot run on this machine. */
+  /** The reason why the backup drill (the test restore of `backup.drill`) cannot run on this machine. */
   readonly drillProblem?: string;
 }
 
-/** Facts that are collected only on request. `allNodes` always queries the nodes, and `nodes` only refreshes them. */
+/** Facts that are collected only on request. `allNodes` forces a query of the nodes; `nodes` asks for fresher facts. */
 export type ExtraFacts =
   | "leftovers"
   | "hostsCleanup"
@@ -96,7 +94,7 @@ export type ExtraFacts =
   | "returnFacts"
   | "profiles";
 
-/** Collects other extra facts for the same World, or takes them from the cache. */
+/** Lets one collector request the optional facts of another collector. The result may come from the cache. */
 export type CollectFacts = (extra: ExtraFacts) => Promise<Partial<World>>;
 
 /** What a run does to each host. It is derived from the ledger: see `changeOf`. */
@@ -110,7 +108,7 @@ export interface Change extends KnownHosts {
 
 export type ChangeBasis = Pick<Change, "settings" | "removals" | "planners">;
 
-/** The planners that checks and MasterReturn use. The chain supplies them, so that no resource imports another. */
+/** Planners that checks and MasterReturn use. They are passed in, so that no resource imports another. */
 export interface SharedPlanners {
   readonly masterConfig: Planner;
   readonly flannel: Planner;
@@ -119,11 +117,11 @@ export interface SharedPlanners {
   readonly inventoryReturn: Planner;
   /** Explains why missing masters cannot be added to the inventory. */
   readonly inventoryNotes: (world: World, change: Change) => string[];
-  /** The plans that the other resources contribute to a return. */
+  /** The planners of the other resources, for their steps in bringing a master back. */
   readonly returnParts: Readonly<
     Record<"hostsFile" | "etcdConf" | "masterConfig" | "flannel" | "pools" | "restarts", Planner>
   >;
-  /** Computes the outputs that the resources before MasterReturn will have after the return. */
+  /** Computes the outputs that earlier resources will have once MasterReturn has brought the master back. */
   readonly outputsAfterReturn: (world: World, change: Change) => Partial<OutputsAfterReturn>;
 }
 
@@ -137,9 +135,9 @@ export type RemainingReference = "server" | "group";
 
 export interface RemovalPlan {
   readonly type: string;
-  /** Where the traces are. Those on the leaving host disappear with it, but those in the cluster must be removed. */
+  /** What the plan cleans up. Traces on the leaving host disappear with it; those in the cluster must be removed. */
   readonly from: "the cluster" | "the host";
-  /** If the host has already left the cluster, this plan applies only while the host has this reference. */
+  /** If the host has already left the cluster, this plan applies only while the host is still listed in this place. */
   readonly onlyIfListedIn?: RemainingReference;
   readonly plan: Planner;
 }
@@ -153,7 +151,7 @@ export const cannotBeDrained = (name: string, world: World, change: Change): boo
   isAcknowledgedGone(name, world, change) &&
   !(isLeavingNode(name, change) && ifReachable(world.cluster)?.nodes.some((node) => node.name === name && node.ready));
 
-/** The risk that lets a run continue although a remaining etcd member is down. */
+/** The risk to acknowledge so that a run continues although a remaining etcd member is down. */
 export const memberDownRisk = (name: string): string => `member-down:${name}`;
 
 /** The identities of the hosts at the last `up`. */
@@ -162,6 +160,6 @@ export type RememberedHosts = Readonly<Record<string, Identity>>;
 export interface UndeclaredFacts {
   /** The facts of the masters that the cluster refers to, but that the configuration does not declare. */
   readonly hosts: Readonly<Record<string, MasterFacts | Unreachable>>;
-  /** The newest copy of each configuration file, keyed by load balancer. */
+  /** The newest copy of each haproxy configuration file that an earlier run saved, keyed by load balancer. */
   readonly kept: Readonly<Record<string, readonly KeptFile[]>>;
 }

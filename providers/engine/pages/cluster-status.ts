@@ -19,7 +19,7 @@ import { isLeavingNode } from "../model/nodes.ts";
 import type { Change, World } from "../model/world.ts";
 import { pluralize, shortNames } from "./layout.ts";
 
-/** Example: `masters 4 → 3 · etcd 4 of 4 healthy → 3: one may fail, as before`. */
+/** Describes the change's effect, e.g. `masters 4 → 3 · etcd 4 of 4 healthy → 3: one may fail, as before`. */
 export function describeStatusAfter(world: World, change: Change, leaving: readonly string[]): string {
   if (!hasOperation(change, "nodeRemoval")) return describeControlPlane(world, change, leaving);
   const { nodes, retired } = nodesInChange(world, change);

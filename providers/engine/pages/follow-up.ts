@@ -16,7 +16,7 @@ export const credentialsToHandle = ({ credentials }: RetirementRecord): KeptCred
     handling === undefined ? rotation !== "All of it" : handling !== "wipe",
   );
 
-/** Returns an empty string if nothing is left to do. */
+/** Summarizes the manual tasks that remain after a retirement. Returns an empty string if there are none. */
 export function summarizeFollowUp(reports: readonly HostReport[]): string {
   const records = reports.map(({ record }) => record);
   const findings = reports.flatMap((report) => report.findings).filter(({ isHarmless }) => !isHarmless);
@@ -48,11 +48,11 @@ export interface KeptCredential {
   readonly notAfter?: string;
   /** The number of files, if the path is a folder. */
   readonly files?: number;
-  /** The rotation that invalidates any copy of this credential, as a heading of docs/rotate.md. */
+  /** The heading in docs/rotate.md of the procedure that invalidates any copy of this credential. */
   readonly rotation: Rotation;
-  /** Undefined in the records of earlier releases. */
+  /** What the administrator must do with the credential. Undefined in records that earlier releases wrote. */
   readonly handling?: CredentialHandling;
-  /** The reason why a person must decide. Only set if `handling` is `review`. */
+  /** The reason why a person must decide what to do with the credential. Only set if `handling` is `review`. */
   readonly reason?: string;
 }
 
@@ -72,7 +72,7 @@ export interface RetirementRecord {
   readonly credentials: readonly KeptCredential[];
   /** The commands that destroy the credentials, to be run on the host in this order. */
   readonly destroy: readonly string[];
-  /** Set if this run has destroyed all that it was allowed to. `credentials` then lists the rest. */
+  /** Set if this run has destroyed all credentials that it was allowed to. `credentials` then lists the rest. */
   readonly destroyed?: true;
   /** The role in which the host was retired. Undefined for a master. */
   readonly as?: RetiredAs;

@@ -1,12 +1,12 @@
 /** Lays out text for a terminal of 80 columns. */
 
-/** The width of a page. Pulumi indents it by four more columns. */
+/** The width of the printed text. Pulumi indents the text by four more columns. */
 export const pageColumns = 75;
 
 /** Splits text into words. A command in backticks stays in one piece, so that it can be copied. */
 const splitWords = (text: string): string[] => text.match(/(?:`[^`]*`|\S)+/g) ?? [];
 
-/** A word or command that is longer than `width` gets a line of its own. */
+/** Wraps text to `width`. A longer word or command gets a line of its own. */
 export function wrapText(text: string, width: number): string[] {
   const lines: string[] = [];
   for (const piece of splitWords(text)) {
@@ -25,7 +25,7 @@ export function truncateLines(lines: readonly string[], limit: number, width: nu
   return [...lines.slice(0, limit - 1), [...last, "…"].join(" ")];
 }
 
-/** Lists items beside a label, with at most `limit` lines each. A line that is too long is indented less. */
+/** Prints a label with items to its right, at most `limit` lines each. A line that is too long is indented less. */
 export function labelledItems(label: string, items: readonly string[], limit = Infinity): string[] {
   const [margin, hanging] = [18, 2];
   const width = pageColumns - margin - hanging;
@@ -54,7 +54,6 @@ export const pluralize = (n: number, singular: string, plural = `${singular}s`):
 /** Formats an ISO 8601 time as `2026-11-24 02:00 UTC`. */
 export const formatUtcMinute = (at: string): string => `${at.slice(0, 16).replace("T", " ")} UTC`;
 
-/** Returns the number of whole days between two ISO 8601 times. */
 export const daysBetween = (from: string, to: string): number =>
   Math.floor((Date.parse(to) - Date.parse(from)) / 86_400_000);
 

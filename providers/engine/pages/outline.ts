@@ -27,28 +27,28 @@ import { type Change, type World, isAcknowledgedGone } from "../model/world.ts";
 import { describeStatusAfter, nodesInChange } from "./cluster-status.ts";
 import { pluralize, shortNames } from "./layout.ts";
 
-/** A resource's line in the plan: its action in a word or two (`what`), and the target (`on`). */
+/** A resource's row in the plan summary: its action in a word or two (`what`), and the target (`on`). */
 export interface PartSummary {
   readonly what: string;
   readonly on: string;
 }
 
 export interface PlannedPart {
-  /** The resource's type. Resources of the same type share a line. */
+  /** The resource's type. Resources of the same type share a row in the plan summary. */
   readonly type: string;
   /** The resource type that runs in parallel with this one. */
   readonly beside?: string | undefined;
   readonly steps: readonly Step[];
-  /** Descriptions of pending work without steps, such as for a host that is unreachable since an earlier run. */
+  /** Descriptions of pending work that has no steps, such as the work on a host that is still unreachable. */
   readonly open?: readonly string[];
-  /** Summarizes all steps of this type. By default, the first step's title is shown. */
+  /** Summarizes the steps of all resources of this type. By default, the first step's title is shown. */
   readonly summarize?: (steps: readonly Step[], world: World, change: Change) => PartSummary;
 }
 
 export interface Plan {
   readonly world: World;
   readonly change: Change;
-  /** The masters of the last `up`. Undefined in the first run. */
+  /** The masters that were declared at the last `up`. Undefined in the first run. */
   readonly before: HostAddresses | undefined;
   readonly parts: readonly PlannedPart[];
   readonly notes: readonly string[];
@@ -58,11 +58,10 @@ export interface Plan {
   readonly room?: readonly string[];
   /** The faults of the remaining masters, each with its fix. */
   readonly degraded?: readonly string[];
-  /** Estimates the duration of a step. */
   readonly secondsOf: (step: Step) => number;
 }
 
-/** The work of all resources of one type. */
+/** One row of the plan summary, with the work of all resources of one type. */
 export interface OutlinePart {
   readonly brief: PartSummary;
   readonly steps: readonly Step[];
@@ -78,7 +77,7 @@ export interface Outline {
   readonly standing: string;
   readonly parts: readonly OutlinePart[];
   readonly seconds: number;
-  /** The number of the part that removes an etcd member, counted from 1. */
+  /** The number of the row that removes an etcd member, counted from 1. That member's data cannot be recovered. */
   readonly restoreFrom: number | undefined;
   /** How to undo the change. Empty if no host leaves or returns. */
   readonly goingBack: string;
@@ -106,7 +105,7 @@ export function outlineOf(plan: Plan): Outline {
   };
 }
 
-/** Warns if most nodes are retired, as wrong YAML indentation can cause. Small clusters are not exempt. */
+/** Warns if most nodes are retired, because wrong YAML indentation can cause that. Small clusters are not exempt. */
 function nodeWarnings({ world, change }: Plan): string[] {
   const { nodes, retired } = nodesInChange(world, change);
   if (retired * 2 <= nodes) return [];
@@ -140,7 +139,7 @@ export const newlyLeavingHosts = (change: Change, before: HostAddresses | undefi
 export const newlyAdoptedMasters = (change: Change, before: HostAddresses | undefined): string[] =>
   stayingMasters(change).filter((name) => adoptedMasters(change).includes(name) || (before && !(name in before)));
 
-/** Describes what depends on the retired hosts. A check that failed for several hosts is listed once. */
+/** Describes what depends on the retired hosts. A message that applies to several hosts is listed once. */
 export const dependentsInChange = (change: Change): string[] => [
   ...new Set(Object.values(recordedDependents(change)).flatMap((lines) => lines.map((line) => escapeControls(line)))),
 ];
@@ -154,7 +153,7 @@ export const goneMasterWarnings = ({ world, change }: Pick<Plan, "world" | "chan
         `start ${name} on the cluster's network: its API and its controllers would work again (docs/retired-host.md)`,
     );
 
-/** Describes the earlier retirements whose leftovers this plan removes, grouped by the hosts that it edits. */
+/** Describes the hosts that were retired earlier and that this plan still removes from other hosts' files. */
 export function describeEarlierLeftovers({
   change,
   before,
@@ -204,11 +203,11 @@ function headline({ change, before }: Plan, leaving: readonly string[]): string 
   return "Mend what is not as it was left";
 }
 
-/** Limits on the list of nodes in a headline: the number of nodes, and the length in characters. */
+/** The maximum number of nodes that a headline lists. */
 const maxNodesListed = 40;
 const maxNodeListLength = 450;
 
-/** Hosts whose Node has a different name come first, because an outdated line may refer to the wrong Node. */
+/** Lists the retired nodes. Those whose Node has another name come first, as they may match the wrong Node. */
 function nodesHeadline(change: Change): string[] {
   const isRenamed = (name: string): boolean => nodeNameOf(name, change) !== name;
   const names = leavingNodeNames(change).toSorted((a, b) => Number(isRenamed(b)) - Number(isRenamed(a)));
@@ -242,14 +241,14 @@ function outlineParts({ world, change, parts, secondsOf }: Plan): OutlinePart[] 
   });
 }
 
-/** The parts of one type share a line, unless their steps set `line`. */
+/** Groups the resources of one type into rows of the plan summary: one row, unless their steps set `line`. */
 function linesOfParts(parts: readonly PlannedPart[]): (readonly PlannedPart[])[] {
   const [part] = parts;
   if (part?.steps[0]?.line === undefined) return [parts];
   return [...groupBy(part.steps, ({ line }) => line).values()].map((steps) => [{ ...part, steps, open: [] }]);
 }
 
-/** Estimates the duration of one type. Only load balancers have several parts, which run in batches. */
+/** Estimates the duration for all resources of one type. Only load balancers have several, which run in batches. */
 function secondsForParts(
   parts: readonly PlannedPart[],
   { change, secondsOf }: Pick<Plan, "change" | "secondsOf">,
@@ -260,7 +259,6 @@ function secondsForParts(
   return sumOf(batches, (names) => Math.max(...names.map((name) => seconds.get(name) ?? 0)));
 }
 
-/** Returns the time that is saved by running resources in parallel. */
 function secondsInParallel(plan: Plan): number {
   const secondsOfType = (wanted: string): number =>
     secondsForParts(
@@ -273,7 +271,7 @@ function secondsInParallel(plan: Plan): number {
   return sumOf([...pairs], (types) => Math.min(...types.map(secondsOfType)));
 }
 
-/** Steps that run in parallel take at least as long as their longest chain. */
+/** Estimates the duration of these steps. A parallel stage takes at least as long as its slowest sequence. */
 const secondsForSteps = (steps: readonly Step[], change: Change, secondsOf: (step: Step) => number): number =>
   sumOf(scheduleOf(steps, change.settings.flannel.atOnce), ({ chains, atOnce }) => {
     const longest = Math.max(0, ...chains.map((chain) => sumOf(chain, secondsOf)));

@@ -1,10 +1,10 @@
-/** The hash by which a plan is approved. */
+/** Computes the hash that identifies a plan when the user approves it. */
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import type { Step } from "../model/step.ts";
 import type { Outline, OutlinePart } from "./outline.ts";
 import { editsOfStep } from "./steps.ts";
 
-/** Returns a hash like `7f3a-91c2-0b5d` of the steps and their order. Values that change on their own are omitted. */
+/** Returns a hash like `7f3a-91c2-0b5d` of the steps and their order. Values that vary between runs are omitted. */
 export const planHash = ({ title, parts, accepted }: Pick<Outline, "title" | "parts" | "accepted">): string => {
   const hash = sha256Hex(JSON.stringify([title, accepted, parts.map(hashInputOf)]));
   return [0, 4, 8].map((at) => hash.slice(at, at + 4)).join("-");

@@ -12,7 +12,7 @@ const timeWidth = 8;
 const wrapHanging = (text: string): string[] =>
   wrapText(text, pageColumns - 1).map((line, at) => (at === 0 ? line : `  ${line}`));
 
-/** The page has at most 40 lines of 80 columns. */
+/** Renders the plan summary in at most 40 lines of 80 columns. */
 export function planPage(plan: Plan, footer?: string): string {
   const { title, warnings, standing, parts, seconds, goingBack, accepted } = outlineOf(plan);
   const { notes, left, degraded = [] } = plan;
@@ -57,7 +57,7 @@ export function planPage(plan: Plan, footer?: string): string {
   const freeLinesBelow = (lines: readonly string[]): number => 35 - head.length - lines.length - requiredItems.length;
   const table = freeLinesBelow(tableOf(2)) < -1 ? tableOf(1) : tableOf(2);
   const freeLines = freeLinesBelow(table);
-  // Show as many lines of each item as fit on the page.
+  // Each optional item gets as many lines as still fit on one screen.
   const all = [Infinity, 4, 3, 2].map(optionalItems).find((lines) => lines.length <= freeLines) ?? optionalItems(1);
   const rest = all.length > freeLines ? [...all.slice(0, Math.max(0, freeLines - 1)), "                  …"] : all;
   const shown = [...requiredItems, ...rest];

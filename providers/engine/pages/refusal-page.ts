@@ -1,16 +1,13 @@
-/** Renders the page that is shown instead of the plan when a change is refused. */
+/** Renders the message that is shown instead of the plan when a change is refused. */
 import { type Refusal, acknowledgeLine, manualLineOf, missingRisks, refusalTexts } from "../../formats/text/refusal.ts";
 import { pluralize } from "./layout.ts";
 
-/** With many hosts, one cause may produce hundreds of reasons. Reasons with a risk are exempt from this limit. */
+/** One cause may produce hundreds of refusals. Those that can be acknowledged are shown beyond this limit too. */
 const maxReasons = 12;
 
-/**
- * @param reasons in the order in which they must be fixed
- * @param acknowledged the risks that the configuration already accepts
- */
+/** `reasons` are in the order in which to fix them. `acknowledged` has the risks that are already accepted. */
 export function refusalPage(reasons: readonly Refusal[], acknowledged: readonly string[] = []): string {
-  // The `acknowledge` line must be complete, and must not accept a risk that the page does not show.
+  // Show every refusal that has a risk, because the suggested `acknowledge` line accepts all of these risks.
   const shown = reasons.filter(({ risks }, at) => at < maxReasons || risks.length > 0);
   const hidden = reasons.length - shown.length;
   const more = hidden > 0 ? [`  … and ${pluralize(hidden, "more reason")}`] : [];

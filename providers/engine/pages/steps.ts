@@ -43,7 +43,7 @@ const truncateLine = (line: string, maxLength: number): string =>
 export const editsOfStep = (step: Step): readonly FileReplacement[] =>
   "edit" in step ? [step.edit] : "edits" in step ? step.edits : [];
 
-/** The label identifies a step across runs. */
+/** Returns `host: title`, which identifies a step across runs. */
 export const stepLabel = (step: Step): string => `${step.host}: ${step.title}`;
 
 export const diffInStep = (step: Step, edit: FileReplacement): string =>
@@ -62,7 +62,7 @@ export function renderSteps(steps: readonly Step[]): string {
     .join("\n");
 }
 
-/** Describes a due step for `pulumi refresh`: what differs on the host, and what the next `up` will do. */
+/** Describes a step as drift for `pulumi refresh`: what differs on the host, and what the next `up` will do. */
 export function describeStepDrift(step: Step): string {
   const difference = differenceOnHost(step);
   return difference === undefined
@@ -70,7 +70,7 @@ export function describeStepDrift(step: Step): string {
     : `${difference}; \`pulumi up\` will ${step.do === "edit-inventory" ? "edit " : ""}${step.title}`;
 }
 
-/** Returns undefined for the steps of an unfinished retirement. */
+/** Describes the drift that a step repairs. Undefined for the steps of an unfinished retirement. */
 function differenceOnHost(step: Step): string | undefined {
   const { host } = step;
   if (step.do === "balance")

@@ -10,7 +10,7 @@ export interface RunSummaryInput {
   readonly retiredNodes?: readonly string[];
   /** Masters that were added to an existing stack. */
   readonly added?: readonly string[];
-  /** Masters whose members left etcd. `joined` has the masters whose members rejoined it. */
+  /** The masters that stay masters, but whose etcd members were removed. */
   readonly outOfEtcd?: readonly string[];
   readonly joined?: readonly string[];
   readonly returned?: readonly string[];
@@ -22,12 +22,12 @@ export interface RunSummaryInput {
   readonly degraded?: readonly string[];
   /** Problems that the cluster did not have before the run. */
   readonly troubles: readonly string[];
-  /** Findings of steps that did not stop the run. */
+  /** Problems that steps noticed, but that did not stop the run. */
   readonly notes?: readonly string[];
   /** The folder of the backups, if this run has taken any. */
   readonly backups: string | undefined;
   readonly reports: readonly HostReport[];
-  /** Hosts that were left for the next `up`, with the reason. */
+  /** The hosts whose steps are postponed to the next `up`, each with the reason. */
   readonly leftBehind: Readonly<Record<string, string>>;
   /** Actions that must never be taken on a retired host. */
   readonly never: readonly string[];
@@ -75,7 +75,6 @@ const describeHosts = (names: readonly string[], state: string): string[] =>
 
 const reportHint = ownCommand("report");
 
-/** The result of the final verification of the cluster. */
 export interface ClusterVerification {
   readonly troubles: readonly string[];
 }

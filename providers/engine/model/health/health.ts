@@ -34,7 +34,7 @@ function faultsOfMaster(master: string, world: World, change: Change): MasterFau
   if (!isReachable(facts)) return inPart("host", [{ problem: `${master} cannot be reached`, fix: "repair SSH to it" }]);
   const subject = { master, facts, world, change };
   const node = nodeFaults(subject);
-  // A component is not checked while a component that it depends on has a fault.
+  // The pool and endpoint checks need a ready API, and the sdn check needs a healthy Node.
   const isServing = facts.readiness.ready;
   return [
     ...inPart("api", isServing ? [] : [apiFault(subject)]),
@@ -77,7 +77,7 @@ function memberFaults({ master, facts, world, change }: CheckedMaster): PartFaul
   return [{ problem: `the etcd member of ${master} is not healthy`, fix }];
 }
 
-/** Returns undefined if this query failed, because its facts would look like an empty list. */
+/** Returns the cluster's facts, or undefined if `query` failed, because its result would look like an empty list. */
 function factsIfQueried({ cluster }: World, query: "nodes" | "endpoints"): ClusterFacts | undefined {
   return isReachable(cluster) && !cluster.unknown.some((reason) => reason.startsWith(`${query}:`))
     ? cluster
@@ -128,7 +128,7 @@ function sdnFaults({ master, world: { sdn }, change }: CheckedMaster): PartFault
   return [{ problem: `the sdn pod of ${master} is not ready`, fix: `see \`${oc} ${sh`describe pod ${pod.name}`}\`` }];
 }
 
-/** A cordon is not a fault: some clusters keep their masters unschedulable. */
+/** Lists the cordoned masters. A cordon is not a fault, because some clusters keep their masters unschedulable. */
 export function cordonedMasters({ cluster }: World, change: Change): string[] {
   const cordoned = new Set(
     ifReachable(cluster)?.nodes.flatMap(({ name, unschedulable }) => (unschedulable ? name : [])),

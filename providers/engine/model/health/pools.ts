@@ -16,13 +16,13 @@ import type { PartFault } from "../check-result.ts";
 import { identityAtBalancer } from "../pools.ts";
 import type { Change, World } from "../world.ts";
 
-/** `state` is the middle of a sentence: "<master> <state> on <load balancers>". */
+/** A fault in a haproxy pool. It is printed as "<master> <state> on <load balancers>". */
 interface PoolFault {
   readonly state: string;
   readonly fix: string;
 }
 
-/** A fault that several load balancers have is reported once. */
+/** Finds a master's faults in the haproxy pools. A fault that several load balancers have is reported once. */
 export function findPoolFaults(master: string, world: World, change: Change): PartFault[] {
   const faults = Object.entries(world.balancers).flatMap(([balancer, facts]) => {
     const found = isReachable(facts)

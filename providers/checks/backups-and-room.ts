@@ -1,4 +1,4 @@
-/** Checks that backups can be taken: enough disk space, a usable encryption key, and Linux namespaces to boot them. */
+/** Checks what a backup needs: disk space, a usable encryption key, and Linux namespaces for the backup drill. */
 import { allWithRole } from "../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../engine/model/check-result.ts";
 import { sumOf } from "../formats/collections.ts";

@@ -1,4 +1,4 @@
-/** Finds the broken remaining hosts. Each gets one refusal, and other checks do not report the side effects. */
+/** Finds the remaining hosts that are broken, so that each is refused once and not again for every symptom. */
 import { type ObservedMember, decideRemovals } from "../cluster/etcd/quorum.ts";
 import { stayingAs, stayingHosts, staysAs } from "../engine/model/change-hosts.ts";
 import { hasMember, observedMembers, stayingEtcd } from "../engine/model/members.ts";
@@ -7,7 +7,7 @@ import { type HostAddresses, isReachable } from "../formats/facts.ts";
 import { hasSeparateEtcd } from "../formats/roles.ts";
 import { missingRisks, undefinedIfRefused } from "../formats/text/refusal.ts";
 
-/** Each set holds declared host names. */
+/** The names of the remaining hosts that are broken, grouped by the kind of fault. */
 export interface BrokenHosts {
   readonly silent: ReadonlySet<string>;
   /** Hosts that are unreachable, or whose etcd member does not respond or cannot commit. */
@@ -26,7 +26,7 @@ export function findBrokenHosts(world: World, change: Change): BrokenHosts {
   };
 }
 
-/** Treats members whose faults are already reported as healthy, so that only other reasons to refuse are found. */
+/** Marks the etcd members whose faults are already reported as healthy, so that the quorum check does not repeat them. */
 export const assumeRepaired = (
   members: readonly ObservedMember[],
   isReported: (member: ObservedMember) => boolean,
@@ -35,7 +35,7 @@ export const assumeRepaired = (
 
 const memberCountRisks = ["below-three-masters", "even-members"];
 
-/** Returns the end of a "repair it" sentence that offers to retire the broken masters, or "" if that is not possible. */
+/** Returns ", or retire <hosts> instead", to append to repair advice. Empty if the broken masters cannot be retired. */
 export function retireInsteadAdvice(world: World, change: Change, before: HostAddresses | undefined): string {
   const broken = findBrokenHosts(world, change);
   const names = [...broken.etcd];

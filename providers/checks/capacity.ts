@@ -1,4 +1,4 @@
-/** Reports whether the evicted pods fit on the remaining nodes. `dependents/` refuses pods that must not stay Pending. */
+/** Reports whether evicted pods fit on the remaining nodes. Only the checks in `dependents/` refuse if they do not. */
 import { findDegradedApplications } from "../actions/drain/applications.ts";
 import { type ReschedulingResult, simulateRescheduling } from "../actions/drain/capacity.ts";
 import { namespacedName } from "../actions/drain/dry-run.ts";
@@ -35,7 +35,7 @@ export const checkCapacity: PreflightCheck = (world, change) => {
   };
 };
 
-/** Capacity is tight if evicted pods need `ofFree` of the free resources, or if `ofMemory` of all memory is requested. */
+/** Capacity is tight if evicted pods need over 50% of the free CPU or memory, or if 80% of all memory is requested. */
 const tightThreshold = { ofFree: 0.5, ofMemory: 0.8 };
 
 function describeCapacity({ moving, free, memoryShare, pending }: ReschedulingResult): string {
@@ -53,7 +53,7 @@ function describeCapacity({ moving, free, memoryShare, pending }: ReschedulingRe
   return `${requested}; ${hosts}; memory asked for: ${current ?? ""} → ${afterwards ?? ""}${pending.length === 0 ? "; none stays Pending" : ""}`;
 }
 
-/** The plan shows at most this many reasons for Pending pods. `--diff` lists every pod. */
+/** The plan summary shows at most this many reasons why pods would stay Pending. `--diff` lists every pod. */
 const maxPendingReasons = 2;
 
 function describePending(pending: readonly UnplacedPod[]): string[] {

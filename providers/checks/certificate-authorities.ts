@@ -17,7 +17,7 @@ import { isReachable } from "../formats/facts.ts";
 import { Refusal, refusalTexts } from "../formats/text/refusal.ts";
 import { isStillInCluster } from "./reaching-the-hosts/unreachable.ts";
 
-/** Without the CAs no node or etcd member can ever be added, so the user must acknowledge losing one. */
+/** Checks that no CA is lost unless the user acknowledges it. Without its CA, no node or etcd member can be added. */
 export const checkCaHandOver: PreflightCheck = (world, fullChange) => {
   const results = (["openshift", "etcd"] as const).map((name) => {
     const change = changeForCa(fullChange, name);
@@ -37,7 +37,7 @@ export const checkCaHandOver: PreflightCheck = (world, fullChange) => {
 /** Refuses the change if no reachable host has the CA, and an unreachable leaving host may have had it. */
 function refuseLostCa(world: World, change: Change, { name, held, holder, order }: CaHolders): Refusal[] {
   if (holder !== undefined || held.length > 0 || isLossAccepted(change)) return [];
-  // The CA is on the first host of the [etcd] group, which is only down temporarily.
+  // The etcd CA is on the first host of the [etcd] group. If that host is only down temporarily, the CA is not lost.
   if (name === "etcd" && membersDown(change).includes(order[0] ?? "")) return [];
   const { what } = caDetails[name];
   const folder = (host: string) => `${change.settings.backup.archive}/${host}`;

@@ -14,15 +14,15 @@ export const expiryWarningDays = 90;
 const concurrentHosts = 20;
 
 export interface ExpiringCertificate extends StoredCertificate {
-  /** Undefined if the certificate is stored in a Secret. */
+  /** The host that has the certificate file. Undefined if the certificate is stored in a Secret. */
   readonly host?: string;
 }
 
 export interface CertificateReport {
-  /** Includes certificates that have already expired. Sorted by expiry date, earliest first. */
+  /** The certificates that expire soon or have already expired, earliest first. */
   readonly expiring: readonly ExpiringCertificate[];
   readonly requests: readonly PendingRequest[];
-  /** One line for each source that could not be checked, with the reason. */
+  /** One message for each host or query whose certificates could not be checked, with the reason. */
   readonly unchecked: readonly string[];
 }
 
@@ -39,7 +39,7 @@ async function listCertificatesOf(
   return session.driver.probes.hostCertificates(host, configured);
 }
 
-/** Never throws: failed queries are listed in `unchecked`. */
+/** Collects the certificate report. It never throws: failed queries are listed in `unchecked`. */
 export async function collectCertificateReport(session: FactSource, world: World): Promise<CertificateReport> {
   const { probes, clock } = session.driver;
   const { masters, etcd, nodes } = session.settings;

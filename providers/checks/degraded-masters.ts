@@ -31,7 +31,7 @@ export const checkDegradedMasters: PreflightCheck = (world, change) => {
   };
 };
 
-/** Without controllers, evicted pods are not replaced. This check never blocks an etcd repair or a master's return. */
+/** Refuses to retire a master or node if no remaining master runs the controllers, which replace evicted pods. */
 function checkRemainingControllers(
   allFaults: readonly MasterFault[],
   world: World,
@@ -43,12 +43,12 @@ function checkRemainingControllers(
   if (masters.length === 0 || faults.length < masters.length) return {};
   const text = `no remaining master runs the controllers, so nothing would schedule pods after this change. Start them on at least one master: ${faults.map(formatFault).join("; ")}`;
   const refusals = [new Refusal("no-controllers", text)];
-  // Controllers exit when their API restarts, and the kubelet then starts them again.
+  // The failure may be temporary: controllers exit when their API restarts, and the kubelet starts them again.
   const mayStart = masters.some((name) => ifReachable(world.hosts[name])?.pods.includes(controllersPod.manifest));
   return mayStart ? { transient: refusals } : { refusals };
 }
 
-/** If all masters are unschedulable, that is intentional, so no advice is given. */
+/** Advises uncordoning each cordoned master. If all masters are cordoned, that is taken to be intentional. */
 export const checkCordonedMasters: PreflightCheck = (world, change) => {
   const cordoned = cordonedMasters(world, change);
   if (cordoned.length === stayingMasters(change).length) return {};

@@ -1,4 +1,4 @@
-/** Credentials may be destroyed only on the retired machine itself, after it has left the cluster and been stopped. */
+/** Allows destroying credentials only on the retired machine, once it has left the cluster and its services are off. */
 import type { RetiredAs } from "../cluster/credentials/table.ts";
 import { type MasterFacts, hasEtcdService } from "../cluster/master/facts.ts";
 import { apiPod, controllersPod, etcdPod, masterPaths } from "../cluster/paths.ts";
@@ -39,7 +39,7 @@ function balancerProblem(name: string, { world }: DestructionFacts): string | un
   return file && `its haproxy uses files in /etc/origin or ${masterPaths.etcdFolder}, according to ${file.path}`;
 }
 
-/** The machine must be the one that was retired, and not another machine that is in use. */
+/** Returns a problem unless the machine that answers is the retired one, and is not in use for anything else. */
 function machineProblem(
   name: string,
   { identity }: MasterFacts,
@@ -68,7 +68,7 @@ function machineProblem(
     : `${duplicate[0]} has the same machine id, so nobody can tell which of the two answers`;
 }
 
-/** The host must have left the cluster. If the cluster cannot be queried, nothing is destroyed. */
+/** Returns a problem if the host is still in the cluster, or if the cluster cannot be queried. */
 function clusterProblem(name: string, { world, change }: DestructionFacts): string | undefined {
   if (isTraceUnknown(world, change)) return "no master that stays could say whether the cluster still has it";
   const { members, node, serves } = clusterTraceOf(name, world, change);

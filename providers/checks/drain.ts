@@ -21,15 +21,15 @@ import { isReachable } from "../formats/facts.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
 import { Refusal, refusalTexts } from "../formats/text/refusal.ts";
 
-/** A host that is gone is not drained, but its bare pods are still lost. */
+/** Checks the drain of each leaving host. A dead host is not drained, but its pods without a controller are lost too. */
 export const checkDrains: PreflightCheck = (world, change) => {
-  // A blocked node does not prevent the other nodes from being drained.
+  // If one node's drain is blocked, the other nodes are still drained.
   const hasDrainableNode = nodesToDrain(world, change).some(({ isBlocked }) => !isBlocked);
   const results = Object.keys(leavingAs(change, "node")).flatMap((name): PreflightResult[] => {
     const pods = isReachable(world.cluster) ? (world.cluster.pods[name] ?? []) : [];
     const evictable = pods.filter(isEvictable);
     const risks = { refusals: refuseRiskyPods(name, evictable, change.settings.acknowledge), transient: [], notes: [] };
-    // Another check refuses this host. Report its risks now, so that they can be acknowledged with `host-gone`.
+    // Another check refuses an unreachable host. List its pod risks too, so that all can be acknowledged at once.
     if (!isReachable(world.hosts[name]) && !isAcknowledgedGone(name, world, change)) return [risks];
     const nodes = isReachable(world.cluster) ? world.cluster.nodes : [];
     const deletesPods = pods.some(isFinished) && nodes.some((node) => node.name === name && !node.unschedulable);
@@ -155,7 +155,7 @@ const describeCordonState = (name: string, world: World, change: Change): string
     ? `. Until then ${name} stays as it is: ${describeNodeStatus(nodeServiceStatus(world, change, name))}`
     : "";
 
-/** Without a running node service, static pods do not stop and evictions do not finish, so the run would fail halfway. */
+/** Refuses a leaving host whose node service (kubelet) is stopped: its static pods and evicted pods would never stop. */
 export const checkNodeServices: PreflightCheck = (world, change) => ({
   refusals: leavingHostNames(change).flatMap((name) => {
     const facts = world.hosts[name];

@@ -29,16 +29,15 @@ import { mapValues } from "../formats/collections.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../formats/facts.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
 
-/** The risks to acknowledge when a host's machine or etcd member has changed. */
 export const identityChangeRisks = { machine: "machine-changed", member: "member-changed" } as const;
 export type IdentityKind = keyof typeof identityChangeRisks;
 
-/** Returns the acknowledgement without an id, which accepts any new identity of the host. */
+/** Returns the name of the risk, such as `machine-changed:<host>`. Without an id suffix, it accepts any new id. */
 export const identityRiskOf = (what: IdentityKind, name: string): string => `${identityChangeRisks[what]}:${name}`;
 
 /**
- * Checks whether a host's new identity is acknowledged. An acknowledgement without an id accepts one change, and the
- * next `up` uses it up. One that ends with an id prefix accepts only that id, and stays valid.
+ * Checks whether a host's new machine id or member id is acknowledged. An acknowledgement without an id is valid for
+ * one `up` only. An acknowledgement that ends with an id prefix accepts only that id, and stays valid.
  * @param usedUp the risks that were already acknowledged at the last `up`
  */
 export function isChangeAccepted(
@@ -59,12 +58,12 @@ export function confirmedMachine(name: string, { hosts }: World, { settings }: C
   return acknowledgedMachines(name, settings).some((prefix) => id.startsWith(prefix)) ? id : undefined;
 }
 
-/** Load balancers of earlier runs that are no longer declared. */
+/** Returns the load balancers that an earlier run knew and that are no longer declared. */
 export const undeclaredBalancers = (world: World, change: Change, known: RememberedHosts): string[] => [
   ...new Set([...undeclaredBalancerHosts(world, change, known), ...deletedSharedBalancers(change)]),
 ];
 
-/** Considers only hosts that were load balancers and nothing else. A renamed host is recognized by its machine id. */
+/** Returns the undeclared hosts that were only load balancers. A host that was just renamed is left out. */
 function undeclaredBalancerHosts(world: World, change: Change, known: RememberedHosts): string[] {
   const { settings } = change;
   const machines = new Set(Object.values(currentIdentities(world, change)).map(({ machine }) => machine));
@@ -133,7 +132,7 @@ export function identitiesToKeep(
   );
   const names = Object.keys({ ...known, ...current }).filter((name) => !forgotten.includes(name));
   const kept = names.map((name): [string, Identity] => {
-    // A returning or rejoining host may still get a new member and Node, so their ids are stored afterwards.
+    // A returning or rejoining host may still get a new etcd member and Node, so only its machine id is stored now.
     const isArriving = name in returningHosts(change) || rejoiningMasters(change).includes(name);
     const observed = isArriving ? { machine: current[name]?.machine } : (current[name] ?? {});
     const stored = isNewMaster(name, change, before) ? {} : (known[name] ?? {});
@@ -148,7 +147,7 @@ export function identitiesToKeep(
   return Object.fromEntries(kept);
 }
 
-/** If a machine replacement was abandoned, uses the machine id that the Node reports, which may be the old or new one. */
+/** Returns a leaving master's identity. After an unfinished machine replacement, its Node shows which machine it is. */
 export function retiringIdentity(name: string, ledger: Ledger, { cluster }: World): Identity {
   const { identity = {}, operations: { master } = {} } = ledger.hosts[name] ?? {};
   if (!isReturn(master) || !isUnfinished(master) || master.source !== "archive") return identity;

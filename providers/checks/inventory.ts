@@ -53,7 +53,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
   const withHost = (note: string) => `${host ?? "this machine"}: ${escapeControls(note)}`;
   const ansibleResults = ansibleNotes(world).map(withHost);
   const hidden = undefinedIfRefused(() => hiddenHostNotes(texts.read(), world, change, before ?? {})) ?? [];
-  // If unread files may hide a host, the refusal or note about that host also lists them.
+  // Unread files are only a routine note, because any refusal or note about a missing host lists them again.
   const routine = [
     ...unread.map(withHost),
     ...(world.ansible !== undefined && "agrees" in world.ansible ? ansibleResults : []),
@@ -68,14 +68,13 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
     ].map(withHost),
     ...ansibleResults,
   ];
-  // Do not retire a master in favor of a new master that the playbooks would not know.
+  // Refuse a new master that the playbooks would not know, but only in the first run or if another master leaves.
   const isRefused = ({ about }: Refusal): boolean =>
     before === undefined || (!(about in before) && leavingMasters(change).some((name) => name in before));
   const missingNotes = refusalTexts(missing.filter((refusal) => !isRefused(refusal)));
   return { refusals: missing.filter(isRefused), notes: [...missingNotes, ...notes], routine };
 };
 
-/** Yields notes about the inventory's files, scripts and variables that are relevant to the change. */
 function* inventoryFileNotes(inventory: InventoryFacts, world: World, change: Change): Generator<string> {
   const { notRead = [], named = [], unseen = [], through } = inventory;
   const varsPaths = noHostLeaves(change) ? [] : (undefinedIfRefused(() => leavingHostVars(inventory, change)) ?? []);
@@ -108,10 +107,10 @@ function* inventoryFileNotes(inventory: InventoryFacts, world: World, change: Ch
   );
 }
 
-/** Further notes of the same kind are only counted. */
+/** At most this many notes of one kind are shown. The rest are summarized as a count. */
 const maxNotesOfKind = 10;
 
-/** `others` describes the omitted notes. At least two are omitted, so it must be in the plural. */
+/** Replaces surplus notes with "<count> more <others>". At least two are omitted, so `others` must be a plural. */
 const limitNotes = (notes: readonly string[], others: string): readonly string[] =>
   notes.length <= maxNotesOfKind + 1
     ? notes

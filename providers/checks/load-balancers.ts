@@ -37,7 +37,7 @@ export const checkLoadBalancers: PreflightCheck = (world, change) => {
   return mergeCheckResults([...results, ...shared, { notes: commandPoolNotes(change) }]);
 };
 
-/** A `command` load balancer must be given the APIs' real port. A wrong port would take all masters out of service. */
+/** Checks `apiPort` of each load balancer of kind `command`. A wrong port would take all masters out of service. */
 export const checkCommandPorts: PreflightCheck = ({ hosts }, change) => {
   const ports = new Set(stayingMasters(change).flatMap((name) => ifReachable(hosts[name])?.apiPort ?? []));
   const refusals = Object.entries(change.settings.loadBalancers).flatMap(([name, entry]) => {
@@ -52,7 +52,7 @@ export const checkCommandPorts: PreflightCheck = ({ hosts }, change) => {
   return { refusals };
 };
 
-/** MasterConfig takes a restarting master out of every haproxy pool, but cannot do that with other load balancers. */
+/** Warns that a restarting master can be taken out of haproxy pools only, not out of `command` load balancers. */
 const commandPoolNotes = (change: Change): string[] =>
   hasNoOperations(change) || hasOperation(change, "return")
     ? []
@@ -63,7 +63,7 @@ const commandPoolNotes = (change: Change): string[] =>
             `${name}: its own health check must notice when a staying master's API restarts (openshift-masters cannot take a server out of it for that time)`,
         );
 
-/** `broken` lists the masters whose API is not ready. Their DOWN servers are a side effect and are not reported. */
+/** Checks one haproxy. DOWN servers of the masters in `broken` are not reported, since their API is known to be down. */
 function checkLoadBalancer(
   name: string,
   facts: BalancerFacts,
@@ -122,7 +122,7 @@ function checkLoadBalancer(
   return { refusals, transient, notes };
 }
 
-/** Describes why the API does not respond. It lists haproxy's bind addresses, unless they clearly match the probe. */
+/** Describes why the API does not respond through haproxy, with haproxy's bind addresses if they may be the cause. */
 function describeNoResponse(name: string, facts: BalancerFacts, binds: readonly Bind[], api: string): string {
   const answer = facts.listening ? `${facts.through.asked}: ${facts.through.seen}` : "nothing listens on that port";
   const isElsewhere = binds.length > 0 && !binds.some((bind) => isBoundAt(bind, api));
@@ -160,7 +160,7 @@ const runtimeDisabledNotes = (
 
 /** Warns if a reload cannot be verified through haproxy's statistics, or may drop connections. */
 function* reloadNotes(name: string, facts: BalancerFacts): Generator<string> {
-  // Workers keep the sockets without `expose-fd listeners` in haproxy 2.6 (measured). Older versions are unconfirmed.
+  // In haproxy 2.6, workers keep the sockets on reload without `expose-fd listeners`. Older versions are untested.
   const hasLine = (line: RegExp) => facts.config.files.some(({ text }) => line.test(text));
   const hasWorkers = facts.workers || hasLine(/^\s*master-worker\b/m);
   const workersKeepSockets = hasWorkers && /^(?:2\.(?:[6-9]|\d\d)|[3-9]|\d\d)\b/.test(facts.version);
@@ -182,7 +182,7 @@ interface LoneServer {
 }
 
 function loneServersIn(world: World, change: Change): LoneServer[] {
-  // A single master cannot be taken out of its pools at all. The quorum check adds a note about that.
+  // With a single master, every pool is down during its restart. The quorum check adds a note about that.
   if (
     hasNoOperations(change) ||
     hasOperation(change, "return") ||
@@ -201,7 +201,7 @@ function loneServersIn(world: World, change: Change): LoneServer[] {
   });
 }
 
-/** A pool that has only leaving hosts. It may be left empty if `lone-server` is acknowledged. */
+/** A pool in which all servers are leaving hosts. It may be left empty if the `lone-server` risk is acknowledged. */
 interface DispensablePool {
   readonly balancer: string;
   readonly section: string;
@@ -230,7 +230,7 @@ export const acceptingLoneServers = (world: World, change: Change): Change => ({
   },
 });
 
-/** This is checked before any change. If it were found at the restart, every run would fail after the member's removal. */
+/** Refuses up front if a pool would have a single master. Otherwise the run would fail halfway, at the API restart. */
 export const checkLoneServers: PreflightCheck = (world, change) => {
   const servers = loneServersIn(world, change);
   const isAccepted = ({ risk }: { readonly risk: string }) => change.settings.acknowledge.includes(risk);
@@ -251,7 +251,7 @@ export const checkLoneServers: PreflightCheck = (world, change) => {
   };
 };
 
-/** Reports all pools at once. A planner stops at the first pool, so its `acknowledge` line would miss the others. */
+/** Refuses to empty these pools unless acknowledged. All are reported at once, while a planner stops at the first. */
 export function checkDispensablePools(pools: readonly DispensablePool[], change: Change): PreflightResult {
   return mergeCheckResults(
     [...groupBy(pools, ({ section }) => section)].map(([section, group]) => {

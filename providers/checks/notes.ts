@@ -1,4 +1,4 @@
-/** Checks that only add notes: about hosts that are gone, the controllers' lease, and postponed restarts. */
+/** Adds notes to the plan summary about dead hosts, the controllers' lease and postponed restarts. Nothing is refused. */
 import { findCaHolders } from "../actions/ca-holders.ts";
 import { describeRemainingLeader, leaseHolders } from "../cluster/api/leases.ts";
 import type { CaName } from "../cluster/archive/archived-ca.ts";
@@ -58,7 +58,7 @@ function skippedHandOver(world: World, change: Change, name: string): string {
   return `handing over the certificate authorities it holds (${fromArchives.map(({ what, from }) => `${what} comes from the archive ${from}`).join("; ")})`;
 }
 
-/** Reports which master holds the controllers' lease. If it leaves, another must take the lease before the next step. */
+/** Reports which master holds the controllers' lease. If that master leaves, the run waits for another to take it. */
 export const checkControllersLease: PreflightCheck = (world, change) => {
   if (leavingMasters(change).length === 0) return {};
   const { cluster } = world;
@@ -84,7 +84,7 @@ export const checkControllersLease: PreflightCheck = (world, change) => {
   return { notes: [note], routine: [note] };
 };
 
-/** With `restart: later`, the APIs keep the old etcd endpoints. That is harmless as long as no etcd runs at them. */
+/** Warns that with `restart: later` the APIs keep the old etcd endpoints, so etcd must not be started there. */
 export const checkWaitingRestarts: PreflightCheck = (world, change) => {
   const later = mastersRestartedAfterReturn(world, change);
   if (later.length > 0)

@@ -1,4 +1,4 @@
-/** Checks that all planned file edits are possible, and reports the nodes and lines that will not be edited. */
+/** Checks that all planned file edits are possible, and reports the nodes and file contents that will not be edited. */
 import { etcdConfReader } from "../cluster/master/facts.ts";
 import { masterPaths } from "../cluster/paths.ts";
 import { allWithRole, stayingAs } from "../engine/model/change-hosts.ts";
@@ -47,7 +47,7 @@ export const checkUndeclaredNodes: PreflightCheck = (world, change) => {
   };
 };
 
-/** Reports comments in etcd.conf that lack a `#`, if a shell reads the file. The text may be secret, so it is not shown. */
+/** Reports comments in etcd.conf that lack a `#`, which a shell would run. They may hold secrets, so they are not shown. */
 export const checkUnmarkedComments: PreflightCheck = ({ hosts }, change) => {
   const places = Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
     const facts = ifReachable(hosts[host]);

@@ -34,7 +34,7 @@ export function checkSharedBalancer(name: string, world: World, change: Change):
   };
 }
 
-/** The probes find a master's API by its port alone, so haproxy must not use the same port on any address. */
+/** Checks that haproxy does not use the port of the API on the same host, since probes find the API by its port. */
 function apiPortProblems(name: string, { api }: HaproxySettings, facts: BalancerFacts, change: Change): string[] {
   const identity = identityOf(name, change);
   const port = hostApiPort(identity);
@@ -49,7 +49,7 @@ function apiPortProblems(name: string, { api }: HaproxySettings, facts: Balancer
 
 const isLoopback = ({ machine }: ServerLine): boolean => /^(?:127\.|::1$|localhost(?:\.|$))/i.test(machine);
 
-/** Finds loopback servers that use the API's port or share a pool with other hosts. Other local services are ignored. */
+/** Finds the haproxy server lines with a loopback address that use the API's port or share a pool with other hosts. */
 function loopbackServers({ config }: BalancerFacts, apiPort: number | undefined): ServerLine[] {
   const servers = undefinedIfRefused(() => config.servers) ?? [];
   return servers.filter(isLoopback).filter(({ section, address }) => {

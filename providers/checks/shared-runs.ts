@@ -1,6 +1,6 @@
 /**
- * Decides which operations may run together. Removals always may, and editing a host's line turns any return or rejoin
- * into a removal. So some order of runs always works, even with a lost machine or an unfinished retirement.
+ * Decides which operations may share one `pulumi up`. Removals can always be combined, and the user can turn any return
+ * or rejoin into a removal in the configuration. So there is always a sequence of runs that works.
  */
 import { isEmptyMachine } from "../cluster/master/facts.ts";
 import { type DecisionInput, settleOperation } from "../engine/ledger/decision.ts";
@@ -27,9 +27,8 @@ import { listsEtcdHost } from "./etcd/members.ts";
 import { isDisabledInPools, isMissingFromLists } from "./list-of-masters/returns.ts";
 
 /**
- * - `reversal`: a half-retired master is put back into service
- * - `completion`: a working master is added to the lists and pools that lack it
- * - `late rejoin`: a rejoin whose etcd member has already been added
+ * The kinds of operation. A `reversal` puts a half-retired master back into service. A `completion` adds a working
+ * master to the lists and pools that lack it. A `late rejoin` is a rejoin whose etcd member has already been added.
  */
 type Kind = "retirement" | "member removal" | "node retirement" | Arrival;
 type Arrival = "return" | "reversal" | "replacement" | "rejoin" | "late rejoin" | "completion";
@@ -48,7 +47,7 @@ type Conflict = readonly [
 const conflicts: readonly Conflict[] = [
   [["return", "replacement"], ["return", "replacement"], "return-not-alone"],
   [returns, ["retirement", "member removal", ...rejoins, "completion"], "return-not-alone"],
-  // A returning master is added only to the lists of the remaining masters. A lost master is still in all lists.
+  // A returning master would not be added to a half-retired master's files. A lost master is still listed in them.
   [["return", "replacement"], ["reversal"], "return-not-alone", isListedReplacement],
   [["rejoin"], ["rejoin"], "join-not-alone"],
   [rejoins, ["retirement", "member removal"], "join-not-alone"],
@@ -70,7 +69,7 @@ export interface SharedRun {
   readonly left: readonly string[];
 }
 
-/** `presentNodes` lists the leaving nodes whose Node objects still exist. The others are only removed from files. */
+/** Checks which operations can run together. `presentNodes` lists the leaving nodes whose Node objects still exist. */
 export function combineOperations(decided: Ledger, input: DecisionInput, presentNodes: readonly string[]): SharedRun {
   const present = new Set(presentNodes);
   const all = listOperations(decided)
@@ -122,7 +121,7 @@ function asParticipant(listed: ListedOperation, input: DecisionInput): Participa
   const kind = kindOf(listed, input);
   const before = input.ledger.hosts[name]?.operations?.[role];
   const interrupts = before?.state === "open" || before?.id === operation.id;
-  // In a first run, any retirement was begun with another state, so it is not new.
+  // A retirement that the first run finds was begun by an earlier run whose Pulumi state is lost, so it is not new.
   const isNew = !interrupts && !input.isFirstRun && operation.listsOnly !== true;
   const facts = input.world.hosts[name];
   const isLost = role === "master" && (!isReachable(facts) || isEmptyMachine(facts));
@@ -184,7 +183,7 @@ function conflictAdvice(
   if (postponed !== undefined)
     return `Do one at a time: undo the change to the line of ${namesOf(postponed)}, run \`pulumi up\`, and then make that change again`;
   const lost = arrivals.filter(({ kind }) => kind === "replacement");
-  // In a first run, an undeclared master is retired only if it is unreachable.
+  // The first run retires an undeclared master only if it is unreachable, so the machine must be powered off.
   const turnOff = isFirstRun ? "power it off, " : "";
   const warnings = isFirstRun ? lost.map(({ name }) => balancerWarning(name, change)).join("") : "";
   if (lost.length > 0)

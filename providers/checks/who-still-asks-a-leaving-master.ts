@@ -12,7 +12,7 @@ import { Refusal } from "../formats/text/refusal.ts";
 import { needsManualFix, leftoverFindings } from "./leftovers/findings.ts";
 import { describeFindings, unsearchedPlaces } from "./leftovers/format.ts";
 
-/** Listed in the order in which to fix them. Each would stop the run halfway, or make a Node NotReady. */
+/** The refusal for each client that uses a leaving master's API, in the order in which the user should fix them. */
 const refusalByClient: Readonly<Record<ApiClientKind, { readonly code: RefusalCode; readonly what: string }>> = {
   oc: {
     code: "oc-asks-leaving",
@@ -33,14 +33,14 @@ const refuseClients = (all: readonly Finding[]): Refusal[] =>
     ).map((places) => new Refusal(code, `${what}: ${places}`, { about: places })),
   );
 
-/** Refuses if the cluster cannot be queried because `oc` points to a leaving master. Other refusals are side effects. */
+/** Refuses if cluster queries fail because `oc` points to a leaving master. Other refusals would only be symptoms. */
 export function refuseOcOnLeavingMaster(world: World, change: Change): Refusal[] {
   if (isReachable(world.cluster) && world.cluster.unknown.length === 0) return [];
   const all = leftoverFindings(world, change);
   return all.some(({ asks }) => asks === "oc") ? refuseClients(all) : [];
 }
 
-/** A stale reference must not block a retirement, but a client that uses only the leaving master would lose the API. */
+/** Reports references to leaving hosts. It refuses only if a client would lose the API, not for a stale reference. */
 export const checkLeftovers: PreflightCheck = (world, change) => {
   if (world.leftovers === undefined || noHostLeaves(change)) return {};
   const all = leftoverFindings(world, change);
@@ -88,7 +88,6 @@ function describeRemovals(leaving: string, group: readonly Finding[]): string[] 
   return fixed.length === 0 ? [] : [`${leaving} is named by what this change mends: ${fixed.join("; ")}`];
 }
 
-/** Returns one sentence for each place, even if it refers to several leaving hosts. */
 function describeRemaining(all: readonly Finding[]): string[] {
   const left = all.filter(({ outcome }) => needsManualFix(outcome));
   const names = [...new Set(left.map(({ leaving }) => leaving))];

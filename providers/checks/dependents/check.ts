@@ -57,7 +57,7 @@ function checkHost(name: string, world: World, change: Change, isResumed: boolea
   const { found, unchecked } = findDependents(name, world, change);
   const isGone = cannotBeDrained(name, world, change);
   const hasBegun = hasRetirementBegun(name, world, change, isResumed);
-  // A half-drained node can wait safely, and finishing its drain would stop the last router.
+  // A half-drained node can safely stay as it is, whereas finishing its drain would stop the last router.
   const blocksEvenIfBegun = ({ code }: Loss): boolean => code === "no-host-left" && isLeavingNode(name, change);
   const isRefused = <T extends { readonly loss?: Loss }>(item: T): item is T & { readonly loss: Loss } =>
     item.loss !== undefined &&
@@ -76,7 +76,7 @@ function checkHost(name: string, world: World, change: Change, isResumed: boolea
   };
 }
 
-/** Refusals with the same risk and `subject` are shown once, so a router on several leaving hosts gets only one. */
+/** Builds the refusal for a loss. Refusals with the same risk and `subject` are shown only once. */
 const refuseLoss = (text: string, subject: string, { code, risk, remedy }: Loss): Refusal =>
   new Refusal(code, escapeControls(`${text}. First ${remedy}, or acknowledge \`${risk}\``), {
     about: `${risk} ${subject}`,
@@ -84,8 +84,8 @@ const refuseLoss = (text: string, subject: string, { code, risk, remedy }: Loss)
   });
 
 /**
- * For a master, two of three signs are required. An accepted run may have failed before it changed anything, and an
- * administrator may have cordoned the Node or stopped the controllers for another reason.
+ * A master needs two of three signs: an earlier run, stopped controllers, and a cordon or pool removal. One is not
+ * enough, because the run may have failed before any change, and an administrator may have caused the other two.
  */
 function hasRetirementBegun(name: string, world: World, change: Change, isResumed: boolean): boolean {
   const facts = ifReachable(world.hosts[name]);
@@ -97,7 +97,7 @@ function hasRetirementBegun(name: string, world: World, change: Change, isResume
   return [isResumed, areControllersOff, isCordonedOrOutOfPool(name, world, change)].filter(Boolean).length >= 2;
 }
 
-/** Reports the egress IPs that a returning master does not get back. */
+/** Reports the egress IPs that cannot be given back to a returning master. */
 export const checkReturningEgress: PreflightCheck = (world, change) =>
   mergeCheckResults(
     Object.entries(returningHosts(change)).map(([name, master]) => {

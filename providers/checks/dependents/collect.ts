@@ -4,7 +4,7 @@ import type { Change, CollectFacts, World } from "../../engine/model/world.ts";
 import { ifKnown } from "../../formats/facts.ts";
 import { hostsToCheck } from "./dependents.ts";
 
-/** Collects `world.storage`. Pods are listed even if none is evicted, since any pod may mount a leaving host's volume. */
+/** Collects the cluster's volumes. Pods are always listed too, because any pod may mount a leaving host's volume. */
 export async function collectStorage(
   session: FactSource,
   world: World,

@@ -118,7 +118,7 @@ const storageProduct =
   /gluster|ceph-(?:osd|mon)(?!itor)|portworx|^px-|storageos|quobyte|minio|longhorn-manager|nfs-server/;
 const storageClient = /client|csi|exporter|operator|plugin|provisioner|s3/;
 
-/** Matches only DaemonSets and Rook's Ceph Deployments. The data of other servers is found through their volumes. */
+/** Recognizes storage servers run by a DaemonSet or by Rook Ceph. Other servers are found through their volumes. */
 export const isStorageServer = ({
   owner,
   controller,
@@ -136,7 +136,7 @@ function findStorageServers(name: string, world: World, change: Change): Depende
     .filter((pod) => !hasPodTerminated(pod) && isStorageServer(pod))
     .map((pod) => {
       const { selector } = podsOf(world).find((other) => other.name === pod.name && other.node === node) ?? {};
-      // Skip built-in labels, such as the Node's role, which a project's node selector adds.
+      // Do not advise removing built-in labels, such as the Node's role, which a project's node selector adds.
       const keys = [...(selector?.keys() ?? [])].filter((key) => !key.includes("kubernetes.io/"));
       const labels = pod.owner === "DaemonSet" ? keys.map((key) => `${key}-`) : [];
       const move = pod.controller.includes("gluster") ? glusterRemedy : "move its replicas to other hosts";
@@ -149,7 +149,7 @@ function findStorageServers(name: string, world: World, change: Change): Depende
     });
 }
 
-/** The inventory groups on which openshift-ansible sets up storage. They may have clients outside the cluster. */
+/** The inventory groups whose hosts openshift-ansible sets up as storage servers, possibly for external clients. */
 const storageGroups = ["nfs", "glusterfs", "glusterfs_registry"];
 
 function findStorageGroups(name: string, { inventory }: World, change: Change): Dependent[] {
@@ -181,7 +181,7 @@ function aliasesOf(name: string, { cluster, hosts }: World, change: Change): str
     .map(canonicalAddress);
 }
 
-/** The returned function gives undefined if a server name neither resolves nor resembles a name of the host. */
+/** Returns a test of whether a storage server name refers to this host. The test gives undefined if it cannot tell. */
 export function serverMatcher(
   name: string,
   { resolved }: ServerAddresses,

@@ -18,7 +18,7 @@ export function hostsToCheck(change: Change): string[] {
   );
 }
 
-/** A declared haproxy keeps running when its host is retired, so this is reported but is not a loss. */
+/** Reports that the host is still a declared load balancer. This is not a loss, because its haproxy keeps running. */
 const findBalancerClients = (name: string, _world: World, change: Change): Partial<Dependents> =>
   keepsBalancer(name, change)
     ? { found: [{ relation: "is still a declared load balancer: do not turn it off or wipe it" }] }

@@ -1,4 +1,4 @@
-/** Finds the egress IPs that are lost with a Node's HostSubnet. The SDN drops traffic from an IP that no Node hosts. */
+/** Finds the egress IPs that are lost when a Node is deleted. The SDN drops traffic from an IP that no Node hosts. */
 import { firstFew } from "../../actions/drain/dry-run.ts";
 import {
   type EgressFacts,
@@ -66,15 +66,15 @@ const takesOver = ({ egressIPs, egressCIDRs }: HostSubnet, project: EgressProjec
       egressIPs.includes(ip) || (project.egressIPs.length === 1 && egressCIDRs.some((cidr) => isInCidr(ip, cidr))),
   );
 
-/** The SDN of OpenShift 3.11 supports only IPv4. */
+/** Handles only IPv4, because the SDN of OpenShift 3.11 does not support IPv6. */
 function isInCidr(ip: string, cidr: string): boolean {
   const [network = "", bits = "32"] = cidr.split("/");
   return (commonPrefixLength(ip, network) ?? -1) >= Number(bits);
 }
 
 /**
- * Picks a different target Node for each leaving Node, because a patch replaces the whole list of egress IPs. A Node
- * has either automatically or manually assigned egress IPs, so the target must be of the same kind.
+ * Picks a Node to take over the egress IPs of each leaving Node. No target is used twice, because a patch replaces its
+ * whole list. A Node's IPs are assigned either automatically or manually, so the target must use the same mode.
  */
 function chooseTargets(sources: readonly HostSubnet[], remaining: readonly HostSubnet[]): Map<HostSubnet, HostSubnet> {
   const free = new Set(remaining.toSorted((a, b) => b.egressIPs.length - a.egressIPs.length));

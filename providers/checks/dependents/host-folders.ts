@@ -18,13 +18,13 @@ const mayHoldData = ({ path, type }: HostPath): boolean =>
 export const dataPathsOf = (pod: CapacityPod): string[] =>
   staysOnNode(pod) ? [] : [...new Set(pod.volumes.writablePaths.filter(mayHoldData).map(({ path }) => path))];
 
-/** A `local` volume may be a whole disk, with a path under /dev. */
+/** Checks whether a volume keeps data on a host. A `local` volume always does, even if its path is under /dev. */
 const isHostLocal = ({ onHost }: PersistentVolume): boolean =>
   onHost !== undefined && (onHost.kind === "local" || mayHoldData(onHost));
 
 type LabelledNode = Pick<CapacityNode, "name" | "labels">;
 
-/** Falls back to the basic cluster facts, which are available even if the pods could not be listed. */
+/** Returns the Nodes with their labels. If the capacity query failed, they are taken from the basic cluster facts. */
 function labelledNodes({ cluster, room }: World): readonly LabelledNode[] {
   return (
     ifKnown(room)?.nodes ??
@@ -37,7 +37,7 @@ function labelledNodes({ cluster, room }: World): readonly LabelledNode[] {
 
 export interface VolumesOnHost {
   readonly certain: readonly PersistentVolume[];
-  /** Claimed volumes that may be either on this host or on a remaining host. */
+  /** Claimed volumes whose data may be either on the leaving host or on a remaining host. */
   readonly possible: readonly PersistentVolume[];
 }
 

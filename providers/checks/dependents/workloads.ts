@@ -39,7 +39,7 @@ function pinnedWorkload(pod: CapacityPod): Dependent {
   };
 }
 
-/** Returns nothing if another pod of this router or registry is ready, or can be scheduled, on a remaining host. */
+/** Reports the router or registry as lost, unless one of its pods is ready or can be scheduled on a remaining host. */
 function findLastProvider(pod: CapacityPod, facts: CapacityFacts, change: Change): Dependent[] {
   const { moving, unplaced } = simulateRescheduling(facts, change);
   const leaving = nodesBeingRemoved(change);

@@ -22,13 +22,13 @@ interface FormerMember {
   readonly seen: UndeclaredHost;
 }
 
-/** These hosts leave with no roles, so they are only removed from configuration files. */
+/** Returns the manually removed etcd members, with no roles, so that they are only removed from configuration files. */
 export const formerMembers = (world: World, change: Change): ClusterHosts =>
   Object.fromEntries(
     findFormerMembers(world, change).map(({ name, address }): [string, ClusterHost] => [name, { address, roles: [] }]),
   );
 
-/** Returns the notes that `pulumi refresh` shows for these hosts. */
+/** Returns the notes that `pulumi refresh` shows about etcd members that were removed manually. */
 export const formerMemberNotes = (world: World, change: Change): string[] =>
   findFormerMembers(world, change).map(({ name, seen }) => {
     const places = seen.sightings.filter(({ place }) => ["client-url", "initial-cluster", "etcd"].includes(place));
@@ -49,14 +49,14 @@ function findFormerMembers(world: World, change: Change): FormerMember[] {
         aliases.some((word) => isAddressOf(identityOf(name, change), word)),
       ),
     );
-    // The leftovers of an undeclared master involve more than etcd, so they are not handled here.
+    // An undeclared master must be removed from more than etcd's member lists, so it is not handled here.
     if (declared === undefined && isListedAsMaster(seen)) return [];
     const [name, address] = declared ?? [seen.name, firstAddressOf(seen)];
     return isHostName(name) && isAddress(address) ? [{ name, address, seen }] : [];
   });
 }
 
-/** If a member is not listed, an unmatched URL may be that member under a name that this program does not know. */
+/** Checks that every API lists every remaining etcd member. If not, an unknown URL may be an alias of a live member. */
 function areAllMembersListed(world: World, change: Change): boolean {
   const members = Object.keys(hostsOfStayingMembers(change)).map((name) => identityOf(name, change));
   return stayingMasters(change).every((master) => members.every((host) => listsEtcdHost(world.hosts[master], host)));

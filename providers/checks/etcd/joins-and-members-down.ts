@@ -28,7 +28,7 @@ export const checkJoins: PreflightCheck = (world, change) => {
   };
 };
 
-/** A member that has just joined may still be catching up. */
+/** Refuses a rejoined etcd member that is not healthy. This may be temporary, while the member catches up. */
 function refuseUnhealthyRejoin(host: string, { hosts }: World): Refusal[] {
   const facts = hosts[host];
   if (!isReachable(facts) || facts.etcd?.healthy === true || !facts.pods.includes(etcdPod.manifest)) return [];

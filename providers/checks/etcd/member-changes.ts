@@ -1,6 +1,6 @@
 /**
  * Decides which etcd members leave without a master being retired, and which members rejoin.
- * - A member leaves when its line is deleted from `etcd.hosts`, or when its master's line has `etcd: false`.
+ * - A member leaves when it is deleted from `etcd.hosts` in the configuration, or when its master has `etcd: false`.
  * - A member that was removed manually is deleted from the files that still list it. Its host is not touched.
  * - A master rejoins etcd only if this program removed its member.
  * - An operation from an earlier run continues until it is recorded as finished, or the cluster shows that it is done.
@@ -60,7 +60,7 @@ export function decideMembers(
     filterKeys(addressesOf(settings.masters), (name) => candidates.includes(name)),
     (address, name) => decideRejoin(name, address, { ...input, change }),
   );
-  // An operation on a whole master includes its etcd member.
+  // Retiring or restoring a whole master includes its etcd member, so no separate etcd operation is needed.
   const isCovered = (name: string, { direction }: Operation): boolean => {
     const master = masters[name];
     if (direction === "in") return master?.direction === "out" || name in returns || !(name in settings.masters);
@@ -139,7 +139,7 @@ function decideRejoin(name: string, address: string, input: DecisionInput): Oper
   const { ledger, world, change, newId } = input;
   const last = ledger.hosts[name]?.operations?.etcd;
   const joining = withRejoining(change, [name]);
-  /** Checks whether any plan still has a matching step. A plan that cannot be computed counts as having one. */
+  /** Checks whether the rejoin still needs a step that matches. If planning is refused, it is assumed that it does. */
   const isDue = (isRelevant: (step: Step) => boolean): boolean =>
     [...clusterPlans(change), change.planners.inventoryReturn].some(
       (plan) => undefinedIfRefused(() => plan(world, joining))?.some(isRelevant) ?? true,
@@ -148,7 +148,7 @@ function decideRejoin(name: string, address: string, input: DecisionInput): Oper
     last?.direction === "in"
       ? last
       : { id: newId("etcd", name), address, roles: ["etcd"], state: "open", direction: "in", source: "disk" };
-  // An administrator may have disabled the haproxy server, unless an earlier run of this rejoin was interrupted.
+  // Re-enable a haproxy server only if this rejoin was interrupted. Otherwise an administrator may have disabled it.
   const isInterrupted = rejoin === last && !forbidsStarts(rejoin);
   if (forbidsStarts(rejoin) && isDue((step) => step.do === "join-member" || step.do === "put-back")) {
     const isFinished = rejoin.followUp === true && !input.hasUnreachableHosts;
@@ -182,7 +182,7 @@ function unlistedEtcdHosts(world: World, change: Change, ledger: Ledger): HostAd
   return filterKeys(byMember, (name) => !(name in change.settings.etcd.hosts));
 }
 
-/** Returns the masters with `etcd: false` that still have a member, run etcd, or have its manifest and no removal yet. */
+/** Returns the masters with `etcd: false` that still have an etcd member, process or manifest to remove. */
 function mastersLeavingEtcd(world: World, change: Change, earlier: ClusterHosts): HostAddresses {
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
   return filterKeys(stayingAs(change, "master"), (name) => {
@@ -194,7 +194,7 @@ function mastersLeavingEtcd(world: World, change: Change, earlier: ClusterHosts)
   });
 }
 
-/** If the host now has a different member, it was reinstalled in the meantime, and that member is not removed. */
+/** Checks whether an unfinished member removal should continue. It does not if the host now has a different member. */
 function isRemovalDue(name: string, world: World, change: Change, known: RememberedHosts): boolean {
   const members = matchingMembers(name, change, stayingEtcd(world, change)?.etcd.members ?? []);
   const isOwn = ({ id }: { readonly id: string }): boolean =>

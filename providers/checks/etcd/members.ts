@@ -62,7 +62,7 @@ export function* refuseUnhealthyMember(
   if (!isReachable(facts)) return;
   const { etcd, etcdOutput, files, readiness } = facts;
   const members = stayingEtcd(world, change)?.etcd.members;
-  // Other refusals cover an etcd cluster that is down, and a member that never started.
+  // Other checks already refuse if the whole etcd cluster is down, or if this member never started.
   const isReported = members === undefined || matchingMembers(name, change, members).some(({ started }) => !started);
   const api =
     staysAs(name, change, "master") && !readiness.ready
@@ -165,7 +165,7 @@ function noMemberAdvice(name: string, { hosts }: World, change: Change): string 
   return `if its member was removed on purpose, ${how}, and \`pulumi up\` takes out what is left of it`;
 }
 
-/** The snapshot may be taken from any remaining member, so no member's manifest may point to another host's endpoint. */
+/** Checks that each member's manifest points to its own etcd endpoint, since any member may be used for the snapshot. */
 export const checkEtcdEndpoints: PreflightCheck = (world, change) => ({
   refusals: Object.keys(stayingAs(change, "etcd")).flatMap((name) =>
     catchRefusals(() => snapshotEndpoint(name, world, change)),

@@ -69,7 +69,7 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
   };
 };
 
-/** When `host-gone` is offered for undeclared masters, the same `acknowledge` line must list the member count risks. */
+/** Returns the member count risks that would arise once `host-gone` is acknowledged, so that all are shown at once. */
 function refuseCountAfterHostGone(
   observed: readonly ObservedMember[],
   gone: readonly string[],
@@ -82,7 +82,7 @@ function refuseCountAfterHostGone(
   );
 }
 
-/** With dedicated etcd hosts, a master without etcd files had no member. A dead master had one if other masters do. */
+/** Infers whether a master had an etcd member: from its etcd files or, if it is unreachable, from the other masters. */
 const hadMember = (world: World, change: Change, name: string): boolean => {
   const facts = world.hosts[name];
   if (!isReachable(facts)) return stayingMasters(change).some((other) => staysAs(other, change, "etcd"));

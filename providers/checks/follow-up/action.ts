@@ -1,7 +1,7 @@
 /** Defines the manual follow-up actions that remain after retirements. */
 import { groupBy } from "../../formats/collections.ts";
 
-/** Listed in the recommended order. A retirement counts as complete when only `wipe-disk` is left. */
+/** The kinds of action, in the recommended order. A retirement counts as complete when only `wipe-disk` is left. */
 const actionKinds = [
   "finish-retirement",
   "check-again",

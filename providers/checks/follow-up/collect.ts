@@ -42,7 +42,7 @@ const hostsPerSearch = 100;
 interface CheckContext extends StoredRetirements {
   readonly session: Session;
   readonly world: World;
-  /** A change without any open operation. */
+  /** The configured hosts as a `Change` in which no host leaves or returns. */
   readonly atRest: Change;
 }
 
@@ -55,7 +55,7 @@ export async function collectFollowUp(
   if (names.length === 0) return { hosts: [], searches: [], awaitingRestart: [] };
   const basis = session.chain.basis(session.settings);
   const retiring = changeRetiring(names, stored.ledger, basis);
-  // The configuration no longer has the SSH settings of retired hosts, so pass them to the session in the change.
+  // Retired hosts are no longer in the configuration, so add their stored SSH settings to the change.
   const wanted = withLogIns(changeOf(withoutOpenOperations(stored.ledger), basis), loginsOf(retiring));
   const { world: observed, change: atRest } = await session.collectFacts(wanted, undefined, ["allNodes"]);
   const ledger = closeFinishedOperations(stored.ledger, observed, atRest);
@@ -140,7 +140,7 @@ async function searchReferences(hosts: readonly FormerHost[], check: CheckContex
     collectCleanupFacts(session, check.world, change, holds),
   ]);
   const world = { ...base, ...leftovers };
-  // If an operation had to skip some hosts, the next `up` still removes the references on them.
+  // If a retirement skipped unreachable hosts, the next `up` removes the references there, so no manual fix is needed.
   const unfinished = new Set(hosts.flatMap(({ name, removal }) => (removal.state === "ended" ? [] : [name])));
   const findings = [
     ...leftoverFindings(world, change).filter(({ leaving }) => !unfinished.has(leaving)),

@@ -1,4 +1,4 @@
-/** What is known about the retired hosts when they are checked again. */
+/** Defines the facts that the `report` command collects about retired hosts. */
 import type { CredentialFacts } from "../../cluster/credentials/facts.ts";
 import type { RetiredAs } from "../../cluster/credentials/table.ts";
 import type { Finding } from "../../cluster/leftovers/finding.ts";
@@ -8,13 +8,13 @@ import type { FileVerdicts } from "../hosts-file/verdicts.ts";
 export type FormerHostState =
   /** The retirement was interrupted. */
   | { readonly is: "unfinished" }
-  /** The same machine is a Node or an etcd member again, and is not declared. */
+  /** The retired machine is a Node or an etcd member again, although it is not declared. */
   | { readonly is: "rejoined" }
-  /** Another host of the cluster has its name or address, so nothing was checked. */
+  /** Another host of the cluster now has the retired host's name or address, so nothing was checked. */
   | { readonly is: "reused"; readonly why: string }
-  /** Another machine answers at its address. */
+  /** A different machine answers at the retired host's address. */
   | { readonly is: "replaced"; readonly why: string }
-  /** The host is unreachable, and either that is expected or it had no credentials left. */
+  /** The host is unreachable, which is fine because it is known to be gone or had no credentials left. */
   | { readonly is: "off" }
   | { readonly is: "unchecked"; readonly why: string }
   /** If set, `objection` is the reason why the host's credentials must not be destroyed yet. */
@@ -31,7 +31,6 @@ export interface FormerHost {
   readonly data: readonly string[];
 }
 
-/** The results of one search for references to retired hosts. */
 export interface ReferenceSearch {
   readonly findings: readonly Finding[];
   /** For each retired host, the reason why its /etc/hosts entries cannot be deleted yet. */
@@ -43,6 +42,6 @@ export interface ReferenceSearch {
 export interface FollowUpFacts {
   readonly hosts: readonly FormerHost[];
   readonly searches: readonly ReferenceSearch[];
-  /** The masters whose APIs still run with a retired host among their etcd members. */
+  /** The masters whose API still uses a retired host as an etcd endpoint, until that API is restarted. */
   readonly awaitingRestart: readonly string[];
 }

@@ -27,7 +27,7 @@ export const retiringOperations = ({ hosts }: Ledger): Record<string, Removal> =
     return removal?.listsOnly ? undefined : removal;
   });
 
-/** Builds a change in which these hosts leave again. It is only used for queries and is never applied. */
+/** Builds a hypothetical change that retires the named hosts again. It is only used for queries and is never applied. */
 export function changeRetiring(names: readonly string[], ledger: Ledger, basis: ChangeBasis): Change {
   const ids = new Set(names.map((name) => retirementIn(ledger.hosts[name] ?? {})?.removal.id));
   const reopened = updateOperations(withoutOpenOperations(ledger), ({ operation }) =>
@@ -39,7 +39,7 @@ export function changeRetiring(names: readonly string[], ledger: Ledger, basis: 
 export const knownMachineIn = ({ identity, node }: HostRecord = {}): string | undefined =>
   identity?.machine ?? node?.machine;
 
-/** Returns the state of a host that must not be contacted, or undefined if it may be. The host must leave in `change`. */
+/** Returns a retired host's state if it must not be contacted, or else undefined. `change` must list it as leaving. */
 export function stateInCluster(
   name: string,
   { removal, machine }: { readonly removal: Removal; readonly machine: string | undefined },

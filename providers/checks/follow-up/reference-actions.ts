@@ -43,7 +43,7 @@ function adviceAction(finding: Finding): FollowUpAction {
   return newAction("remove-references", `Remove the reference in ${place}`, { ...where, details });
 }
 
-/** Matches the line by its content, so that the command is still safe if the file has changed. */
+/** Returns a sed expression that deletes the entry by its content, which is safe even if line numbers have changed. */
 const sedDeletion = ({ address, names }: HostsEntry): string =>
   String.raw`/^\s*${[address, ...names].map((word) => word.replaceAll(/[.*+?^$(){}|[\]\\/]/g, "\\$&")).join(String.raw`\s+`)}\s*(#.*)?$/d`;
 
@@ -59,7 +59,7 @@ function deletionActions(host: string, search: ReferenceSearch, context: Referen
       retired: group.map(({ retired }) => retired),
       on: [host],
       details: wasCleaned ? [] : [`Either ${firstStep} \`${upCommand}\`, or paste this on each host.`],
-      // If the master returns, its entries are restored from the copy with this suffix.
+      // sed keeps a copy of the file with this suffix. If the master returns, its entries are restored from that copy.
       commands: [sh`sed -r ${`-i.before-${context.stamp}`} ${expressions.flatMap((script) => ["-e", script])} ${path}`],
     });
   });

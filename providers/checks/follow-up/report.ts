@@ -23,7 +23,7 @@ export interface FollowUpReport {
   readonly done: boolean;
   readonly hosts: readonly ReportedHost[];
   readonly actions: readonly FollowUpAction[];
-  /** Retired hosts whose addresses the state no longer has, or that other hosts have replaced. They are not checked. */
+  /** Retired hosts that are not checked, because their address is no longer stored or another host has replaced them. */
   readonly forgotten?: readonly string[];
 }
 

@@ -81,7 +81,7 @@ function findServedVolume(name: string, world: World, change: Change): string | 
   return volume && `that host ${volume.relation}`;
 }
 
-/** A kubeconfig only uses the server of its current context. */
+/** Returns the references that depend on /etc/hosts. In a kubeconfig, only the current context's server counts. */
 const usedReferences = ({ named, kubeconfigs = [] }: HostLeftovers): FileMention[] =>
   named.flatMap((mention) => {
     const used = kubeconfigs.find(({ path }) => path === mention.path)?.lines;
@@ -89,7 +89,7 @@ const usedReferences = ({ named, kubeconfigs = [] }: HostLeftovers): FileMention
     return mention.path === hostsFilePath || lines.length === 0 ? [] : [{ ...mention, lines }];
   });
 
-/** Collects `world.hostsRestore` if a master returns. Nodes can be many, so they are read only after a cleanup. */
+/** Collects backups of /etc/hosts if a master returns. Nodes can be many, so they are read only if cleanup is in use. */
 export async function collectRestorableFiles(
   session: FactSource,
   world: World,

@@ -14,14 +14,14 @@ import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
-/** Marks the retired hosts that may still have entries as leaving, so that their names and addresses can be looked up. */
+/** Adds the retired hosts that may still be in /etc/hosts to the leaving hosts, so that their names can be looked up. */
 export function withCleanupHostsLeaving(change: Change): Change {
   const earlier = filterKeys(uncleanedHosts(change), (name) => !(name in leavingHosts(change)));
   const named = withHostNames(change, { ...mapValues(earlier, ({ names }) => names), ...hostNamesOf(change) });
   return withLeaving(named, { ...leavingHosts(change), ...mapValues(earlier, ({ host }) => host) });
 }
 
-/** Returns the retired hosts that still need a cleanup. Entries are kept if the name or address is declared again. */
+/** Returns the retired hosts to delete from /etc/hosts, except those whose name or address is declared again. */
 export function hostsDueForCleanup(world: World, change: Change): string[] {
   const [recorded, all] = [recordedLines(world, change), withCleanupHostsLeaving(change)];
   return Object.entries(uncleanedHosts(change)).flatMap(([name, { id }]) =>
@@ -29,14 +29,14 @@ export function hostsDueForCleanup(world: World, change: Change): string[] {
   );
 }
 
-/** Returns why no entry may be deleted in this run. Until it restarts, an API still resolves the old etcd host names. */
+/** Returns why /etc/hosts must not be cleaned now, such as an API that needs the old etcd names until it restarts. */
 export function findCleanupBlocker(world: World, change: Change): string | undefined {
   if (hasOperation(change, "return")) return "a master is returning";
   const awaiting = undefinedIfRefused(() => mastersAwaitingRestart(world, change));
   return awaiting?.length === 0 ? undefined : "an API restart is pending (openshift-masters:restart is later)";
 }
 
-/** Returns how the cluster still uses the host after `change`, if it does. `all` is a change in which the host leaves. */
+/** Describes how the cluster still uses the host after `change`, if it does. `withRetired` must list it as leaving. */
 export function findClusterUse(name: string, world: World, change: Change, all: Change): string | undefined {
   if (isTraceUnknown(world, all)) return "the cluster could not be queried";
   if (hasMember(name, world, all) && !leavesAs(name, change, "etcd")) return "an etcd member stays on that host";

@@ -10,7 +10,6 @@ import { findRestorations, classifyHostsEntries } from "./verdicts.ts";
 
 type Reasons = readonly (readonly [name: string, reason: string])[];
 
-/** Returns one sentence for each reason, listing all the hosts that it applies to. */
 const sentencesByReason = (reasons: Reasons, sentence: (names: string, reason: string) => string): string[] =>
   [...groupBy(reasons, ([, reason]) => reason)].map(([reason, group]) =>
     sentence(truncatedList(shortNames([...new Set(group.map(([name]) => name))]), 3), escapeControls(reason)),

@@ -12,7 +12,7 @@ import { type FileFacts, type FileReplacement, ifReachable, isReachable } from "
 import { type HostsEntry, parseHostsEntries, withRestoredEntries } from "../../formats/hosts-file.ts";
 import { withCleanupHostsLeaving } from "./due.ts";
 
-/** The entries of one retired host in one file. */
+/** The entries of one retired host in one /etc/hosts file, and whether they may be deleted. */
 export interface EntryVerdict {
   readonly retired: string;
   readonly entries: readonly HostsEntry[];
@@ -43,7 +43,7 @@ export function namePatterns(name: string, change: Change): HostPatterns {
   return { whole: short, short };
 }
 
-/** Returns the verdicts for the /etc/hosts file of each reachable declared host. */
+/** Decides, for the /etc/hosts file of each reachable declared host, which entries of retired hosts may be deleted. */
 export function classifyHostsEntries(world: World, change: Change): Record<string, FileVerdicts> {
   const { ready = [], files = {} } = world.hostsCleanup ?? {};
   if (ready.length === 0) return {};
@@ -66,7 +66,7 @@ export function classifyHostsEntries(world: World, change: Change): Record<strin
   });
 }
 
-/** `report` and a master's return connect to the retired host, so this machine or the bastion must resolve its name. */
+/** Returns a reason to keep the entry if this machine or the bastion needs it to reach the retired host over SSH. */
 function findSshUse({ host, retired }: EntryPlace, facts: SearchedHostsFile, change: Change): string | undefined {
   const logIn = loginsOf(change)[retired] ?? uncleanedHosts(change)[retired]?.logIn;
   if (isIpLiteral(logIn?.sshAddress ?? addressInChange(retired, change) ?? retired)) return undefined;
@@ -75,7 +75,7 @@ function findSshUse({ host, retired }: EntryPlace, facts: SearchedHostsFile, cha
   return facts.isThisMachine || isBastion ? "this program uses it to log in to the retired host by name" : undefined;
 }
 
-/** An entry is kept while a file uses the name. For example, haproxy does not start if it cannot resolve a server. */
+/** Returns a reason to keep the entry if a file still uses the name. For example, haproxy would fail to start. */
 function findRemainingReference(
   { host, retired }: EntryPlace,
   { references }: SearchedHostsFile,
@@ -108,8 +108,8 @@ export function findRestorations(world: World, change: Change): Record<string, F
 }
 
 /**
- * An entry belongs to a host if all its names belong only to that host, and no other host in the cluster has its
- * address. Names match both with and without their domain.
+ * Returns a function that finds the host that an /etc/hosts entry belongs to. All the entry's names must belong only to
+ * that host, with or without their domain, and no other host in the cluster may have its address.
  */
 export function entryOwners({ cluster }: World, change: Change): (entry: HostsEntry) => string | undefined {
   const owners = new Map<string, Set<string>>();

@@ -15,14 +15,13 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { bracketIpv6, canonicalAddress, defaultApiPort } from "../../formats/addresses.ts";
 import { isReachable } from "../../formats/facts.ts";
 
-/** A remaining master, with the API names from its master-config.yaml. */
 interface ApiServer {
   readonly name: string;
   readonly facts: MasterFacts;
   readonly settings: z.infer<typeof masterConfigSchema>;
 }
 
-/** Prefers a name that is in all masters' certificates, then the host's own name, then advice on how to find a name. */
+/** Returns a function that picks a host's API URL: one valid for all masters, else its own, else a placeholder. */
 export function apiUrls(world: World, change: Change): (host: string) => ApiUrl {
   const masters = stayingMasters(change).flatMap((name): ApiServer[] => {
     const facts = world.hosts[name];
@@ -40,7 +39,7 @@ const placeholderUrl = (master: ApiServer | undefined): ApiUrl => ({
   gap: `, where <name of the API> is one that leads to the masters that stay and is in their certificates: \`openssl x509 -noout -text -in ${apiCertificatePath} | grep -A1 "Alternative Name"\` on ${master?.name ?? "one of them"} lists those`,
 });
 
-/** Prefers URLs that the cluster already uses to declared ones. A single master's name is the last resort. */
+/** Finds a URL that all masters' certificates cover. URLs in use come first, and a single master's name comes last. */
 function sharedUrl(masters: readonly ApiServer[], world: World, change: Change): string | undefined {
   const candidates = [
     ...masters.flatMap(({ name }) => usedUrls(name, world)),
@@ -55,7 +54,7 @@ function sharedUrl(masters: readonly ApiServer[], world: World, change: Change):
   return best && urlWithPort(best);
 }
 
-/** A master's own name is in its own certificate, so its `oc` and kubelet can connect to the local API. */
+/** Returns the URL of the master's own API, under a host name that its certificate covers. */
 function ownUrl(master: ApiServer | undefined): string | undefined {
   if (master === undefined) return undefined;
   const { name, facts } = master;

@@ -25,7 +25,7 @@ export async function searchForLeftovers(
 ): Promise<Partial<World>> {
   const patterns = leavingPatterns(world, change);
   if (patterns.length === 0) return {};
-  // A leaving master that remains a load balancer keeps its own files, in case it returns.
+  // A leaving master that remains a load balancer is not searched. Its files are kept in case it returns.
   const searched = filterKeys(staying, (name) => !leavesAs(name, change, "master"));
   const searches = probeHosts(session, world, searched, async (host, name) => {
     const facts = factsInAnyRole(world, name);
@@ -41,7 +41,7 @@ function cachedSearch({ search }: Partial<SearchedNode>, retiring: readonly Sear
   return JSON.stringify(search?.retiring) === JSON.stringify(retiring) ? search?.found : undefined;
 }
 
-/** Searches through a reachable remaining master, and tries a second master if the first result is incomplete. */
+/** Searches the cluster's objects through a remaining master, and tries a second master if the result is incomplete. */
 async function searchCluster(
   session: FactSource,
   world: World,

@@ -1,6 +1,6 @@
 /**
- * Pairs each leftover with the resource that removes it, or with advice for the administrator. A resource counts only
- * if its planned edit really removes the host from that line. A fixed list of files would promise too much.
+ * Pairs each reference to a leaving host with the resource that removes it, or with advice for the administrator. A
+ * resource counts only if its planned edit really removes the host from that line, not merely if it edits that file.
  */
 import { deleteNodeCommand } from "../../cluster/commands.ts";
 import { type HostPatterns, findMatchingLines } from "../../cluster/host/patterns.ts";
@@ -38,7 +38,7 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
     const servers = kubeconfigFindings(on, facts, patterns, change, adviceFacts);
     const others = facts.named.flatMap((mention): Finding[] => {
       const { leaving, path, lines } = mention;
-      // The host's own etcd.conf and manifest are kept, in case it returns.
+      // References in the leaving host's own etcd.conf and manifest are kept, in case the host returns.
       if (leaving === on) return [];
       const place = { leaving, on, what: path };
       const pattern = patterns.get(leaving);
@@ -77,7 +77,7 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
     : [];
   const masters = onlyLeavingAs(change, "master");
   return [
-    // A host that only leaves etcd keeps its API, so no client is affected.
+    // A host that only leaves etcd keeps running its API, so clients that use that API are not affected.
     ...inFiles.map(({ asks, ...finding }) =>
       asks && isLeaving(finding.leaving, masters) ? { ...finding, asks } : finding,
     ),
@@ -87,12 +87,12 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
   ];
 }
 
-/** The node service has the same name on all hosts, because a cluster runs either OKD or OCP. */
+/** Returns the name of the node service unit. It is the same on all hosts, because a cluster runs either OKD or OCP. */
 const nodeServiceOf = ({ hosts }: World): string =>
   Object.values(hosts).flatMap((facts) => (isReachable(facts) ? (facts.nodeService?.unit ?? []) : []))[0] ??
   nodeServiceUnits[0];
 
-/** Checks whether a URL for this host reaches its haproxy, which keeps running, rather than its API. */
+/** Checks whether a URL reaches the haproxy on a leaving host, which keeps running, rather than that host's API. */
 const isThroughOwnBalancer = (url: string, name: string, change: Change): boolean =>
   keepsBalancer(name, change) &&
   URL.canParse(url) &&

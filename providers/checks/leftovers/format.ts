@@ -1,11 +1,10 @@
-/** Formats the leftovers as a limited number of sentences. One sentence covers the same file on many hosts. */
+/** Formats the references to leaving hosts as a limited number of sentences, one for the same file on many hosts. */
 import type { Finding, FindingOutcome } from "../../cluster/leftovers/finding.ts";
 import type { World } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 
-/** Returns one line for each host, file or object that could not be searched. */
 export function unsearchedPlaces(world: World): string[] {
   const { leftovers } = world;
   if (leftovers === undefined) return [];

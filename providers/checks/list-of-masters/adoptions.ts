@@ -14,7 +14,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
-/** Checks whether adopting the master needs a matching step. A plan that cannot be computed counts as needing one. */
+/** Checks whether adopting the master needs a step that `isRelevant` accepts. Returns true if planning is refused. */
 export function needsAdoptionStep(
   name: string,
   world: World,
@@ -27,7 +27,7 @@ export function needsAdoptionStep(
   );
 }
 
-/** Skips the masters in `returns`, and the first run: adopting a whole cluster changes nothing and needs no operation. */
+/** Decides which masters to adopt. Returning masters are skipped, and so is the first run, which changes nothing. */
 export function decideAdoptions(input: DecisionInput, returns: Operations<"master">): Operations<"master"> {
   const { ledger, world, change, isFirstRun, newId } = input;
   return mapValues(change.settings.masters, ({ address }, name): Operation<"master"> | undefined => {
@@ -37,7 +37,7 @@ export function decideAdoptions(input: DecisionInput, returns: Operations<"maste
       needsAdoptionStep(name, world, change, isRelevant)
         ? { ...adoption, state: "open" }
         : settleOperation(adoption, input);
-    // Only edits count. A disabled server, or a restart that was already pending, may be an administrator's change.
+    // Only a missing entry starts an adoption. An administrator may have disabled a server or postponed a restart.
     if (lines?.master === undefined)
       return advance(
         { id: newId("master", name), address, roles: masterRoles, state: "open", direction: "in", source: "scale-up" },

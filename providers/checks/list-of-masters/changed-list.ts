@@ -23,7 +23,7 @@ export const checkListChange: PreflightCheck = (_world, change, before) => {
   return { refusals };
 };
 
-/** A retired master can return only at its old address and unchanged. Any other refusal would be a side effect. */
+/** Refuses a retired master that cannot return because its address or role changed. Other refusals would be symptoms. */
 export function refuseDeclaredAgain(
   world: World,
   change: Change,
@@ -55,7 +55,7 @@ function refuseOtherMaster(
   stored: Ledger,
 ): Refusal[] {
   const [oldNode, newNode] = [stored.hosts[name]?.names?.node ?? name, nodeNameOf(name, change)];
-  // The first releases did not store Node names.
+  // A retirement that an early release recorded has no stored Node name to compare with.
   if (inherited === true || newNode === oldNode || newNode === name || stayingHosts(change)[name]?.address !== address)
     return [];
   const other = escapeControls(newNode);
@@ -63,7 +63,7 @@ function refuseOtherMaster(
   return [new Refusal("declared-again", text, { about: name })];
 }
 
-/** Goes by the etcd member if the host had one, because a deleted Node may register itself again. */
+/** Checks whether the host has left. If it had an etcd member, only that counts: a deleted Node may register again. */
 export function hasLeftCluster(name: string, world: World, change: Change, hadMember: boolean): boolean {
   const source = stayingEtcd(world, change);
   if (source === undefined || matchingMembers(name, change, source.etcd.members).length > 0) return false;

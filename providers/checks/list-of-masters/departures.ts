@@ -50,11 +50,11 @@ import { halfRetiredHosts } from "./undeclared/verdicts.ts";
 export interface Retirements {
   /** The retirements of this run, and the latest operation of every other master. */
   readonly operations: Operations<"master">;
-  /** The masters that were evaluated: deleted lines, and unfinished retirements that the cluster still shows. */
+  /** The masters that may leave: those deleted from the configuration, and those still half retired in the cluster. */
   readonly candidates: ClusterHosts;
   /** Leaving masters that the cluster no longer knows, with the places that still list them as masters. */
   readonly named: Readonly<Record<string, readonly RemainingReference[]>>;
-  /** Masters that are no longer touched, each with the reason. */
+  /** Retired masters that this program no longer changes, each with the reason. */
   readonly over: Readonly<Record<string, string>>;
   readonly refusals: readonly Refusal[];
 }
@@ -65,7 +65,7 @@ type DepartureVerdict =
   | { readonly is: "over"; readonly why: string }
   | { readonly is: "refused"; readonly why: Refusal };
 
-/** In `survey`, a host with an unfinished retirement counts as leaving only if the cluster still lists it. */
+/** Decides which masters are retired. `survey` lists an unfinished retirement only if the cluster still has the host. */
 export function decideRetirements(input: DecisionInput, survey: Change): Retirements {
   const { ledger, world, isFirstRun } = input;
   const { settings } = survey;
@@ -101,7 +101,7 @@ export function decideRetirements(input: DecisionInput, survey: Change): Retirem
 function newRetirement(name: string, address: string, { ledger, world, change, newId }: DecisionInput): Removal {
   const { identity, operations: { master: last } = {} } = ledger.hosts[name] ?? {};
   const { node } = clusterTraceOf(name, world, change);
-  // An abandoned return may not have restored the labels and egress IPs yet.
+  // If the master's return was abandoned, its labels and egress IPs may not be back on the Node, so reuse the record.
   const abandonedReturn = isReturn(last) && isUnfinished(last) && node?.returned !== last.left ? last : undefined;
   const { marks } = abandonedReturn ?? node ?? {};
   const time = Object.values(world.hosts).find((facts) => isReachable(facts) && facts.identity.time > 0);
@@ -122,9 +122,9 @@ function newRetirement(name: string, address: string, { ledger, world, change, n
 }
 
 /**
- * If the state lists a master that was retired without this state, the state is outdated. Other lines may then be
- * missing from the configuration by mistake, so no working master or node is retired.
- * @param nodes the nodes whose lines were deleted and whose Node objects still exist
+ * Refuses to retire working hosts if the Pulumi state is outdated, that is, if it lists a master that has already left
+ * the cluster. The configuration may then be outdated too, and lack hosts by mistake.
+ * @param nodes the nodes that were deleted from the configuration and whose Node objects still exist
  */
 export function refuseOldState(
   { candidates, named, over }: Retirements,
@@ -158,7 +158,7 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
   const before = declaredHostsIn(ledger, "master");
   const wasDeclared = name in before;
   const trace = clusterTraceOf(name, world, change);
-  // A retirement stops the API before it removes the member and Node. An API that serves without them was restarted.
+  // A retirement stops the API first. If the API serves without a member or Node, someone restarted it afterwards.
   const isActive =
     trace.members.length > 0 ||
     (trace.serves && wasDeclared) ||
@@ -167,7 +167,7 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
     differenceFromLastUp(trace, known, world.hosts[name]) ?? (wasDeclared ? undefined : memberAddedSince(trace, known));
   const successor = successorOf(name, change) ?? findMasterOnMachine(world, change, known.machine);
   if (successor !== undefined) {
-    // The list of masters itself is invalid, and another check refuses it.
+    // The leaving master shares a name, address or machine with an existing master. Another check refuses that.
     if (successor.role === "masters" && wasDeclared && successor.name in before) return { is: "leaving" };
     const subject = successor.name === name ? "it" : `${successor.by} now belongs to ${successor.name}, which`;
     const why = `${name} has left, and ${subject} is declared below openshift-masters:${successor.role}: nothing of that is touched`;
@@ -195,7 +195,7 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
     return { is: "over", why };
   }
   const at = findMasterReferences(name, world, change);
-  // After a master has left permanently, its name in a file may refer to a successor.
+  // Once a master has left permanently, its name in a file may refer to a newer host that reuses the name.
   return wasDeclared || at.length > 0 || isInMemberLists(name, world, change)
     ? { is: "named", at }
     : { is: "over", why: "" };
@@ -214,7 +214,7 @@ const isInMemberLists = (name: string, world: World, change: Change): boolean =>
 };
 
 interface HostDifference {
-  /** The risks to acknowledge to accept this difference on a remaining host. Empty if none is needed. */
+  /** The kinds of id whose change must be acknowledged to keep the host. Empty if no acknowledgement is needed. */
   readonly risks: readonly IdentityKind[];
   readonly text: string;
 }
@@ -244,7 +244,7 @@ function differenceFromLastUp(
   return { risks: [], text };
 }
 
-/** If the host had no etcd member when its retirement began, a member now belongs to a master installed since then. */
+/** Detects a reinstalled master: the host has an etcd member now, but had none when its retirement began. */
 const memberAddedSince = ({ members }: ClusterTrace, { member }: Identity): HostDifference | undefined =>
   member === undefined && members.length > 0
     ? { risks: ["member"], text: `its etcd member is ${members.join(", ")}, and it had none` }

@@ -1,4 +1,4 @@
-/** Checks whether a master can be restored from its archive onto an empty machine. */
+/** Checks whether a master can be restored from its backup archive onto a freshly installed machine. */
 import { etcdRefusals } from "../../actions/etcd/health.ts";
 import { hasHostName } from "../../cluster/host/facts.ts";
 import { type MasterFacts, isEmptyMachine } from "../../cluster/master/facts.ts";
@@ -18,7 +18,7 @@ import { identityRiskOf } from "../host-identities.ts";
 export const scaleUpAdvice =
   "take its line out, let openshift-ansible set the host up as a new master, and declare it then (docs/replace.md)";
 
-/** An empty machine gets the cluster's keys only after the user has acknowledged its machine id. */
+/** A freshly installed machine gets the cluster's keys only after the user has acknowledged its machine id. */
 function refuseUnconfirmed(name: string, address: string, { identity: { machineId } }: MasterFacts): Refusal {
   const empty = `${name} (${address}) is an empty machine, without master-config.yaml and manifests`;
   if (!/^[0-9a-f]{32}$/.test(machineId))
@@ -32,13 +32,13 @@ function refuseUnconfirmed(name: string, address: string, { identity: { machineI
   return new Refusal("machine-empty", text, { about: name, risks: [risk] });
 }
 
-/** Refuses empty machines that are not acknowledged or have no archive. Any other refusal would be a side effect. */
+/** Refuses a freshly installed machine that is not acknowledged or has no archive. Other refusals would be symptoms. */
 export function refuseEmptyMachines(world: World, change: Change, before?: HostAddresses): Refusal[] {
   const staying = Object.entries(stayingAs(change, "master")).flatMap(([name, address]) => {
     const facts = ifReachable<MasterFacts>(world.hosts[name]);
     const isEmpty = facts !== undefined && isEmptyMachine(facts) && facts.nodeService?.active !== true;
     const { members, node } = clusterTraceOf(name, world, change);
-    // Without a state, only the cluster can show that this host was a master.
+    // In the first run nothing is stored yet, so only the cluster can show that this host was a master.
     const wasMaster = before === undefined ? members.length > 0 || node?.master === true : before[name] === address;
     return isEmpty && wasMaster ? [refuseUnconfirmed(name, address, facts)] : [];
   });
@@ -59,7 +59,7 @@ export function refuseEmptyMachines(world: World, change: Change, before?: HostA
   return [...staying, ...returning];
 }
 
-/** With a different host name, the kubelet would register the wrong Node after the etcd member has already joined. */
+/** Refuses a new machine with the wrong host name, because its kubelet would register under the wrong Node name. */
 function refuseWrongHostName(name: string, world: World, change: Change): Refusal[] {
   const identity = ifReachable(world.hosts[name])?.identity;
   if (identity === undefined || identity.hostname === "") return [];

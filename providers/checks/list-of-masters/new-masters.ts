@@ -21,7 +21,7 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { findBrokenHosts } from "../broken-hosts.ts";
 
-/** Only new masters are checked here. The resources report later drift. */
+/** Checks the masters that were added since the last `up`. The Pulumi resources report drift on the other masters. */
 export const checkAdoption: PreflightCheck = (world, change, before) => {
   // If no API is ready, another check reports that.
   const isEveryApiDown = stayingMasters(change).every((name) => findBrokenHosts(world, change).api.has(name));
@@ -35,7 +35,7 @@ export const checkAdoption: PreflightCheck = (world, change, before) => {
   return {
     refusals: newMasters.flatMap((name) => [...refuseIncomplete(name, world, change)]),
     transient: queryRefusals,
-    // A retirement corrects the counts, so they are reported only if no host leaves.
+    // A retirement corrects `masterCount` and the etcd URLs, so wrong counts are reported only if no host leaves.
     notes: noHostLeaves(change)
       ? stayingMasters(change).flatMap((name) => [...wrongCountNotes(name, world, change)])
       : [],
@@ -79,7 +79,7 @@ function missingFlannel(name: string, { hosts }: World, change: Change): string[
     : [];
 }
 
-/** A master can be missing from [etcd] after a scale-up, or after a rejoin that the state does not know about. */
+/** Reports a master that has an etcd member but is missing from the inventory's [etcd] group, as after a scale-up. */
 function missingFromEtcdGroup(name: string, world: World, change: Change): string[] {
   const { hosts, inventory } = world;
   if (!isReachable(hosts[name]) || !isReachable(inventory) || !staysAs(name, change, "etcd")) return [];

@@ -1,4 +1,4 @@
-/** Compares a returning master with the others, because a master with outdated keys would break them too. */
+/** Compares a returning master with the other masters, because its outdated keys could break them too. */
 import { kubeletCertificatePaths } from "../../cluster/master/certificate-summary.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import type { MasterProfile } from "../../cluster/master/profile.ts";
@@ -57,7 +57,7 @@ export function checkAgainstPeers(
   };
 }
 
-/** The Node is Ready even without a serving certificate, and by default a request for a new one is not approved. */
+/** Warns about an expired kubelet serving certificate. The Node still looks Ready, and renewal needs manual approval. */
 function expiredKubeletAdvice(name: string, { certificates }: MasterProfile, now: number): string[] {
   const [serving] = certificates[kubeletCertificatePaths.server] ?? [];
   if (serving === undefined || serving.expires > now) return [];

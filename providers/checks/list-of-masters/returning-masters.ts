@@ -26,7 +26,7 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { checkNewMachine, scaleUpAdvice } from "./new-machines.ts";
 import { checkAgainstPeers } from "./peer-differences.ts";
 
-/** Refuses a returning host that is unreachable or is a different machine. Any other refusal would be a side effect. */
+/** Refuses a returning master that is unreachable or is a different machine. Other refusals would only be symptoms. */
 export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
   return Object.entries(returningHosts(change)).flatMap(([name, { address, left, machine, anew }]) => {
     const facts = world.hosts[name];
@@ -72,7 +72,6 @@ interface ComparedHost {
   readonly name: string;
   readonly facts: MasterFacts;
   readonly hasEtcd: boolean;
-  /** The remaining master to compare with. `like` holds its facts. */
   readonly peer: string;
   readonly like: MasterFacts;
 }
@@ -106,7 +105,7 @@ function* refuseHost(host: ComparedHost, world: World, change: Change): Generato
     [masterPaths.etcdCa, hasEtcd ? (member?.trust.etcd ?? []) : [], facts.trust.etcd],
   ] as const;
   for (const [path, onPeer, own] of caFiles)
-    // The first hash is of the whole file, and the others are of its individual certificates.
+    // The first hash covers the whole CA file. Skip it if hashes of the individual certificates follow.
     if (!onPeer.slice(onPeer.length > 1 ? 1 : 0).every((hash) => own.includes(hash)))
       yield refusal("return-outdated", `its ${path} lacks the cluster's authority of today; ${scaleUpAdvice}`);
   for (const { message } of refuseExpiringCerts(name, facts, hasEtcd, true))
@@ -120,7 +119,7 @@ function* refuseHost(host: ComparedHost, world: World, change: Change): Generato
     );
 }
 
-/** Another service may use the ports by now. It may also be a static pod that is still stopping after a killed run. */
+/** Refuses if a port that the master needs is in use, by another service or by a static pod that is still stopping. */
 function refuseTakenPorts({ name, facts, hasEtcd }: ComparedHost): Refusal[] {
   const ports = {
     [apiPod.manifest]: facts.apiPort,
@@ -138,7 +137,7 @@ function refuseTakenPorts({ name, facts, hasEtcd }: ComparedHost): Refusal[] {
     });
 }
 
-/** Returns pairs of images for which the other master has a different version, for example after an upgrade. */
+/** Returns pairs of this master's image and the peer's image where the versions differ, as after an upgrade. */
 function differingImages(facts: MasterFacts, like: MasterFacts): [string, string][] {
   const onPeer = imagesOf(like.manifests);
   return imagesOf(facts.manifests).flatMap((image) => {

@@ -1,7 +1,7 @@
 /**
  * Decides which masters return in this change.
- * - A master returns only if this state retired it at the same address, and it has not become an ordinary node.
- * - A declared master whose machine is empty is restored only if that machine's id is acknowledged.
+ * - A master returns only if this stack retired it at the same address, and it has not become an ordinary node.
+ * - A declared master is restored on a freshly installed machine only if that machine's id is acknowledged.
  * - A master that openshift-ansible reinstalled, or that its retirement left intact, is adopted instead.
  * - A return continues until it is recorded as finished. Once the Node is restored, the host is not changed any more.
  */
@@ -34,7 +34,7 @@ import { hasLeftCluster } from "./changed-list.ts";
 
 type Returns = Readonly<Record<string, ReturnOperation>>;
 
-/** Decides the returns that still have steps to run on the host itself. */
+/** Returns an operation for each returning master that still needs steps on the host itself. */
 export const decideReturns = (input: DecisionInput): Returns =>
   mapValues(input.change.settings.masters, ({ address }, name) => {
     const { lines, operations: { master: last } = {} } = input.ledger.hosts[name] ?? {};
@@ -46,7 +46,7 @@ export const decideReturns = (input: DecisionInput): Returns =>
     return isEmpty(name, input) ? onEmptyMachine(name, resumed, input) : resumed;
   });
 
-/** Decides the unfinished returns for which only host lists and load balancer pools may still need updating. */
+/** Returns the unfinished return operations for which only host lists and load balancer pools may need updating. */
 export const decideUnfinishedReturns = (input: DecisionInput, early: Returns): Returns =>
   mapValues(input.change.settings.masters, (_line, name): ReturnOperation | undefined => {
     const last = input.ledger.hosts[name]?.operations?.master;
@@ -61,7 +61,7 @@ export const decideUnfinishedReturns = (input: DecisionInput, early: Returns): R
     return { ...last, state: "waiting" };
   });
 
-/** Checks whether the last step on the host is done. Later changes to the host or its Node are the administrator's. */
+/** Checks whether the return has restored the Node, which is its last step on the host. */
 const isHostDone = (name: string, { left }: ReturnOperation, { world, change }: DecisionInput): boolean =>
   clusterTraceOf(name, world, change).node?.returned === left;
 
@@ -70,7 +70,6 @@ function isEmpty(name: string, { world }: DecisionInput): boolean {
   return facts !== undefined && isEmptyMachine(facts);
 }
 
-/** Decides the return of a retired or half-retired master that is declared again. */
 function returnOfRetired(name: string, retirement: Removal, input: DecisionInput): ReturnOperation | undefined {
   const { ledger, world, change } = input;
   const { identity = {} } = ledger.hosts[name] ?? {};
@@ -107,12 +106,12 @@ function newReturn(name: string, address: string, hadMember: boolean, input: Dec
   };
 }
 
-/** Restores a master that was never retired. Returns undefined unless its machine is empty and acknowledged. */
+/** Restores a master that was lost rather than retired. Its new machine must be freshly installed and acknowledged. */
 function replaceLostMachine(name: string, address: string, input: DecisionInput): ReturnOperation | undefined {
   const { ledger, world, change, isFirstRun } = input;
   if (!isEmpty(name, input) || confirmedMachine(name, world, change) === undefined) return undefined;
   const { node, members } = clusterTraceOf(name, world, change);
-  // Without a state, only the cluster can show that this host was a master.
+  // In the first run nothing is stored yet, so only the cluster can show that this host was a master.
   if (isFirstRun && members.length === 0 && node?.master !== true) return undefined;
   const { identity, operations: { master: last } = {} } = ledger.hosts[name] ?? {};
   const earlier = isReturn(last) ? last : undefined;
@@ -128,7 +127,7 @@ function replaceLostMachine(name: string, address: string, input: DecisionInput)
   return onEmptyMachine(name, operation, input);
 }
 
-/** The new machine's id is stored only once it is acknowledged. Any existing etcd member of the host has lost its data. */
+/** Turns a return into a restore from the archive. Any etcd member that the host still has is recorded as lost. */
 function onEmptyMachine(name: string, operation: ReturnOperation, { world, change }: DecisionInput): ReturnOperation {
   const [lostMember] = clusterTraceOf(name, world, change).members;
   const machine = confirmedMachine(name, world, change) ?? operation.machine;
@@ -152,7 +151,7 @@ function isReinstalled(name: string, stored: Identity, { world, change }: Decisi
   return isOtherNode || describeMachineChange(node?.machine ?? "", stored.machine) !== undefined;
 }
 
-/** Detects a master without a member that was retired while it was down, and whose kubelet then registered a new Node. */
+/** Detects a retired master whose kubelet registered a new Node after the machine was started again. */
 function hasRegisteredAgain(name: string, stored: Identity, input: DecisionInput): boolean {
   const { world, change } = input;
   const facts = ifReachable(world.hosts[name]);
@@ -180,7 +179,7 @@ export const isDisabledInPools = (name: string, { world, change }: DecisionInput
     (balancer) => undefinedIfRefused(() => isOutOfPool(world, change, balancer, name)) === true,
   );
 
-/** Checks whether a pool, the inventory or a list on another host lacks the master. Returns true if that is unclear. */
+/** Checks whether the master is missing from a pool, the inventory or another host's files. True if that is unknown. */
 export function isMissingFromLists(name: string, { world, change }: DecisionInput): boolean {
   const isListEdit = ({ do: what }: Step): boolean => ["edit", "balance", "restart-flannel"].includes(what);
   return (

@@ -18,9 +18,9 @@ import {
 } from "./undeclared/verdicts.ts";
 
 /**
- * In the first run, each undeclared master is refused, noted or retired. Later runs only add a note, because an
- * outdated state cannot finish what another state began. A retired master that reappears also gets a note. An
- * undeclared etcd member is always refused, here or by `checkMembers`.
+ * In the first run, each undeclared master is refused, noted or retired. Later runs only add a note, because the Pulumi
+ * state may be outdated and cannot finish a retirement that it did not record. A retired master that reappears also
+ * gets a note. An undeclared etcd member is always refused, here or by `checkMembers`.
  */
 export const checkUndeclaredMasters: PreflightCheck = (world, change, before) => {
   if (before !== undefined) return checkUnknownToState(world, change, before);
@@ -40,7 +40,7 @@ export const checkUndeclaredMasters: PreflightCheck = (world, change, before) =>
   };
 };
 
-/** Returns the ids of the etcd members that this check refuses, so that other checks do not refuse them again. */
+/** Returns the ids of the etcd members that `checkUndeclaredMasters` refuses, so that other checks skip them. */
 export const refusedMemberIds = (world: World, change: Change, before: HostAddresses | undefined): Set<string> => {
   const reported =
     before === undefined
@@ -54,13 +54,13 @@ export const refusedMemberIds = (world: World, change: Change, before: HostAddre
 const memberIdsOf = ({ sightings }: UndeclaredHost): string[] =>
   sightings.filter(({ place }) => place === "member").map(({ detail }) => detail);
 
-/** Returns the ids of the undeclared members that would be removed if the user acknowledged the offered `host-gone`. */
+/** Returns the etcd member ids of the unreachable undeclared masters. Acknowledging `host-gone` would remove them. */
 export const hostGoneMemberIds = (world: World, change: Change, before: HostAddresses | undefined): string[] =>
   (before === undefined ? classifyUndeclared(world, change) : [])
     .filter(({ refusal }) => refusal?.code === "undeclared-unreachable")
     .flatMap(({ undeclared }) => memberIdsOf(undeclared));
 
-/** Finds masters that neither the configuration nor the state lists. A retired master counts even if it only runs etcd. */
+/** Finds masters that neither the configuration nor the Pulumi state lists, and retired masters that have reappeared. */
 const unknownMasters = (world: World, change: Change, before: HostAddresses): UndeclaredHost[] =>
   undeclaredHosts(world, change, { ...before, ...allWithRole(change, "master"), ...returningMasters(change) }).filter(
     (undeclared) =>
@@ -102,7 +102,6 @@ const unknownMasterNote = (undeclared: UndeclaredHost): string =>
   `${escapeControls(undeclared.name === "" ? firstAddressOf(undeclared) : `${undeclared.name} (${firstAddressOf(undeclared)})`)} is a master, in ${describeSightings(undeclared.sightings)}, and neither the configuration nor this state knows it. ` +
   "If a run with another state began to retire it: `pulumi destroy` forgets this state and touches no host, and the next `pulumi up` adopts the cluster and finishes that (docs/resume.md#the-state-is-old)";
 
-/** Returns the message for a retired master that has reappeared, with advice that depends on where it was found. */
 function describeReappearance(undeclared: UndeclaredHost, name: string, change: Change): string {
   const address = undeclared.addresses[0] ?? retiredMasters(change)[name] ?? name;
   const host = `${name} (${address})`;

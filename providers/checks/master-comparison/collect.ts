@@ -21,7 +21,7 @@ const comparedImages = (manifests: readonly string[]): string[] => [
   ),
 ];
 
-/** If a master's files are not restored yet, returns the profile that it will have after the restore. Never throws. */
+/** Collects each master's profile, as it will be once any pending restore of its files is done. Never throws. */
 export function collectProfiles(
   session: FactSource,
   world: World,
@@ -45,7 +45,6 @@ export function collectProfiles(
   });
 }
 
-/** Collects `world.profiles` if a master is returning. */
 export async function collectReturnProfiles(
   session: FactSource,
   world: World,

@@ -1,4 +1,4 @@
-/** Compares the masters with each other. Whatever the majority of them has is considered current. */
+/** Compares the masters' certificates, secrets and versions. The majority is taken to be correct. */
 import { type FileItemName, type ItemName, comparedItems } from "../../cluster/master/configured-files.ts";
 import { repositoryOfImage } from "../../cluster/master/pod-mounts.ts";
 import type { MasterProfile } from "../../cluster/master/profile.ts";
@@ -7,14 +7,14 @@ import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 
 type Profiles = Readonly<Record<string, MasterProfile>>;
 
-/** A difference contains no file hashes, so it is safe to display. */
+/** How some masters differ from their peers. It contains no file hashes, so it is safe to display. */
 export interface MasterDifference {
   readonly item: ItemName;
   readonly masters: readonly string[];
   readonly peers: readonly string[];
   /** The files that differ, or the two versions. */
   readonly details: readonly string[];
-  /** All files of this item on the peers, which must be copied together. Empty for images and packages. */
+  /** All the files to copy together from a peer to fix the difference. Empty for images and packages. */
   readonly files: readonly string[];
   /** True if the difference can break the cluster. */
   readonly harmful: boolean;
@@ -29,7 +29,7 @@ interface Entry {
 
 interface Aspect {
   readonly item: ItemName;
-  /** Returns undefined to exclude a master from this comparison. */
+  /** Returns the values to compare on one master, or undefined to leave that master out. */
   readonly entriesOf: (profile: MasterProfile) => Entry[] | undefined;
 }
 
@@ -44,7 +44,7 @@ function fileEntries(item: FileItemName, profile: MasterProfile): Entry[] {
   ];
 }
 
-/** If only the CA is copied, the API still has a client certificate that the old CA issued. */
+/** Finds front-proxy client certificates that the master's CA did not issue, as when only the CA file was copied. */
 function foreignProxyClient({ files, certificates }: MasterProfile): Entry[] {
   const issuers = files.items["front-proxy-ca"].certificates.flatMap((path) => certificates[path] ?? []);
   return files.proxyClient.certificates.flatMap((label) => {
@@ -85,7 +85,7 @@ interface Group {
   readonly profile: MasterProfile;
 }
 
-/** Groups the masters that are equal in this aspect, with the largest group first. */
+/** Groups the masters that have the same values for the compared item, with the largest group first. */
 function groupsOf({ entriesOf }: Aspect, profiles: Profiles): Group[] {
   const members = mapValues(profiles, (profile, name) => {
     const entries = entriesOf(profile);
@@ -130,7 +130,7 @@ export const findDifferences = (profiles: Profiles, now: number): MasterDifferen
     return largest === undefined ? [] : others.map((group) => differenceBetween(aspect, group, largest, now));
   });
 
-/** If the peers are split evenly, the master may match either group. `now` is in seconds since the epoch. */
+/** Compares one master with the majority of its peers. In a tie, either group is accepted. `now` is in Unix seconds. */
 export const compareWithPeers = (
   name: string,
   profile: MasterProfile,

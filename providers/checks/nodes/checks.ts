@@ -86,7 +86,7 @@ function checkEtcdOnNode(name: string, facts: MasterFacts, change: Change): Part
   return runsEtcd(facts) ? { notes: [`${name} runs an etcd that is not declared: it is not switched off`] } : {};
 }
 
-/** A pool with a leaving node must keep a server that is UP. If it has only leaving hosts, `lone-server` waives that. */
+/** Checks that each pool with a leaving node keeps a server that is UP, unless `lone-server` allows emptying it. */
 export const checkPoolsOfNodes: PreflightCheck = (world, change) => {
   const dispensable = dispensablePools(world, change);
   const transient = Object.entries(world.balancers).flatMap(([balancer, facts]) => {
@@ -102,7 +102,7 @@ export const checkPoolsOfNodes: PreflightCheck = (world, change) => {
   return { ...checkDispensablePools(dispensable, change), transient };
 };
 
-/** Clients may reach a router through DNS, or through a load balancer that this program does not manage. */
+/** Warns about routers on leaving nodes that no declared haproxy lists. DNS or another load balancer may use them. */
 export const checkUnmanagedRouters: PreflightCheck = ({ room, balancers }, change) => {
   const routers = (ifKnown(room)?.pods ?? []).filter(isRouterPod);
   const isInPool = (name: string): boolean =>

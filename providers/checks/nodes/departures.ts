@@ -1,7 +1,7 @@
 /**
  * Decides which nodes leave in this change.
- * - A node is retired only if `retireNodes` is set and an earlier `up` has seen its line.
- * - Renaming a line, or moving it to another list, does not retire the node.
+ * - A node is retired only if `retireNodes` is set and an earlier `up` has seen it in the configuration.
+ * - Renaming a node in the configuration, or moving it to another list there, does not retire it.
  * - A retirement applies to one specific Node. It is cancelled if another Node takes that name or address.
  */
 import { uncordonCommand } from "../../cluster/commands.ts";
@@ -30,11 +30,11 @@ import { type NodeIndex, bindDeclaredNodes, nodeIdentity, nodeIndexOf } from "./
 
 export interface NodeDecision {
   readonly operations: Operations<"node">;
-  /** The Node identity of each node that is declared or has an operation. */
+  /** For each node that is declared or has an operation, the Node object that it was matched to. */
   readonly bindings: NodeBindings;
   /** The leaving nodes whose Node objects still exist. */
   readonly present: readonly string[];
-  /** The nodes in `present` whose lines were deleted since the last `up`. */
+  /** The nodes in `present` that were deleted from the configuration since the last `up`. */
   readonly deleted: HostAddresses;
   readonly refusals: readonly Refusal[];
   readonly notes: readonly string[];
@@ -43,7 +43,7 @@ export interface NodeDecision {
 
 type NodeVerdict =
   | { readonly is: "out"; readonly node: NodeBinding; readonly isPresent: boolean }
-  /** `superseded` means that another host has the address. The binding is kept in case the line is added again. */
+  /** `superseded` means that another host has the address. The node's record is kept in case it is declared again. */
   | { readonly is: "forgotten" | "superseded"; readonly why: string }
   | { readonly is: "refused"; readonly why: Refusal };
 
@@ -58,7 +58,7 @@ export function decideNodes(input: DecisionInput): NodeDecision {
   const etcdHosts = declaredHostsIn(ledger, "etcd");
   const verdicts = mapValues(candidates, (node, name): NodeVerdict => {
     if (!change.settings.retireNodes) return { is: "forgotten", why: "openshift-masters:retireNodes is not true" };
-    // If the node was already an etcd host or a load balancer too, its line has not moved to that list.
+    // A node that was already declared as an etcd host or a load balancer too does not count as moved to that list.
     const hadLineIn = (role: string): boolean =>
       role === "etcd.hosts" ? name in etcdHosts : role === "loadBalancers" && keepsBalancer(name, change);
     const successor = [name, node.address, node.logIn?.sshAddress ?? name, node.node ?? name]
@@ -183,7 +183,7 @@ function otherRoleInInventory(name: string, { address }: NodeBinding, { inventor
   return isInGroup("nodes") ? undefined : ["lb", "nfs"].find(isInGroup);
 }
 
-/** Lists what to undo manually. Adding a node's line back cancels its retirement, but does not undo any step. */
+/** Lists what to undo manually. Declaring a node again cancels its retirement, but does not undo any step. */
 function manualUndoSteps(name: string, stored: NodeBinding, isDeclared: boolean, index?: NodeIndex): string[] {
   const node = index?.byName.get(stored.node ?? name);
   if (index === undefined) return [];

@@ -1,4 +1,4 @@
-/** Matches declared nodes to Node objects. Every `up` stores the result, because it is needed after a line is deleted. */
+/** Matches declared nodes to Node objects. The matches are stored, to find a Node after its declaration is deleted. */
 import type { ClusterNode } from "../../cluster/api/facts.ts";
 import type { NodeBinding } from "../../engine/ledger/ledger.ts";
 import { stayingHosts } from "../../engine/model/change-hosts.ts";
@@ -18,7 +18,7 @@ export interface NodeIndex {
 const addressesOfNode = ({ address = "", addresses = [] }: ClusterNode): string[] =>
   [...new Set([address, ...addresses])].filter((word) => word !== "");
 
-/** Returns undefined if the cluster could not be queried. */
+/** Indexes the Nodes by name and by address. Returns undefined if the cluster could not be queried. */
 export function nodeIndexOf({ cluster }: Pick<World, "cluster">): NodeIndex | undefined {
   if (!isReachable(cluster) || cluster.unknown.length > 0) return undefined;
   const entries = cluster.nodes.flatMap((node) => addressesOfNode(node).map((word) => ({ node, word })));

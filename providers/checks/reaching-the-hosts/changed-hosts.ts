@@ -28,9 +28,8 @@ import {
 const identityKinds = Object.keys(identityChangeRisks) as readonly IdentityKind[];
 
 /**
- * A different machine at a known address is always refused. A replaced etcd member is refused only if a host leaves.
- * Both can be acknowledged for a remaining host, but not for a leaving host, whose replacement would be retired
- * instead.
+ * Refuses a different machine at a known address, and a replaced etcd member if any host leaves. The user can
+ * acknowledge either on a remaining host. On a leaving host that is impossible, as it would retire the replacement.
  */
 export function checkChangedHosts(world: World, change: Change, lastUp: LastUp): PreflightResult {
   const { known, before } = lastUp;
@@ -57,7 +56,7 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUp):
         { about: name, risks: [forgottenBalancerRisk(name)] },
       ),
   );
-  // An acknowledgement that stays in the configuration might hide the next unexpected change.
+  // Report acknowledgements that are no longer needed, because they might hide the next unexpected change.
   const unneeded = current.flatMap(([name, is]) =>
     identityKinds.flatMap((what) => {
       const risk = identityRiskOf(what, name);
@@ -86,7 +85,7 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUp):
 /** Matches the risks that apply to the removal of one host, and captures the host's name. */
 const removalRisk = /^(?:host-gone|evict-bare-pods|local-data|lost-replicas):(.*)$/;
 
-/** These risks have no effect on a remaining host now, but would be accepted silently when that host is retired. */
+/** Warns about removal risks that are acknowledged for a remaining host. They would pass unnoticed when it is retired. */
 export const checkPrematureRisks: PreflightCheck = (_world, change) => ({
   notes: change.settings.acknowledge.flatMap((risk) => {
     const [, name = ""] = removalRisk.exec(risk) ?? [];
@@ -106,7 +105,7 @@ interface ComparedIdentity {
 
 function compareIdentity({ name, what, was, is }: ComparedIdentity, change: Change, { acknowledged }: LastUp) {
   if (was === undefined || is === undefined || was === is) return [];
-  // A master that only leaves etcd stays in the cluster, so its new machine can be acknowledged.
+  // A master that only leaves etcd stays in the cluster, so a change of its machine id can be acknowledged.
   const leaves = what === "machine" ? retiringHosts(change).includes(name) : leavesAs(name, change, "master", "etcd");
   if (!leaves && isChangeAccepted(change, { what, name, is }, acknowledged)) return [];
   const address = allWithRole(change, "master", "etcd")[name];
@@ -135,7 +134,7 @@ function compareIdentity({ name, what, was, is }: ComparedIdentity, change: Chan
   return [{ what, refusal: new Refusal(code, text, { about: name, risks: [wanted] }) }];
 }
 
-/** Explains how to retire the machine that has replaced a master. `what` lists the changes to acknowledge. */
+/** Explains how to retire the machine that has replaced a master. `what` lists the kinds of id that have changed. */
 export function replacementRemedy(name: string, change: Change, what: readonly IdentityKind[]): string {
   const risks = what.map((kind) => `\`${identityRiskOf(kind, name)}\``).join(" and ");
   const up = `run \`pulumi up\`${risks === "" ? "" : ` with ${risks} acknowledged`}`;

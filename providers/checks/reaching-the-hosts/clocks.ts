@@ -8,12 +8,12 @@ import { isReachable } from "../../formats/facts.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
 /**
- * In seconds. Synchronized clocks differ by less than a second. At five minutes, new certificates are not yet valid and
- * backups sort in the wrong order. One minute is far from both, and well above the error from a slow response.
+ * The largest accepted clock skew, in seconds. Synchronized clocks differ by less than a second, and measuring adds
+ * little. At five minutes, new certificates would not yet be valid and backups would sort in the wrong order.
  */
 export const maxClockDifference = 60;
 
-/** A wrong clock is refused if a host leaves, and is otherwise a note. Skew that a slow response may explain is ignored. */
+/** Refuses a wrong clock if a host leaves, and otherwise adds a note. Skew within the measuring error is ignored. */
 export const checkClocks: PreflightCheck = (world, change) => {
   const wrong = findWrongClocks(world, change);
   if (noHostLeaves(change)) return { notes: wrong.map(({ text }) => text) };

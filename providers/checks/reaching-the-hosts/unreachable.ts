@@ -102,8 +102,8 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
 };
 
 /**
- * A running API keeps its address in the `kubernetes` service, so the retirement would fail halfway. The cluster needs
- * up to 40 seconds to notice that a machine is off.
+ * Refuses `host-gone` for a master that is still running. Its API would stay in the `kubernetes` service, so the
+ * retirement would fail halfway. The cluster needs up to 40 seconds to notice that a machine is off.
  */
 function refuseStillRunning(name: string, world: World, change: Change): Refusal[] {
   if (!isAcknowledgedGone(name, world, change)) return [];

@@ -23,7 +23,7 @@ const isSameAddress = (a: string, b: string): boolean => canonicalAddress(a) ===
 const nodeAddressOf = ({ nodes }: ClusterFacts, name: string): string =>
   nodes.find((node) => node.name === name)?.address ?? "";
 
-/** Refuses a host that has the name of another declared host or Node, because each would get the other's steps. */
+/** Refuses an address at which another declared host or Node answers, because steps would run on the wrong host. */
 export function refuseMixedUpAddresses({ hosts, cluster }: World, change: Change): Refusal[] {
   const { settings } = change;
   const nodes = new Set(isReachable(cluster) ? cluster.nodes.map(({ name }) => name) : []);
@@ -33,7 +33,7 @@ export function refuseMixedUpAddresses({ hosts, cluster }: World, change: Change
     if (!isReachable(facts)) return [];
     const hasName = (other: string): boolean => hasHostName(facts.identity, other);
     if ([name, nodeNameOf(name, change)].some(hasName)) return [];
-    // If no Node has the declared name, any Node may be this host's own, so Node names are not compared.
+    // Compare with Node names only if a Node has the declared name. Otherwise any Node may be this host's own.
     const other = [...all, ...(nodes.has(name) ? nodes : [])].find(
       (candidate) => candidate !== name && hasName(candidate),
     );
@@ -95,7 +95,7 @@ export function refuseWrongAddresses({ cluster }: World, change: Change, before:
   return [...wrong, ...unknownNames];
 }
 
-/** Refuses a master that serves at a different address than the declared one, which may be an SSH address or a typo. */
+/** Refuses a master whose API is not at the declared address. The user may have declared its SSH address by mistake. */
 export function refuseUnknownAddresses({ cluster }: World, change: Change): Refusal[] {
   if (!isReachable(cluster)) return [];
   const { nodes, endpoints } = cluster;

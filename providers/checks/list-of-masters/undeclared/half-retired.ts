@@ -1,4 +1,4 @@
-/** Detects whether an undeclared master is half retired. Only evidence that maintenance cannot explain counts. */
+/** Detects whether an undeclared master is half retired. Signs that ordinary maintenance could cause are not enough. */
 import type { ClusterNode } from "../../../cluster/api/facts.ts";
 import type { BalancerFacts } from "../../../cluster/haproxy/facts.ts";
 import type { KeptFile } from "../../../cluster/host/kept-copies.ts";
@@ -40,7 +40,7 @@ export function findRemovalEvidence(undeclared: UndeclaredHost, world: World, ch
   const hasLeft = ({ left: isMissingElsewhere = [] }: KeptFile) =>
     isMissingElsewhere.some((retired) => names.some((name) => mayBeSameHost(retired, name)));
   const created = nodeOf(undeclared, world)?.created ?? 0;
-  // A copy that is older than the Node is about an earlier master, and does not count.
+  // A backup copy that is older than the Node concerns an earlier master with that name, so it is ignored.
   const showsRemoval = (file: KeptFile) =>
     created <= file.at &&
     hasLeft(file) &&

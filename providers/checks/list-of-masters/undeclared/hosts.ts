@@ -2,7 +2,6 @@
 import { escapeControls, truncatedList } from "../../../formats/text/quote.ts";
 import type { Sighting } from "./sightings.ts";
 
-/** A host that appears in the cluster but is not declared. */
 export interface UndeclaredHost {
   /** The Node name, or else the name in the inventory, in etcd or in a file. Empty if no name was found. */
   readonly name: string;
@@ -12,7 +11,7 @@ export interface UndeclaredHost {
 
 const namePreference = ["node", "masters", "new", "server", "member", "etcd", "initial-cluster", "client-url"] as const;
 
-/** The hosts are returned in the order of their first appearance. */
+/** Groups the references by host. The hosts are returned in the order of their first appearance. */
 export function groupSightingsByHost(sightings: readonly Sighting[]): UndeclaredHost[] {
   let sets: Sighting[][] = [];
   for (const sighting of sightings) {
@@ -38,7 +37,7 @@ const isSameHost = (sighting: Sighting, other: Sighting): boolean =>
 const namesAt = (set: readonly Sighting[], place: Sighting["place"]): string[] =>
   set.flatMap((sighting) => (sighting.place === place ? (sighting.name ?? []) : []));
 
-/** Returns the reasons why the host cannot be identified. The list is empty if it can be. */
+/** Returns the conflicting names or addresses that prevent identifying the host. Empty if there are none. */
 export function findContradictions({ sightings, addresses }: UndeclaredHost): string[] {
   const nameConflicts = (["node", "masters"] as const).flatMap((place) => {
     const names = [...new Set(namesAt(sightings, place))];

@@ -18,9 +18,9 @@ import { clientUrls } from "../../../formats/master-config.ts";
 import { undefinedIfRefused } from "../../../formats/text/refusal.ts";
 
 /**
- * `member` is an etcd member, `node` a Node with a master label, and `endpoint` an address of the kubernetes service.
- * `server` is a haproxy line in the API's pool. `masters` and `etcd` are inventory groups, and `new` stands for the
- * scale-up groups. `client-url` and `initial-cluster` are settings in the files of the remaining masters.
+ * Where a reference to a host was found: an etcd `member`, a `node` with a master label, a haproxy `server` line in the
+ * API's pool, an `endpoint` of the kubernetes service, an inventory group (`masters`, `etcd`, or `new` for the scale-up
+ * groups), or the `client-url` or `initial-cluster` setting in the files of a remaining master.
  */
 export type SightingPlace =
   "member" | "node" | "server" | "endpoint" | "masters" | "etcd" | "new" | "client-url" | "initial-cluster";
@@ -78,7 +78,7 @@ export function undeclaredSightings(world: World, change: Change, known: HostAdd
   ].filter((sighting) => (sighting.name !== undefined || sighting.address !== undefined) && !isKnown(sighting));
 }
 
-/** Ignores a file that cannot be parsed, because another check refuses it. */
+/** Returns no references if the file cannot be parsed. Another check refuses such a file. */
 const sightingsOrNone = (find: () => Sighting[]): Sighting[] => undefinedIfRefused(find) ?? [];
 
 function etcdSightings(world: World, change: Change): Sighting[] {
@@ -126,7 +126,7 @@ function inventorySightings({ inventory }: World): Sighting[] {
   );
 }
 
-/** Prefers `openshift_ip`, the address that the cluster uses. `ansible_host` is ignored unless it is an IP address. */
+/** Returns the host's IP address from the inventory. `openshift_ip` is preferred, because the cluster uses it. */
 function inventoryAddressOf({ resolved }: Inventories, name: string): string {
   const host = resolved.hosts.get(name);
   const values = ["openshift_ip", "ansible_host", "ansible_ssh_host"].map((key) =>

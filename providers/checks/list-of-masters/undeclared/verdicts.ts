@@ -37,7 +37,7 @@ export interface UndeclaredVerdict {
   readonly refusal?: Refusal;
 }
 
-/** `known` lists the hosts to ignore, and must include the declared hosts. */
+/** Returns the hosts that the cluster refers to, except those in `known`, which must include all declared hosts. */
 export const undeclaredHosts = (world: World, change: Change, known: HostAddresses): UndeclaredHost[] =>
   groupSightingsByHost(undeclaredSightings(world, change, known));
 
@@ -52,7 +52,6 @@ const isSeenIn = ({ sightings: all }: UndeclaredHost, ...places: readonly Sighti
 /** Checks whether anything lists the host as a master. Being an etcd member is not enough. */
 export const isListedAsMaster = (undeclared: UndeclaredHost): boolean =>
   isSeenIn(undeclared, "node", "server", "endpoint", "masters");
-/** Checks whether the host is active in the cluster as an etcd member, a Node or an API endpoint. */
 export const isActiveInCluster = (undeclared: UndeclaredHost): boolean =>
   isSeenIn(undeclared, "member", "node", "endpoint");
 
@@ -85,7 +84,7 @@ export const halfRetiredHosts = (world: World, change: Change): HostAddresses =>
       .map(({ undeclared }) => [undeclared.name, firstAddressOf(undeclared)]),
   );
 
-/** Evaluates undeclared masters and stale references. `checkMembers` refuses a host that is only an etcd member. */
+/** Decides what to do about each undeclared master. A host that is only an etcd member is left to `checkMembers`. */
 export const classifyUndeclared = (world: World, change: Change): UndeclaredVerdict[] =>
   undeclaredHosts(world, change, declaredMasters(change)).flatMap(
     (undeclared) => classifyHost(undeclared, world, change) ?? [],
@@ -150,7 +149,7 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
       `${staleReferenceNote(undeclared)}; nothing shows that this program or its API's manifest in disabled/ has begun to retire it`,
     );
   const signs = signsOfMaintenance(undeclared, world, change, isApiDisabled(host));
-  // Declaring it would not help, because it would then be refused for having no etcd member.
+  // Do not advise declaring a master that has lost its etcd member, because the next run would refuse it.
   const advice =
     stayingEtcd(world, change) !== undefined && hasLostMember(undeclared, host)
       ? `etcd has no member of it, so it cannot be declared as it is: if it is to stay, add its member again, and declare it; if it is to go, move apiserver.yaml there from ${masterPaths.pods} to ${masterPaths.disabled}, and \`pulumi up\` takes out what is left of it`
@@ -162,13 +161,13 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
   );
 }
 
-/** An inventory name without an address may be an alias of any declared master that the inventory seems to lack. */
+/** Returns the declared masters that an inventory name without an address could be an alias for. */
 function mastersBehindAlias({ addresses, sightings }: UndeclaredHost, { inventory }: World, change: Change): string[] {
   const isBareName = addresses.length === 0 && sightings.every(({ place }) => place === "masters" || place === "etcd");
   return isBareName && isReachable(inventory) ? missingMasters(inventory, change) : [];
 }
 
-/** A host counts as missing from the cluster, etcd or the inventory only if all of them could be read. */
+/** Checks that the cluster, etcd and the inventory could all be read. Only then is a host's absence meaningful. */
 const isWorldComplete = (world: World, change: Change): boolean =>
   !isTraceUnknown(world, change) && isReachable(world.inventory);
 
@@ -186,7 +185,7 @@ const declareAdvice = (undeclared: UndeclaredHost): string =>
 const staleReferenceNote = (undeclared: UndeclaredHost): string =>
   `${describeHost(undeclared)} is not declared and is named in ${describePlaces(undeclared)}, and neither etcd, nor a Node of a master, nor the kubernetes service has it: ${isFormerMember(undeclared) && !isListedAsMaster(undeclared) ? "adopting changes nothing; run `pulumi up` again afterwards, which shows what can be taken out" : "it stays as it is"}`;
 
-/** A pool may point to a host that is declared in another role. */
+/** Checks whether only a haproxy pool lists the host as a master, and the host is declared in another role. */
 const isOtherHostsServer = (undeclared: UndeclaredHost, change: Change): boolean =>
   !isSeenIn(undeclared, "member", "node", "endpoint", "masters") && findOtherRole(undeclared, change) !== undefined;
 
@@ -229,7 +228,7 @@ const isReservedAddress = (address: string): boolean =>
     canonicalAddress(address),
   );
 
-/** Lists the ways in which the host is out of service that could also be caused by maintenance. */
+/** Lists the signs that the host is out of service. Ordinary maintenance could cause each of them. */
 function signsOfMaintenance(undeclared: UndeclaredHost, world: World, change: Change, isApiOff: boolean): string[] {
   const pools = poolsWithout(undeclared, world, change);
   return [

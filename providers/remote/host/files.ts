@@ -105,7 +105,7 @@ export interface Replacement {
   readonly validate?: (temporary: string) => string;
   /**
    * The full path for a backup of the old file (mode 0600). Missing folders are created. An existing backup at that
-   * path is renamed to `keepAs.~1~`, `.~2~`, and so on.
+   * path gets the suffix `.~1~`, `.~2~`, and so on.
    */
   readonly keepAs: string;
   /** The folder for the temporary file, by default that of the old file. It must be on the same file system. */

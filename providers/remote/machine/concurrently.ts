@@ -1,7 +1,7 @@
 import { messageOf } from "../../formats/text/refusal.ts";
 
 /**
- * Calls `run` for each item, at most `atOnce` at a time, and returns the results in the order of the items. After a
+ * Calls `run` for each item, at most `concurrency` at a time, and returns the results in the same order. After a
  * failure, no further item is started, and the running ones are awaited.
  * @throws the error, or an AggregateError with all messages if several items failed
  */
@@ -41,7 +41,7 @@ export async function withBackgroundTasks(
   if (failures.length > 0) throw combinedError(failures);
 }
 
-/** Returns a function that runs the tasks passed to it in order of arrival, at most `atOnce` at a time. */
+/** Returns a function that runs the tasks passed to it in order of arrival, at most `concurrency` at a time. */
 export function createLimiter(atOnce: number): <T>(work: () => Promise<T>) => Promise<T> {
   const waiting: (() => void)[] = [];
   let free = atOnce;

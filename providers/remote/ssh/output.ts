@@ -66,7 +66,7 @@ export type StallReason = "deadline" | "idle" | "reader";
 
 /**
  * Streams a command's output with back-pressure. If the `deadline` or `idle` timeout (in milliseconds) expires, or the
- * reader closes the stream, the command is stopped and `onStall` is called once.
+ * reader closes the stream, the command is stopped and `onAbort` is called once.
  */
 export function watchOutput(
   running: RunningCommand,

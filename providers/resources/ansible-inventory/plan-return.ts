@@ -95,10 +95,8 @@ export function withInventoryReturned(world: World, change: Change): World {
   const { inventory } = world;
   if (!isReachable(inventory)) return world;
   const plan = () => planReturnAfter([], { inventory, world, change }, findOwnChanges(inventory, world, change));
-  return {
-    ...world,
-    inventory: { ...inventory, texts: withTexts(inventory.texts, undefinedIfRefused(plan)?.edits ?? []) },
-  };
+  const texts = withTexts(inventory.texts, undefinedIfRefused(plan)?.edits ?? []);
+  return { ...world, inventory: { ...inventory, texts } };
 }
 
 /** Returns the reasons why missing masters cannot be restored in the inventory. `read` reports them. */
@@ -129,10 +127,8 @@ function mergeEdits(removals: readonly PlannedEdit[], returns: readonly PlannedE
   const merged = returns.flatMap((edit) => {
     const due = waiting.splice(0, waiting.findIndex(({ path }) => path === edit.path) + 1);
     const sameFile = due.pop();
-    return [
-      ...due,
-      sameFile === undefined ? edit : { ...edit, out: sameFile.out, doing: `${sameFile.doing}; ${edit.doing}` },
-    ];
+    if (sameFile === undefined) return [edit];
+    return [...due, { ...edit, out: sameFile.out, doing: `${sameFile.doing}; ${edit.doing}` }];
   });
   return [...merged, ...waiting];
 }

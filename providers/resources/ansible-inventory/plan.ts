@@ -85,7 +85,12 @@ export function planRemoval(
     const moved = change.settings.inventory.moveHostVars ? leavingHostVars(inventory, change) : [];
     const last = moved.length === 0 ? [] : hostVarsOf(inventory, aliasesByHostVars(inventory, change));
     const first = moved.filter((path) => !last.includes(path));
-    const refusal = editRefusal(inventory, { edits, ownChanges }, world, change);
+    const { ansible } = world;
+    if (edits.length > 0 && ansible !== undefined && ansible.back === undefined && "difference" in ansible) {
+      const text = `ansible-inventory does not agree with the edit: ${ansible.difference}; take the host out by hand`;
+      throw new Refusal("ansible-disagrees", text);
+    }
+    const refusal = uncommittedRefusal(inventory, edits, ownChanges, change);
     if (refusal !== undefined) throw refusal;
     return { first: moveSteps(first, change), edits, last: moveSteps(last, change) };
   });
@@ -103,20 +108,6 @@ export const inventorySteps = (
   ...last,
 ];
 
-function editRefusal(
-  inventory: InventoryFacts,
-  { edits, ownChanges }: { edits: readonly PlannedEdit[]; ownChanges: OwnChanges },
-  { ansible }: World,
-  change: Change,
-): Refusal | undefined {
-  if (edits.length === 0) return undefined;
-  return ansible !== undefined && ansible.back === undefined && "difference" in ansible
-    ? new Refusal(
-        "ansible-disagrees",
-        `ansible-inventory does not agree with the edit: ${ansible.difference}; take the host out by hand`,
-      )
-    : uncommittedRefusal(inventory, edits, ownChanges, change);
-}
 const isLocal = ({ settings }: Change): boolean => settings.inventory.host === undefined;
 
 function moveSteps(paths: readonly string[], change: Change): Step[] {

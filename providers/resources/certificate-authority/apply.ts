@@ -26,6 +26,9 @@ type HandOverStep = Step<"hand-over">;
 /** The folders in which the CAs are installed, regardless of their paths on the source. */
 const caFolders = { etcd: masterPaths.etcdFolder, openshift: masterPaths.masterFolder } as const;
 
+/** The time limit for sending an archive to a host. It assumes a transfer rate of at least 1 MB/s. */
+const transferSeconds = (bytes: number): number => 300 + Math.ceil(bytes / 1e6);
+
 /** The tar stream that is sent to the new holder, and the location of the CA in that stream. */
 interface CaStream extends Omit<IncomingCaArchive, "digest" | "run"> {
   readonly stdin: Buffer | (() => Readable);
@@ -49,8 +52,7 @@ export async function handOver(
     step.authority === "etcd"
       ? installEtcdCaShell({ ...delivered, folder: folders.etcd })
       : installSerialShell({ ...delivered, folder: folders.openshift });
-  // The deadline assumes a transfer rate of at least 1 MB/s.
-  const { stdout } = await target.run(script, { what, deadline: 300 + Math.ceil(bytes / 1e6), stdin });
+  const { stdout } = await target.run(script, { what, deadline: transferSeconds(bytes), stdin });
   const digest = /^digest ([0-9a-f]{64})$/m.exec(stdout)?.[1];
   if (digest !== step.digest)
     throw new RemoteError({
@@ -87,14 +89,9 @@ export async function copySigner(context: StepContext, { host, folder, from }: S
     "host" in from
       ? await streamFromHost(context, from.host, parent, [name])
       : await streamFromArchive(context, host, from.archive, [folder.slice(1)], parent.slice(1));
-  await remoteHostOf(context, host).run(
-    installFolderShell({ ...source, run: context.session.run, folder: parent, name }),
-    {
-      what: `taking over ${folder}`,
-      deadline: 300 + Math.ceil(bytes / 1e6),
-      stdin,
-    },
-  );
+  const script = installFolderShell({ ...source, run: context.session.run, folder: parent, name });
+  const options = { what: `taking over ${folder}`, deadline: transferSeconds(bytes), stdin };
+  await remoteHostOf(context, host).run(script, options);
 }
 
 async function streamOfFile(name: string, text: string): Promise<CaStream> {

@@ -55,11 +55,8 @@ export async function testRestore(options: TestRestoreOptions): Promise<TestRest
 function handleMissingEtcd(runner: ScriptRunner, reason: string): TestRestore {
   if (runner === thisMachine)
     return { rehearsed: false, why: `${reason}, or set backup.rehearsal.host to a machine that has it` };
-  throw testRestoreError(
-    runner,
-    reason,
-    "or take backup.rehearsal out, to rehearse on this machine, or set it to false",
-  );
+  const remedy = "or take backup.rehearsal out, to rehearse on this machine, or set it to false";
+  throw testRestoreError(runner, reason, remedy);
 }
 
 const testRestoreTask = "rehearsing the restore of the snapshot";
@@ -78,13 +75,9 @@ async function runTestRestore(
   etcd: TestRestorePrograms,
   options: TestRestoreOptions,
 ): Promise<CommandResult> {
-  const script = testRestoreScript({
-    ...etcd,
-    bytes: options.bytes,
-    sha256: options.sha256,
-    revision: options.revision,
-  });
-  const deadline = testRestoreLimits(options.bytes).whole;
+  const { bytes, sha256, revision } = options;
+  const script = testRestoreScript({ ...etcd, bytes, sha256, revision });
+  const deadline = testRestoreLimits(bytes).whole;
   const result = await runner.run(script, { what: testRestoreTask, deadline, stdin: options.open, ok: "any" });
   if (result.code === 0) return result;
   const remedy = testRestoreRemedy(result.code, etcd.version, options.clusterVersion);

@@ -73,15 +73,12 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
     const copy = await fetchBackup(host, options, "etcd-snapshot", place, taken, async (arrival) => {
       await verifySnapshotCopy(host, place.path, arrival);
       const { clusterId, memberId, version } = member;
-      const snapshot = {
+      const log = (text: string) => options.log(`${host.name}: ${text}`);
+      rehearsal = await testRestore({
         open: () => streamFromAsync(arrival.open),
         bytes: arrival.bytes,
         sha256: taken.sha256,
         revision,
-      };
-      const log = (text: string) => options.log(`${host.name}: ${text}`);
-      rehearsal = await testRestore({
-        ...snapshot,
         on: options.rehearsal,
         keys: liveKeys,
         clusterVersion: version,
@@ -148,11 +145,8 @@ async function countLiveKeys(
 ): Promise<number | undefined> {
   const what = `counting etcd's keys at revision ${revision}`;
   const args = ["get", "", "--prefix", `--rev=${revision}`, "--keys-only", "--limit=1", "-w", "json"];
-  const { code, stdout, stderr } = await host.ask(etcdctlCommand(options.via, 3, args, options), {
-    what,
-    deadline: 60,
-    ok: "any",
-  });
+  const command = etcdctlCommand(options.via, 3, args, options);
+  const { code, stdout, stderr } = await host.ask(command, { what, deadline: 60, ok: "any" });
   if (/revision has been compacted/.test(`${stdout}${stderr}`)) return undefined;
   if (code === 0) return parseHostOutput(host, what, () => parseCount(stdout)).count;
   throw new RemoteError({ host: host.name, what, outcome: "failed", seen: `exit ${code}`, exit: code, output: stderr });
@@ -164,10 +158,8 @@ async function listSnapshotMembers(
   options: SnapshotOptions,
 ): Promise<{ id: string; name: string; peerURLs: string[] }[]> {
   const what = "listing etcd's members";
-  const { stdout } = await host.ask(etcdctlCommand(options.via, 3, ["member", "list"], options), {
-    what,
-    deadline: 30,
-  });
+  const command = etcdctlCommand(options.via, 3, ["member", "list"], options);
+  const { stdout } = await host.ask(command, { what, deadline: 30 });
   const members = parseHostOutput(host, what, () => parseMembers(stdout));
   return members.map(({ id, name, peerURLs }) => ({ id, name, peerURLs }));
 }
@@ -178,7 +170,7 @@ function describeTestRestore(rehearsal: TestRestore): string {
   return `restored on ${where} by etcd ${etcd} in ${seconds} s: ${keys} keys at revision ${revision}, as in the live cluster`;
 }
 
-function parseSavedSnapshot(stdout: string): { bytes: number; sha256: string; revision: string; keys: number } {
+function parseSavedSnapshot(stdout: string): Omit<SavedSnapshot, "liveKeys"> {
   const { revision, keys } = parseSnapshotStatus(groupLinesByKey(stdout).get("status")?.[0] ?? "");
   return { ...parseSizeAndHash(stdout), revision, keys };
 }
@@ -186,10 +178,8 @@ function parseSavedSnapshot(stdout: string): { bytes: number; sha256: string; re
 /** Fails quickly if the member is down, whereas `snapshot save` would wait until its deadline. */
 async function queryEndpointStatus(host: RemoteHost, options: SnapshotOptions): Promise<EndpointStatus> {
   const what = `asking etcd at ${options.endpoint} for its status`;
-  const { stdout } = await host.ask(etcdctlCommand(options.via, 3, ["endpoint", "status", "-w", "json"], options), {
-    what,
-    deadline: 30,
-  });
+  const command = etcdctlCommand(options.via, 3, ["endpoint", "status", "-w", "json"], options);
+  const { stdout } = await host.ask(command, { what, deadline: 30 });
   const [status] = parseHostOutput(host, what, () => parseEndpointStatus(stdout));
   if (status !== undefined) return status;
   const remedy = "see whether its etcd runs, and take the snapshot from a healthy member";

@@ -43,8 +43,7 @@ export const planSnapshot: Planner = (world, change) => {
     const { etcd } = requireMasterFacts(world, host);
     return etcd?.healthy === true && etcd.status !== undefined ? [{ host, etcd, status: etcd.status }] : [];
   });
-  const newest = (a: string, b: string) => Number(BigInt(b) - BigInt(a));
-  const best = candidates.toSorted((a, b) => newest(a.status.revision, b.status.revision))[0];
+  const [best] = candidates.toSorted((a, b) => Number(BigInt(b.status.revision) - BigInt(a.status.revision)));
   if (best === undefined) throw new FactsUnavailable("no healthy surviving etcd member to take a snapshot of");
   const { endpoint, named } = snapshotEndpoint(best.host, world, change);
   const v2 =

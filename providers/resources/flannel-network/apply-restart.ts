@@ -17,11 +17,8 @@ export async function restartFlannel(context: StepContext, step: Step<"restart-f
   const { host: name, spares = [] } = step;
   if (spares.length === 0) await restartWithSystemctl(context, name);
   else {
-    const host = remoteHostOf(context, name);
-    const { stdout } = await host.run(flannelRestartScript(spares), {
-      what: "restarting flanneld",
-      deadline: flannelRestartSeconds,
-    });
+    const options = { what: "restarting flanneld", deadline: flannelRestartSeconds };
+    const { stdout } = await remoteHostOf(context, name).run(flannelRestartScript(spares), options);
     const { harm, failed } = evaluateFlannelRestart(stdout, spares);
     if (harm !== undefined) throw new FatalHostError(`${name}: ${harm}`);
     if (failed !== undefined) throw new Error(`${name}: ${failed}`);

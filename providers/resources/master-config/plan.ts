@@ -106,7 +106,7 @@ function planOnMaster(host: string, world: World, change: Change): { back: Step[
     throw new FactsUnavailable(`${host}: ${masterPaths.masterConfig} could not be read`, { about: host });
   const config = configStep(host, masterConfig, world, change);
   const env = masterEnv && envStep(host, masterEnv, change);
-  const edits = [...(config ? [config] : []), ...(env ? [env] : [])];
+  const edits = [config, env].filter((step) => step !== undefined);
   // A running API works without the endpoint of a member that rejoins, so that edit needs no restart.
   const onlyAddsMember = noHostLeaves(change) && adoptedMasters(change).length === 0;
   // The controllers never connect to etcd, so they need no restart. See origin pkg/cmd/server/start/start_master.go.

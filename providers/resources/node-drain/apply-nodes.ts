@@ -36,19 +36,15 @@ export async function scaleWorkload(context: StepContext, step: Step<"scale">): 
   const leaving = Object.keys(leavingHosts(withLeavingNodes(context.change))).map((node) =>
     nodeNameOf(node, context.change),
   );
-  const to = Math.max(
-    step.to,
-    podsOfWorkload(pods).filter(({ node }) => node !== "" && !leaving.includes(node)).length,
-  );
+  const placed = podsOfWorkload(pods).filter(({ node }) => node !== "" && !leaving.includes(node));
+  const to = Math.max(step.to, placed.length);
   if (to >= from) {
     context.log(`${name} is not scaled: each of its pods has found a host`);
     return;
   }
   await requireChangeAllowed(context);
-  await remoteHostOf(context, host).run(ocAsAdmin(scaleArgs({ workload, from, to })), {
-    what: `scaling ${name}`,
-    deadline: 60,
-  });
+  const command = ocAsAdmin(scaleArgs({ workload, from, to }));
+  await remoteHostOf(context, host).run(command, { what: `scaling ${name}`, deadline: 60 });
   await awaitPods(context, { ...wait, what: `${name} has ${pluralize(to, "pod")}` }, (all) =>
     podsOfWorkload(all).length <= to ? undefined : `it has ${podsOfWorkload(all).length}`,
   );

@@ -86,7 +86,7 @@ export async function drainNode(context: StepContext, step: DrainStep): Promise<
 async function attemptDrain(context: StepContext, step: DrainStep): Promise<RemoteError | undefined> {
   try {
     const { code, stdout } = await runDrain(context, step);
-    if (code !== 0) throw new DrainFailure(code, stdout);
+    if (code !== 0) throw drainError(code, stdout);
     return undefined;
   } catch (error) {
     const [lost] = unknownOutcomes(error);
@@ -97,11 +97,9 @@ async function attemptDrain(context: StepContext, step: DrainStep): Promise<Remo
   }
 }
 
-class DrainFailure extends Error {
-  constructor(code: number, output: string) {
-    const lines = lastLines(output, 6).map((line) => `\n  | ${escapeControls(line)}`);
-    super(`oc adm drain ended with ${code}${lines.length === 0 ? "" : `; its last lines:${lines.join("")}`}`);
-  }
+function drainError(code: number, output: string): Error {
+  const lines = lastLines(output, 6).map((line) => `\n  | ${escapeControls(line)}`);
+  return new Error(`oc adm drain ended with ${code}${lines.length === 0 ? "" : `; its last lines:${lines.join("")}`}`);
 }
 
 /** Runs `oc adm drain`, reports the remaining pods periodically, and stops the drain if Pulumi exits. */
@@ -163,12 +161,12 @@ async function describeBlockedDrain(
   const what = elapsed >= timeout ? "is blocked" : "failed";
   const status = `draining ${node} ${what} after ${elapsed} s; still there: ${await describePodsLeft(context, step)}`;
   if (step.do === "drain-node") return `${status}\n${messageOf(error)}`;
-  const head = `${status}; etcd was not touched, and nothing that comes later was done`;
+  const head = `${status}; etcd was not touched, and nothing that comes later was done.`;
   const nextSteps =
     step.back === undefined
       ? await describeManualRollback(context, node)
       : await returnToService(context, node, step.back);
-  return [`${head}.`, ...nextSteps, messageOf(error)].join("\n");
+  return [head, ...nextSteps, messageOf(error)].join("\n");
 }
 
 /** With `drain.blocked: leave`, describes the host's current state, how to continue, and how to roll back manually. */

@@ -62,12 +62,11 @@ export function evictionOf(
   };
 }
 
-const describeEvictions = (pods: readonly PodFacts[]): string => {
+function describeEvictions(pods: readonly PodFacts[]): string {
+  if (pods.length === 0) return "no pod to move now";
   const shown = pods.slice(0, 5).map(namespacedName);
-  return pods.length === 0
-    ? "no pod to move now"
-    : `${pods.length} to move: ${shown.join(", ")}${pods.length > shown.length ? ", …" : ""}`;
-};
+  return `${pods.length} to move: ${shown.join(", ")}${pods.length > shown.length ? ", …" : ""}`;
+}
 
 function describePdbs(node: string, pods: readonly PodFacts[], facts: PdbFacts | Unknown | undefined): string[] {
   if (pods.length === 0 || facts === undefined || "unknown" in facts) return [];

@@ -83,65 +83,31 @@ function planMasterDrains(world: World, change: Change): Step[] {
     const isDrained = facts.unschedulable && podsToMove(node, world).length === 0;
     if (isDrained || isAcknowledgedGone(node, world, change)) return cordon;
     // If this drain is blocked, the masters that would be drained later are put back into service too.
-    const others = leaving.slice(index).filter((name) => !isAcknowledgedGone(name, world, change));
+    const toRollBack = leaving.slice(index).filter((name) => !isAcknowledgedGone(name, world, change));
+    const hosts = filterKeys(addressesOf(leavingHosts(change)), (name) => toRollBack.includes(name));
+    const rollback = { hosts, uncordon: cordon.length > 0, knownLines: world.knownLines ?? {} };
+    const back = change.settings.drain.blocked === "leave" ? undefined : rollback;
+    const { commands: drainCommands, ...eviction } = evictionOf(node, pods, awaited.get(node) ?? [], world, change);
+    const commands = [
+      ...drainCommands,
+      `# if it is blocked after ${eviction.timeout} s, nothing that comes later is done, etcd is not touched, and`,
+      ...describeRollback(world, change, node, back),
+    ];
     return [
       ...cordon,
       ...planPodDeletion(node, through, blockingFinishedPods(node, cluster.pods[node] ?? [], world.budgets)),
-      planDrainStep(world, change, {
-        node,
-        others,
-        through,
-        pods,
-        awaits: awaited.get(node) ?? [],
-        cordons: cordon.length > 0,
-      }),
+      { do: "drain", host: through, ...eviction, back, commands },
     ];
   });
 }
 
-interface DrainContext {
-  readonly node: string;
-  /** This master, and the leaving masters that are drained after it. */
-  readonly others: readonly string[];
-  readonly through: string;
-  readonly pods: readonly PodFacts[];
-  readonly awaits: readonly ReadyPods[];
-  readonly cordons: boolean;
-}
-
-function planDrainStep(
-  world: World,
-  change: Change,
-  { node, others, through, pods, awaits, cordons }: DrainContext,
-): Step<"drain"> {
-  const { timeout, blocked } = change.settings.drain;
-  const { commands, ...eviction } = evictionOf(node, pods, awaits, world, change);
-  const hosts = filterKeys(addressesOf(leavingHosts(change)), (name) => others.includes(name));
-  const back = blocked === "leave" ? undefined : { hosts, uncordon: cordons, knownLines: world.knownLines ?? {} };
-  return {
-    do: "drain",
-    host: through,
-    ...eviction,
-    back,
-    commands: [
-      ...commands,
-      `# if it is blocked after ${timeout} s, nothing that comes later is done, etcd is not touched, and`,
-      ...(back === undefined
-        ? [
-            `#   ${node} stays unschedulable, out of the pools and without controllers (openshift-masters:drain.blocked is leave)`,
-          ]
-        : describeRollback(world, change, node, back)),
-    ],
-  };
-}
-
 /** Lists the rollback commands for the printed plan, as far as they are known in advance. */
-function describeRollback(
-  world: World,
-  change: Change,
-  node: string,
-  { hosts, uncordon, knownLines }: DrainRollback,
-): string[] {
+function describeRollback(world: World, change: Change, node: string, back: DrainRollback | undefined): string[] {
+  if (back === undefined)
+    return [
+      `#   ${node} stays unschedulable, out of the pools and without controllers (openshift-masters:drain.blocked is leave)`,
+    ];
+  const { hosts, uncordon, knownLines } = back;
   const names = Object.keys(hosts);
   return [
     uncordon ? `#   ${uncordonCommand(nodeNameOf(node, change))}` : `#   ${node} stays unschedulable, as it is now`,

@@ -61,12 +61,9 @@ export function findRegressions(
     ...podRegressions(facts.pending, known),
   ];
   const more = all.slice(maxSentences);
-  return more.length === 0
-    ? all
-    : [
-        ...all.slice(0, maxSentences),
-        { message: `and ${more.length} more`, passes: more.some(({ passes }) => passes) },
-      ];
+  if (more.length === 0) return all;
+  const summary = { message: `and ${more.length} more`, passes: more.some(({ passes }) => passes) };
+  return [...all.slice(0, maxSentences), summary];
 }
 
 const transientRegression = (message: string): Regression => ({ message, passes: true });

@@ -68,13 +68,8 @@ export async function unpackMaster(
       bytes,
     }));
   for (const manifest of manifests) {
-    const seen = await differencesOn(host, { folders: [], files: [manifest.entry] }, root);
-    await restoreFiles(host, {
-      ...place,
-      opening: {},
-      packed: await packAsTar([manifest]),
-      differences: seen.differences,
-    });
+    const { differences } = await differencesOn(host, { folders: [], files: [manifest.entry] }, root);
+    await restoreFiles(host, { ...place, opening: {}, packed: await packAsTar([manifest]), differences });
   }
 }
 

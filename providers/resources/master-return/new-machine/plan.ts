@@ -62,11 +62,8 @@ export function lostMemberSteps(of: string, world: World, change: Change): Step[
 
 /** Returns undefined if a static pod may already run on the host, because restarting docker would stop that pod. */
 export function firstStartOf(name: string, facts: MasterFacts, world: World, change: Change): FirstStart | undefined {
-  if (
-    returningHosts(change)[name]?.anew !== true ||
-    facts.pods.some((manifest) => staticPodManifests.includes(manifest))
-  )
-    return undefined;
+  const hasStaticPods = facts.pods.some((manifest) => staticPodManifests.includes(manifest));
+  if (returningHosts(change)[name]?.anew !== true || hasStaticPods) return undefined;
   const [from = ""] = stayingMasters(change);
   const hasFlannel = facts.flanneld !== undefined && ifReachable(world.hosts[from])?.flanneld?.active === true;
   return {

@@ -27,14 +27,9 @@ interface RunningStepFaults {
 }
 const currentStep = new AsyncLocalStorage<RunningStepFaults>();
 
-const faultsAfterSend = [
-  "kill-engine",
-  "kill-provider",
-  "drop-link",
-  "lose-answer",
-] as const satisfies readonly FaultKind[];
 /** The faults that need no SSH connection, and so also apply to local commands. */
 export const localFaultKinds = ["kill-engine", "kill-provider"] as const satisfies readonly FaultKind[];
+const faultsAfterSend: readonly FaultKind[] = [...localFaultKinds, "drop-link", "lose-answer"];
 
 /** Loads the faults from the environment, but only in the test lab. @throws Refusal if a fault is invalid */
 export function loadFaults(isLab: boolean): void {

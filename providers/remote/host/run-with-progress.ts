@@ -33,17 +33,10 @@ export async function runWithProgress(
   });
   const ended = new Promise((resolve) => stdout.once("close", resolve));
   const { code, stderr } = await done.catch((error: unknown) => {
-    throw received > maxOutputBytes ? outputLimitError(host, options, error) : error;
+    if (received <= maxOutputBytes) throw error;
+    const seen = `more than ${maxOutputBytes} bytes of output, so it was ended`;
+    throw new RemoteError({ host: host.name, what: options.what, outcome: "unknown", seen, cause: error });
   });
   await ended;
   return { code, lines: partial === "" ? lines : [...lines, partial], stderr };
 }
-
-const outputLimitError = (host: RemoteHost, { what }: StreamOptions, cause: unknown): RemoteError =>
-  new RemoteError({
-    host: host.name,
-    what,
-    outcome: "unknown",
-    seen: `more than ${maxOutputBytes} bytes of output, so it was ended`,
-    cause,
-  });

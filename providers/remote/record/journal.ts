@@ -22,14 +22,12 @@ export interface CarriedLines {
 export const noLines: CarriedLines = { script: "", takeStderr: (stderr) => stderr, requeue: () => undefined };
 
 export class Journal {
-  readonly host: string;
-  readonly #onFailure: (host: string, reason: string) => void;
+  readonly #onFailure: (reason: string) => void;
   #queue: string[] = [];
   #broken = false;
 
   /** @param onFailure called once if the journal cannot be written, after which new lines are dropped */
-  constructor(host: string, onFailure: (host: string, reason: string) => void) {
-    this.host = host;
+  constructor(onFailure: (reason: string) => void) {
     this.#onFailure = onFailure;
   }
 
@@ -56,7 +54,7 @@ export class Journal {
     if (this.#broken) return;
     this.#broken = true;
     this.#queue = [];
-    this.#onFailure(this.host, escapeControls(reason));
+    this.#onFailure(escapeControls(reason));
   }
 
   #checkStderr(stderr: string): string {

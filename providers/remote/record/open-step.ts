@@ -27,12 +27,10 @@ const openStep = new AsyncLocalStorage<OpenStep>();
 
 export const runInStep = <T>(step: OpenStep, work: () => Promise<T>): Promise<T> => openStep.run(step, work);
 
-const ignoreEnd = () => undefined;
-
 /** Records the start of a command, if it belongs to a step. Returns a function to call when it has finished. */
 export function recordBeginning(sent: RecordableCommand): (ended: RecordedOutcome) => void {
   const step = openStep.getStore();
-  if (step === undefined) return ignoreEnd;
+  if (step === undefined) return () => undefined;
   return step.command({ ...sent, script: maskedCommand(redact(sent.script, sent.secrets ?? [])) });
 }
 

@@ -6,6 +6,7 @@
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
 import {
+  type HostNote,
   type RunBegins,
   type RunResult,
   type StepBegins,
@@ -18,12 +19,7 @@ import { type OpenStep, type RecordableCommand, type RecordedOutcome, runInStep 
 import { packageVersion, programVersion, runOrigin } from "./origin.ts";
 import { RecordWriter } from "./writer.ts";
 
-export interface StepPlace {
-  readonly resource: string;
-  /** The step's position among the steps of its resource, starting at 1. */
-  readonly number: number;
-  readonly of: number;
-}
+export type StepPlace = Pick<StepBegins, "resource" | "number" | "of">;
 
 /** The fields of a step that the audit record needs. */
 export interface StepToRecord {
@@ -131,32 +127,21 @@ export class RunRecord {
   }
 
   leftBehind(resource: string, host: string, why: string): void {
-    if (this.#isOpen)
-      this.#writer.write({ kind: "host", state: "left behind", resource, host, reason: recordedReason(why) });
+    this.#writeHostNote("left behind", resource, host, recordedReason(why));
   }
 
   /** Records that a step did succeed, although it was first recorded as failed because the host's response was lost. */
   readBack(resource: string, { host, title }: { readonly host: string; readonly title: string }): void {
-    if (this.#isOpen)
-      this.#writer.write({
-        kind: "host",
-        state: "read back",
-        resource,
-        host,
-        reason: `it shows done: ${recordedText(title)}`,
-      });
+    this.#writeHostNote("read back", resource, host, `it shows done: ${recordedText(title)}`);
   }
 
   /** Records the result of the backup drill, which boots a control plane from this run's backups. */
   booted(host: string, result: string): void {
-    if (this.#isOpen)
-      this.#writer.write({
-        kind: "host",
-        state: "booted",
-        resource: "EtcdSnapshot",
-        host,
-        reason: recordedText(result),
-      });
+    this.#writeHostNote("booted", "EtcdSnapshot", host, recordedText(result));
+  }
+
+  #writeHostNote(state: HostNote["state"], resource: string, host: string, reason: string): void {
+    if (this.#isOpen) this.#writer.write({ kind: "host", state, resource, host, reason });
   }
 
   /** Notes that the user asked to stop the run after the current step. */

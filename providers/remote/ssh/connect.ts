@@ -49,7 +49,7 @@ export async function openConnection(endpoint: Endpoint, slowKex = false): Promi
   const { check } = endpoint;
   if (check.types.length > 0 && check.algorithms.length === 0)
     throw new NoConnection(
-      `no SSH connection to ${userAtAddress(endpoint)}: ${check.file} has only keys of a type that is not supported (${check.types.join(", ")})`,
+      `${failurePrefix(endpoint)}: ${check.file} has only keys of a type that is not supported (${check.types.join(", ")})`,
       "add the host's ssh-ed25519, ecdsa or rsa key",
     );
   const logIn = new LogInAttempt(endpoint.user, endpoint.identity);
@@ -58,7 +58,7 @@ export async function openConnection(endpoint: Endpoint, slowKex = false): Promi
     const fail = (cause: Error) => {
       clearTimeout(timer);
       client.destroy();
-      reject(connectionFailure(endpoint, check, logIn, cause, slowKex));
+      reject(connectionFailure(endpoint, logIn, cause, slowKex));
     };
     const timeoutMs = slowKex ? 60_000 : connectTimeoutMs;
     const timer = setTimeout(() => fail(new Error(`no log-in within ${timeoutMs / 1000} s`)), timeoutMs);
@@ -132,14 +132,9 @@ function clientOptions(endpoint: Endpoint, check: HostKeyCheck, logIn: LogInAtte
   };
 }
 
-function connectionFailure(
-  endpoint: Endpoint,
-  check: HostKeyCheck,
-  logIn: LogInAttempt,
-  cause: Error,
-  slowKex: boolean,
-): NoConnection {
-  const at = `no SSH connection to ${userAtAddress(endpoint)}`;
+function connectionFailure(endpoint: Endpoint, logIn: LogInAttempt, cause: Error, slowKex: boolean): NoConnection {
+  const { check } = endpoint;
+  const at = failurePrefix(endpoint);
   if (!slowKex && /no matching key exchange/.test(cause.message)) return new OnlyGroupExchange(at, undefined, cause);
   if (slowKex && /no matching .*(key exchange|cipher)/.test(cause.message))
     return new NoConnection(
@@ -161,9 +156,7 @@ function connectionFailure(
   return new NoConnection(`${at}: ${cause.message === "" ? errorCode(cause) : cause.message}`, undefined, cause);
 }
 
-function userAtAddress(endpoint: Endpoint): string {
-  return `${endpoint.user}@${endpoint.address}:${String(endpoint.port)}`;
-}
+const failurePrefix = ({ user, address, port }: Endpoint): string => `no SSH connection to ${user}@${address}:${port}`;
 
 class LogInAttempt {
   readonly #user: string;

@@ -78,11 +78,8 @@ export class SshConnection {
 
   /** Closes the connection gracefully, and destroys the socket if that takes more than 2 s. */
   close(): Promise<void> {
+    if (this.lost !== undefined) return Promise.resolve();
     return new Promise((resolve) => {
-      if (this.lost !== undefined) {
-        resolve();
-        return;
-      }
       const forceClose = setTimeout(() => destroySshSocket(this.client), 2000);
       this.onLost(() => {
         clearTimeout(forceClose);

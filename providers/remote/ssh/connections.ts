@@ -57,7 +57,7 @@ export class Connections {
     const key = `${target.name} ${target.address} ${JSON.stringify(target.logIn ?? {})}`;
     const known = this.#hosts.get(key);
     if (known) return known;
-    const journal = new Journal(target.name, (name, reason) => this.#warnJournal(name, reason));
+    const journal = new Journal((reason) => this.#warnJournal(target.name, reason));
     const logIn = async () => this.#logIn(await this.#routes.to(target));
     const host = new SshHost(target, {
       name: target.name,
@@ -200,7 +200,7 @@ const maxJournalWarnings = 5;
 const bastionKey = ({ id }: BastionRoute): string => ` bastion ${id}`;
 const isBastion = (key: string): boolean => key.startsWith(" ");
 
-async function disconnect(connection: Promise<SshConnection> | undefined): Promise<void> {
-  const opened = await connection?.catch(() => undefined);
+async function disconnect(connection: Promise<SshConnection>): Promise<void> {
+  const opened = await connection.catch(() => undefined);
   await opened?.close();
 }

@@ -42,12 +42,8 @@ const algorithmsByType: Readonly<Record<string, readonly ServerHostKeyAlgorithm[
 };
 
 /** Builds a host key verifier. known_hosts is reread on every call. @throws Refusal if no file can be read */
-export async function hostKeyCheck({
-  files,
-  names,
-  port,
-  orWithoutPort = false,
-}: HostKeyLookup): Promise<HostKeyCheck> {
+export async function hostKeyCheck(lookup: HostKeyLookup): Promise<HostKeyCheck> {
+  const { files, names, port, orWithoutPort = false } = lookup;
   const contents: { file: string; text: string }[] = [];
   const errors: string[] = [];
   for (const file of files.map(expandHome))
@@ -88,32 +84,32 @@ interface PresentedHostKey {
 
 function hostKeyRefusal(
   verdict: "unknown" | "mismatch" | "revoked",
-  s: PresentedHostKey,
+  { file, known, key, names, port }: PresentedHostKey,
 ): { seen: string; remedy: string } {
-  const shown = `it showed ${keyType(s.key) ?? "a key"} ${keyFingerprint(s.key)}`;
-  const entry = s.port === 22 ? (s.names[0] ?? "") : `[${s.names[0] ?? ""}]:${String(s.port)}`;
-  const owner = s.known.ownerOf(s.key);
+  const shown = `it showed ${keyType(key) ?? "a key"} ${keyFingerprint(key)}`;
+  const entry = port === 22 ? (names[0] ?? "") : `[${names[0] ?? ""}]:${String(port)}`;
+  const owner = known.ownerOf(key);
   const compare = "compare this with ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub on the host's own console";
   switch (verdict) {
     case "revoked":
       return {
-        seen: `its host key is marked @revoked in ${s.file} (${shown})`,
+        seen: `its host key is marked @revoked in ${file} (${shown})`,
         remedy: "do not log in to it; give the host new keys",
       };
     case "mismatch":
       if (owner !== undefined)
         return {
-          seen: `its host key is that of another host in ${s.file}, ${escapeControls(owner)} (${shown})`,
-          remedy: `the address that is declared for ${s.names[0] ?? "it"} is probably that host's: correct the address, and leave the file as it is`,
+          seen: `its host key is that of another host in ${file}, ${escapeControls(owner)} (${shown})`,
+          remedy: `the address that is declared for ${names[0] ?? "it"} is probably that host's: correct the address, and leave the file as it is`,
         };
       return {
-        seen: `its host key is not the one in ${s.file} line ${s.known.lines.join(", ")} (${shown})`,
+        seen: `its host key is not the one in ${file} line ${known.lines.join(", ")} (${shown})`,
         remedy: `this may be another machine; ${compare}; only then replace the entry of ${entry}`,
       };
     case "unknown": {
-      const caNote = s.known.onlyAuthority ? " (only an @cert-authority, which is not supported)" : "";
+      const caNote = known.onlyAuthority ? " (only an @cert-authority, which is not supported)" : "";
       return {
-        seen: `${s.file} has no key for ${s.names.join(" or ")} at port ${String(s.port)}${caNote} (${shown})${owner === undefined ? "" : `, but the same key in ${escapeControls(owner)}`}`,
+        seen: `${file} has no key for ${names.join(" or ")} at port ${String(port)}${caNote} (${shown})${owner === undefined ? "" : `, but the same key in ${escapeControls(owner)}`}`,
         remedy: `${owner === undefined ? "" : "if that is another host, correct the address; else "}${compare}, then add it to the file under the name ${entry}`,
       };
     }

@@ -1,6 +1,6 @@
 /** Loads the SSH credentials: a private key, an agent, or both. */
 import { existsSync } from "node:fs";
-import { access, readFile, stat } from "node:fs/promises";
+import { readFile, stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import ssh2, { type BaseAgent, type IdentityCallback, type ParsedKey } from "ssh2";
 import { truncatedList } from "../../formats/text/quote.ts";
@@ -147,11 +147,7 @@ async function loadKey(
   if (!key.isPrivateKey())
     throw new Refusal("private-key", `${setting}: ${path} holds a public key; name the private one (without .pub)`);
   const certificate = `${path}-cert.pub`;
-  const exists = await access(certificate).then(
-    () => true,
-    () => false,
-  );
-  return { keys: [key], ...(exists && { certificate }) };
+  return { keys: [key], ...(existsSync(certificate) && { certificate }) };
 }
 
 async function readKeyFile(path: string, setting: string): Promise<Buffer> {

@@ -49,11 +49,13 @@ export interface CommandToSend {
   readonly secrets?: readonly string[] | undefined;
 }
 
+type FailureDetails = Pick<RemoteFailure, "outcome" | "seen" | "remedy" | "exit" | "output" | "cause">;
+
 export interface SentCommand {
   readonly running: RunningCommand;
   /** The `performance.now()` at which the command was sent. */
   readonly since: number;
-  readonly fail: (f: Pick<RemoteFailure, "outcome" | "seen" | "remedy" | "exit" | "output" | "cause">) => RemoteError;
+  readonly fail: (f: FailureDetails) => RemoteError;
   /** Reads the whole output. @throws RemoteError if the login shell prints something */
   readonly collect: (options: CollectOptions) => Promise<CollectedOutput>;
   /** Builds the error for a command that exited unexpectedly, with or without an exit code. */
@@ -147,12 +149,7 @@ function isLost(connection: SshConnection): boolean {
   return connection.lost !== undefined;
 }
 
-function describeEnding(
-  end: CommandEnding,
-  output: string,
-  settings: SshSettings,
-  user: string,
-): Pick<RemoteFailure, "outcome" | "seen" | "remedy" | "exit" | "output" | "cause"> {
+function describeEnding(end: CommandEnding, output: string, settings: SshSettings, user: string): FailureDetails {
   if (end.lost)
     return { outcome: "unknown", seen: `the connection was lost (${end.lost.message})`, output, cause: end.lost };
   const sudo = settings.become && end.code !== 0 ? parseSudoError(output, user) : undefined;

@@ -8,7 +8,7 @@ export const cordonCommand = (node: string): string => ocCommand(["adm", "cordon
 export const uncordonCommand = (node: string): string => ocCommand(["adm", "uncordon", node]);
 export const deleteNodeCommand = (node: string): string => ocCommand(["delete", "node", node]);
 
-/** Runs as system:admin on a master. */
+/** Builds an `oc` command that runs as system:admin on a master. */
 export const ocAsAdmin = (args: readonly string[]): string => `${ocEnvironment} ${ocCommand(args)}`;
 
 /** Queries the API with the kubelet's credentials. */

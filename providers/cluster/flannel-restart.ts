@@ -30,15 +30,14 @@ esac
 part after units
 part subnet:after subnet`);
 
-/** If both fields are undefined, flanneld was restarted and nothing else was affected. */
+/** The result of restarting flanneld. If both fields are undefined, it succeeded and nothing else was affected. */
 export interface RestartVerdict {
-  /** Set if flanneld is not running or was not restarted, but all other units kept running. */
+  /** An error message, if flanneld is down or was not restarted, but all other units kept running. */
   readonly failed?: string;
-  /** Set if the host's containers may have been disrupted. The run must then stop before the next host. */
+  /** An error message, if the host's containers may have been disrupted. The run then stops before the next host. */
   readonly harm?: string;
 }
 
-/** Evaluates the output of `flannelRestartScript`. */
 export function evaluateFlannelRestart(stdout: string, units: readonly string[]): RestartVerdict {
   const parts = parseFramedOutput(stdout);
   const text = (name: string) => partUtf8(parts.get(name));

@@ -20,16 +20,16 @@ export const masterPaths = {
   etcdHome: "/var/lib/etcd",
   etcdData: "/var/lib/etcd/member",
   flanneld: "/etc/sysconfig/flanneld",
-  /** The ids of finished operations. No backup includes this file. */
+  /** The file that records the ids of finished operations. It is not included in any backup. */
   finished: "/var/lib/openshift-masters/finished",
 } as const;
 
-/** The static pods of a master. The API's port is configurable, so it is read from the host instead. */
+/** The static pods of a master. The API pod has no `port` here, because its port is configurable. */
 export const apiPod = { manifest: "apiserver.yaml" } as const;
 export const controllersPod = { manifest: "controller.yaml", port: 8444 } as const;
 export const etcdPod = { manifest: "etcd.yaml", port: 2379, peerPort: 2380 } as const;
 
-/** The manifests relative to `masterPaths.pods`, both enabled and disabled. */
+/** The paths of the static pod manifests, both enabled and disabled, relative to `masterPaths.pods`. */
 export const staticPodManifests = [apiPod, controllersPod, etcdPod].flatMap(({ manifest }) => [
   manifest,
   `disabled/${manifest}`,
@@ -48,7 +48,7 @@ export const volumeFolderName = "openshift.local.volumes";
 
 export const isInVolumeFolder = (path: string): boolean => path.split("/").includes(volumeFolderName);
 
-/** The `sdn` pod deletes this file when it starts, and writes it once the network works. */
+/** The CNI configuration. The `sdn` pod deletes it on start, and writes it again once the pod network works. */
 export const sdnCniFile = "/etc/cni/net.d/80-openshift-network.conf";
 
 export const sdnStateFiles: readonly string[] = [sdnCniFile, "/etc/origin/openvswitch/conf.db"];

@@ -27,7 +27,7 @@ export interface Taint {
   readonly effect: string;
 }
 
-/** An empty key or effect matches every taint's key or effect. */
+/** A pod's toleration. If its key or effect is empty, it matches every taint's key or effect. */
 export interface Toleration extends Taint {
   readonly anyValue: boolean;
 }
@@ -38,36 +38,35 @@ export interface CapacityNode {
   readonly taints: readonly Taint[];
   /** The Node's allocatable resources. */
   readonly offers: ResourceAmounts & { readonly pods: number };
-  /** The Node is Ready and schedulable. */
+  /** Whether the Node is Ready and schedulable. */
   readonly takesPods: boolean;
 }
 
 export interface CapacityPod extends Pick<PodFacts, "namespace" | "name" | "owner" | "controller" | "mirror"> {
-  /** Empty until the pod is scheduled. */
+  /** The name of the pod's Node. Empty until the pod is scheduled. */
   readonly node: string;
   readonly labels: Labels;
   /** The name of the pod's DeploymentConfig, or empty if it has none. */
   readonly config: string;
   readonly images: readonly string[];
-  /** Seconds since the epoch, or 0 if unknown. */
+  /** When the pod was created, in seconds since the epoch, or 0 if unknown. */
   readonly created: number;
-  /** The pod is terminating. */
+  /** Whether the pod is terminating. */
   readonly ending: boolean;
   readonly ready: boolean;
-  /** The scheduler has marked the pod as Unschedulable. */
+  /** Whether the scheduler has marked the pod as Unschedulable. */
   readonly unplaceable: boolean;
   /** The pod's resource requests. */
   readonly asks: ResourceAmounts;
-  /** For example `80/TCP`. */
+  /** The host ports that the pod uses, such as `80/TCP`. */
   readonly hostPorts: readonly string[];
   readonly selector: Labels;
-  /** The pod's required node affinity. */
   readonly near: NodeTerms;
   /** The pod's required anti-affinity: `by` is the topology key, and `from` selects pods in the same namespace. */
   readonly apart: readonly { readonly by: string; readonly from: readonly Requirement[] }[];
   readonly tolerations: readonly Toleration[];
   readonly volumes: PodVolumes;
-  /** The controller's template sets `nodeName` to this Node, so a new pod bypasses the scheduler and the cordon. */
+  /** Whether the controller's template sets `nodeName`, so that a new pod returns to this Node despite a cordon. */
   readonly pinned: boolean;
 }
 
@@ -76,7 +75,7 @@ export interface ServiceSelector {
   readonly selector: Labels;
 }
 
-/** `workloadProbe` only fills `pods`. */
+/** The data for the capacity check. After `workloadProbe`, all fields except `pods` are empty. */
 export interface CapacityFacts {
   readonly nodes: readonly CapacityNode[];
   readonly pods: readonly CapacityPod[];
@@ -123,7 +122,7 @@ function parseNodeRow(row: URLSearchParams): CapacityNode {
 
 function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string, string>): CapacityPod {
   const [identity, node] = [parsePodIdentity(row), row.get("node") ?? ""];
-  // Init containers run one at a time, before the other containers, so their requests are not added up.
+  // A pod requests the sum of its containers, or its largest init container (they run one at a time) if that is more.
   const totalRequest = (index: number): number =>
     Math.max(
       sumOf(fieldWords(row, "ask"), (words) => parseQuantity(words[index])),

@@ -6,7 +6,7 @@ import { nodeBaseRow } from "./probe.ts";
 import { rowTemplate, rowsByKindFormat, rowsFormat } from "./rows.ts";
 import { nodeTermsTemplate, podVolumesTemplate, volumeRow } from "./volumes.ts";
 
-/** The timeout for listing all pods. A large cluster has tens of thousands. */
+/** The timeout for listing all pods. A large cluster has tens of thousands of pods. */
 export const allPodsSeconds = 120;
 
 const { word, field, within, each, pairs, labels, annotation, requirement, objectName, owner, conditions } =
@@ -88,10 +88,9 @@ export const controllerKinds = objectKinds.filter(({ row }) => row === controlle
 
 const objectResources = objectKinds.map(({ resource }) => resource).join(",");
 
-/** A cluster may have as many Services, and as many controllers, as pods. */
+/** Twice the timeout for pods, since a cluster may have as many Services and as many controllers as it has pods. */
 const objectsSeconds = 2 * allPodsSeconds + 30;
 
-/** The timeout for the whole of `capacityProbe`. */
 export const capacityProbeSeconds = objectsSeconds + allPodsSeconds + 30;
 
 /** Lists all Nodes, volumes, Services and controllers, and all pods that have not finished. */
@@ -101,7 +100,7 @@ ${podsShell}
 checked objects timeout ${objectsSeconds} oc get ${objectResources} --all-namespaces -o ${rowsByKindFormat(objectKinds)}
 checked pods pods --all-namespaces`);
 
-/** With more namespaces than this, one query lists the pods of all namespaces. */
+/** Up to this many namespaces are queried one by one. For more, a single query lists the pods of all namespaces. */
 const maxSeparateNamespaces = 4;
 
 /** Lists the unfinished pods of these namespaces. The output may include pods of other namespaces. */

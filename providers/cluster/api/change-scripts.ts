@@ -1,20 +1,17 @@
-/** The scripts that change the cluster: they drain a Node, delete finished pods, and withdraw an API's endpoint. */
+/** The scripts that drain a Node, delete finished pods, and remove an API server from the `kubernetes` Endpoints. */
 import { quote, sh } from "../../formats/text/quote.ts";
 import { etcdShell } from "../etcd/shell.ts";
 import { ocExports } from "./oc-environment.ts";
 
-/**
- * Deletes the API server's lease in etcd. The exit status may be lost, so success is read from the count that `del`
- * prints.
- */
+/** Deletes an API server's lease in etcd. Success is read from the output, as `master-exec` may lose the exit code. */
 export const deleteLeaseScript = (member: string, address: string): string =>
   `${etcdShell(member)}
 said=$(e3 del ${quote(`/kubernetes.io/masterleases/${address}`)} 2>&1)
 printf '%s\\n' "$said" | tr -d '\\r' | grep -qx '[0-9][0-9]*' || { printf '%s\\n' "$said" | tail -n 3 >&2; exit 1; }`;
 
 /**
- * Removes the address from the Endpoints, unless it is the only one. It runs on another master. Once the lease is gone,
- * the other API servers remove the address too and may be faster, so the script checks again if its patch fails.
+ * Removes an API server's address from the `kubernetes` Endpoints, unless it is the only address. Runs on another
+ * master. The other API servers may remove the address first, so the script checks again if its patch fails.
  */
 export const removeEndpointScript = (address: string): string =>
   `${ocExports}
@@ -34,7 +31,7 @@ exit 1`;
 export const withdrawCommands = (address: string): string =>
   sh`etcdctl del ${`/kubernetes.io/masterleases/${address}`}; oc patch endpoints kubernetes -n default … # without ${address}: no pod is sent there any more`;
 
-/** Runs `oc adm drain`, and stops it if standard input closes: evictions must not outlive the run or the connection. */
+/** Runs `oc adm drain`. It is killed if stdin closes, so that evictions stop when the SSH connection is lost. */
 export const evictScript = (node: string, flags: readonly string[], seconds: number): string =>
   `${ocExports}\n` +
   sh`exec 3<&0
@@ -46,7 +43,7 @@ kill "$watch" 2>/dev/null
 exit "$code"
 `;
 
-/** Deletes each pod only if it is on the node, finished, and has the same UID. 3.11's `oc` has no conditional delete. */
+/** Deletes each pod only if it is still on the Node, finished, and has the same UID. `oc delete` cannot check this. */
 export const deletePodsScript = (
   node: string,
   namespace: string,

@@ -12,7 +12,7 @@ export const probeSdnPods = (host: RemoteHost): Promise<SdnFacts | Unknown> =>
 
 const queryOptions = (what: string) => ({ what, deadline: 200, limit: 2 ** 26 });
 
-/** @param capacity if given, it supplies the PersistentVolumes and the volumes that pods declare directly */
+/** @param capacity the result of `probeCapacity`, if available; its volumes are used instead of a new query */
 export async function probeStorage(
   host: RemoteHost,
   capacity: CapacityFacts | undefined,
@@ -31,7 +31,7 @@ export async function probeStorage(
 export const probeEgress = (host: RemoteHost): Promise<EgressFacts | Unknown> =>
   queryOrUnknown(host, egressProbe(), queryOptions("asking for the egress IPs"), parseEgress);
 
-/** The output limit, in bytes of base64. It is enough for 100,000 pods. */
+/** The size limit of the capacity probe's base64 output. It is enough for 100,000 pods. */
 const maxCapacityBytes = 2 ** 27;
 
 const queryCapacityRows = (host: RemoteHost, script: string, deadline: number): Promise<CapacityFacts | Unknown> =>

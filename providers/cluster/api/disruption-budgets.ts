@@ -27,15 +27,15 @@ export interface Pdb {
   readonly expected: number;
   /** The PDB's rule, such as `minAvailable 2` or `maxUnavailable 50%`. Empty if it cannot be parsed. */
   readonly wants: string;
-  /** An empty selector selects nothing in policy/v1beta1 (3.11) and everything from policy/v1 on. */
+  /** Whether the selector is empty. That selects no pod in policy/v1beta1 (3.11), and every pod in policy/v1. */
   readonly empty: boolean;
-  /** Undefined if the PDB selects no pod. */
+  /** The PDB's label selector. Undefined if the PDB selects no pod. */
   readonly selector: { readonly labels: Labels; readonly requirements: readonly Requirement[] } | undefined;
 }
 
 export interface PodLabels {
   readonly labels: Labels;
-  /** The pod is terminating. */
+  /** Whether the pod is terminating. */
   readonly ending: boolean;
 }
 
@@ -79,7 +79,7 @@ const selectorSchema = z.object({
   matchExpressions: listOrEmpty(requirementSchema),
 });
 const amountSchema = z.union([z.number(), z.string()]).nullish();
-/** Until the controller has written the status, no pod may be evicted. */
+/** A pod count in a PDB's status. It defaults to 0, since no pod may be evicted until the status is written. */
 const countSchema = z.int().nonnegative().default(0);
 
 const pdbSchema = z.object({
@@ -96,7 +96,7 @@ const pdbSchema = z.object({
     .prefault({}),
 });
 
-/** Parses the output of `pdbProbe`. It returns all facts or none, since an overlooked PDB would block the drain. */
+/** Parses the output of `pdbProbe`. Partial results are never returned, since a missed PDB could block the drain. */
 export function parsePdbFacts(stdout: string, nodes: readonly string[]): PdbFacts | Unknown {
   const parts = parseFramedOutput(stdout);
   const list = parseJsonPart(parts.get("budgets"), z.object({ items: z.array(pdbSchema) }));
@@ -128,7 +128,7 @@ function toPdb({ apiVersion, metadata, spec, status }: z.infer<typeof pdbSchema>
     expected: status.expectedPods,
     wants: declared === undefined ? "" : `${declared} ${String(spec[declared])}`,
     empty,
-    // The conversion to policy/v1 preserves what an empty selector meant in the version that it was written in.
+    // An empty selector selects no pod in policy/v1beta1. In policy/v1, it selects all pods.
     selector: empty && apiVersion === "policy/v1beta1" ? undefined : (selector ?? undefined),
   };
 }

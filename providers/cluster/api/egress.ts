@@ -16,14 +16,14 @@ export interface EgressProject {
   readonly egressIPs: readonly string[];
 }
 
-/** Both lists are empty on a cluster without the SDN's API. */
+/** The egress IP assignments. Both lists are empty if the cluster does not have the OpenShift SDN API. */
 export interface EgressFacts {
   readonly subnets: readonly HostSubnet[];
   /** The NetNamespaces that have egress IPs. */
   readonly projects: readonly EgressProject[];
 }
 
-/** `oc` reports an unknown resource type for other failures too, so the list of API groups decides if the API exists. */
+/** Lists HostSubnets and NetNamespaces. On an error, it checks /apis to see whether the cluster has the SDN's API. */
 export const egressProbe = (): string =>
   withFramedOutput(`${clusterShell}
 sdn() { answer=$(o get "$@" 2>&1); code=$?
@@ -61,7 +61,6 @@ export function parseEgress(stdout: string): EgressFacts | Unknown {
   };
 }
 
-/** An IP address or a CIDR. */
 const egressAddressPattern = /^[\da-fA-F.:]{2,45}(?:\/\d{1,3})?$/;
 
 const addressesSchema = z.array(z.string().regex(egressAddressPattern)).readonly();

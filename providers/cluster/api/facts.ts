@@ -10,7 +10,7 @@ import { fieldWords, hasCondition, parsePodIdentity, parseRowsPart } from "./row
 export interface PodFacts {
   readonly namespace: string;
   readonly name: string;
-  /** The UID changes when the pod is replaced by one with the same name. */
+  /** The pod's UID, which distinguishes it from a replacement pod with the same name. */
   readonly uid: string;
   /** The kind of the pod's controller. Empty for a pod that nothing recreates, such as a bare pod or a deployer. */
   readonly owner: string;
@@ -23,7 +23,7 @@ export interface PodFacts {
 
 export interface ClusterNode {
   readonly name: string;
-  /** The Node's name in the cluster, if `name` was replaced by the host's name in the configuration. */
+  /** The Node's real name in the cluster. Set only if `name` holds the configured host name instead. */
   readonly called?: string;
   readonly unschedulable: boolean;
   readonly ready: boolean;
@@ -31,30 +31,30 @@ export interface ClusterNode {
   readonly address?: string;
   /** All host names and addresses in the Node's status. */
   readonly addresses?: readonly string[];
-  /** The Node has a master's role label. */
+  /** Whether the Node has a master's role label. */
   readonly master?: boolean;
-  /** Seconds since the epoch, or 0 if unknown. */
+  /** When the Node was created, in seconds since the epoch, or 0 if unknown. */
   readonly created?: number;
   /** The machine ID that the kubelet reports. */
   readonly machine?: string;
   readonly marks?: NodeMarks;
-  /** The value of the annotation `returnedAnnotation`. */
+  /** The Node's `openshift-masters/returned` annotation, which is set when a retired master is restored. */
   readonly returned?: string;
 }
 
-/** What the API reports. If a query fails, its field is empty. */
+/** The cluster's state according to the Kubernetes API. If a query fails, its field is empty. */
 export interface ClusterFacts {
   readonly nodes: readonly ClusterNode[];
   readonly endpoints: { readonly addresses: readonly string[]; readonly ports: Readonly<Record<string, number>> };
-  /** The holders of the controllers' leases. Empty if no lease is held or the query failed. */
+  /** The host that holds each leader election lease. Empty if no lease is held or the query failed. */
   readonly controllers: Leases;
   /** The pods on each leaving host. */
   readonly pods: Readonly<Record<string, readonly PodFacts[]>>;
-  /** One line for each query that failed. */
+  /** An error message for each query that failed. */
   readonly unknown: readonly string[];
 }
 
-/** Nodes that label themselves have `openshift.io/role`. */
+/** Matches a master's role label. Nodes that set their own labels use `openshift.io/role` instead of `node-role`. */
 const masterLabel = /^(?:node-role\.kubernetes\.io\/(?:master|control-plane) |openshift\.io\/role master\b)/;
 
 const subsetSchema = z.object({
@@ -63,7 +63,7 @@ const subsetSchema = z.object({
 });
 const endpointsSchema = z.object({ kind: z.literal("Endpoints"), subsets: listOrEmpty(subsetSchema) });
 
-/** Parses the output of `clusterProbe`. @param required the parts that are reported as unknown if they are missing */
+/** @param required the sections of `clusterProbe`'s output that are reported as errors if they are missing */
 export function parseClusterFacts(stdout: string, required: readonly string[] = ["nodes", "endpoints"]): ClusterFacts {
   const parts = parseFramedOutput(stdout);
   const unknown: string[] = [];
@@ -114,18 +114,18 @@ const parsePodFacts = (row: URLSearchParams): PodFacts => ({
   phase: row.get("phase") ?? "",
 });
 
-/** Returns a key that is equal for all pods of one controller. */
+/** Returns a key that identifies a pod's controller. */
 export const controllerKey = (pod: Pick<PodFacts, "namespace" | "owner" | "controller">): string =>
   `${pod.namespace}/${pod.owner}/${pod.controller}`;
 
 export interface InitialClusterState {
-  /** Whether each Node was Ready. Undefined until the Nodes have been listed once. */
+  /** Whether each Node was Ready when the Nodes were first listed. Undefined before that. */
   readonly nodes?: Readonly<Record<string, boolean>>;
-  /** The pods on each leaving host. */
+  /** The pods on each leaving host when that host was first queried. */
   readonly pods: Readonly<Record<string, readonly PodFacts[]>>;
 }
 
-/** Adds the facts that are still missing. Facts that were recorded earlier are never overwritten. */
+/** Records the initial state of Nodes and pods from `cluster`. Values that are already recorded are kept. */
 export function withFirstSeen(before: InitialClusterState, cluster: ClusterFacts | Unreachable): InitialClusterState {
   if ("unreachable" in cluster) return before;
   const readiness =

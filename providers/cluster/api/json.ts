@@ -4,7 +4,7 @@ import type { Unknown } from "../../formats/facts.ts";
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";
 import { type OutputPart, partUtf8 } from "../host/framed-output.ts";
 
-/** The API omits an empty string or list, or sends null for it. */
+/** A string field of an API object. The API omits an empty value or sends null, and both become "". */
 export const stringOrEmpty = z.nullish(z.string()).transform((text) => text ?? "");
 export const listOrEmpty = <T>(item: z.ZodType<T>) => z.nullish(z.array(item)).transform((list) => list ?? []);
 

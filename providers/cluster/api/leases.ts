@@ -9,17 +9,17 @@ import type { OutputPart } from "../host/framed-output.ts";
 import { parseJsonAs, parseJsonPart, stringOrEmpty } from "./json.ts";
 import { parseRowsPart } from "./rows.ts";
 
-/** The holder of each lease, by the host name that the holder reports. */
+/** Maps the name of each leader election lease to the name of the host that holds it. */
 export type Leases = Readonly<Record<string, string>>;
 
 const leaseNames = ["openshift-master-controllers", "kube-controller-manager", "kube-scheduler"];
 
-/** A lease this many seconds older than the newest was left behind by an upgrade. A lease in use lasts 15 s. */
+/** A lease renewed this long before the newest lease is a leftover of an upgrade. Active leases expire after 15 s. */
 const abandonedAfterSeconds = 300;
 
 export interface Renewal {
   readonly holder: string;
-  /** The renewal time by the holder's own clock. It may be empty. */
+  /** When the lease was last renewed, by the clock of the host that holds it. May be empty. */
   readonly renewed: string;
 }
 
@@ -33,7 +33,7 @@ export const leaseListSchema = z.object({
   items: z.array(z.object({ metadata: z.object({ name: z.string() }), spec: recordSchema.prefault({}) })),
 });
 
-/** Parses the output of `leaseQueriesShell`. The result is empty if that is incomplete, since a held lease would look free. */
+/** Parses the leases in a probe's output. Returns none if it is truncated, as a missing lease would look free. */
 export function parseRenewals(parts: ReadonlyMap<string, OutputPart>): Renewals {
   const annotated = parseRowsPart(parts.get("leaders"), (row) => ({
     metadata: { name: row.get("name") ?? "" },
@@ -62,14 +62,14 @@ export const parseLeases = (parts: ReadonlyMap<string, OutputPart>): Leases =>
   Object.fromEntries(Object.entries(parseRenewals(parts)).map(([name, { holder }]) => [name, holder]));
 
 const uuidSuffix = /[_-][0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
-/** The form in Red Hat's guide: `master-<host>-<address>-<8 characters>`. */
+/** The format of a lease's `holderIdentity` in Red Hat's guide: `master-<host>-<address>-<8 characters>`. */
 const guideHolderPattern = /^master-(.+)-(?:\d+(?:\.\d+){3}|[0-9a-f]*:[0-9a-f:]+)-[0-9a-z]{8}$/;
 
-/** Extracts the host name from a holder's identity, which is a bare name, `host_uuid`, or the form above. */
+/** Extracts the host name from a lease's `holderIdentity`: a plain name, `host_uuid`, or the format in the guide. */
 const holderHost = (identity: string): string =>
   escapeControls(identity.trim().replace(uuidSuffix, "").replace(guideHolderPattern, "$1"));
 
-/** Describes the host and its leases for a message. Returns undefined only if other hosts are known to hold all leases. */
+/** Describes the leases that `host` still holds, for a message. Undefined only if it is known to hold none. */
 export function describeRemainingLeader(leases: Leases, host: string): string | undefined {
   if (Object.keys(leases).length === 0) return "nobody that can be asked";
   const held = leasesHeldBy(leases, host);
@@ -84,23 +84,23 @@ export const leaseHolders = (leases: Leases): string[] => [...new Set(Object.val
 
 /** The state of a lease over several queries. */
 interface WatchedLease {
-  /** Empty if the lease is no longer held. */
+  /** The host that holds the lease. Empty if the lease is no longer held. */
   readonly holder: string;
   readonly renewed: string;
-  /** When this holder and renewal time were first seen, in seconds by the local clock. */
+  /** When the lease was first seen with this `holder` and `renewed`, in seconds by the local clock. */
   readonly since: number;
-  /** The lease has changed since an earlier query. */
+  /** Whether the lease's holder or renewal time has changed since an earlier query. */
   readonly moved: boolean;
 }
 
 export type WatchedLeases = Readonly<Record<string, WatchedLease>>;
 
-/** A holder renews its lease every 2 s, and exits if it could not do so for this many seconds. */
+/** The leader renews its lease every 2 s, and exits if renewal has failed for this many seconds. */
 const renewDeadlineSeconds = 10;
 
-/** @param at when the current renewals were received, in seconds by the local clock */
+/** Updates the history of each lease. @param at when `current` was received, in seconds by the local clock */
 export function watchLeases(before: WatchedLeases, current: Renewals, at: number): WatchedLeases {
-  // A result without any lease may come from a failed query, so it does not replace what was seen before.
+  // An empty result may come from a failed query, so the previous state of the leases is kept.
   if (Object.keys(current).length === 0) return before;
   return Object.fromEntries(
     Object.keys({ ...before, ...current }).map((name): [string, WatchedLease] => {
@@ -112,7 +112,7 @@ export function watchLeases(before: WatchedLeases, current: Renewals, at: number
   );
 }
 
-/** Returns one sentence for each lease that was not seen to be renewed. An empty list means that all are renewed. */
+/** Returns a message for each lease that has not been renewed recently. The list is empty if all were renewed. */
 export function unrenewedLeases(leases: WatchedLeases, at: number): string[] {
   if (Object.keys(leases).length === 0) return ["who leads the controllers cannot be asked"];
   return Object.entries(leases).flatMap(([name, { holder, since, moved }]) => {

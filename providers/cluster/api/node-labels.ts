@@ -6,7 +6,7 @@ const keyPattern = String.raw`[A-Za-z0-9][\w./-]{0,316}`;
 const valuePattern = String.raw`[\w.-]{0,63}`;
 const labelPattern = new RegExp(`^${keyPattern}=${valuePattern}$`);
 const taintPattern = new RegExp(`^${keyPattern}=${valuePattern}:(?:NoSchedule|PreferNoSchedule|NoExecute)$`);
-/** The cluster adds and removes these taints itself. */
+/** Matches the taints that Kubernetes adds and removes automatically. */
 const automaticTaint = /^node\.(?:alpha\.|cloudprovider\.)?kubernetes\.io\//;
 
 /** Labels and taints in the syntax of `oc`: `key=value` and `key=value:effect`. */
@@ -17,10 +17,10 @@ export const nodeMarksSchema = z.object({
 
 export type NodeMarks = z.infer<typeof nodeMarksSchema>;
 
-/** Holds the retirement time on a returned master's Node, so that its labels and taints are restored only once. */
+/** Set on a restored master's Node (to the retirement time), so that its labels and taints are restored only once. */
 export const returnedAnnotation = "openshift-masters/returned";
 
-/** Reads the labels and taints of a `nodeBaseRow`. */
+/** Parses a Node's labels and taints from a line that the template `nodeBaseRow` printed. */
 export const parseNodeMarks = (row: URLSearchParams): NodeMarks => ({
   labels: fieldWords(row, "label")
     .map((words) => words.join("="))

@@ -1,15 +1,15 @@
-/** The environment of `oc` on a master. `oc` caches API discovery under HOME, which is slower than a query itself. */
+/** The environment for `oc` on a master. API discovery is slower than a query, so `oc` needs its cache under HOME. */
 import { cleanupOnExit } from "../../formats/text/shell-cleanup.ts";
 import { runCacheCheck, runCachePath } from "../../formats/text/run-cache.ts";
 import { masterPaths } from "../paths.ts";
 
-/** Runs `oc` as system:admin. HOME is the run's cache while the lock is held, and otherwise unwritable, in /proc. */
+/** Runs `oc` as system:admin. HOME is a cache folder while this run holds the lock, and otherwise read-only /proc. */
 export const ocEnvironment = `HOME="$(${runCacheCheck} && echo ${runCachePath} || echo /proc/self)" KUBECONFIG=${masterPaths.adminKubeconfig}`;
 
 /** Exports `ocEnvironment` for a whole script. */
 export const ocExports = `${ocEnvironment}; export HOME KUBECONFIG`;
 
-/** Defines `o`, which is `oc` with a timeout. If the run has no cache, the script gets a temporary one in memory. */
+/** Defines the shell function `o`: `oc` with a timeout. Creates a temporary discovery cache if the run has none. */
 export const clusterShell = `${ocExports}
 home=; [ "$HOME" != /proc/self ] || { home=$(mktemp -d /dev/shm/openshift-masters.XXXXXXXX 2>/dev/null) && HOME=$home; }
 ${cleanupOnExit('[ -z "$home" ] || rm -rf "$home"')}

@@ -11,9 +11,9 @@ const { word, field, within, each, labels, annotation, objectName, owner, condit
 const leaderRow = within(".metadata", objectName + annotation("leader", "control-plane.alpha.kubernetes.io/leader"));
 
 /**
- * Defines `get_leases ARG…`, which lists Lease objects, or prints an empty list if the cluster lacks that API (as 3.11
- * does). For an unknown kind, `oc` would discard its cache and query every API group again. Call it after another `o
- * get`, which puts the list of API groups into that cache.
+ * Defines `get_leases ARG…`, which lists Lease objects, or prints an empty list if the cluster (3.11) lacks that API.
+ * It checks first, because an unknown kind makes `oc` discard its cache and query every API group again. Call it after
+ * another `oc get` has filled that cache.
  */
 export const leasesShell = `get_leases() {
   groups=$(cat "$HOME"/.kube/cache/discovery/*/servergroups.json 2>/dev/null) || groups=$(o get --raw /apis) || return
@@ -27,10 +27,10 @@ checked leases get_leases -n kube-system -o json`;
 /** Queries only the controllers' leases, which is cheap enough to do every second. */
 export const leasesProbe = (): string => withFramedOutput(`${clusterShell}\n${leaseQueriesShell}`);
 
-/** With more Nodes than this, all pods are listed in one query and split by Node on the host. */
+/** Up to this many Nodes are queried one by one. For more, one query lists all pods, which are then split by Node. */
 const maxSeparateNodes = 4;
 
-/** Prints a part `pods:<host>` for each host. @param names the Node name of each host whose Node has a different name */
+/** Prints each host's pods as the output section `pods:<host>`. @param names Node names that differ from the host's */
 export function podsOfNodesShell(
   hosts: readonly string[],
   names: Readonly<Record<string, string>>,
@@ -48,7 +48,7 @@ pods_of() { [ $code = 0 ] || { printf '%s\\n' "$all" | tail -n 2; return $code; 
 ${parts((node) => `pods_of ${quote(node)}`)}`;
 }
 
-// An emptyDir is usually `{}`, which `with` treats as absent, so the template looks for the key.
+// An emptyDir's value is usually `{}`, which go-template's `with` treats as absent, so this tests for the key.
 const emptyDirs = each(".volumes", each("$key, $value := .", `{{if eq $key "emptyDir"}}${field("emptyDir")}{{end}}`));
 
 const podRow =
@@ -57,7 +57,7 @@ const podRow =
   within(".spec", emptyDirs) +
   within(".status", field("phase", word(".phase")));
 
-/** The fields of a Node that the capacity check needs too. */
+/** The go-template for the Node fields that both `clusterProbe` and `capacityProbe` need. */
 export const nodeBaseRow =
   within(".metadata", field("name", word(".name")) + labels("label", ".labels")) +
   within(".spec", field("cordoned", word(".unschedulable"))) +
@@ -82,7 +82,7 @@ export const clusterProbe = (leaving: readonly string[], nodes: Readonly<Record<
     `${clusterShell}\n${inParallelShell(`${nodesPart}\n${endpointsPart}`, `${leaseQueriesShell}\n${podsOfNodesShell(leaving, nodes, podRow)}`)}`,
   );
 
-/** The next three probes are single parts of `clusterProbe`, for steps that verify their own effect. */
+/** This probe and the next two each run one query of `clusterProbe`, so that a step can verify its result quickly. */
 export const nodeListProbe = (): string => withFramedOutput(`${clusterShell}\n${nodesPart}`);
 export const endpointsProbe = (): string => withFramedOutput(`${clusterShell}\n${endpointsPart}`);
 export const podsProbe = (host: string, nodeName: string): string =>

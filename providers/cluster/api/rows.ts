@@ -11,7 +11,7 @@ import { ocFailure } from "./json.ts";
 
 const word = (path: string): string => `{{with ${path}}}{{urlquery .}}{{end}}`;
 
-/** The words are joined by `+`, which is decoded as a space. Only the last word may contain spaces itself. */
+/** Prints `&name=value`. Several values are joined by `+` (an encoded space), so only the last may contain spaces. */
 const field = (name: string, ...words: readonly string[]): string => `&${name}=${words.join("+")}`;
 
 const within = (path: string, body: string): string =>
@@ -22,7 +22,7 @@ const each = (path: string, body: string): string => `{{range ${path}}}${body}{{
 const pairs = (path: string, text: (key: string, value: string) => string): string =>
   each(`$key, $value := ${path}`, text("{{urlquery $key}}", "{{urlquery $value}}"));
 
-/** The building blocks of a row's template. */
+/** Helpers that build the go-template for one row, which is the output line of one API object. */
 export const rowTemplate = {
   word,
   field,
@@ -32,7 +32,7 @@ export const rowTemplate = {
   labels: (name: string, path: string): string => pairs(path, (key, value) => field(name, key, value)),
   annotation: (name: string, key: string): string => within(".annotations", field(name, word(`index . "${key}"`))),
   requirement: `${word(".key")}+${word(".operator")}${each(".values", "+{{urlquery .}}")}`,
-  /** This and `owner` must be used inside `.metadata`. */
+  /** `objectName` and `owner` must be used inside `within(".metadata", …)`. */
   objectName: field("namespace", word(".namespace")) + field("name", word(".name")),
   owner: each(".ownerReferences", `{{if .controller}}${field("owner", word(".kind"), word(".name"))}{{end}}`),
   conditions: within(".status", each(".conditions", field("is", word(".type"), word(".status"), word(".reason")))),
@@ -42,7 +42,7 @@ export const rowTemplate = {
 export const rowsFormat = (row: string): string =>
   quote(`go-template={{range .items}}row${row}{{"\\n"}}{{end}}end{{"\\n"}}`);
 
-/** Like `rowsFormat`, for several kinds in one query. Each start of `oc` that this saves costs 0.25 s of CPU. */
+/** Like `rowsFormat`, but for several kinds in one query, because each extra `oc` call costs 0.25 s of CPU. */
 export const rowsByKindFormat = (kinds: readonly { readonly kind: string; readonly row: string }[]): string =>
   rowsFormat(
     field("kind", word(".kind")) + kinds.map(({ kind, row }) => `{{if eq .kind "${kind}"}}${row}{{end}}`).join(""),
@@ -51,22 +51,22 @@ export const rowsByKindFormat = (kinds: readonly { readonly kind: string; readon
 function rowLines(part: OutputPart | undefined): string[] | Unknown {
   if (part?.state !== 0) return ocFailure(part);
   const lines = partUtf8(part).split("\n");
-  // The warnings of `oc` arrive in the same stream.
+  // Other lines are dropped, because the warnings of `oc` are mixed into the output.
   return lines.includes("end")
     ? lines.filter((line) => line.startsWith("row&"))
     : { unknown: "the answer was cut off" };
 }
 
-/** Parses each row of one part, if that part is a complete list. */
+/** Parses each row in one section of a probe's output. Returns `unknown` if the query failed or was truncated. */
 export function parseRowsPart<T>(part: OutputPart | undefined, parse: (row: URLSearchParams) => T): T[] | Unknown {
   const lines = rowLines(part);
   return "unknown" in lines ? lines : lines.map((line) => parse(new URLSearchParams(line)));
 }
 
-/** Parses each row of the parts with this name. `kinds` selects rows that were printed by `rowsByKindFormat`. */
+/** Parses the rows in the output sections named `part`. If `kinds` is given, only objects of those kinds are parsed. */
 export type RowReader = <T>(part: string, parse: (row: URLSearchParams) => T, kinds?: readonly string[]) => T[];
 
-/** Returns `unknown` unless every part of the output is a complete list. @param required a part that must be present */
+/** Reads a probe's output. Returns `unknown` if any section is incomplete, or the `required` section is missing. */
 export function readRows(stdout: string, required: string): RowReader | Unknown {
   const linesByPart = new Map<string, string[]>();
   for (const [name, part] of parseFramesInOrder(stdout)) {
@@ -81,18 +81,18 @@ export function readRows(stdout: string, required: string): RowReader | Unknown 
       .map((line) => parse(new URLSearchParams(line)));
 }
 
-/** Returns the words of each field with this name. */
+/** Returns each value of the row's field `name`, split at spaces. */
 export const fieldWords = (row: URLSearchParams, name: string): string[][] =>
   row.getAll(name).map((text) => text.split(" "));
 
 export const parseLabelFields = (row: URLSearchParams, name = "label"): Map<string, string> =>
   new Map(fieldWords(row, name).map(([key = "", value = ""]) => [key, value]));
 
-/** Checks a row that has `rowTemplate.conditions`. @param start `type status`, or `type status reason` */
+/** Checks whether the object has a status condition that starts with this text, such as `Ready True`. */
 export const hasCondition = (row: URLSearchParams, start: string): boolean =>
   row.getAll("is").some((condition) => condition.startsWith(start));
 
-/** Reads the fields `objectName` and `owner` of `rowTemplate`. */
+/** Parses a pod's namespace, name and controller, as printed by `rowTemplate.objectName` and `rowTemplate.owner`. */
 export function parsePodIdentity(row: URLSearchParams): Record<"namespace" | "name" | "owner" | "controller", string> {
   const [owner = "", controller = ""] = fieldWords(row, "owner")[0] ?? [];
   return { namespace: row.get("namespace") ?? "", name: row.get("name") ?? "", owner, controller };

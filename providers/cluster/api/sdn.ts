@@ -9,12 +9,12 @@ export const sdnNamespace = "openshift-sdn";
 export interface SdnPod {
   readonly name: string;
   readonly node: string;
-  /** The pod has no readiness probe, so this only means that its container runs. */
+  /** Whether the pod is Ready. It has no readiness probe, so this only means that its container is running. */
   readonly ready: boolean;
 }
 
 export interface SdnFacts {
-  /** Terminating pods are not included. */
+  /** The `sdn` pods, except those that are terminating. */
   readonly pods: readonly SdnPod[];
 }
 

@@ -10,7 +10,7 @@ import { type PersistentVolume, type RemoteSources, parseVolumeRow, volumeRow } 
 export interface ServerAddresses {
   /** The addresses of each Endpoints object, by `namespace/name`. Only read if a GlusterFS volume exists. */
   readonly endpoints: ReadonlyMap<string, readonly string[]>;
-  /** The addresses of each server name, as a master resolves it. A name that does not resolve is absent. */
+  /** The IP addresses of each storage server's host name, resolved on a master. Unresolvable names are omitted. */
   readonly resolved: ReadonlyMap<string, readonly string[]>;
 }
 
@@ -33,10 +33,10 @@ const endpointsRow =
   within(".metadata", field("name", `${word(".namespace")}/${word(".name")}`)) +
   each(".subsets", [".addresses", ".notReadyAddresses"].map((list) => each(list, field("ip", word(".ip")))).join(""));
 
-/** Each DNS lookup may take two seconds if a name server is down. */
+/** The number of DNS lookups is limited, because each may take two seconds if a name server is down. */
 const maxLookups = 25;
 
-/** Returns undefined if there is no server name to resolve and no GlusterFS volume. */
+/** Builds the script that finds the storage servers' IP addresses. Returns undefined if there is nothing to look up. */
 export function serverProbe(sources: readonly RemoteSources[]): string | undefined {
   const hosts = new Set(sources.flatMap(({ servers }) => servers.map(({ host }) => host)));
   const names = [...hosts].filter((host) => /^\w[\w.-]{0,253}$/.test(host) && !isIpLiteral(host)).slice(0, maxLookups);

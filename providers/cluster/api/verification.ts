@@ -22,7 +22,6 @@ export interface PendingPod {
   readonly name: string;
   readonly owner: string;
   readonly controller: string;
-  /** The pod has been scheduled to a Node. */
   readonly placed: boolean;
   /** Why the pod is Pending, according to the scheduler or its containers' status. It may be empty. */
   readonly reason: string;
@@ -32,7 +31,7 @@ export interface VerificationFacts {
   readonly nodes: readonly NodeHeartbeat[];
   readonly leases: Renewals;
   readonly pending: readonly PendingPod[];
-  /** One line for each query that failed. */
+  /** An error message for each query that failed. */
   readonly unknown: readonly string[];
 }
 
@@ -50,7 +49,7 @@ const pendingRow =
   within(".status", conditionFields("PodScheduled", "status", "message")) +
   within(".status", each(".containerStatuses", within(".state .waiting .reason", field("waiting", word(".")))));
 
-/** The API server filters the Pending pods. Releases after 3.11 store a Node's heartbeat in a Lease. */
+/** Lists Nodes, Pending pods and leases. Releases after 3.11 store Node heartbeats in Leases, so these are read too. */
 export const verificationProbe = (): string =>
   withFramedOutput(`${clusterShell}
 checked nodes o get nodes -o ${rowsFormat(nodeRow)}

@@ -6,12 +6,12 @@ import { type Labels, type Requirement, meetsRequirement, requirementSchema } fr
 import { parseJsonAs } from "./json.ts";
 import { fieldWords, rowTemplate } from "./rows.ts";
 
-/** A Node must meet all requirements of at least one term. If there are no terms, every Node matches. */
+/** The `nodeSelectorTerms` of a node affinity. A Node must match at least one term, unless the list is empty. */
 export type NodeTerms = readonly (readonly Requirement[])[];
 
 export interface HostPath {
   readonly path: string;
-  /** `hostPath.type`; empty if it is not set. */
+  /** The volume's `hostPath.type`, or empty if it is not set. */
   readonly type: string;
 }
 
@@ -26,17 +26,17 @@ export interface PersistentVolume extends RemoteSources {
   readonly name: string;
   /** The claim as `namespace/name`, or empty if the volume is not claimed. */
   readonly claim: string;
-  /** Set for a `local` or `hostPath` volume. */
+  /** The volume's path on its host. Set only for a `local` or `hostPath` volume. */
   readonly onHost: (HostPath & { readonly kind: "local" | "hostPath" }) | undefined;
   readonly affinity: NodeTerms;
-  /** The values of the volume's labels and annotations. Provisioners of host folders record the Node's name in these. */
+  /** The values of the volume's labels and annotations, where hostPath provisioners record the Node's name. */
   readonly hints: readonly string[];
 }
 
 export interface PodVolumes extends RemoteSources {
   /** The host's folders and files that a container may write to. */
   readonly writablePaths: readonly HostPath[];
-  /** The names have the form `namespace/name`. */
+  /** The pod's PersistentVolumeClaims, with names of the form `namespace/name`. */
   readonly claims: readonly { readonly name: string; readonly isWritable: boolean }[];
 }
 
@@ -54,7 +54,7 @@ const remoteSources = [
   within(".glusterfs", field("gluster", word(".endpointsNamespace"), word(".endpoints"))),
 ].join("");
 
-/** This must be used inside a NodeSelector. `matchFields` can only select `metadata.name`. */
+/** The go-template for a NodeSelector's terms. Kubernetes allows only `metadata.name` in `matchFields`. */
 export const nodeTermsTemplate = each(
   "$n, $term := .nodeSelectorTerms",
   ["$term.matchExpressions", "$term.matchFields"]
@@ -67,7 +67,7 @@ const writableMounts = each(
   `{{if .readOnly}}{{else}}${field("mount", word(".name"), word(".subPath"))}{{end}}`,
 );
 
-/** This must be used inside a pod's spec. */
+/** The go-template for a pod's volumes and writable mounts. It must be used inside the pod's `.spec`. */
 export const podVolumesTemplate = [
   each(".containers", writableMounts),
   each(".initContainers", writableMounts),
@@ -79,7 +79,7 @@ export const podVolumesTemplate = [
   ),
 ].join("");
 
-/** Longer values are skipped, since a Node's name has at most 253 characters. */
+/** Prints the label or annotation values that could be a Node's name, which has at most 253 characters. */
 const hints = (path: string): string => each(path, `{{if lt (len .) 254}}${field("hint", word("."))}{{end}}`);
 
 export const volumeRow = [
@@ -132,7 +132,7 @@ const parseRemoteSources = (row: URLSearchParams, namespace: string): RemoteSour
   ),
 });
 
-/** The API refuses `..`, so only `.` and extra slashes have to be removed. */
+/** Normalizes a host path by removing `.` and extra slashes. `..` cannot occur, because the API rejects it. */
 const cleanPath = (path: string): string =>
   `/${path
     .split("/")
@@ -180,7 +180,7 @@ const alphaAffinitySchema = z.object({
 
 /** Local volumes from before OpenShift 3.10 have their affinity in an annotation. */
 function parseAlphaAffinity(json: string): NodeTerms {
-  // If the annotation is malformed, the volume is reported as one whose host is unknown.
+  // A malformed annotation gives no terms, so the volume's Node is reported as unknown.
   const required = parseJsonAs(json, alphaAffinitySchema)?.requiredDuringSchedulingIgnoredDuringExecution;
   return required?.nodeSelectorTerms.map(({ matchExpressions }) => matchExpressions) ?? [];
 }

@@ -7,7 +7,6 @@ import type { CaFacts } from "../master/facts.ts";
 
 export type CaName = "openshift" | "etcd";
 
-/** The fields of a manifest entry that are needed to find a CA. */
 export type ManifestEntry = Pick<ArchiveEntry, "path" | "type" | "size"> & {
   readonly sha256?: string | undefined;
   readonly target?: string | undefined;
@@ -24,7 +23,7 @@ export interface ArchivedCa {
   /** The SHA-256 of the unencrypted archive, as recorded in its manifest. */
   readonly sha256: string;
   readonly bytes: number;
-  /** ISO 8601 timestamp in UTC. */
+  /** When the archive was created, as an ISO 8601 timestamp in UTC. */
   readonly takenAt: string;
   /** The hash and size of the file on disk. Set only if the archive is encrypted. */
   readonly stored?: { readonly sha256: string; readonly bytes: number };

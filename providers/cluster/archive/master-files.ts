@@ -27,7 +27,7 @@ export const inspectedArchivePaths: readonly string[] = [
   ...serialFiles.map((path) => `/${path}`),
 ];
 
-/** The paths to restore. The rest of /etc/sysconfig describes the old machine's network, disks and subscription. */
+/** The paths to restore. The rest of /etc/sysconfig is skipped, because it is specific to the old machine. */
 const restoredPaths: readonly string[] = [
   ...["/etc/origin", masterPaths.etcdFolder, "/etc/cni", "/etc/dnsmasq.conf", "/etc/dnsmasq.d"],
   ...[...nodeServiceUnits, "docker", "docker-network", "flanneld", "iptables"].map((name) => `/etc/sysconfig/${name}`),
@@ -59,7 +59,7 @@ export function pathsToRestore(entries: readonly ArchiveEntry[], texts: Archived
   return [...restoredPaths, ...pathsOutside(restoredPaths, mounted)].filter((path) => archived.has(path));
 }
 
-/** Lists the settings that the backup neither saved nor recorded as absent, so the old machine may have had them. */
+/** Lists the optional settings files that the backup did not check for. The old machine may have had them. */
 export function unsavedSettings(entries: readonly ArchiveEntry[], texts: ArchivedTexts): string[] {
   const known = new Set([
     ...entries.map(({ path }) => `/${path}`),
@@ -76,7 +76,7 @@ export function findArchiveProblem(entries: readonly ArchiveEntry[], texts: Arch
   return unit.text.includes("/var/lib/containers/atomic") ? "is of an Atomic Host, whose node is not in it" : undefined;
 }
 
-/** Predicts the facts of an empty machine after the archive is restored, with the manifests still in disabled/. */
+/** Predicts a freshly installed machine's facts after the archive is restored, with its static pods still disabled. */
 export function predictRestoredFacts(
   facts: MasterFacts,
   entries: readonly ArchiveEntry[],
@@ -102,7 +102,7 @@ export function predictRestoredFacts(
   };
 }
 
-/** For each path pattern: the service that reads those files, and how to reload it. The user runs these commands. */
+/** For each path pattern, the service that reads those files and the command that the user must run to reload it. */
 const reloadAdvice: readonly [below: RegExp, advice: string][] = [
   [/^etc\/etcd(\/|$)/, "etcd, one master after the other: /usr/local/bin/master-restart etcd"],
   [

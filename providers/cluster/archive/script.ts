@@ -1,26 +1,23 @@
-/**
- * The scripts that archive a master's files on the host (sections 5.2.1.1 and 5.2.1.2 of the vendor's guide), and the
- * parsers of their output.
- */
+/** The scripts that archive a master's files (Red Hat's guide, 5.2.1.1 and 5.2.1.2), and their output parsers. */
 import type { BackupExtension, BackupLocation } from "../../formats/backup-names.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { masterPaths, nodeServiceUnits, volumeFolderName } from "../paths.ts";
 import { beginBackupShell, resumeBackupShell, tarAttributesShell } from "./shell.ts";
 
-/** The content of an archive. Entries have relative paths such as `etc/origin/…`, as in the vendor's procedure. */
+/** What to put into an archive. Entries get relative paths such as `etc/origin/…`, as in Red Hat's procedure. */
 export interface ArchiveContent {
   readonly paths: readonly string[];
-  /** Paths inside `paths` that are also listed in absent.txt if they are missing. */
+  /** Important paths inside `paths`. If one is missing on the host, the archive's absent.txt records that. */
   readonly noted: readonly string[];
   /** Whether to include packages.txt, the list of installed packages. */
   readonly packages: boolean;
 }
 
-/** Settings that openshift-ansible writes on some hosts. Releases up to 0.13.0 did not back them up. */
+/** Settings that openshift-ansible writes on some hosts. This program did not back them up until after 0.13.0. */
 export const optionalSettingPaths: readonly string[] = ["/etc/firewalld", "/etc/multipath.conf", "/etc/tuned"];
 
-/** Files that openshift-ansible installs and a new master needs, but that the vendor's backup procedure omits. */
+/** Files that openshift-ansible installs and a new master needs, but that Red Hat's backup procedure omits. */
 export const installedPaths: readonly string[] = [
   ...["master-restart", "master-exec", "master-logs", "openshift-node"].map((name) => `/usr/local/bin/${name}`),
   ...nodeServiceUnits.flatMap((unit) =>
@@ -75,7 +72,7 @@ const findPruneVolumes = sh`-name ${volumeFolderName} -prune -o`;
 /** Archives up to this size in MiB are always compressed. Larger ones are compressed only if gzip halves a sample. */
 const alwaysCompressMiB = 64;
 
-/** Counts and lists the files and packages, for `parsePrepared`. Keeps its temporary folder for `streamArchiveScript`. */
+/** The first step of a backup: lists the files and packages in a temporary folder, which `streamArchiveScript` uses. */
 export function prepareArchiveScript(place: BackupLocation, content: ArchiveContent): string {
   const relative = (paths: readonly string[]) => paths.map((path) => path.replace(/^\/+|\/+$/g, ""));
   return [
@@ -127,7 +124,7 @@ const packageListShell = String.raw`rpm -qa >"$work/packages" 2>/dev/null || : >
 sort "$work/packages" >"$work/packages.txt" && packages=$(wc -l <"$work/packages.txt") || die "packages.txt cannot be written"
 own="packages.txt absent.txt"`;
 
-/** `copy` works like `tee $part`. Perl with 256 KiB blocks is preferred: tee's 8 KiB blocks are a third slower. */
+/** Defines `copy`, which works like `tee $part`. It uses Perl if available, because tee is a third slower. */
 const copyShell = String.raw`copy() {
   if command -v perl >/dev/null 2>&1; then perl -e 'use strict; my $b; open(my $f, ">", $ARGV[0]) or die "$!\n";
     sub put { my ($h, $o) = (shift, 0); while ($o < length $b) { my $n = syswrite($h, $b, length($b) - $o, $o); die "$!\n" unless defined $n; $o += $n } }
@@ -135,7 +132,7 @@ const copyShell = String.raw`copy() {
   else tee -- "$part"; fi
 }`;
 
-/** Runs tar once, and writes the archive to both $part and stdout. `parseArchiveCounts` parses the totals on stderr. */
+/** Runs tar, and writes the archive to both a file on the host and stdout. The entry counts go to stderr. */
 export function streamArchiveScript(place: BackupLocation, extension: BackupExtension): string {
   return [
     resumeBackupShell(place),

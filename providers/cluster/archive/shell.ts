@@ -11,7 +11,7 @@ const unfinishedFiles = ["work", "part"].map(
   (extension) => `"$folder"/*-[0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9]-*.${extension}`,
 );
 
-/** `die` prints an error and exits. A script sets `landed` on success, so that the cleanup keeps $part. */
+/** Defines `die`, which prints an error and exits. Unless a script sets $landed (success), its backup is deleted. */
 const preamble = sh`set -u; umask 077
 die() { printf '%s\\n' "$*" >&2; exit 1; }
 landed=`;
@@ -48,7 +48,7 @@ ${cleanupOnExit("clean")}`,
 /** `sum` prints the SHA-256 of stdin. It prefers openssl, which is several times as fast on modern machines. */
 const sha256Shell = `sum() { if command -v openssl >/dev/null 2>&1; then openssl dgst -sha256 -r | cut -c 1-64; else sha256sum | cut -c 1-64; fi; }`;
 
-/** Sets $kept to the attribute options that this tar supports. tar 1.26 of RHEL 7 has all three; some builds do not. */
+/** Sets $kept to those of `--xattrs`, `--acls` and `--selinux` that the host's tar supports. RHEL 7 has all three. */
 export const tarAttributesShell = String.raw`kept=
 for option in --xattrs --acls --selinux; do tar $option -cf /dev/null -T /dev/null 2>/dev/null && kept="$kept $option"; done`;
 
@@ -65,7 +65,7 @@ pack() {
   entries=$(wc -l <"$work/list"); files=$(grep -vc '/$' "$work/list")
 }`;
 
-/** Flushes $part to disk, and prints its size and hash. The file is kept, so that it can be downloaded. */
+/** Flushes the backup file ($part) to disk, and prints its size and hash. The file is kept for the download. */
 export const hashShell = String.raw`${sha256Shell}
 ${flushShell}
 chmod 600 -- "$part" && flush "$part" || die "$part cannot be brought to disk"
@@ -77,7 +77,7 @@ landed=yes`;
 export const countsShell = String.raw`printf 'entries %s\nfiles %s\n' "$entries" "$files"
 head -n 40 "$work/said" | cut -c 1-300 | sed 's/^/note /'`;
 
-/** Flushes $part to the host's disk, reads it back, and prints its size and hash. */
+/** Flushes the unfinished backup file to the host's disk, reads it back, and prints its size and hash. */
 export const verifyBackupScript = (place: BackupLocation): string =>
   [
     resumeBackupShell(place),
@@ -85,7 +85,7 @@ export const verifyBackupScript = (place: BackupLocation): string =>
     hashShell,
   ].join("\n");
 
-/** Gives $part its final name. Run it only after `verifyBackupScript` has confirmed that $part matches the local copy. */
+/** Gives the backup file its final name. First confirm with `verifyBackupScript` that it matches the local copy. */
 export const finalizeBackupScript = (place: BackupLocation): string =>
   [
     resumeBackupShell(place),

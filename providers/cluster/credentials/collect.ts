@@ -14,7 +14,7 @@ import type { Credential } from "./table.ts";
 
 const listingOptions = { what: "looking for credentials", deadline: 2 * listingLimits.seconds };
 
-/** Finds the table's credentials on the host, by path and by searching file contents. Never throws. */
+/** Finds the credentials of `table` (the list of known credentials) on the host, by path and content. Never throws. */
 export function probeCredentials(
   host: RemoteHost,
   table: readonly Credential[],

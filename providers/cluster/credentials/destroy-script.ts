@@ -59,7 +59,7 @@ const chunks = (paths: readonly string[]): string[][] => inChunks(paths, maxPath
 
 const findShredAction = "-exec shred -u -- {} +";
 
-/** For a file in a user's home folder, the command first checks that the file has not been replaced by a link. */
+/** Builds the commands that shred files. In a user's home folder, they first check that the file is not a link. */
 export const shredFileCommands = (files: readonly Pick<FoundCredential, "path" | "inUserHome">[]): string[] => [
   ...chunks(files.filter(({ inUserHome }) => !inUserHome).map(({ path }) => path)).map(
     (paths) => sh`shred -u -- ${paths}`,
@@ -80,10 +80,10 @@ function commandsFor(found: readonly FoundCredential[], handling: CredentialHand
   ];
 }
 
-/** Commands to paste as root on the host, for the items whose handling is `destroy`. */
+/** Returns the commands that shred the credentials marked `destroy`. The administrator runs them as root. */
 export const shredCommands = (found: readonly FoundCredential[]): string[] => commandsFor(found, "destroy");
 
-/** Commands to paste as root on the host, to shred its backups and etcd's data. */
+/** Returns the commands that shred a host's backups and etcd's data. The administrator runs them as root. */
 export const wipeCommands = (found: readonly FoundCredential[]): string[] => commandsFor(found, "wipe");
 
 /** Quotes a glob for the shell, leaving its asterisks unquoted. */
@@ -93,7 +93,7 @@ const quoteGlob = (glob: string): string =>
     .map((piece) => (piece === "" ? "" : quote(piece)))
     .join("*");
 
-/** Commands for a host that could not be checked, backups last. Its mounts are unknown, so find tests `-fstype`. */
+/** Builds shred commands for a host that could not be probed. They skip network mounts, and shred backups last. */
 export function uncheckedShredCommands(table: readonly Credential[]): string[] {
   const unconditional = table.filter(({ review, content }) => review === undefined && content === undefined);
   const onLocalDisk = String.raw`\( -fstype xfs -o -fstype ext4 -o -fstype ext3 -o -fstype btrfs \)`;
@@ -108,7 +108,7 @@ const contentDescriptions = {
   key: "private keys",
 } as const;
 
-/** The commands that the plan shows. They cover every file that may be destroyed. */
+/** Returns the shred commands that are shown in the plan. They cover every file that may be destroyed. */
 export function plannedShredCommands(table: readonly Credential[]): string[] {
   const unconditional = table.filter(({ content }) => content === undefined);
   const conditional = table.flatMap(({ files = [], searched = [], content }) => {

@@ -8,22 +8,22 @@ import type { Credential, CredentialHandling } from "./table.ts";
 /** A credential file or folder on a host, or an unchecked path on a network mount that may contain one. */
 export interface FoundCredential {
   readonly path: string;
-  /** Its entry in the table of credentials. */
+  /** The entry of `credentialTable` that this file or folder matches. */
   readonly of: Credential;
   readonly handling: CredentialHandling;
-  /** Why the administrator must decide. Set only if `handling` is `review`. */
+  /** Why the administrator must decide whether to destroy it. Set only if `handling` is `review`. */
   readonly reason?: string;
   /** The number of files in the folder. Undefined for a single file. */
   readonly files?: number;
-  /** The subject of its certificate, in RFC 2253 format. */
+  /** The subject of the credential's certificate, in RFC 2253 format. */
   readonly subject?: string;
-  /** The expiry date of its certificate, in ISO 8601 format. */
+  /** The expiry date of the credential's certificate, in ISO 8601 format. */
   readonly notAfter?: string;
-  /** The file contains a token, which never expires. */
+  /** Set if the file contains a token. Tokens never expire. */
   readonly token?: true;
   /** The resolved path, if `path` contains a symbolic link. */
   readonly realPath?: string;
-  /** The file is in the home folder of a non-root user, who can replace it with a link at any time. */
+  /** Set if the file is in the home folder of a non-root user, who can replace it with a link at any time. */
   readonly inUserHome?: true;
 }
 
@@ -39,7 +39,7 @@ export interface CredentialFacts {
 export interface HashedFile extends Pick<FoundCredential, "inUserHome"> {
   /** The path with all symbolic links resolved. */
   readonly path: string;
-  /** The path as the table lists it, if that path contains a symbolic link. */
+  /** The path under which the file was found. Set only if it differs from `path` because of a symbolic link. */
   readonly listedAs?: string;
   readonly sha256: string;
 }
@@ -68,7 +68,7 @@ export function parseCredentialFacts(stdout: string, table: readonly Credential[
   };
 }
 
-/** Parses the output of `hashedFilesScript`, keeping only files of the table. Returns undefined if it is truncated. */
+/** Parses the output of `hashedFilesScript`, keeping only known credentials. Returns undefined if it is truncated. */
 export function parseHashedFiles(stdout: string, table: readonly Credential[]): HashedFile[] | undefined {
   const lines = outputLines(stdout, "files", 50_000);
   if (!lines.includes("end")) return undefined;
@@ -97,7 +97,7 @@ const isSafePath = (path: string): boolean =>
 interface ListedItem {
   readonly found: FoundCredential;
   readonly isLink: boolean;
-  /** The lines between this item and the next. */
+  /** The output lines that follow the item's `file` or `folder` line, such as its hash or certificate subject. */
   readonly details: readonly string[];
 }
 
@@ -105,7 +105,7 @@ const itemLine = /^(?:file (\d{1,3})|folder (\d{1,3}) (\d{1,9})) (\/.{0,400})$/s
 const isItemStart = (line: string): boolean => /^(?:file|folder) /.test(line);
 const isMalformedItem = (line: string): boolean => isItemStart(line) && !itemLine.test(line);
 
-/** A path that is listed more than once belongs to the first table entry that lists it. */
+/** Parses the listed files and folders. If a path is listed for several kinds of credential, the first one is used. */
 function parseItems(lines: readonly string[], table: readonly Credential[]): ListedItem[] {
   const groups: string[][] = [];
   for (const line of lines)

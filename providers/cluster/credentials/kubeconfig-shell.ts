@@ -13,7 +13,7 @@ const clusterEntriesAwk = String.raw`function flush() { if (server != "") print 
     if (key == "ce") ca = value } }
 END { flush() }`;
 
-/** The cluster's CA is the first certificate in the first of these files that exists. They are never destroyed. */
+/** The files that may hold the cluster's CA certificate. The first that exists is used. None is ever destroyed. */
 const caFiles = [masterPaths.masterCa, "/etc/origin/node/client-ca.crt", "/etc/origin/node/ca.crt"];
 
 const clusterKubeconfigs = [

@@ -6,7 +6,7 @@ import { homesShell, localPathsShell } from "./local-paths-shell.ts";
 import { maxSearchedFileBytes, credentialPatterns } from "./paths.ts";
 import type { Credential } from "./table.ts";
 
-/** The limits of a listing. The script prints `cut` when it reaches any of them except `depth`. */
+/** The limits of the search for credentials. Reaching any of them except `depth` marks the result as incomplete. */
 export const listingLimits = { seconds: 90, items: 1000, homes: 2000, filesPerFolder: 20_000, hits: 100, depth: 6 };
 
 /** Folders that are not searched: pod volumes, containers, and software packages, which often ship test keys. */

@@ -1,7 +1,7 @@
 /** Shell functions that use the mount table to decide whether a path is local, before the path is accessed. */
 import { sh } from "../../formats/text/quote.ts";
 
-/** Any other file system type may be shared with other hosts, may hang, or may be mounted on demand. */
+/** The file system types that count as local. Any other type may be shared, may hang, or may be mounted on demand. */
 const localFileSystems = "ext2 ext3 ext4 xfs btrfs zfs f2fs jfs reiserfs vfat tmpfs ramfs rootfs overlay".split(" ");
 
 /**
@@ -35,7 +35,7 @@ resolve() { real=; rest=$1/; hops=0; linked=
     rest=$target/$rest
   done; }`;
 
-/** `homes` prints `uid:folder` for root and each account in /etc/passwd. Some daemons have / or /proc as their home. */
+/** `homes` prints `uid:folder` for each account in /etc/passwd, except daemons whose home is /, /proc, /sys or /dev. */
 export const homesShell = String.raw`homes() { echo 0:/root
   ! resolve /etc/passwd || tr -d '\r' <".$real" | awk -F: '{ sub(/[\/ \t]+$/, "", $6) }
     $1 !~ /^[ \t]*#/ && $3 ~ /^[0-9]+$/ && $6 ~ /^\// && $6 !~ /^\/(proc|sys|dev)(\/|$)/ { print $3 ":" $6 }'; }`;

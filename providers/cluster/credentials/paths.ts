@@ -1,9 +1,9 @@
-/** Matches paths and file contents against the credential table. Destroying and restoring must use the same rules. */
+/** Decides whether a file is a credential. Destroying and restoring credentials must use these same rules. */
 import { globToRegExp } from "../../formats/text/quote.ts";
 import { masterPaths } from "../paths.ts";
 import type { Credential } from "./table.ts";
 
-/** The patterns of the content search. They must be valid for both `grep -E` and JavaScript. */
+/** Patterns that detect a private key or a kubeconfig in a file. They must work in both `grep -E` and JavaScript. */
 export const credentialPatterns = {
   key: "^ *-----BEGIN [A-Z ]*PRIVATE KEY-----.?$",
   kubeconfig: `(^|[^A-Za-z_-])clusters["']? *:`,
@@ -12,13 +12,13 @@ export const credentialPatterns = {
 export const hasCredentialContent = (text: string): boolean =>
   Object.values(credentialPatterns).some((source) => new RegExp(source, "m").test(text));
 
-/** The largest file that the content search reads, in bytes. */
+/** Larger files are skipped when file contents are searched for credentials. */
 export const maxSearchedFileBytes = 256 * 1024;
 
 /** The largest credential file that is read into memory when a master is restored, in bytes. */
 export const maxCredentialBytes = 64 * 2 ** 20;
 
-/** The name's length is limited because a restore first writes each file under a longer, temporary name. */
+/** Checks a file's size and name length. The name is limited because the restore uses a longer, temporary name. */
 export const isRestorable = (path: string, bytes: number): boolean =>
   bytes <= maxCredentialBytes && Buffer.byteLength(path.replace(/^.*\//s, "")) <= 200;
 
@@ -27,7 +27,7 @@ export const isHomeKubeconfig = (path: string): boolean => /.\/\.kube\/config[^/
 /** Static pod manifests are never destroyed, even if they contain a secret, because restoring a master needs them. */
 export const isStaticPodPath = (path: string): boolean => path.startsWith(`${masterPaths.pods}/`);
 
-/** Builds a test for whether the table lists a file, by name or by its folder. `~` matches any folder. */
+/** Returns a function that checks whether a path matches a known credential file or folder. `~` matches any folder. */
 export function credentialMatcher(table: readonly Credential[]): (path: string) => boolean {
   const globToPattern = (glob: string): string => globToRegExp(glob).source.replace(/^\^~/, "^.+");
   const expressions = table
@@ -39,6 +39,6 @@ export function credentialMatcher(table: readonly Credential[]): (path: string) 
   return (path) => expressions.some((expression) => expression.test(path));
 }
 
-/** Checks whether a file is inside a folder that the content search covers. */
+/** Checks whether a file is inside a folder whose files are searched for keys and kubeconfigs. */
 export const isSearchedPath = (table: readonly Credential[], path: string): boolean =>
   !isStaticPodPath(path) && table.some(({ searched = [] }) => searched.some((folder) => path.startsWith(`${folder}/`)));

@@ -4,7 +4,7 @@ import { sh } from "../../formats/text/quote.ts";
 import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
 import { homesShell, localPathsShell } from "./local-paths-shell.ts";
 
-/** Reads one path per line, and prints the index of each missing local file. Tests use `root` as a path prefix. */
+/** Reads paths from stdin, and prints the index of each file that is missing. `root` is a path prefix for tests. */
 export const missingFilesScript = (root = ""): string =>
   withFramedOutput(`list() {
 ${localPathsShell(root)}
@@ -16,7 +16,7 @@ done
 echo end; }
 part chosen list`);
 
-/** Returns the items whose indexes the script printed, or undefined if the output is truncated. */
+/** Returns the `items` whose indexes are in a script's output, or undefined if the output is truncated. */
 export function parseSelectedItems<T>(stdout: string, items: readonly T[]): T[] | undefined {
   const lines = new Set(partUtf8(parseFramedOutput(stdout).get("chosen")).split("\n"));
   return lines.has("end") ? items.filter((_item, n) => lines.has(String(n))) : undefined;

@@ -1,4 +1,4 @@
-/** The credentials that remain on a retired master. A test compares this table with docs/rotate.md. */
+/** The table of credentials that remain on a retired master. A test compares it with docs/rotate.md. */
 import { masterPaths, signerFolders } from "../paths.ts";
 
 /** What must be rotated to invalidate a credential. The values are the headings of docs/rotate.md. */
@@ -24,13 +24,13 @@ export interface Credential {
   readonly files?: readonly string[];
   /** Folders that are each reported as one item. The last path component may contain `*`. */
   readonly folders?: readonly string[];
-  /** Folders that are searched for files that match `content`. */
+  /** The folders in which file contents are searched for `content`. */
   readonly searched?: readonly string[];
   /** What a file must contain to be reported. A `secret` is a cloud key or a password in an environment file. */
   readonly content?: "secret" | "kubeconfig" | "key";
-  /** The data is needed to undo the retirement, so it is destroyed last, when no restore is needed any more. */
+  /** Set for backups and etcd's data. They are needed to undo the retirement, so they are destroyed last. */
   readonly lastUndo?: true;
-  /** The reason why the administrator must decide whether to destroy it. */
+  /** If set, the credential is not destroyed automatically, and this is the reason shown to the administrator. */
   readonly review?: string;
 }
 
@@ -40,7 +40,7 @@ export type CredentialHandling = "destroy" | "review" | "wipe";
 const clusterFolders = ["/etc/origin", masterPaths.etcdFolder];
 const workFolders = ["~", "/home", "/etc/ansible", "/tmp", "/var/tmp"];
 
-/** Kubernetes 1.11 cannot revoke client certificates: the API accepts any that its CA signed until they expire. */
+/** Lists all known credentials. Kubernetes 1.11 cannot revoke client certificates, so they work until they expire. */
 export const credentialTable = (host: string, backupDirectory: string): readonly Credential[] => [
   {
     what: "cluster administrator, may do everything",
@@ -223,13 +223,13 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
   },
 ];
 
-/** The role that a host is retired from. A `staying master` leaves only etcd, and keeps its credentials. */
+/** The role that a host is retired from. `staying master` is a master that only leaves etcd, and keeps its keys. */
 export type RetiredAs = "master" | "etcd" | "node" | "staying master";
 
 /** Paths that exist only on a master or an etcd member. */
 const controlPlanePaths = /^\/(?:etc\/origin\/master|etc\/etcd|var\/lib\/etcd)(?:\/|$)/;
 
-/** For an etcd host, only etcd's files and the backups are listed. Its other files belong to its other roles. */
+/** Returns the credentials of the role that is retired. For an etcd host, these are only etcd's files and backups. */
 export function credentialsOf(
   host: string,
   backupDirectory: string,
@@ -251,7 +251,7 @@ export function credentialsOf(
     .filter(({ files, folders, searched }) => files.length + folders.length + searched.length > 0);
 }
 
-/** What `credentials: destroy` may destroy: everything except backups, etcd's data and items that need a review. */
+/** Lists what `credentials: destroy` may destroy: everything except backups, etcd's data and items that need review. */
 export const destroyableCredentials = (
   host: string,
   backupDirectory: string,

@@ -3,7 +3,7 @@ import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 
 export interface ArchivedFiles {
   readonly host: string;
-  /** Returns undefined if the file is not in the archive, or was not loaded into memory. */
+  /** Returns a file's text, or undefined if the file is not in the archive or was not loaded into memory. */
   readonly read: (path: string) => string | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** The scripts that run in the restore drill's sandbox, in the order in which they are used. */
+/** The scripts that restore and start a backup in the backup drill's sandbox, in the order in which they run. */
 import { filterKeys } from "../../formats/collections.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { isInVolumeFolder, masterPaths, volumeFolderName } from "../paths.ts";
@@ -6,7 +6,7 @@ import type { MasterBoot, MemberBoot } from "./boot-settings.ts";
 import type { DrillProgram } from "./programs.ts";
 import { sandboxMountPaths } from "./sandbox-script.ts";
 
-/** Local folders that are mounted in the sandbox. They are not extracted, nor are pod volumes (archived before 0.13.0). */
+/** Local folders that are mounted in the sandbox. The archive's files in them are not extracted. */
 const mountedFolders = sandboxMountPaths.map((path) => path.slice(1));
 
 export const isUnpackedForBoot = (path: string): boolean =>
@@ -21,7 +21,7 @@ const versionCommands: Readonly<Record<DrillProgram, string>> = {
   etcdctl: "ETCDCTL_API=3 etcdctl version",
 };
 
-/** Fails if the program cannot run on this machine. */
+/** Runs the program's version command, to check that the program can run on this machine. */
 export const programVersionScript = (name: DrillProgram): string => withDrillPath(versionCommands[name]);
 
 /** Extracts the archive from file descriptor 4. @param replaces folders to remove first */
@@ -40,7 +40,7 @@ echo "drill:x:$(id -u):$(id -g)::/tmp:/bin/sh" >passwd`;
 
 const dataFolder = "/drill/etcd";
 
-/** Returns the member's settings, changed to start a new single-member cluster. */
+/** Returns an etcd member's settings, changed to start a new single-member cluster. */
 function singleMemberSettings({ settings }: MemberBoot): Record<string, string> {
   const { ETCD_NAME: name = "", ETCD_INITIAL_ADVERTISE_PEER_URLS: peers = "" } = settings;
   return {
@@ -65,7 +65,7 @@ ETCDCTL_API=3 etcdctl snapshot restore /drill/snapshot.db --data-dir ${dataFolde
 rm /drill/snapshot.db`);
 }
 
-/** The exit codes of a start script: the program exited (`ended`), or did not respond in time (`late`). */
+/** The exit codes of `startAndWait`: the program exited (`ended`), or did not respond in time (`late`). */
 export const startExitCodes = { ended: 3, late: 4 } as const;
 
 /**
@@ -102,7 +102,7 @@ export const publishedCasScript = (master: MasterBoot, url: string): string =>
     `${etcdctlAsApi(master, url)} ${sh`get ${`${master.prefix}configmaps/kube-system/extension-apiserver-authentication`} --print-value-only`}`,
   );
 
-/** Starts the API as its static pod does. */
+/** Starts the API server with the same command as its static pod, and waits until it is ready. */
 export function apiStartScript({ server }: MasterBoot, seconds: number): string {
   const start = `if [ -f ${masterPaths.masterEnv} ]; then set -a; . ${masterPaths.masterEnv}; fi
 exec /programs/openshift start master api --config=${masterPaths.masterConfig} --loglevel=1`;
@@ -110,5 +110,5 @@ exec /programs/openshift start master api --config=${masterPaths.masterConfig} -
   return startAndWait("api", sh`exec bash -c ${start}`, ready, seconds, 0.5);
 }
 
-/** Prints numbers in KiB that add up to the memory used: peak RSS of each process, minus mapped files, plus all files. */
+/** Prints KiB values whose sum is the sandbox's memory use: peak RSS (without mapped files) plus in-memory files. */
 export const memoryUsedScript = String.raw`cat /proc/[0-9]*/status 2>/dev/null | sed -n 's/^VmHWM://p; s/^RssShmem:[^0-9]*/-/p'; df -k --output=used / | tail -n 1`;

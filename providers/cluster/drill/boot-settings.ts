@@ -1,4 +1,4 @@
-/** Reads from archived configuration what an API server and an etcd member need to start in the sandbox. */
+/** Reads the settings needed to start an API server and an etcd member from a backup, for the backup drill. */
 import { YAMLParseError, parse } from "yaml";
 import { z } from "zod";
 import { isIpLiteral } from "../../formats/addresses.ts";
@@ -32,7 +32,7 @@ export interface MasterBoot {
 
 export interface MemberBoot {
   readonly files: ArchivedFiles;
-  /** The variables of its etcd.conf. */
+  /** The variables in the member's etcd.conf. */
   readonly settings: Readonly<Record<string, string>>;
 }
 
@@ -86,7 +86,7 @@ function requiredText(files: ArchivedFiles, path: string): string {
   return text;
 }
 
-/** Error messages never quote a value from the file, because it contains secrets. */
+/** Parses and validates an archived YAML file. Errors never quote a value, because the file contains secrets. */
 function readYaml<T>(files: ArchivedFiles, path: string, schema: z.ZodType<T>): T {
   const text = requiredText(files, path);
   let value: unknown;
@@ -118,7 +118,7 @@ const hostOfUrl = (text: string | null | undefined): string => hostAndPort(text 
 const isInterfaceAddress = (host: string): boolean =>
   isIpLiteral(host) && isAddress(host) && !/^(?:0\.0\.0\.0|127\..*|(?:0:){7}[01])$/.test(host);
 
-/** @throws Refusal that reports the unusable file and key */
+/** @throws Refusal if an archived file is missing or lacks a required setting */
 export function readMasterBoot(files: ArchivedFiles): MasterBoot {
   const config = readYaml(files, masterPaths.masterConfig, masterConfigSchema);
   const { server } = currentContextOf(files, config.masterClients.openshiftLoopbackKubeConfig);
@@ -135,7 +135,7 @@ export function readMasterBoot(files: ArchivedFiles): MasterBoot {
   };
 }
 
-/** @throws Refusal that reports the unusable file and key */
+/** @throws Refusal if the archived etcd.conf is missing or lacks a required setting */
 export function readMemberBoot(files: ArchivedFiles, reader: ConfReader): MemberBoot {
   const conf = requiredText(files, masterPaths.etcdConf);
   const settings = withRefusalContext(`${files.host}: ${masterPaths.etcdConf} in its archive`, () =>
@@ -153,7 +153,7 @@ const hostsInSettings = ({ settings }: MemberBoot, keys: RegExp): string[] =>
 
 const ownUrlKeys = /^ETCD_(?:LISTEN|ADVERTISE|INITIAL_ADVERTISE)_\w+_URLS$/;
 
-/** Finds the master's etcd URL for this member, by matching its host against the member's settings or certificate. */
+/** Finds the URL in the master's list of etcd URLs that refers to this member, by its settings or its certificate. */
 export function urlOfMember(master: MasterBoot, member: MemberBoot): string | undefined {
   const memberNames = [member.files.host, member.settings["ETCD_NAME"], ...hostsInSettings(member, ownUrlKeys)];
   const [certificate] = parsePemCertificates(member.files.read(member.settings["ETCD_CERT_FILE"] ?? "") ?? "");
@@ -164,7 +164,7 @@ export function urlOfMember(master: MasterBoot, member: MemberBoot): string | un
   );
 }
 
-/** A reserved address with no route in the sandbox, so the other members appear down, as in a real restore. */
+/** The other etcd members resolve to this address in the sandbox, so they appear down, as in a real restore. */
 const unroutableAddress = "240.0.0.1";
 
 /** Returns the sandbox's IP addresses and its /etc/hosts. @param memberUrl the result of `urlOfMember` */
@@ -178,7 +178,7 @@ export function planSandboxNetwork(
     isInterfaceAddress,
   );
   const masterAddress = master.addresses[0];
-  // A later entry replaces an earlier one with the same name.
+  // The order matters: if a host name appears twice in this map, the later address is used.
   const byName = new Map([
     ...master.etcd.urls.map((other) => [hostOfUrl(other), unroutableAddress] as const),
     [hostOfUrl(master.server), masterAddress ?? "127.0.0.1"],

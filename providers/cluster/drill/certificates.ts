@@ -1,4 +1,4 @@
-/** Checks that the certificates and keys in a backup set match each other and the set's etcd snapshot. */
+/** Checks that the certificates and keys in a backup set match each other and the etcd snapshot. */
 import { type X509Certificate, createPrivateKey } from "node:crypto";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -7,7 +7,7 @@ import { masterPaths } from "../paths.ts";
 import type { ArchivedFiles } from "./archived-files.ts";
 import type { MasterBoot, MemberBoot } from "./boot-settings.ts";
 
-/** A certificate file. `all` is undefined if the file was not read; any problem then shows when the API starts. */
+/** The certificates in an archived file. `all` is undefined if the file was not read, which skips its checks. */
 interface CertificateFile {
   readonly place: string;
   readonly all: readonly X509Certificate[] | undefined;
@@ -27,7 +27,7 @@ const commonName = (name: string | undefined): string => escapeControls(/^CN=(.{
 
 const remedy = "mend it on that host, and take a fresh backup";
 
-/** @param now milliseconds since the epoch @throws Refusal if two files do not match, or a certificate has expired */
+/** @param now milliseconds since the epoch @throws Refusal if a certificate has expired or does not match its CA */
 export function requireMatchingCas(master: MasterBoot, { files, settings }: MemberBoot, now: number): void {
   const own = master.files;
   const inKubeconfig = (text: string): CertificateFile =>

@@ -1,4 +1,4 @@
-/** Counts the API objects of each kind. The same script queries the restored copy and the live cluster. */
+/** Counts the API objects of each kind, to compare a restored backup with the live cluster. */
 import type { Unreachable } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { clusterShell } from "../api/oc-environment.ts";
@@ -28,7 +28,6 @@ const countedKinds = {
   users: "users.user.openshift.io",
 } as const;
 
-/** The timeout for counting all kinds. */
 export const countTimeoutSeconds = 900;
 
 /** Prints only the number of objects of each kind. @param server overrides the server in admin.kubeconfig */

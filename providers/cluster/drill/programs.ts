@@ -1,17 +1,17 @@
-/** Finds and copies the cluster's own binaries, which the restore drill runs. */
+/** Finds and copies the cluster's own binaries, which the backup drill runs to test a backup. */
 import { Refusal } from "../../formats/text/refusal.ts";
 import { apiPortShell } from "../host/probe.ts";
 import { etcdUnit } from "../paths.ts";
 
-/** Each program, and the role of the hosts that have it. */
+/** The programs that the backup drill needs, each with the role of the hosts that it is copied from. */
 export const drillPrograms = { openshift: "master", oc: "master", etcd: "etcd", etcdctl: "etcd" } as const;
 export type DrillProgram = keyof typeof drillPrograms;
 export const drillProgramNames = Object.keys(drillPrograms) as readonly DrillProgram[];
 
-/** The folder for copied binaries in `backup.archive`. The name cannot collide with a host name. */
+/** The local cache of copied binaries, inside the `backup.archive` folder. No host name starts with `_`. */
 export const programCacheFolder = "_programs";
 
-/** The size limit in bytes. The largest binary of OpenShift 3.11 is about a third of this size. */
+/** The size limit for a copied binary. The largest binary of OpenShift 3.11 is about a third of this size. */
 const maxProgramBytes = 2 ** 30;
 
 /**

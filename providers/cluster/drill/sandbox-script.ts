@@ -1,11 +1,11 @@
 /**
- * The sandbox of a restore drill: user, mount, network, PID and IPC namespaces with an in-memory root file system. Of
+ * The sandbox of a backup drill: user, mount, network, PID and IPC namespaces with an in-memory root file system. Of
  * the local files, it can read only programs and libraries. Code from a master is not trusted, so it runs without
  * capabilities. The sandbox, with all its files and processes, is destroyed when its stdin is closed.
  */
 import { sh } from "../../formats/text/quote.ts";
 
-/** The options for `unshare`. */
+/** The `unshare` options that create the sandbox's namespaces. */
 export const sandboxNamespaces = ["--user", "--map-root-user", "--mount", "--net", "--ipc", "--pid", "--fork"] as const;
 
 /** The local programs that are needed to build the sandbox, or that run inside it. */
@@ -22,7 +22,7 @@ export const sandboxMountPaths: readonly string[] = [
 export interface SandboxLayout {
   /** The size limit of the sandbox's file system. */
   readonly bytes: number;
-  /** IP addresses of its loopback interface. */
+  /** The IP addresses to assign to the sandbox's loopback interface. */
   readonly addresses: readonly string[];
   /** Maps each name in /programs to the local file that is mounted there. */
   readonly programs: Readonly<Record<string, string>>;
@@ -63,7 +63,7 @@ printf '%s\\n' "$mounts" | while IFS= read -r path; do mount -o remount,bind,ro 
   ].join("\n");
 }
 
-/** Runs first in the sandbox, and prints one line for each gap in its isolation. */
+/** Checks that the sandbox is isolated, and prints one line for each problem. It runs before any other script. */
 export const isolationProbe = String.raw`links=$(ip -o link show up) && routes=$(ip -o route show table all) || echo "its network cannot be listed"
 printf '%s\n' "$links" | grep -v '^[0-9]*: lo: '
 printf '%s\n' "$routes" | grep -v ' dev lo '

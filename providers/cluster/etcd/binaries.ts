@@ -3,7 +3,7 @@ import { Refusal } from "../../formats/text/refusal.ts";
 
 export interface EtcdBinary {
   readonly program: "etcd" | "etcdctl" | "etcdutl";
-  /** A version such as `3.4.23`. Empty if the program reports none. */
+  /** The program's version, such as `3.4.23`. Empty if the program reports none. */
   readonly version: string;
   readonly path: string;
 }

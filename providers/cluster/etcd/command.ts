@@ -19,15 +19,14 @@ export const certificateOptions = (api: 2 | 3): string[] => {
   return [cert, "/etc/etcd/peer.crt", key, "/etc/etcd/peer.key", ca, masterPaths.etcdCa];
 };
 
-/** oc writes a cache under HOME. Pointing HOME at /proc prevents that. */
+/** Runs `oc` as system:admin. HOME points into /proc, so that `oc` cannot leave its cache on the host. */
 export const adminEnvironment = `KUBECONFIG=${masterPaths.adminKubeconfig} HOME=/proc/self`;
 
-/** A static pod is named after its manifest and its node. */
+/** Returns the name of a host's etcd pod. The kubelet appends the Node's name to the name of a static pod. */
 export const etcdPodName = (hostname: string): string => `master-etcd-${hostname.toLowerCase()}`;
 
 /**
- * Builds a quoted command line. `master-exec` exits with 0 even if the pod is missing, so callers must check the
- * output.
+ * Builds a quoted etcdctl command. Check its output, since `master-exec` exits with 0 even if the pod is missing.
  * @param args the subcommand and its options, with paths inside the container (it mounts /etc/etcd and /var/lib/etcd)
  * @throws Refusal if `oc-exec` has no valid pod name, or if `quote` rejects an argument
  */

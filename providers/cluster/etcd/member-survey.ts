@@ -1,4 +1,4 @@
-/** Queries all etcd members in parallel for their revision and data hash, using only their declared addresses. */
+/** Queries the revision and data hash of all etcd members in parallel, using only their configured addresses. */
 import { groupBy } from "../../formats/collections.ts";
 import {
   type EndpointHash,
@@ -16,7 +16,7 @@ import { type OutputPart, parseFramedOutput, partUtf8, withFramedOutput } from "
 import { maxMemberLag } from "./quorum.ts";
 import { etcdShell, memberCertificateOptions } from "./shell.ts";
 
-/** A member to query: its hexadecimal id, and the client URL at its declared address. */
+/** An etcd member to query: its hexadecimal id, and the client URL at its configured address. */
 export interface MemberAddress {
   readonly id: string;
   readonly url: string;
@@ -36,7 +36,7 @@ export interface MemberSurvey {
   readonly looks: number;
   /** The revision up to which the data was hashed, as a decimal number. Empty if no hash was requested. */
   readonly revision: string;
-  /** Keyed by declared host name. */
+  /** The result for each member, keyed by the host's name in the configuration. */
   readonly members: Readonly<Record<string, SurveyedMember>>;
 }
 
@@ -64,7 +64,6 @@ ${urls.map((url, n) => sh`say ${`${query}:${n}`} at ${url} endpoint ${args} -w j
 wait`);
 }
 
-/** Adds each member's status from the output of `surveyScript`. */
 export function withStatus(
   members: Readonly<Record<string, MemberAddress>>,
   stdout: string,
@@ -75,7 +74,6 @@ export function withStatus(
   });
 }
 
-/** Adds each member's data hash from the output of `surveyScript`. */
 export function withHashes(
   members: Readonly<Record<string, SurveyedMember>>,
   stdout: string,
@@ -168,7 +166,7 @@ export const compactionsOf = (members: MemberSurvey["members"]): string[] => [
   ...new Set(hashesOf(members).map(({ hash }) => hash.compactRevision)),
 ];
 
-/** Checks whether a retry is unnecessary. The members of a healthy but busy cluster can differ for a moment. */
+/** Checks whether the members agree. If not, the caller queries again, as members of a busy cluster differ briefly. */
 export function isSurveyConclusive(survey: MemberSurvey): boolean {
   const all = Object.values(survey.members);
   const revisions = revisionsOf(all).toSorted(descending);

@@ -8,15 +8,15 @@ export interface ObservedMember {
   readonly id: string;
   readonly started: boolean;
   readonly healthy: boolean;
-  /** The member is unhealthy, and the user has acknowledged that it remains in the cluster. */
+  /** Set if the member is unhealthy, and the user has accepted that it remains in the cluster. */
   readonly down?: true;
   readonly leader: boolean;
-  /** A learner is a member without a vote. */
+  /** Whether the member is a learner, which has no vote. */
   readonly learner: boolean;
   readonly alarms: readonly string[];
-  /** A version such as `3.2.32`. Empty if unknown. */
+  /** The member's etcd version, such as `3.2.32`. Empty if unknown. */
   readonly version: string;
-  /** A decimal number, read at the same time as the other members' revisions. Empty if unknown. */
+  /** The member's data revision in decimal, read at the same time for all members. Empty if unknown. */
   readonly revision: string;
 }
 
@@ -27,11 +27,11 @@ export interface MemberRemovalRequest {
   readonly acknowledge: readonly string[];
   /** The removal order from an earlier plan. Members not listed come last. If undefined, the safest order is used. */
   readonly planned?: readonly string[] | undefined;
-  /** The noun for the remaining hosts in a refusal message. The default is "master". */
+  /** What refusal messages call the remaining hosts. The default is "master". */
   readonly counted?: "master" | "etcd member";
 }
 
-/** Learners have no vote, so they are not included in any of these numbers. */
+/** The counts that determine etcd's quorum. Learners have no vote, so they are not counted. */
 export interface QuorumState {
   readonly members: number;
   readonly healthy: number;
@@ -47,12 +47,11 @@ export interface MemberRemoval {
   readonly after: QuorumState;
 }
 
-/** `removals` and `order` (the members' names) are empty if the verdict is "refuse". */
+/** Whether and in which order members may be removed. On "refuse", `removals` and `order` are empty. */
 export interface RemovalDecision {
   readonly verdict: "go" | "refuse";
   readonly removals: readonly MemberRemoval[];
   readonly order: string[];
-  /** All reasons for refusing, one for each cause. */
   readonly reasons: Refusal[];
   /** How many members may fail, before and after all removals. */
   readonly tolerance: { readonly before: number; readonly after: number };
@@ -117,7 +116,7 @@ export function quorumState(members: readonly Pick<ObservedMember, "started" | "
   return { members: voters.length, healthy, quorum: needed, tolerance: healthy - needed };
 }
 
-/** A dead member is removed first, because it raises the quorum but cannot vote. */
+/** Lower ranks are removed first. Dead members come first, because they count towards the quorum but cannot vote. */
 function removalRank(member: ObservedMember): number {
   if (member.learner) return 1;
   if (!isStartedAndHealthy(member)) return 0;
@@ -222,7 +221,7 @@ function quorumRefusals(removals: readonly MemberRemoval[]): Refusal[] {
   return [];
 }
 
-/** Refuses a planned order that passes through a state without fault tolerance, if the best order does not. */
+/** Refuses a removal order in which etcd could not survive a failure at some step, if another order avoids that. */
 function unsafeOrderRefusals(
   members: readonly ObservedMember[],
   order: readonly ObservedMember[],
@@ -245,7 +244,7 @@ function unsafeOrderRefusals(
   return [];
 }
 
-/** Only the final member count is checked. Adopting members, or a temporary count between steps, is not a risk. */
+/** Refuses a final member count that is even or below three, unless acknowledged. Interim counts are not checked. */
 function memberCountRefusals(count: number, counted: string, acknowledge: readonly string[]): Refusal[] {
   const remaining = count === 1 ? `1 ${counted} is` : `${count} ${counted}s are`;
   const unlessAccepted = (name: "below-three-masters" | "even-members", reason: string): Refusal[] => {

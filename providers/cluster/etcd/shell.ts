@@ -23,7 +23,7 @@ e3() { in_etcd ETCDCTL_API=3 etcdctl ${memberCertificateOptions} --endpoints ${e
 e2() { in_etcd ETCDCTL_API=2 etcdctl ${certificateOptions(2).join(" ")} --endpoints ${endpoint} "$@"; }`;
 }
 
-/** Queries the local member. Requires `etcdShell`. */
+/** Queries the host's etcd for members, status, health and alarms. The script must include `etcdShell` first. */
 export const etcdQueries = `checked members e3 member list
 checked status e3 endpoint status -w json
 checked health e3 endpoint health

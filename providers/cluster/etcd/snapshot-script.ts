@@ -5,13 +5,13 @@ import { beginBackupShell, countsShell, hashShell, packShell } from "../archive/
 import { masterPaths } from "../paths.ts";
 import { type EtcdctlVia, etcdctlCommand } from "./command.ts";
 
-/** The only folder that the etcd pod can write and the host can read. Files in it use etcd's disk space. */
+/** Backups are first written here, since it is the only folder that the etcd pod can write and the host can read. */
 const dataDirectory = masterPaths.etcdHome;
 
 export interface SnapshotSource {
   readonly via: EtcdctlVia;
   readonly pod?: string | undefined;
-  /** A single URL, such as `https://ip:2379`. */
+  /** The client URL of the one member to back up, such as `https://ip:2379`. */
   readonly endpoint: string;
   readonly run: string;
 }
@@ -65,7 +65,7 @@ pack -C ${tempPath} member`,
   ].join("\n");
 }
 
-/** The commands for a manual restore: start one member from the snapshot, and then add the others. */
+/** Returns the commands for a manual restore: start one etcd member from the snapshot, and then add the others. */
 export function snapshotRestoreCommands(sha256: string): string[] {
   return [
     `sha256sum <file>   # must be ${sha256}; stop etcd on every member first (move its static pod's manifest away)`,

@@ -17,13 +17,13 @@ export interface TestRestoreScriptOptions extends TestRestorePrograms {
 
 const MiB = 1024 * 1024;
 
-/** Timeouts are in seconds. Their sum must stay below one hour, after which another run removes the temporary folder. */
+/** Resource limits and timeouts (in seconds). The total must be under an hour, or another run may delete the files. */
 export interface TestRestoreLimits {
   /** The free disk space required, in bytes: for the snapshot, its restored copy and etcd's own files. */
   readonly room: number;
   /** The memory limit per process, in bytes. It sets RLIMIT_DATA, as RLIMIT_AS would count etcd's mapped database. */
   readonly memory: number;
-  /** The size limit per file, in bytes. */
+  /** The size limit for each file that etcd writes, in bytes. */
   readonly file: number;
   readonly receive: number;
   readonly restore: number;
@@ -63,7 +63,6 @@ export const testRestoreFolderPrefix = "openshift-masters-rehearsal-";
  * as TCP addresses. They are therefore IP addresses, which need no DNS, with a port on which nothing can listen.
  */
 const [client, peer] = ["unix://127.0.0.1:0", "unix://127.0.0.2:0"];
-/** The path of the client socket, relative to the temporary folder. */
 const socket = "work/127.0.0.1:0";
 const memberOptions = sh`--name rehearsal --initial-cluster ${`rehearsal=${peer}`} --initial-advertise-peer-urls ${peer} --data-dir data`;
 
@@ -117,7 +116,7 @@ const restoreSnapshot = (options: TestRestoreScriptOptions, limit: number) => `b
   die "restoring failed with exit $code"; }
 rm -f work/snapshot.db; touch .`;
 
-/** Counts the keys at the snapshot's revision. Leases restart with etcd, so no key expires in the meantime. */
+/** Starts the restored etcd, and counts its keys. Key leases restart with etcd, so no key expires in the meantime. */
 const serveRestored = (options: TestRestoreScriptOptions, limit: number) => `bad=${testRestoreExitCodes.serve}
 part ${limit} ${quote(options.etcd)} ${memberOptions} --listen-client-urls ${client} --advertise-client-urls ${client} --listen-peer-urls ${peer} >served 2>&1 </dev/null & etcd=$!
 until [ -S ${socket} ] && ( part 30 ${quote(options.etcdctl)} --endpoints ${client} --command-timeout 25s \\
@@ -130,7 +129,7 @@ do
   sleep 0.2
 done`;
 
-/** Keys are base64-encoded, so they cannot be mistaken for these JSON fields. etcd omits `count` if it is 0. */
+/** Prints the revision and key count. sed is safe on this JSON, as keys are base64. etcd omits `count` if it is 0. */
 const printRestored = (
   options: TestRestoreScriptOptions,
 ) => String.raw`revision=$(sed -n 's/.*"revision":\([0-9]\{1,20\}\).*/\1/p' answer); count=$(sed -n 's/.*"count":\([0-9]\{1,20\}\).*/\1/p' answer)

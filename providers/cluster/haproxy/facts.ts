@@ -21,10 +21,10 @@ import { type OutputPart, parseFramedOutput } from "../host/framed-output.ts";
 
 export interface BalancerFacts {
   readonly identity: IdentityFacts;
-  /** Has no files if they are unknown or cannot be edited. `filesOutput` then has the reason. */
+  /** The parsed configuration files. Empty if they cannot be read or edited; `filesOutput` then has the reason. */
   readonly config: HaproxyConfig<FileFacts>;
   readonly filesOutput: string;
-  /** The running haproxy binary. `options` has those of its arguments that a configuration check also needs. */
+  /** The path of the running haproxy binary. `options` has the arguments that `haproxy -c` must be given too. */
   readonly program: string;
   readonly options: readonly string[];
   readonly valid: boolean;
@@ -36,7 +36,7 @@ export interface BalancerFacts {
   readonly workers: boolean;
   /** Whether this program wrote a configuration file that haproxy has not loaded yet. */
   readonly unloaded: boolean;
-  /** Undefined if no stats socket responds, or if its output is truncated. */
+  /** The servers' statistics. Undefined if no stats socket responds, or if its output is truncated. */
   readonly stats: readonly ServerStats[] | undefined;
   /** The path of the stats socket. Empty if there is none. */
   readonly socket: string;
@@ -46,9 +46,9 @@ export interface BalancerFacts {
   readonly api?: string;
   readonly listening: boolean;
   readonly through: Readiness;
-  /** The virtual IP that this standby binds but does not hold. `through` is then the active partner's response. */
+  /** On a keepalived standby, the virtual IP that its active partner holds. `through` is then the partner's reply. */
   readonly standbyFor?: string;
-  /** The addresses of the masters' names and the names on server lines, as the load balancer resolves them. */
+  /** Maps the host names of masters and of haproxy servers to their IP addresses, as resolved on the load balancer. */
   readonly aliases: Readonly<Record<string, readonly string[]>>;
 }
 
@@ -93,11 +93,11 @@ export function parseBalancerFacts(stdout: string, path: string, api?: string): 
   };
 }
 
-/** Configuration files are numbered from 1, in command-line order. */
+/** Returns the numbers of the configuration files in the probe's output. They count from 1, in command-line order. */
 const fileNumbers = (parts: ReadonlyMap<string, OutputPart>): number[] =>
   [...parts.keys()].flatMap((name) => (name.startsWith("config:") ? [Number(name.slice("config:".length))] : []));
 
-/** The running haproxy must read the declared path. Otherwise an edit would have no effect. */
+/** Returns haproxy's configuration files, or none if haproxy does not read `path`, as an edit would be useless. */
 function parseConfigFiles(
   parts: ReadonlyMap<string, OutputPart>,
   path: string,
@@ -120,10 +120,10 @@ function parseConfigFiles(
   return { files: listed.flatMap(({ part, written }) => fileFromPart(part, written) ?? []), filesOutput: "" };
 }
 
-/** A file was written by this program if its `.before-*` copy was made within this many seconds of the write. */
+/** A file counts as edited by this program if its `.before-*` copy was made within this many seconds of the edit. */
 const editWindowSeconds = 60;
 
-/** Detects only edits by this program. An administrator's edit that is not loaded yet must not trigger a reload. */
+/** Checks whether this program edited a file after haproxy loaded it. Other edits must not trigger a reload. */
 function hasUnloadedEdit(parts: ReadonlyMap<string, OutputPart>): boolean {
   const startedAt = Number(partTrimmed(parts.get("born")));
   if (!(startedAt > 0)) return false;

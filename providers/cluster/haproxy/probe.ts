@@ -73,7 +73,7 @@ END
 options=$(printf '%s\\n' "$@")
 `;
 
-/** Prints each file with its resolved path, its modification time, and the time of its newest `.before-*` copy. */
+/** Prints each configuration file with its real path, modification time, and the time of its last `.before-*` copy. */
 const filesShell = `
 at=0
 while IFS= read -r f; do
@@ -90,7 +90,7 @@ done <<END
 $files
 END
 `;
-/** `born` prints the start time of the unit's newest process, which was the last to load the files; 0 if none runs. */
+/** `born` prints when the newest haproxy process started and so loaded the configuration, or 0 if none is running. */
 export const startTimeShell = `
 born() { ps -eo pid=,ppid=,etimes= | awk -v main="$main" -v now="$(date +%s)" '{ parent[$1] = $2; age[$1] = $3 }
   END { for (i in parent) { j = i; while (j > 1 && j != main) j = parent[j]; if (j == main && main != "" && main != 0 && (y == "" || age[i] < y)) y = age[i] } print y == "" ? 0 : now - y }'; }
@@ -134,7 +134,6 @@ ${readinessShell("through", options.api, options.address)}
 part through through`);
 }
 
-/** Extracts the port from `host:port`. */
 export const portOfApi = (api: string): string => /:(\d+)$/.exec(api)?.[1] ?? "8443";
 
 export interface BalancerProbeOptions {

@@ -29,9 +29,9 @@ export const runtimeCommandsScript = (socket: string, commands: readonly string[
   `${sendCommandsShell(socket)}\n${sh`tell ${commands}`}\n`;
 
 export interface ServerDrain {
-  /** Empty if a reload has already removed the servers, so the script only waits for their sessions to close. */
+  /** The path of haproxy's admin socket. If empty, a reload has removed the servers, and the script only waits. */
   readonly socket: string;
-  /** `address:port` of the servers. */
+  /** The `address:port` of each server to drain. */
   readonly peers: readonly string[];
   /** Runtime commands: `out` drains the servers, `back` undoes that on an error, and `then` runs after the wait. */
   readonly out: readonly string[];
@@ -92,12 +92,12 @@ export interface BalancerVerification {
   readonly address: string;
   /** The virtual IP that the load balancer binds but did not hold when it was last probed. */
   readonly standbyFor?: string | undefined;
-  /** Empty if haproxy has no stats socket. */
+  /** The path of haproxy's stats socket, or empty if it has none. */
   readonly socket: string;
   readonly wanted: readonly ExpectedServer[];
   /** The timeout for the verification. */
   readonly seconds: number;
-  /** The change to apply before verifying. If `reloads` is set, the change must start a new haproxy process. */
+  /** The script to run before verifying. If `reloads` is set, it must result in a new haproxy process. */
   readonly first: { readonly script: string; readonly reloads: boolean };
 }
 
@@ -115,7 +115,7 @@ const checkStatsShell = `awk -F, 'NR == 1 { for (i = 1; i <= NF; i++) { name = $
       else if (s != "no check" && s !~ /^UP( \\(via .*)?$/) print k " is " s
       else if (by[k] ~ /INI$/) print k " is not checked yet" } }'`;
 
-/** A standby must listen on the virtual IP. The API is checked only if that address has since moved to this host. */
+/** Checks that a keepalived standby listens on the virtual IP. Its API is checked only if it now holds that IP. */
 const standbyCheckShell = ({ standbyFor, api }: BalancerVerification): string =>
   standbyFor === undefined
     ? ""

@@ -28,7 +28,7 @@ export interface PoolServer {
   readonly server: string;
 }
 
-/** Each haproxy process has its own server states, and the socket reaches only one process. */
+/** With `nbproc` above 1, each process has its own server states, and the admin socket reaches only one of them. */
 const hasSeveralProcesses = (facts: BalancerFacts): boolean =>
   facts.config.files.some(({ text }) => /^\s*nbproc\s+(?:[2-9]|\d{2,})/m.test(text));
 
@@ -36,7 +36,7 @@ const hasSeveralProcesses = (facts: BalancerFacts): boolean =>
 export const canSetState = (facts: BalancerFacts): boolean =>
   facts.stats !== undefined && facts.admin && !hasSeveralProcesses(facts);
 
-/** haproxy 1.5-dev22 of RHEL 7.0 has no `set server … state`. Its `disable` also lets open sessions finish. */
+/** Builds the command that sets a server's state. haproxy up to 1.5-dev (RHEL 7.0) only has `enable` and `disable`. */
 export function runtimeCommand(facts: BalancerFacts, entry: PoolServer, state: "drain" | "maint" | "ready"): string {
   const server = `${backendOf(entry.section)}/${entry.server}`;
   if (/^1\.(?:[0-4]\b|5-dev)/.test(facts.version))
@@ -44,7 +44,7 @@ export function runtimeCommand(facts: BalancerFacts, entry: PoolServer, state: "
   return `set server ${server} state ${state}`;
 }
 
-/** Validates the files as the unit would load them. @param replaced maps a file to a new version to check instead */
+/** Builds the `haproxy -c` command that validates the configuration. @param replaced maps a file to its new version */
 export const checkCommand = (facts: BalancerFacts, replaced: Readonly<Record<string, string>> = {}): string => {
   const files = facts.config.files.flatMap(({ path }) => ["-f", replaced[path] ?? path]);
   return sh`${[facts.program, "-c", ...facts.options, ...files]}`;
@@ -87,7 +87,7 @@ export const serverStateEdits = (
   );
 };
 
-/** The drain timeouts in seconds. By default the wait stops once sessions stop closing, because watches never close. */
+/** Returns the drain timeouts. API watches never close, so by default the wait ends if no session closes for 5 s. */
 export const drainLimits = ({ drain }: HaproxySettings): { readonly seconds: number; readonly still: number } =>
   drain === undefined ? { seconds: 60, still: 5 } : { seconds: drain, still: drain };
 
@@ -105,7 +105,7 @@ export const backendOf = (section: string): string => section.split(/\s+/)[1] ??
 export const toggleableApiLines = (config: HaproxyConfig, node: HostIdentity): ServerFileEntry[] =>
   apiLines(config, node).filter((entry) => !entry.disabled || entry.marked);
 
-/** Lists the sections in which this host will be the only server. They are unavailable while its API restarts. */
+/** Lists the haproxy backends in which this host will be the only server. They are down while its API restarts. */
 export function sectionsServedOnlyBy(
   config: HaproxyConfig,
   node: HostIdentity,

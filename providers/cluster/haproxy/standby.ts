@@ -1,4 +1,4 @@
-/** Detects the standby of a keepalived pair. It binds a virtual IP, but the active partner answers requests to that IP. */
+/** Detects the standby of a keepalived pair. It listens on the virtual IP, but its active partner gets the requests. */
 import { isIpLiteral } from "../../formats/addresses.ts";
 import { quote, sh } from "../../formats/text/quote.ts";
 

@@ -25,7 +25,7 @@ export interface CertificateList {
 export interface PendingRequest {
   readonly name: string;
   readonly requestor: string;
-  /** An ISO 8601 timestamp. */
+  /** When the request was created, as an ISO 8601 timestamp. */
   readonly created: string;
 }
 
@@ -42,7 +42,7 @@ const certificateGlobs = [
 ];
 const embeddedCertificateGlobs = ["master", "node"].map((dir) => `/etc/origin/${dir}/*.kubeconfig`);
 
-/** Each part has a path on its first line. @param extraPaths further files that the master's configuration refers to */
+/** Prints the path and certificates of each file. @param extraPaths more files, from the master's configuration */
 export const hostCertificatesProbe = (extraPaths: readonly string[]): string =>
   withFramedOutput(`${onlyCertificatesShell}
 in_file() { printf '%s\\n' "$1"; only_certificates <"$1"; }
@@ -95,7 +95,7 @@ export const pendingRequestsProbe = (): string =>
   withFramedOutput(`${clusterShell}
 checked requests o get certificatesigningrequests -o ${rowsFormat(requestRow)}`);
 
-/** A request without a condition is neither approved nor denied. */
+/** Returns the certificate signing requests that have no condition, which means neither approved nor denied. */
 export function parsePendingRequests(stdout: string): PendingRequests | Unknown {
   const rows = readRows(stdout, "requests");
   if ("unknown" in rows) return rows;

@@ -41,7 +41,7 @@ export async function probeMachine(host: RemoteHost): Promise<MachineProbeResult
   }
 }
 
-/** The identity of the machine at an address. If its host key has changed, no command was sent to it. */
+/** The id of the machine at an address. If its SSH host key has changed, the id is not queried. */
 export type MachineProbeResult = { readonly machineId: string } | { readonly hasOtherHostKey: true } | Unreachable;
 
 const listingOptions = (what: string) => ({ what: `listing ${what}`, deadline: 90, limit: 2 ** 25 });
@@ -80,10 +80,10 @@ export async function probeKeptFiles(host: RemoteHost, paths: readonly string[])
   return "unreachable" in kept ? [] : addRetiredHosts(host, kept);
 }
 
-/** The maximum number of bytes to read for one run from a load balancer's journal. */
+/** The maximum number of bytes to read from the journal that one earlier run left on a load balancer. */
 const maxJournalBytes = 2 ** 20;
 
-/** Adds to each copy the names of the hosts that were retired by the run that made the copy. */
+/** Adds to each `.before-*` file copy the names of the hosts that were retired by the run that made the copy. */
 async function addRetiredHosts(host: RemoteHost, kept: readonly KeptFile[]): Promise<KeptFile[]> {
   const runs = [...new Set(kept.flatMap((file) => runIdOfCopy(file) ?? []))];
   const options = { what: "reading whom earlier runs retired", deadline: 60, limit: 2 * maxJournalBytes };

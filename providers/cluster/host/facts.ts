@@ -1,4 +1,4 @@
-/** Parses the facts that are common to all hosts from the parts of a probe's output. */
+/** Parses the facts that are common to all hosts from a probe's output. */
 import { mayBeSameHost } from "../../formats/addresses.ts";
 import { type FileFacts, decodeText, fileFromBytes } from "../../formats/facts.ts";
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";
@@ -12,7 +12,7 @@ export interface IdentityFacts {
   /** The output of `hostname -I`. Undefined if it was not queried. */
   readonly addresses?: readonly string[];
   readonly machineId: string;
-  /** Seconds since the epoch, by the host's clock. */
+  /** The time on the host's clock, in seconds since the epoch. */
   readonly time: number;
   /** The offset of the host's clock from the local clock. Undefined if the clocks were not compared. */
   readonly ahead?: ClockDifference;
@@ -28,7 +28,6 @@ export interface ServiceFacts {
   readonly requiredBy?: readonly string[];
 }
 
-/** The result of an API readiness check. */
 export interface Readiness {
   readonly ready: boolean;
   /** The path that was requested: `/healthz/ready`, or `/readyz` if the first is not available. */

@@ -1,7 +1,7 @@
 /**
- * Lets one script return the results of many queries, as parts that each have a name, a state and content. The output
- * is a single line of base64, so login banners and rc files cannot corrupt it. Each part starts with a random marker
- * from the host's kernel, so no file content can imitate a boundary. Few processes are used, as busy hosts fork slowly.
+ * Lets one script return the results of many queries, as named sections of its output (`OutputPart`). The output is a
+ * single line of base64, so login banners and rc files cannot corrupt it. Each section starts with a random marker from
+ * the host's kernel, so no file content can imitate a boundary. Few processes are used, as busy hosts fork slowly.
  */
 
 export const maxFileBytes = 4 * 1024 * 1024;
@@ -10,8 +10,8 @@ export const maxFileBytes = 4 * 1024 * 1024;
 const endMarker = "end";
 
 /**
- * Wraps a script, which prints parts with `part NAME COMMAND…`, `checked NAME COMMAND…` (adds the exit code), `value
- * NAME TEXT`, `file NAME PATH` and `frame NAME STATE` (only the header). Each command runs in a subshell.
+ * Wraps a script, which prints output sections with `part NAME COMMAND…`, `checked NAME COMMAND…` (adds the exit code),
+ * `value NAME TEXT`, `file NAME PATH` and `frame NAME STATE` (only the header). Each command runs in a subshell.
  */
 export const withFramedOutput = (
   body: string,
@@ -26,19 +26,19 @@ file() { if [ ! -e "$2" ]; then frame "$1" absent
 ${body}
 ); printf '\\n%s ${endMarker}' "$mark"; } | base64 -w0; echo`;
 
-/** Runs two scripts in parallel. The second script's output waits in a pipe, so the order of the parts is stable. */
+/** Runs two scripts in parallel. The second script's output waits in a pipe, so it always follows the first's. */
 export const inParallelShell = (first: string, second: string): string =>
   `{ :; ${second}\n} </dev/null | { { :; ${first}\n} </dev/null; cat; }`;
 
 export interface OutputPart {
-  /** The exit code, or the reason why the part has no content. */
+  /** The exit code of the command that printed this output section, or the reason why the section is empty. */
   readonly state: number | "absent" | "large" | "unreadable" | "script";
   readonly bytes: Uint8Array;
 }
 
 export const partUtf8 = (part: OutputPart | undefined): string => Buffer.from(part?.bytes ?? []).toString("utf8");
 
-/** Returns the parts in order, including repeated names. Returns no parts if the output is malformed or truncated. */
+/** Returns the named sections of a probe's output in order. Returns none if the output is malformed or truncated. */
 export function parseFramesInOrder(stdout: string): (readonly [name: string, part: OutputPart])[] {
   for (const line of stdout.split("\n")) {
     const [marker, payload] = decodeLine(line);
@@ -49,11 +49,11 @@ export function parseFramesInOrder(stdout: string): (readonly [name: string, par
   return [];
 }
 
-/** Returns the parts by name. If a name is repeated, the last part wins. */
+/** Returns the sections of a probe's output by name. If a name is repeated, the last section is used. */
 export const parseFramedOutput = (stdout: string): ReadonlyMap<string, OutputPart> =>
   new Map(parseFramesInOrder(stdout));
 
-/** Decodes a line into its marker and the remaining bytes. The marker is undefined if the line is not framed output. */
+/** Decodes a base64 line into the random marker and the rest. The marker is undefined for any other kind of line. */
 function decodeLine(line: string): [mark: string | undefined, answer: Buffer] {
   // Only the 36-byte marker is matched, because the whole line may be too long for a regular expression.
   const head = Buffer.from(line.slice(0, 48), "base64").toString("latin1");
@@ -71,14 +71,14 @@ function splitFrames(payload: Buffer, separator: Buffer): Buffer[] {
   return frames;
 }
 
-/** Parses one frame, which consists of `name state`, a newline, and the content. */
+/** Parses one section of the output, which consists of `name state`, a newline, and the content. */
 function parseFrame(frame: Buffer): [string, OutputPart][] {
   const end = frame.indexOf("\n");
   const [name = "", state = ""] = frame.subarray(0, Math.max(end, 0)).toString("utf8").split(" ");
   return name === "" || state === "" ? [] : [[name, toOutputPart(state, frame.subarray(end + 1))]];
 }
 
-/** A `checked` part has its exit code after its output, as `::N`. */
+/** Parses a section's state. A section from the shell function `checked` ends with its exit code, as `::N`. */
 function toOutputPart(state: string, bytes: Buffer): OutputPart {
   if (state === "absent" || state === "large" || state === "unreadable" || state === "script") return { state, bytes };
   if (state !== "checked")

@@ -1,4 +1,4 @@
-/** The facts about /etc/hosts on the declared hosts, and the script that reads them. */
+/** The facts about /etc/hosts on the cluster's hosts, and the script that reads them. */
 import type { FileFacts, Unreachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
 import { sh } from "../../formats/text/quote.ts";
@@ -7,7 +7,7 @@ import { fileFromPart, partTrimmed } from "./facts.ts";
 import { parseFramedOutput, withFramedOutput } from "./framed-output.ts";
 
 export interface HostsFileFacts {
-  /** Empty if the host has no such file. */
+  /** The host's /etc/hosts. Its text is empty if the host has no such file. */
   readonly file: FileFacts;
   /** The reason why the file must not be edited, such as `cloud-init manages it`. */
   readonly readOnly?: string;
@@ -16,21 +16,21 @@ export interface HostsFileFacts {
 }
 
 export interface SearchedHostsFile extends HostsFileFacts {
-  /** Other files on that host that refer to a retired host by name, and so need its entry. */
+  /** Other files on the host that refer to a retired host by name, and so still need its /etc/hosts entry. */
   readonly references: readonly FileMention[];
 }
 
 export interface HostsCleanupFacts {
-  /** The retired hosts whose entries may be deleted now. */
+  /** The retired hosts whose /etc/hosts entries may be deleted now. */
   readonly ready: readonly string[];
-  /** The retired hosts whose entries cannot be deleted yet, each with the reason. */
+  /** The retired hosts whose /etc/hosts entries cannot be deleted yet, each with the reason. */
   readonly held: Readonly<Record<string, string>>;
-  /** Keyed by declared host name. */
+  /** The /etc/hosts of each host, keyed by the host's name in the configuration. */
   readonly files: Readonly<Record<string, SearchedHostsFile | Unreachable>>;
 }
 
 export interface RestorableHostsFile extends HostsFileFacts {
-  /** The copies from earlier runs that mention a master that is being restored, newest first. */
+  /** The text of earlier copies of /etc/hosts that mention a master that is being restored, newest first. */
   readonly copies: readonly string[];
 }
 
@@ -41,7 +41,10 @@ const readOnlyReasons: Readonly<Record<string, string>> = {
   immutable: "it is immutable",
 };
 
-/** `manage_etc_hosts: localhost` is allowed, as cloud-init then writes only the host's own line. Tests set `root`. */
+/**
+ * Reads /etc/hosts, and detects whether it is read-only or managed by another tool. `root` is a prefix for tests.
+ * cloud-init's `manage_etc_hosts: localhost` does not count as managed, as it writes only the host's own line.
+ */
 export const hostsFileScript = (root = ""): string =>
   withFramedOutput(`${sh`root=${root}`}
 real=$(readlink -f -- "$root${hostsFilePath}")

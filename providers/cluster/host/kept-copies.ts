@@ -11,7 +11,7 @@ export const runIdOfCopy = ({ path }: Pick<KeptFile, "path">): string | undefine
 const readNewestCopy = (path: string, n: number): string =>
   sh`real=$(readlink -f -- ${path}) && kept=$(newest "$real") && [ -n "$kept" ] && value at:${n} "$kept" && file kept:${n} "\${kept#* }"\n`;
 
-/** Reads the newest copy of each of these files. */
+/** Reads the newest `.before-*` copy of each of these files. */
 export const newestCopiesProbe = (paths: readonly string[]): string =>
   withFramedOutput(`newest() { for one in "$1".before-*; do [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%Z %n' -- "$one"; done | sort -rn | head -n 1; }
 ${paths.map(readNewestCopy).join("")}`);
@@ -27,7 +27,7 @@ export function parseNewestCopies(stdout: string): KeptFile[] {
 
 export const maxCopiesPerFile = 8;
 
-/** Reads the newest copies that match `pattern`, an extended regex. A copy keeps its original's modification time. */
+/** Reads the `.before-*` copies whose content matches the regex `pattern`, most recently modified first. */
 export const keptTextsProbe = (paths: readonly string[], pattern: string): string =>
   withFramedOutput(sh`kept() { real=$(readlink -f -- "$1") || return 0; sums=; count=0
   for one in "$real".before-[0-9]*; do [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%.9Y %n' -- "$one"; done | sort -rn |
@@ -49,6 +49,6 @@ export function parseKeptTexts(stdout: string, paths: readonly string[]): Record
 export interface KeptFile extends FileFacts {
   /** When the copy was made, in seconds since the epoch by the host's clock. */
   readonly at: number;
-  /** The names of the hosts that the run retired, according to the load balancer's journal. */
+  /** The hosts that were retired by the run that made this copy, according to the journal on the load balancer. */
   readonly left?: readonly string[];
 }

@@ -3,13 +3,13 @@ import { canonicalAddress } from "../../formats/addresses.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 
 export interface HostPatterns {
-  /** Matches the name and addresses as whole words: `10.0.0.21` does not match `10.0.0.210`, nor `a.b` `x.a.b`. */
+  /** Matches the host's name and addresses as whole words: `10.0.0.21` does not match `10.0.0.210`. */
   readonly whole: string;
   /** Like `whole`, but also matches the name without its domain. Used for `/etc/hosts` and leases. */
   readonly short: string;
 }
 
-/** A match must not be adjacent to one of these, or to a `\` that continues a name, as in corsAllowedOrigins. */
+/** A host name next to one of these characters is part of a longer name. So is one next to `\.` in a regex. */
 const nameCharacters = "A-Za-z0-9_.";
 const wordStart = `(^|[^${nameCharacters}\\\\-]|\\\\[nrt])`;
 const wordEnd = `($|[^${nameCharacters}\\\\-]|[.]($|[^${nameCharacters}\\\\-])|\\\\($|[^.-]))`;
@@ -17,13 +17,13 @@ const wordEnd = `($|[^${nameCharacters}\\\\-]|[.]($|[^${nameCharacters}\\\\-])|\
 const ipv6Start = `(^|[^${nameCharacters}:\\\\-]|\\\\[nrt])`;
 const ipv6End = `($|[^${nameCharacters}:\\\\-]|[.]($|[^${nameCharacters}\\\\-])|:($|[^0-9A-Fa-f:])|\\\\($|[^.-]))`;
 
-/** Escapes a word for a regex. `.` and `-` also match after a backslash, as in corsAllowedOrigins. */
+/** Escapes a name for a regex. The result also matches `a\.b`, which is how corsAllowedOrigins writes host names. */
 const escapeWord = (word: string): string =>
   word.replace(/[^A-Za-z0-9_:]/g, (c) =>
     c === "-" ? "\\\\?-" : c === "\\" ? "\\\\" : c === "^" ? "\\^" : `\\\\?[${c}]`,
   );
 
-/** @param others all other known hosts: a short name that two hosts share identifies neither */
+/** @param others all other known hosts; the short name is not matched if one of them has the same short name */
 export function hostPatterns(
   name: string,
   address: string | readonly string[],
@@ -42,7 +42,7 @@ export function hostPatterns(
   return { whole: buildPattern(rest), short: buildPattern(isUnique ? [...rest, short] : rest) };
 }
 
-/** For a host that leaves only etcd: matches its name or address followed by an etcd port. */
+/** Matches a host's name or address only if an etcd port follows. Used for a host that leaves only etcd. */
 export function memberPatterns(name: string, addresses: readonly string[]): HostPatterns {
   const printable = [...new Set([name, ...addresses])].filter((word) => /^[\x21-\x7e]+$/.test(word));
   const url = `${wordStart}(${printable.map(escapeWord).join("|")})]?:23(79|80)($|[^0-9])`;

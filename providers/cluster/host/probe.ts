@@ -16,7 +16,7 @@ api_port() { found=$(awk '/^[^ #]/ { within = /^servingInfo:/ }
   echo "\${found:-${defaultApiPort}}"; }
 `;
 
-/** Returns shell code that requests the path in $p once. */
+/** Returns the curl command that sends one request to the API, for the URL path in the shell variable $p. */
 function readinessRequest(endpoint: string | undefined, localAddress = ""): string {
   const url = endpoint === undefined ? '"https://127.0.0.1:$(api_port)/"' : quote(`https://${endpoint}/`);
   const request = (options: string) => `curl -gsk --max-time 5 -w '\\n%{http_code}'${options} ${url}"$p"`;

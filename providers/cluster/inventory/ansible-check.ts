@@ -6,7 +6,7 @@ import { cleanupOnExit } from "../../formats/text/shell-cleanup.ts";
 import { type OutputPart, parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
 import type { InventoryFacts } from "./facts.ts";
 
-/** Ansible's verdict on an edit: it agrees, it found an unexpected difference, or it could not be queried. */
+/** The result of checking an edit with Ansible: as expected, an unexpected difference, or Ansible could not be run. */
 export type AnsibleVerdict = (
   { readonly agrees: true } | { readonly difference: string } | { readonly unanswered: string }
 ) & {
@@ -18,7 +18,7 @@ export type AnsibleVerdict = (
 
 /** The hosts that the edit is expected to change. */
 export interface ExpectedHosts {
-  /** All names under which the inventory lists them. */
+  /** All names under which the inventory lists these hosts. */
   readonly names: ReadonlySet<string>;
   /** True if the hosts are restored, and false if they are removed. */
   readonly back: boolean;
@@ -28,7 +28,6 @@ export interface ExpectedHosts {
   readonly keeps?: ReadonlyMap<string, ReadonlySet<string>>;
 }
 
-/** In seconds. */
 export const ansibleTimeout = 60;
 
 /** A file's content before and after the edit. Ansible selects a parser by the extension of `path`. */
@@ -38,7 +37,6 @@ export interface FileBeforeAndAfter {
   readonly after: Buffer;
 }
 
-/** Builds the stdin for `ansibleCheckScript`. */
 export const ansibleCheckInput = (files: readonly FileBeforeAndAfter[]): Buffer =>
   Buffer.concat([...files.map(({ before }) => before), ...files.map(({ after }) => after)]);
 
@@ -153,6 +151,6 @@ export interface AnsibleCheck {
   readonly inventory: InventoryFacts;
   readonly edits: readonly FileReplacement[];
   readonly expected: ExpectedHosts;
-  /** A cache of Ansible's output during this run. `compareInAnsible` adds to it. */
+  /** A cache of `ansible-inventory` output during this run. `compareInAnsible` adds to it. */
   readonly known: Map<string, string>;
 }

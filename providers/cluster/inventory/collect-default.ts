@@ -20,13 +20,13 @@ export interface AnsibleContext {
   /** The project folder, in which pulumi runs. */
   readonly folder: string;
   readonly home: string;
-  /** Normally `/etc/ansible`. */
+  /** Ansible's system-wide configuration folder, normally `/etc/ansible`. */
   readonly system: string;
 }
 
 export interface DefaultInventory {
   readonly path: string;
-  /** How the inventory was found, in words for the user. */
+  /** A phrase for messages that explains how the inventory was found. */
   readonly through: string;
 }
 

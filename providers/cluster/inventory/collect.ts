@@ -62,7 +62,7 @@ function probeVariables(machine: ScriptRunner, path: string): Promise<Map<string
   return queryHost(machine, script, options, parseAnsibleVariables);
 }
 
-/** If git fails, the inventory is treated as not being in a repository. Never throws. */
+/** Adds the git state of each inventory file. If git fails, the facts are returned unchanged. Never throws. */
 export async function addGitFacts(facts: InventoryFacts, home = homedir()): Promise<InventoryFacts> {
   const paths = editableFiles(facts).map(({ path, real = path }) => real);
   const options = { what: "asking git for the inventory", deadline: 30, limit: 8 * maxFileBytes };
@@ -72,7 +72,7 @@ export async function addGitFacts(facts: InventoryFacts, home = homedir()): Prom
   return "unreachable" in answer ? facts : withGitFacts(facts, answer);
 }
 
-/** Returns the facts unchanged if the copies cannot be read. Never throws. */
+/** Adds the content of the inventory's `.before-*` copies to the facts, if they can be read. Never throws. */
 export async function readKeptCopies(machine: ScriptRunner, facts: InventoryFacts): Promise<InventoryFacts> {
   const options = { what: "reading kept copies of the inventory", deadline: 60, limit: 8 * maxFileBytes };
   const read = await queryHost(machine, keptCopiesProbe(facts), options, (stdout) => withKeptCopies(facts, stdout));

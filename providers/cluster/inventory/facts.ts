@@ -20,18 +20,18 @@ export interface InventoryFileFacts extends FileFacts {
   readonly real?: string;
   /** The names of the copies that earlier runs made next to the file, newest first. */
   readonly kept?: readonly string[];
-  /** The content of the newest copies. They are read only if a declared master is missing from the inventory. */
+  /** The newest `.before-*` copies of the file. They are read only if a configured master is not in the inventory. */
   readonly former?: readonly FileFacts[];
-  /** Set if the file is in a local git work tree. */
+  /** The file's git state. Set only if the file is in a local git work tree. */
   readonly git?: GitFacts;
 }
 
 export interface InventoryFacts {
   /** The inventory file, or all files that Ansible reads from the inventory folder. */
   readonly texts: InventoryTexts<InventoryFileFacts>;
-  /** Set if the inventory is a folder. */
+  /** The inventory's path. Set only if the inventory is a folder. */
   readonly folder?: string;
-  /** How the inventory was found, if it is not configured. */
+  /** A phrase for messages that explains how the inventory was found. Set only if its path is not configured. */
   readonly through?: string;
   /** The dynamic inventory scripts in the folder. */
   readonly scripts?: readonly string[];
@@ -39,11 +39,11 @@ export interface InventoryFacts {
   readonly notRead?: readonly string[];
   /** The files that Ansible ignores by default, but that openshift-ansible's playbooks read. */
   readonly strays?: readonly InventoryFileFacts[];
-  /** Files like those in `strays` that are too large or unreadable. */
+  /** Files that only openshift-ansible's playbooks read, and that are too large or unreadable. */
   readonly unseen?: readonly string[];
   /** The full paths of the entries in `host_vars`, next to the inventory and next to the playbooks. */
   readonly hostVars?: readonly string[];
-  /** The full paths of the `host_vars` entries that retirements moved aside, most recent first. */
+  /** The full paths of the `host_vars` entries that earlier runs moved to a `retired-*` folder, newest first. */
   readonly varsAside?: readonly string[];
   /** The files in `host_vars` and `group_vars` that mention a retiring host, with 1-based line numbers. */
   readonly named?: readonly { readonly path: string; readonly lines: readonly number[] }[];
@@ -57,7 +57,7 @@ const maxIgnoredBytes = maxFileBytes;
 /** The maximum number of variable files to search in each location. */
 const maxVariableFiles = 500;
 
-/** Returns the inventory's files in Ansible's order, without the `strays` that only openshift-ansible reads. */
+/** Returns the inventory's files in Ansible's order, without the extra files that only openshift-ansible reads. */
 export const inventoryFiles = ({ texts }: InventoryFacts): readonly InventoryFileFacts[] => texts.files;
 
 /** @param git the git state of each file, in the order of `editableFiles` */
@@ -83,7 +83,7 @@ export const inventoryPathOf = ({ folder, texts }: InventoryFacts): string => fo
 /**
  * Reads an inventory without changing it. A folder is read as in Ansible 2.6 to 2.14: recursively, in byte order, and
  * without hidden files, `host_vars`, `group_vars`, `vars_plugins` and the default `inventory_ignore_extensions`.
- * openshift-ansible 3.11 ignores fewer extensions; the extra files that it reads are reported as `strays`.
+ * openshift-ansible 3.11 ignores fewer extensions; the extra files that it reads are reported separately.
  * @param pattern a regular expression to search for in the variable files; if empty, they are not searched
  */
 export const inventoryProbe = (path: string, pattern = ""): string =>
@@ -205,7 +205,7 @@ const parseFileFacts = (parts: ReadonlyMap<string, OutputPart>, number: string, 
   return { ...fileFromBytes(path, parts.get(`file:${number}`)?.bytes ?? new Uint8Array()), real, kept };
 };
 
-/** An unreadable file here is only reported. It does not make the whole inventory unreadable. */
+/** Parses the files that only openshift-ansible reads. An unreadable one is reported, but is not an error. */
 function parseIgnoredFiles(parts: ReadonlyMap<string, OutputPart>) {
   const strays: InventoryFileFacts[] = [];
   const [scripts, notRead, unseen]: [string[], string[], string[]] = [[], [], []];
@@ -238,7 +238,7 @@ export const hostVarsOf = ({ hostVars = [] }: InventoryFacts, names: ReadonlySet
     return names.has(name) || names.has(name.replace(/\.(?:ya?ml|json)$/, ""));
   });
 
-/** Returns the original path of a `host_vars` entry that was moved aside. */
+/** Returns the original path of a `host_vars` entry that was moved to a `retired-*` folder. */
 export const originalHostVarsPath = (movedPath: string): string => movedPath.replace(/\/[^/]+(\/[^/]+)$/, "$1");
 
 const describeNotRead = (notRead: readonly string[]): string =>
@@ -264,10 +264,10 @@ function findFileProblem(path: string, part: OutputPart | undefined): string | u
  * openshift-ansible ignore `.cfg` files. Earlier releases used `.orig`, no extension, or a trailing number.
  */
 const keptCopySuffix = /\.before-\d{6}-[0-9a-f]{6}(?:\.\d+)?(?:\.(?:cfg|orig))?(?:\.~\d+~)?$/;
-/** Checks whether a file is a copy that this program made before an edit. */
+/** Checks whether a file is a `.before-*` copy that this program made before an edit. */
 export const isKeptCopy = (name: string): boolean => keptCopySuffix.test(name);
 
-/** Extracts the file names of the copies from lines of the form `timestamp path`, keeping their order. */
+/** Extracts the file names of a file's `.before-*` copies from lines of the form `timestamp path`, in order. */
 const parseCopyNames = (real: string, text: string): string[] =>
   text
     .split("\n")
@@ -275,7 +275,7 @@ const parseCopyNames = (real: string, text: string): string[] =>
     .filter((path) => path.startsWith(real) && keptCopySuffix.exec(path)?.index === real.length)
     .map((path) => path.slice(path.lastIndexOf("/") + 1));
 
-/** How many copies of each file are read if a declared master is missing from the inventory. */
+/** How many earlier copies of each file are read if a configured master is missing from the inventory. */
 const maxCopiesRead = 8;
 
 export const keptCopiesProbe = (facts: InventoryFacts): string =>
@@ -285,7 +285,7 @@ export const keptCopiesProbe = (facts: InventoryFacts): string =>
       .join("\n"),
   );
 
-/** Adds the copies from the output of `keptCopiesProbe` to the facts. */
+/** Adds the content of the inventory's earlier copies, from the output of `keptCopiesProbe`, to the facts. */
 export function withKeptCopies(facts: InventoryFacts, stdout: string): InventoryFacts {
   const parts = parseFramedOutput(stdout);
   const read = newestCopiesOf(facts).flatMap(({ path, at, of }) => {

@@ -30,7 +30,7 @@ look() { # n path
 }
 ${paths.map((path, index) => sh`look ${index} ${path}`).join("\n")}`);
 
-/** The facts for each path, in order; undefined for a path outside any work tree. */
+/** Returns the git state of each probed path, in order. It is undefined for a path outside any work tree. */
 export function parseGitFacts(stdout: string, count: number): (GitFacts | undefined)[] {
   const parts = parseFramedOutput(stdout);
   return Array.from({ length: count }, (_, index) => {
@@ -48,7 +48,7 @@ export interface InventoryCommit {
   readonly message: string;
 }
 
-/** Uses the author, hooks and signing from the git configuration in `home`. Succeeds if there is nothing to commit. */
+/** Commits the files with the user's git settings (author, hooks, signing). Succeeds if there is nothing to commit. */
 export const commitScript = ({ top, paths, message }: InventoryCommit, home: string): string => sh`
 export HOME=${home} GIT_TERMINAL_PROMPT=0 GIT_EDITOR=:
 so() { git --literal-pathspecs -C ${top} diff --quiet HEAD -- ${paths}; }

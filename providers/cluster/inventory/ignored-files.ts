@@ -16,7 +16,7 @@ import { type InventoryFacts, type InventoryFileFacts, inventoryFiles, isKeptCop
 const isBackup = ({ path }: NamedText): boolean => /(?:\.bak|\.orig|\.swp|~)$/.test(path);
 
 /**
- * Like `editInventories`, but the result must be correct for both Ansible configurations. `after` is the default one's.
+ * Removes the leaving hosts from an inventory folder, including from the files that only openshift-ansible reads.
  * @throws Refusal also if a file lists a retiring host and cannot be edited; the message has a command to rename it
  */
 export function editInventoryFolder(
@@ -26,7 +26,7 @@ export function editInventoryFolder(
 ): EditedInventories {
   const files = inventoryFiles(facts);
   const defaultResult = facts.texts.edited(leaving, firstHosts);
-  // Copies made by earlier releases only cause a note.
+  // The `.before-*` copies that earlier releases of this program made are not edited. They are only reported.
   const strays = ignoredFilesListing(facts, leaving).filter(({ path }) => !isKeptCopy(path));
   if (strays.length === 0) return defaultResult;
   const uneditable = strays.filter((file) => isBackup(file) || !parseLikeAnsible(file).isWhole);
@@ -63,7 +63,7 @@ const ignoredFilesRefusal = (
 
 const escapedPaths = (paths: readonly string[]): string => paths.map((path) => escapeControls(path)).join(", ");
 
-/** Returns the command that appends `.cfg` to these files, so that both configurations ignore them. */
+/** Returns the command that appends `.cfg` to these files, so that both Ansible and openshift-ansible ignore them. */
 export const renameCommand = (paths: readonly string[]): string => {
   const [only = ""] = paths;
   return paths.length === 1
@@ -71,7 +71,7 @@ export const renameCommand = (paths: readonly string[]): string => {
     : `for f in ${paths.map(quote).join(" ")}; do mv -n -- "$f" "$f.cfg"; done`;
 };
 
-/** Finds the ignored files that list one of these hosts under any of its names. */
+/** Finds the files that only openshift-ansible reads and that list one of these hosts, under any of its names. */
 function ignoredFilesListing(facts: InventoryFacts, hosts: readonly LeavingIdentity[]): InventoryFileFacts[] {
   const { strays = [] } = facts;
   if (strays.length === 0 || hosts.length === 0) return [];
@@ -104,7 +104,7 @@ function ignoredFilesListing(facts: InventoryFacts, hosts: readonly LeavingIdent
   );
 }
 
-/** Returns each ignored file that lists hosts. `alone` has the hosts that only openshift-ansible's playbooks see. */
+/** Lists the files with hosts that only openshift-ansible reads. `alone` has the hosts missing from the other files. */
 export function ignoredFilesWithHosts(facts: InventoryFacts): { path: string; alone: string[] }[] {
   const known = new Set(facts.texts.read().resolved.hosts.keys());
   return (facts.strays ?? []).flatMap((file) => {

@@ -11,9 +11,9 @@ import type { HostPatterns } from "../host/patterns.ts";
 /** An object that refers to a leaving host. */
 export interface ObjectMention {
   readonly leaving: string;
-  /** For example `Endpoints` or `ConfigMap`. It is `object` if the API did not report a kind. */
+  /** The object's kind, such as `Endpoints` or `ConfigMap`. It is `object` if the API did not report a kind. */
   readonly kind: string;
-  /** Empty for a cluster-scoped object. */
+  /** The object's namespace, or empty for a cluster-scoped object. */
   readonly namespace: string;
   readonly name: string;
   /** Where the reference is: `addresses`, `leader`, `args`, a ConfigMap key or an environment variable. */
@@ -22,7 +22,7 @@ export interface ObjectMention {
 
 export interface ClusterLeftovers {
   readonly named: readonly ObjectMention[];
-  /** One line for each query that failed. */
+  /** An error message for each query that failed. */
   readonly unknown: readonly string[];
 }
 
@@ -42,11 +42,11 @@ interface ObjectQuery {
   readonly what: string;
   /** The arguments of `oc get`. */
   readonly ask: readonly string[];
-  /** The standard input, for `-f -`. */
+  /** The standard input for `oc get -f -`. */
   readonly input?: string;
 }
 
-/** Each query is one call of `oc`, which takes a second on a busy master. */
+/** Builds a query for several kinds in one `oc` call, because each call takes a second on a busy master. */
 const listQuery = (kinds: string, namespace: string, template: string): ObjectQuery => ({
   what: `${kinds} -n ${namespace}`,
   ask: [kinds, "-n", namespace, "-o", each(template)],
@@ -73,7 +73,7 @@ const consoleConfigMaps = [
   { namespace: "openshift-monitoring", name: "cluster-monitoring-config" },
 ];
 
-/** The consoles and monitoring refer to the first master if its name was the cluster's public name at installation. */
+/** Queries for the console and monitoring settings. They refer to a master if its name is the cluster's public name. */
 const consoleQueries: readonly ObjectQuery[] = [
   {
     what: `configmaps ${consoleConfigMaps.map(({ name }) => name).join(", ")}`,
@@ -95,7 +95,7 @@ const consoleQueries: readonly ObjectQuery[] = [
   },
 ];
 
-/** A sed script that reduces a lease holder (`host_uuid`) to the host name, so that the host's pattern matches. */
+/** A sed script that reduces a lease's `host_uuid` identity to the host name, so that the name can be matched. */
 const holderToHostSed = String.raw`s/|leader|.*"holderIdentity":"\([^"]*\)".*/|leader|\1/; s/[_-][0-9a-f]\{8\}-[0-9a-f-]*$//`;
 
 const queriesShell = (items: readonly ObjectQuery[]): string =>

@@ -12,7 +12,7 @@ import type { ClusterLeftovers } from "./cluster.ts";
 import { knownGlobs, kubeconfigGlobs } from "./known-files.ts";
 import { type KubeconfigFacts, kubeconfigsShell, parseKubeconfigFacts } from "./kubeconfigs.ts";
 
-/** The remaining references to leaving hosts. */
+/** The remaining references to leaving hosts, in files on the other hosts and in API objects. */
 export interface Leftovers {
   readonly hosts: Readonly<Record<string, HostLeftovers | Unreachable>>;
   readonly cluster: ClusterLeftovers | Unreachable;
@@ -31,13 +31,13 @@ export interface HostLeftovers {
   readonly unread: readonly string[];
   /** Why the search stopped early, or empty if it finished. */
   readonly cut: string;
-  /** The API's host names in the kubeconfigs of the kubelet and `oc`. Undefined if there is none that resolves. */
+  /** The API host names in the kubeconfigs of the kubelet and `oc`. Undefined if none of them resolves. */
   readonly api?: readonly ApiName[];
   /** The servers in the host's kubeconfigs. Undefined if it has no kubeconfig that can be parsed. */
   readonly kubeconfigs?: readonly KubeconfigFacts[];
 }
 
-/** A name and the addresses that it resolves to on the searched host. */
+/** A host name of the API, and the addresses that it resolves to on the searched host. */
 export interface ApiName {
   readonly name: string;
   readonly addresses: readonly string[];
@@ -123,7 +123,7 @@ const unreadReasons: Readonly<Record<string, string>> = {
   "odd-name": "has a name that is no plain text",
 };
 
-/** Parses the output of `hostLeftoversScript`, ignoring malformed lines. `leaving` is in the script's order. */
+/** Parses the output of `hostLeftoversScript`. @param leaving the host names, in the same order as their patterns */
 export function parseHostLeftovers(stdout: string, leaving: readonly string[]): HostLeftovers {
   const text = Buffer.from(parseFramedOutput(stdout).get("leftovers")?.bytes ?? []).toString("latin1");
   const lines = text.split("\n").slice(0, 2000);

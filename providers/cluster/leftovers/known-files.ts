@@ -1,10 +1,10 @@
-/** The files that may refer to a master, each with advice for a reference that no resource removes. */
+/** The files that may refer to a master, each with instructions for removing such a reference manually. */
 import { globToRegExp, sh } from "../../formats/text/quote.ts";
 import { masterPaths } from "../paths.ts";
 
 /** A URL of the API that does not depend on the leaving hosts. */
 export interface ApiUrl {
-  /** For example `https://lb-0.example.com:8443`. It contains `<name of the API>` if no name could be verified. */
+  /** A URL such as `https://lb-0.example.com:8443`. It has the placeholder `<name of the API>` if no name is known. */
   readonly url: string;
   /** Explains how to fill in the placeholder in `url`. Empty if there is no placeholder. */
   readonly gap: string;
@@ -29,7 +29,7 @@ interface KnownFile {
 
 const oneByOne = "one master at a time, each ready before the next";
 
-/** Uses KUBECONFIG, since 3.11's `oc config` has a different flag for the file. `reload` says how to apply the edit. */
+/** Explains how to change a kubeconfig's server. It uses KUBECONFIG, as the flag for the file is different in 3.11. */
 function kubeconfigAdvice({ path, api, kubeconfig }: AdviceFacts, reload: string): string {
   if (kubeconfig?.isCurrent === false)
     return "it is the server of another cluster in that file than the one its current context leads to, which does no harm";
@@ -38,7 +38,7 @@ function kubeconfigAdvice({ path, api, kubeconfig }: AdviceFacts, reload: string
   return `which cluster its current context leads to is not understood: \`${sh`KUBECONFIG=${path} oc config view --minify`}\` shows it. Run \`${set("<its name>")}\` there${api.gap}${reload}`;
 }
 
-/** The first entry that matches a path is used. */
+/** The files to search, each with its advice. If several entries match a path, the first is used. */
 const knownFiles: readonly KnownFile[] = [
   {
     globs: ["/etc/origin/master/master-config.yaml", "/etc/origin/master/*.env"],
@@ -153,7 +153,7 @@ const knownFiles: readonly KnownFile[] = [
 
 export const knownGlobs: readonly string[] = [...new Set(knownFiles.flatMap((file) => file.globs))];
 
-/** Returns the advice for a line in this file that no resource removes. */
+/** Returns the instructions for manually removing a reference to a leaving host from this file. */
 export const adviceFor = (facts: AdviceFacts): string =>
   knownFiles.find((file) => file.globs.some((glob) => globToRegExp(glob).test(facts.path)))?.advice(facts) ??
   "change that line by hand";

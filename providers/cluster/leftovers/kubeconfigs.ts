@@ -3,14 +3,14 @@ import { parse } from "yaml";
 import { z } from "zod";
 import { escapeControls } from "../../formats/text/quote.ts";
 
-/** The server of a kubeconfig's current context. The file may list other servers too, as those that 3.11 writes do. */
+/** The API server of a kubeconfig's current context. Kubeconfigs written by 3.11 also list other servers. */
 export interface KubeconfigFacts {
   readonly path: string;
   /** The cluster's name in the file, which `oc config set-cluster` needs. */
   readonly cluster: string;
-  /** For example `https://lb-0.example.com:8443`. */
+  /** The server's URL, such as `https://lb-0.example.com:8443`. */
   readonly server: string;
-  /** Line numbers, starting at 1. There are several if two clusters in the file have the same server. */
+  /** The lines (from 1) that contain the server's URL. Several clusters in the file may have the same server. */
   readonly lines: readonly number[];
 }
 
@@ -42,7 +42,7 @@ const kubeconfigSchema = z.object({
   clusters: z.array(z.object({ name: printableString, cluster: z.object({ server: printableString.optional() }) })),
 });
 
-/** Parses the output of `kubeconfigs`. A file that cannot be parsed is skipped. */
+/** Parses the output of `kubeconfigsShell`. A file that cannot be parsed is skipped. */
 export function parseKubeconfigFacts(text: string): KubeconfigFacts[] {
   const files = `\n${text}`.split("\nfile /").slice(1, maxKubeconfigs + 1);
   return files.flatMap((file): KubeconfigFacts[] => {

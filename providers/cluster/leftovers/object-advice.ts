@@ -1,8 +1,7 @@
-/** Advice for API objects that still refer to a leaving host, and that no resource edits. */
+/** Instructions for manually fixing API objects that still refer to a leaving host. */
 import { sh } from "../../formats/text/quote.ts";
 import type { ObjectMention } from "./cluster.ts";
 
-/** Returns the `oc` arguments that identify the object. */
 export const objectArgs = ({ kind, namespace, name }: ObjectMention): string[] => [
   kind.toLowerCase(),
   name,
@@ -11,7 +10,7 @@ export const objectArgs = ({ kind, namespace, name }: ObjectMention): string[] =
 
 interface KnownObject {
   readonly is: (mention: ObjectMention) => boolean;
-  /** The advice, without the `oc edit` command that precedes it. */
+  /** Returns what to change in the object. The caller puts the `oc edit` command in front of it. */
   readonly advice: (mention: ObjectMention) => string;
 }
 
@@ -25,7 +24,7 @@ const publicUrlAdvice =
 const consoleAdvice = (namespace: string): string =>
   `put there ${publicUrlAdvice}, or nobody can log in to that console; then \`oc delete pods --all -n ${namespace}\`: new ones read it`;
 
-/** The first match is used. */
+/** The objects that have specific advice. If several entries match an object, the first is used. */
 const knownObjects: readonly KnownObject[] = [
   {
     is: isIn("kube-service-catalog"),

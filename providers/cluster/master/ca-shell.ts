@@ -1,6 +1,6 @@
 /** Shell functions that inspect a CA. The master probe and the CA transfer both use them. */
 
-/** The limits for `ca` and `generated_certs` together. openshift-ansible creates only a few dozen files. */
+/** The total size limit for etcd's `ca` and `generated_certs` folders, which normally hold a few dozen files. */
 export const maxCaBytes = 64 * 1024 * 1024;
 const maxCaFiles = 5000;
 

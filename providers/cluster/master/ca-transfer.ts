@@ -11,7 +11,7 @@ import { tarAttributesShell } from "../archive/shell.ts";
 import { masterPaths } from "../paths.ts";
 import { digestShell } from "./ca-shell.ts";
 
-/** Archives the paths that exist. Hard links are stored as files, because openshift-ansible hard-links ca.crt. */
+/** Writes a CA's files to stdout as a tar archive. openshift-ansible hard-links ca.crt, so links become files. */
 export function packCaShell(folder: string, names: readonly string[]): string {
   return [
     sh`set -u; cd ${folder} || exit 1
@@ -31,7 +31,7 @@ export interface IncomingCaArchive {
   /** The folder in the archive that contains the CA, without leading or trailing slashes. "." is the top level. */
   readonly root: string;
   readonly gzip: boolean;
-  /** The digest that was read on the source (see `CaFacts`). The extracted files must match it. */
+  /** The digest of the CA's files on the source host (see `CaFacts`). The extracted files must match it. */
   readonly digest: string;
   /** The run id, which is used in the name of the old copy: `ca.before-<run>`. */
   readonly run: string;
@@ -80,7 +80,7 @@ printf 'digest %s\n' "$(sum "$folder/ca.serial.txt")"`,
   ].join("\n");
 }
 
-/** Installs a folder inside `folder`, unless it already exists there. */
+/** Extracts the folder `name` from the archive on stdin into `folder`, unless it already exists there. */
 export function installFolderShell(
   options: Omit<IncomingCaArchive, "digest"> & { folder: string; name: string },
 ): string {
@@ -96,7 +96,7 @@ flush "$folder"`,
   ].join("\n");
 }
 
-/** Prepares for the test signature, which needs openssl and the trusted ca.crt. */
+/** Checks that openssl and the trusted ca.crt exist, which are needed to test that the CA can sign. */
 const prepareSigningTest = (options: Omit<IncomingCaArchive, "digest"> & { folder: string }): string =>
   [
     prepareTempFolder(options),
@@ -105,7 +105,7 @@ const prepareSigningTest = (options: Omit<IncomingCaArchive, "digest"> & { folde
 mkdir -- "$scratch/proof" || die "$folder cannot be written"`,
   ].join("\n");
 
-/** Creates a temporary folder inside the target, so that moves are atomic. First removes those left by killed runs. */
+/** Creates a temporary folder inside the target folder, so that moves are atomic. Removes any left by killed runs. */
 function prepareTempFolder(options: Omit<IncomingCaArchive, "digest"> & { folder: string }): string {
   return [
     sh`set -u; umask 077
@@ -126,7 +126,7 @@ keep() { if [ -e "$folder/$1" ] || [ -L "$folder/$1" ]; then
   ].join("\n");
 }
 
-/** Rejects symbolic links, which could point outside the folder. Hard links are safe, as tar resolves them inside it. */
+/** Extracts the archive from stdin. Rejects symbolic links, which unlike hard links could point outside the folder. */
 const unpackArchive = (options: Omit<IncomingCaArchive, "digest">): string =>
   [
     sh`tar --xattrs --xattrs-include='*' -cf /dev/null -T /dev/null 2>/dev/null && kept="$kept --xattrs-include=*"
@@ -135,7 +135,7 @@ const unpackArchive = (options: Omit<IncomingCaArchive, "digest">): string =>
 [ -z "$odd" ] || die "the archive holds something that is no file and no folder: $(printf %s "$odd" | cut -c $((${"$"}{#scratch} + 11))-)"`,
   ].join("\n");
 
-/** Creates a temporary key and request. It uses its own configuration, as openssl's default may be missing or prompt. */
+/** Creates a test key and signing request with its own openssl.cnf, as the default may be missing or interactive. */
 const makeSigningRequest = String.raw`cd "$scratch/proof" || die "$scratch is gone"
 HOME=$scratch/proof; SAN=DNS:openshift-masters.invalid; export HOME SAN
 name=openshift-masters-proof-$run
@@ -165,7 +165,7 @@ else
 fi
 prove`;
 
-/** Every master already has the CA's certificate and key, so only the serial was transferred. */
+/** Signs a test certificate with the transferred serial. Every master already has the CA's certificate and key. */
 const testOpenShiftSerial = String.raw`[ -s "$folder/ca.key" ] || die "$folder/ca.key is not there"
 serial=$(tr -d '[:space:]' <"$new")
 openssl x509 -req -sha256 -in request -CA "$folder/ca.crt" -CAkey "$folder/ca.key" -set_serial "0x$serial" -days 1 -out certificate </dev/null >said 2>&1 || said "it cannot sign (openssl x509 -req)"

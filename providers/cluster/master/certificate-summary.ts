@@ -3,11 +3,11 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import { parsePemCertificates, expiryOf } from "./certificates.ts";
 
 export interface CertificateSummary {
-  /** SHA-256. */
+  /** The certificate's SHA-256 fingerprint. */
   readonly fingerprint: string;
   readonly subject: string;
   readonly issuer: string;
-  /** Seconds since the epoch. */
+  /** The expiry date, in seconds since the epoch. */
   readonly expires: number;
 }
 
@@ -17,16 +17,16 @@ export const kubeletCertificatePaths = {
   server: "/etc/origin/node/certificates/kubelet-server-current.pem",
 } as const;
 
-/** For comparison, a bundle of all public CAs has about 150 certificates. */
+/** The maximum number of certificates to read from one file. A bundle of all public CAs has about 150. */
 const maxPerBundle = 500;
 
-/** `only_certificates` filters stdin. It stops at any other PEM block, even if a certificate has no END line. */
+/** `only_certificates` prints the certificates from stdin. It never prints a key, even if an END line is missing. */
 export const onlyCertificatesShell = `only_certificates() { awk '/-----BEGIN / { on = /-----BEGIN CERTIFICATE-----/ && ++n <= ${maxPerBundle} }
   on { print substr($0, 1, 16384) } /-----END / { on = 0 }'; }`;
 
 const formatName = (name = ""): string => escapeControls(name.replaceAll("\n", ", ").slice(0, 200));
 
-/** Skips certificates that cannot be parsed. */
+/** Summarizes each certificate in a PEM text. Certificates that cannot be parsed are skipped. */
 export const summarizeCertificates = (pem: string): CertificateSummary[] =>
   parsePemCertificates(pem)
     .slice(0, maxPerBundle)

@@ -1,4 +1,4 @@
-/** Reads the expiry dates and names of a master's certificates. A process cannot restart with an expired one. */
+/** Reads the expiry dates and host names of a master's certificates. An expired certificate prevents a restart. */
 
 import { X509Certificate } from "node:crypto";
 import { memoizeRecent } from "../../formats/collections.ts";
@@ -77,7 +77,7 @@ export function trustedHashes(file: FileFacts | undefined): string[] {
 const splitPemBlocks = (text: string): string[] =>
   text.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
 
-/** Skips certificates that cannot be parsed. */
+/** Parses the certificates in a PEM text, skipping any that are malformed. */
 export const parsePemCertificates = (text: string): X509Certificate[] =>
   splitPemBlocks(text).flatMap((pem) => tryParseCertificate(pem) ?? []);
 
@@ -91,12 +91,12 @@ function tryParseCertificate(pem: string): X509Certificate | undefined {
   }
 }
 
-/** Seconds since the epoch. */
+/** Returns the certificate's expiry date in seconds since the epoch, or undefined if it cannot be parsed. */
 export function expiryOf({ validTo }: X509Certificate): number | undefined {
   const time = Date.parse(validTo);
   return Number.isNaN(time) ? undefined : time / 1000;
 }
 
-/** Returns the valid DNS and IP subject alternative names. The clients of 3.11 check only these names. */
+/** Returns the DNS and IP subject alternative names. OpenShift 3.11's clients check only these, not the common name. */
 const subjectNames = ({ subjectAltName = "" }: X509Certificate): string[] =>
   subjectAltName.split(", ").flatMap((entry) => /^(?:DNS|IP Address):([\w*.:-]{1,253})$/.exec(entry)?.[1] ?? []);

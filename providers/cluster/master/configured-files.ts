@@ -1,4 +1,4 @@
-/** Lists the items that must be the same on all masters, and finds their files in master-config.yaml. */
+/** Lists the CAs and secrets that must be the same on all masters, and finds their paths in master-config.yaml. */
 import { mapValues } from "../../formats/collections.ts";
 import { parseMasterSettings } from "../../formats/master-config.ts";
 import { masterPaths } from "../paths.ts";
@@ -12,11 +12,11 @@ export interface ItemFiles {
 
 export interface ConfiguredFiles {
   readonly items: Readonly<Record<FileItemName, ItemFiles>>;
-  /** The API's client certificate for aggregated APIs, which the front-proxy CA must have issued, and its key. */
+  /** The certificate and key that the API uses to call aggregated APIs. The front-proxy CA must have issued it. */
   readonly proxyClient: ItemFiles;
 }
 
-/** Limits the work on a host, however many files the configuration lists. */
+/** Limits how many files are read from a host for one setting of master-config.yaml. */
 const maxFilesPerSetting = 100;
 
 /** Returns the values at a path of keys. Any list along the path is searched item by item. */
@@ -36,7 +36,7 @@ const configFolder = masterPaths.masterFolder;
 
 const apiArguments = "kubernetesMasterConfig.apiServerArguments";
 
-/** If a setting is missing for a file that every master has, openshift-ansible's default file name is used. */
+/** Finds the files that master-config.yaml refers to. A missing standard setting gets its default file name. */
 export function findConfiguredFiles(masterConfig: string): ConfiguredFiles {
   const settings = parseMasterSettings(masterConfig);
   const paths = (keys: string | readonly string[], ...defaults: readonly string[]): string[] => {
@@ -100,7 +100,7 @@ export function allConfiguredFiles({ items, proxyClient }: ConfiguredFiles): Ite
 
 interface ComparedItem {
   readonly title: string;
-  /** What fails if the masters differ. Undefined if a difference does not break the cluster. */
+  /** What fails if this item differs between masters. Undefined if a difference does not break the cluster. */
   readonly harm?: string;
 }
 

@@ -30,7 +30,7 @@ export function lastErrorIn(log: string): string {
   return lines.map((line) => escapeControls(maskLine(line.trim()))).join(" / ");
 }
 
-/** Reports the first message, and after that only errors that differ in more than timestamps and process ids. */
+/** Checks whether to show a log message: the first one, or an error that differs in more than its numbers. */
 export const isNewLogMessage = (message: string, previous: string): boolean =>
   message !== "" &&
   (previous === "" ||
@@ -42,7 +42,6 @@ export interface RestartRequest {
   readonly method: "new pod" | "master-restart";
   /** When the restart was requested, in seconds since the epoch by the host's clock. */
   readonly time: number;
-  /** The output of `master-restart`. */
   readonly remark: string;
 }
 
@@ -58,7 +57,7 @@ export const parseBackOffs = (stdout: string): number[] =>
     return seconds === undefined ? [] : [Number(minutes) * 60 + Number(seconds)];
   });
 
-/** `master-restart` causes one back-off by itself. Any other shows that the container has exited again. */
+/** Checks whether the API container has crashed. `master-restart` itself causes one back-off, which is ignored. */
 export const hasCrashed = ({ method }: RestartRequest, backOffs: readonly number[]): boolean =>
   backOffs.length > (method === "master-restart" ? 1 : 0);
 

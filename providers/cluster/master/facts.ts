@@ -53,12 +53,12 @@ export interface EtcdFacts {
   /** The version of etcdctl, which may differ from the version of etcd. Empty if unknown. */
   readonly etcdctl: string;
   readonly members: readonly ListedMember[];
-  /** The status of this host's own member. */
+  /** The status of the etcd member on this host. */
   readonly status: EndpointStatus | undefined;
   readonly healthy: boolean;
   readonly detail: string;
   readonly alarms: readonly { memberId: string; alarm: string }[];
-  /** Whether the v2 store has any keys. */
+  /** Whether etcd's v2 store has any keys. */
   readonly v2: boolean;
 }
 
@@ -66,13 +66,13 @@ export interface EtcdFacts {
 export interface CaFacts {
   /** The path of the serial file: `ca.serial.txt`, or `etcd/ca/serial` under /etc or /etc/origin/master/etc. */
   readonly path: string;
-  /** Hexadecimal, unless the file is damaged. Escaped for display. */
+  /** The CA's serial number in hexadecimal, unless the file is damaged. Escaped for display. */
   readonly serial: string;
   /** The SHA-256 of ca.crt, and of its first certificate if that differs. Empty if the file is missing. */
   readonly certificate: readonly string[];
   /** Whether ca.key exists. */
   readonly key: boolean;
-  /** The SHA-256 of the files that a transfer copies. `links`, `large` or "" if it could not be computed. */
+  /** The SHA-256 of the CA's files to transfer. It is `links`, `large` or "" if it could not be computed. */
   readonly digest: string;
 }
 
@@ -87,22 +87,22 @@ export interface MasterFacts {
   };
   /** The content of the static pod manifests, including the disabled ones. */
   readonly manifests: readonly string[];
-  /** Files that cannot be edited, with the reason. */
+  /** A message for each configuration file that is too large or unreadable. */
   readonly unreadable: readonly string[];
   readonly pods: readonly string[];
   readonly disabledPods: readonly string[];
   /** Whether /var/lib/etcd/member exists. */
   readonly etcdData: boolean;
-  /** The lines of the file that records finished operations. Undefined if there are none. */
+  /** The ids of finished operations, from the file `masterPaths.finished`. Undefined if there are none. */
   readonly finished?: readonly string[];
   readonly configChanged: number;
   /** The etcd URLs that the running API uses. Set only if master-config.yaml was edited without a restart. */
   readonly apiEtcdUrls?: readonly string[];
-  /** When a run last asked the kubelet to replace the API pod. Undefined if no run has done so. */
+  /** When this program last restarted the API pod through its annotation, in seconds since the epoch. */
   readonly restartRequested?: number;
   readonly listeners: readonly Listener[];
   readonly nodeService: ServiceFacts | undefined;
-  /** Undefined if the host has no etcd systemd unit. */
+  /** The state of etcd's systemd unit. Undefined if the host has no such unit. */
   readonly etcdService?: ServiceFacts;
   readonly flanneld: ServiceFacts | undefined;
   /** The free space in the backup folder, in bytes. Undefined if it could not be determined. */
@@ -116,11 +116,10 @@ export interface MasterFacts {
   readonly trust: { readonly openshift: readonly string[]; readonly etcd: readonly string[] };
   /** Whether openssl is installed. It is needed to verify a transferred CA. */
   readonly openssl: boolean;
-  /** The etcd and master certificates on this host. */
   readonly certificates: readonly CertificateFacts[];
   readonly readiness: Readiness;
   readonly apiPort: number;
-  /** Undefined if etcd could not be queried. `etcdOutput` then has the reason. */
+  /** The state of etcd. Undefined if etcd could not be queried; `etcdOutput` then has the reason. */
   readonly etcd: EtcdFacts | undefined;
   readonly etcdOutput: string;
 }
@@ -141,7 +140,7 @@ export const runsEtcd = (facts: MasterFacts): boolean =>
   facts.pods.includes(etcdPod.manifest) ||
   facts.listeners.some(({ port }) => port === etcdPod.port);
 
-/** Controllers listen even when they are not the leader. Without `ss` no ports are known, so the manifest decides. */
+/** Running controllers listen on their port even if not the leader. If `ss` is missing, only the manifest counts. */
 export function hasRunningControllers({ listeners, pods, readiness }: MasterFacts): boolean {
   const listsPorts = listeners.length > 0 || !readiness.ready;
   const isListening = listeners.some(({ port }) => port === controllersPod.port);
@@ -154,16 +153,16 @@ export const isManifestDisabled = ({ pods, disabledPods }: MasterFacts, manifest
 export const hasEtcdManifest = ({ pods, disabledPods }: MasterFacts): boolean =>
   [...pods, ...disabledPods].includes(etcdPod.manifest);
 
-/** A static pod's shell sources etcd.conf; for a service, systemd reads it. */
+/** Returns which program parses etcd.conf on this host: a shell for a static pod, or systemd for a service. */
 export const etcdConfReader = (facts: MasterFacts): ConfReader =>
   facts.etcdService !== undefined && !hasEtcdManifest(facts) ? "systemd" : "shell";
 
-/** Parses the output of `masterProbe`. If a part is missing or malformed, its facts are empty. */
+/** Parses the output of `masterProbe`. If a section of the output is missing or malformed, its facts are empty. */
 export function parseMasterFacts(stdout: string): MasterFacts {
   const parts = parseFramedOutput(stdout);
   const file = (name: string, path: string) => fileFromPart(parts.get(name), path);
   const [free = "", ...used] = partLines(parts.get("free"));
-  // The column is located by the percentage after it, because a mount point's name may contain spaces.
+  // In the `df` line, the free space is the number before the percentage. Splitting fails if a name has spaces.
   const [, freeKiB] = /^\S.*?\s(\d+)\s+\d+%\s/.exec(free) ?? [];
   const configFiles = {
     etcdConf: file("etcd.conf", masterPaths.etcdConf),
@@ -290,6 +289,6 @@ export function parseNodeFacts(stdout: string): NodeFacts {
   };
 }
 
-/** Checks whether the machine has neither master-config.yaml nor any control plane manifest. */
+/** Checks whether the machine is freshly installed: it has no master-config.yaml and no control plane manifest. */
 export const isEmptyMachine = ({ files, pods, disabledPods }: MasterFacts): boolean =>
   files.masterConfig === undefined && ![...pods, ...disabledPods].some((name) => staticPodManifests.includes(name));

@@ -16,7 +16,7 @@ export const formatFirstStart = ({ restartsNetworkManager, commands }: FirstStar
   ...commands,
 ];
 
-/** Ports that a master can run without, each with the feature that needs it. */
+/** Ports that may be blocked without breaking a master, each with the feature that needs the port. */
 export const secondaryPorts = [
   { port: 10250, use: "`oc logs`, `oc exec` and metrics of its pods" },
   { port: controllersPod.port, use: "metrics of its controllers" },
@@ -27,9 +27,9 @@ export const clusterDnsName = "kubernetes.default.svc.cluster.local";
 
 /** The steps that openshift-ansible would run on a new machine before its node service starts. */
 export interface FirstStart {
-  /** Applies only if NetworkManager is active. Its dispatcher script then points /etc/resolv.conf at dnsmasq. */
+  /** Whether to restart NetworkManager if it is active. Its dispatcher script points /etc/resolv.conf at dnsmasq. */
   readonly restartsNetworkManager: boolean;
-  /** Commands that apply the restored files. Each tests for its file, as a resumed run does not read the archive. */
+  /** Commands that activate the restored settings. Each checks that its file exists, so the archive is not needed. */
   readonly commands: readonly string[];
   /** A master that must be able to reach `ports` on the new machine. */
   readonly from: string;
@@ -43,7 +43,7 @@ const noteOnFailure = (command: string, note: string): string => `${command} || 
 
 const restartIfRunning = (unit: string): string => sh`! systemctl -q is-active ${unit} || systemctl restart ${unit}`;
 
-/** Skips a unit that is masked or not installed. */
+/** Enables and starts a unit if `path` exists. A unit that is masked or not installed is skipped. */
 const startIfConfigured = (path: string, unit: string, verb: "start" | "restart"): string =>
   noteOnFailure(
     sh`[ ! -e ${path} ] || [ "$(systemctl show -p LoadState ${unit})" != LoadState=loaded ] || { systemctl enable ${unit} && systemctl ${verb} ${unit}; }`,
@@ -55,7 +55,7 @@ const selinuxBooleans = [
   ...["virt_use_fusefs", "virt_sandbox_use_fusefs"],
 ];
 
-/** Skips SELinux booleans that are aliases (getsebool prints another name) or are not in the policy. */
+/** Enables the SELinux booleans, except aliases (getsebool prints another name) and any that the policy lacks. */
 const setSelinuxBooleans = noteOnFailure(
   sh`! selinuxenabled 2>/dev/null || { on=$(for name in ${selinuxBooleans} $([ ! -f /etc/origin/cloudprovider/azure.conf ] || echo virt_use_samba); do ! getsebool "$name" 2>/dev/null | grep -q "^$name " || echo "$name=on"; done); [ -z "$on" ] || setsebool -P $on; }`,
   `setsebool -P failed for ${selinuxBooleans.join(", ")}`,
@@ -67,7 +67,7 @@ const installKubeconfig = noteOnFailure(
   `${rootKubeconfig} could not be written`,
 );
 
-/** The container runtime is restarted last, because reloading the firewall drops the runtime's rules. */
+/** The container runtime is restarted last, because reloading the firewall deletes the runtime's iptables rules. */
 export const firstStartCommands = (hasFlannel: boolean): string[] => [
   "! command -v update-ca-trust || update-ca-trust extract",
   "[ ! -f /etc/sysctl.d/99-openshift.conf ] || sysctl -e -p /etc/sysctl.d/99-openshift.conf",

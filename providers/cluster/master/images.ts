@@ -11,7 +11,7 @@ import { repositoryOfImage } from "./pod-mounts.ts";
 
 export type ImageTool = "docker" | "crictl";
 
-/** Sets `$runtime` to the host's ImageTool, and defines `inspect IMAGE`. */
+/** Sets `$runtime` to `docker` or `crictl`, whichever the host uses, and defines the function `inspect IMAGE`. */
 export const imageShell = `if command -v crictl >/dev/null && { systemctl -q is-active crio || ! command -v docker >/dev/null; }; then
   runtime=crictl; inspect() { timeout 20 crictl inspecti "$1"; }
 else runtime=docker; inspect() { timeout 20 docker inspect --type=image "$1"; }; fi`;
@@ -33,7 +33,7 @@ const daemonSetRow =
   within(".metadata", field("name", word(".name"))) +
   within(".spec .template .spec", each(".containers", field("image", word(".image"))));
 
-/** The sandbox image is read from the kubelet's arguments, where `imageConfig.format` is already expanded or overridden. */
+/** Lists the images that a node needs. The pod sandbox image is read from the running kubelet's arguments. */
 export const nodeImagesProbe = (): string =>
   withFramedOutput(`${clusterShell}
 sandbox() { for unit in ${nodeServiceUnits.join(" ")}; do
@@ -54,7 +54,7 @@ export function parseNodeImages(stdout: string): NodeImages | Unknown {
   return { ...(pod !== undefined && { pod }), daemons: [...new Set(daemons.flat())].slice(0, 20) };
 }
 
-/** Prints one part for each image, named by its index. docker and crictl differ in format, so it keeps only the digests. */
+/** Prints the digests of each image. They are extracted with grep, because docker and crictl use different formats. */
 export const digestsProbe = (images: readonly string[]): string =>
   withFramedOutput(`${imageShell}
 digests() { inspect "$1" 2>/dev/null | grep -oE '[A-Za-z0-9._:/-]+@sha256:[0-9a-f]{64}' | head -n 20; }
@@ -78,7 +78,7 @@ export function parseDigests(stdout: string, images: readonly string[]): Map<str
 
 export const isPinnedImage = (image: string): boolean => image.includes("@");
 
-/** crictl cannot tag, so skopeo is used, which openshift-ansible installs with CRI-O. @param pinned the image by digest */
+/** Builds the command that pulls an image by digest (`pinned`) and tags it. crictl cannot tag, so skopeo is used. */
 export function pullCommand(tool: ImageTool, image: string, pinned: string | undefined): string {
   if (pinned === undefined || isPinnedImage(image)) return sh`${tool} pull ${image}`;
   return tool === "docker"

@@ -6,11 +6,11 @@ import { isInVolumeFolder } from "../paths.ts";
 export interface PodMounts {
   /** The absolute paths to back up, sorted. */
   readonly saved: readonly string[];
-  /** The skipped paths, each with the reason: `/var/lib/etcd (etcd's data: the snapshot holds it)`. */
+  /** The paths that are not backed up, each followed by the reason in parentheses. */
   readonly leftOut: readonly string[];
 }
 
-/** Paths that are never backed up, with the reason. The first match wins, and an empty reason is an exception. */
+/** Paths that are not backed up, with the reason. The first match applies; an empty reason means "back it up". */
 const notBackedUp: readonly [prefix: RegExp, why: string][] = [
   [/^\/var\/lib\/etcd(\/|$)/, "etcd's data: the snapshot holds it"],
   [/^\/usr\/(?:libexec\/kubernetes|local\/etc)(\/|$)/, ""],
@@ -63,5 +63,4 @@ export function imagesOf(manifests: readonly string[]): string[] {
   return [...new Set(found.map(([, image = ""]) => image))];
 }
 
-/** Returns an image's name without its tag or digest. */
 export const repositoryOfImage = (image: string): string => image.replace(/(?:@.*|:[^/]*)$/, "");

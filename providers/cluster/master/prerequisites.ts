@@ -6,7 +6,7 @@ import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
 import { type ImageTool, imageShell, isImageName } from "./images.ts";
 
 export interface MissingPrerequisites {
-  /** The command that installs the missing packages. `images` has the commands that pull the missing images. */
+  /** The command that installs the missing packages, if any. `images` has the commands that pull the missing images. */
   readonly packages: string | undefined;
   readonly images: readonly string[];
   /** The missing images that are pulled by tag, because no remaining master knows their digest. */
@@ -17,11 +17,11 @@ export interface MissingPrerequisites {
 
 interface MissingSoftware extends Pick<MissingPrerequisites, "packages" | "otherPackages"> {
   readonly tool: ImageTool;
-  /** Image names, not pull commands. */
+  /** The names of the missing images. */
   readonly images: readonly string[];
 }
 
-/** These packages must have the same version as on the old machine. */
+/** Matches OpenShift's own packages, which must have the same version as on the old machine. */
 const openShiftPackagePattern = /^(?:atomic-openshift|origin)(?:-(?:clients|hyperkube|node|sdn-ovs))?$/;
 /** Packages that the node, its network and its volumes need, in any version. */
 const requiredPackages = new Set([
@@ -31,7 +31,7 @@ const requiredPackages = new Set([
 ]);
 
 /**
- * Lists the installed packages in the same format as a backup, and those of the images that are present.
+ * Lists the installed packages, in the format of a backup's packages.txt, and which of `images` the host has.
  * @param pod the kubelet's pod sandbox image; CRI-O ignores it, and uses the image in its own configuration
  */
 export const prerequisitesProbe = (images: readonly string[], pod = ""): string =>
@@ -46,7 +46,7 @@ part images there "$@" "$sandbox"`);
 
 interface InstalledPackage {
   readonly name: string;
-  /** The argument that makes the installer install exactly this version. */
+  /** The package name with its version, in the form that yum or apt-get accepts. */
   readonly exact: string;
   readonly installer: "yum" | "apt-get";
 }
@@ -61,7 +61,7 @@ const parsePackages = (lines: readonly string[]): InstalledPackage[] =>
     return name === "" ? [] : [{ name, exact, installer: "yum" }];
   });
 
-/** @param packageList the archive's packages.txt @throws Refusal if the output of `prerequisitesProbe` is incomplete */
+/** @param packageList the text of the backup's packages.txt @throws Refusal if the probe's output is incomplete */
 export function parseMissingSoftware(stdout: string, packageList: string, images: readonly string[]): MissingSoftware {
   const parts = parseFramedOutput(stdout);
   if (!parts.has("images")) throw new Refusal("answer-not-understood", "it did not list its packages and images");

@@ -7,10 +7,7 @@ import { etcdUnit, masterPaths, nodeServiceUnits, signerFolders, staticPodManife
 import { caFactsShell } from "./ca-shell.ts";
 import { certificatesShell } from "./certificates.ts";
 
-/**
- * Reads flannel's file and unit. `stale` means that the unit started before the file was written, as after a killed
- * run.
- */
+/** Reads flannel's file and unit. Prints `stale` if the file changed after the unit started, as after a killed run. */
 const flannelProbe = `
 file flanneld ${masterPaths.flanneld}
 part service:flanneld systemctl show -p LoadState -p ActiveState -p UnitFileState -p RequiredBy -p BoundBy -p ConsistsOf flanneld.service
@@ -30,8 +27,8 @@ started() { now=$(date +%s); ss -ltnp 2>/dev/null | awk -v ports="$*" 'BEGIN { n
 `;
 
 /**
- * Finds the master-config.yaml that the running API loaded. An edit without a restart preserves the modification time,
- * as does the `.before-*` copy. The API loaded the content of the first such copy made after it started.
+ * Prints the version of master-config.yaml that the running API loaded, if this program has since edited it without a
+ * restart. That version is the first `.before-*` copy made after the API started, with the same modification time.
  */
 const configAtStartShell = `config=${masterPaths.masterConfig}
 since=$(printf '%s\\n' "$listening" | awk -v port="$port" '$1 == port { print $3 }')
@@ -40,7 +37,7 @@ since=$(printf '%s\\n' "$listening" | awk -v port="$port" '$1 == port { print $3
     awk -v since="$since" -v modified="$(stat -Lc %.9Y $config)" '$1 >= since && ($2 "") == modified { print $3; exit }')
   [ -z "$copy" ] || file config-at-start "$copy"; }`;
 
-/** The maximum number of lines in the file that records finished operations. */
+/** The maximum number of lines in the file on a master that records the ids of finished operations. */
 export const maxFinishedLines = 1000;
 
 /** Reads a master's files, static pods, etcd member, API health and services. */

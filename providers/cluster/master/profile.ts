@@ -1,4 +1,4 @@
-/** Reads what is needed to compare a master with the others. The hashes stay in memory, and are never shown or stored. */
+/** Collects what is needed to compare a master with the others. The hashes of secrets are never shown or stored. */
 import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
@@ -10,11 +10,11 @@ import { imageShell } from "./images.ts";
 
 export interface ProfileQuery extends ItemFiles {
   readonly images: readonly string[];
-  /** These files and folders are read from the archive that will restore them, not from the host. */
+  /** Paths that will be restored from an archive. They are read from that archive instead of from the host. */
   readonly restored?: { readonly archive: string; readonly paths: readonly string[] };
 }
 
-/** Both records are keyed by path. A missing file has no entry. */
+/** The certificates and the hashes of secret files, both keyed by path. A missing file has no entry. */
 export interface FileContents {
   readonly certificates: Readonly<Record<string, readonly CertificateSummary[]>>;
   readonly hashes: Readonly<Record<string, string>>;
@@ -31,7 +31,7 @@ export interface MasterProfile extends ProfileFacts {
   readonly files: ConfiguredFiles;
 }
 
-/** The hash ignores what an editor may change: a byte order mark, comment lines and white space. */
+/** `hash_of FILE` hashes a secret file, ignoring a byte order mark, comment lines and white space. */
 const secretHashShell = String.raw`hash_of() { sed -e '1s/^\xEF\xBB\xBF//' -e '/^[[:space:]]*#/d' <"$1" | tr -d ' \t\r\n' | sha256sum; }`;
 
 /** Computes the same hash as the shell function `hash_of`. */

@@ -18,7 +18,7 @@ export const restartValue = (time: number, run: string): string => `${time}-${ru
 export const restartRequestedAt = (manifest: string): number =>
   Number(new RegExp(`^ +${restartAnnotation}: *["']?(\\d{1,12})-`, "m").exec(manifest)?.[1] ?? 0);
 
-/** Sets the annotation, and preserves every other byte. Returns undefined if the manifest is not block-style YAML. */
+/** Sets the restart annotation, and changes nothing else. Returns undefined if the manifest is not block-style YAML. */
 export function withRestartAnnotation(manifest: string, value: string): string | undefined {
   const document = parseDocument(manifest, { logLevel: "silent" });
   const metadata: unknown = document.errors.length === 0 ? document.get("metadata", true) : undefined;

@@ -6,25 +6,25 @@ import type { MissingPrerequisites } from "./prerequisites.ts";
 /** Credentials that were destroyed on a host, and that a local archive contains. */
 export interface ArchivedCredentials {
   readonly archive: string;
-  /** Absolute paths on the host. */
+  /** The absolute paths of the destroyed files on the host. */
   readonly paths: readonly string[];
-  /** Set if master-config.yaml is among the destroyed files. */
+  /** The archived master-config.yaml. Set only if it is among the destroyed files. */
   readonly masterConfig: FileFacts | undefined;
   readonly masterEnv?: FileFacts | undefined;
   /** Kubeconfigs that are not restored, because their user or home folder is gone or has changed. */
   readonly skipped?: readonly string[];
 }
 
-/** The file copies from earlier runs on a host that mention a master that is being restored. */
+/** The `.before-*` copies on a host that mention a master that is being restored. */
 export interface KeptTexts {
   /** The content of the copies, newest first, keyed by the original file's path. */
   readonly texts: Readonly<Record<string, readonly string[]>>;
 }
 
-/** The archive from which a master's files are restored to an empty machine. */
+/** The archive from which a master's files are restored to a freshly installed machine. */
 export interface MasterArchive {
   readonly archive: string;
-  /** ISO 8601 timestamp in UTC. */
+  /** When the archive was created, as an ISO 8601 timestamp in UTC. */
   readonly takenAt: string;
   /** The absolute paths to restore. Folders are restored with all their content. */
   readonly paths: readonly string[];
@@ -42,13 +42,13 @@ export interface NewMachineFacts {
 }
 
 export interface ReturnFacts {
-  /** Keyed by host name. */
+  /** The file copies that earlier runs left on each host, keyed by host name. */
   readonly kept: Readonly<Record<string, KeptTexts | Unknown>>;
-  /** Has entries only for masters with missing credentials. `unknown` is the reason why they cannot be restored. */
+  /** The archived credentials of each master that lacks some, or the reason why they cannot be restored. */
   readonly credentials: Readonly<Record<string, ArchivedCredentials | Unknown>>;
   /**
-   * Has entries only for masters whose files must still be restored. `unknown` is the reason why no archive is usable.
-   * If an archive is usable, the host's facts in the World are those that it will have after the restore.
+   * For each master whose files must still be restored: the archive to use, or the reason why no archive is usable. If
+   * an archive is usable, the master's other facts are predictions of its state after the restore.
    */
   readonly archives?: Readonly<Record<string, MasterArchive | Unknown>>;
 }

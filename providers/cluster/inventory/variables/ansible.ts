@@ -21,7 +21,7 @@ export ANSIBLE_INVENTORY_ENABLED=yaml,ini ANSIBLE_INVENTORY_UNPARSED_FAILED=true
 list() { ${sh`cd -- ${folder} && timeout ${ansibleTimeout} ansible-inventory -i ${path} --list`} 2>/dev/null </dev/null; }
 checked list list`);
 
-/** A vault password script may need any environment variable. Passing them on stdin hides them from `ps`. */
+/** Formats the environment for stdin, which hides it from `ps`. A vault password script may need any variable. */
 export const environmentAsInput = (environment: Readonly<Record<string, string | undefined>>): string =>
   Object.entries(environment)
     .filter(([name]) => /^[A-Z][A-Z\d_]*$/.test(name))
@@ -52,7 +52,7 @@ function parseHostVars(text: string): Record<string, Record<string, unknown>> {
   }
 }
 
-/** In Ansible's output, an individually encrypted value stays encrypted, and `!unsafe` text is wrapped in an object. */
+/** Converts a value from Ansible's JSON. `!unsafe` text is unwrapped; other objects (vault values) stay opaque. */
 function toVariableValue(value: unknown): VariableValue {
   if (typeof value !== "object" || value === null) return { form: "yaml", text: JSON.stringify(value) };
   return "__ansible_unsafe" in value ? toVariableValue(Object.values(value)[0]) : opaqueValue;

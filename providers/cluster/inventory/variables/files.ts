@@ -17,7 +17,7 @@ import { type OutputPart, maxFileBytes, partUtf8 } from "../../host/framed-outpu
 /** The maximum number of files and folders to read. Their total size is limited to `maxFileBytes`. */
 const maxEntries = 5000;
 
-/** The part of `inventoryProbe` that reads the variable files in `$beside`. It skips the files that Ansible skips. */
+/** Reads the files in `host_vars` and `group_vars` next to the inventory, except those that Ansible skips. */
 export const variableFilesProbe = `
 value beside "$beside"
 ( cd -- "$beside" 2>/dev/null || exit 0
@@ -37,7 +37,7 @@ done )`;
 interface VariableEntry {
   /** A relative path that starts with `host_vars` or `group_vars`. */
   readonly path: string;
-  /** Undefined for a folder. */
+  /** The file's content from the probe's output. Undefined for a folder. */
   readonly part: OutputPart | undefined;
 }
 
@@ -93,7 +93,7 @@ function readEntryVariables({ part }: VariableEntry): EntryVariables {
   }
 }
 
-/** Only the first of `name`, `name.yml`, `name.yaml` and `name.json` is used. Within a folder, the last file wins. */
+/** As in Ansible, a host or group uses the first of `name`, `.yml`, `.yaml`, `.json`. In a folder, later files win. */
 function variablesByOwner(files: readonly (VariableEntry & EntryVariables)[], folder: string): Map<string, Variables> {
   const within = files.filter(({ path }) => path.startsWith(`${folder}/`));
   const byName = groupBy(within, ({ path }) => path.split("/")[1] ?? "");

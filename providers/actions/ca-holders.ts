@@ -95,14 +95,8 @@ export function findCaHolders(world: World, fullChange: Change, name: CaName): C
   const holderChanges =
     holder !== undefined &&
     (isLost || isLeaving(order[0] ?? "", change) || leaving.some((copy) => isAsNewAs(copy, holder)));
-  return {
-    name,
-    order,
-    held,
-    holder,
-    handOvers,
-    newHolder: holderChanges ? order.find((host) => host in eligible) : undefined,
-  };
+  const newHolder = holderChanges ? order.find((host) => host in eligible) : undefined;
+  return { name, order, held, holder, handOvers, newHolder };
 }
 export const caLostRisk = "authority-lost";
 
@@ -131,9 +125,7 @@ function generateSerial(world: World, change: Change): CaCopy[] {
 
 /** Returns the CA copy with the highest serial, or the first such copy on a tie. */
 const newestOf = (copies: readonly CaCopy[]): CaCopy | undefined =>
-  copies.toSorted((a, b) =>
-    serialOrLowest(a) > serialOrLowest(b) ? -1 : serialOrLowest(a) < serialOrLowest(b) ? 1 : 0,
-  )[0];
+  copies.toSorted((a, b) => Number(serialOrLowest(b) - serialOrLowest(a)))[0];
 
 const caCopiesOn = (world: World, host: string, name: CaName): CaCopy[] => {
   const facts = world.hosts[host];
@@ -227,11 +219,9 @@ export const describeCaCopy = ({ host, path, archive, certificate }: CaCopy): st
 
 /** Returns a message that lists all copies of the CA if their certificates differ, and otherwise nothing. */
 export function describeCaConflicts({ name, held }: CaHolders): string[] {
-  const fullChange = held.filter(hasCertificateAndKey);
-  const others = fullChange.filter((copy) => !hasSameCertificate(copy.certificate, fullChange[0]?.certificate ?? []));
-  return others.length === 0
-    ? []
-    : [`${caDetails[name].what} is not one but several: ${fullChange.map(describeCaCopy).join("; ")}`];
+  const copies = held.filter(hasCertificateAndKey);
+  if (copies.every((copy) => hasSameCertificate(copy.certificate, copies[0]?.certificate ?? []))) return [];
+  return [`${caDetails[name].what} is not one but several: ${copies.map(describeCaCopy).join("; ")}`];
 }
 
 /** Describes drift that `pulumi up` cannot repair: the recorded CA host has lost the CA, or hosts have different CAs. */

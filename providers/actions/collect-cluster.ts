@@ -22,14 +22,10 @@ export async function probePdbs(
   change: KnownHosts,
   jobs = false,
 ): Promise<PdbFacts | Unknown> {
+  // The limit is doubled because base64 encoding makes the output larger.
+  const options = { what: "asking for the disruption budgets", deadline: 90, limit: 2 * maxPdbOutputBytes };
   try {
-    const { stdout } = await host.ask(pdbProbe(nodes, jobs, nodeNames(nodes, change)), {
-      what: "asking for the disruption budgets",
-      deadline: 90,
-      // The limit is doubled because base64 encoding makes the output larger.
-      limit: 2 * maxPdbOutputBytes,
-      ok: "any",
-    });
+    const { stdout } = await host.ask(pdbProbe(nodes, jobs, nodeNames(nodes, change)), { ...options, ok: "any" });
     return parsePdbFacts(stdout, nodes);
   } catch (error) {
     return { unknown: messageOf(error) };

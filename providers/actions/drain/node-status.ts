@@ -24,12 +24,8 @@ export function nodeServiceStatus(world: World, change: Change, node: string): N
     if (lines === undefined) unanswered.push(balancer);
     else if (lines === 0) out.push(balancer);
   }
-  const cluster = isReachable(world.cluster) ? world.cluster.nodes : [];
-  return {
-    out,
-    unanswered,
-    unschedulable: cluster.some((candidate) => candidate.name === node && candidate.unschedulable),
-  };
+  const nodes = isReachable(world.cluster) ? world.cluster.nodes : [];
+  return { out, unanswered, unschedulable: nodes.some(({ name, unschedulable }) => name === node && unschedulable) };
 }
 
 /** Load balancers of kind `command` are ignored here, because their pools cannot be read. */

@@ -4,11 +4,11 @@ import { etcdPod, etcdUnit } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { disableService, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { isReachable } from "../../formats/facts.ts";
-import { disableManifest, waitUntilClosed } from "../static-pods/apply.ts";
+import { disableManifest, waitForPort } from "../static-pods/apply.ts";
 
 export async function stopEtcdService(context: StepContext, { host }: { readonly host: string }): Promise<void> {
   await disableService(context, host, etcdUnit);
-  await waitUntilClosed(context, host, etcdPod.port);
+  await waitForPort(context, host, etcdPod.port, "closed");
 }
 
 /** Disables the etcd service if the host has one, and otherwise the static pod. */

@@ -22,8 +22,6 @@ import {
 } from "./apply-view.ts";
 import { etcdManifest } from "./plan.ts";
 
-type RemoveMemberStep = Step<"remove-member">;
-
 /** Matches etcdctl errors that are worth a retry. Only the member list shows whether the change took effect. */
 export const retryableEtcdErrors =
   /unhealthy cluster|too many learner|timeout|timed out|leader changed|no leader|deadline|unavailable|refused|reset|no answer|member not found|^$/i;
@@ -32,7 +30,7 @@ export const retryableEtcdErrors =
  * Removes a member by id, through a remaining member. Each attempt first repeats the safety checks on fresh facts, and
  * afterwards reads the member list, in case etcd's response was lost. Throws a Refusal if the removal is unsafe.
  */
-export async function removeMember(context: StepContext, step: RemoveMemberStep): Promise<void> {
+export async function removeMember(context: StepContext, step: Step<"remove-member">): Promise<void> {
   const deadline = Date.now() + etcdRetrySeconds * 1000;
   let memberIds: string[] = [];
   let triedTransfer = false;

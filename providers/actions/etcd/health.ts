@@ -62,7 +62,7 @@ export function etcdRefusals(world: World, change: Change, planned?: readonly st
   if (ambiguous.length > 0) return ambiguous;
   const members = observedMembers(world, change, view.etcd);
   const { reasons } = decideRemovals({ ...memberRemovalInput(members, change), planned });
-  const { refusals = [], transient: transient = [] } = etcdHealth(world, change, undefined);
+  const { refusals = [], transient = [] } = etcdHealth(world, change, undefined);
   return [...reasons, ...refusals, ...transient];
 }
 

@@ -127,7 +127,8 @@ export const planBalancer =
     if (settings?.kind !== "haproxy") return [];
     const back = mastersWithLostLines(world, change, balancer, knownLines);
     const adopts = adoptedMasters(change).length > 0;
-    const isIdle = noHostLeaves(change) && back.length === 0 && !hasUnloadedEdit(world, balancer);
+    const hasUnloadedEdit = ifReachable(world.balancers[balancer])?.unloaded === true;
+    const isIdle = noHostLeaves(change) && back.length === 0 && !hasUnloadedEdit;
     if (isIdle && !adopts) return [];
     const facts = requireBalancerFacts(world, change, balancer);
     const { config, added } = withRefusalContext(balancer, () => adoptedServers(facts, change));
@@ -228,11 +229,6 @@ function withoutLeavingServers(
     if (result.dropped.length > 0) takesOut.push(name);
   }
   return { config, dropped, peers, takesOut, emptied };
-}
-
-function hasUnloadedEdit(world: World, balancer: string): boolean {
-  const facts = world.balancers[balancer];
-  return isReachable(facts) && facts.unloaded;
 }
 
 /** Returns the remaining, ready masters whose haproxy server line is missing and can be restored. */

@@ -25,11 +25,9 @@ export async function disableManifest(
   manifest: string,
   port: number,
 ): Promise<void> {
-  await remoteHostOf(context, name).run(moveManifestScript(manifest), {
-    what: `moving ${manifest} away`,
-    deadline: 30,
-  });
-  await waitUntilClosed(context, name, port);
+  const script = moveManifestScript(manifest);
+  await remoteHostOf(context, name).run(script, { what: `moving ${manifest} away`, deadline: 30 });
+  await waitForPort(context, name, port, "closed");
 }
 
 export async function moveManifestBack(context: StepContext, name: string, manifest: string): Promise<void> {
@@ -37,9 +35,6 @@ export async function moveManifestBack(context: StepContext, name: string, manif
   const script = sh`[ -e ${to} ] || mv -T ${from} ${to}`;
   await remoteHostOf(context, name).run(script, { what: `moving ${manifest} back`, deadline: 30 });
 }
-
-export const waitUntilClosed = (context: StepContext, name: string, port: number): Promise<void> =>
-  waitForPort(context, name, port, "closed");
 
 export async function waitForPort(
   context: StepContext,

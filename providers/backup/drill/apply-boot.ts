@@ -179,10 +179,8 @@ const maxReadAttempts = 3;
 async function readObjects(sandbox: Sandbox, { master, today }: BootInput): Promise<CountedObjects> {
   const what = `reading the objects from the API of ${master.backup.host}`;
   for (let attempt = 1; ; attempt += 1) {
-    const { output } = await sandbox(withDrillPath(objectsProbe(master.server)), {
-      what,
-      deadline: countTimeoutSeconds,
-    });
+    const script = withDrillPath(objectsProbe(master.server));
+    const { output } = await sandbox(script, { what, deadline: countTimeoutSeconds });
     const objects = parseObjects(output);
     const unread =
       "unreachable" in objects ? [`anything (${objects.unreachable})`] : describeUnreadKinds(objects, await today);

@@ -44,10 +44,8 @@ export async function inSandbox<T>(layout: SandboxLayout, work: (sandbox: Sandbo
   const instance = new SandboxProcess(layout);
   try {
     await instance.opened();
-    const { output } = await instance.ask(isolationProbe, {
-      what: "proving that it is closed",
-      deadline: setupSeconds,
-    });
+    const what = "proving that it is closed";
+    const { output } = await instance.ask(isolationProbe, { what, deadline: setupSeconds });
     if (output !== "") throw isolationRefusal(output);
     return await work((script, command) => instance.ask(script, command));
   } finally {

@@ -62,8 +62,7 @@ export async function readBackup(
   archive: string,
   options: DecryptionOptions & { sha256?: string | undefined },
 ): Promise<VerifiedBackup> {
-  const read = manifest.safeParse(await readManifest(archive));
-  const known = read.success ? read.data : undefined;
+  const known = manifest.safeParse(await readManifest(archive)).data;
   const wanted = options.sha256 ?? known?.sha256;
   if (wanted === undefined)
     throw new Refusal(

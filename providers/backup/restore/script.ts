@@ -102,18 +102,8 @@ export const restoreList = (options: RestoreInput): Buffer =>
       const { folder, stem, kept } = restoreFileNames(entry.path, options.run);
       const was = seen.is === "file" ? seen.sha256 : seen.is;
       const mode = entry.mode.replace(/^0+(?=.)/, "");
-      return [
-        entry.type,
-        entry.path,
-        folder,
-        stem,
-        kept,
-        mode,
-        String(entry.uid),
-        String(entry.gid),
-        entry.sha256 ?? "-",
-        was,
-      ];
+      const { type, path, uid, gid, sha256 = "-" } = entry;
+      return [type, path, folder, stem, kept, mode, String(uid), String(gid), sha256, was];
     }),
   );
 

@@ -87,15 +87,5 @@ function countOf(entries: readonly ArchiveEntry[]): ReadonlyMap<string, number> 
   return counts;
 }
 
-function comparableText(entry: ArchiveEntry): string {
-  return [
-    entry.path,
-    entry.type,
-    entry.mode,
-    entry.uid,
-    entry.gid,
-    entry.size,
-    entry.sha256 ?? "",
-    entry.target ?? "",
-  ].join("\0");
-}
+const comparableText = ({ path, type, mode, uid, gid, size, sha256 = "", target = "" }: ArchiveEntry): string =>
+  [path, type, mode, uid, gid, size, sha256, target].join("\0");

@@ -48,9 +48,8 @@ export async function findCaArchives(folder: string, host: string): Promise<Arch
 
 /** Reads an archive's manifest. Returns undefined if it belongs to another host or lists no CA. */
 async function readCaArchive(archive: string, host: string): Promise<ArchivedCa | undefined> {
-  const parsed = manifest.safeParse(await readManifest(archive));
-  if (!parsed.success || parsed.data.host !== host) return undefined;
-  const { data } = parsed;
+  const { data } = manifest.safeParse(await readManifest(archive));
+  if (data?.host !== host) return undefined;
   if (data.encrypted !== undefined && data.stored === undefined) return undefined;
   const places = findArchivedCas(data.entries, data.serials);
   if (places.length === 0) return undefined;

@@ -24,15 +24,13 @@ export const decryptionOptionsFor = (identity: string | undefined): DecryptionOp
 
 export const isGzipped = (path: string): boolean => /\.gz(\.age)?$/.test(path);
 
-const isEncrypted = (path: string): boolean => path.endsWith(".age");
-
 /**
  * Streams the file as the host created it (`.tar`, `.tar.gz` or `.db`), and decrypts it if necessary.
  * @throws Refusal if the file is encrypted and the identity is missing or wrong
  */
 export async function openArchive(path: string, options: DecryptionOptions = {}): Promise<Readable> {
   const stored = createReadStream(path, { highWaterMark: 1 << 18 });
-  if (!(options.encrypted ?? isEncrypted(path))) return stored;
+  if (!(options.encrypted ?? path.endsWith(".age"))) return stored;
   const identity = options.identity ?? (await readAgeKey(path, options.identityFile));
   const decrypter = createDecrypter(path, identity, stored);
   try {

@@ -113,12 +113,8 @@ async function listCopies(
   { directory, warn }: PruneOptions,
 ): Promise<BackupCopy[]> {
   const folder = posix.join(directory, host.name);
-  const sizes = await queryHost(
-    host,
-    listBackupsScript(folder),
-    { what: `listing ${folder}`, deadline: 60 },
-    parseSizes,
-  );
+  const options = { what: `listing ${folder}`, deadline: 60 };
+  const sizes = await queryHost(host, listBackupsScript(folder), options, parseSizes);
   if ("unreachable" in sizes) {
     warn(`Old backups on ${host.name} were not removed: ${sizes.unreachable}`);
     return [];

@@ -1,10 +1,10 @@
-/** What is recorded about a backup: its file on this machine, and the entries in its manifest. */
+/** This file defines what is recorded about a backup: its local file, and the entries in its manifest. */
 
 export interface ArchiveEntry {
   /** The path relative to `/`, e.g. `etc/origin/master/ca.crt`. Bytes that are not valid UTF-8 become U+FFFD. */
   readonly path: string;
   readonly type: "file" | "folder" | "symlink" | "link" | "other";
-  /** Four octal digits. */
+  /** The permission bits as four octal digits, e.g. `0644`. */
   readonly mode: string;
   readonly uid: number;
   readonly gid: number;
@@ -12,11 +12,10 @@ export interface ArchiveEntry {
   readonly size: number;
   /** The file's hash in hex. It is missing for sparse files larger than 64 GiB. */
   readonly sha256?: string;
-  /** The path that a link points to. */
   readonly target?: string;
 }
 
-/** Drops hard links to themselves, which tar writes when one path of a backup lies within another. */
+/** Drops hard links that point to their own path. tar writes one if a file is archived twice, via overlapping paths. */
 export function withoutSelfLinks<
   T extends Pick<ArchiveEntry, "type" | "path"> & { readonly target?: string | undefined },
 >(entries: readonly T[]): T[] {
@@ -35,7 +34,7 @@ export const serialFiles: readonly string[] = [
   "etc/origin/master/etc/etcd/ca/serial",
 ];
 
-/** A local backup. `sha256` and `bytes` describe the plaintext, and `stored` describes the encrypted file. */
+/** A local backup file. `sha256` and `bytes` describe the plaintext, and `stored` describes the encrypted file. */
 export interface StoredFile {
   /** The local path of the file. */
   archive: string;

@@ -5,7 +5,7 @@ import { Refusal } from "./text/refusal.ts";
 export interface BackupRun {
   /** An absolute path on the host, e.g. `/backup`. As in Red Hat's guide, backups go into `<directory>/<host name>`. */
   readonly directory: string;
-  /** The run id (`[a-z0-9-]+`), which keeps two runs on the same day apart. */
+  /** The id of the run (`[a-z0-9-]+`). It makes the file names of two runs on the same day differ. */
   readonly run: string;
   /** The date as YYYYMMDD. */
   readonly date: string;
@@ -14,7 +14,7 @@ export interface BackupRun {
 export type BackupKind = "master" | "etcd-config" | "etcd-snapshot" | "etcd-v2";
 export type BackupExtension = "tar.gz" | "tar" | "db";
 
-/** The paths of one backup on the host. `folder` has mode 0700, but a shared /backup above it may allow more. */
+/** The paths of one backup on the host. `folder` has mode 0700, but its parent (e.g. /backup) may be less strict. */
 export interface BackupLocation {
   readonly folder: string;
   readonly file: string;

@@ -1,4 +1,4 @@
-/** Helpers for records and arrays that JavaScript lacks. All of them preserve the order. */
+/** This file has helpers for records and arrays that JavaScript lacks. All of them preserve the order of items. */
 
 type ByName<T> = Readonly<Record<string, T>>;
 
@@ -19,7 +19,7 @@ export function mapValues<T, U>(
 export const ownValue = <T>(map: ByName<T>, key: string): T | undefined =>
   Object.hasOwn(map, key) ? map[key] : undefined;
 
-/** Sets an own property, whatever the key. Assigning to `__proto__` would set the prototype. */
+/** Sets an own property even if the key is `__proto__`, for which a plain assignment would set the prototype. */
 function setKey<T>(map: Record<string, T>, key: string, value: T): void {
   if (key === "__proto__")
     Object.defineProperty(map, key, { value, enumerable: true, writable: true, configurable: true });

@@ -1,4 +1,4 @@
-/** Basic types for facts: a file read from a host, an unreachable host, and a failed query. */
+/** This file defines basic types for query results: a file read from a host, an unreachable host, a failed query. */
 import { sha256Hex } from "./text/sha256.ts";
 
 /** The result of a failed query. `unknown` holds the reason. */
@@ -26,7 +26,7 @@ export interface Unreachable {
 export interface FileReplacement {
   readonly before: FileFacts;
   readonly after: string;
-  /** Preserves the modification time, which later runs use to decide whether the file's service needs a restart. */
+  /** If set, the file keeps its modification time, which later runs use to decide whether a service needs a restart. */
   readonly keepsTime?: true;
 }
 
@@ -51,7 +51,7 @@ export const fileFromBytes = (path: string, bytes: Uint8Array): FileFacts => ({
   sha256: sha256Hex(bytes),
 });
 
-/** Returns the facts that the file will have once this text is written in the file's current encoding. */
+/** Returns the `FileFacts` that the file will have once `text` is written to it in the file's current encoding. */
 export function fileWithText(file: FileFacts, text: string): FileFacts {
   if (text === file.text) return file;
   const isUtf8 = sha256Hex(Buffer.from(file.text)) === file.sha256;

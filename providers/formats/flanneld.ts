@@ -9,15 +9,15 @@ import { Refusal } from "./text/refusal.ts";
 
 const KEYS = ["FLANNEL_ETCD_ENDPOINTS", "FLANNEL_ETCD"] as const;
 
-/** An etcd client URL and the key in which it is listed. */
+/** An etcd client URL, and the variable of /etc/sysconfig/flanneld that lists it. */
 export interface FlannelEndpoint {
   readonly key: string;
   readonly url: string;
 }
 
 /**
- * Removes the host's URLs from both keys. A URL must match the host's name or one of its addresses exactly.
- * @throws Refusal if a key would be left empty, or its line cannot be edited safely
+ * Removes the host's URLs from FLANNEL_ETCD_ENDPOINTS and FLANNEL_ETCD. A URL must match the host's name or address.
+ * @throws Refusal if a variable would be left empty, or its line cannot be edited safely
  */
 export function dropEndpoint(conf: string, host: HostIdentity): { text: string; dropped: FlannelEndpoint[] } {
   return KEYS.reduce<{ text: string; dropped: FlannelEndpoint[] }>(
@@ -29,7 +29,7 @@ export function dropEndpoint(conf: string, host: HostIdentity): { text: string; 
   );
 }
 
-/** Appends to each key the URL that `urlToAdd` returns for its current URLs. @throws Refusal as `dropEndpoint` does */
+/** Appends the URL that `urlToAdd` returns to each of flannel's endpoint lists. @throws Refusal as `dropEndpoint` */
 export const addEndpoint = (conf: string, urlToAdd: (urls: readonly string[]) => string | undefined): string =>
   KEYS.reduce((text, key) => {
     const assignment = effectiveAssignment(text, key);
@@ -37,7 +37,7 @@ export const addEndpoint = (conf: string, urlToAdd: (urls: readonly string[]) =>
     return assignment === undefined || url === undefined ? text : appendItem(text, assignment, url);
   }, conf);
 
-/** Returns the URLs of both keys. @throws Refusal as `dropEndpoint` does */
+/** Returns the URLs in FLANNEL_ETCD_ENDPOINTS and FLANNEL_ETCD. @throws Refusal as `dropEndpoint` does */
 export const parseFlannelEndpoints = (conf: string): string[] => [
   ...new Set(KEYS.flatMap((key) => splitItems(effectiveAssignment(conf, key)?.value ?? ""))),
 ];

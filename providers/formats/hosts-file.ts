@@ -9,18 +9,18 @@ export interface HostsEntry {
   /** The 1-based line number. */
   readonly line: number;
   readonly address: string;
-  /** The names as written in the file. There is at least one. */
+  /** The host names that follow the address, as written in the file. There is at least one. */
   readonly names: readonly string[];
 }
 
 const linesWithEndings = (text: string): string[] => mapLines(text, (body, eol) => body + eol);
 const withoutNewline = (line: string): string => (line.endsWith("\n") ? line.slice(0, -1) : line);
 
-/** Lines that are not an address followed by names are left out, so that no edit touches them. */
+/** Parses /etc/hosts. Lines that are not an address followed by names are left out, so that no edit touches them. */
 export function parseHostsEntries(text: string): HostsEntry[] {
   return linesWithEndings(text).flatMap((whole, at): HostsEntry[] => {
     const line = withoutNewline(whole);
-    // An editor may show the text after a lone carriage return as a separate line.
+    // Skip a line with a lone carriage return, because an editor may show it to the administrator as two lines.
     if (/\r[^\r]/.test(line)) return [];
     const [address = "", ...names] = line.split("#", 1)[0]?.match(/[^ \t\r]+/g) ?? [];
     return isIpLiteral(address) && names.length > 0 ? [{ line: at + 1, address, names }] : [];
@@ -47,11 +47,11 @@ export function withRestoredEntries(
     const missing = findDeletedEntries(current, parseHostsEntries(copy), belongsToHost);
     return missing.length === 0 ? [] : [{ copy, result: insertLines(text, copy, missing) }];
   });
-  // After several retirements, only an older copy has the original order of the lines.
+  // Prefer a result that equals its backup. After several removals, only an older backup has the original order.
   return (restored.find(({ copy, result }) => copy === result) ?? restored[0])?.result ?? text;
 }
 
-/** Finds the host's entries that were deleted. Returns none if one of their names has been given a new entry. */
+/** Finds the host's entries that are in `earlier` but not in `current`. Returns none if a new entry reuses a name. */
 function findDeletedEntries(
   current: readonly HostsEntry[],
   earlier: readonly HostsEntry[],
@@ -66,7 +66,7 @@ function findDeletedEntries(
   return isReplaced ? [] : missing;
 }
 
-/** Inserts each entry after the last line that precedes it in the copy and is still in the text. */
+/** Inserts entries from the backup `copy` into `text`, each after the nearest preceding line that `text` still has. */
 function insertLines(text: string, copy: string, entries: readonly HostsEntry[]): string {
   const lines = linesWithEndings(text);
   const positions = groupBy(lines.keys(), (at) => withoutNewline(lines[at] ?? ""));

@@ -173,7 +173,7 @@ function dropUrls(yaml: string, host: HostIdentity, others: readonly string[]): 
   return { text: rest.text, dropped: [{ path: URLS, value: url }, ...rest.dropped] };
 }
 
-/** Matches the host's name or address. Its short name also matches, unless another host or URL shares it. */
+/** Checks whether a URL's host is this host. The name without domain also matches, unless another host or URL has it. */
 function urlMatchesHost(
   host: HostIdentity,
   urlHost: string,
@@ -244,7 +244,7 @@ function urlSequence(yaml: string): YAMLSeq | undefined {
 function countNode(yaml: string): { value: number; node: RangedNode } | undefined {
   const node = nodeAt(yaml, ["kubernetesMasterConfig", "masterCount"]);
   if (node === undefined) return undefined;
-  // OpenShift 3.11 no longer reads this key, so a quoted number is accepted too.
+  // A quoted number is accepted too. It does no harm, because OpenShift 3.11 no longer reads `masterCount`.
   const value = isScalar(node) && /^\d+$/.test(String(node.value)) ? Number(node.value) : undefined;
   if (value !== undefined) return { value, node };
   throw refusalAt(yaml, node.range[0], "master-count-no-number", `${COUNT} is not a whole number`);
@@ -258,7 +258,7 @@ function nodeAt(yaml: string, path: readonly [string, string]): RangedNode | und
   throw refusalAt(yaml, parent.range[0], "key-not-mapping", `${path[0]} is not a mapping`);
 }
 
-/** Refuses merge keys and aliases. OpenShift follows them, so editing their source would change other settings. */
+/** Returns a key's value. Aliases and merge keys are refused, as editing their source would change other settings. */
 function findChild(yaml: string, map: YAMLMap, key: string): RangedNode | undefined {
   const same = map.items.filter((item) => isScalar(item.key) && item.key.value === key);
   if (same.length > 1) {
@@ -279,7 +279,7 @@ function hasMergeKey(map: YAMLMap): boolean {
   return map.items.some(({ key }) => isScalar(key) && key.source === "<<");
 }
 
-/** Cached, because every plan and check parses the same few files. Callers must not modify the result. */
+/** The parsed YAML is cached, because every plan and check reads the same few files. Callers must not modify it. */
 const cachedRootMapping = memoizeRecent(32, parseRootMapping);
 
 function parseRootMapping(yaml: string): YAMLMap {
@@ -309,7 +309,7 @@ interface ConfigOfHost {
 /** These keys differ between masters by design: they list the etcd members and patterns of the host's own names. */
 const perHostKeys = ["etcdClientInfo", "corsAllowedOrigins"];
 
-/** Lists the top-level keys that differ, ignoring host names and lists of masters. Empty if a file is invalid. */
+/** Lists the top-level keys in which two masters' configs differ, ignoring per-host values. Empty if one is invalid. */
 export function differingSettings(first: ConfigOfHost, second: ConfigOfHost): string[] {
   const matchers = [first, second].map(({ host }) => addressMatcher(host));
   const [ours, theirs] = [first, second].map(({ text }) => parseMasterSettings(text));
@@ -323,7 +323,7 @@ export function differingSettings(first: ConfigOfHost, second: ConfigOfHost): st
   );
 }
 
-/** Returns undefined if the text is not a YAML mapping. */
+/** Parses master-config.yaml. Returns undefined if the text is not a YAML mapping. */
 export function parseMasterSettings(text: string): Record<string, unknown> | undefined {
   try {
     const document = parseDocument(text, { uniqueKeys: false, logLevel: "silent" });

@@ -8,10 +8,10 @@ export interface ClusterHost {
   readonly roles: readonly Role[];
 }
 
-/** Hosts keyed by their declared names. */
+/** The cluster's hosts, keyed by their names in the stack's configuration. */
 export type ClusterHosts = Readonly<Record<string, ClusterHost>>;
 
-/** A master is also a node, and is assumed to run etcd until the facts show otherwise. */
+/** A master is also a node, and is assumed to run etcd until a query of the host shows otherwise. */
 const allRoles: readonly Role[] = ["master", "etcd", "node"];
 
 export const asMasters = (hosts: HostAddresses): ClusterHosts =>

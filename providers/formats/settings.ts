@@ -1,4 +1,4 @@
-/** The stack's configuration and its validation. The key names are a public interface and must never change. */
+/** This file defines and validates the stack's configuration. Key names are a public interface and must never change. */
 import { z } from "zod";
 import { canonicalAddress } from "./addresses.ts";
 import { filterKeys, mapValues, ownValue } from "./collections.ts";
@@ -15,7 +15,6 @@ export const isHostName = (text: string): boolean =>
 
 const ipv4 = /^((25[0-5]|2[0-4]\d|1?\d?\d)(\.(?!$)|$)){4}$/;
 
-/** Checks for an IP address or a host name. */
 export const isAddress = (text: string): boolean =>
   ipv4.test(text) || z.ipv6().safeParse(text).success || (isHostName(text) && !/^[\d.]+$/.test(text));
 
@@ -30,7 +29,7 @@ const hostName = z.string().refine(isHostName, { error: "expected a host name as
 
 const address = z.string().refine(isAddress, { error: "expected an IP address or a host name" });
 
-/** A host alias from the SSH configuration may contain capitals and underscores. */
+/** Also accepts a `Host` alias from ~/.ssh/config, which may contain capitals and underscores. */
 const addressOrAlias = z.string().refine((text) => isAddress(text) || /^[A-Za-z_][\w.-]*$/.test(text), {
   error: "expected an IP address or a host name",
 });
@@ -80,7 +79,7 @@ const haproxy = z.strictObject({
       error: "expected a systemd unit's name, without .service",
     })
     .default("haproxy"),
-  // Seconds to wait for a server's sessions to close. The default is up to 60, or less if sessions stop closing.
+  // Seconds to wait for a haproxy server's sessions to close. By default up to 60, or less if they stop closing.
   drain: z.int().min(0).max(3600).optional(),
   restart: z.boolean().default(false),
   // The API endpoint on this load balancer. The default is the load balancer's address with port 8443.
@@ -95,14 +94,14 @@ const commandBalancer = z.strictObject({
   kind: z.literal("command"),
   set: oneLine,
   verify: oneLine,
-  // The masters' API port, as used in the pool that is passed to the commands.
+  // The masters' API port. It is part of the pool description that is passed to the user's commands.
   apiPort: port.default(8443),
   environment: z
     .record(variable, z.string().regex(/^[^\0]*$/, { error: "expected text (in YAML, in quotes), without NUL" }))
     .default({}),
 });
 
-/** Another host on which to test the restore of a snapshot. For a non-object, the error lists all valid forms. */
+/** A separate host on which to test the restore of an etcd snapshot. The error text lists the key's other forms too. */
 const testRestoreHost = z.strictObject(
   { host: hostName, address },
   {
@@ -140,9 +139,9 @@ export const settingsSchema = z.strictObject({
     path: oneLine.optional(),
     host: hostName.optional(),
     address: address.optional(),
-    // If true, a retired host's host_vars are moved to the folder retired-<run>. Otherwise a note lists them.
+    // If true, a retired host's host_vars are moved to the folder retired-<run>. Otherwise they are only reported.
     moveHostVars: z.boolean().default(false),
-    // If true and the inventory is in a local git work tree, the edit is committed, without any other change.
+    // If true and the inventory is in a local git work tree, this program's edit is committed, and nothing else.
     commit: z.boolean().default(false),
   }),
   /** Where backups and snapshots are stored, how many are kept, and for which recipients they are encrypted. */
@@ -154,9 +153,9 @@ export const settingsSchema = z.strictObject({
     encrypt: oneLine.optional(),
     identity: oneLine.optional(),
     rehearsal: z.union([z.boolean(), testRestoreHost]).default(true),
-    // If true, each new backup set is booted on this machine, and the run continues only if it boots.
+    // If true, a test control plane is booted on this machine from each new backup set. The run stops if that fails.
     drill: z.boolean().default(false),
-    // A folder with openshift, oc, etcd and etcdctl for a drill. By default they are copied from the hosts.
+    // A folder with openshift, oc, etcd and etcdctl for the backup drill. By default they are copied from the hosts.
     programs: oneLine.optional(),
   }),
   drain: z
@@ -180,13 +179,13 @@ export const settingsSchema = z.strictObject({
     .prefault({}),
   flannel: z
     .strictObject({
-      // How many nodes are updated at once. Masters are updated first, one at a time.
+      // On how many nodes flannel is updated at once. Masters are updated first, one at a time.
       atOnce: z.int().min(1).max(100).default(10),
     })
     .prefault({}),
-  /** When the remaining APIs restart after their configuration is edited. `later` defers it until `now` is set. */
+  /** When to restart the remaining masters' API servers after a config edit. `later` waits until this is set to `now`. */
   restart: z.enum(["now", "later"]).default("now"),
-  /** With `destroy`, a retirement finally destroys the host's credentials that are saved in an off-host archive. */
+  /** With `destroy`, a retirement ends by destroying the host's credentials, provided that an off-host backup has them. */
   credentials: z.enum(["keep", "destroy"]).default("keep"),
   /** With `clean`, the entries of retired hosts are deleted from /etc/hosts on the declared hosts. */
   etcHosts: z.enum(["keep", "clean"]).default("keep"),
@@ -204,7 +203,7 @@ export const settingsSchema = z.strictObject({
         ),
     )
     .default([]),
-  /** Allows fault injection. */
+  /** If true, faults may be injected on purpose. This is meant only for the test lab. */
   lab: z.boolean().default(false),
 });
 
@@ -244,7 +243,7 @@ export const misspeltKeys = (keys: readonly string[]): string[] =>
     return isMisspelled && (settingKeys as readonly string[]).includes(name);
   });
 
-/** Takes all keys of a stack, with their namespaces. @throws Refusal for a key that would be silently ignored */
+/** Checks the stack's config keys (`namespace:name`). @throws Refusal for a key that would be silently ignored */
 export function refuseUnknownKeys(keys: readonly string[]): void {
   const misspelt = misspeltKeys(keys);
   if (misspelt.length > 0)
@@ -288,7 +287,7 @@ export function checkSettings(raw: Readonly<Record<string, unknown>>): Settings 
   return result.data;
 }
 
-/** When the user deletes the last entry of `hosts:`, the key is left without a value. That means no hosts. */
+/** Treats `etcd.hosts` without a value as no hosts. That is what remains when the user deletes its last entry. */
 const withoutEmptyHosts = (etcd: unknown): unknown =>
   typeof etcd === "object" && etcd !== null && "hosts" in etcd && (etcd.hosts === null || etcd.hosts === "")
     ? { ...etcd, hosts: {} }
@@ -317,13 +316,13 @@ const valueAt = (given: unknown, path: readonly PropertyKey[]): unknown =>
     given,
   );
 
-/** Values under these keys never appear in a message. */
+/** Checks whether a configuration key holds a secret. Such values never appear in a message. */
 const isSecret = (key: PropertyKey): boolean => key === "sshPassphrase" || key === "environment";
 
-/** Hides any value in the key. If a colon or a space is missing, YAML reads a key and its value as one key. */
+/** Hides the part of a key that may be a secret value. After a typo, YAML can read `key:value` as a single key. */
 const maskedKey = (key: string): string => escapeControls(key.replace(/(?<=[\s:=])[^]+/, "(not shown)"));
 
-/** A typo can also move a secret into the text of another value. */
+/** Matches the text after a word such as `password`, because a YAML typo can put a secret inside another value. */
 const secretInText = /(?<=passphrase|password|environment)(?!":"\(not shown\)")[^]+/i;
 
 function maskedValue(value: unknown): string {
@@ -340,7 +339,7 @@ function duplicateHostErrors(settings: Settings): string[] {
   const places = new Map<string, string>();
   const problems: string[] = [];
   const { masters, nodes } = settings;
-  // haproxy may run on a master or a node, and etcd may run on a node or a load balancer.
+  // One host may have two entries: haproxy may run on a master or a node, and etcd on a node or a load balancer.
   const loadBalancers = notDeclaredIn(haproxiesIn(settings), { ...nodes, ...masters });
   const etcdHosts = notDeclaredIn(settings.etcd.hosts, { ...nodes, ...loadBalancers });
   for (const [group, hosts] of Object.entries({ masters, loadBalancers, nodes, "etcd.hosts": etcdHosts }))
@@ -380,7 +379,7 @@ const conflictingLogins = (settings: Settings): string[] =>
     }),
   );
 
-/** If the test restore host is also declared elsewhere, both entries must have the same address. */
+/** Reports an error if the host for test restores is declared elsewhere in the configuration with another address. */
 function restoreHostErrors({ backup: { rehearsal }, ...settings }: Settings): string[] {
   if (typeof rehearsal === "boolean") return [];
   return (["masters", "loadBalancers", "nodes"] as const).flatMap((group) => {

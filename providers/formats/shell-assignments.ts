@@ -6,7 +6,7 @@
 import { memoizeRecent } from "./collections.ts";
 import { Refusal } from "./text/refusal.ts";
 
-/** A part of the value that is unquoted or inside one pair of quotes. */
+/** A part of an assigned value that is either unquoted or inside one pair of quotes. */
 interface Piece {
   readonly quote: string;
   readonly text: string;
@@ -59,11 +59,11 @@ const SHELL_WORDS = new Set([
   ...". : [ [[ ]] alias builtin cd command coproc declare enable eval exec exit export getopts in let local".split(" "),
   ..."mapfile printf read readarray readonly return set shift shopt source time trap typeset unset wait".split(" "),
 ]);
-/** After such a line, an unknown word may be a function or an alias, or its failure may make the shell exit. */
+/** Matches function definitions, `alias`, `set -e` and the like. After one, an unknown command is no longer harmless. */
 const CHANGES_COMMANDS =
   /\(\s*\)|(?:^|[;&|{]|\bthen|\belse)\s*(?:(?:function|alias|trap|source|eval|\.)\s|set\s.*(?:-\w*e|errexit))/;
 
-/** Returns all lines except harmless comments that lack a `#`. Cached, because planners read the same files often. */
+/** Returns a file's lines, except harmless comments that lack a `#`. It caches, as the same files are read often. */
 const commandLines = memoizeRecent(64, (text): readonly ScannedLine[] => {
   const lines = scanLines(text);
   const comments = new Set(proseLines(lines).filter(isHarmlessProse));
@@ -91,7 +91,7 @@ export function effectiveAssignment(text: string, key: string): Assignment | und
 export interface UnmarkedComment {
   /** The 1-based line number. */
   readonly line: number;
-  /** False if the line has an unclosed quote, a bracket or similar, which may stop the shell from reading further. */
+  /** False if the line has an unclosed quote or a bracket, which may stop the shell from reading the rest of the file. */
   readonly isHarmless: boolean;
 }
 
@@ -107,24 +107,23 @@ function proseLines(lines: readonly ScannedLine[]): ScannedLine[] {
     );
 }
 
-/** Outside a conditional or loop, these words are a syntax error, as in the line `do not edit`. */
+/** Checks for a keyword that is a syntax error outside a conditional or loop, like `do` in the line `do not edit`. */
 const isStrayKeyword = (word: Token | undefined): boolean => /^(?:do|done|then|else|in)$/.test(word?.raw ?? "");
 
-/** Checks that the word is neither special to the shell nor an assignment, even a mistyped one (`KEY = value`). */
+/** Checks that a word may start plain text: it is not special to the shell, nor an assignment, not even `KEY = x`. */
 function beginsProse(tokens: readonly Token[], at: number): boolean {
   const word = tokens[at];
   if (word?.kind !== "word" || SHELL_WORDS.has(word.raw.replace(/['"\\]/g, ""))) return false;
   return !/[$`{]|[\w\]]\+?=/.test(word.raw) && !/^\+?=/.test(tokens[at + 1]?.raw ?? "");
 }
 
-/** The shell treats such a line as external commands and continues. External commands cannot change its variables. */
+/** Checks that the shell would only try to run the line as external commands, which cannot change its variables. */
 const isHarmlessProse = ({ open, code, tokens }: ScannedLine): boolean =>
   open === "" &&
   beginsProse(tokens, 0) &&
   !/[$`]/.test(code) &&
   tokens.every(({ kind, raw }, at) => kind === "word" || (!"()".includes(raw) && beginsProse(tokens, at + 1)));
 
-/** The result of `dropItems`: the new text of the file, the removed items, and the remaining non-blank items. */
 export interface DroppedItems {
   readonly text: string;
   readonly dropped: readonly string[];
@@ -164,7 +163,7 @@ export function setValue(text: string, key: string, value: string): string {
   return text.slice(0, assignment.start) + quote + value + quote + text.slice(assignment.end);
 }
 
-/** Returns a keep flag for each character. A removed item takes its comma along, and no trailing comma is left. */
+/** Returns whether to keep each character of a list. A dropped item loses its comma, and no trailing comma remains. */
 function keptCharacters(items: readonly string[], isDropped: readonly boolean[]): boolean[] {
   const lastKept = isDropped.lastIndexOf(false);
   return items.flatMap((item, index) => {
@@ -174,7 +173,7 @@ function keptCharacters(items: readonly string[], isDropped: readonly boolean[])
   });
 }
 
-/** Quotes that became empty are removed too, unless nothing else is left of the value. */
+/** Rebuilds a value from its kept characters. Emptied pairs of quotes are removed, unless the whole value is empty. */
 function renderPieces(pieces: readonly Piece[], kept: readonly boolean[]): string {
   let offset = 0;
   const parts = pieces.map(({ quote, text }) => {
@@ -186,7 +185,7 @@ function renderPieces(pieces: readonly Piece[], kept: readonly boolean[]): strin
   return written.length > 0 ? written.join("") : (pieces[0]?.quote ?? "").repeat(2);
 }
 
-/** Checks whether the line could set the key. A mention in another key's value cannot, and nor can `export KEY`. */
+/** Checks whether the line could assign to `key`. `export KEY` cannot, nor can a mention in another key's value. */
 function maySetKey(line: ScannedLine, key: string): boolean {
   if (!line.code.includes(key) || !new RegExp(`(?<![A-Za-z0-9_])${key}(?![A-Za-z0-9_])`).test(line.code)) return false;
   if (line.carried || line.open !== "" || line.tokens.some((token) => token.kind === "operator")) return true;
@@ -237,7 +236,7 @@ function scanLines(text: string): ScannedLine[] {
   let offset = 0;
   let open = "";
   let depth = 0;
-  /** The last character before this line, if the previous line ends with a backslash. */
+  /** If the previous line ends with a backslash, this is the character before that backslash. */
   let joined = "";
   for (const [index, whole] of text.split("\n").entries()) {
     const written = whole.replace(/\r$/, "");
@@ -257,7 +256,7 @@ function scanLines(text: string): ScannedLine[] {
   return lines;
 }
 
-/** Splits a line into tokens, up to a comment or an unclosed quote. `open` and `joined` come from earlier lines. */
+/** Splits a line into tokens, up to a comment or an unclosed quote. The other arguments are state from earlier lines. */
 function scanLine(line: string, open: string, joined: string): Pick<ScannedLine, "tokens" | "code" | "open"> {
   const tokens: Token[] = [];
   let at = open === "" || open === "\\" ? 0 : afterQuote(line, open);
@@ -282,7 +281,7 @@ function afterQuote(line: string, quote: string): number {
   return closing.exec(line)?.[0].length ?? -1;
 }
 
-/** Returns the nesting depth after the line. Here-documents are not parsed, so nothing after one is trusted. */
+/** Returns the nesting depth after a line. It is infinite once a here-document starts, since these are not parsed. */
 function depthAfter(tokens: readonly Token[], before: number): number {
   let depth = before;
   let command = true;

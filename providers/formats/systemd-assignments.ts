@@ -6,7 +6,7 @@
 import type { Assignment } from "./shell-assignments.ts";
 import { Refusal } from "./text/refusal.ts";
 
-/** Each pattern matches a short piece. An unbounded repetition could overflow the regex stack on a large file. */
+/** Each pattern matches at most 999 characters, since unbounded repetition could overflow the regex stack. */
 const patterns = {
   whitespace: /\s{1,999}/y,
   blanks: /[ \t]{1,999}/y,
@@ -24,7 +24,7 @@ function skip(pattern: RegExp, text: string, from: number): number {
   return at;
 }
 
-/** A quote is special only at the start of a value or right after another quoted part. It may span lines. */
+/** Returns the offset where a value ends. Quotes count only at its start or after a quoted part, and may span lines. */
 function endOfValue(text: string, from: number): number {
   let at = skip(patterns.blanks, text, from);
   while (text[at] === "'" || text[at] === '"') {

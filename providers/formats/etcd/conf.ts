@@ -13,7 +13,7 @@ const KEY = "ETCD_INITIAL_CLUSTER";
 
 const readers = { shell: effectiveAssignment, systemd: systemdAssignment } as const;
 
-/** The program that parses the file when etcd starts. */
+/** The program that parses etcd.conf when etcd starts: a shell or systemd. Their syntax rules differ. */
 export type ConfReader = keyof typeof readers;
 
 /** One entry of ETCD_INITIAL_CLUSTER. A member with several peer URLs has several entries with the same name. */
@@ -72,7 +72,7 @@ export function dropMember(
   return { text, dropped: dropped.map((item) => parseInitialMember(item, line)) };
 }
 
-/** The maximum number of keys that are read from one file. etcd has about 70. */
+/** The maximum number of variables that are read from one etcd.conf. etcd has about 70 settings. */
 const maxSettings = 200;
 
 /** Returns every `ETCD_…` variable that the file sets. @throws Refusal if a value is not a plain literal */
@@ -101,7 +101,7 @@ export const confForJoining = (conf: string, others: readonly NamedMember[]): st
     "existing",
   );
 
-/** Adds a member to ETCD_INITIAL_CLUSTER if that is set and lacks the name. @throws Refusal as `dropMember` does */
+/** Appends a member to ETCD_INITIAL_CLUSTER, unless that is unset or lists it. @throws Refusal as `dropMember` does */
 export function addInitialMember(conf: string, member: NamedMember, reader: ConfReader): string {
   const assignment = readers[reader](conf, KEY);
   if (assignment === undefined || parseInitialCluster(conf, reader).some(({ name }) => name === member.name))
@@ -109,7 +109,7 @@ export function addInitialMember(conf: string, member: NamedMember, reader: Conf
   return appendItem(conf, assignment, formatEntries(member).join(","));
 }
 
-/** Validates names and URLs, because they come from hosts and go into a file that a shell executes. */
+/** Formats a member as `name=url` entries. They are validated, since they come from hosts and a shell executes them. */
 const formatEntries = ({ name, peerURLs }: NamedMember): string[] =>
   peerURLs.map((url) => {
     if (/^[\w.-]+$/.test(name) && /^https?:\/\/[\w.:[\]-]+\/?$/.test(url)) return `${name}=${url}`;
@@ -141,7 +141,7 @@ function comparableHostPort(url: string, where: string): string {
   return `${parsed.host} ${parsed.port}`;
 }
 
-/** etcd splits an entry at its first `=`. */
+/** Parses one `name=url` entry of ETCD_INITIAL_CLUSTER. Like etcd, it splits the entry at the first `=`. */
 function parseInitialMember(item: string, line: number): InitialMember {
   const [, name, url] = /^([^=\s]+)=(\S+)$/.exec(item) ?? [];
   if (name !== undefined && url !== undefined) return { name, url };

@@ -24,11 +24,11 @@ export interface EndpointStatus {
   readonly clusterId: string;
   readonly memberId: string;
   readonly leaderId: string;
-  /** A decimal number, like `raftIndex`. */
+  /** The revision of the member's key-value store. Like `raftIndex`, it is a decimal number kept as a string. */
   readonly revision: string;
   readonly raftIndex: string;
   readonly version: string;
-  /** The size in bytes. */
+  /** The size of the member's database in bytes. */
   readonly dbSize: number;
   readonly errors: string[];
 }
@@ -42,7 +42,7 @@ export interface EndpointHash {
   readonly revision: string;
   /** The hash of the data between the last compaction and the requested revision, as a decimal number. */
   readonly hash: string;
-  /** A decimal number, or "-1" if etcd was never compacted. Two hashes are comparable only if this value is equal. */
+  /** The revision of the last compaction, or "-1" if there was none. Hashes are comparable only if this is equal. */
   readonly compactRevision: string;
 }
 
@@ -257,7 +257,7 @@ function trimmedLines(output: string): string[] {
     .filter((line) => line !== "");
 }
 
-/** The log line formats of etcdctl 3.2 to 3.4. Errors must not match, or a failure would look like an empty result. */
+/** The log line formats of etcdctl 3.2 to 3.4. Error lines must not match: ignoring them would hide a failure. */
 const logLinePatterns = [
   /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d+ [DINTW] \| /,
   /^\{"level":"(?:debug|info|warn)",/,

@@ -8,7 +8,7 @@ import { addressPart, portPart, serversOfHost } from "./servers.ts";
 
 /** One address that haproxy listens on. */
 export interface Bind {
-  /** The path of the file. */
+  /** The path of the configuration file that declares this address. */
   readonly file: string;
   readonly section: string;
   /** The 1-based line number. */
@@ -27,7 +27,6 @@ export interface Bind {
 export const bindsFor = (config: HaproxyConfig, hosts: readonly HostIdentity[]): Bind[] =>
   linesLeadingTo(config, hosts).flatMap(parseBinds);
 
-/** Returns every TCP address that haproxy listens on. */
 export const allBinds = ({ lines }: HaproxyConfig): Bind[] => lines.flatMap(parseBinds);
 
 export const bindsEveryAddress = ({ address }: Bind): boolean => /^(?:\*|[0.:]*)$/.test(address);
@@ -41,7 +40,7 @@ export const isBoundAt = (bind: Bind, api: string): boolean =>
 export const describeBind = ({ address, port, file, line }: Bind): string =>
   `${escapeControls(bracketIpv6(address))}:${port ?? ""} in ${file} line ${line}`;
 
-/** Returns the SNI names that are tested by the frontends leading to the hosts, in file order. */
+/** Returns the TLS server names (SNI) that appear in the conditions of the frontends leading to the hosts. */
 export function sniNamesFor(config: HaproxyConfig, hosts: readonly HostIdentity[]): string[] {
   const lines = linesLeadingTo(config, hosts);
   const sectionsWithBinds = new Set(lines.filter((line) => parseBinds(line).length > 0).map(({ section }) => section));
@@ -65,7 +64,7 @@ function linesLeadingTo({ lines, servers }: HaproxyConfig, hosts: readonly HostI
   return lines.filter(({ section }) => entrySections.has(section));
 }
 
-/** Returns a lookup of the ports at which clients reach a section. Only numeric ports and literal names are found. */
+/** Returns a function that lists the ports at which clients reach a section. Ports and backends must be literal. */
 export function clientPorts(lines: readonly ConfigLine[]): (section: ConfigSection) => number[] {
   let ports: Map<ConfigSection | string, Set<number | undefined>> | undefined;
   return (section) => {
@@ -75,7 +74,7 @@ export function clientPorts(lines: readonly ConfigLine[]): (section: ConfigSecti
   };
 }
 
-/** The key is the section object for its own ports, and a section name for ports of the sections that lead to it. */
+/** Maps each section object to the ports it binds, and each backend name to the ports of the frontends that use it. */
 function portsBySection(lines: readonly ConfigLine[]): Map<ConfigSection | string, Set<number | undefined>> {
   const bound = groupBy(
     lines.filter((line) => parseBinds(line).length > 0),
@@ -103,7 +102,7 @@ function targetsBySection(lines: readonly ConfigLine[]): Map<ConfigSection, stri
   return new Map([...used].map(([section, names]) => [section, [...names, defaultBackendOf(section)]]));
 }
 
-/** haproxy 1.5 also accepts addresses in the section header, as in `listen api *:8443`. */
+/** Returns the addresses of a `bind` line, or of a haproxy 1.5 section header such as `listen api *:8443`. */
 function parseBinds({ file, number, section, keyword, words }: ConfigLine): Bind[] {
   const [, first = "", second = ""] = words;
   const written = keyword === "bind" ? first : keyword === section.kind && second.includes(":") ? second : "";

@@ -1,8 +1,7 @@
-/** haproxy's configuration files, and their parsed lines. */
 import { type ConfigFile, type ConfigLine, parseConfigLines } from "./lines.ts";
 import { type ServerLine, serverLines } from "./servers.ts";
 
-/** The files that haproxy reads, in the order of its command line. They are parsed once, on first use. */
+/** The configuration files that haproxy reads, in command-line order. They are parsed once, on first use. */
 export class HaproxyConfig<T extends ConfigFile = ConfigFile> {
   readonly files: readonly T[];
   #lines: readonly ConfigLine[] | undefined;
@@ -21,7 +20,7 @@ export class HaproxyConfig<T extends ConfigFile = ConfigFile> {
     return (this.#servers ??= serverLines(this.lines));
   }
 
-  /** Replaces the text of each file. Unchanged files, and an unchanged configuration, stay the same objects. */
+  /** Returns a configuration with each file's text replaced. Whatever is unchanged is returned as the same object. */
   withTexts(textOf: (file: ConfigFile) => string): HaproxyConfig {
     const files = this.files.map((file): ConfigFile => {
       const text = textOf(file);

@@ -21,7 +21,6 @@ export interface ServerEntry extends ServerLocation {
   readonly disabled: boolean;
 }
 
-/** The location of a server line, including the path of its file. */
 export interface ServerFileLocation extends ServerLocation {
   readonly file: string;
 }
@@ -32,7 +31,7 @@ export interface ServerFileEntry extends ServerEntry {
   readonly port: number | undefined;
   /** The ports that clients connect to, which a server without its own port uses too. Empty if they are unknown. */
   readonly clientPorts: readonly number[];
-  /** Whether `disableHostServers` disabled it. A server that an administrator disabled must never be enabled. */
+  /** Whether this program disabled the server. A server that an administrator disabled must never be enabled. */
   readonly marked: boolean;
   /** Whether the server has `weight 0`. haproxy always reports such a server as drained. */
   readonly weightless: boolean;
@@ -73,7 +72,7 @@ export function hostServerEntries({ lines, servers }: HaproxyConfig, host: HostI
   return serversOfHost(servers, host).map(entryReader(lines));
 }
 
-/** The text that `disableHostServers` adds. The comment distinguishes it from an administrator's `disabled`. */
+/** The text added to a server line to disable it. The `#` comment shows that no administrator disabled the server. */
 const disabledMark = " disabled #openshift-masters";
 const isDisabledByUs = ({ line }: ServerLine): boolean => line.body.includes(disabledMark);
 
@@ -136,7 +135,7 @@ function withEditedLines(config: HaproxyConfig, edits: ReadonlyMap<ConfigLine, s
   return config.withTexts((file) => (edited.has(file) ? editedText(file, linesIn(file), edits) : file.text));
 }
 
-/** Unedited lines are copied from the original text. */
+/** Returns the file's text with the edits applied. Unedited lines are copied from the original text. */
 function editedText(
   { text }: ConfigFile,
   lines: readonly ConfigLine[],
@@ -155,16 +154,16 @@ function editedText(
   return result + text.slice(from);
 }
 
-/** Inserts the mark after the last word and before any comment. */
+/** Inserts `disabledMark` after the last word of a server line, and before any comment. */
 function withDisabledMark(body: string): string {
   const end = haproxyWords(body).words.at(-1)?.end ?? body.length;
   return `${body.slice(0, end)}${disabledMark}${body.slice(end)}`;
 }
 
-/** Returns only the server lines for the host's API. Its other services stay in their pools during an API restart. */
+/** Returns the server lines for the host's API port. Lines for its other services stay enabled during API restarts. */
 export const apiLines = (config: HaproxyConfig, node: HostIdentity): ServerFileEntry[] =>
   hostServerEntries(config, node).filter((entry) => isApiLine(entry, node));
 
-/** A server line without a port uses the port that the client connected to. */
+/** Checks whether a server line points to the API port. A line without a port uses the port the client connected to. */
 export const isApiLine = ({ port, clientPorts }: ServerFileEntry, node: HostIdentity): boolean =>
   port === undefined ? clientPorts.length === 0 || clientPorts.includes(hostApiPort(node)) : port === hostApiPort(node);

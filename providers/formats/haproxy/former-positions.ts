@@ -8,13 +8,13 @@ import { Refusal } from "../text/refusal.ts";
 import { type ConfigLine, configLineAt } from "./lines.ts";
 import { type ServerLine, lineLocation } from "./servers.ts";
 
-/** A section as it was recorded while the host had servers in it (`lines`), and as it is now (`present`). */
+/** A haproxy section in two versions: as recorded while it listed the host (`lines`), and as it is now (`present`). */
 export interface RecordedSection {
   readonly path: string;
   readonly lines: readonly ConfigLine[];
-  /** Recorded lines that may have been followed by lines that were not recorded. */
+  /** The recorded lines after which the original file may have had further lines that were not recorded. */
   readonly gaps: ReadonlySet<ConfigLine>;
-  /** The host's recorded server lines. */
+  /** The host's server lines among the recorded lines. */
   readonly servers: readonly ServerLine[];
   /** The section's current lines. Empty if the section no longer exists. */
   readonly present: readonly ConfigLine[];
@@ -22,11 +22,11 @@ export interface RecordedSection {
 
 /** A recorded server that is missing from its section. If its name is now taken, `name` and `body` use a new name. */
 export interface MissingServer extends ServerLine {
-  /** The text of the line to write. */
+  /** The text of the server line to restore. */
   readonly body: string;
 }
 
-/** A server to restore. `put` is its new line, which is inserted after the existing line `behind`. */
+/** A server to restore. `put` is its new server line, which is inserted after the existing line `anchor`. */
 export interface RestoredLine {
   readonly server: ServerLine;
   readonly put: ConfigLine;
@@ -65,10 +65,10 @@ export function placeMissingServers(
   });
 }
 
-/** A sentinel that is appended to both versions of a section, so that their ends match. */
+/** A sentinel line, appended to the recorded and the current section so that their ends are aligned. */
 const SECTION_END = "\n";
 
-/** Maps each recorded line to its current line. The section header is skipped, as it does not indicate a position. */
+/** Finds each recorded line in the current section. The section header is skipped, as it indicates no position. */
 function matchCurrentLines(
   { lines, gaps, present }: RecordedSection,
   missing: readonly ServerLine[],
@@ -88,7 +88,7 @@ function matchCurrentLines(
   return lines.map((line) => (positions.get(line) ? present[positions.get(line) ?? 0] : undefined));
 }
 
-/** Matches servers by address instead of by name, because the playbooks renumber the servers. */
+/** Returns a key function that identifies servers by address, because the Ansible playbooks renumber server names. */
 function keyByAddress(
   remembered: readonly ConfigLine[],
   keyOf: (line: ConfigLine) => string,
@@ -131,7 +131,7 @@ export function mergeRestoredLines(text: readonly ConfigLine[], added: readonly 
   return text.flatMap((line) => [line, ...(behind.get(line) ?? []).map(({ put }) => put)]);
 }
 
-/** Only the last line of a file may lack a line ending, so this adds one to a line that is no longer last. */
+/** Adds a line ending to every line that lacks one, except the last line. This is needed after appending a line. */
 export function withLineEnds(text: readonly TextLine[]): readonly TextLine[] {
   const last = text.length - 1;
   return text.map((line, at) =>

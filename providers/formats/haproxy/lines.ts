@@ -17,7 +17,7 @@ export interface ConfigLine extends TextLine {
   readonly keyword: string;
   /** The words with quotes and escapes removed. Use `haproxyWords` to get their positions. */
   readonly words: readonly string[];
-  /** Whether a quote is never closed. haproxy rejects such a file, and `words` is unreliable. */
+  /** Whether the line has an unclosed quote. haproxy rejects such a file, and `words` is unreliable. */
   readonly unbalanced: boolean;
 }
 
@@ -65,7 +65,7 @@ export function parseConfigLines(files: readonly ConfigFile[]): ConfigLine[] {
 
 type LinePosition = Pick<ConfigLine, "file" | "number" | "section">;
 
-/** Parses the words after the keyword on demand. With 20,000 lines, storing them is slower than parsing again. */
+/** A line that is split into words on each access. With 20,000 lines, storing the words is slower than that. */
 class ParsedLine implements ConfigLine {
   readonly body: string;
   readonly eol: string;
@@ -104,7 +104,7 @@ class ParsedLine implements ConfigLine {
 export const configLineAt = (line: TextLine, place: LinePosition): ConfigLine =>
   new ParsedLine(line.body, line.eol, place, keywordOf(line.body), false);
 
-/** Returns a parser for section headers. A section inherits from `from NAME`, or else from the latest `defaults`. */
+/** Returns a parser for section headers. A section inherits the `defaults` named after `from`, or else the latest. */
 function sectionParser(): (words: readonly string[]) => ConfigSection {
   const counts = new Map<string, number>();
   const named = new Map<string, ConfigSection>();

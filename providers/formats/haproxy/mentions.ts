@@ -52,7 +52,7 @@ function serversInCalls(text: string): string[] {
   return [...calls].map(([, fetched, converted]) => fetched ?? converted ?? "");
 }
 
-/** Returns the values that a sample fetch is compared with, as in `acl x srv_name m1 m2` or `{ srv_id 3 }`. */
+/** Returns the values that a haproxy ACL compares `fetch` with, as in `acl x srv_name m1 m2` or `{ srv_id 3 }`. */
 function comparedValues(words: readonly string[], fetch: string): string[] {
   return words.flatMap((word, at) => {
     if (word !== fetch && !word.startsWith(`${fetch},`)) return [];
@@ -78,7 +78,7 @@ export function staleServerIds(servers: readonly ServerLine[], leaving: Readonly
   return new Set([...before].flatMap(([number, server]) => (after.get(number) === server ? [] : [number])));
 }
 
-/** haproxy gives a server without an `id` option the lowest free id above that of the previous such server. */
+/** Numbers servers as haproxy does: each server without an `id` option gets the next unused id, starting at 1. */
 function assignServerIds(servers: readonly ServerLine[]): Map<number, ServerLine> {
   const numbers = new Map<number, ServerLine>();
   for (const server of servers) {

@@ -50,7 +50,7 @@ export function addHostServers(
 
 const manualFix = "add its server line by hand, and reload haproxy";
 
-/** Another master's server line, which serves as a model. `of` is that master. */
+/** Another master's server line, which is copied to create the new line. `of` is the master that it points to. */
 interface ModelLine {
   readonly server: ServerLine;
   readonly of: HostIdentity;
@@ -83,7 +83,7 @@ function requireUsableModel(all: readonly ModelLine[], { server, of }: ModelLine
     throw refusal(`reaches ${of.name} by another address than the declared one`);
 }
 
-/** Copies the model's spacing, port and options. The new line uses the host's address, so it does not need DNS. */
+/** Builds the host's server line with the model line's spacing, port and options. Its address avoids DNS lookups. */
 function lineFromModel({ server, of }: ModelLine, host: HostIdentity, pool: readonly ServerLine[]): string {
   const body = withoutDisabledMark(server.line.body);
   const { words } = haproxyWords(body);
@@ -98,7 +98,7 @@ function lineFromModel({ server, of }: ModelLine, host: HostIdentity, pool: read
   ].join("");
 }
 
-/** Uses the host's name if the model server is named after its host, and otherwise the pool's next free number. */
+/** Picks an unused server name in the style of the name `model`: either the host's name, or the next free number. */
 export function freeServerName(
   model: string,
   of: HostIdentity,

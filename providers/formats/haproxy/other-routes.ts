@@ -29,7 +29,7 @@ export function refuseOtherRoutes(
 
 interface Route {
   readonly to: string;
-  /** Describes for a refusal what the line does to the named host. */
+  /** Returns the part of a refusal message that says how the line contacts the host, e.g. "sends traffic to X". */
   readonly does: (name: string) => string;
 }
 

@@ -1,4 +1,4 @@
-/** Records enough of haproxy's files in the stack's state to restore a removed server line, but no secrets. */
+/** Records enough of haproxy's configuration in the Pulumi state to restore a removed server line, but no secrets. */
 import { hash } from "node:crypto";
 import type { HostIdentity } from "../addresses.ts";
 import { groupBy } from "../collections.ts";
@@ -39,7 +39,7 @@ export type RecordedLines = Readonly<Record<string, string>>;
 /** The number of lines that are recorded above and below each server line. */
 const LINES_AROUND = 3;
 
-/** Records the hosts' sections. The result is deterministic. @throws Refusal as `serversOfHost` does */
+/** Records the hosts' server lines and nearby lines, deterministically. @throws Refusal as `serversOfHost` does */
 export function recordServerLines({ lines, servers }: HaproxyConfig, hosts: readonly HostIdentity[]): RecordedLines {
   const wanted = new Set(hosts.flatMap((host) => serversOfHost(servers, host)).map(({ section }) => section));
   const hashLine = lineHasher();
@@ -75,7 +75,7 @@ export function restoreHostServers(
   );
 }
 
-/** @param keyOf maps a current line to the key of its recorded version */
+/** @param keyOf returns the key by which a current line is matched with a recorded line */
 function insertMissingLines(
   config: HaproxyConfig,
   sections: readonly RecordedSection[],
@@ -128,7 +128,7 @@ function findMissingServers(
     .filter((server) => !present.some((entry) => entry.name === server.name || entry.address === server.address))
     .map((server) => {
       const isRenamed = namesOfOthers.has(server.name);
-      // A cookie may be shared on purpose. But if the servers were renumbered, it now belongs to another host.
+      // Servers may share a `cookie` on purpose. But if another host took this server's name, the cookie is its own.
       refuseSharedOptions(server, others, isRenamed ? ["id", "cookie"] : ["id"], host);
       const { body } = server.line;
       if (!isRenamed) return { ...server, body };
@@ -170,7 +170,7 @@ function refuseMissingSection({ path, servers: [first] }: RecordedSection, host:
   );
 }
 
-/** Groups the lines by section, using the keys of `RecordedLines`. */
+/** Groups the lines by section. The keys have the form `<path> <section title>`, as in `RecordedLines`. */
 function sectionsByTitle(lines: readonly ConfigLine[]): Map<string, ConfigLine[]> {
   const counts = new Map<string, number>();
   const sections = [...groupBy(lines, (line) => line.section).values()];
@@ -184,7 +184,7 @@ function sectionsByTitle(lines: readonly ConfigLine[]): Map<string, ConfigLine[]
   );
 }
 
-/** A server that this program disabled temporarily is recorded as enabled. */
+/** Returns a section's lines in recorded form. A server that this program disabled is recorded as enabled. */
 function recordSection(section: readonly ConfigLine[], hashLine: (body: string) => string): string[] {
   const isNear = new Uint8Array(section.length);
   section.forEach((line, at) => {
@@ -208,7 +208,7 @@ function lineHasher(): (body: string) => string {
   };
 }
 
-/** Parses a recorded section. The real line numbers are unknown, so refusals cite the record instead of the file. */
+/** Parses a recorded section. Its real line numbers are unknown, so error messages say that a line is a recorded one. */
 function parseRecordedSection(
   of: string,
   text: string,
@@ -222,8 +222,8 @@ function parseRecordedSection(
 }
 
 /**
- * Finds the lines that may be followed by unrecorded lines, since only three lines on each side of a server are
- * recorded. A hashed server line looks like any other line here, so more than six hashes may appear in a row.
+ * Finds the recorded lines after which lines may have been left out, as only three lines on each side of a server are
+ * recorded. A server line with a secret is stored as a hash too, so more than six hashes may appear in a row.
  */
 function findGaps(lines: readonly ConfigLine[]): Set<ConfigLine> {
   const gaps = new Set<ConfigLine>();

@@ -48,7 +48,7 @@ function refuseReference(referrer: ConfigLine, { section, name, line }: ServerLi
   );
 }
 
-/** `srv_id 3` refers to a position in the list of servers, so removing a server renumbers the servers after it. */
+/** Refuses if a rule such as `srv_id 3` would match another server, because removing a server renumbers later ones. */
 function refuseShiftedIds(
   staying: readonly ConfigLine[],
   servers: readonly ServerLine[],

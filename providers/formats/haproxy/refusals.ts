@@ -14,7 +14,7 @@ export function refuseUneditable(servers: readonly ServerLine[], host: HostIdent
   }
 }
 
-/** Returns the name of the risk for a pool that would be left with one server or none. */
+/** Returns the risk name that a user must acknowledge to leave a haproxy pool with one server or none. */
 export const loneServerRisk = (pool: string): string => `lone-server:${pool}`;
 
 /**

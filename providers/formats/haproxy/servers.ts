@@ -13,15 +13,15 @@ export interface ServerLine {
   readonly address: string;
   /** The address without its family prefix, brackets and port. Empty for a socket. */
   readonly machine: string;
-  /** Taken from the server's own `disabled` or `enabled` option, or else from earlier `default-server` lines. */
+  /** Whether the server is disabled, by its own `disabled` option or by an earlier `default-server` line. */
   readonly disabled: boolean;
 }
 
 const FAMILY = /^(?:stream\+|dgram\+)?(?:ipv[46]|(?:mp)?tcp[46]?|udp[46]?|quic[46])@/;
-/** Server options that take the next word as their value. For example, `cookie disabled` disables nothing. */
+/** Server options that take the next word as their value. In `cookie disabled`, `disabled` is only a cookie value. */
 const TAKES_VALUE =
   /^(?:cookie|track|redir|name|sni|id|observe|on-error|on-marked-down|on-marked-up|agent-send|namespace)$/;
-/** openshift-ansible (roles/openshift_loadbalancer) names servers by position, so such a name identifies no host. */
+/** The server names that openshift-ansible (roles/openshift_loadbalancer) generates. They give a position, not a host. */
 const DEFAULT_SERVER_NAME = /^master\d+$/;
 
 /** Parses all `server` lines in file order. @throws Refusal if one has an unclosed quote or no address */
@@ -87,7 +87,7 @@ function isDisabledMark(options: readonly string[], at: number): boolean {
   return options[at] === "disabled" && !TAKES_VALUE.test(options[at - 1] ?? "");
 }
 
-/** The options start at index `from`. The last `enabled` or `disabled` wins. */
+/** Checks whether the options, which start at index `from`, disable a server. The last `enabled` or `disabled` wins. */
 function isDisabled(words: readonly string[], inherited: boolean, from: number): boolean {
   for (let at = words.length - 1; at >= from; at--) {
     if (words[at] === "enabled") return false;
@@ -151,7 +151,7 @@ function refuseContradictions(
   }
 }
 
-/** An address from an environment variable may be the host's, so it is refused in API pools that lack the host. */
+/** Refuses if an API pool lacks the host but has an address from an environment variable, which may be the host's. */
 function refuseEnvAddresses(
   servers: readonly ServerLine[],
   matching: ReadonlySet<ServerLine>,

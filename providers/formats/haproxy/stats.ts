@@ -11,7 +11,7 @@ export interface ServerStats {
   readonly check: string;
 }
 
-/** haproxy reports a server as UP before its first health check has finished, so UP alone is not enough. */
+/** Checks that a server is UP and was health-checked, because haproxy also reports UP before the first check. */
 export const isServing = ({ status, check }: ServerStats): boolean =>
   status === "no check" || (/^UP(?: \(via .*)?$/.test(status) && !check.endsWith("INI"));
 

@@ -74,7 +74,7 @@ export const loginFromAnsibleCfg = (text: string, path: string): Map<string, str
 
 interface CfgOption {
   readonly section: string;
-  /** The key in lower case. */
+  /** The option's name in lower case. */
   readonly key: string;
   /** The lines of the value. Lines that are indented deeper than the key continue the value. */
   readonly value: string[];
@@ -112,7 +112,7 @@ function parseCfgOptions(text: string, path: string): CfgOption[] {
   return options;
 }
 
-/** `#` starts a comment only at the beginning of a line. `;` also starts one after whitespace. */
+/** Strips a comment. `#` starts one only at the beginning of a line, and `;` also starts one after whitespace. */
 const withoutComment = (line: string): string =>
   /^\s*#/.test(line) ? "" : line.replace(/(?:^|(?<=\s));.*$/s, "").trim();
 

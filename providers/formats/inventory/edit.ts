@@ -27,18 +27,18 @@ export interface FirstOfGroup {
 export interface LeavingIdentity extends HostIdentity {
   /** If set, the host is removed only from `[etcd]`. */
   readonly onlyEtcd?: true;
-  /** If set, the host is removed from every group except these. */
+  /** If set, the host is removed from every inventory group except the groups listed here. */
   readonly keeps?: readonly KeptGroup[];
 }
 
-/** The inventory names of the leaving hosts: those that leave all groups, only `[etcd]`, or all but some groups. */
+/** The inventory names of the leaving hosts, split by whether they leave all groups, only `[etcd]`, or all but some. */
 export interface LeavingNames {
   readonly wholly: ReadonlySet<string>;
   readonly onlyEtcd: ReadonlySet<string>;
   readonly keeps: ReadonlyMap<string, readonly KeptGroup[]>;
 }
 
-/** A kept group is ignored for a name that is not in that group. @throws Refusal as `namesInInventory` does */
+/** Finds the leaving hosts' inventory names, and which groups each name keeps. @throws Refusal as `namesOfHost` does */
 export function leavingNamesIn(all: Inventories, leaving: readonly LeavingIdentity[]): LeavingNames {
   const names = { wholly: new Set<string>(), onlyEtcd: new Set<string>(), keeps: new Map<string, KeptGroup[]>() };
   for (const host of leaving)
@@ -154,7 +154,7 @@ export function editInventories(
   return { edits, after };
 }
 
-/** @throws Refusal if a name cannot be removed from `[etcd]` without other effects */
+/** @throws Refusal if removing a host from `[etcd]` would also change its other groups or its variables */
 function removeFromEtcd(before: Inventories, names: ReadonlySet<string>): Inventories {
   if (names.size === 0) return before;
   const after = withoutNames(before, names, etcdOnlyGroups(before.resolved));
@@ -162,7 +162,7 @@ function removeFromEtcd(before: Inventories, names: ReadonlySet<string>): Invent
   return after;
 }
 
-/** @throws Refusal if the name cannot be kept in only these groups */
+/** Removes a host from all groups except `groups`. @throws Refusal as `verifyKeptGroups` does */
 function keepOnlyInGroups(before: Inventories, name: string, groups: readonly KeptGroup[]): Inventories {
   const kept = groupsToKeep(before.resolved, groups);
   const left = new Set([...before.resolved.groups.keys()].filter((group) => !kept.has(group)));
@@ -226,7 +226,7 @@ export function restoreNames(
   }
 }
 
-/** Returns the previous YAML text with the host removed from the groups to which it must not be restored. */
+/** Returns the `previous` YAML inventory with the host removed from the groups to which it must not be restored. */
 function withoutUnwanted(
   inventory: string,
   previous: string,

@@ -11,7 +11,7 @@ import { toFrontOfYaml } from "./yaml/to-front.ts";
 export interface InventoryFile {
   readonly text: string;
   readonly inventory: Inventory;
-  /** This file's hosts and groups, resolved on their own. @throws Refusal for an undeclared group or a cycle */
+  /** The hosts and groups that result from this file alone. @throws Refusal for an undeclared group or a cycle */
   readonly resolved: ResolvedInventory;
   /**
    * Removes the names from `groups`, or from all groups by default, and preserves everything else. A range is split:

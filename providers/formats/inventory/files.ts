@@ -18,7 +18,7 @@ export function compareAnsibleOrder(a: Pick<NamedText, "path">, b: Pick<NamedTex
   return first && second ? Buffer.compare(first, second) : 0;
 }
 
-/** One file of an inventory. It has no `resolved`, because its groups may be declared in another file. */
+/** One file of an inventory. It cannot be resolved alone, because its groups may be declared in another file. */
 export type InventoryPart = Omit<InventoryFile, "resolved"> & { readonly path: string };
 
 export interface Inventories {
@@ -37,7 +37,6 @@ export const readInventories = (texts: readonly NamedText[], varsFiles: VarsFile
     varsFiles,
   );
 
-/** @throws Refusal as `readInventories` does */
 export function readInventoryPart({ path, text }: NamedText, isOneOfSeveral: boolean): InventoryPart {
   const read = () => readInventory(text, detectInventoryFormat({ path, text }));
   const file = isOneOfSeveral ? withRefusalContext(path, read) : read();

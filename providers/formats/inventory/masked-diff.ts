@@ -13,7 +13,7 @@ export function formatInventoryDiff({ before, after }: FileReplacement): string 
   const { hunks } = structuredPatch(path, path, text, after, "", "", { context: 0 });
   const lines = hunks.flatMap(({ oldStart, oldLines, newStart, newLines, lines: changed }) => {
     const group = oldLines > 0 ? old[oldStart - 1]?.group : current[newStart - 1]?.group;
-    // As in diff, an empty side has the number of the preceding line.
+    // As in a unified diff, a range of zero lines starts at the number of the preceding line.
     const at = (start: number, count: number): string => `${count === 0 ? start - 1 : start},${count}`;
     const shown = (side: readonly MaskedLine[], start: number, count: number, sign: string): string[] =>
       side.slice(start - 1, start - 1 + count).map((line) => sign + line.text);
@@ -30,7 +30,7 @@ export function formatInventoryDiff({ before, after }: FileReplacement): string 
 
 interface MaskedLine {
   readonly text: string;
-  /** The enclosing section or keys, e.g. `[masters]` or `masters.hosts`. */
+  /** The INI section or YAML keys that enclose the line, e.g. `[masters]` or `masters.hosts`. */
   readonly group: string | undefined;
 }
 

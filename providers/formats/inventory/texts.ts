@@ -3,7 +3,6 @@ import { type EditedInventories, type FirstOfGroup, type LeavingIdentity, editIn
 import { type Inventories, type NamedText, readInventories } from "./files.ts";
 import { type VarsFiles, noVarsFiles } from "./model/inventory.ts";
 
-/** The cached parse result, last edit, and last result of `other`. */
 interface InventoryCache {
   read?: Inventories;
   edit?: { readonly asked: string; readonly made: EditedInventories };
@@ -44,7 +43,7 @@ export class InventoryTexts<File extends NamedText = NamedText> {
     return this.#cache.edit.made;
   }
 
-  /** Returns another version of the inventory, e.g. as committed in git or with more files. The last one is cached. */
+  /** Returns an instance for other files, e.g. the inventory as committed in git. The last such instance is cached. */
   other<Other extends NamedText>(files: readonly Other[]): InventoryTexts<Other> {
     const other = new InventoryTexts(files, this.#cache.other, this.beside);
     this.#cache.other = other;

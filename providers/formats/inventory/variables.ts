@@ -1,8 +1,8 @@
-/** The inventory variables for a host's address and login, and the conversion of their values to text. */
+/** This file lists the inventory variables for a host's address and login, and converts their values to text. */
 import { unquotePython } from "./model/host-names.ts";
 import type { VariableValue, Variables } from "./model/inventory.ts";
 
-/** The variable names for each setting. As in Ansible, the first one that is set wins. */
+/** The Ansible variables for each connection setting. As in Ansible, the first variable that is set wins. */
 export const connectionVariables = {
   host: ["ansible_ssh_host", "ansible_host"],
   clusterAddress: ["openshift_ip"],
@@ -27,7 +27,7 @@ export const usedVariableNames: ReadonlySet<string> = new Set([
   ...passwordVariables,
 ]);
 
-/** A placeholder for a value that only Ansible can read. */
+/** A placeholder for a value that only Ansible can read, such as one encrypted with ansible-vault. */
 export const opaqueValue: VariableValue = { form: "yaml", text: "!vault" };
 
 /** Keeps only the variables that this program uses. A password is replaced by a placeholder. */
@@ -45,7 +45,7 @@ export const usedVariables = (all: Iterable<readonly [string, VariableValue]>): 
 export function valueAsText({ form, text }: VariableValue): string | undefined {
   if (form === "ini") {
     const inner = unquotePython(text);
-    // A Python literal may be followed by a comment.
+    // Strip a trailing comment, which Python allows after a literal such as `22` or `True`.
     return inner === text ? text.replace(/^(\d+|True|False)\s*#.*$/, "$1") : inner.replace(/\\(["'\\])/g, "$1");
   }
   if (text.startsWith("!vault")) return undefined;

@@ -33,7 +33,7 @@ export function alignLines(
 const shifted = (alignment: Alignment, by: number): Alignment =>
   alignment.map((at) => (at === undefined ? undefined : at + by));
 
-/** Splits at lines that occur exactly once in both texts, and aligns the parts. Without any, nothing matches. */
+/** Splits long texts at lines that occur once in both, and aligns each part. Without such lines, nothing matches. */
 function alignMiddle(before: readonly string[], after: readonly string[]): Alignment {
   if (before.length * after.length <= MAX_TABLE_SIZE) return alignByTable(before, after, new Set());
   const anchors = longestIncreasing(uniqueCommonLines(before, after));

@@ -45,7 +45,7 @@ export interface Insertion {
   readonly lines: readonly TextLine[];
 }
 
-/** Two insertions at the same index keep their order. */
+/** Applies the insertions to the lines. Two insertions at the same index keep their order. */
 export const withInsertions = (lines: readonly TextLine[], insertions: readonly Insertion[]): readonly TextLine[] =>
   insertions.toSorted((a, b) => a.at - b.at).reduceRight(applyInsertion, lines);
 

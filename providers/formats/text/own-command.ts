@@ -1,6 +1,6 @@
 /** Formats references to this program's commands and manual, which differ between a checkout and the npm package. */
 
-/** A checkout runs the TypeScript sources, whereas the package runs compiled JavaScript. */
+/** Whether this program runs from a git checkout (TypeScript sources) rather than from the npm package (JavaScript). */
 export const isCheckout = import.meta.filename.endsWith(".ts");
 
 /** The parent folder of `providers`. No other file in `providers` may use its own path, since bundling changes it. */
@@ -16,12 +16,12 @@ export const ownCommand = (verb: string, ...words: readonly string[]): string =>
     : ["npx", "openshift-masters", ...(verb === "pulumi" ? [] : [verb]), ...words].join(" ");
 
 export interface ManualLocation {
-  /** The path of the page, relative to the root of the package. */
+  /** The path of the documentation file, relative to the root of the package. */
   readonly page: string;
-  /** A heading on that page. */
+  /** A heading in that documentation file. */
   readonly section?: string;
 }
 
-/** Formats the last line of a refusal or help text. The full path comes last, so that it is easy to copy. */
+/** Formats the pointer to the manual that ends a refusal or help text. The path comes last, so it is easy to copy. */
 export const manualLine = ({ page, section }: ManualLocation): string =>
   `More ${section === undefined ? "" : `under "${section}" `}in ${programRoot}/${page}`;

@@ -12,7 +12,7 @@ export function quote(word: string): string {
   return plainWord.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }
 
-/** A value that can be interpolated into `sh`. An array becomes several words. */
+/** A value that can be interpolated into an sh`…` template. An array becomes several shell words. */
 export type ShellValue = string | number | readonly string[];
 
 /** Quotes every interpolated value, as in sh`mv -- ${from} ${to}`. @throws Refusal as `quote` does */
@@ -44,7 +44,7 @@ export function escapeControls(text: string, keepLayout = false): string {
 export const truncatedList = (all: readonly string[], maxItems: number): string =>
   all.length <= maxItems ? all.join(", ") : `${all.slice(0, maxItems).join(", ")} and ${all.length - maxItems} more`;
 
-/** Longer lines are truncated, so that a JSON document on one line does not fill the screen. */
+/** Longer lines of output are truncated, so that a JSON document on one line does not fill the screen. */
 const lineLimit = 400;
 
 /** Returns the last `n` lines, ignoring trailing blank lines. Each line is truncated to 400 characters. */

@@ -1,7 +1,7 @@
 /** Defines a code for each reason to refuse, and the place in the manual that explains it. */
 import type { ManualLocation } from "./own-command.ts";
 
-/** The codes, grouped by their section in `docs/refusals.md`. */
+/** The refusal codes, grouped by their section in `docs/refusals.md`. */
 const codesBySection = {
   "Reaching the hosts": [
     "nobody-answers",
@@ -19,7 +19,7 @@ const codesBySection = {
     "node-ambiguous",
     "node-name-unlearnt",
     "clock-wrong",
-    // Facts are missing. Another refusal reports the cause.
+    // A query of a host gave no result. Another refusal reports the cause.
     "unanswered",
     // The output of a program on a host could not be parsed.
     "answer-not-understood",
@@ -175,7 +175,7 @@ const codesBySection = {
     "inventory-line",
     "inventory-encrypted",
     "inventory-plugin",
-    // The line was parsed, but the host cannot be removed from it.
+    // The inventory line was parsed, but the host cannot be removed from it.
     "inventory-line-fixed",
     "master-not-listed",
     "group-undeclared",
@@ -237,7 +237,7 @@ const drillFailure = { page: "docs/drill.md", section: "It does not boot" } as c
 const refusedState = { page: "docs/state.md", section: "The state is refused" } as const;
 const anyRefusal = { page: "docs/refusals.md" } as const;
 
-/** Codes about the run itself, its configuration and the commands. */
+/** The manual's location for each refusal code about the run itself, its configuration or the CLI commands. */
 const otherCodeLocations = {
   settings: { page: "docs/configure.md" },
   usage: { page: "README.md" },

@@ -38,13 +38,13 @@ export class Refusal extends Error {
     return new Refusal(this.code, `${place}: ${this.message}`, { about, risks: this.risks });
   }
 
-  /** Compares the code and the subject. The wording of the message does not matter. */
+  /** Checks whether two refusals have the same `code` and `about`. The wording of the message does not matter. */
   isSameAs(other: Refusal): boolean {
     return this.code === other.code && this.about === other.about;
   }
 }
 
-/** Thrown when a plan lacks facts because a host could not be queried. Preflight reports that host separately. */
+/** Thrown when planning needs data from a host that could not be queried. Preflight reports that host separately. */
 export class FactsUnavailable extends Refusal {
   constructor(text: string, facts?: RefusalOptions) {
     super("unanswered", text, facts);

@@ -4,13 +4,13 @@ import type { MoveToFront } from "../model/move-to-front.ts";
 import { patternsWithout } from "../model/ranges.ts";
 import type { IniHost, IniLine, IniSection } from "./read.ts";
 
-/** A line that lists the host, and the lines that replace it: none, or the remaining parts of a range. */
+/** An inventory line that lists the host. `rest` replaces it: no lines, or the remaining parts of a host range. */
 export interface IniEdit {
   readonly line: IniLine;
   readonly rest: readonly string[];
 }
 
-/** Implements `InventoryFile.drop` for INI. */
+/** Removes the named hosts from an INI inventory, as described at `InventoryFile.drop`. */
 export function dropFromIni(
   lines: readonly IniLine[],
   names: ReadonlySet<string>,
@@ -39,7 +39,7 @@ export const planIniEdits = (lines: readonly IniLine[], names: ReadonlySet<strin
     .filter((line) => line.host?.names.some((name) => names.has(name)))
     .map((line) => ({ line, rest: iniLineWithout(line, names) }));
 
-/** Returns the lines that remain after the names are removed. @throws Refusal if a range cannot be split */
+/** Returns what remains of a host line after the named hosts are removed. @throws Refusal if a range cannot be split */
 function iniLineWithout(line: IniLine, names: ReadonlySet<string>): string[] {
   const { host, body } = line;
   if (!host || host.names.every((name) => names.has(name))) return [];

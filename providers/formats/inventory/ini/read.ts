@@ -17,10 +17,10 @@ export interface IniSection {
 export interface IniHost extends HostPattern {
   /** The line's variables, with shell-style quotes removed. */
   readonly variables: Variables;
-  /** The offsets of the pattern in the line. */
+  /** The start and end offsets of the host name or range within the line. */
   readonly start: number;
   readonly end: number;
-  /** Whether the pattern contains quotes or escapes, so that the text at these offsets differs from `pattern`. */
+  /** Whether the host name is written with inner quotes or escapes, so that the written text differs from `pattern`. */
   readonly quoted: boolean;
 }
 

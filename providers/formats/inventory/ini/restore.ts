@@ -9,13 +9,13 @@ interface GroupInsertion extends Insertion {
   readonly group: string;
 }
 
-/** A line that the section is expected to have after the removal. `key` is undefined for the removed line itself. */
+/** A line of the section as it was right after the host's removal. `key` is undefined where the host's line was. */
 interface FormerLine {
   readonly key: string | undefined;
   readonly edit?: IniEdit;
 }
 
-/** Implements `restoreNames` for INI. */
+/** Restores a removed host to an INI inventory, as described at `restoreNames`. */
 export function restoreToIni(
   text: string,
   previous: string,
@@ -33,7 +33,7 @@ export function restoreToIni(
   return { text: joinLines(withInsertions(current, ordered)), restored: placesAfterInsertions(ordered) };
 }
 
-/** Adds a line without variables after the group's last host. A group without hosts is not changed. */
+/** Adds a host, without variables, after the group's last host. A group without hosts is not changed. */
 export function appendToIniGroup(text: string, group: string, name: string): string {
   const lines = readIni(text);
   const last = lines.findLast(({ host, section }) => host !== undefined && section.group === group);
@@ -61,7 +61,7 @@ function formerLines({ line }: IniEdit, edits: readonly IniEdit[], before: reado
   });
 }
 
-/** Returns the remaining parts of a split range: those before the host, and those after it. */
+/** Returns the lines that remain of a host range after the host is removed: those before it, and those after it. */
 function splitAroundHost({ line, rest }: IniEdit): [FormerLine[], FormerLine[]] {
   const order = line.host?.names ?? [];
   const lines = rest.flatMap((body) => readIni(body));
@@ -108,7 +108,7 @@ function inSectionOf({ section }: IniLine): (line: IniLine) => boolean {
   return ({ section: other }) => other.group === group && other.kind === kind && other.occurrence === occurrence;
 }
 
-/** A host line is identified by its pattern, because its variables may have changed in the meantime. */
+/** Returns a key for comparing lines. A host line's key is only its host pattern, as its variables may have changed. */
 function keyOf({ host, body }: IniLine): string {
   return host ? `host ${host.pattern}` : `line ${body}`;
 }

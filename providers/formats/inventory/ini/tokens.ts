@@ -15,7 +15,7 @@ export const splitHostLine = (body: string): InventoryWord[] => splitOrdinaryLin
 /** Matches ordinary characters, optionally followed by one quoted part that ends the word. */
 const WORD = /[^ \t"'\\#]*(?:"[^"\\]*"|'[^']*')?(?=[ \t]|$)/y;
 
-/** The fast path for ordinary lines. Returns undefined for any other line. */
+/** Quickly splits a line that has no comment, no escapes and only simple quotes. Returns undefined for other lines. */
 function splitOrdinaryLine(body: string): InventoryWord[] | undefined {
   const words: InventoryWord[] = [];
   for (let start = 0; start < body.length; start += 1) {

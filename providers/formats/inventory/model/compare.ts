@@ -6,11 +6,11 @@ import type { ResolvedGroup, ResolvedHost, ResolvedInventory } from "./resolve.t
 
 /** The differences that an edit is allowed to make. */
 export interface IntendedChange {
-  /** The names that are removed. */
+  /** The hosts that are removed from the inventory. */
   readonly leaving: ReadonlySet<string>;
-  /** The names that move to the front of a group. Their order is not compared. */
+  /** The hosts that move to the front of a group. Their position is ignored in the comparison. */
   readonly moved?: ReadonlySet<string>;
-  /** The names that leave only some of their groups. They are not compared. */
+  /** The hosts that leave only some of their groups. They are ignored in the comparison. */
   readonly partly?: ReadonlySet<string>;
 }
 
@@ -102,6 +102,6 @@ export function findDifferingKey(before: Variables, after: Variables): string | 
   return undefined;
 }
 
-/** Also compares overridden mappings, so that the result is valid for both values of Ansible's `hash_behaviour`. */
+/** Compares two values and the mappings they override, which matter if Ansible's `hash_behaviour` is `merge`. */
 const isSameValue = (a: VariableValue | undefined, b: VariableValue | undefined): boolean =>
   a === b || (a !== undefined && a.text === b?.text && a.form === b.form && isSameValue(a.over, b.over));

@@ -56,7 +56,7 @@ interface ListedHost {
   readonly at: number;
 }
 
-// These indexes are built once per inventory, no matter how many hosts are looked up.
+// These lookup tables are built once per inventory, no matter how many hosts are looked up.
 const hostIndexes = new WeakMap<ResolvedInventory, ReadonlyMap<string, readonly { listed: ListedHost }[]>>();
 const declarationsByName = new WeakMap<Inventory["hosts"], ReadonlyMap<string, readonly HostDeclaration[]>>();
 
@@ -76,7 +76,7 @@ function findMatchingHosts(resolved: ResolvedInventory, host: HostIdentity): Lis
   return [...new Set(matches.map(({ listed }) => listed))].sort((a, b) => a.at - b.at);
 }
 
-/** Returns all declarations of a name, in inventory order. */
+/** Returns every place where the inventory lists a host name, in inventory order. */
 export function declarationsOfName({ hosts }: Pick<Inventory, "hosts">, name: string): readonly HostDeclaration[] {
   const index = declarationsByName.get(hosts) ?? groupBy(hosts, (entry) => entry.name);
   declarationsByName.set(hosts, index);
@@ -87,11 +87,11 @@ export function declarationsOfName({ hosts }: Pick<Inventory, "hosts">, name: st
 export const anyHostMatcher = (hosts: readonly HostIdentity[]): ((address: string) => boolean) =>
   addressMatcher({ name: "", addresses: hosts.flatMap(({ name, addresses }) => [name, ...addresses]) });
 
-/** Returns "" if neither `ansible_host` nor `ansible_ssh_host` is set. */
+/** Returns the value of `ansible_host` or `ansible_ssh_host`, or "" if neither is set. */
 export const ansibleHostIn = (variables: Variables): string =>
   unquotePython((variables.get("ansible_host") ?? variables.get("ansible_ssh_host"))?.text ?? "");
 
-/** Returns the names whose `ansible_host` is a template or encrypted, so that only Ansible can resolve it. */
+/** Returns the hosts whose `ansible_host` is a template or encrypted, so that only Ansible can resolve it. */
 export const templatedHosts = ({ hosts }: ResolvedInventory): string[] =>
   [...hosts].flatMap(([name, host]) =>
     addressTexts(host).some((address) => /\{[{%]|^!vault/.test(address)) ? [name] : [],

@@ -6,7 +6,7 @@ export interface HostPattern {
   readonly pattern: string;
   /** The port that follows the name, as in `host:2222`. */
   readonly port: string | undefined;
-  /** The offset of the pattern in the word. */
+  /** The offset of `pattern` in the written host entry: 1 after an opening bracket, and otherwise 0. */
   readonly at: number;
   /** The host names that the pattern expands to, in Ansible's order. */
   readonly names: readonly string[];
@@ -56,6 +56,6 @@ function isIPv6(text: string): boolean {
   );
 }
 
-/** Each label begins with a letter, digit or underscore and does not end with a hyphen or an underscore. */
+/** Checks that each dot-separated label begins with a letter, digit or `_`, and does not end with `-` or `_`. */
 const isDnsName = (text: string): boolean =>
   text.split(".").every((label) => /^[\p{L}\p{N}_][\p{L}\p{N}_-]*(?<![_-])$/u.test(label));

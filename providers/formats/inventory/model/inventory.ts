@@ -1,4 +1,4 @@
-/** The declarations of one inventory file, independent of its format. */
+/** This file defines what one inventory file declares (hosts, groups and variables), whether it is INI or YAML. */
 import type { RefusalCode } from "../../text/refusal-codes.ts";
 import { Refusal } from "../../text/refusal.ts";
 
@@ -10,12 +10,12 @@ export interface GroupLocation {
 
 export type InventoryFormat = "ini" | "yaml";
 
-/** A value as it is written. Within one format, equal texts mean equal values in every version of Ansible. */
+/** A variable's value as written. Within one format, equal texts mean equal values in every version of Ansible. */
 export interface VariableValue {
   readonly form: InventoryFormat;
   /** For INI, the text after `=` without a host line's quotes. For YAML, the value as one line in flow style. */
   readonly text: string;
-  /** The mapping that this value overrides, or is merged with if Ansible's `hash_behaviour` is `merge`. */
+  /** The variable's earlier mapping value. Ansible replaces it, or merges both if `hash_behaviour` is `merge`. */
   readonly over?: VariableValue;
 }
 
@@ -23,15 +23,15 @@ export type Variables = ReadonlyMap<string, VariableValue>;
 
 /** The address and login variables from the `group_vars` and `host_vars` folders next to an inventory. */
 export interface VarsFiles {
-  /** A hash of these files and of the inventory's own files. */
+  /** A hash of the `group_vars` and `host_vars` files and of the inventory's own files. */
   readonly digest: string;
   readonly groups: ReadonlyMap<string, Variables>;
   readonly hosts: ReadonlyMap<string, Variables>;
-  /** Each host's variables from `ansible-inventory`. Empty if that gave no result, and undefined until it is run. */
+  /** Each host's variables from `ansible-inventory`. Undefined until that command has run, and empty without a result. */
   readonly byAnsible?: ReadonlyMap<string, Variables>;
   /** The files whose variables could not be read, each with the reason. */
   readonly unread: readonly string[];
-  /** The lines of each file that set a variable a second time. */
+  /** For each vars file, the numbers of the lines that set a variable a second time. */
   readonly repeated: readonly { readonly path: string; readonly lines: readonly number[] }[];
 }
 
@@ -48,12 +48,12 @@ export interface HostDeclaration {
   readonly group: string;
   readonly name: string;
   readonly line: number;
-  /** The position in Ansible's reading order, comparable with the values of `Inventory.known`. */
+  /** A number that orders the file's hosts and groups as Ansible reads them. `Inventory.known` uses the same scale. */
   readonly at: number;
   readonly variables: Variables;
   /** The port that follows the name, as in `host:2222`. */
   readonly port: string | undefined;
-  /** The path of the file. It is set only if the inventory has several files. */
+  /** The path of the file that lists the host. It is set only if the inventory has several files. */
   readonly file?: string;
 }
 
@@ -67,9 +67,9 @@ export interface GroupChild {
 /** The contents of an INI or YAML inventory file, in the order in which Ansible reads them. */
 export interface Inventory {
   readonly hosts: readonly HostDeclaration[];
-  /** The reading position at which a `[g]` or `[g:children]` header, or a YAML key, declares each group. */
+  /** Maps each group to the position in the file where a `[g]` or `[g:children]` header or a YAML key declares it. */
   readonly declared: ReadonlyMap<string, number>;
-  /** The reading position at which each group first appears, counting `[g:vars]` headers too. */
+  /** Maps each group to the position in the file where it first appears, counting `[g:vars]` headers too. */
   readonly known: ReadonlyMap<string, number>;
   readonly children: readonly GroupChild[];
   readonly variables: readonly { readonly group: string; readonly key: string; readonly value: VariableValue }[];

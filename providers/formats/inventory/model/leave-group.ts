@@ -11,7 +11,7 @@ interface ParsedInventory {
   readonly resolved: ResolvedInventory;
 }
 
-/** Groups that give a host another role in openshift-ansible. */
+/** The openshift-ansible groups that give a host a role other than etcd. */
 const otherRoles = ["masters", "nodes", "lb", "nfs", "glusterfs", "glusterfs_registry"];
 
 /** Returns `[etcd]` and those of its descendant groups that give a host no other role. */
@@ -20,13 +20,13 @@ export function etcdOnlyGroups(resolved: ResolvedInventory): Set<string> {
   return new Set(groupWithDescendants(resolved, "etcd").filter((group) => group === "etcd" || !shared.has(group)));
 }
 
-/** Returns the groups that list this name, other than those of `etcdOnlyGroups`. */
+/** Returns the groups that list the host, except `[etcd]` and those of its descendants that give no other role. */
 export const nonEtcdGroups = ({ inventory, resolved }: ParsedInventory, name: string): string[] => {
   const own = etcdOnlyGroups(resolved);
   return declarationsOfName(inventory, name).flatMap(({ group }) => (own.has(group) ? [] : [group]));
 };
 
-/** Verifies that the name left `[etcd]` but kept its other groups and its own variables. @throws Refusal if not */
+/** Verifies that the host left `[etcd]` but kept its other groups and its own variables. @throws Refusal if not */
 export function verifyLeftEtcd(before: ParsedInventory, after: ResolvedInventory, name: string): void {
   const [oldHost, newHost] = [before.resolved.hosts.get(name), after.hosts.get(name)];
   const refuse = (reason: string): never => {
@@ -48,13 +48,13 @@ export function verifyLeftEtcd(before: ParsedInventory, after: ResolvedInventory
     refuse(`only its line there sets ${key}: move that to one of its other lines, or to host_vars`);
 }
 
-/** The group of a role that a retired master or node can keep. */
+/** An inventory group in which a host can remain after it is retired as a master or a node. */
 export type KeptGroup = "etcd" | "lb";
 
 /** Returns e.g. `[etcd] and [lb]`. */
 export const formatGroups = (groups: readonly string[]): string => groups.map((group) => `[${group}]`).join(" and ");
 
-/** Returns the groups in which a host's lines are kept: the given groups, their descendants and their ancestors. */
+/** Returns the groups from which a host must not be removed: the `kept` groups, their descendants and ancestors. */
 export function groupsToKeep(resolved: ResolvedInventory, kept: readonly KeptGroup[]): Set<string> {
   const above = new Set<string>(kept);
   for (const group of above) for (const parent of resolved.groups.get(group)?.parents ?? []) above.add(parent);
@@ -68,14 +68,14 @@ const isNeededBy: Readonly<Record<KeptGroup, (key: string) => boolean>> = {
   lb: (key) => /^(?:ansible_|(?:r_)?openshift_loadbalancer_|openshift_(?:public_)?(?:ip|hostname)$)/.test(key),
 };
 
-/** Returns the host's own variables that these roles need, and the `ansible_*` variables that it inherits. */
+/** Returns the host's own variables that the `kept` groups need, and the `ansible_*` variables that it inherits. */
 const neededVariables = ({ own, inherited }: ResolvedHost, kept: readonly KeptGroup[]): Variables =>
   new Map([
     ...[...inherited].filter(([key]) => key.startsWith("ansible_")),
     ...[...own].filter(([key]) => kept.some((group) => isNeededBy[group](key))),
   ]);
 
-/** Verifies that the name kept these groups and the variables they need, and no other role. @throws Refusal if not */
+/** Verifies that the host is still in the `kept` groups with their variables, and in no other role. @throws Refusal */
 export function verifyKeptGroups(
   before: ResolvedInventory,
   after: ResolvedInventory,

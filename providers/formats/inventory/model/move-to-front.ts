@@ -6,13 +6,13 @@ import type { Inventory } from "./inventory.ts";
 import type { ResolvedInventory } from "./resolve.ts";
 
 export interface MoveToFront {
-  /** The group whose lines list the first host: the target group itself, or its first child group that has hosts. */
+  /** The group in which the host's line is moved: the requested group, or else its first child group that has hosts. */
   readonly owner: string;
   readonly name: string;
 }
 
 /**
- * Returns undefined if the host is already first, or is not in the group.
+ * Plans the move of a host to the front of a group. Returns undefined if it is already first or not in the group.
  * @throws Refusal if the group's first host comes from a child group that does not contain this host
  */
 export function findMoveToFront(

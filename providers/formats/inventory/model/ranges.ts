@@ -39,7 +39,7 @@ function splitPattern(before: string, pattern: string, isRemoved: (name: string)
   });
 }
 
-/** Groups consecutive values that are kept. Each value that is affected by the removal forms its own group. */
+/** Splits a range's values into runs of consecutive unaffected values. Each affected value forms a run of its own. */
 function runsOf(values: readonly string[], isAffected: (value: string) => boolean): string[][] {
   const runs: string[][] = [];
   let open = false;

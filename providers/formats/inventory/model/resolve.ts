@@ -172,7 +172,7 @@ interface OwnVariables {
   readonly groups: ReadonlyMap<string, Map<string, VariableValue>>;
 }
 
-/** Collects the variables set directly on hosts and groups. A host line with a known group's name sets the group's. */
+/** Collects the variables set directly on hosts and groups. A "host" named like a known group counts as that group. */
 function ownVariablesOf(files: readonly Inventory[], { parents }: GroupGraph): OwnVariables {
   const hosts = new Map<string, Variables>();
   const groups = new Map([...parents.keys()].map((name) => [name, new Map<string, VariableValue>()]));
@@ -191,7 +191,7 @@ function ownVariablesOf(files: readonly Inventory[], { parents }: GroupGraph): O
   return { hosts, groups };
 }
 
-/** Avoids a copy in the common case that a host has variables on only one line. */
+/** Merges the variables of two host lines. It avoids a copy in the common case that only one line has variables. */
 function mergeVariables(before: Variables, after: Variables): Variables {
   if (before.size === 0) return after;
   if (after.size === 0) return before;
@@ -209,7 +209,7 @@ function setVariable(variables: Map<string, VariableValue> | undefined, key: str
 }
 
 const isMapping = ({ text }: VariableValue): boolean => /^\s*\{/.test(text);
-/** The port in `host:port` is used only from the first line that lists the host. */
+/** Turns the port of `host:port` into `ansible_port`. Ansible does this only for the first line that lists the host. */
 const portOnly = (port: string): Variables => new Map([["ansible_port", { form: "ini", text: port }]]);
 
 interface DirectMembers {

@@ -1,4 +1,4 @@
-/** If other lines use an anchor of a leaving host, the anchor and its content are moved to the first of them. */
+/** Moves a YAML anchor (`&name`) from a removed host's entry to the first remaining alias (`*name`) that uses it. */
 import { type Alias, type Node, isAlias, isCollection, visit } from "yaml";
 import { refuseLine } from "../model/inventory.ts";
 import { type HostPair, type YamlInventory, nodesOfPair } from "./read.ts";
@@ -10,7 +10,7 @@ export const anchorsOfPair = ({ written }: HostPair): AnchoredNode[] =>
   );
 type AnchoredNode = Node & { anchor: string };
 
-/** Returns the edits that move the pair's anchors if remaining lines use them. @throws Refusal if that fails */
+/** Returns the edits that move a removed entry's YAML anchor to a remaining alias. @throws Refusal if it cannot move */
 export function relocateAnchors(file: YamlInventory, pair: HostPair, leaving: readonly HostPair[]): Splice[] {
   const anchors = anchorsOfPair(pair);
   const usages =
@@ -27,7 +27,7 @@ export function relocateAnchors(file: YamlInventory, pair: HostPair, leaving: re
   return moveAnchor(file, pair, node, first);
 }
 
-/** Returns the aliases of these anchors that are outside the leaving pairs, in file order. */
+/** Returns the YAML aliases of the named anchors in file order, except those in host entries that are being removed. */
 function aliasesOf({ document }: YamlInventory, names: readonly string[], leaving: readonly HostPair[]): Alias[] {
   const removedNodes = new Set(leaving.flatMap(({ written }) => (written ? nodesOfPair(written.pair) : [])));
   const aliases: Alias[] = [];

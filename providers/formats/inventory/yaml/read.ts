@@ -27,15 +27,15 @@ export interface HostPair extends HostPattern {
   readonly group: string;
   /** The 1-based line number of the key. */
   readonly line: number;
-  /** The pair's position in Ansible's reading order. */
+  /** A number that orders the file's hosts and groups as Ansible reads them. */
   readonly when: number;
   readonly variables: Variables;
-  /** The offsets of the key's start (with quotes) and of the pair's end (without trailing space or comment). */
+  /** The offsets where the entry starts (including quotes) and ends (excluding trailing space and comments). */
   readonly start: number;
   readonly lastContent: number;
-  /** The offset of the pattern. Undefined if the key contains escapes, or for the form `hosts: name`. */
+  /** The offset of the host name or range in the file. Undefined if it has escapes, or for the form `hosts: name`. */
   readonly patternAt: number | undefined;
-  /** The pair and the mapping that contains it. Undefined for the form `hosts: name`. */
+  /** The YAML key-value pair of this entry, with its mapping. Undefined for the form `hosts: name`. */
   readonly written: MappingPair | undefined;
 }
 
@@ -50,7 +50,7 @@ interface ParsedYaml {
   readonly text: string;
   readonly document: Document.Parsed;
   readonly lineAt: (offset: number) => number;
-  /** Collects the lines that set a variable a second time. */
+  /** The numbers of the lines that set a variable a second time. They are added during parsing. */
   readonly repeated: Set<number>;
 }
 
@@ -98,7 +98,7 @@ export function readYamlPairs(text: string): YamlInventory {
 
 /** Parses the variables that this program uses from a `host_vars` or `group_vars` file. @throws Refusal if invalid */
 export function readVariableFile(text: string): { variables: Variables; repeated: readonly number[] } {
-  // The file is never edited, so its line endings need not be preserved.
+  // This program never edits vars files, so their line endings need not be preserved.
   const parsed = parseAsAnsible(text.replace(/\r\n?/g, "\n"));
   const { contents } = parsed.document;
   const line = parsed.lineAt(contents?.range[0] ?? 0);
@@ -160,7 +160,7 @@ function readHosts(state: YamlParseState, group: string, node: unknown, at: numb
       when: state.count++,
       variables: readVariables(state, value, line, "a host's variables"),
       start,
-      // A name that comes from an alias is written elsewhere and may be shared, so it gets an empty range here.
+      // A host name that comes from a YAML alias is written elsewhere and may be shared, so its text range is empty.
       lastContent: written
         ? lastContentOf(text, written)
         : key === node && isScalar(key)
@@ -188,7 +188,7 @@ interface YamlEntry {
   readonly written?: MappingPair;
 }
 
-/** Returns the entries of a mapping. A single name counts as one entry without a value. */
+/** Returns the entries under `hosts:` or `children:`. A single name counts as one entry without a value. */
 function readNames(state: YamlParseState, node: unknown, line: number, what: string): YamlEntry[] {
   const only = resolveAlias(state.document, node);
   if (isScalar(only) && typeof only.value === "string")
@@ -207,7 +207,7 @@ function readMappingEntries(state: YamlParseState, node: unknown, line: number, 
   });
 }
 
-/** A duplicate host or group cannot be edited, because removing the last occurrence would activate the first. */
+/** Rejects a duplicate host or group key. Ansible uses the last one, so removing that would activate the first. */
 function refuseRepeatedKey({ value }: Scalar): never {
   throw new SyntaxError(`the key ${String(value)} twice`);
 }
@@ -236,7 +236,7 @@ function orRefuseLine<T>(line: number, what: string, read: () => T): T {
 
 const NO_VARIABLES: Variables = new Map();
 
-/** Includes the variables that come from aliases and merge keys (`<<`). */
+/** Reads a mapping of variables, including those that come from YAML aliases and merge keys (`<<`). */
 function readVariables(
   { document, lineAt, repeated }: ParsedYaml,
   node: unknown,
@@ -264,7 +264,7 @@ function readVariables(
 
 const keyText = ({ value, source }: Scalar): string => (typeof value === "string" ? value : (source ?? ""));
 
-/** The range of a block mapping may include the comments below it, so the end of its last value is used instead. */
+/** Returns the end offset of a pair's last value. A block mapping's own end is not used, as it may include comments. */
 function lastContentOf(text: string, { pair }: MappingPair): number {
   const leaves = nodesOfPair(pair).filter((node) => !isCollection(node) || node.flow);
   const end = Math.max(...leaves.map((node) => node.range?.[1] ?? 0));

@@ -6,7 +6,7 @@ import { anchorsOfPair, relocateAnchors } from "./anchors.ts";
 import type { HostPair, YamlInventory } from "./read.ts";
 import { type Splice, applySplices, eolOfText, lineEnd, lineStart } from "./splice.ts";
 
-/** Implements `InventoryFile.drop` for YAML. */
+/** Removes the named hosts from a YAML inventory, as described at `InventoryFile.drop`. */
 export function dropFromYaml(
   file: YamlInventory,
   names: ReadonlySet<string>,
@@ -16,7 +16,7 @@ export function dropFromYaml(
     (pair) => groups?.has(pair.group) !== false && pair.names.some((name) => names.has(name)),
   );
   const dropped = leaving.map(({ group, line }) => ({ group, line })).sort((a, b) => a.line - b.line);
-  // An alias can put one pair into several groups. The pair is written only once, so it is removed only once.
+  // A YAML alias can put one host entry into several groups. It is written only once, so it is removed only once.
   const uniquePairs = [...new Map(leaving.map((pair) => [pair.start, pair])).values()];
   const whole = leaving.filter((pair) => pair.names.every((name) => names.has(name)));
   const splices = uniquePairs.flatMap((pair) => removeFromPair(file, pair, names, whole));
@@ -24,7 +24,7 @@ export function dropFromYaml(
 }
 
 /**
- * Returns the edits that remove the names from a pair. The remaining parts of a range each get the pair's variables.
+ * Returns the edits that remove the named hosts from one entry. Each remaining part of a range keeps the variables.
  * @throws Refusal if the edit would change anything that does not belong to the host
  */
 export function removeFromPair(
@@ -57,7 +57,7 @@ export function removeFromPair(
   return [{ from: place.from, to: place.to, text: joinPairs(text, place, rest.map(withPattern)) }];
 }
 
-/** Handles `hosts: m[1:3]`, which has no mapping. The remainder becomes a mapping if it needs several patterns. */
+/** Removes hosts from the short form `hosts: m[1:3]`. If several patterns remain, they are written as a mapping. */
 function removeFromScalar({ pattern, start, lastContent, line }: HostPair, names: ReadonlySet<string>): Splice {
   if (lastContent === start)
     return refuseLine(
@@ -73,7 +73,7 @@ function removeFromScalar({ pattern, start, lastContent, line }: HostPair, names
   return { from: start, to: lastContent, text };
 }
 
-/** The offsets of a pair: its whole lines in block style, or from its key to the end of its value in flow style. */
+/** The offsets of a host entry: whole lines in YAML block style, or just the key and value in flow style (`{…}`). */
 export interface PairRange {
   readonly from: number;
   readonly to: number;
@@ -95,7 +95,7 @@ export function rangeOfPair({ text }: YamlInventory, { written, start, lastConte
   return { from, to: lineEnd(text, lastContent), flow: false };
 }
 
-/** Returns the pair's text with its host pattern replaced. */
+/** Returns the text of a host entry with its host name or range replaced. */
 export const pairWithPattern = (
   text: string,
   { from, to }: PairRange,
@@ -103,14 +103,14 @@ export const pairWithPattern = (
   other: string,
 ): string => text.slice(from, patternAt) + other + text.slice(patternAt + pattern.length, to);
 
-/** Joins pairs with commas in flow style, and with line endings in block style. */
+/** Joins host entries with commas in YAML flow style, and with line endings in block style. */
 export function joinPairs(text: string, { flow }: PairRange, pairs: readonly string[]): string {
   if (flow) return pairs.join(", ");
   const eol = eolOfText(text);
   return pairs.map((each, at) => (at < pairs.length - 1 && !each.endsWith("\n") ? each + eol : each)).join("");
 }
 
-/** In flow style, also removes the following comma (the preceding one for the last pair) and any emptied line. */
+/** Returns the edits that delete a host entry. In flow style, they also delete one comma and any emptied line. */
 export function removePair(text: string, { from, to, flow }: PairRange): Splice[] {
   if (!flow) return [{ from, to, text: "" }];
   const commaLength = /^\s*,/.exec(text.slice(to))?.[0].length;
@@ -131,7 +131,7 @@ export function removePair(text: string, { from, to, flow }: PairRange): Splice[
   return isAlone ? [{ from: comma, to: comma + 1, text: "" }, removal] : [{ ...removal, from: comma }];
 }
 
-/** Finds the comma before a pair, skipping whitespace and comments. */
+/** Finds the comma before the offset `from`, skipping whitespace and comments. */
 function commaBefore(text: string, from: number): number | undefined {
   let at = from;
   for (;;) {
@@ -144,7 +144,7 @@ function commaBefore(text: string, from: number): number | undefined {
   }
 }
 
-/** Keys must be unique, so a remaining part of the range must not equal another key of the mapping. */
+/** Refuses if a remaining part of a split host range equals another key of the mapping, as keys must be unique. */
 function refuseDuplicateKey({ written, line, pattern }: HostPair, rest: readonly string[]): void {
   const existingKeys = (written?.map.items ?? []).map(({ key }) => (isScalar(key) ? key.value : undefined));
   const duplicate = rest.find((each) => each !== pattern && existingKeys.includes(each));

@@ -13,7 +13,7 @@ import { type HostPair, type YamlInventory, readYamlPairs } from "./read.ts";
 import { joinPairs, pairWithPattern, rangeOfPair, removeFromPair } from "./remove.ts";
 import { type Splice, applySplices, lineEnd, lineStart } from "./splice.ts";
 
-/** Implements `restoreNames` for YAML. */
+/** Restores a removed host to a YAML inventory, as described at `restoreNames`. */
 export function restoreToYaml(
   text: string,
   previous: string,
@@ -36,12 +36,12 @@ export function restoreToYaml(
   }
 }
 
-/** A pair in the former file that lists the host in a group from which the host is now missing. */
+/** A host entry in the former inventory that lists the host in a group from which the host is now missing. */
 interface MissingPair {
   readonly pair: HostPair;
-  /** The names in the pair that belong to the host. */
+  /** The restored host's names among the names that the entry lists. */
   readonly names: ReadonlySet<string>;
-  /** The patterns that remain of the pair's range without these names. */
+  /** The patterns that remain of the entry's host range after the host is removed. */
   readonly rest: readonly string[];
 }
 
@@ -55,7 +55,7 @@ function findMissingPairs(current: YamlInventory, former: YamlInventory, all: Re
   });
 }
 
-/** Removes duplicates, because an alias can put one pair into several groups. */
+/** Removes duplicate host entries, which occur when a YAML alias puts one entry into several groups. */
 const uniquePairs = (missing: readonly MissingPair[]): MissingPair[] => [
   ...new Map(missing.map((entry) => [entry.pair.start, entry])).values(),
 ];
@@ -75,7 +75,7 @@ function undoRemoval(text: string, former: YamlInventory, missing: readonly Miss
   return joinLines(withInsertions(splitLines(text), insertions));
 }
 
-/** The former file (`then`), that file without the host (`base`), the current file (`lines`). */
+/** Three versions of the inventory: before the host's removal (`then`), right after it (`base`), and now (`lines`). */
 interface AlignedTexts {
   readonly base: readonly KeyedLine[];
   readonly lines: readonly KeyedLine[];
@@ -96,10 +96,10 @@ function insertionOf(hunk: Hunk, texts: AlignedTexts): Insertion {
   );
 }
 
-/** Returns only the key of a line, because any value may be a secret. */
+/** Returns only the YAML key of a line for use in a message, because the value may be a secret. */
 const keyOfLine = (body = ""): string => /^\s*([^:{[]*)/.exec(body)?.[1]?.trimEnd() ?? "";
 
-/** Inserts after the nearest earlier host that both files have, or else before the nearest later one, or else last. */
+/** Finds where to restore lines: after the nearest earlier host that still exists, before a later one, or at the end. */
 function findInsertIndex({ from, at }: Hunk, { base, lines, aligned, then: formerLines }: AlignedTexts): number {
   const first = formerLines[from];
   if (first === undefined) return lines.length;
@@ -131,7 +131,7 @@ function findInsertIndex({ from, at }: Hunk, { base, lines, aligned, then: forme
   return endOfBlock(lines, near.now, first.indent - (near === header ? 1 : 0));
 }
 
-/** Returns the index after the lines below `from` that are indented more than `indent`. */
+/** Returns the index of the line after a block. The block is the lines below `from` that are indented over `indent`. */
 function endOfBlock(lines: readonly KeyedLine[], from: number, indent: number): number {
   let end = from + 1;
   for (let at = end; at < lines.length; at += 1) {
@@ -143,7 +143,7 @@ function endOfBlock(lines: readonly KeyedLine[], from: number, indent: number): 
   return end;
 }
 
-/** Rewrites the former file so that the host has a separate pair instead of being part of a range. */
+/** Rewrites the former inventory so that the host has its own entry instead of being part of a host range. */
 function separateHostFromRanges(former: YamlInventory, missing: readonly MissingPair[]): string {
   const { text } = former;
   return applySplices(
@@ -239,7 +239,7 @@ export interface Hunk {
   readonly rest: readonly TextLine[];
 }
 
-/** Adjacent or overlapping changes are merged into one hunk. */
+/** Converts character-level edits to hunks of whole lines. Adjacent or overlapping edits are merged into one hunk. */
 function hunksOf(text: string, splices: readonly Splice[]): Hunk[] {
   const ranges: { from: number; to: number; splices: Splice[] }[] = [];
   for (const splice of splices.toSorted((a, b) => a.from - b.from || a.to - b.to)) {

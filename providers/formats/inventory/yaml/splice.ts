@@ -1,11 +1,11 @@
-/** Replaces the text between two offsets. */
+/** An edit that replaces the characters between the offsets `from` and `to` with `text`. */
 export interface Splice {
   readonly from: number;
   readonly to: number;
   readonly text: string;
 }
 
-/** At the same offset, an insertion is placed before a removal. */
+/** Applies the edits to the text. If an insertion and a removal start at the same offset, the insertion comes first. */
 export const applySplices = (text: string, splices: readonly Splice[]): string =>
   splices
     .toSorted((a, b) => b.from - a.from || b.to - a.to)

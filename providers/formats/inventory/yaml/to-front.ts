@@ -49,7 +49,7 @@ function movePairToFront(file: YamlInventory, first: HostPair, from: HostPair, n
   return [{ from: at, to: at, text: inserted }, ...removePair(text, { ...place, from: start })];
 }
 
-/** Returns the offset at which the comments directly above a pair begin. */
+/** Returns the offset of the comment lines directly above the line that starts at offset `at`. */
 function commentsAbove(text: string, at: number): number {
   let start = at;
   while (start > 0 && /^[ \t]*#/.test(text.slice(lineStart(text, start - 1), start)))
@@ -57,7 +57,7 @@ function commentsAbove(text: string, at: number): number {
   return start;
 }
 
-/** Comments directly below `hosts:` belong to the group. Comments after a blank line belong to the first pair. */
+/** Returns where to insert a new first host: above the old first host's comments, unless they follow `hosts:` directly. */
 function frontOffset(text: string, at: number): number {
   const start = commentsAbove(text, at);
   return start > 0 && text.slice(lineStart(text, start - 1), start).trim() === "" ? start : at;

@@ -54,7 +54,7 @@ export function pairsOfMapping(
 
 const isMergeKey = (key: Scalar): boolean => key.source === "<<" && key.type === "PLAIN";
 
-/** Returns the pairs merged in by `<<`. The first of several mappings wins, so it is put last. */
+/** Returns the pairs merged in by `<<`. The mappings are reversed, as YAML prefers the first and callers the last. */
 function mergedPairs(
   document: Document,
   value: unknown,
@@ -97,7 +97,7 @@ function tagOf({ tag }: Node): string {
   return standard === undefined ? `${tag} ` : `!!${standard} `;
 }
 
-/** A plain scalar that might not be a string, such as a number or a boolean, is kept as it is written. */
+/** Formats a scalar. An unquoted scalar that might not be a string, such as a number, is kept as it is written. */
 function scalarText({ type, source, value }: Scalar): string {
   if (type !== Scalar.PLAIN) return JSON.stringify(typeof value === "string" ? value : (source ?? ""));
   if (source === undefined || source === "") return "null";

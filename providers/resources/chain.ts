@@ -1,4 +1,4 @@
-/** Lists the resources in order and connects them to the engine. A new resource needs a line in `resourceChain`. */
+/** Lists the resources in order, and connects them to the engine. Deleting a resource never changes a host. */
 import { collectEgress, collectSdn, collectPdbs, collectCapacity } from "../actions/collect-cluster.ts";
 import { surveyMembers } from "../actions/etcd/collect.ts";
 import { collectStorage } from "../checks/dependents/collect.ts";
@@ -90,7 +90,7 @@ const collectors: FactCollectors = {
   returnFacts: collectReturnFacts,
   profiles: collectReturnProfiles,
   holderArchives: collectCaHolderArchives,
-  // The cache collects node facts itself. These two entries only select which nodes it queries, and how often.
+  // These two collect nothing. They only tell the fact cache which nodes to query, and how often.
   nodes: () => Promise.resolve({}),
   allNodes: () => Promise.resolve({}),
 };

@@ -1,4 +1,4 @@
-/** Edits and commits the inventory, and moves a host's variables aside or back, on this machine or a remote one. */
+/** Edits and commits the Ansible inventory, and moves files out of and back into its `host_vars` folder. */
 import { homedir } from "node:os";
 import { posix } from "node:path";
 import { originalHostVarsPath } from "../../cluster/inventory/facts.ts";
@@ -13,7 +13,7 @@ import { thisMachine } from "../../remote/machine/local-host.ts";
 
 /**
  * Replaces an inventory file unless it changed after it was read. The old file is kept under a name that Ansible
- * ignores in an inventory folder. Surplus older copies are deleted once the new file is verified.
+ * ignores in an inventory folder. Copies beyond `backup.keep` are deleted once the new file is verified.
  */
 export async function replaceInventoryFile(context: StepContext, step: Step<"edit-inventory">): Promise<void> {
   const { edit, real, surplus } = step;
@@ -29,7 +29,10 @@ export async function replaceInventoryFile(context: StepContext, step: Step<"edi
   });
 }
 
-/** The name must end in `.cfg` to be ignored: in an inventory folder, openshift-ansible would read `hosts.cfg.~1~`. */
+/**
+ * Finds an unused name for the old file's copy. It ends in `.cfg`, so that openshift-ansible does not read it. In an
+ * inventory folder, a copy named `hosts.cfg.~1~` would be read.
+ */
 async function findFreeName(machine: ScriptRunner, path: string): Promise<string> {
   const script = sh`n=1; to=${path}.cfg
 while [ -e "$to" ] || [ -L "$to" ]; do n=$((n + 1)); to=${path}.$n.cfg; done
@@ -40,7 +43,7 @@ printf %s "$to"`;
 const inventoryMachine = (context: StepContext, { local, host }: { local: boolean; host: string }): ScriptRunner =>
   local ? thisMachine : remoteHostOf(context, host);
 
-/** Moves the variables of retired hosts into a subfolder. A path that no longer exists was moved by an earlier run. */
+/** Moves retired hosts' `host_vars` files into a subfolder. A missing file was already moved by an earlier run. */
 export async function moveHostVars(context: StepContext, step: Step<"move-host-vars">): Promise<void> {
   for (const path of step.paths) {
     const folder = posix.join(posix.dirname(path), `retired-${context.session.run}`);
@@ -53,7 +56,7 @@ mv -T -- ${path} ${to} && [ ! -e ${path} ] && { [ -e ${to} ] || [ -L ${to} ]; }`
   }
 }
 
-/** Moves a host's variables back into `host_vars`. It never overwrites existing variables. */
+/** Moves a returning host's variable files back into `host_vars`, without overwriting any existing file. */
 export async function restoreHostVars(context: StepContext, step: Step<"restore-host-vars">): Promise<void> {
   for (const path of step.paths) {
     const to = originalHostVarsPath(path);

@@ -55,7 +55,7 @@ export async function checkEditsWithAnsible(
     if (removalResult !== undefined && "difference" in removalResult) return { ansible: removalResult };
     const { edits } = planReturnAfter(removals, { inventory, world, change }, ownChanges);
     if (edits[0] === undefined) return removalResult === undefined ? {} : { ansible: removalResult };
-    // The return is compared with the inventory after the removal, so it is clear which edit caused a difference.
+    // Restored masters are checked separately from removed hosts, so it is clear which edit caused a difference.
     const { back } = edits[0];
     const afterRemoval = { ...inventory, texts: withTexts(inventory.texts, removals) };
     const restored = withTexts(afterRemoval.texts, edits).read();
@@ -86,7 +86,7 @@ function expectedRemovals(inventory: InventoryFacts, change: Change): ExpectedHo
   return { names: allInventoryNames(inventory, hosts), onlyEtcd, keeps, back: false };
 }
 
-/** Adds the git status to a local inventory. Also reads its kept copies if there are uncommitted changes. */
+/** Adds the git status to a local inventory. If it has uncommitted changes, its backup copies are read too. */
 export async function collectGitStatus(
   { inventory }: World,
   change: Change,

@@ -1,4 +1,4 @@
-/** Plans the git commits for `inventory.commit`. They include edits that an earlier run left uncommitted. */
+/** Plans the git commits for the setting `inventory.commit`, including edits that an earlier run did not commit. */
 import { describeGroupRemoval, leavingIdentities, maxNamesInTitle } from "../../actions/inventory/leaving.ts";
 import { type InventoryFacts, editableFiles } from "../../cluster/inventory/facts.ts";
 import { staysAs } from "../../engine/model/change-hosts.ts";

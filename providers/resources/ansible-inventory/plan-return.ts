@@ -1,4 +1,4 @@
-/** Plans to add working, declared masters to the inventory again, using their lines from the kept copies. */
+/** Plans to add healthy masters that are missing from the inventory, using their lines in its backup copies. */
 import { holdersAfterReturn } from "../../actions/inventory/leaving.ts";
 import { type InventoryFacts, hostVarsOf, originalHostVarsPath } from "../../cluster/inventory/facts.ts";
 import { returningMasters, staysAs } from "../../engine/model/change-hosts.ts";
@@ -33,7 +33,7 @@ const describeReturn = ({ copies, added }: FileWithMasters, hosts: readonly stri
     ...(added.length === 0 ? [] : [`add ${added.join(", ")} to [etcd]`]),
   ].join("; ");
 
-/** @param removals the edits that are applied first; the planned texts include them */
+/** Plans to restore missing masters in the inventory as it will be once the edits in `removals` are applied. */
 export function planReturnAfter(
   removals: readonly PlannedEdit[],
   { inventory, world, change }: { inventory: InventoryFacts; world: World; change: Change },
@@ -64,7 +64,7 @@ export function planReturnAfter(
   return { first: [], edits: [], last: [], notes: [...notes, note] };
 }
 
-/** Plans to restore the newest variables that `inventory.moveHostVars` moved aside, unless the host has new ones. */
+/** Plans to move a returning master's newest saved variables back into `host_vars`, unless it has new ones there. */
 function planHostVarsRestore(inventory: InventoryFacts, missing: readonly MissingEntry[], change: Change): Step[] {
   const { varsAside = [] } = inventory;
   const unlisted = missing.filter(({ name, group }) => group === "masters" && name in returningMasters(change));
@@ -90,7 +90,7 @@ export function planInventoryReturn(world: World, change: Change): Step[] {
   return inventorySteps(inventory, plan, new Map(earlier), change);
 }
 
-/** Returns the World with the returning masters back in the inventory, whose order decides which host holds the CAs. */
+/** Returns the World with the returning masters in the inventory, because the inventory's order decides the CA holder. */
 export function withInventoryReturned(world: World, change: Change): World {
   const { inventory } = world;
   if (!isReachable(inventory)) return world;
@@ -99,7 +99,7 @@ export function withInventoryReturned(world: World, change: Change): World {
   return { ...world, inventory: { ...inventory, texts } };
 }
 
-/** Returns the reasons why missing masters cannot be restored in the inventory. `read` reports them. */
+/** Returns the reasons why missing masters cannot be restored in the inventory. A Pulumi refresh reports them. */
 export function inventoryReturnNotes(world: World, change: Change): string[] {
   const { inventory } = world;
   if (!isReachable(inventory) || missingIn(inventory, change).length === 0) return [];
@@ -119,8 +119,8 @@ export const planRemovalAndReturn: Planner = (world, change) => {
 };
 
 /**
- * Merges both lists into one edit per file. Each list keeps its order, because that order lets the next run finish
- * after a kill. If the two orders conflict, a file is edited twice. The texts in `returns` include the removals.
+ * Merges removals and returns (whose texts include the removals) into one edit per file. Each list keeps its order, so
+ * that the next run can finish an interrupted one. If the two orders conflict, a file is edited twice.
  */
 function mergeEdits(removals: readonly PlannedEdit[], returns: readonly PlannedEdit[]): PlannedEdit[] {
   const waiting = [...removals];

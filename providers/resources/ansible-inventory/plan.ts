@@ -35,7 +35,7 @@ declare module "../../engine/model/step.ts" {
       readonly local: boolean;
       /** The file's full path, with symbolic links resolved. The old file is kept in the same folder. */
       readonly real: string;
-      /** The full paths of copies from earlier runs, which are deleted once the new file is verified. */
+      /** The full paths of old backup copies of the file, which are deleted once the new file is verified. */
       readonly surplus: readonly string[];
     };
     "commit-inventory": { readonly commit: InventoryCommit };
@@ -64,7 +64,7 @@ export const planInventory: Planner = (world, change) => {
   return inventorySteps(inventory, planRemoval(inventory, world, change, ownChanges), new Map(earlier), change);
 };
 
-/** Removes masters and nodes from all groups, and members from `[etcd]`. CA holders move to the top of a group. */
+/** Plans to remove leaving hosts from their inventory groups, and to move each CA holder to the top of its group. */
 export function planRemoval(
   inventory: InventoryFacts,
   world: World,
@@ -81,7 +81,8 @@ export function planRemoval(
       back: [],
       doing: describeEdit(edit, change),
     }));
-    // An alias is recognized by its address. If that is set in host_vars, they are moved last, in case of a kill.
+    // Some aliases can be matched to a leaving host only by the address in their `host_vars` file. Those files are
+    // moved last, so that the next run still recognizes the aliases if this run is killed.
     const moved = change.settings.inventory.moveHostVars ? leavingHostVars(inventory, change) : [];
     const last = moved.length === 0 ? [] : hostVarsOf(inventory, aliasesByHostVars(inventory, change));
     const first = moved.filter((path) => !last.includes(path));
@@ -125,7 +126,7 @@ function editSteps(inventory: InventoryFacts, edits: readonly PlannedEdit[], cha
     if (file === undefined) return [];
     const isSameFile = ({ path }: PlannedEdit): boolean => path === file.path;
     const before = fileWithText(file, edits.slice(0, index).findLast(isSameFile)?.text ?? file.text);
-    // A later edit reads its lines from the kept copies, so only the last edit of a file prunes the copies.
+    // A later edit may need lines from the file's backup copies, so only the file's last edit deletes old copies.
     const kept = edits.findLastIndex(isSameFile) > index && { kept: [] };
     const step = inventoryEditStep({ ...file, ...before, ...kept }, edit.text, edit.doing, change);
     if (inventory.strays?.includes(file) !== true) return [step];

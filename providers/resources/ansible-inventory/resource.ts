@@ -1,6 +1,6 @@
 /**
- * Removes a retired host from every group of the Ansible inventory (vendor's 5.2.1.3, step 5, and 5.2.1.4, step 3). It
- * never changes other bytes, and keeps a copy of the old file. Deleting the resource changes no host.
+ * Removes a retired host from every group of the Ansible inventory (vendor's guide, section 5.2.1.3 step 5, and 5.2.1.4
+ * step 3). The rest of each file is unchanged, and a copy of the old file is kept.
  */
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { isReachable } from "../../formats/facts.ts";

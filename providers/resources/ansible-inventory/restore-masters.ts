@@ -1,4 +1,4 @@
-/** Computes the inventory's texts with missing masters restored, from their lines in the kept copies. */
+/** Adds missing masters to the inventory's text, using their lines in the backup copies that earlier edits made. */
 import type { InventoryFileFacts } from "../../cluster/inventory/facts.ts";
 import { staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
@@ -29,7 +29,7 @@ const isListedIn = (texts: InventoryTexts, group: string, host: HostIdentity): b
   hostsInGroupOrder(texts.read(), group, [host]).length > 0;
 
 interface RestoredFile extends NamedText {
-  /** The path of the kept copy that the lines come from. Undefined if the line was newly written. */
+  /** The path of the backup copy that the restored lines come from. Undefined if the line was newly written. */
   readonly copy?: string;
 }
 
@@ -43,7 +43,7 @@ export const withTexts = (texts: InventoryFileTexts, edited: readonly NamedText[
         })),
       );
 
-/** Restores the host in each file, from the newest copy that lists it in a wanted group. @throws Refusal */
+/** Restores the host in each file from the newest backup that lists it in a group `isWanted` accepts. @throws Refusal */
 function restoreFromCopies(
   texts: InventoryFileTexts,
   host: HostIdentity,
@@ -90,7 +90,7 @@ function findLostVariable(full: Inventories, without: Inventories, host: HostIde
     .find((key) => key !== undefined);
 }
 
-/** Restores the host's line in `[etcd]`, which may be in an older copy than its other lines, or writes a new line. */
+/** Restores the host's `[etcd]` line, which may be in an older backup than its other lines, or writes a new line. */
 function restoreEtcdLine(texts: InventoryFileTexts, host: HostIdentity): RestoredFile[] {
   const all = texts.read();
   const etcdGroups = etcdOnlyGroups(all.resolved);
@@ -103,7 +103,10 @@ function restoreEtcdLine(texts: InventoryFileTexts, host: HostIdentity): Restore
   return [{ path: file.path, text: appendToIniGroup(file.text, "etcd", name) }];
 }
 
-/** @throws Refusal if the host's lines have to be moved, no longer fit in the file, or would affect another host */
+/**
+ * Adds a missing master to one inventory group, and returns the edited files.
+ * @throws Refusal if the host's lines have to be moved, no longer fit in the file, or would affect another host
+ */
 function restoreEntry(texts: InventoryFileTexts, { name, group }: MissingEntry, change: Change): RestoredFile[] {
   const host = identityOf(name, change);
   const remedy = scaleUpRemedy(texts.read(), host);
@@ -123,7 +126,10 @@ function restoreEntry(texts: InventoryFileTexts, { name, group }: MissingEntry, 
   return edited;
 }
 
-/** Returns the host's names in the current files and kept copies. Its alias and address may be in separate files. */
+/**
+ * Returns all names of the host in the inventory files and their backups. The files are parsed together, because the
+ * host's alias and its address may be in separate files.
+ */
 export function presentAndFormerNames(texts: InventoryFileTexts, host: HostIdentity): Set<string> {
   const { files } = texts;
   const maxCopies = Math.max(...files.map(({ former = [] }) => former.length));
@@ -137,9 +143,9 @@ export function presentAndFormerNames(texts: InventoryFileTexts, host: HostIdent
 }
 
 export interface FileWithMasters extends NamedText {
-  /** The paths of the kept copies that the restored lines come from. */
+  /** The paths of the backup copies that the restored lines come from. */
   readonly copies: readonly string[];
-  /** The masters that get a new line in `[etcd]`, because no kept copy has a line for them. */
+  /** The masters that get a new line in `[etcd]`, because no backup copy has a line for them. */
   readonly added: readonly string[];
 }
 
@@ -151,7 +157,7 @@ export interface RestoredInventory {
   readonly notes: readonly string[];
 }
 
-/** @param order the CA holders, which must be first in their groups */
+/** Adds the missing masters to the inventory's text. @param caHolders the hosts that must be first in their groups */
 export function restoreMasters(
   texts: InventoryFileTexts,
   missing: readonly MissingEntry[],
@@ -205,7 +211,7 @@ function needsEntry(
   return isWanted && !isListedIn(current, group, identityOf(name, change));
 }
 
-/** The file with `[masters]` is written last, so that after a kill the next run still finds the host missing. */
+/** Puts the file with `[masters]` last, so that if this run is killed, the next run still finds the master missing. */
 function sortMastersFileLast(all: Inventories, hosts: readonly string[], change: Change): InventoryPart[] {
   const names = new Set(hosts.flatMap((name) => [...namesInInventory(all, identityOf(name, change))]));
   const isLast = ({ inventory }: InventoryPart): boolean =>

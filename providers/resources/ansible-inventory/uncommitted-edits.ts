@@ -75,7 +75,10 @@ function isListed(all: Inventories, host: LeavingIdentity): boolean {
   );
 }
 
-/** Returns two candidate lists, the finished items and all items, since a run may be killed between two files. */
+/**
+ * Returns the lists of items that an earlier run may have edited: only those that it finished, or all of them. Both are
+ * possible, because the run may have been killed after it wrote only some of the files.
+ */
 function finishedOrAll<T>(all: readonly T[], isFinished: (item: T) => boolean): (readonly T[])[] {
   const finished = all.filter(isFinished);
   return finished.length === all.length ? [all] : [finished, all];

@@ -1,4 +1,4 @@
-/** Copies a CA or another signer to a remaining host, from its current holder or from an archive on this machine. */
+/** Copies a CA to a remaining host, either from the leaving host or from a backup archive on this machine. */
 import { posix } from "node:path";
 import type { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
@@ -23,13 +23,13 @@ import { RemoteError } from "../../remote/host/errors.ts";
 
 type HandOverStep = Step<"hand-over">;
 
-/** The folders in which the CAs are installed, regardless of their paths on the source. */
+/** The folders in which the CAs are installed on the new host, regardless of where they were on the old host. */
 const caFolders = { etcd: masterPaths.etcdFolder, openshift: masterPaths.masterFolder } as const;
 
 /** The time limit for sending an archive to a host. It assumes a transfer rate of at least 1 MB/s. */
 const transferSeconds = (bytes: number): number => 300 + Math.ceil(bytes / 1e6);
 
-/** The tar stream that is sent to the new holder, and the location of the CA in that stream. */
+/** The tar stream that is sent to the new CA holder, and the location of the CA in that stream. */
 interface CaStream extends Omit<IncomingCaArchive, "digest" | "run"> {
   readonly stdin: Buffer | (() => Readable);
   readonly bytes: number;
@@ -81,7 +81,7 @@ function streamFromSource(context: StepContext, step: HandOverStep): Promise<CaS
   return streamFromHost(context, from.host, folder, members);
 }
 
-/** Copies the folder of a signer other than the cluster's two CAs to the new holder, unchanged. */
+/** Copies the folder of an additional CA (logging or service catalog) to a remaining master, unchanged. */
 export async function copySigner(context: StepContext, { host, folder, from }: Step<"take-signer">): Promise<void> {
   const parent = posix.dirname(folder);
   const name = posix.basename(folder);
@@ -102,7 +102,7 @@ async function streamOfFile(name: string, text: string): Promise<CaStream> {
   return { stdin, bytes: stdin.length, members: [], root: ".", gzip: false };
 }
 
-/** Packs the files on the host. The archive is small and stays in memory, so no key is written to a local disk. */
+/** Packs the CA files on the host into a small tar archive in memory, so that no key is written to a local disk. */
 async function streamFromHost(
   context: StepContext,
   name: string,
@@ -131,7 +131,7 @@ async function streamFromArchive(
   context.log(`${archive} is what its manifest says; sending it to ${target}, which takes what it needs out of it`);
   const { identity } = context.change.settings.backup;
   const plain = await openArchive(archive, decryptionOptionsFor(identity));
-  // The stream's reader receives any error. Until a reader is attached, an error must not crash the process.
+  // Errors reach whatever reads the stream later. Until then, this handler keeps an error from crashing the process.
   plain.on("error", () => undefined);
   return { stdin: () => plain, bytes, members, root, gzip: isGzipped(archive) };
 }

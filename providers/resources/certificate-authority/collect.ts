@@ -1,4 +1,4 @@
-/** Reads which CAs and signers are in the archives of the hosts that take them over. */
+/** Reads which CAs are saved in the backup archives of the hosts that take over a CA from a leaving host. */
 import { isBackedUpAfterHandOver } from "../../backup/in-service.ts";
 import type { FactSource } from "../../engine/lifecycle/fact-access.ts";
 import { stayingHosts } from "../../engine/model/change-hosts.ts";
@@ -7,8 +7,9 @@ import { mapValuesAsync, filterKeys } from "../../formats/collections.ts";
 import { newHoldersOf } from "./plan-backup.ts";
 
 /**
- * Adds the results to `World.archives`, and never throws. It skips a host that this run backed up after the hand-over,
- * because a CA behind a symbolic link is not recognized in a manifest, and that must not block the retirement.
+ * Adds the new CA holders' archives to `World.archives`. Never throws. A host that this run backed up after it received
+ * the CA is skipped: the archive's manifest does not show a CA behind a symbolic link, so the new backup would look
+ * incomplete and block the retirement.
  */
 export async function collectCaHolderArchives(
   session: FactSource,

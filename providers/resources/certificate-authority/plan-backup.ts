@@ -1,4 +1,4 @@
-/** Plans a new backup of each host that takes over a CA or a signer, because the run's first backup lacks them. */
+/** Plans a second backup of each host that takes over a CA, because the run's first backup does not contain that CA. */
 import { findCaHolders, serialNumberOf } from "../../actions/ca-holders.ts";
 import { etcdConfigBackupStep, masterBackupStep } from "../../backup/plan.ts";
 import { backupFilesIn } from "../../backup/sets.ts";
@@ -9,7 +9,7 @@ import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { ifReachable } from "../../formats/facts.ts";
 
-/** Returns the remaining hosts that take over a CA or signer from a leaving host, even if the hand-over is done. */
+/** Returns the remaining hosts that take over any CA from a leaving host, even if the CA has already been copied. */
 export function newHoldersOf(world: World, change: Change): string[] {
   if (noHostLeaves(change)) return [];
   const [openshift, etcd] = [findCaHolders(world, change, "openshift"), findCaHolders(world, change, "etcd")];
@@ -29,7 +29,7 @@ export const planHolderBackups = (world: World, change: Change, handOvers: reado
       return { ...step, afterHandOver: true, title: `with what it has taken over, ${step.title}` };
     });
 
-/** Detects that a run stopped between the hand-over and the backup. False if the host's archives were not read. */
+/** Checks whether the host has a CA that its newest backup lacks. False if the host's archives were not read. */
 function isArchiveOutdated(host: string, world: World, change: Change): boolean {
   const [facts, archives] = [ifReachable(world.hosts[host]), world.archives?.[host]];
   if (facts === undefined || archives === undefined) return false;

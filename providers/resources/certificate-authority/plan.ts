@@ -1,4 +1,4 @@
-/** Plans the hand-over of the CAs and signers that leaving hosts hold. */
+/** Plans to copy the CAs of leaving hosts (etcd, OpenShift, logging and service catalog) to remaining hosts. */
 import { type CaHolders, type CaHandover, findCaHolders, isReadableArchive } from "../../actions/ca-holders.ts";
 import { refuseCaHandover } from "../../actions/ca-refusals.ts";
 import type { ArchivedCa, CaName } from "../../cluster/archive/archived-ca.ts";
@@ -12,7 +12,7 @@ import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
-/** A running host, or the backup archive of a host that is gone. */
+/** Where a CA is copied from: a running host, or the backup archive of a host that is gone. */
 type CaSource = { readonly host: string } | { readonly archive: ArchivedCa };
 
 declare module "../../engine/model/step.ts" {
@@ -20,7 +20,7 @@ declare module "../../engine/model/step.ts" {
     "hand-over": {
       readonly authority: CaName;
       readonly from: CaSource | { readonly made: string };
-      /** The path of the serial file on the source. `digest` is the hash of the copied files (see `CaFacts`). */
+      /** The path of the CA's serial file on the source. `digest` is the hash of the copied files (see `CaFacts`). */
       readonly place: string;
       readonly serial: string;
       readonly digest: string;
@@ -31,7 +31,7 @@ declare module "../../engine/model/step.ts" {
 
 const caNames: readonly CaName[] = ["openshift", "etcd"];
 
-/** Both CAs go to the first remaining host in the inventory. OpenShift's CA serial goes to every remaining master. */
+/** The first remaining host in the inventory becomes the CA holder. All remaining masters get OpenShift's CA serial. */
 export const planCaHandOvers: Planner = (world, change) => {
   if (noHostLeaves(change)) return [];
   for (const name of leavingHostNames(change)) leavingMasterFacts(world, change, name);
@@ -42,7 +42,7 @@ export const planCaHandOvers: Planner = (world, change) => {
   ];
 };
 
-/** Copies a signer to the first remaining master, unless a remaining master already has that signer. */
+/** Plans to copy the additional CA in `folder` to the first remaining master, unless a remaining master has it. */
 function planSigner(world: World, change: Change, folder: string): Step[] {
   const hasSigner = (host: string) => ifReachable(world.hosts[host])?.signers.includes(folder) === true;
   const { order } = findCaHolders(world, change, "openshift");

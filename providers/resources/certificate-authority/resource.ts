@@ -1,8 +1,8 @@
 /**
- * Hands over the CAs that a leaving host holds: etcd's CA to the first remaining host in the inventory, and OpenShift's
- * CA serial to every remaining master. Each is verified with a test certificate before it is installed, and replaced
- * files are kept. The new holder is then backed up again. `read` reports lost and duplicate CAs. It never changes the
- * host that hands over. Deleting the resource changes no host.
+ * Copies the CAs of a leaving host: etcd's CA to the first remaining host in the inventory, and OpenShift's CA serial
+ * to every remaining master. Each is verified with a test certificate before it is installed, and replaced files are
+ * kept. The new CA holder is then backed up again. A refresh reports lost and duplicate CAs. The leaving host is never
+ * changed.
  */
 import { caDriftNotes, currentCaHolder } from "../../actions/ca-holders.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";

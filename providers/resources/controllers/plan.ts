@@ -3,7 +3,7 @@ import { reachableLeavingMasters, disableManifestSteps, isStaticPodActive } from
 import { controllersPod } from "../../cluster/paths.ts";
 import type { Planner } from "../../engine/model/world.ts";
 
-/** Only the last step waits for the leases to move. Otherwise another leaving master could acquire a lease. */
+/** Only the last step waits for the controller leases to move, as until then another leaving master may take them. */
 export const planControllers: Planner = (world, change) => {
   const running = reachableLeavingMasters(world, change).filter(({ facts }) =>
     isStaticPodActive(facts, controllersPod.manifest, controllersPod.port),

@@ -1,7 +1,7 @@
 /**
  * Stops the controllers on a leaving master, and waits until remaining masters hold their leases. The load balancers
  * are updated meanwhile. The drain waits for this resource, because evicted pods are only replaced while the
- * controllers have a leader. The manifest is moved to disabled/, never deleted. Deleting the resource changes no host.
+ * controllers have a leader. The manifest is moved to disabled/, never deleted.
  */
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { formatStepHosts } from "../../engine/pages/outline.ts";

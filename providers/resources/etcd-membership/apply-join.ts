@@ -15,19 +15,19 @@ import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
 
 type JoinStep = Step<"join-member">;
 
-/** Allows for the kubelet's longest back-off, plus the time to copy etcd's data. */
+/** The maximum wait for a new etcd member. It covers the kubelet's longest back-off and the copying of etcd's data. */
 const catchUpSeconds = 600;
 
 const memberAddedText = " added to cluster ";
 
 /**
- * Enables the etcd pod first (it fails until the member exists), and then adds the member. A killed run thus never
- * leaves a member that counts for the quorum but is not started. With two members, no later run could repair that.
+ * Enables the etcd pod first (it fails until the member exists), and then adds the member. In this order, a killed run
+ * never leaves a stopped member that counts for the quorum. In a two-member cluster, that could not be repaired.
  * @throws Refusal with the reasons, if it is not safe to add the member now
  */
 export async function joinMember(context: StepContext, step: JoinStep): Promise<void> {
   const deadline = Date.now() + etcdRetrySeconds * 1000;
-  // The result is the revision that the new member must reach, or the refusals.
+  // Polling ends with the etcd revision that the new member must reach, or with the reasons not to add it.
   const added = await pollUntilDone<string | Refusal[]>(
     context,
     `${step.host} is a member of etcd`,
@@ -42,7 +42,7 @@ export async function joinMember(context: StepContext, step: JoinStep): Promise<
       if (refusals.length > 0)
         return Date.now() >= deadline ? { done: refusals } : { seen: refusalTexts(refusals).join("; ") };
       const output = await startAndAdd(context, step);
-      // With two members, etcd answers no further request until the new member is running.
+      // Trust this output: a two-member etcd cluster answers no more requests until the new member is running.
       return output.includes(memberAddedText) ? done : { seen: output };
     },
     backoffSeconds,
@@ -53,7 +53,7 @@ export async function joinMember(context: StepContext, step: JoinStep): Promise<
   await waitUntilSettled(context, await waitUntilCaughtUp(context, step.host, added));
 }
 
-/** Returns etcdctl's output. If it does not confirm the addition, only the member list shows whether it succeeded. */
+/** Returns the output of `etcdctl member add`. Unless that confirms the addition, the member list must be checked. */
 async function startAndAdd(context: StepContext, { host, joining, through }: JoinStep): Promise<string> {
   await enableEtcdPod(context, host);
   const args = ["add", joining.name, `--peer-urls=${joining.peerURLs.join()}`];
@@ -70,7 +70,7 @@ async function enableEtcdPod(context: StepContext, host: string): Promise<void> 
   await remoteHostOf(context, host).run(script, { what: "moving etcd.yaml back", deadline: 30 });
 }
 
-/** @returns the ids of all members */
+/** Waits until the host's etcd member is healthy and has reached `revision`. Returns the ids of all members. */
 function waitUntilCaughtUp(context: StepContext, host: string, revision: string): Promise<string[]> {
   const what = `the etcd member of ${host} is healthy and has revision ${revision} (\`${masterLogsCommand("etcd")}\` there tells why not; \`etcd: false\` takes it out again)`;
   return pollUntilDone(context, what, catchUpSeconds, async () => {

@@ -113,13 +113,13 @@ function removalStep(
 
 interface LeaderHandover {
   readonly steps: Step[];
-  /** True if `steps` already stops etcd on the host. */
+  /** True if `steps` includes stopping etcd on the leaving host. */
   readonly stopped: boolean;
-  /** Text that is added to the title of the removal step. */
+  /** Text that is added to the title of the step that removes the member. */
   readonly note: string;
 }
 
-/** Moves leadership off a leaving member in a way that its etcd version supports. `present` includes that member. */
+/** Plans to move etcd's leadership off a leaving member. @param currentMembers all members, including the leaving one */
 function planLeaderHandover(
   world: World,
   change: Change,
@@ -213,7 +213,7 @@ function dropFromInitialCluster(
   return dropMember(conf, { name: identity.name, peerURLs: urls }, reader);
 }
 
-/** No restart is needed, because etcd reads ETCD_INITIAL_CLUSTER only at its first start. */
+/** Plans to add a returning master to ETCD_INITIAL_CLUSTER. etcd reads it only at first start, so is not restarted. */
 export const planEtcdConfReturn: Planner = (world, change) =>
   Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
     const { file, reader } = etcdConfOf(world, host);

@@ -1,7 +1,7 @@
 /**
- * Removes a leaving etcd member (vendor's 5.2.1.4): moves leadership away, removes the member by id, verifies that the
- * others are healthy, stops its etcd, and edits ETCD_INITIAL_CLUSTER on the other hosts. It can also rejoin a master
- * that it removed from etcd earlier. It never deletes data. Deleting the resource changes no host.
+ * Removes a leaving etcd member (vendor's guide, section 5.2.1.4): moves leadership away, removes the member by id,
+ * verifies that the others are healthy, stops its etcd, and edits ETCD_INITIAL_CLUSTER on the other hosts. The resource
+ * can also add a removed master to etcd again. It never deletes data.
  */
 import { moveLeader, stopLeader } from "../../actions/etcd/apply-leadership.ts";
 import { stopEtcdService } from "../../actions/etcd/apply-stop.ts";

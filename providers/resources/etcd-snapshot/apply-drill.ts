@@ -1,4 +1,4 @@
-/** Runs the backup drill, which boots etcd and an API server from this run's backups, as a step of the run. */
+/** Runs the backup drill, which tests this run's backups by starting etcd and an API server from them. */
 import { backUp } from "../../backup/apply-archive.ts";
 import { drillBackups } from "../../backup/drill/apply-drill.ts";
 import { type DrillSummary, drillSummaryOf } from "../../backup/drill/report.ts";
@@ -10,7 +10,7 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 
-/** Encrypted backups are decrypted with the run's own key. @throws Refusal if the drill does not pass */
+/** Runs the backup drill, decrypting any encrypted backups with this run's key. @throws Refusal if it does not pass */
 export async function applyDrill(context: StepContext, step: Step<"drill">): Promise<DrillSummary> {
   const { session, change, log } = context;
   await runConcurrently(step.after, step.after.length, (backup) => backUp(context, backup));

@@ -28,7 +28,7 @@ export interface TestRestoreOptions {
   sha256: string;
   /** The snapshot's revision, in decimal. */
   revision: string;
-  /** The number of keys in the live cluster at that revision. */
+  /** The number of keys that the live etcd cluster had at the snapshot's revision. */
   keys: number;
   clusterVersion: string;
   log: (text: string) => void;

@@ -34,14 +34,14 @@ import { type TestRestoreOptions, testRestore } from "./apply-test-restore.ts";
 const maxRevisionLag = 10_000n;
 
 export interface SnapshotOptions extends BackupOptions {
-  /** The client URL of the host's own member, such as `https://192.0.2.1:2379`. It must not be a list. */
+  /** The single client URL of the etcd member on this host, such as `https://192.0.2.1:2379`. */
   endpoint: string;
   via: EtcdctlVia;
   /** The name of the etcd pod. Only used if `via` is `oc-exec`. */
   pod?: string;
   /** The cluster's revision in decimal, read before the snapshot is taken. */
   liveRevision: string;
-  /** Whether to back up the v2 store too. */
+  /** Whether to back up etcd's v2 store in addition to the v3 snapshot. */
   v2: boolean;
   rehearsal: TestRestoreOptions["on"];
 }
@@ -111,7 +111,7 @@ interface SavedSnapshot {
   liveKeys: number;
 }
 
-/** Saves the snapshot and counts the live keys at its revision. Undefined if etcd compacted that revision meanwhile. */
+/** Saves the snapshot and counts the live keys at its revision. Returns undefined if etcd compacted that revision. */
 async function saveSnapshot(
   host: RemoteHost,
   options: SnapshotOptions,
@@ -137,7 +137,7 @@ async function saveSnapshotAgain(
   throw new RemoteError({ host: host.name, what: "counting etcd's keys", outcome: "failed", seen, remedy });
 }
 
-/** Returns undefined if etcd has compacted the revision. */
+/** Counts the keys that the running etcd had at `revision`. Returns undefined if etcd has compacted that revision. */
 async function countLiveKeys(
   host: RemoteHost,
   options: SnapshotOptions,
@@ -175,7 +175,7 @@ function parseSavedSnapshot(stdout: string): Omit<SavedSnapshot, "liveKeys"> {
   return { ...parseSizeAndHash(stdout), revision, keys };
 }
 
-/** Fails quickly if the member is down, whereas `snapshot save` would wait until its deadline. */
+/** Queries the etcd member's status. Unlike `snapshot save`, this fails quickly if the member is down. */
 async function queryEndpointStatus(host: RemoteHost, options: SnapshotOptions): Promise<EndpointStatus> {
   const what = `asking etcd at ${options.endpoint} for its status`;
   const command = etcdctlCommand(options.via, 3, ["endpoint", "status", "-w", "json"], options);
@@ -221,7 +221,7 @@ function testRestoreTarget({ session, change }: StepContext): TestRestoreOptions
   return session.host(rehearsal.host, rehearsal.address);
 }
 
-/** Describes what is wrong with a snapshot, if anything. A valid one has whole pages, followed by their SHA-256. */
+/** Describes what is wrong with a snapshot, if anything. A valid one is whole database pages plus their SHA-256. */
 export async function findSnapshotProblem(bytes: AsyncIterable<Buffer>): Promise<string | undefined> {
   const hash = createHash("sha256");
   let size = 0;

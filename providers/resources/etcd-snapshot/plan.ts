@@ -1,4 +1,4 @@
-/** Plans the etcd snapshot, the backups of etcd's configuration, and the drill that boots the backups. */
+/** Plans the etcd snapshot, the backups of /etc/etcd, and the backup drill, which starts etcd and an API from them. */
 import { etcdManifest, snapshotEndpoint } from "../../actions/etcd/plan.ts";
 import { isEmptiedMaster } from "../../backup/in-service.ts";
 import { etcdConfigBackupStep, planBackups } from "../../backup/plan.ts";
@@ -31,7 +31,7 @@ declare module "../../engine/model/step.ts" {
     };
     drill: {
       readonly master: string;
-      /** The master backups that the drill needs. Each is taken once per run, by the first resource that needs it. */
+      /** The master backups that the backup drill needs. Each is taken once per run, by the first resource to need it. */
       readonly after: readonly Step<"backup">[];
     };
   }
@@ -89,7 +89,7 @@ function describePlannedTestRestore({ settings }: Change): string {
   return `then restored on trial on ${where} and its keys counted`;
 }
 
-/** The drill boots a remaining master's backup, because a leaving master may be broken. */
+/** Plans the backup drill. It uses a remaining master's backup, because a leaving master may be broken. */
 function planDrill(world: World, change: Change): Step[] {
   const { drill, programs, archive } = change.settings.backup;
   const [master] = stayingMasters(change);

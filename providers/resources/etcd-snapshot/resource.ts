@@ -1,8 +1,8 @@
 /**
- * Takes a snapshot from one healthy remaining etcd member, and backs up /etc/etcd of every member (vendor's 5.2.1.2).
- * The files are kept on the host and, verified, on this machine. With `backup.drill`, they are also booted as a test.
- * Later resources never run if a check fails. `read` reports a missing or altered backup unless a later one replaces
- * it. Deleting the resource changes no host.
+ * Takes a snapshot from a healthy remaining etcd member, and backs up each member's /etc/etcd (vendor's guide, section
+ * 5.2.1.2). The files stay on the host, and verified copies are stored on this machine. With `backup.drill`, etcd and
+ * an API are started from them as a test. If a check fails, no later resource runs. A refresh reports a missing or
+ * altered backup unless a newer one replaces it.
  */
 import { applyPrune } from "../../backup/apply-prune.ts";
 import { leavingOutOfService } from "../../backup/in-service.ts";
@@ -41,7 +41,7 @@ export const etcdSnapshot = {
   type: "EtcdSnapshot",
   name: "snapshot",
   beside: "MasterBackup",
-  /** Changing either input takes a new snapshot. */
+  /** Changing `backup.stamp` or `backup.drill` causes a new snapshot to be taken. */
   inputs: ({ backup: { stamp, drill } }) => ({ stamp, ...(drill && { drill }) }),
   outputs: ["snapshot", "configs"],
   list: "masters",

@@ -36,7 +36,7 @@ async function restartWithSystemctl(context: StepContext, name: string): Promise
   });
 }
 
-/** Waits for the API and, on a member, for etcd, because etcd must never be down on two masters at once. */
+/** Waits until the master's API and etcd (if any) are healthy, so that etcd is never down on two masters at once. */
 async function awaitMasterHealth(context: StepContext, name: string): Promise<void> {
   const hasMember = staysAs(name, context.change, "etcd");
   const host = remoteHostOf(context, name);

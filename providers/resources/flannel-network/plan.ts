@@ -48,7 +48,7 @@ export const planFlannel: Planner = (world, change) => {
   return planOnEveryHost(world, change, (host, file) => endpointsStep(host, file, world, change));
 };
 
-/** Plans the remaining masters one at a time, and then all reachable nodes in parallel. */
+/** Plans the flannel edits and restarts: first the remaining masters one by one, then reachable nodes in parallel. */
 function planOnEveryHost(
   world: World,
   change: Change,
@@ -89,7 +89,7 @@ export const planFlannelReturn: Planner = (world, change) => {
   return planOnEveryHost({ ...world, nodes }, change, (host, file) => listReturnStep(host, file, list, world, change));
 };
 
-/** Refuses to retire a node before an `up` has recorded its identity. @param listed the nodes in the stored state */
+/** Refuses to retire a node before `pulumi up` has recorded its identity. @param storedNodes the nodes in the state */
 export function refuseUnrecordedNodes(listed: HostAddresses, settings: Settings): Refusal[] {
   const declared = Object.entries(declaredHosts(settings)).flatMap(([name, { address }]) => [name, address]);
   const declaredKeys = new Set(declared.map(canonicalAddress));

@@ -1,7 +1,7 @@
 /**
- * Removes a leaving host from flannel's etcd endpoints (vendor's 5.2.1.4, step 5), and restarts flanneld where its file
- * changed. It never restarts docker. Masters are updated one by one, then nodes, `flannel.atOnce` at a time. A failed
- * or unreachable node is reported in the output `left`, for the next `up`. Deleting the resource changes no host.
+ * Removes a leaving host from flannel's etcd endpoints (vendor's guide, section 5.2.1.4 step 5), and restarts flanneld,
+ * but never docker. Masters are updated one by one, then nodes, `flannel.atOnce` at a time. A failed or unreachable
+ * node is listed in the output `left`, and the next `pulumi up` retries it.
  */
 import type { ResourceDefinition, VisitsNodes } from "../../engine/lifecycle/resource-definition.ts";
 import { pluralize } from "../../engine/pages/layout.ts";

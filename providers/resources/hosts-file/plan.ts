@@ -12,7 +12,7 @@ import { truncatedList } from "../../formats/text/quote.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
-    /** The lines contain operation ids, which differ between a preview and the following `up`. */
+    /** `lines` mark the cleanup as done. They contain operation ids, which differ between a preview and `pulumi up`. */
     "record-cleanup": { readonly lines: readonly string[] };
   }
 }
@@ -32,7 +32,7 @@ export const planHostsCleanup: Planner = (world, change) => {
   return [...edits, ...planCleanupRecord(world, change)];
 };
 
-/** Records the cleanup so that it runs only once. An entry added later, for a new machine of that name, is kept. */
+/** Plans to record that /etc/hosts was cleaned, so that later runs keep entries for a new machine of the same name. */
 function planCleanupRecord({ hostsCleanup }: World, change: Change): Step[] {
   const { ready = [], files = {} } = hostsCleanup ?? {};
   const [host] = stayingMasters(change);
@@ -42,7 +42,10 @@ function planCleanupRecord({ hostsCleanup }: World, change: Change): Step[] {
   return [{ do: "record-cleanup", host, lines, title, needsAllHosts: true }];
 }
 
-/** The control plane must resolve the master's name, so only an edit on a node may fail without stopping the run. */
+/**
+ * Plans to restore a returning master's /etc/hosts entries. A failed edit stops the run, because the control plane must
+ * resolve the master's name. Only an edit on a plain node may fail.
+ */
 export const planHostsRestore: Planner = (world, change) => {
   const title = `put back the entries of ${Object.keys(returningHosts(change)).join(", ")}`;
   const steps = Object.entries(findRestorations(world, change)).flatMap(([host, edit]): Step[] => {

@@ -1,7 +1,7 @@
 /**
- * Deletes the entries of retired hosts from /etc/hosts on the declared hosts, once for each retirement. A host that
- * fails is left for the next `up`. The resource only exists with `etcHosts: clean`, so it never restores entries:
- * MasterReturn does that. Deleting the resource changes no host.
+ * Deletes the entries of retired hosts from /etc/hosts on the declared hosts, once for each retirement. If a host
+ * fails, the next `pulumi up` retries it. The resource only exists with `etcHosts: clean`, so the entries of a
+ * returning master are restored by MasterReturn instead.
  */
 import { recordOnMasters, writeLinesOn } from "../../actions/apply-record-end.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
@@ -13,7 +13,7 @@ import { planHostsCleanup } from "./plan.ts";
 export const hostsFile = {
   type: "HostsFile",
   name: "hosts-file",
-  /** A cleanup may be waiting for the API restarts, so changing `restart` must trigger an update. */
+  /** The /etc/hosts cleanup may be waiting for the API restarts, so changing `restart` must trigger an update. */
   inputs: ({ restart }) => ({ restart }),
   list: "masters",
   updateOn: ["restart"],

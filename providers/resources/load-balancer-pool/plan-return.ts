@@ -16,7 +16,7 @@ import { type RecordedLines, recordServerLines } from "../../formats/haproxy/rec
 import { haproxiesIn } from "../../formats/settings.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
-/** @throws Refusal if a master's server lines cannot be restored, unless its Node has already been restored */
+/** @throws Refusal if a master's haproxy server lines cannot be restored, unless its Node is already restored */
 export const planPoolsReturn: Planner = (world, change) => {
   const names = Object.keys(returningMasters(change));
   const after = afterReturn(change);
@@ -36,10 +36,10 @@ export const planPoolsReturn: Planner = (world, change) => {
           { about: `${name} ${balancer}` },
         );
     const putBack = (name: string): Step => putBackStep(name, balancer, change);
-    // This run disables a new machine in the file. That is undone first, so the file has the text that the edit
-    // expects.
+    // An earlier step disables the server lines of a freshly installed master. They are enabled again first, because
+    // the edit was planned against the original text of haproxy.cfg.
     const disabledByThisRun = names.filter((name) => poolsToLeave(name, world, change).includes(balancer));
-    // A killed run may have left a master disabled.
+    // A killed run may have left a master's server lines disabled in haproxy.cfg.
     const disabledEarlier = names.filter(
       (name) => !disabledByThisRun.includes(name) && isOutOfPool(world, after, balancer, name),
     );
@@ -47,7 +47,10 @@ export const planPoolsReturn: Planner = (world, change) => {
   });
 };
 
-/** Finds the masters' former server lines in the newest version of each file that lists the most of these masters. */
+/**
+ * Finds the returning masters' former haproxy server lines. For each file, it searches the current text and the backup
+ * copies, and uses the newest of those that list the most returning masters.
+ */
 function formerLines(balancer: string, world: World, change: Change): RecordedLines {
   const facts = requireBalancerFacts(world, change, balancer);
   const identities = Object.keys(returningMasters(change)).map((name) => identityAtBalancer(facts, name, change));

@@ -1,4 +1,4 @@
-/** Records haproxy's server lines in the stack's state, so that lost lines can be restored. */
+/** Records haproxy's server lines in the stack's state, so that they can be restored if they go missing. */
 import { withLostLines } from "../../actions/pools/plan.ts";
 import { withStaying } from "../../engine/model/change-edits.ts";
 import {
@@ -17,7 +17,7 @@ import { type RecordedLines, recordServerLines, restoreHostServers } from "../..
 import { withRole } from "../../formats/roles.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
-/** Returns one message for each remaining master whose lost server lines cannot be restored. */
+/** Returns one message for each remaining master whose missing haproxy server lines cannot be restored. */
 export function unrestorableLines(world: World, change: Change, balancer: string, knownLines: RecordedLines): string[] {
   const facts = world.balancers[balancer];
   if (!isReachable(facts) || facts.config.files.length === 0) return [];
@@ -27,7 +27,7 @@ export function unrestorableLines(world: World, change: Change, balancer: string
       restoreHostServers(facts.config, knownLines, identity);
       return [];
     } catch (error) {
-      // Someone may have rewritten the file and listed the master in other sections.
+      // This is not a problem if someone has rewritten haproxy.cfg and listed the master in other sections.
       const isElsewhere = undefinedIfRefused(() => hostServerEntries(facts.config, identity).length > 0) === true;
       return error instanceof Refusal && !isElsewhere ? [error.at(balancer).message] : [];
     }
@@ -35,8 +35,8 @@ export function unrestorableLines(world: World, change: Change, balancer: string
 }
 
 /**
- * Returns the server lines to store in the state, or the previous lines if the file cannot be parsed. A leaving host's
- * lines are kept until its retirement has finished, because they may be restored after a blocked drain.
+ * Returns the haproxy server lines to store in the state, or the stored ones if haproxy.cfg cannot be parsed. A leaving
+ * host's lines are kept until it is fully retired, because they may be restored after a blocked drain.
  */
 export function rememberedLines(world: World, change: Change, balancer: string, before: RecordedLines): RecordedLines {
   const facts = world.balancers[balancer];
@@ -49,7 +49,7 @@ export function rememberedLines(world: World, change: Change, balancer: string, 
   const hosts = { ...leavingHosts(change), ...others };
   const names = Object.keys(withRole(hosts, "master"));
   const identities = names.map((name) => identityAtBalancer(facts, name, change));
-  // While any line is missing from the file, keep the stored lines, so that its position is not forgotten.
+  // While a server line is missing from haproxy.cfg, keep the stored lines, so that its position is not forgotten.
   const isComplete = names.every(
     (name) => withLostLines(facts.config, facts, before, name, withStaying(change, hosts)) === facts.config,
   );

@@ -1,8 +1,8 @@
 /**
- * Removes leaving hosts from the pools of one haproxy, and restores lost server lines of the other masters (vendor's
- * 5.2.1.3, steps 1 and 2). It drains the servers if it can, checks the file with `haproxy -c`, reloads, and verifies
- * that the other servers are UP and the API answers through haproxy. Otherwise it rolls back. It never leaves a pool
- * without a server. Deleting the resource changes no host.
+ * Removes leaving hosts from the pools of one haproxy, and restores missing server lines of the other masters (vendor's
+ * guide, section 5.2.1.3 steps 1 and 2). The resource drains the servers if it can, checks the file with `haproxy -c`,
+ * reloads, and verifies that the other servers are UP and the API answers through haproxy. If not, it rolls back. It
+ * never leaves a pool without a server.
  */
 import { editPools } from "../../actions/pools/apply-edit-and-reload.ts";
 import { putBackInPools } from "../../actions/pools/apply-out-of-service.ts";
@@ -27,7 +27,7 @@ interface PoolInputs {
   readonly loadBalancer: string;
   readonly config: string | undefined;
   readonly service: string | undefined;
-  /** The last known positions of the server lines. `check` adds this input. */
+  /** The last known positions of the server lines in haproxy.cfg. The provider's `check` method adds this input. */
   readonly lines?: RecordedLines;
 }
 

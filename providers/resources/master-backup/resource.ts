@@ -1,7 +1,7 @@
 /**
- * Backs up /etc/origin, /etc/sysconfig, /etc/etcd and related files on every master (vendor's 5.2.1.1), verifies the
- * archives, and copies them to this machine. `read` reports a missing or altered archive unless a later one replaces
- * it. Deleting the resource changes no host and never removes a backup.
+ * Backs up /etc/origin, /etc/sysconfig, /etc/etcd and related files on every master (vendor's guide, section 5.2.1.1),
+ * verifies the archives, and copies them to this machine. A refresh reports a missing or altered archive unless a newer
+ * one replaces it. Deleting the resource never removes a backup.
  */
 import { backUp } from "../../backup/apply-archive.ts";
 import { leavingOutOfService } from "../../backup/in-service.ts";
@@ -37,7 +37,7 @@ const findLost = (outputs: Partial<BackupOutputs>, probes: LocalProbes) =>
 export const masterBackup = {
   type: "MasterBackup",
   name: "backup",
-  /** Changing `stamp` takes a new set of backups. */
+  /** Changing `backup.stamp` causes new backups to be taken. */
   inputs: ({ backup: { stamp } }) => ({ stamp }),
   outputs: ["backups"],
   list: "masters",
@@ -54,7 +54,7 @@ export const masterBackup = {
   actions: {
     backup: {
       apply: backUp,
-      // CertificateAuthority's plan depends on the new CA holder's archives, so they must be read again.
+      // After a new CA holder is backed up, its archives are read again, because CertificateAuthority plans from them.
       changes: ({ afterHandOver }) => (afterHandOver ? "host" : "nothing"),
       whyUnverified: () => "a backup counts only once both copies are verified",
     },

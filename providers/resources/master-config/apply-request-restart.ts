@@ -12,7 +12,7 @@ import { RemoteError } from "../../remote/host/errors.ts";
 import { type RemoteFile, encodeLike, readFile, replaceFile } from "../../remote/host/files.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 
-/** The data that a restart needs. It is read in advance, while the API is still serving. */
+/** The data that an API restart needs. It is read in advance, while the API is still serving. */
 export interface PreparedRestart {
   /** The host's clock, in seconds since the epoch. */
   readonly time: number;
@@ -53,7 +53,8 @@ export async function requestRestart(
 }
 
 /**
- * The temporary file and the old copy are outside the manifest folder, because the kubelet starts every file in it.
+ * Changes an annotation in the API's manifest, so that the kubelet replaces the pod. The temporary file and the old
+ * copy are written outside the manifest folder, because the kubelet starts a pod for every file in that folder.
  * @returns the reason why the manifest is unchanged, or undefined if it was replaced
  * @throws RemoteError if it is unknown whether the manifest was replaced
  */

@@ -32,7 +32,7 @@ import { redact } from "../../remote/host/errors.ts";
 import { type PreparedRestart, prepareRestart, requestRestart } from "./apply-request-restart.ts";
 
 export async function restartMaster(original: StepContext, step: Step<"restart-master">): Promise<void> {
-  // During a return, this step runs after the returning master is serving, so it counts as a remaining master.
+  // A returning master is already serving when this step runs, so it is counted among the remaining masters.
   const context = { ...original, change: afterReturn(original.change) };
   await awaitOtherMasters(context, step.node);
   const prepared = await prepareRestart(remoteHostOf(context, step.host));
@@ -56,10 +56,10 @@ async function awaitOtherMasters(context: StepContext, node: HostIdentity): Prom
   });
 }
 
-/** Seconds for the old process to stop: the kubelet reads its manifests every 20 s, and waits 30 s for a container. */
+/** Seconds for the old API process to stop. The kubelet reads manifests every 20 s, and gives a container 30 s. */
 const stopSeconds = 120;
 
-/** The restart is verified when a new process is ready. @param before the id of the API process before the restart */
+/** Restarts the API, and waits until a process other than `oldPid` listens on its port and is ready. */
 async function restartApi(
   context: StepContext,
   { host: name, port }: Step<"restart-master">,
@@ -76,7 +76,7 @@ async function restartApi(
   }
   await withdrawEndpoint(context, name);
   const readLastLog = watchSlowStart(context, name, port, request);
-  // Finding the listening process costs the host more than a readiness check, so stop once the new process answers.
+  // Looking up the listening process is expensive for the host, so it is skipped once the new API process answers.
   let [pid, isAnswering] = ["", false];
   const readiness = await pollUntilDone(
     context,
@@ -122,16 +122,15 @@ export async function awaitControllerLeaders(context: StepContext, name: string)
   });
 }
 
-/** The API's log is read if nothing listens after this time. On an idle machine, the 3.11 API listens after 13 s. */
+/** The API's log is read if its port is still closed after this time. On an idle host, the port opens after 13 s. */
 const logDelaySeconds = 25;
-/** The interval between two reads of the API's log. */
 const logPollSeconds = 10;
 
 const maxReports = 5;
 
 /**
  * Reports a kubelet back-off and the last log lines of a crashing API, so that the user can fix it during the wait.
- * @returns a function to call whenever nothing listens; it returns those log lines, or "" if it is too early
+ * @returns a function to call while the API's port is closed; it returns those log lines, or "" if it is too early
  */
 function watchSlowStart(context: StepContext, name: string, port: number, request: RestartRequest) {
   const { log } = context.session.pages;

@@ -26,8 +26,7 @@ export const planMasterConfigReturn: Planner = (world, change) => {
     where: "NO_PROXY (the API is not restarted)",
     role: "master",
     drop: noProxyEditor(change).drop,
-    // If the list already has the master, it is left as it was before the retirement, even if it lacks one of its
-    // names.
+    // If NO_PROXY already has any name or address of the master, none is added, so it stays as before the retirement.
     add: (text, name) =>
       addNoProxy(text, (items) =>
         items.some((item) => isAddressOf(identityOf(name, change), item)) ? [] : noProxyItems(items, name, change),
@@ -43,7 +42,7 @@ export const planMasterConfigReturn: Planner = (world, change) => {
   });
 };
 
-/** Restarts the APIs that would otherwise know too few etcd members. This runs last, once the master is back. */
+/** Plans to restart, as the last part of a return, each API that has too few etcd endpoints to survive a failure. */
 export const planRestartsAfterReturn: Planner = (world, change) => {
   if (change.settings.restart !== "now") return [];
   const edits = planMasterConfigReturn(world, change).flatMap((step) =>

@@ -60,15 +60,18 @@ export const findApiProblem = (step: Step<"restart-master">, world: World): stri
     ready ? undefined : `its API is not ready (${asked}: ${seen})`,
   );
 
-/** This program's marker in haproxy.cfg shows that a run left the master disabled, even if that run's state is lost. */
+/**
+ * Plans to re-enable a master in each haproxy.cfg where this program's marker shows that an earlier run disabled it.
+ * This works even if that run's state is lost.
+ */
 const reenableMarkedSteps = (host: string, world: World, change: Change): Step[] =>
   haproxyNames(change)
     .filter((balancer) => undefinedIfRefused(() => isOutOfPool(world, change, balancer, host, true)))
     .map((balancer) => putBackStep(host, balancer, change));
 
 /**
- * Masters that hold no controller lease restart first, so that the leases move at most once. The leading controllers
- * exit when their own API is down for 10 s.
+ * Masters that hold no controller lease restart first, so that the leases move at most once. A restart can move a lease
+ * because the leading controllers exit when their own API is down for 10 s.
  */
 export function mastersInRestartOrder(world: World, change: Change): string[] {
   const rank = (host: string): number => {
@@ -80,7 +83,7 @@ export function mastersInRestartOrder(world: World, change: Change): string[] {
   return stayingMasters(change).toSorted((first, second) => rank(first) - rank(second));
 }
 
-/** Preserves the file's modification time. A file newer than the API process would make the next plan restart it. */
+/** Keeps the edited file's modification time, because a file newer than the API process causes an API restart. */
 export const withFileTimeKept = (step: Step): Step =>
   step.do === "edit" ? { ...step, edit: { ...step.edit, keepsTime: true } } : step;
 
@@ -89,11 +92,11 @@ export const planMasterConfig: Planner = (world, change) => {
   if (noHostEverLeft(change) && !stayingMasters(change).some((host) => needsRestartAnyway(host, world, change)))
     return stayingMasters(change).flatMap((host) => reenableMarkedSteps(host, world, change));
   const plans = mastersInRestartOrder(world, change).map((host) => planOnMaster(host, world, change));
-  // First re-enable masters that a killed run left out of a pool. The others can only restart while these serve.
+  // Masters that a killed run left out of a pool are re-enabled first, as they must serve while the others restart.
   return [...plans.flatMap(({ back }) => back), ...plans.flatMap(({ steps }) => steps)];
 };
 
-/** The host's facts are checked because, after a return or a rejoin, the ledger no longer shows that a host left. */
+/** Checks the host itself for a due API restart, as the ledger shows no retirement after a return or an etcd rejoin. */
 function needsRestartAnyway(host: string, world: World, change: Change): boolean {
   const facts = ifReachable(world.hosts[host]);
   return facts !== undefined && (isRestartUnderWay(facts) || knowsTooFewMembers(facts, change, false));
@@ -117,7 +120,7 @@ function planOnMaster(host: string, world: World, change: Change): { back: Step[
   const restarts =
     isRestartUnderWay(facts) || (isOutdated && change.settings.restart === "now" && !hasOperation(change, "return"));
   const restart = restarts ? restartStep(host, world, change) : undefined;
-  // A killed run may have left the master out of a pool. A restart step re-enables it anyway, so needs no extra step.
+  // A killed run may have left the master out of a pool. A restart re-enables it, so only otherwise is a step added.
   const isOut = (name: string): boolean => isOutOfPool(world, change, name, host, hasNoOperations(change));
   const out = restart !== undefined && restart.balancers.length > 0 ? [] : haproxyNames(change).filter(isOut);
   return {
@@ -126,12 +129,12 @@ function planOnMaster(host: string, world: World, change: Change): { back: Step[
   };
 }
 
-/** The annotation's value is chosen when the step runs, so it is not part of the plan. */
+/** The command shown in the printed plan. It omits the annotation's value, which is chosen when the step runs. */
 const annotateCommand = `set the annotation ${restartAnnotation} in ${apiManifestPath}   # if that file cannot be edited: master-restart api`;
 
 export function restartStep(host: string, world: World, change: Change): Step<"restart-master"> {
   const hasOthers = stayingMasters(change).length > 1;
-  // A single master cannot be taken out of its pools. Its API is down during the restart, and Preflight reports that.
+  // A sole master cannot be taken out of its pools. Preflight warns that its API is down during the restart.
   const poolHosts = hasOthers ? haproxyNames(change) : [];
   const pools = withAdoptedServers(world, change);
   const heldLeases = leasesHeldBy(ifReachable(world.cluster)?.controllers ?? {}, host);
@@ -153,7 +156,7 @@ export function restartStep(host: string, world: World, change: Change): Step<"r
   };
 }
 
-/** Edits etcdClientInfo.urls, and masterCount when a host is dropped. `othersThan` lists hosts whose URLs are kept. */
+/** Edits etcdClientInfo.urls, and masterCount if a host is removed. @param hostsToKeep lists hosts whose URLs stay */
 export const clientUrlsEditor = (world: World, change: Change, othersThan: (name: string) => string[]): ListEditor => ({
   add: (text, name) => {
     const url = clientUrlToAdd(clientUrls(text), name, world, change);

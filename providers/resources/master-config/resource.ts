@@ -1,7 +1,8 @@
 /**
- * Edits etcdClientInfo.urls, masterCount and NO_PROXY on the remaining masters (vendor's 5.2.1.4, step 2), and restarts
- * their APIs one at a time, the controllers' leader last. Each is out of every load balancer until it is ready again.
- * It never restarts the only ready API while there are other masters. Deleting the resource changes no host.
+ * Edits etcdClientInfo.urls, masterCount and NO_PROXY on the remaining masters (vendor's guide, section 5.2.1.4 step
+ * 2), and restarts their APIs one at a time. The master whose controllers lead restarts last. Each master is taken out
+ * of every load balancer until its API is ready again. The only ready API is never restarted while there are other
+ * masters.
  */
 import { leasesHeldBy } from "../../cluster/api/leases.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
@@ -41,7 +42,10 @@ export const masterConfig = {
   },
 } satisfies ResourceDefinition<{ restart?: "later" }>;
 
-/** While a leaving master holds a controller lease, the next leader is unknown, so the exact order cannot be shown. */
+/**
+ * Returns a remark on the restart order for the plan summary. While a leaving master holds a controller lease, the next
+ * leader is unknown, so the exact order cannot be shown.
+ */
 function leaderNote({ cluster }: World, change: Change): string {
   const leases = isReachable(cluster) ? cluster.controllers : {};
   return leavingMasters(change).some((name) => leasesHeldBy(leases, name).length > 0) ? ", their leader last" : "";

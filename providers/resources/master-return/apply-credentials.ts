@@ -13,7 +13,7 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { formatSkippedKubeconfigs } from "./plan-host.ts";
 
-/** Never overwrites a file, and only runs on the machine that was archived. `root` is a path prefix for tests. */
+/** Restores missing credential files, and only on the machine that was backed up. `root` is a path prefix for tests. */
 export async function restoreCredentials(
   context: StepContext,
   step: Pick<Step<"restore-credentials">, "host" | "archive" | "paths">,

@@ -13,8 +13,8 @@ import type { SdnHost } from "./plan-host.ts";
 const networkSeconds = 300;
 
 /**
- * The CNI file is only written when an `sdn` container starts. The file is therefore kept if the Node still has its
- * `sdn` pod, whose container may already be running, or if the cluster has no `sdn` pods at all.
+ * Deletes the stale CNI file, unless the Node still has its `sdn` pod or the cluster has no `sdn` pods at all. The file
+ * is only written when an `sdn` container starts, so in those two cases it might never be written again.
  */
 export async function removeStaleCniFile(context: StepContext, { name, through }: SdnHost): Promise<void> {
   const { pods } = await pollUntilDone(
@@ -32,7 +32,7 @@ export async function removeStaleCniFile(context: StepContext, { name, through }
   await remoteHostOf(context, name).run(sh`rm -f ${sdnCniFile}`, { what: "removing the stale CNI file", deadline: 30 });
 }
 
-/** The `sdn` pod has no readiness probe, so this also waits until the pod has written the CNI file. */
+/** Waits until the host's `sdn` pod is ready. That pod has no readiness probe, so the CNI file must exist too. */
 export async function awaitNetwork(context: StepContext, sdn: SdnHost): Promise<void> {
   const hint = `\`oc -n ${sdnNamespace} get pods -o wide\` lists its sdn and ovs pods`;
   await pollUntilDone(
@@ -60,8 +60,9 @@ async function findNetworkFault(context: StepContext, { name, through }: SdnHost
 }
 
 /**
- * The network should work first, since a running API gets requests from the `kubernetes` service and load balancers.
- * The exception is a cluster whose name resolves to each master itself: there, the `sdn` pod needs the local API.
+ * Waits for the pod network before the API starts, because a running API immediately gets requests from the
+ * `kubernetes` service and the load balancers. The wait is skipped if the kubelet reaches no API: where the cluster's
+ * name resolves to each master itself, the `sdn` pod needs the local API first.
  */
 export async function awaitNetworkBeforeApi(context: StepContext, sdn: SdnHost): Promise<void> {
   const query = kubeletQueryCommand;

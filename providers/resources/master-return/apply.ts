@@ -29,7 +29,7 @@ export async function startNodeService(
   await remoteHostOf(context, host).run(script, { what: `starting ${unit}`, deadline: nodeSeconds + 30 });
 }
 
-/** Moves the manifest back and waits until the pod listens on its port. For the API, it also waits for readiness. */
+/** Moves a static pod's manifest back from disabled/, and waits until the pod listens and, for the API, is ready. */
 export async function enableManifest(context: StepContext, step: Step<"enable-manifest">): Promise<void> {
   const { host, manifest, port, sdn } = step;
   if (sdn !== undefined) {
@@ -51,7 +51,7 @@ export async function enableManifest(context: StepContext, step: Step<"enable-ma
   );
 }
 
-/** Restores the taints first, to keep pods off the Node. The last command annotates the Node as fully restored. */
+/** Restores a Node's taints (first, to keep pods off it), labels and egress IPs, then annotates it as restored. */
 export async function restoreNode(context: StepContext, step: Step<"restore-node">): Promise<void> {
   const run = async (args: readonly string[]): Promise<void> => {
     await requireChangeAllowed(context);
@@ -91,7 +91,7 @@ const awaitNode = (
     2,
   );
 
-/** The SDN controller creates a HostSubnet for each new Node. A cluster with no HostSubnets no longer uses the SDN. */
+/** Waits until the Node has a HostSubnet. A cluster without any HostSubnets no longer uses the SDN, so needs no wait. */
 const awaitSubnet = (context: StepContext, host: string, node: string): Promise<EgressFacts> =>
   pollUntilDone(
     context,

@@ -1,4 +1,4 @@
-/** Collects what a return needs: the file copies that retirements kept, and the files that a returning master lacks. */
+/** Collects the facts for a master's return: the backup copies of edited files, and the files that the master lacks. */
 import { hasApiManifest } from "../../cluster/archive/master-files.ts";
 import { hostPatterns } from "../../cluster/host/patterns.ts";
 import { type MasterFacts, isEmptyMachine } from "../../cluster/master/facts.ts";
@@ -15,7 +15,10 @@ import { addressesOf } from "../../formats/roles.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 
-/** Collects `World.returnFacts`, and the facts that each empty machine will have once it is restored. Never throws. */
+/**
+ * Collects `World.returnFacts`. The facts of a freshly installed machine are replaced with those that it will have once
+ * its backup is restored. Never throws.
+ */
 export async function collectReturnFacts(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   if (!hasOperation(change, "return")) return {};
   const isDue = (name: string): boolean => !isNodeRestored(name, world, change);

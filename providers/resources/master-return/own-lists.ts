@@ -53,15 +53,15 @@ export function withCurrentNoProxy(text: string, lists: OwnLists): string {
 /** Matches a NO_PROXY item that a shell reads the same way whether or not it is quoted. */
 const shellSafeItem = /^[\w.*:/[\]-]+$/;
 
-/** Returns the NO_PROXY items that all remaining masters have, except those the peer had when this master retired. */
+/** Returns the NO_PROXY items that all remaining masters have gained since the returning master was retired. */
 function gainedNoProxyItems(key: string, { name, peer, world, change }: OwnLists): string[] {
-  // Kept copies are read only on remaining hosts, so this filter excludes the other returning masters.
+  // Only remaining masters have an entry in `returnFacts.kept`, so this filter excludes other returning masters.
   const remaining = stayingMasters(change).filter((master) => master === peer || world.returnFacts?.kept[master]);
   const [first = [], ...others] = remaining.map((master) =>
     noProxyList(requireMasterFacts(world, master).files.masterEnv?.text ?? "", key),
   );
   const identity = identityOf(name, change);
-  // Files restored from an archive may be older than every kept copy, so the copies are ignored in that case.
+  // A master.env restored from an archive may be older than all backup copies on the peer, so they are not used then.
   const copies = world.returnFacts?.archives?.[name] ? [] : keptTextsOf(peer, masterPaths.masterEnv, world);
   const atRetirement = copies
     .map((copy) => undefinedIfRefused(() => noProxyList(copy, key)) ?? [])

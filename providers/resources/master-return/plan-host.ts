@@ -46,11 +46,11 @@ declare module "../../engine/model/step.ts" {
       readonly node: string;
       readonly first: readonly (readonly string[])[];
       readonly last: readonly string[];
-      /** The egress IPs to restore on the HostSubnet before the last command, unless they are now used elsewhere. */
+      /** The egress IPs to restore on the Node's HostSubnet before `last` is run, unless they are now used elsewhere. */
       readonly egress?: HostEgress;
-      /** If set, the step waits for the pod network before the last command. */
+      /** If set, the step waits for the pod network before it runs `last`. */
       readonly sdn?: SdnHost;
-      /** If set, the step checks the host's ports and DNS before the last command. */
+      /** If set, the step checks the host's ports and DNS before it runs `last`. */
       readonly isNewMachine?: true;
     };
   }
@@ -99,13 +99,19 @@ export function planReturningHost(name: string, master: ReturningMaster, world: 
   ];
 }
 
-/** A master that was retired while it was down starts etcd at boot. With `etcd: false`, these steps stop that etcd. */
+/**
+ * Plans to stop etcd on a returning master that is configured with `etcd: false`. If the master was down when it was
+ * retired, its etcd was never disabled and starts at boot.
+ */
 function staleEtcdSteps(name: string, facts: MasterFacts, world: World, change: Change): Step[] {
   const isStale = mastersWithoutEtcd(change.settings).includes(name) && hasMember(name, world, change) === false;
   return isStale && runsEtcd(facts) ? disableEtcdSteps(facts, name) : [];
 }
 
-/** Restores the master's credentials and updates its lists. A new machine's first start reloads flanneld anyway. */
+/**
+ * Plans to restore the master's credentials, and to update the etcd endpoints and NO_PROXY in its own files. On a new
+ * machine flanneld is not restarted here, because `prepareFirstStart` reloads it anyway.
+ */
 function ownFileSteps(name: string, world: World, change: Change, isFirstStartDue: boolean): Step[] {
   const facts = requireMasterFacts(world, name);
   const step = (file: FileFacts | undefined, title: string, edit: (text: string) => string): Step[] => {
@@ -124,7 +130,7 @@ function ownFileSteps(name: string, world: World, change: Change, isFirstStartDu
     ),
   ];
   const [flannel] = step(facts.files.flanneld, "today's etcd endpoints", (text) => withCurrentEndpoints(text, lists));
-  // A master that was retired while it was down has booted with its old lists, so its pods must be stopped first.
+  // A master that was retired while down boots with its outdated configuration, so its pods stop before the edits.
   const stopPods = [
     ...disableManifestSteps(facts, name, controllersPod.manifest, controllersPod.port, false),
     ...disableManifestSteps(facts, name, apiPod.manifest, facts.apiPort, false),
@@ -165,7 +171,7 @@ function serviceSteps(
 ): Step[] {
   if (nodeService === undefined || (nodeService.active && nodeService.enabled)) return [];
   const { unit, active } = nodeService;
-  // A running kubelet has already read the CNI file, and its `sdn` pod would not write the file again.
+  // The CNI file is kept if the kubelet is running: it has read the file, and its `sdn` pod would not write it again.
   const sdn = active ? undefined : sdnHost;
   const commands = [
     ...(first ? formatFirstStart(first) : []),
@@ -196,8 +202,9 @@ const afterNetwork = (step: Step<"enable-manifest">, sdn: SdnHost | undefined): 
   sdn === undefined ? step : { ...step, sdn, title: `wait for its pod network; ${step.title}` };
 
 /**
- * A Node that was never deleted still has its HostSubnet, which is left unchanged. If the egress facts are unknown,
- * Preflight reports that, and all recorded IPs are planned. The step queries the HostSubnets again before it patches.
+ * Returns the egress IPs to restore on a deleted Node's HostSubnet; an existing Node's HostSubnet is left unchanged. If
+ * the IPs in use are unknown (Preflight reports that), all recorded IPs are returned. The step queries the HostSubnets
+ * again before it patches.
  */
 function egressPatch(node: string, { egress, wasOut }: ReturningMaster, world: World): Partial<HostEgress> | undefined {
   const facts = ifKnown(world.egress);

@@ -25,7 +25,7 @@ export const planReturn: Planner = (world, change) => {
   ];
 };
 
-/** @param steps the steps that share one line of the printed plan */
+/** Summarizes the steps of a master's return that share one line of the printed plan. */
 export function summarizeReturn(steps: readonly Step[], _world: World, change: Change): PartSummary {
   const what = steps[0]?.line ?? "";
   const hosts = formatStepHosts(steps, change);

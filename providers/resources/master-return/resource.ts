@@ -1,8 +1,8 @@
 /**
- * Restores a retired master on its old machine or on an empty one, or reverses an unfinished retirement. The chain is
- * ordered for retiring, so this resource runs all steps of a return except the inventory edit. It never deletes a file
- * except the SDN's stale CNI file, and restarts an API only if that API would know too few etcd members. Deleting the
- * resource changes no host.
+ * Restores a retired master on its old machine or a freshly installed one, or reverses an unfinished retirement. The
+ * other resources run in the order that a retirement needs, so this one runs all steps of a return except the inventory
+ * edit. It deletes no file except the SDN's stale CNI file, and restarts an API only if that API has too few etcd
+ * endpoints.
  */
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { hasOperation } from "../../engine/model/change-hosts.ts";
@@ -31,9 +31,9 @@ export const masterReturn = {
     "restore-node": { apply: restoreNode },
   },
   renewsOutputs: "always",
-  // The earlier resources wrote their outputs before the master was restored, so the current values are stored here.
+  // Earlier resources wrote their outputs before the master was restored, so `afterwards` holds the current values.
   liveOutputs: (world, change, _inputs, { afterwards: last = {} }) => {
-    // These values are refreshed here until another operation updates the earlier resources.
+    // `afterwards` is kept up to date until the next operation makes the earlier resources rewrite their outputs.
     const isCurrent = hasOperation(change, "return") || (hasNoOperations(change) && Object.keys(last).length > 0);
     return { afterwards: isCurrent ? { ...last, ...change.planners.outputsAfterReturn(world, change) } : {} };
   },

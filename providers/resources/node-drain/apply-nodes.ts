@@ -15,10 +15,13 @@ import { makeSchedulable } from "./apply-rollback.ts";
 import { awaitPods } from "./apply-scheduling.ts";
 import { scaleArgs } from "./plan-nodes.ts";
 
-/** The maximum wait for the controllers and the scheduler to react. */
+/** The maximum wait for the controllers and the scheduler to react to a drain or to a new replica count. */
 const secondsToSettle = 60;
 
-/** Waits until the scheduler has tried every pod. Never scales below the number of pods placed on remaining hosts. */
+/**
+ * Scales a router or the registry down, once the scheduler has tried to place each of its pods. It never scales below
+ * the number of pods that are placed on remaining hosts.
+ */
 export async function scaleWorkload(context: StepContext, step: Step<"scale">): Promise<void> {
   const { host, workload, from } = step;
   const name = namespacedName(workload);
@@ -52,7 +55,7 @@ export async function scaleWorkload(context: StepContext, step: Step<"scale">): 
 
 const maxBlockedShown = 3;
 
-/** Uncordons the blocked nodes if configured, and returns the error message. `failed` has the reason for each node. */
+/** Uncordons the nodes whose drain failed, if so configured, and returns the error message for the user. */
 export async function endBlockedDrains(
   context: StepContext,
   steps: readonly Step[],

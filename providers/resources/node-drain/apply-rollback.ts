@@ -15,13 +15,15 @@ import { messageOf } from "../../formats/text/refusal.ts";
 import { uncordonNode } from "./apply-scheduling.ts";
 import type { DrainRollback } from "./plan.ts";
 
-/** The result of one rollback action. */
 interface RollbackOutcome {
   readonly done: boolean;
   readonly message: string;
 }
 
-/** Rolls back what it can after `node`'s drain was blocked. The messages report only verified successes. */
+/**
+ * Puts the leaving masters back into service as far as possible after a blocked drain, and returns the messages for the
+ * user. A message reports a success only if it was verified.
+ */
 export async function returnToService(context: StepContext, node: string, back: DrainRollback): Promise<string[]> {
   const names = Object.keys(back.hosts);
   const outcomes = [await makeSchedulable(context, node, back.uncordon)];

@@ -35,7 +35,10 @@ export function awaitPods(
   return pollUntilDone(context, wait.what, wait.seconds, check, podPollSeconds);
 }
 
-/** Without a PDB, only this wait prevents two consecutive drains from stopping all pods of an application. */
+/**
+ * Waits until the pods that earlier drains evicted are ready again. Without a PDB, only this wait prevents two
+ * consecutive drains from stopping all pods of an application.
+ */
 export async function awaitEvictedPods(context: StepContext, step: Step<"drain" | "drain-node">): Promise<void> {
   const { host, node, awaits, timeout } = step;
   const what = `${node} is drained once the pods that moved before are ready`;

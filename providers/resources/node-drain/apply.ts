@@ -30,7 +30,7 @@ const terminationSeconds = 60;
 /** The number of pods that fit into one delete command. */
 const podsPerDeletion = 200;
 
-/** A failed deletion is only reported. The drain may succeed anyway, and it does the rollback if it does not. */
+/** A failed pod deletion is only logged, because the drain may still succeed, and a failed drain does the rollback. */
 export async function deleteFinishedPods(
   context: StepContext,
   { host, node, pods }: Step<"delete-finished">,
@@ -82,7 +82,7 @@ export async function drainNode(context: StepContext, step: DrainStep): Promise<
   }
 }
 
-/** Returns the error if the command's result was lost. The remaining pods then show how far the drain got. */
+/** Runs the drain. If its result is lost, the error is returned so that the caller can check which pods are left. */
 async function attemptDrain(context: StepContext, step: DrainStep): Promise<RemoteError | undefined> {
   try {
     const { code, stdout } = await runDrain(context, step);

@@ -1,4 +1,4 @@
-/** Plans the drains of leaving nodes in waves, and scales down routers or registries that no longer have a host. */
+/** Plans to drain leaving nodes in parallel groups (waves), and to scale down routers or registries that lose a host. */
 import { type NodeToDrain, type ReadyPods, nodesToDrain, planAwaitedPods } from "../../actions/drain/applications.ts";
 import { type Scaling, simulateRescheduling } from "../../actions/drain/capacity.ts";
 import { blockingFinishedPods, namespacedName } from "../../actions/drain/dry-run.ts";
@@ -25,7 +25,7 @@ declare module "../../engine/model/step.ts" {
 /** An SSH connection to a master has eight channels. Each drain uses one, and two more for its progress queries. */
 const maxDrainsPerMaster = 2;
 
-/** Puts each node into the first wave that is not full and whose nodes have none of the same `shares` keys. */
+/** Puts each node into the first wave that is not full and whose nodes share no PDB or application with it. */
 function assignWaves(nodes: readonly NodeToDrain[], atOnce: number): NodeToDrain[][] {
   const waves: NodeToDrain[][] = [];
   for (const node of nodes) {
@@ -38,7 +38,7 @@ function assignWaves(nodes: readonly NodeToDrain[], atOnce: number): NodeToDrain
   return waves;
 }
 
-/** These steps run after every leaving host has been cordoned. */
+/** Plans the drains of leaving nodes that are not masters. These run after every leaving host has been cordoned. */
 export function planNodeDrains(world: World, change: Change): Step[] {
   if (leavingNodeNames(change).length === 0) return [];
   const { room: facts } = world;

@@ -27,7 +27,7 @@ export interface DrainRollback {
   readonly hosts: HostAddresses;
   /** Whether to uncordon the Node. This is only true if the same plan cordoned it. */
   readonly uncordon: boolean;
-  /** The former positions of the masters' server lines, by load balancer. */
+  /** The former positions of the masters' haproxy server lines, by load balancer. */
   readonly knownLines: Readonly<Record<string, RecordedLines>>;
 }
 
@@ -46,7 +46,7 @@ declare module "../../engine/model/step.ts" {
       readonly timeout: number;
       /** Controllers whose pods earlier drains evicted. This drain first waits until those pods are ready again. */
       readonly awaits: readonly ReadyPods[];
-      /** Controllers that recreate their pods on this Node. The drain does not wait for those pods to go. */
+      /** Controllers that recreate their pods on this same Node. The drain does not wait for those pods to disappear. */
       readonly pinned: readonly string[];
       /** What to roll back if the drain is blocked. If undefined, nothing is rolled back. */
       readonly back: DrainRollback | undefined;
@@ -126,7 +126,7 @@ function describeRollback(world: World, change: Change, node: string, back: Drai
   ];
 }
 
-/** Returns the leaving host's server lines that a rollback can restore, or the reason why there are none. */
+/** Returns the leaving host's haproxy server lines that a rollback can restore, or the reason why there are none. */
 function rememberedServers(
   world: World,
   change: Change,

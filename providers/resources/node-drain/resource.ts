@@ -1,8 +1,8 @@
 /**
- * Cordons and drains leaving masters and nodes, and scales routers and the registry to fit the remaining hosts. It
- * never overrides a PDB. A blocked drain stops the run: at once for a master, and after the other nodes for a node.
- * Depending on `drain.blocked`, the host is then left as it is or uncordoned, and a master gets its server lines and
- * controllers back. Deleting the resource changes no host.
+ * Cordons and drains leaving masters and nodes, and scales routers and the registry to fit the remaining hosts. A PDB
+ * is never overridden. A master's blocked drain stops the run at once; a node's stops it after the other nodes are
+ * drained. Depending on `drain.blocked`, the host is then left as it is, or it is uncordoned and a master gets its
+ * haproxy server lines and controllers back.
  */
 import { mustMove, namespacedName } from "../../actions/drain/dry-run.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";

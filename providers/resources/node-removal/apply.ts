@@ -23,7 +23,10 @@ async function requireMemberGone({ session, change }: StepContext, node: string)
     );
 }
 
-/** This is the first step after all restarts, so it also records the kubelet heartbeats for the final verification. */
+/**
+ * Stops the node service. As the first step after the API restarts, it also records each kubelet's last heartbeat, with
+ * which the final verification compares later heartbeats.
+ */
 export const stopNodeService = (context: StepContext, { host, unit }: Step<"stop-node-service">): Promise<void> =>
   withBackgroundTasks(async (begin) => {
     begin(() => recordHeartbeats(context));
@@ -34,7 +37,8 @@ export async function deleteNode(context: StepContext, step: Step<"delete-node">
   if (!isLeavingNode(step.node, context.change)) await requireMemberGone(context, step.node);
   const command = ocAsAdmin(["delete", "node", nodeNameOf(step.node, context.change), "--ignore-not-found"]);
   await remoteHostOf(context, step.host).run(command, { what: `deleting the Node ${step.node}`, deadline: 60 });
-  // Give a kubelet that could not be stopped time to register again. The resource's final check looks for that too.
+  // A kubelet that could not be stopped may register the Node again, so wait before checking that the Node is gone. The
+  // resource's final check looks for that too.
   if (step.unstopped === true) await waitSeconds(2);
   if ((await queryNodes(context, step.host)).some((node) => node.name === step.node))
     throw new Error(`the Node ${step.node} registered itself again: is its node service still running?`);

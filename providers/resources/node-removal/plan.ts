@@ -24,7 +24,7 @@ export const planNodeRemoval: Planner = (world, change) =>
     const isPlainNode = isLeavingNode(node, change);
     // Without its Node, nothing shows that the machine still belongs to this cluster, so it is left unchanged.
     if (isPlainNode && !hasNode) return [];
-    // Stopping flanneld also stops docker, which may be running an etcd member.
+    // flanneld keeps running on an etcd host, because stopping it also stops docker, which may be running etcd.
     const flannel = isPlainNode && !staysAs(node, change, "etcd") ? facts?.flanneld : undefined;
     const services = [facts?.nodeService, flannel].flatMap((service) => (service ? stopSteps(node, service) : []));
     if (!hasNode) return services;

@@ -1,6 +1,6 @@
 /**
  * Stops and disables a leaving host's node service (on a node, flanneld too), deletes its Node, and verifies that it
- * stays deleted. It never deletes a master's Node before its etcd member. Deleting the resource changes no host.
+ * stays deleted. It never deletes a master's Node before its etcd member.
  */
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";

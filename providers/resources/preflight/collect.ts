@@ -33,7 +33,7 @@ export async function collectDecisionFacts(
     chain.basis(settings),
   );
 
-  // The cluster is queried through the first master that answers, so masters that may not be in it yet come last.
+  // The cluster is queried through the first master that answers, so masters that may not have joined yet come last.
   const maybeNotJoined = new Set([...added, ...arrivals.map(({ name }) => name)]);
   const declared = stayingHosts(change);
   const ordered = { ...filterKeys(declared, (name) => !maybeNotJoined.has(name)), ...declared };

@@ -1,4 +1,4 @@
-/** Decides the operations of a run, once, from the ledger, the configuration and the facts. */
+/** Decides which retirements, returns and adoptions a run performs, from the ledger, the configuration and the facts. */
 import { decideMembers } from "../../checks/etcd/member-changes.ts";
 import { clearReplacedIdentities } from "../../checks/host-identities.ts";
 import { decideAdoptions } from "../../checks/list-of-masters/adoptions.ts";
@@ -41,7 +41,7 @@ export interface DecisionContext {
   readonly acknowledged: readonly string[];
 }
 
-/** Unreachable flannel nodes and etcd members that are down still need their files edited when they are back. */
+/** Checks for unreachable flannel nodes and stopped etcd members, whose files must be edited when they are back. */
 const hasUnreachableHosts = (world: World, change: Change): boolean =>
   membersDown(change).length > 0 ||
   (Object.values(world.nodes).some((facts) => !isReachable(facts)) && usesFlannel(world));
@@ -54,7 +54,7 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
   const known = resumeInherited(closeFinishedOperations(stored, world, survey), facts, newId);
   const noneOpen = withoutOpenOperations(known);
   const names = { ...fieldOf(known, "names"), ...hostNamesOf(survey) };
-  /** Returns a Change with the declared hosts, and with the returns that are open in the given ledger. */
+  /** Returns a Change with the configured hosts, and with the masters whose return is open in `returning`. */
   const declared = (returning: Ledger): Change =>
     withObservedNames(world, withHostNames(changeOf(returning, survey), names));
   const surveyed: DecisionInput = {
@@ -75,7 +75,8 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
   const lateReturns = decideUnfinishedReturns(situation, returns);
   const adoptions = decideAdoptions(situation, { ...returns, ...lateReturns });
   const masters = { ...retirements.operations, ...returns, ...lateReturns, ...adoptions };
-  // A master's line may be deleted without starting a retirement. Its former etcd member may then still be listed.
+  // Deleting a master from the configuration does not always start a retirement. If it does not, the master's former
+  // etcd member may still be listed.
   const retiring = filterKeys(retirements.candidates, (name) => masters[name]?.direction === "out");
   const members = decideMembers(situation, masters, retiring);
   const nodes = decideNodes(situation);
@@ -109,17 +110,20 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
 
 const resumeRisk = (name: string): string => `resume:${name}`;
 
-/** Resumes an operation as a new one if the last run's transcript or the administrator confirms the interruption. */
+/**
+ * Restarts a return or etcd join that an earlier release of this program left unfinished, under a new id. Either the
+ * last run's transcript or the administrator must confirm that the run was interrupted.
+ */
 export const resumeInherited = (ledger: Ledger, facts: DecisionFacts, newId: DecisionInput["newId"]): Ledger =>
   updateOperations(ledger, ({ name, role, operation }) => {
     if (operation.inherited !== true || operation.direction !== "in" || !isUnfinished(operation)) return undefined;
-    // The transcript only applies to the run that stored the state `open`. Later, it may come from any other run.
+    // The last run's transcript counts only while the operation is `open`. After that, another run may have written it.
     const isInterrupted = facts.wasInterrupted && operation.state === "open";
     const isConfirmed = isInterrupted || facts.survey.settings.acknowledge.includes(resumeRisk(name));
     return isConfirmed ? { id: newId(role, name), inherited: undefined, followUp: undefined } : undefined;
   });
 
-/** Returns a refusal for each inherited operation that would start a service and is waiting for an acknowledgement. */
+/** Returns a refusal for each return or etcd join that an earlier release began and that awaits an acknowledgement. */
 export const unclearOperations = (ledger: Ledger): Refusal[] =>
   listOperations(ledger).flatMap(({ name, role, operation: { inherited, followUp, direction, state } }) => {
     if (inherited !== true || followUp === true || direction !== "in" || state !== "waiting") return [];

@@ -31,7 +31,7 @@ export const preflight = {
   name: "preflight",
   inputs: ({ acknowledge, etcd, masters }) => ({
     acknowledge,
-    // Empty inputs are omitted, so that they cause no diff against older states.
+    // Empty inputs are omitted, so that they cause no diff against a state that an older release stored.
     ...filterKeys(
       { etcdHosts: addressesOf(etcd.hosts), withoutEtcd: mastersWithoutEtcd({ masters }) },
       (_key, value) => Object.keys(value).length > 0,

@@ -51,7 +51,7 @@ import type { Change, RememberedHosts, World } from "../../engine/model/world.ts
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { dedupeRefusals } from "../../formats/text/refusal.ts";
 
-/** For these checks, the leaving hosts include the leaving nodes. */
+/** The checks that count leaving worker nodes as leaving hosts. The other checks do not see those nodes as leaving. */
 const checksIncludingNodes = new Set([
   checkPoolsOfNodes,
   checkDrains,
@@ -80,7 +80,7 @@ export function runPreflightChecks(
   if (cause !== undefined) return { refusals: [cause], transient: [], notes: [] };
   const unknown = refuseUnknownAddresses(world, change);
   const wrongHosts = [
-    // A mistyped address is reported together with the other changes to the list of masters.
+    // If an address may be mistyped, the other changes to the list of masters are reported together with it.
     ...(unknown.length > 0 ? (checkListChange(world, change, before).refusals ?? []) : []),
     ...unknown,
     ...refuseTakenFromDeclared(change),

@@ -19,11 +19,11 @@ import { readOwnMachineId } from "../../remote/machine/local-host.ts";
 /** The number of files with distinct contents that one command destroys. */
 const filesPerCommand = 50;
 
-/** `shred` overwrites a file three times and renames it once per letter of its name, with a sync each time. */
+/** The time allowed per file. `shred` overwrites it three times and renames it repeatedly, with a sync each time. */
 const secondsPerFile = 6;
 
 /**
- * It is safe to run twice, because files that are already gone are skipped. `root` is a path prefix for tests.
+ * Shreds the retired host's credential files. A second run skips files that are gone. `root` is a prefix for tests.
  * @throws Refusal if destroying is not allowed; Error if files remain. Both explain how to continue.
  */
 export async function destroyCredentials(
@@ -78,13 +78,13 @@ async function checkPermission({ session, sharedFacts, change: wanted }: StepCon
 }
 
 /**
- * Users' kubeconfigs are destroyed first, because the master's own files show which servers belong to
- * this cluster. master-config.yaml is next: without it, no later backup is taken of the partly emptied host.
+ * Users' kubeconfigs are destroyed first, because recognizing them as this cluster's requires the master's own files.
+ * master-config.yaml is next, because once it is gone, no later run backs up the partly emptied host.
  */
 const destroyOrderOf = ({ path }: HashedFile): number =>
   isHomeKubeconfig(path) ? 0 : path === masterPaths.masterConfig ? 1 : 2;
 
-/** The key includes the path, because a return can only restore a file that is archived under its own path. */
+/** Identifies a file by content and path, because a file can only be restored if it is archived under its own path. */
 export const archiveKey = (path: string, sha256: string): string => `${sha256} ${path}`;
 const archiveKeysOf = ({ path, listedAs = path, sha256 }: HashedFile): string[] =>
   [path, listedAs].map((name) => archiveKey(name, sha256));
@@ -128,7 +128,7 @@ interface CandidateArchive {
 
 /**
  * Searches a machine's archives, newest first, for the wanted files (given by `archiveKey`). An archive only counts if
- * its hash matches its manifest. Returns the keys that were found, or undefined if no archive is intact.
+ * its hash matches its manifest. Returns the wanted files that were found, or undefined if no archive is intact.
  */
 export async function findArchivedFiles(
   folder: string,
@@ -154,7 +154,7 @@ export async function findArchivedFiles(
   return saved;
 }
 
-/** A hard link counts as a file with the content of its target. */
+/** Returns an `archiveKey` for each restorable file in an archive. A hard link counts as a copy of its target. */
 function restorableKeys(entries: z.infer<typeof manifest>["entries"]): string[] {
   const files = new Map(entries.filter(({ type }) => type === "file").map((entry) => [entry.path, entry]));
   return entries.flatMap(({ path, type, target = "" }) => {

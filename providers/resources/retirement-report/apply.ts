@@ -1,4 +1,4 @@
-/** Verifies that the cluster works as before, and reports on each retired host. It changes nothing. */
+/** Verifies that the cluster works as before, and reports on each retired host. Both steps are read-only. */
 import { queryClusterProgress } from "../../actions/collect-cluster.ts";
 import { probeCredentials } from "../../cluster/credentials/collect.ts";
 import { credentialsOf } from "../../cluster/credentials/table.ts";
@@ -14,7 +14,7 @@ import { maxVerifySeconds } from "./plan.ts";
 import { renderReport, retirementRecord } from "./record.ts";
 import { type Regression, findRegressions, noProgress, updateProgress } from "./regressions.ts";
 
-/** An unreachable host is reported as unreachable, and does not fail the step. */
+/** Builds and logs the report on a retired host. An unreachable host is reported as such, and does not fail the step. */
 export async function reportRetirement(context: StepContext, step: Step<"report">): Promise<RetirementRecord> {
   const backupDirectory = context.change.settings.backup.directory;
   const table = credentialsOf(step.host, backupDirectory, step.as);
@@ -36,7 +36,7 @@ export async function reportRetirement(context: StepContext, step: Step<"report"
   return record;
 }
 
-/** Leases are renewed every 2 s, and kubelets send a heartbeat every 10 s. */
+/** Polls quickly at first, because leases are renewed every 2 s, then slower, as kubelets report only every 10 s. */
 const pollIntervalSeconds = (pauses: number): number => (pauses < 6 ? 1.5 : 4);
 
 export async function verifyCluster(context: StepContext, step: Step<"prove-cluster">): Promise<ClusterVerification> {

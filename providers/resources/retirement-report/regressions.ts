@@ -12,7 +12,10 @@ export interface Regression {
   readonly passes: boolean;
 }
 
-/** Kubelets and controllers use their own clocks, so only a changing timestamp shows that they are running. */
+/**
+ * The heartbeats and lease renewals seen so far. Kubelets and controllers use their own clocks, so only a changing
+ * timestamp shows that they are running.
+ */
 export interface VerifyProgress {
   /** The time of each Node's last heartbeat when the Node was first queried. */
   readonly first: Readonly<Record<string, number>>;
@@ -20,7 +23,7 @@ export interface VerifyProgress {
 }
 export const noProgress: VerifyProgress = { first: {}, leases: {} };
 
-/** @param at the time of the query in seconds, by this machine's clock */
+/** Adds the results of one query to `VerifyProgress`. @param queriedAt seconds since the epoch, by the local clock */
 export const updateProgress = (
   { first, leases }: VerifyProgress,
   { nodes, leases: current }: VerificationFacts,
@@ -38,7 +41,7 @@ export interface VerifyContext {
   readonly declared: (node: string) => string;
   /** The time of the latest API start, in seconds since the epoch, or 0 if unknown. */
   readonly since: number;
-  /** Seconds since the first query. */
+  /** Seconds since the verification started. */
   readonly elapsed: number;
 }
 

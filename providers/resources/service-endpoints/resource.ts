@@ -1,6 +1,6 @@
 /**
- * Waits, with a timeout, until the `kubernetes` service lists exactly the remaining masters (vendor's 5.2.1.3, step 6).
- * It never changes a host.
+ * Only waits, with a timeout, until the `kubernetes` service lists exactly the remaining masters (vendor's guide,
+ * section 5.2.1.3 step 6).
  */
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { stayingMasters } from "../../engine/model/change-hosts.ts";

@@ -1,6 +1,6 @@
 /**
- * Stops the API on a leaving master by moving its manifest to disabled/. It never deletes a manifest. Controllers
- * handles controller.yaml, and EtcdMembership handles etcd.yaml. Deleting the resource changes no host.
+ * Stops the API on a leaving master by moving its manifest to disabled/, never by deleting it. The resources
+ * Controllers and EtcdMembership stop the other two static pods.
  */
 import { stopStaticPod } from "../../actions/static-pods/apply.ts";
 import { leaseNotHandedOver, planStaticPods } from "../../actions/static-pods/plan.ts";

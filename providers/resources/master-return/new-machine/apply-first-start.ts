@@ -86,7 +86,10 @@ async function checkPorts(
   return stdout.split("\n");
 }
 
-/** Runs before etcd is changed, because a member that the others cannot reach would count against the quorum. */
+/**
+ * Verifies that a remaining master can reach the new machine's ports, and that nothing listens on them yet. This runs
+ * before etcd is changed, because an unreachable member would count against the quorum.
+ */
 async function requireOpenPorts(context: StepContext, name: string, { from, ports }: FirstStart): Promise<void> {
   const [address, answers] = [addressOf(context, name), await checkPorts(context, name, from, ports)];
   const open = ports.filter((port) => answers.includes(`${port} open`));
@@ -103,7 +106,7 @@ async function requireOpenPorts(context: StepContext, name: string, { from, port
     );
 }
 
-/** Retries the lookup, because the SDN's DNS server may start shortly after the network. */
+/** Resolves the cluster's DNS name, with retries, because the SDN's DNS server may start shortly after the network. */
 export const resolveScript = (tries: number): string =>
   sh`left=${tries}; until timeout 5 getent hosts ${clusterDnsName} >/dev/null; do
   left=$((left - 1)); [ "$left" -gt 0 ] || { echo unresolved; exit; }; sleep 2

@@ -1,4 +1,4 @@
-/** Restores a master's archive on an empty machine, takes the host out of the pools, and removes its old member. */
+/** Restores a master's backup on a freshly installed machine, disables it in haproxy, and removes its old member. */
 import { posix } from "node:path";
 import { removeMember } from "../../../actions/etcd/apply.ts";
 import { takeOutOfPools } from "../../../actions/pools/apply-out-of-service.ts";
@@ -34,7 +34,10 @@ interface UnpackOptions extends Pick<RestoreRequest, "run" | "root"> {
   readonly machine: string;
 }
 
-/** The API's manifest is written last, because the next run restores the archive again if that manifest is missing. */
+/**
+ * Restores the master's files from its archive. The API's manifest is written last, because the next run restores the
+ * archive again if that manifest is missing.
+ */
 export async function unpackMaster(
   host: RemoteHost,
   { archive, paths }: Pick<Step<"restore-master">, "archive" | "paths">,

@@ -1,4 +1,4 @@
-/** Plans the extra steps for a master on an empty machine: restore files, leave the pools, remove the old member. */
+/** Plans to restore a freshly installed master's files, disable it in haproxy, and remove its old etcd member. */
 import { describeTakeOut, poolsToLeave } from "../../../actions/pools/plan-out-of-service.ts";
 import { removeMemberCommand } from "../../../cluster/commands.ts";
 import type { MasterFacts } from "../../../cluster/master/facts.ts";
@@ -60,7 +60,10 @@ export function lostMemberSteps(of: string, world: World, change: Change): Step[
   return [{ do: "remove-lost-member", host, member, of, title, commands: [removeMemberCommand(member)] }];
 }
 
-/** Returns undefined if a static pod may already run on the host, because restarting docker would stop that pod. */
+/**
+ * Returns what a new machine needs before its node service first starts. Returns undefined if a static pod may already
+ * run there, because the preparation restarts docker, which would stop that pod.
+ */
 export function firstStartOf(name: string, facts: MasterFacts, world: World, change: Change): FirstStart | undefined {
   const hasStaticPods = facts.pods.some((manifest) => staticPodManifests.includes(manifest));
   if (returningHosts(change)[name]?.anew !== true || hasStaticPods) return undefined;

@@ -26,6 +26,7 @@ import {
   isReturn,
   listOperations,
   masterRoles,
+  omitUndefined,
   operationRoles,
   operationsOn,
   retirementIn,
@@ -39,16 +40,9 @@ const asHost = ({ address, roles }: Operation): ClusterHost => ({ address, roles
 
 const returningMaster = (operation: ReturnOperation): ReturningMaster => {
   const { left, wasOut, machine, marks, egress, source, lostMember } = operation;
-  const optional = {
-    ...(marks && { marks }),
-    ...(egress && { egress }),
-    ...(lostMember !== undefined && { lostMember }),
-  };
-  return { ...asHost(operation), left, wasOut, machine, ...optional, ...(source === "archive" && { anew: true }) };
+  const stored = { left, wasOut, machine, marks, egress, lostMember };
+  return omitUndefined<ReturningMaster>({ ...asHost(operation), ...stored, anew: source === "archive" || undefined });
 };
-
-const omitUndefined = <T extends object>(fields: { readonly [K in keyof T]: T[K] | undefined }): T =>
-  filterKeys({ ...fields }, (_key, value) => value !== undefined) as T;
 
 function openOperationsOf({ operations = {} }: HostRecord): HostOperations {
   const [master, etcd, node] = operationRoles.map((role) =>

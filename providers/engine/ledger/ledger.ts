@@ -234,7 +234,7 @@ export function updateOperations(
     if (record.operations === undefined) return record;
     const operations = mapValues(record.operations, (operation, role) =>
       operation
-        ? withoutUndefined({ ...operation, ...update({ name, role: role as OperationRole, operation }) })
+        ? omitUndefined<object>({ ...operation, ...update({ name, role: role as OperationRole, operation }) })
         : undefined,
     );
     return { ...record, operations };
@@ -242,7 +242,8 @@ export function updateOperations(
   return { ...ledger, hosts };
 }
 
-const withoutUndefined = (fields: object): object => filterKeys({ ...fields }, (_key, value) => value !== undefined);
+export const omitUndefined = <T extends object>(fields: { readonly [K in keyof T]: T[K] | undefined }): T =>
+  filterKeys({ ...fields }, (_key, value) => value !== undefined) as T;
 
 export const withDeclaredLines = (ledger: Ledger, masters: HostAddresses, etcdHosts: HostAddresses): Ledger =>
   withField(

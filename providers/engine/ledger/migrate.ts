@@ -4,6 +4,7 @@ import { nodeMarksSchema } from "../../cluster/api/node-labels.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import {
+  type Identity,
   type Ledger,
   type Operation,
   type Operations,
@@ -13,6 +14,7 @@ import {
   masterRoles,
   namesSchema,
   nodeBindingSchema,
+  omitUndefined,
   returnSchema,
   rolesSchema,
   timeSchema,
@@ -117,10 +119,7 @@ const nodeOperations = ({ nodesOut }: OlderKeys): Operations<"node"> =>
 export function migrateToLedger(keys: OlderKeys, lines: DeclaredLines): Ledger {
   // An etcd member id that was stored while a machine was being replaced may be the old machine's, so drop it.
   const identities = mapValues(keys.known, ({ machine, member, node }, name) =>
-    filterKeys(
-      { machine, member: keys.begunReturns[name]?.anew === true ? undefined : member, node },
-      (_key, value) => value !== undefined,
-    ),
+    omitUndefined<Identity>({ machine, member: keys.begunReturns[name]?.anew === true ? undefined : member, node }),
   );
   let ledger = withDeclaredLines(emptyLedger, lines.masters, lines.etcdHosts);
   ledger = withField(ledger, "identity", identities);

@@ -40,7 +40,7 @@ import { hasNoOperations, isStillReferenced, noHostEverLeft, noHostLeaves, usesF
 import { balancerProbeOptions } from "../model/pools.ts";
 import { leavingPatterns } from "../model/search-patterns.ts";
 import { type Change, type CollectFacts, type ExtraFacts, type World, memberDownRisk } from "../model/world.ts";
-import type { FactCollectors, FactSource } from "./fact-access.ts";
+import { type FactCollectors, type FactSource, maxParallelProbes } from "./fact-access.ts";
 import type { Probes } from "./probes.ts";
 
 const cacheSeconds = 60;
@@ -50,8 +50,6 @@ const nodeCacheSeconds = 600;
 
 /** An unreachable host that is acknowledged as gone or down is retried rarely, as each attempt may take 10 s. */
 const goneCacheSeconds = 300;
-
-const maxParallelNodes = 20;
 
 /** The cached facts that a step invalidates. `members` means all masters and etcd hosts. */
 export type ChangedFacts =
@@ -200,7 +198,7 @@ export class FactCache {
     return { hosts, balancers, inventory, cluster, local };
   }
 
-  /** Adds the hosts whose retirement began earlier and that the cluster still refers to. */
+  /** Probes the half-retired hosts in `referenced`, and reads the archived CAs of all unreachable leaving hosts. */
   async #withEarlierLeaving(
     change: Change,
     { hosts }: World,
@@ -208,13 +206,9 @@ export class FactCache {
   ): Promise<Pick<World, "hosts" | "archives">> {
     const all =
       Object.keys(referenced).length === 0 ? hosts : { ...hosts, ...(await this.hosts(addressesOf(referenced))) };
-    return { hosts: all, archives: await this.#archives(change, all) };
-  }
-
-  /** Reads the archived CAs of the leaving hosts that are unreachable. */
-  async #archives(change: Change, hosts: World["hosts"]): Promise<NonNullable<World["archives"]>> {
-    const gone = filterKeys(leavingHosts(change), (name) => name in hosts && !isReachable(hosts[name]));
-    return mapValuesAsync(gone, (_host, name) => this.#probes.archivedCas(this.#session.archive, name));
+    const gone = filterKeys(leavingHosts(change), (name) => name in all && !isReachable(all[name]));
+    const archives = await mapValuesAsync(gone, (_host, name) => this.#probes.archivedCas(this.#session.archive, name));
+    return { hosts: all, archives };
   }
 
   /** Collects the facts of masters, etcd hosts and leaving nodes. */
@@ -279,7 +273,7 @@ export class FactCache {
     const since = this.#now() - maxAgeSeconds * 1000;
     const hosts = Object.entries(this.#session.settings.nodes);
     const expired = hosts.filter(([name]) => (this.#nodeEntries.get(name)?.at ?? -Infinity) <= since);
-    await runConcurrently(expired, maxParallelNodes, async ([name, { address }]) => {
+    await runConcurrently(expired, maxParallelProbes, async ([name, { address }]) => {
       const at = this.#now();
       const host = this.#session.host(name, address);
       const facts = await (retiring.length === 0 ? this.#probes.node(host) : this.#probes.searchedNode(host, retiring));

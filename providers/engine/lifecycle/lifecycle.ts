@@ -86,7 +86,7 @@ export class Lifecycle {
   }
 
   #showProgress(inputs: Inputs, text: string): void {
-    this.#pages.log.now(urnOf(inputs), this.#label(inputs), text);
+    this.#pages.log.now(typeof inputs["urn"] === "string" ? inputs["urn"] : undefined, this.#label(inputs), text);
   }
 
   /** Shows progress within a step, on a terminal or with `--diff`. */
@@ -537,8 +537,6 @@ const refusedCheck = (
   inputs,
   failures: [{ property: "", reason: escapeControls(refusalPage(reasons, acknowledged), true) }],
 });
-
-const urnOf = ({ urn }: Inputs): string | undefined => (typeof urn === "string" ? urn : undefined);
 
 /** On a lab cluster, this environment variable allows a run that skips some resources. */
 const partsVariable = "OPENSHIFT_MASTERS_PARTS";

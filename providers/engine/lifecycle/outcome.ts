@@ -1,5 +1,5 @@
 /** Builds the state that is stored after a resource's update, whether it succeeded or failed. */
-import { filterKeys, groupBy, sumOf } from "../../formats/collections.ts";
+import { filterKeys, groupBy, mapValues, sumOf } from "../../formats/collections.ts";
 import { escapeControls, withoutQuotedOutput } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { olderKeys } from "../ledger/migrate.ts";
@@ -125,10 +125,8 @@ export function hostsLeftBehind(
 ): Record<string, string> {
   const shown = undone.map((step) => [step.host, `it still shows undone: ${step.title}`] as const);
   const all = Object.fromEntries([...unreachable, ...shown, ...failed]);
-  return Object.fromEntries(Object.entries(all).map(([host, reason]) => [host, firstLineOfReason(reason)]));
+  return mapValues(all, (reason) => escapeControls(withoutQuotedOutput(reason).replace(/\n[^]*/, "")));
 }
-
-const firstLineOfReason = (text: string): string => escapeControls(withoutQuotedOutput(text).replace(/\n[^]*/, ""));
 
 /** Lists the steps that the next run must do on the hosts that this run skipped. */
 export function pendingSteps(left: Readonly<Record<string, string>>, steps: readonly Step[]): string[] {

@@ -77,8 +77,8 @@ export interface HostProbes {
 
 export interface ClusterProbes {
   /** @param nodes the hosts whose pods are listed; `known` has the names of their Nodes */
-  cluster(host: RemoteHost, nodes: readonly string[], known: NodeNames): Promise<ClusterFacts | Unreachable>;
-  budgets(host: RemoteHost, nodes: readonly string[], known: NodeNames, withJobs: boolean): Promise<PdbFacts | Unknown>;
+  cluster(host: RemoteHost, nodes: readonly string[], known: KnownHosts): Promise<ClusterFacts | Unreachable>;
+  budgets(host: RemoteHost, nodes: readonly string[], known: KnownHosts, addJobs: boolean): Promise<PdbFacts | Unknown>;
   /** @param capacity the facts that already list the volumes; if undefined, a separate query lists them */
   storage(host: RemoteHost, capacity: CapacityFacts | undefined): Promise<StorageFacts | Unknown>;
   egress(host: RemoteHost): Promise<EgressFacts | Unknown>;
@@ -90,8 +90,6 @@ export interface ClusterProbes {
   /** Finds the cluster objects that still refer to the hosts being retired. */
   clusterLeftovers(host: RemoteHost, retiring: readonly SearchedHost[]): Promise<ClusterLeftovers | Unreachable>;
 }
-
-export type NodeNames = KnownHosts;
 
 export interface InventoryProbes {
   /** Reads the inventory, and searches the vars files for `pattern`. Files unchanged from `earlier` are not parsed. */

@@ -27,7 +27,7 @@ export type PreflightCheck = (
 
 export const mergeCheckResults = (parts: readonly Partial<PreflightResult>[]): Required<PreflightResult> => ({
   refusals: parts.flatMap(({ refusals = [] }) => refusals),
-  transient: parts.flatMap(({ transient: transient = [] }) => transient),
+  transient: parts.flatMap(({ transient = [] }) => transient),
   notes: parts.flatMap(({ notes = [] }) => notes),
   routine: parts.flatMap(({ routine = [] }) => routine),
   left: parts.flatMap(({ left = [] }) => left),

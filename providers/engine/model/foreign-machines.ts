@@ -14,27 +14,16 @@ import type { Change, RememberedHosts, World } from "./world.ts";
 
 /** Marks a leaving host as unreachable if another machine has its address, or if it now runs something else. */
 export function withoutForeignMachines(world: World, change: Change, known: RememberedHosts): World {
-  const others = [...retiringHosts(change), ...leavingNodeNames(change)].flatMap(
-    (name): [string, { unreachable: string }][] => {
-      const facts = world.hosts[name];
-      const reason = isReachable(facts) ? foreignReason(name, facts, { world, change, known }) : undefined;
-      return reason === undefined ? [] : [[name, { unreachable: reason }]];
-    },
-  );
+  const others = [...retiringHosts(change), ...leavingNodeNames(change)].flatMap((name) => {
+    const unreachable = foreignReason(name, world, change, known);
+    return unreachable === undefined ? [] : [[name, { unreachable }] as const];
+  });
   return others.length === 0 ? world : { ...world, hosts: { ...world.hosts, ...Object.fromEntries(others) } };
 }
 
-interface MachineCheckInput {
-  readonly world: World;
-  readonly change: Change;
-  readonly known: RememberedHosts;
-}
-
-function foreignReason(
-  name: string,
-  facts: MasterFacts,
-  { world, change, known }: MachineCheckInput,
-): string | undefined {
+function foreignReason(name: string, world: World, change: Change, known: RememberedHosts): string | undefined {
+  const facts = world.hosts[name];
+  if (!isReachable(facts)) return undefined;
   if (isLeavingNode(name, change)) return foreignNodeReason(name, facts, world, change);
   const address = leavingHosts(change)[name]?.address ?? name;
   const other = describeMachineChange(facts.identity.machineId, known[name]?.machine);
@@ -105,7 +94,7 @@ export function clusterTraceOf(name: string, world: World, change: Change): Clus
 export const isTraceUnknown = (world: World, change: Change): boolean =>
   !isReachable(world.cluster) || world.cluster.unknown.length > 0 || stayingEtcd(world, change) === undefined;
 
-export const ownNodeName = ({ called: matching, name }: ClusterNode): string => matching ?? name;
+export const ownNodeName = ({ called, name }: ClusterNode): string => called ?? name;
 
 /** Returns the Nodes whose name is one of the host names that this machine reports. */
 export const nodesMatchingHostName = (identity: IdentityFacts, { cluster }: World): ClusterNode[] =>

@@ -106,10 +106,9 @@ export const memberRemovalInput = (members: readonly ObservedMember[], change: C
   members,
   leaving: Object.keys(leavingAs(change, "etcd")),
   acknowledge: change.settings.acknowledge,
-  counted: leavingMembers(change).length > 0 || hasMasterWithoutEtcd(change) ? "etcd member" : "master",
+  counted:
+    leavingMembers(change).length > 0 || mastersWithoutEtcd(change.settings).length > 0 ? "etcd member" : "master",
 });
-
-const hasMasterWithoutEtcd = ({ settings }: Change): boolean => mastersWithoutEtcd(settings).length > 0;
 
 /** Returns the member's etcd version, or an empty string if the reported value does not look like a version. */
 const versionOf = (status: EndpointStatus | undefined): string =>

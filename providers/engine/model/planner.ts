@@ -49,10 +49,6 @@ export interface ListEditor {
   readonly drop: (text: string, name: string) => { readonly text: string; readonly dropped: readonly unknown[] };
 }
 
-export interface ListEdit extends ListEditor {
-  readonly coming: readonly string[];
-}
-
 export interface EditedList {
   readonly edit: FileReplacement;
   readonly added: readonly string[];
@@ -65,7 +61,7 @@ export function editedList(
   host: string,
   file: FileFacts,
   change: KnownHosts,
-  { coming, add, drop }: ListEdit,
+  { coming, add, drop }: ListEditor & { readonly coming: readonly string[] },
 ): EditedList | undefined {
   const [added, dropped]: [string[], string[]] = [[], []];
   const edit = editOfHostFile(host, file, (before) => {

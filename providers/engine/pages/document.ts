@@ -133,10 +133,8 @@ export function planDocument(plan: Plan, createdAt: Date): PlanDocument {
 function clusterInPlan({ world, change, before }: Plan): PlanDocument["cluster"] {
   const members = currentEtcdMembers(world, change) ?? [];
   const leaving = newlyLeavingHosts(onlyLeavingAs(change, "master"), before);
-  const [membersLeave, membersJoin] = [
-    leavingMembers(change),
-    [...rejoiningMasters(change), ...Object.keys(withRole(returningHosts(change), "etcd"))],
-  ];
+  const membersLeave = leavingMembers(change);
+  const membersJoin = [...rejoiningMasters(change), ...Object.keys(withRole(returningHosts(change), "etcd"))];
   const masters = {
     ...stayingAs(change, "master"),
     ...returningMasters(change),

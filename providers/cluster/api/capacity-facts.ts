@@ -95,7 +95,7 @@ export function parseCapacityFacts(stdout: string): CapacityFacts | Unknown {
   };
 }
 
-const parseServiceRow = (row: URLSearchParams): CapacityFacts["services"][number] => ({
+const parseServiceRow = (row: URLSearchParams): ServiceSelector => ({
   namespace: row.get("namespace") ?? "",
   selector: parseLabelFields(row, "select"),
 });

@@ -34,16 +34,10 @@ export const probeEgress = (host: RemoteHost): Promise<EgressFacts | Unknown> =>
 /** The size limit of the capacity probe's base64 output. It is enough for 100,000 pods. */
 const maxCapacityBytes = 2 ** 27;
 
-const queryCapacityRows = (host: RemoteHost, script: string, deadline: number): Promise<CapacityFacts | Unknown> =>
-  queryOrUnknown(
-    host,
-    script,
-    { what: "asking what pods want", deadline, limit: maxCapacityBytes },
-    parseCapacityFacts,
-  );
+const capacityOptions = (deadline: number) => ({ what: "asking what pods want", deadline, limit: maxCapacityBytes });
 
 export const probeCapacity = (host: RemoteHost): Promise<CapacityFacts | Unknown> =>
-  queryCapacityRows(host, capacityProbe(), capacityProbeSeconds);
+  queryOrUnknown(host, capacityProbe(), capacityOptions(capacityProbeSeconds), parseCapacityFacts);
 
 export const probeWorkloads = (host: RemoteHost, namespaces: readonly string[]): Promise<CapacityFacts | Unknown> =>
-  queryCapacityRows(host, workloadProbe(namespaces), allPodsSeconds + 30);
+  queryOrUnknown(host, workloadProbe(namespaces), capacityOptions(allPodsSeconds + 30), parseCapacityFacts);

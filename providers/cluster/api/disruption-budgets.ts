@@ -60,7 +60,7 @@ const jobRow = within(".metadata", objectName) + conditions;
 
 /**
  * Lists all PDBs, the labels of the pods on these nodes, and all Jobs if `jobs` is set.
- * @param names the Node name of each host whose Node has a different name
+ * @param nodeNames the Node name of each host whose Node has a different name
  */
 export const pdbProbe = (
   nodes: readonly string[],

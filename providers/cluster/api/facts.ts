@@ -128,8 +128,7 @@ export interface InitialClusterState {
 /** Records the initial state of Nodes and pods from `cluster`. Values that are already recorded are kept. */
 export function withFirstSeen(before: InitialClusterState, cluster: ClusterFacts | Unreachable): InitialClusterState {
   if ("unreachable" in cluster) return before;
-  const readiness =
-    cluster.nodes.length === 0 ? undefined : cluster.nodes.map(({ name, ready }) => [name, ready] as const);
-  const nodes = before.nodes ?? (readiness && Object.fromEntries(readiness));
+  const readiness = Object.fromEntries(cluster.nodes.map(({ name, ready }) => [name, ready]));
+  const nodes = before.nodes ?? (cluster.nodes.length === 0 ? undefined : readiness);
   return { ...(nodes && { nodes }), pods: { ...cluster.pods, ...before.pods } };
 }

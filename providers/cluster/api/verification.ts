@@ -1,6 +1,7 @@
 /** Queries Node heartbeats, leases and Pending pods, to verify the cluster at the end of a run. */
 import { escapeControls } from "../../formats/text/quote.ts";
 import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
+import type { PodFacts } from "./facts.ts";
 import { parseJsonPart } from "./json.ts";
 import { type Renewals, leaseListSchema, parseRenewals } from "./leases.ts";
 import { clusterShell } from "./oc-environment.ts";
@@ -17,11 +18,7 @@ export interface NodeHeartbeat {
   readonly message: string;
 }
 
-export interface PendingPod {
-  readonly namespace: string;
-  readonly name: string;
-  readonly owner: string;
-  readonly controller: string;
+export interface PendingPod extends Pick<PodFacts, "namespace" | "name" | "owner" | "controller"> {
   readonly placed: boolean;
   /** Why the pod is Pending, according to the scheduler or its containers' status. It may be empty. */
   readonly reason: string;

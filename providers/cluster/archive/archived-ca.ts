@@ -49,15 +49,9 @@ export function findArchivedCas(
     const tree = isOpenShift
       ? { digest: contentHash(index, path), members: [path] }
       : digestTree(index, parentOf(folder));
-    return [
-      {
-        path: `/${path}`,
-        serial,
-        certificate: certificate === "" ? [] : [certificate],
-        key: (index.get(`${folder}/ca.key`)?.size ?? 0) > 0 || index.get(`${folder}/ca.key`)?.type === "link",
-        ...tree,
-      },
-    ];
+    const key = index.get(`${folder}/ca.key`);
+    const hasKey = (key?.size ?? 0) > 0 || key?.type === "link";
+    return { path: `/${path}`, serial, certificate: certificate === "" ? [] : [certificate], key: hasKey, ...tree };
   });
 }
 

@@ -103,7 +103,7 @@ export function predictRestoredFacts(
 }
 
 /** For each path pattern, the service that reads those files and the command that the user must run to reload it. */
-const reloadAdvice: readonly [below: RegExp, advice: string][] = [
+const reloadAdvice: readonly [pathPattern: RegExp, advice: string][] = [
   [/^etc\/etcd(\/|$)/, "etcd, one master after the other: /usr/local/bin/master-restart etcd"],
   [
     /^etc\/origin\/master(\/|$)/,

@@ -18,7 +18,7 @@ landed=`;
 
 /**
  * Creates the private backup folder, and removes temporary files on exit. After SIGKILL, the next run removes them.
- * @param scratch additional paths to remove at the start and on exit
+ * @param tempPaths additional paths to remove at the start and on exit
  */
 export function beginBackupShell(place: BackupLocation, scratch: readonly string[] = []): string {
   return [

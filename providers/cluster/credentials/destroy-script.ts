@@ -37,7 +37,7 @@ destroy_in_home() (
 
 /**
  * Destroys each file if it is on a local file system and its hash is unchanged. Safe to run twice. Errors go to stderr.
- * @param machine the expected machine id; on any other machine the script does nothing and exits with 3
+ * @param machineId the expected machine id; on any other machine the script does nothing and exits with 3
  */
 export function destroyFilesScript(machine: string, files: readonly HashedFile[], root = ""): string {
   const systemFiles = files.filter(({ inUserHome }) => !inUserHome);

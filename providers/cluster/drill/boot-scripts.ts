@@ -9,6 +9,7 @@ import { sandboxMountPaths } from "./sandbox-script.ts";
 /** Local folders that are mounted in the sandbox. The archive's files in them are not extracted. */
 const mountedFolders = sandboxMountPaths.map((path) => path.slice(1));
 
+/** Checks whether the backup drill extracts an archive entry. Pod volumes (archived before 0.13.0) are skipped. */
 export const isUnpackedForBoot = (path: string): boolean =>
   !isInVolumeFolder(path) && !mountedFolders.some((folder) => `${path}/`.startsWith(`${folder}/`));
 
@@ -24,7 +25,7 @@ const versionCommands: Readonly<Record<DrillProgram, string>> = {
 /** Runs the program's version command, to check that the program can run on this machine. */
 export const programVersionScript = (name: DrillProgram): string => withDrillPath(versionCommands[name]);
 
-/** Extracts the archive from file descriptor 4. @param replaces folders to remove first */
+/** Extracts the archive from file descriptor 4. @param foldersToRemove deleted before extracting */
 export const unpackScript = (bytes: number, compressed: boolean, replaces: readonly string[] = []): string =>
   sh`rm -rf -- ${replaces}
 head -c ${bytes} <&4 | { tar ${compressed ? "-xzf" : "-xf"} - -C / --exclude=${volumeFolderName} --anchored ${mountedFolders.map((path) => `--exclude=${path}`)}; code=$?; cat >/dev/null; exit "$code"; } || exit

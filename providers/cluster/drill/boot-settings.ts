@@ -36,7 +36,7 @@ export interface MemberBoot {
   readonly settings: Readonly<Record<string, string>>;
 }
 
-const masterFolder = masterPaths.masterFolder;
+const { masterFolder } = masterPaths;
 const inMasterFolder = z.string().transform((path) => (path.startsWith("/") ? path : `${masterFolder}/${path}`));
 const url = z.string().refine((text) => /^https?:\/\//.test(text) && isAddress(hostAndPort(text)?.host ?? ""));
 

@@ -2,6 +2,7 @@
 import { type X509Certificate, createPrivateKey } from "node:crypto";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
+import { maxPerBundle } from "../master/certificate-summary.ts";
 import { parsePemCertificates } from "../master/certificates.ts";
 import { masterPaths } from "../paths.ts";
 import type { ArchivedFiles } from "./archived-files.ts";
@@ -12,8 +13,6 @@ interface CertificateFile {
   readonly place: string;
   readonly all: readonly X509Certificate[] | undefined;
 }
-
-const maxPerBundle = 500;
 
 const toCertificateFile = (host: string, path: string, text: string | undefined): CertificateFile => ({
   place: `${escapeControls(path)} of ${host}`,
@@ -93,7 +92,7 @@ function isKeyOf(certificate: X509Certificate, key: string): boolean {
 
 /**
  * Checks that the snapshot is from the master's cluster, by comparing the CAs that the API servers published in etcd.
- * @param published the ConfigMap from the restored etcd; it has no readable certificate if ConfigMaps are encrypted
+ * @param caConfigMap read from the restored etcd; it has no readable certificate if ConfigMaps are encrypted
  * @throws Refusal if the master's archive has none of those CAs
  */
 export function requireSameCluster(master: MasterBoot, published: string, snapshot: string): void {

@@ -44,10 +44,10 @@ export function parseEtcdBinaries(stdout: string): EtcdBinary[] {
 /**
  * Selects an etcd of the cluster's minor version, or else the nearest later one of the same major version. It needs an
  * etcdctl of the same minor version, and from 3.6 also an etcdutl.
- * @param cluster the version of the cluster's etcd, such as `3.2.32`
+ * @param clusterVersion the version of the cluster's etcd, such as `3.2.32`
  * @param machine the machine's name, for messages
  * @returns the binaries, or `why` with the problem and its fix
- * @throws Refusal if `cluster` is not a valid version
+ * @throws Refusal if `clusterVersion` is not a valid version
  */
 export function chooseEtcd(
   binaries: readonly EtcdBinary[],

@@ -34,9 +34,8 @@ export function etcdctlCommand(
   via: EtcdctlVia,
   api: 2 | 3,
   args: readonly string[],
-  target: EtcdctlTarget = {},
+  { endpoint, pod = "" }: EtcdctlTarget = {},
 ): string {
-  const { endpoint } = target;
   const connectionOptions = endpoint === undefined ? [] : [...certificateOptions(api), "--endpoints", endpoint];
   const command = [`ETCDCTL_API=${api}`, ...["etcdctl", ...connectionOptions, ...args].map(quote)].join(" ");
   switch (via) {
@@ -46,11 +45,11 @@ export function etcdctlCommand(
       return `/usr/local/bin/master-exec etcd etcd env ${command}`;
     case "oc-exec":
       // oc would treat a name that begins with a dash as an option.
-      if (!/^[a-z0-9][a-z0-9.-]*$/.test(target.pod ?? ""))
+      if (!/^[a-z0-9][a-z0-9.-]*$/.test(pod))
         throw new Refusal(
           "command-unsafe",
-          `refusing to run etcdctl by oc exec: "${target.pod ?? ""}" is no pod name; name the pod of a running etcd`,
+          `refusing to run etcdctl by oc exec: "${pod}" is no pod name; name the pod of a running etcd`,
         );
-      return `${adminEnvironment} oc exec ${quote(target.pod ?? "")} -n kube-system -c etcd -- env ${command}`;
+      return `${adminEnvironment} oc exec ${quote(pod)} -n kube-system -c etcd -- env ${command}`;
   }
 }

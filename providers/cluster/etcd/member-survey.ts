@@ -12,7 +12,7 @@ import {
 import type { Unknown } from "../../formats/facts.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { type OutputPart, parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
+import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
 import { maxMemberLag } from "./quorum.ts";
 import { etcdShell, memberCertificateOptions } from "./shell.ts";
 
@@ -85,35 +85,26 @@ export function withHashes(
   });
 }
 
-function parseSurveyParts<T extends MemberAddress>(
+function parseSurveyParts<T extends MemberAddress & Partial<SurveyedMember>>(
   members: Readonly<Record<string, T>>,
   stdout: string,
   query: "status" | "hash",
   read: (member: T, text: string) => SurveyedMember,
 ): Record<string, SurveyedMember> {
   const parts = parseFramedOutput(stdout);
-  return Object.fromEntries(
-    Object.entries(members).map(([name, member], n) => [
-      name,
-      parseMemberPart(member, parts.get(`${query}:${n}`), (text) => read(member, text)),
-    ]),
-  );
-}
-
-function parseMemberPart(
-  member: MemberAddress & Partial<SurveyedMember>,
-  part: OutputPart | undefined,
-  read: (text: string) => SurveyedMember,
-): SurveyedMember {
-  const { id, url, status } = member;
-  const failure = (seen: string): SurveyedMember => ({ id, url, status, hash: undefined, seen });
-  if (part === undefined) return failure("no answer");
-  try {
-    return read(partUtf8(part));
-  } catch (error) {
-    if (error instanceof Refusal) return failure(escapeControls(error.message));
-    throw error;
-  }
+  const parseMember = (member: T, n: number): SurveyedMember => {
+    const { id, url, status } = member;
+    const failure = (seen: string): SurveyedMember => ({ id, url, status, hash: undefined, seen });
+    const part = parts.get(`${query}:${n}`);
+    if (part === undefined) return failure("no answer");
+    try {
+      return read(member, partUtf8(part));
+    } catch (error) {
+      if (error instanceof Refusal) return failure(escapeControls(error.message));
+      throw error;
+    }
+  };
+  return Object.fromEntries(Object.entries(members).map(([name, member], n) => [name, parseMember(member, n)]));
 }
 
 /** @throws Refusal if the response is from a different member */
@@ -133,12 +124,9 @@ export const revisionOf = (status: EndpointStatus | undefined): string =>
 
 /** Returns the newest revision that all members have, ignoring members that lag far behind. Empty if unknown. */
 export function commonRevision(members: Readonly<Record<string, SurveyedMember>>): string {
-  const known = revisionsOf(Object.values(members));
-  const [newest] = known.toSorted(descending);
-  const common = known
-    .filter((revision) => newest !== undefined && newest - revision <= maxMemberLag)
-    .toSorted(descending);
-  return String(common.at(-1) ?? "");
+  const revisions = revisionsOf(Object.values(members)).toSorted(descending);
+  const [newest = 0n] = revisions;
+  return String(revisions.findLast((revision) => newest - revision <= maxMemberLag) ?? "");
 }
 
 const revisionsOf = (members: readonly SurveyedMember[]): bigint[] =>

@@ -58,14 +58,10 @@ export interface RemovalDecision {
 }
 
 /** Returns the number of votes that a commit needs in a cluster of `n` members. */
-export function quorum(n: number): number {
-  return Math.floor(n / 2) + 1;
-}
+export const quorum = (n: number): number => Math.floor(n / 2) + 1;
 
 /** Returns how many of `n` healthy members may fail without losing quorum. */
-export function faultTolerance(n: number): number {
-  return Math.max(0, n - quorum(n));
-}
+export const faultTolerance = (n: number): number => Math.max(0, n - quorum(n));
 
 /** How many revisions a remaining member may lag behind the newest. Followers always lag by a few. */
 export const maxMemberLag = 1000n;

@@ -39,18 +39,13 @@ export const partText = (part: OutputPart | undefined): string => (part === unde
 
 export const partTrimmed = (part: OutputPart | undefined): string => partText(part).trim();
 
-export const partLines = (part: OutputPart | undefined): string[] =>
-  partText(part)
-    .split("\n")
-    .filter((line) => line !== "");
+export const partLines = (part: OutputPart | undefined): string[] => partText(part).split("\n").filter(Boolean);
 
 export const summarizePart = (part: OutputPart | undefined): string =>
   escapeControls(lastLines(partText(part), 2).join(" / ")) || "no answer";
 
-export function fileFromPart(part: OutputPart | undefined, path: string): FileFacts | undefined {
-  if (part?.state !== 0) return undefined;
-  return fileFromBytes(path, part.bytes);
-}
+export const fileFromPart = (part: OutputPart | undefined, path: string): FileFacts | undefined =>
+  part?.state === 0 ? fileFromBytes(path, part.bytes) : undefined;
 
 /** Filters out error messages, which arrive in the same stream as the addresses. */
 const looksLikeAddress = (word: string): boolean => /^[\da-f]*[.:][\da-f.:]+$/.test(word);
@@ -69,9 +64,8 @@ export function parseServiceFacts(parts: ReadonlyMap<string, OutputPart>, unit: 
   const properties = parseUnitProperties(partText(parts.get(`service:${unit}`)));
   if (properties.get("LoadState") !== "loaded") return undefined;
   const requiredBy = [...properties]
-    .flatMap(([property, units]) =>
-      ["RequiredBy", "BoundBy", "ConsistsOf"].includes(property) ? units.split(" ") : [],
-    )
+    .filter(([property]) => ["RequiredBy", "BoundBy", "ConsistsOf"].includes(property))
+    .flatMap(([, units]) => units.split(" "))
     .filter((name) => /^[\w:@.\\-]+\.\w+$/.test(name));
   return {
     unit,

@@ -30,6 +30,7 @@ ${body}
 export const inParallelShell = (first: string, second: string): string =>
   `{ :; ${second}\n} </dev/null | { { :; ${first}\n} </dev/null; cat; }`;
 
+/** One named section of a probe's output. */
 export interface OutputPart {
   /** The exit code of the command that printed this output section, or the reason why the section is empty. */
   readonly state: number | "absent" | "large" | "unreadable" | "script";

@@ -88,10 +88,7 @@ function readAnsibleCfg(path: string): string {
   return readFileSync(path, "utf8");
 }
 
-function findAnsibleCfg(context: AnsibleContext): {
-  config: string | undefined;
-  passedOver: string | undefined;
-} {
+function findAnsibleCfg(context: AnsibleContext): { config: string | undefined; passedOver: string | undefined } {
   const inCheckout = join(context.folder, "ansible.cfg");
   const isWorldWritable = (statSync(context.folder).mode & 0o002) !== 0;
   const passedOver = isWorldWritable && existsSync(inCheckout) ? inCheckout : undefined;

@@ -62,12 +62,9 @@ export const inventoryFiles = ({ texts }: InventoryFacts): readonly InventoryFil
 
 /** @param git the git state of each file, in the order of `editableFiles` */
 export function withGitFacts(facts: InventoryFacts, git: readonly (GitFacts | undefined)[]): InventoryFacts {
-  const of = (at: number) => {
-    const facts = git[at];
-    return facts === undefined ? {} : { git: facts };
-  };
-  const files = inventoryFiles(facts).map((file, at) => ({ ...file, ...of(at) }));
-  const strays = facts.strays?.map((file, at) => ({ ...file, ...of(files.length + at) }));
+  const addGit = (file: InventoryFileFacts, state: GitFacts | undefined) => ({ ...file, ...(state && { git: state }) });
+  const files = inventoryFiles(facts).map((file, at) => addGit(file, git[at]));
+  const strays = facts.strays?.map((file, at) => addGit(file, git[files.length + at]));
   return { ...facts, texts: new InventoryTexts(files, facts.texts), ...(strays && { strays }) };
 }
 

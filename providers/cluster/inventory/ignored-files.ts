@@ -78,10 +78,8 @@ function ignoredFilesListing(facts: InventoryFacts, hosts: readonly LeavingIdent
   const all = facts.texts.read();
   const etcdGroups = etcdOnlyGroups(all.resolved);
   const matcher = (targets: readonly LeavingIdentity[], leavesGroup: (group: string) => boolean) => {
-    const [names, matchesHost] = [
-      new Set(targets.flatMap((host) => [...namesInInventory(all, host)])),
-      anyHostMatcher(targets),
-    ];
+    const names = new Set(targets.flatMap((host) => [...namesInInventory(all, host)]));
+    const matchesHost = anyHostMatcher(targets);
     return ({ name, variables, group }: HostDeclaration): boolean =>
       leavesGroup(group) && (names.has(name) || matchesHost(name) || matchesHost(ansibleHostIn(variables)));
   };

@@ -131,21 +131,18 @@ part cluster leftovers`);
 export function parseClusterLeftovers(stdout: string, leaving: readonly string[]): ClusterLeftovers {
   const text = partUtf8(parseFramedOutput(stdout).get("cluster"));
   const lines = text.split("\n").slice(0, 1000);
-  const named = lines.flatMap((line): ObjectMention[] => {
+  const named = lines.flatMap((line): ObjectMention | [] => {
     const [, n = "", kind = "", namespace = "", name = "", key = ""] =
       /^named (\d{1,4}) ([^|]{0,100})\|([a-z0-9.-]{1,253})\|([^|]{1,253})\|([^|]{1,253})$/.exec(line) ?? [];
     const host = leaving[Number(n)];
     if (host === undefined || name === "") return [];
-    const validKind = /^[A-Za-z]+$/.test(kind) ? kind : "object";
-    return [
-      {
-        leaving: host,
-        kind: validKind,
-        namespace: namespace === "-" ? "" : namespace,
-        name: escapeControls(name),
-        key: escapeControls(key),
-      },
-    ];
+    return {
+      leaving: host,
+      kind: /^[A-Za-z]+$/.test(kind) ? kind : "object",
+      namespace: namespace === "-" ? "" : namespace,
+      name: escapeControls(name),
+      key: escapeControls(key),
+    };
   });
   const unknown = lines.flatMap((line) =>
     line.startsWith("unknown ") ? lastLines(escapeControls(line.slice(8)), 1) : [],

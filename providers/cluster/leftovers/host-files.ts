@@ -109,8 +109,7 @@ part api api_names
 part kubeconfigs leading`);
 }
 
-function parseApiNames(stdout: string): ApiName[] {
-  const text = Buffer.from(parseFramedOutput(stdout).get("api")?.bytes ?? []).toString("latin1");
+function parseApiNames(text: string): ApiName[] {
   return text.split("\n", 5).flatMap((line) => {
     const [, name = "", addresses = ""] = /^api ([\w.-]{1,253})((?: [\da-f.:]{2,45}){1,20})$/i.exec(line) ?? [];
     return name === "" ? [] : [{ name, addresses: addresses.trim().split(" ") }];
@@ -125,8 +124,9 @@ const unreadReasons: Readonly<Record<string, string>> = {
 
 /** Parses the output of `hostLeftoversScript`. @param leaving the host names, in the same order as their patterns */
 export function parseHostLeftovers(stdout: string, leaving: readonly string[]): HostLeftovers {
-  const text = Buffer.from(parseFramedOutput(stdout).get("leftovers")?.bytes ?? []).toString("latin1");
-  const lines = text.split("\n").slice(0, 2000);
+  const parts = parseFramedOutput(stdout);
+  const sectionText = (name: string): string => Buffer.from(parts.get(name)?.bytes ?? []).toString("latin1");
+  const lines = sectionText("leftovers").split("\n").slice(0, 2000);
   const named = new Map<string, FileMention>();
   const unread = new Set<string>();
   let cut = lines.includes("end") ? "" : "its answer ended early";
@@ -148,10 +148,8 @@ export function parseHostLeftovers(stdout: string, leaving: readonly string[]): 
     if (line === "cut found") cut = `more than ${maxFindings} places`;
     if (line === "cut late") cut = `${searchSeconds} s were over`;
   }
-  const api = parseApiNames(stdout);
-  const kubeconfigs = parseKubeconfigFacts(
-    Buffer.from(parseFramedOutput(stdout).get("kubeconfigs")?.bytes ?? []).toString("latin1"),
-  );
+  const api = parseApiNames(sectionText("api"));
+  const kubeconfigs = parseKubeconfigFacts(sectionText("kubeconfigs"));
   return {
     named: [...named.values()],
     unread: [...unread].slice(0, 50),

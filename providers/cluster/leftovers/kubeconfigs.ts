@@ -55,13 +55,8 @@ export function parseKubeconfigFacts(text: string): KubeconfigFacts[] {
     if (current === undefined) return [];
     const hasCurrentServer = (line: string) =>
       [...line.matchAll(/\bserver["']?: *["']?([^"',{} ]+)/g)].some(([, server]) => server === current.server);
-    return [
-      {
-        path: escapeControls(`/${file.slice(0, end)}`),
-        ...current,
-        lines: lines.flatMap((line, n) => (hasCurrentServer(line) ? [n + 1] : [])),
-      },
-    ];
+    const serverLines = lines.flatMap((line, n) => (hasCurrentServer(line) ? [n + 1] : []));
+    return [{ path: escapeControls(`/${file.slice(0, end)}`), ...current, lines: serverLines }];
   });
 }
 

@@ -18,7 +18,7 @@ export const kubeletCertificatePaths = {
 } as const;
 
 /** The maximum number of certificates to read from one file. A bundle of all public CAs has about 150. */
-const maxPerBundle = 500;
+export const maxPerBundle = 500;
 
 /** `only_certificates` prints the certificates from stdin. It never prints a key, even if an END line is missing. */
 export const onlyCertificatesShell = `only_certificates() { awk '/-----BEGIN / { on = /-----BEGIN CERTIFICATE-----/ && ++n <= ${maxPerBundle} }

@@ -33,7 +33,7 @@ export const certificatePaths = [...etcdCertificatePaths, ...masterCertificatePa
 const maxPerFile = 20;
 
 /**
- * `certificates` prints each file's path and first certificate, or up to `maxPerFile` certificates for a CA bundle.
+ * `certificates` prints each file's path and first certificate, or up to `maxCertsPerFile` certificates for a CA bundle.
  * They are parsed locally, because one openssl call per file would take longer than the rest of the probe.
  */
 export const certificatesShell = `certificates() { set --; for f in ${certificatePaths.join(" ")}; do [ ! -f "$f" ] || set -- "$@" "$f"; done

@@ -185,9 +185,7 @@ export function parseMasterFacts(stdout: string): MasterFacts {
       if (state === "large") return [`${name} is larger than 4 MiB`];
       return state === "unreadable" ? [`${name} is no readable file`] : [];
     }),
-    manifests: staticPodManifests
-      .map((name) => partText(parts.get(`mounts:${name}`)))
-      .filter((manifest) => manifest !== ""),
+    manifests: staticPodManifests.map((name) => partText(parts.get(`mounts:${name}`))).filter(Boolean),
     pods: partLines(parts.get("pods")),
     disabledPods: partLines(parts.get("disabled")),
     etcdData: partTrimmed(parts.get("etcd-data")) === "there",
@@ -199,9 +197,7 @@ export function parseMasterFacts(stdout: string): MasterFacts {
       port: Number(line.split(" ")[0]),
       since: Number(line.split(" ")[2]) || 0,
     })),
-    nodeService: nodeServiceUnits
-      .map((unit) => parseServiceFacts(parts, unit))
-      .find((service) => service !== undefined),
+    nodeService: nodeServiceUnits.map((unit) => parseServiceFacts(parts, unit)).find(Boolean),
     ...(etcdService && { etcdService }),
     flanneld: parseServiceFacts(parts, "flanneld"),
     freeForBackup: freeKiB === undefined ? undefined : Number(freeKiB) * 1024,

@@ -78,7 +78,7 @@ export function parseDigests(stdout: string, images: readonly string[]): Map<str
 
 export const isPinnedImage = (image: string): boolean => image.includes("@");
 
-/** Builds the command that pulls an image by digest (`pinned`) and tags it. crictl cannot tag, so skopeo is used. */
+/** Builds the command that pulls an image by its digest and tags it. crictl cannot tag, so skopeo is used. */
 export function pullCommand(tool: ImageTool, image: string, pinned: string | undefined): string {
   if (pinned === undefined || isPinnedImage(image)) return sh`${tool} pull ${image}`;
   return tool === "docker"

@@ -11,7 +11,7 @@ export interface PodMounts {
 }
 
 /** Paths that are not backed up, with the reason. The first match applies; an empty reason means "back it up". */
-const notBackedUp: readonly [prefix: RegExp, why: string][] = [
+const notBackedUp: readonly [prefix: RegExp, reason: string][] = [
   [/^\/var\/lib\/etcd(\/|$)/, "etcd's data: the snapshot holds it"],
   [/^\/usr\/(?:libexec\/kubernetes|local\/etc)(\/|$)/, ""],
   [/^\/(?:usr|bin|sbin|lib|lib64|opt|boot)(\/|$)/, "programs: packages bring them"],
@@ -24,12 +24,10 @@ const notBackedUp: readonly [prefix: RegExp, why: string][] = [
 /** @param manifests the content of static pod manifests; invalid YAML is ignored */
 export function mountsOf(manifests: readonly string[]): PodMounts {
   const paths = [...new Set(manifests.flatMap(hostPaths))].sort();
-  const classified = paths.map((path) => ({ path, why: reasonToSkip(path) }));
+  const skipped = paths.filter((path) => reasonToSkip(path) !== "");
   return {
-    saved: classified.filter(({ why: reason }) => reason === "").map(({ path }) => path),
-    leftOut: classified
-      .filter(({ why: reason }) => reason !== "")
-      .map(({ path, why: reason }) => `${escapeControls(path)} (${reason})`),
+    saved: paths.filter((path) => reasonToSkip(path) === ""),
+    leftOut: skipped.map((path) => `${escapeControls(path)} (${reasonToSkip(path)})`),
   };
 }
 

@@ -4,6 +4,7 @@ import type { VariableValue, Variables } from "../../../formats/inventory/model/
 import { opaqueValue, usedVariables } from "../../../formats/inventory/variables.ts";
 import { sh } from "../../../formats/text/quote.ts";
 import { cleanupOnExit } from "../../../formats/text/shell-cleanup.ts";
+import { parseJsonAs } from "../../api/json.ts";
 import { parseFramedOutput, partUtf8, withFramedOutput } from "../../host/framed-output.ts";
 import { ansibleTimeout } from "../ansible-check.ts";
 
@@ -35,21 +36,13 @@ const listSchema = z.object({
 /** Returns the variables of each host. The result is empty if Ansible is not installed or failed. */
 export function parseAnsibleVariables(stdout: string): Map<string, Variables> {
   const part = parseFramedOutput(stdout).get("list");
+  const { _meta: meta } = (part?.state === 0 && parseJsonAs(partUtf8(part), listSchema)) || {};
   return new Map(
-    Object.entries(part?.state === 0 ? parseHostVars(partUtf8(part)) : {}).map(([host, variables]) => [
+    Object.entries(meta?.hostvars ?? {}).map(([host, variables]) => [
       host,
       usedVariables(Object.entries(variables).map(([name, value]) => [name, toVariableValue(value)])),
     ]),
   );
-}
-
-function parseHostVars(text: string): Record<string, Record<string, unknown>> {
-  try {
-    const { _meta: meta } = listSchema.parse(JSON.parse(text));
-    return meta.hostvars;
-  } catch {
-    return {};
-  }
 }
 
 /** Converts a value from Ansible's JSON. `!unsafe` text is unwrapped; other objects (vault values) stay opaque. */

@@ -61,13 +61,8 @@ export async function checkEditsWithAnsible(
     const restored = withTexts(afterRemoval.texts, edits).read();
     const names = new Set(back.flatMap((name) => [...namesInInventory(restored, identityOf(name, change))]));
     const answer = await compare(afterRemoval, edits, { names, back: true });
-    return {
-      ansible: {
-        ...("agrees" in answer ? (removalResult ?? answer) : answer),
-        back,
-        ...(removalResult && { alsoOut: true }),
-      },
-    };
+    const result = "agrees" in answer ? (removalResult ?? answer) : answer;
+    return { ansible: { ...result, back, ...(removalResult && { alsoOut: true }) } };
   } catch (error) {
     return { ansible: { unanswered: messageOf(error) } };
   }
@@ -75,10 +70,8 @@ export async function checkEditsWithAnsible(
 
 function expectedRemovals(inventory: InventoryFacts, change: Change): ExpectedHosts {
   const hosts = leavingIdentities(change);
-  const onlyEtcd = allInventoryNames(
-    inventory,
-    hosts.filter((host) => host.onlyEtcd),
-  );
+  const leavingOnlyEtcd = hosts.filter((host) => host.onlyEtcd);
+  const onlyEtcd = allInventoryNames(inventory, leavingOnlyEtcd);
   const all = inventory.texts.read();
   const keeps = new Map(
     [...leavingNamesIn(all, hosts).keeps].map(([name, kept]) => [name, groupsToKeep(all.resolved, kept)]),

@@ -139,11 +139,8 @@ function planLeaderHandover(
   if (tooOld === undefined && to !== undefined) return { ...noHandover, steps: [moveLeaderStep(name, member.id, to)] };
   const others = quorumState(present.filter((candidate) => candidate !== member)).healthy;
   if (others < quorumState(present).quorum) return { ...noHandover, note: ", which ends its leadership" };
-  return {
-    steps: [stopLeaderStep(name, facts, member.id, (tooOld ?? ["etcd", "there"]).join(" "))],
-    stopped: true,
-    note: "",
-  };
+  const stop = stopLeaderStep(name, facts, member.id, (tooOld ?? ["etcd", "there"]).join(" "));
+  return { steps: [stop], stopped: true, note: "" };
 }
 
 /** etcd and etcdctl support `move-leader` since 3.3. An unknown version is assumed to support it. */

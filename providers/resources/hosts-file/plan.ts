@@ -22,10 +22,8 @@ export const planHostsCleanup: Planner = (world, change) => {
     const deleted = verdicts.filter(({ kept }) => kept === undefined);
     if (deleted.length === 0) return [];
     const names = deleted.map(({ retired }) => retired);
-    const after = withoutEntries(
-      file.text,
-      deleted.flatMap(({ entries }) => entries),
-    );
+    const entries = deleted.flatMap((verdict) => verdict.entries);
+    const after = withoutEntries(file.text, entries);
     const title = `delete the entries of ${truncatedList(names, 5)}`;
     return [{ ...fileEditStep(host, { before: file, after }, title, names), apart: true }];
   });

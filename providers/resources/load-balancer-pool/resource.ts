@@ -45,7 +45,7 @@ export const loadBalancerPool = {
   updateOn: ["loadBalancer", "config", "service"],
   plan: (world, change, { loadBalancer, lines }) => planBalancer(loadBalancer, lines)(world, change),
   summarize: (steps, _world, change) => {
-    const on = steps.map(({ host }) => host);
+    const balancers = steps.map(({ host }) => host);
     const gone = steps.flatMap(({ takesOut = [] }) => takesOut);
     const added = steps.flatMap((step) => (step.do === "balance" ? (step.added ?? []) : []));
     const sections = steps.flatMap((step) => (step.do === "balance" ? step.gone.map(({ section }) => section) : []));
@@ -55,10 +55,8 @@ export const loadBalancerPool = {
       ...(added.length > 0 ? [`${formatHosts(added, change)} into the pools`] : []),
       ...(gone.length > 0 ? [`${formatHosts(gone, change)} out${added.length > 0 ? "" : ` of ${pools}`}`] : []),
     ];
-    return {
-      what: "balancers",
-      on: `${formatHosts(on, change)}: ${done.join(", ") || "lost server lines back"}, reload`,
-    };
+    const summary = done.join(", ") || "lost server lines back";
+    return { what: "balancers", on: `${formatHosts(balancers, change)}: ${summary}, reload` };
   },
   removals: ({ loadBalancers }) =>
     Object.keys(loadBalancers).map((name) => ({

@@ -76,9 +76,8 @@ const reenableMarkedSteps = (host: string, world: World, change: Change): Step[]
 export function mastersInRestartOrder(world: World, change: Change): string[] {
   const rank = (host: string): number => {
     const facts = ifReachable(world.hosts[host]);
-    return facts && isRestartUnderWay(facts)
-      ? -1
-      : leasesHeldBy(ifReachable(world.cluster)?.controllers ?? {}, host).length;
+    if (facts && isRestartUnderWay(facts)) return -1;
+    return leasesHeldBy(ifReachable(world.cluster)?.controllers ?? {}, host).length;
   };
   return stayingMasters(change).toSorted((first, second) => rank(first) - rank(second));
 }

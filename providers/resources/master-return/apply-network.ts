@@ -12,21 +12,23 @@ import type { SdnHost } from "./plan-host.ts";
 
 const networkSeconds = 300;
 
+/** Like `pollUntilDone`, but polls every 2 s. */
+export const pollCluster = <T>(
+  context: StepContext,
+  what: string,
+  seconds: number,
+  poll: () => Promise<{ done: T } | { seen: string }>,
+): Promise<T> => pollUntilDone(context, what, seconds, poll, 2);
+
 /**
  * Deletes the stale CNI file, unless the Node still has its `sdn` pod or the cluster has no `sdn` pods at all. The file
  * is only written when an `sdn` container starts, so in those two cases it might never be written again.
  */
 export async function removeStaleCniFile(context: StepContext, { name, through }: SdnHost): Promise<void> {
-  const { pods } = await pollUntilDone(
-    context,
-    "the SDN's pods are listed",
-    60,
-    async () => {
-      const facts = await probeSdnPods(remoteHostOf(context, through));
-      return "unknown" in facts ? { seen: facts.unknown } : { done: facts };
-    },
-    2,
-  );
+  const { pods } = await pollCluster(context, "the SDN's pods are listed", 60, async () => {
+    const facts = await probeSdnPods(remoteHostOf(context, through));
+    return "unknown" in facts ? { seen: facts.unknown } : { done: facts };
+  });
   if (pods.length === 0 || pods.some(({ node }) => node === nodeNameOf(name, context.change))) return;
   await requireChangeAllowed(context);
   await remoteHostOf(context, name).run(sh`rm -f ${sdnCniFile}`, { what: "removing the stale CNI file", deadline: 30 });
@@ -35,16 +37,10 @@ export async function removeStaleCniFile(context: StepContext, { name, through }
 /** Waits until the host's `sdn` pod is ready. That pod has no readiness probe, so the CNI file must exist too. */
 export async function awaitNetwork(context: StepContext, sdn: SdnHost): Promise<void> {
   const hint = `\`oc -n ${sdnNamespace} get pods -o wide\` lists its sdn and ovs pods`;
-  await pollUntilDone(
-    context,
-    `the pod network of ${sdn.name} works (${hint})`,
-    networkSeconds,
-    async () => {
-      const seen = await findNetworkFault(context, sdn);
-      return seen === undefined ? { done: true } : { seen };
-    },
-    2,
-  );
+  await pollCluster(context, `the pod network of ${sdn.name} works (${hint})`, networkSeconds, async () => {
+    const seen = await findNetworkFault(context, sdn);
+    return seen === undefined ? { done: true } : { seen };
+  });
 }
 
 async function findNetworkFault(context: StepContext, { name, through }: SdnHost): Promise<string | undefined> {

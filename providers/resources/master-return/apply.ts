@@ -12,7 +12,7 @@ import { remoteHostOf, requireChangeAllowed, queryNodes, pollUntilDone } from ".
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
-import { awaitNetwork, awaitNetworkBeforeApi, removeStaleCniFile } from "./apply-network.ts";
+import { awaitNetwork, awaitNetworkBeforeApi, pollCluster, removeStaleCniFile } from "./apply-network.ts";
 import { checkPortsAndDns, prepareFirstStart } from "./new-machine/apply-first-start.ts";
 
 /** The maximum wait for a kubelet to register and for its network to come up. */
@@ -78,31 +78,19 @@ const awaitNode = (
   what: string,
   condition: (node: ClusterNode) => boolean,
 ): Promise<boolean> =>
-  pollUntilDone(
-    context,
-    `the Node ${step.node} ${what}`,
-    nodeSeconds,
-    async () => {
-      const nodes = await queryNodes(context, step.host).catch(messageOf);
-      if (typeof nodes === "string") return { seen: nodes };
-      const node = nodes.find(({ name }) => name === step.node);
-      return node && condition(node) ? { done: true } : { seen: node ? "NotReady" : "no such Node" };
-    },
-    2,
-  );
+  pollCluster(context, `the Node ${step.node} ${what}`, nodeSeconds, async () => {
+    const nodes = await queryNodes(context, step.host).catch(messageOf);
+    if (typeof nodes === "string") return { seen: nodes };
+    const node = nodes.find(({ name }) => name === step.node);
+    return node && condition(node) ? { done: true } : { seen: node ? "NotReady" : "no such Node" };
+  });
 
 /** Waits until the Node has a HostSubnet. A cluster without any HostSubnets no longer uses the SDN, so needs no wait. */
 const awaitSubnet = (context: StepContext, host: string, node: string): Promise<EgressFacts> =>
-  pollUntilDone(
-    context,
-    `the Node ${node} has a HostSubnet`,
-    nodeSeconds,
-    async () => {
-      const facts = await probeEgress(remoteHostOf(context, host));
-      if ("unknown" in facts) return { seen: facts.unknown };
-      return facts.subnets.length === 0 || facts.subnets.some(({ name }) => name === node)
-        ? { done: facts }
-        : { seen: "it has none" };
-    },
-    2,
-  );
+  pollCluster(context, `the Node ${node} has a HostSubnet`, nodeSeconds, async () => {
+    const facts = await probeEgress(remoteHostOf(context, host));
+    if ("unknown" in facts) return { seen: facts.unknown };
+    return facts.subnets.length === 0 || facts.subnets.some(({ name }) => name === node)
+      ? { done: facts }
+      : { seen: "it has none" };
+  });

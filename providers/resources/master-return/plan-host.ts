@@ -150,17 +150,9 @@ function credentialSteps(host: string, world: World): Step[] {
   if (missing === undefined) return [];
   const { archive, paths, skipped = [] } = missing;
   const title = `put back ${paths.length} files with credentials that it lacks, from ${archive}`;
-  return [
-    {
-      do: "restore-credentials",
-      host,
-      archive,
-      paths,
-      title,
-      commands: [sh`tar -xpf - -C / ${paths.map((path) => path.slice(1))}`],
-      ...(skipped.length > 0 && { notes: [formatSkippedKubeconfigs(skipped)] }),
-    },
-  ];
+  const commands = [sh`tar -xpf - -C / ${paths.map((path) => path.slice(1))}`];
+  const notes = skipped.length > 0 && { notes: [formatSkippedKubeconfigs(skipped)] };
+  return [{ do: "restore-credentials", host, archive, paths, title, commands, ...notes }];
 }
 
 function serviceSteps(

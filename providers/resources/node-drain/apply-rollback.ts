@@ -82,10 +82,8 @@ async function startControllers(context: StepContext, host: string): Promise<Rol
     return { done: true, message: `${host} runs its controllers again.` };
   } catch (error) {
     const manualFix = `move ${controllersPod.manifest} from ${masterPaths.disabled} back to ${masterPaths.pods}`;
-    return {
-      done: false,
-      message: `${host} does NOT run its controllers again: ${messageOf(error)}. There, ${manualFix}.`,
-    };
+    const message = `${host} does NOT run its controllers again: ${messageOf(error)}. There, ${manualFix}.`;
+    return { done: false, message };
   }
 }
 
@@ -96,11 +94,10 @@ const commandOutcome = (balancer: string, names: readonly string[]): RollbackOut
 
 export async function makeSchedulable(context: StepContext, node: string, wanted: boolean): Promise<RollbackOutcome> {
   const manualFix = `\`${uncordonCommand(nodeNameOf(node, context.change))}\``;
-  if (!wanted)
-    return {
-      done: false,
-      message: `${node} stays unschedulable, as it was before this run (${manualFix} changes that).`,
-    };
+  if (!wanted) {
+    const message = `${node} stays unschedulable, as it was before this run (${manualFix} changes that).`;
+    return { done: false, message };
+  }
   try {
     await requireChangeAllowed(context);
     await uncordonNode(context, stayingMasters(context.change)[0] ?? "", node);

@@ -45,12 +45,10 @@ export async function awaitEvictedPods(context: StepContext, step: Step<"drain" 
   const namespaces = awaits.map(({ namespace }) => namespace);
   if (awaits.length > 0)
     await awaitPods(context, { host, what, seconds: timeout, namespaces }, (pods) => {
-      const ready = groupBy(
-        pods.filter((pod) => pod.ready),
-        controllerKey,
-      );
+      const readyPods = pods.filter((pod) => pod.ready);
+      const byController = groupBy(readyPods, controllerKey);
       const notReady = awaits.flatMap((wanted) => {
-        const count = ready.get(controllerKey(wanted))?.length ?? 0;
+        const count = byController.get(controllerKey(wanted))?.length ?? 0;
         return count < wanted.ready ? [`${describeController(wanted)} has ${count} of ${wanted.ready} ready`] : [];
       });
       return notReady.length === 0 ? undefined : firstFew(notReady);
@@ -58,19 +56,15 @@ export async function awaitEvictedPods(context: StepContext, step: Step<"drain" 
 }
 
 export async function cordonNode(context: StepContext, step: Step<"cordon">): Promise<void> {
-  await remoteHostOf(context, step.host).run(ocAsAdmin(["adm", "cordon", nodeNameOf(step.node, context.change)]), {
-    what: `making ${step.node} unschedulable`,
-    deadline: 60,
-  });
+  const command = ocAsAdmin(["adm", "cordon", nodeNameOf(step.node, context.change)]);
+  await remoteHostOf(context, step.host).run(command, { what: `making ${step.node} unschedulable`, deadline: 60 });
   if (!(await queryNodes(context, step.host)).some((node) => node.name === step.node && node.unschedulable))
     throw new Error(`${step.node} is still schedulable after oc adm cordon`);
 }
 
 export async function uncordonNode(context: StepContext, through: string, node: string): Promise<void> {
-  await remoteHostOf(context, through).run(ocAsAdmin(["adm", "uncordon", nodeNameOf(node, context.change)]), {
-    what: `making ${node} schedulable again`,
-    deadline: 60,
-  });
+  const command = ocAsAdmin(["adm", "uncordon", nodeNameOf(node, context.change)]);
+  await remoteHostOf(context, through).run(command, { what: `making ${node} schedulable again`, deadline: 60 });
   if (!(await queryNodes(context, through)).some((candidate) => candidate.name === node && !candidate.unschedulable))
     throw new Error(`${node} is still unschedulable after oc adm uncordon`);
 }

@@ -52,10 +52,8 @@ function summarizeDrain(steps: readonly Step[], { cluster }: World, change: Chan
       : [],
   );
   const count = pods.length === 0 ? "no pod moves" : pluralize(pods.length, "pod moves", "pods move");
-  const waves = groupBy(
-    steps.flatMap(({ wave }) => wave ?? []),
-    ({ number }) => number,
-  );
+  const nodesInWaves = steps.flatMap(({ wave }) => wave ?? []);
+  const waves = groupBy(nodesInWaves, ({ number }) => number);
   if (waves.size === 0) {
     const examples = pods.length === 0 ? "" : `: ${truncatedList(pods.map(namespacedName), 2)}`;
     return { what: "drain", on: `${formatHosts(nodes, change)}: ${count}${examples}` };

@@ -90,7 +90,7 @@ export function planInventoryReturn(world: World, change: Change): Step[] {
   return inventorySteps(inventory, plan, new Map(earlier), change);
 }
 
-/** Returns the World with the returning masters in the inventory, because the inventory's order decides the CA holder. */
+/** Returns the World with the returning masters in the inventory, whose order decides which host holds the CAs. */
 export function withInventoryReturned(world: World, change: Change): World {
   const { inventory } = world;
   if (!isReachable(inventory)) return world;

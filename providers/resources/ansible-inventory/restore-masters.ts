@@ -43,7 +43,7 @@ export const withTexts = (texts: InventoryFileTexts, edited: readonly NamedText[
         })),
       );
 
-/** Restores the host in each file from the newest backup that lists it in a group `isWanted` accepts. @throws Refusal */
+/** Restores the host in each file, from the newest backup that lists it in a wanted group. @throws Refusal */
 function restoreFromCopies(
   texts: InventoryFileTexts,
   host: HostIdentity,

@@ -119,7 +119,7 @@ interface LeaderHandover {
   readonly note: string;
 }
 
-/** Plans to move etcd's leadership off a leaving member. @param currentMembers all members, including the leaving one */
+/** Plans to move etcd's leadership off a leaving member. `currentMembers` includes that member. */
 function planLeaderHandover(
   world: World,
   change: Change,

@@ -31,7 +31,7 @@ declare module "../../engine/model/step.ts" {
     };
     drill: {
       readonly master: string;
-      /** The master backups that the backup drill needs. Each is taken once per run, by the first resource to need it. */
+      /** The master backups for the backup drill. Each is taken once per run, by the first resource that needs it. */
       readonly after: readonly Step<"backup">[];
     };
   }

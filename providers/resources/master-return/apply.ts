@@ -85,7 +85,7 @@ const awaitNode = (
     return node && condition(node) ? { done: true } : { seen: node ? "NotReady" : "no such Node" };
   });
 
-/** Waits until the Node has a HostSubnet. A cluster without any HostSubnets no longer uses the SDN, so needs no wait. */
+/** Waits until the Node has a HostSubnet, unless the cluster has none at all and so no longer uses the SDN. */
 const awaitSubnet = (context: StepContext, host: string, node: string): Promise<EgressFacts> =>
   pollCluster(context, `the Node ${node} has a HostSubnet`, nodeSeconds, async () => {
     const facts = await probeEgress(remoteHostOf(context, host));

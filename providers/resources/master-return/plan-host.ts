@@ -46,7 +46,7 @@ declare module "../../engine/model/step.ts" {
       readonly node: string;
       readonly first: readonly (readonly string[])[];
       readonly last: readonly string[];
-      /** The egress IPs to restore on the Node's HostSubnet before `last` is run, unless they are now used elsewhere. */
+      /** The egress IPs to restore on the Node's HostSubnet before `last` is run, unless they are in use elsewhere. */
       readonly egress?: HostEgress;
       /** If set, the step waits for the pod network before it runs `last`. */
       readonly sdn?: SdnHost;

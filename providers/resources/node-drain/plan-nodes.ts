@@ -1,4 +1,4 @@
-/** Plans to drain leaving nodes in parallel groups (waves), and to scale down routers or registries that lose a host. */
+/** Plans to drain leaving nodes in waves (parallel groups), and to scale down routers or the registry if needed. */
 import { type NodeToDrain, type ReadyPods, nodesToDrain, planAwaitedPods } from "../../actions/drain/applications.ts";
 import { type Scaling, simulateRescheduling } from "../../actions/drain/capacity.ts";
 import { blockingFinishedPods, namespacedName } from "../../actions/drain/dry-run.ts";

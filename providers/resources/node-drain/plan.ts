@@ -46,7 +46,7 @@ declare module "../../engine/model/step.ts" {
       readonly timeout: number;
       /** Controllers whose pods earlier drains evicted. This drain first waits until those pods are ready again. */
       readonly awaits: readonly ReadyPods[];
-      /** Controllers that recreate their pods on this same Node. The drain does not wait for those pods to disappear. */
+      /** Controllers that recreate their pods on this Node. The drain does not wait for those pods to disappear. */
       readonly pinned: readonly string[];
       /** What to roll back if the drain is blocked. If undefined, nothing is rolled back. */
       readonly back: DrainRollback | undefined;

@@ -1,4 +1,4 @@
-/** Decides which retirements, returns and adoptions a run performs, from the ledger, the configuration and the facts. */
+/** Decides a run's retirements, returns and adoptions, from the ledger, the configuration and the facts. */
 import { decideMembers } from "../../checks/etcd/member-changes.ts";
 import { clearReplacedIdentities } from "../../checks/host-identities.ts";
 import { decideAdoptions } from "../../checks/list-of-masters/adoptions.ts";

@@ -14,7 +14,7 @@ import { maxVerifySeconds } from "./plan.ts";
 import { renderReport, retirementRecord } from "./record.ts";
 import { type Regression, findRegressions, noProgress, updateProgress } from "./regressions.ts";
 
-/** Builds and logs the report on a retired host. An unreachable host is reported as such, and does not fail the step. */
+/** Builds and logs the report on a retired host. If the host is unreachable, the report says so instead of failing. */
 export async function reportRetirement(context: StepContext, step: Step<"report">): Promise<RetirementRecord> {
   const backupDirectory = context.change.settings.backup.directory;
   const table = credentialsOf(step.host, backupDirectory, step.as);

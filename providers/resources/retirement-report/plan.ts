@@ -35,7 +35,7 @@ declare module "../../engine/model/step.ts" {
   }
 }
 
-/** Plans the report on each leaving host. Credentials are destroyed first, so that the report lists those that remain. */
+/** Plans the report on each leaving host. Credentials are destroyed first, so the report lists those that remain. */
 export const planReport: Planner = (world, change) => {
   const all = leftoverFindings(world, change);
   return Object.keys(leavingAs(change, "master", "etcd", "node")).flatMap((host, index): Step[] => {

@@ -29,7 +29,7 @@ function settleSecondsOf(step: Step, error: unknown, chain: Chain): number {
 }
 
 /**
- * Polls the hosts until the `open` (started but unfinished) steps have taken effect, and returns the remaining steps.
+ * Polls the hosts until the started but unfinished steps have taken effect, and returns the remaining steps.
  * @throws Error after the time limit, with the original failure and what the hosts show
  */
 async function readStepsBack(

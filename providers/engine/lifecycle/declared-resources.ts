@@ -52,7 +52,7 @@ export function declaredResources<Kind extends DeclaredKind>(
 /** Maps each resource's label to its direct dependencies, in execution order. Includes all load balancers. */
 export function resourceDependencies(chain: StackResourceKinds, settings: Settings): Map<string, readonly string[]> {
   const order = new Map<string, readonly string[]>();
-  // `start` has the dependencies of the previous resource, and `ends` has those of the next resource.
+  // The dependencies of the previous resource, and the dependencies that the next resource will have.
   let [start, ends]: [readonly string[], readonly string[]] = [[], []];
   for (const kind of chain.kinds(settings)) {
     const batches =

@@ -14,17 +14,9 @@ export const checkBackupSpace: PreflightCheck = (world, change) => {
     const facts = world.hosts[name];
     if (!isReachable(facts)) return [];
     const dbSize = facts.etcd?.status?.dbSize ?? 0;
-    return [
-      {
-        name,
-        free: facts.freeForBackup,
-        need: 2 * facts.backupNeed + 2 * dbSize,
-        files: facts.backupNeed,
-        data: dbSize,
-      },
-    ];
+    return [{ name, free: facts.freeForBackup, files: facts.backupNeed, dbSize }];
   });
-  const localNeed = 2 * (sumOf(hostNeeds, (host) => host.files) + Math.max(0, ...hostNeeds.map((host) => host.data)));
+  const localNeed = 2 * (sumOf(hostNeeds, (host) => host.files) + Math.max(0, ...hostNeeds.map((host) => host.dbSize)));
   const { freeForArchive, keyProblem, drillProblem } = world.local;
   const refusals: Refusal[] = [];
   const requireSpace = (name: string, folder: string, free: number | undefined, need: number, hint = ""): void => {
@@ -32,7 +24,7 @@ export const checkBackupSpace: PreflightCheck = (world, change) => {
     const shortage = `${formatMebibytes(free)} are free for backups below ${folder} and ${formatMebibytes(need)} are needed`;
     refusals.push(new Refusal("no-room", `${name}: ${shortage}: make room first${hint}`, { about: name }));
   };
-  for (const { name, free, need } of hostNeeds) requireSpace(name, directory, free, need);
+  for (const { name, free, files, dbSize } of hostNeeds) requireSpace(name, directory, free, 2 * (files + dbSize));
   requireSpace("this machine", archive, freeForArchive, localNeed, ", or name another backup.archive");
   if (keyProblem !== undefined) refusals.push(new Refusal("backup-encrypt", keyProblem));
   if (drillProblem !== undefined) refusals.push(new Refusal("drill-impossible", drillProblem));

@@ -9,6 +9,7 @@ import { missingRisks, undefinedIfRefused } from "../formats/text/refusal.ts";
 
 /** The names of the remaining hosts that are broken, grouped by the kind of fault. */
 export interface BrokenHosts {
+  /** Masters and etcd hosts that are unreachable. */
   readonly silent: ReadonlySet<string>;
   /** Hosts that are unreachable, or whose etcd member does not respond or cannot commit. */
   readonly etcd: ReadonlySet<string>;

@@ -50,30 +50,17 @@ function withBlocksAsNotes({ transient, notes, ...result }: PreflightResult): Pr
 }
 
 function refuseRiskyPods(name: string, evictable: readonly PodFacts[], acknowledged: readonly string[]): Refusal[] {
-  const bare = evictable.filter((pod) => pod.owner === "");
-  const local = evictable.filter((pod) => pod.localData);
-  const listPods = (items: readonly PodFacts[]) => items.map(namespacedName).join(", ");
-  const [bareRisk, dataRisk] = [`evict-bare-pods:${name}`, `local-data:${name}`];
-  const refusals: Refusal[] = [];
-  const refuse = (code: RefusalCode, pods: readonly PodFacts[], risk: string, text: string): void => {
-    if (pods.length > 0 && !acknowledged.includes(risk))
-      refusals.push(
-        new Refusal(code, `${name} runs pods ${text}, or acknowledge \`${risk}\``, { about: name, risks: [risk] }),
-      );
+  const refuse = (code: RefusalCode, risk: string, pods: readonly PodFacts[], problem: string, remedy: string) => {
+    if (pods.length === 0 || acknowledged.includes(risk)) return [];
+    const text = `${name} runs pods ${problem} (${pods.map(namespacedName).join(", ")}): ${remedy} or let them end, or acknowledge \`${risk}\``;
+    return [new Refusal(code, text, { about: name, risks: [risk] })];
   };
-  refuse(
-    "bare-pods",
-    bare,
-    bareRisk,
-    `that nothing will start again elsewhere (${listPods(bare)}): move them or let them end`,
-  );
-  refuse(
-    "local-data",
-    local,
-    dataRisk,
-    `with local data that a drain deletes (${listPods(local)}): save it or let them end`,
-  );
-  return refusals;
+  const barePods = evictable.filter((pod) => pod.owner === "");
+  const podsWithData = evictable.filter((pod) => pod.localData);
+  return [
+    ...refuse("bare-pods", `evict-bare-pods:${name}`, barePods, "that nothing will start again elsewhere", "move them"),
+    ...refuse("local-data", `local-data:${name}`, podsWithData, "with local data that a drain deletes", "save it"),
+  ];
 }
 
 /** Simulates the drain. A refusal caused by a PDB is temporary, because it may clear when the pods become ready. */

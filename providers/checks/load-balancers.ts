@@ -173,12 +173,15 @@ function* reloadNotes(name: string, facts: BalancerFacts): Generator<string> {
     yield `${name}: a reload may drop connections, since no stats socket has \`expose-fd listeners\`, and haproxy ${facts.version} ${hasWorkers ? "is older than 2.6, from which on workers are known to hand the sockets over" : "runs without workers (-W, -Ws)"}`;
 }
 
-/** A pool that only one remaining master would serve. The pool is down while that master's API restarts. */
-interface LoneServer {
+interface PoolAtRisk {
   readonly balancer: string;
-  readonly name: string;
   readonly section: string;
   readonly risk: string;
+}
+
+/** A pool that only one remaining master would serve. The pool is down while that master's API restarts. */
+interface LoneServer extends PoolAtRisk {
+  readonly name: string;
 }
 
 function loneServersIn(world: World, change: Change): LoneServer[] {
@@ -201,14 +204,8 @@ function loneServersIn(world: World, change: Change): LoneServer[] {
   });
 }
 
-/** A pool in which all servers are leaving hosts. It may be left empty if the `lone-server` risk is acknowledged. */
-interface DispensablePool {
-  readonly balancer: string;
-  readonly section: string;
-  readonly risk: string;
-}
-
-export const dispensablePools = (world: World, change: Change): DispensablePool[] =>
+/** Finds the pools in which all servers are leaving hosts. They may be left empty if `lone-server` is acknowledged. */
+export const dispensablePools = (world: World, change: Change): PoolAtRisk[] =>
   Object.entries(withAdoptedServers(world, change).balancers).flatMap(([balancer, facts]) => {
     const settings = change.settings.loadBalancers[balancer];
     if (!isReachable(facts) || settings?.kind !== "haproxy") return [];
@@ -252,7 +249,7 @@ export const checkLoneServers: PreflightCheck = (world, change) => {
 };
 
 /** Refuses to empty these pools unless acknowledged. All are reported at once, while a planner stops at the first. */
-export function checkDispensablePools(pools: readonly DispensablePool[], change: Change): PreflightResult {
+export function checkDispensablePools(pools: readonly PoolAtRisk[], change: Change): PreflightResult {
   return mergeCheckResults(
     [...groupBy(pools, ({ section }) => section)].map(([section, group]) => {
       const [{ risk }] = group;

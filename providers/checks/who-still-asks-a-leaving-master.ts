@@ -25,12 +25,14 @@ const refusalByClient: Readonly<Record<ApiClientKind, { readonly code: RefusalCo
   kubelet: { code: "kubelet-asks-leaving", what: "a kubelet that stays asks a master that leaves" },
 };
 
+const describeWithAdvice = (findings: readonly Finding[]): string[] =>
+  describeFindings(findings, (outcome) => (needsManualFix(outcome) ? outcome.left : ""));
+
 const refuseClients = (all: readonly Finding[]): Refusal[] =>
   Object.entries(refusalByClient).flatMap(([client, { code, what }]) =>
-    describeFindings(
-      all.filter(({ asks }) => asks === client),
-      (outcome) => (needsManualFix(outcome) ? outcome.left : ""),
-    ).map((places) => new Refusal(code, `${what}: ${places}`, { about: places })),
+    describeWithAdvice(all.filter(({ asks }) => asks === client)).map(
+      (places) => new Refusal(code, `${what}: ${places}`, { about: places }),
+    ),
   );
 
 /** Refuses if cluster queries fail because `oc` points to a leaving master. Other refusals would only be symptoms. */
@@ -45,12 +47,7 @@ export const checkLeftovers: PreflightCheck = (world, change) => {
   if (world.leftovers === undefined || noHostLeaves(change)) return {};
   const all = leftoverFindings(world, change);
   const unsearched = unsearchedPlaces(world);
-  const removals = leavingHostNames(change).flatMap((leaving) =>
-    describeRemovals(
-      leaving,
-      all.filter((finding) => finding.leaving === leaving),
-    ),
-  );
+  const removals = leavingHostNames(change).flatMap((leaving) => describeRemovals(leaving, all));
   const routine = [...removals, ...describeRemaining(all)];
   return {
     refusals: refuseClients(all),
@@ -75,7 +72,8 @@ function describeManualFixes(all: readonly Finding[]): string[] {
   });
 }
 
-function describeRemovals(leaving: string, group: readonly Finding[]): string[] {
+function describeRemovals(leaving: string, all: readonly Finding[]): string[] {
+  const group = all.filter((finding) => finding.leaving === leaving);
   const types = [...new Set(group.flatMap(({ outcome }) => (needsManualFix(outcome) ? [] : [outcome.fixedBy])))];
   const fixed = types.map((type) => {
     const removed = group.filter(({ outcome }) => !needsManualFix(outcome) && outcome.fixedBy === type);
@@ -92,7 +90,5 @@ function describeRemaining(all: readonly Finding[]): string[] {
   const left = all.filter(({ outcome }) => needsManualFix(outcome));
   const names = [...new Set(left.map(({ leaving }) => leaving))];
   const subject = `${truncatedList(names, 3)} ${names.length === 1 ? "is" : "are"}`;
-  return describeFindings(left, (outcome) => (needsManualFix(outcome) ? outcome.left : "")).map(
-    (place) => `${subject} named in a place that is left to you: ${place}`,
-  );
+  return describeWithAdvice(left).map((place) => `${subject} named in a place that is left to you: ${place}`);
 }

@@ -41,9 +41,8 @@ export function withRecordedDependents(
   return updateOperations(ledger, ({ name, operation }) => {
     if (!names.has(name) || operation.direction !== "out" || operation.state !== "open") return undefined;
     const earlier = hasRetirementBegun(name, world, change, resumed.includes(name)) ? operation.dependents : [];
-    const dependents = [
-      ...new Set([...(earlier ?? []), ...formatDependents(name, findDependents(name, world, change))]),
-    ];
+    const current = formatDependents(name, findDependents(name, world, change));
+    const dependents = [...new Set([...(earlier ?? []), ...current])];
     return { dependents: dependents.length > 0 ? dependents : undefined };
   });
 }

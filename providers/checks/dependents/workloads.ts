@@ -43,8 +43,7 @@ function pinnedWorkload(pod: CapacityPod): Dependent {
 function findLastProvider(pod: CapacityPod, facts: CapacityFacts, change: Change): Dependent[] {
   const { moving, unplaced } = simulateRescheduling(facts, change);
   const leaving = nodesBeingRemoved(change);
-  const isPeer = (other: CapacityPod): boolean =>
-    other.namespace === pod.namespace && workloadOf(other) === workloadOf(pod);
+  const isPeer = (other: CapacityPod): boolean => workloadOf(other) === workloadOf(pod);
   // A remaining pod that is not ready cannot replace a ready pod.
   const isReplacement = (other: CapacityPod): boolean =>
     (other.ready || !pod.ready) && !other.ending && other.node !== "" && !leaving.has(other.node);

@@ -4,7 +4,6 @@ import { hostsOfMembers, hostsOfStayingMembers, identityOf } from "../../engine/
 import { stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
-import { filterKeys } from "../../formats/collections.ts";
 import { type ClusterHost, type ClusterHosts, addressesOf } from "../../formats/roles.ts";
 import { isAddress, isHostName } from "../../formats/settings.ts";
 import { type UndeclaredHost, findContradictions, describeSightings } from "../list-of-masters/undeclared/hosts.ts";
@@ -44,10 +43,8 @@ function findFormerMembers(world: World, change: Change): FormerMember[] {
   if (found.length === 0 || !areAllMembersListed(world, change)) return [];
   return found.flatMap((seen) => {
     const aliases = [seen.name, ...seen.addresses];
-    const [declared] = Object.entries(
-      filterKeys(addressesOf(stayingHosts(change)), (name) =>
-        aliases.some((word) => isAddressOf(identityOf(name, change), word)),
-      ),
+    const declared = Object.entries(addressesOf(stayingHosts(change))).find(([name]) =>
+      aliases.some((word) => isAddressOf(identityOf(name, change), word)),
     );
     // An undeclared master must be removed from more than etcd's member lists, so it is not handled here.
     if (declared === undefined && isListedAsMaster(seen)) return [];

@@ -44,11 +44,9 @@ export const checkMembersDown: PreflightCheck = ({ hosts }, change) => {
       : escapeControls(facts?.unreachable ?? "");
     return `the etcd member of ${name} is down (${reason}), as acknowledged: it counts against the quorum, and its ${masterPaths.etcdFolder} is neither backed up nor edited until it is back`;
   });
+  const neededRisks = membersDown(change).map((name) => memberDownRisk(name));
   const unneeded = change.settings.acknowledge
-    .filter(
-      (risk) =>
-        risk.startsWith(memberDownRisk("")) && !membersDown(change).some((name) => risk === memberDownRisk(name)),
-    )
+    .filter((risk) => risk.startsWith(memberDownRisk("")) && !neededRisks.includes(risk))
     .map((risk) => `\`${risk}\` is acknowledged and needed no more: take it out of acknowledge`);
   return { notes: [...skipped, ...unneeded] };
 };

@@ -50,7 +50,7 @@ const etcdUrlsOf = (facts: World["hosts"][string] | undefined): string[] =>
 export const listsEtcdHost = (facts: World["hosts"][string] | undefined, host: HostIdentity): boolean =>
   etcdUrlsOf(facts).some((url) => isAddressOf(host, hostAndPort(url)?.host ?? ""));
 
-export const describeReadiness = ({ readiness: { asked, seen: errors } }: MasterFacts): string => `${asked}: ${errors}`;
+export const describeReadiness = ({ readiness: { asked, seen } }: MasterFacts): string => `${asked}: ${seen}`;
 
 export function* refuseUnhealthyMember(
   name: string,
@@ -64,13 +64,9 @@ export function* refuseUnhealthyMember(
   const members = stayingEtcd(world, change)?.etcd.members;
   // Other checks already refuse if the whole etcd cluster is down, or if this member never started.
   const isReported = members === undefined || matchingMembers(name, change, members).some(({ started }) => !started);
-  const api =
-    staysAs(name, change, "master") && !readiness.ready
-      ? `; its API is not ready either (${describeReadiness(facts)})`
-      : "";
-  const requirement = staysAs(name, change, "master")
-    ? "every master that stays must run a healthy member"
-    : "every host of etcd must run a healthy member";
+  const isMaster = staysAs(name, change, "master");
+  const api = isMaster && !readiness.ready ? `; its API is not ready either (${describeReadiness(facts)})` : "";
+  const requirement = `every ${isMaster ? "master that stays" : "host of etcd"} must run a healthy member`;
   const etcdHostsHint =
     !hasSeparateEtcd(stayingHosts(change)) && etcd === undefined && files.etcdConf === undefined
       ? "; or, if etcd runs on hosts that are no masters too, declare those in openshift-masters:etcd.hosts"
@@ -85,7 +81,7 @@ export function* refuseUnhealthyMember(
   if (files.etcdConf === undefined)
     yield new Refusal(
       "etcd-conf-missing",
-      `${name}: ${masterPaths.etcdConf} is not there: is this a ${staysAs(name, change, "master") ? "master of OpenShift 3.11" : "host of etcd"}?`,
+      `${name}: ${masterPaths.etcdConf} is not there: is this a ${isMaster ? "master of OpenShift 3.11" : "host of etcd"}?`,
       { about: name },
     );
 }

@@ -39,8 +39,7 @@ function adviceAction(finding: Finding): FollowUpAction {
   if (!needsManualFix(outcome)) return finishRetirement(leaving, [`${what} on ${on} has not been edited yet`]);
   const where = { retired: [leaving], on: on === "the cluster" ? [] : [on] };
   const place = lines.length === 0 ? what : `${what}, ${lineNumbers(finding)}`;
-  const details = [outcome.left];
-  return newAction("remove-references", `Remove the reference in ${place}`, { ...where, details });
+  return newAction("remove-references", `Remove the reference in ${place}`, { ...where, details: [outcome.left] });
 }
 
 /** Returns a sed expression that deletes the entry by its content, which is safe even if line numbers have changed. */

@@ -48,14 +48,14 @@ export function classifyHostsEntries(world: World, change: Change): Record<strin
   const { ready = [], files = {} } = world.hostsCleanup ?? {};
   if (ready.length === 0) return {};
   const all = withCleanupHostsLeaving(change);
-  const [ownerOf, isReady] = [entryOwners(world, all), new Set(ready)];
+  const [ownerOf, readyHosts] = [entryOwners(world, all), new Set(ready)];
   const hasReferences = Object.values(files).some((facts) => isReachable(facts) && facts.references.length > 0);
   const plans = hasReferences ? planRemovals(world, change) : [];
   return mapValues(files, (facts, host) => {
     if (!isReachable(facts)) return undefined;
     const byOwner = groupBy(parseHostsEntries(facts.file.text), ownerOf);
     const verdicts = [...byOwner].flatMap(([retired, entries]): EntryVerdict[] => {
-      if (retired === undefined || !isReady.has(retired)) return [];
+      if (retired === undefined || !readyHosts.has(retired)) return [];
       const kept =
         facts.readOnly ??
         findSshUse({ host, retired }, facts, all) ??

@@ -37,9 +37,8 @@ export async function searchForLeftovers(
 }
 
 /** Reuses the result if the same search already ran when the node's facts were collected. */
-function cachedSearch({ search }: Partial<SearchedNode>, retiring: readonly SearchedHost[]): HostLeftovers | undefined {
-  return JSON.stringify(search?.retiring) === JSON.stringify(retiring) ? search?.found : undefined;
-}
+const cachedSearch = ({ search }: Partial<SearchedNode>, hosts: readonly SearchedHost[]): HostLeftovers | undefined =>
+  JSON.stringify(search?.retiring) === JSON.stringify(hosts) ? search?.found : undefined;
 
 /** Searches the cluster's objects through a remaining master, and tries a second master if the result is incomplete. */
 async function searchCluster(

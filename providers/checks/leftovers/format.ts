@@ -19,11 +19,13 @@ export function unsearchedPlaces(world: World): string[] {
   const cluster = isReachable(leftovers.cluster)
     ? leftovers.cluster.unknown.map((reason) => `the cluster: ${reason}`)
     : [`the cluster's objects (${leftovers.cluster.unreachable})`];
-  const all = [...hosts, ...cluster];
-  return all.length <= 12 ? all : [...all.slice(0, 12), `${all.length - 12} more`];
+  return limitList([...hosts, ...cluster], 12, "more");
 }
 
 const maxSentences = 20;
+
+const limitList = (items: string[], max: number, suffix: string): string[] =>
+  items.length <= max ? items : [...items.slice(0, max), `${items.length - max} ${suffix}`];
 
 /** Merges the findings for a file that refers to several leaving hosts into one finding with all their lines. */
 const mergeByPlace = (findings: readonly Finding[], describe: (outcome: FindingOutcome) => string): Finding[] =>
@@ -48,7 +50,5 @@ export function describeFindings(
     const where = hosts[0] === "the cluster" ? "" : ` on ${truncatedList(hosts, 6)}`;
     return `${placeOf(group[0])}${where}${advice === "" ? "" : `: ${advice}`}`;
   });
-  return sentences.length <= maxSentences
-    ? sentences
-    : [...sentences.slice(0, maxSentences), `${sentences.length - maxSentences} more places`];
+  return limitList(sentences, maxSentences, "more places");
 }

@@ -101,12 +101,12 @@ export function decideRetirements(input: DecisionInput, survey: Change): Retirem
 function newRetirement(name: string, address: string, { ledger, world, change, newId }: DecisionInput): Removal {
   const { identity, operations: { master: last } = {} } = ledger.hosts[name] ?? {};
   const { node } = clusterTraceOf(name, world, change);
+  const unfinishedReturn = isReturn(last) && isUnfinished(last) ? last : undefined;
   // If the master's return was abandoned, its labels and egress IPs may not be back on the Node, so reuse the record.
-  const abandonedReturn = isReturn(last) && isUnfinished(last) && node?.returned !== last.left ? last : undefined;
+  const abandonedReturn = node?.returned === unfinishedReturn?.left ? undefined : unfinishedReturn;
   const { marks } = abandonedReturn ?? node ?? {};
   const time = Object.values(world.hosts).find((facts) => isReachable(facts) && facts.identity.time > 0);
-  const hadMember =
-    identity?.member !== undefined || (isReturn(last) && isUnfinished(last) && last.roles.includes("etcd"));
+  const hadMember = identity?.member !== undefined || unfinishedReturn?.roles.includes("etcd") === true;
   return {
     id: newId("master", name),
     address,
@@ -117,7 +117,7 @@ function newRetirement(name: string, address: string, { ledger, world, change, n
     ...(marks && { marks }),
     ...(abandonedReturn?.egress && { egress: abandonedReturn.egress }),
     ...(hadMember && { hadMember }),
-    ...(isReturn(last) && isUnfinished(last) && last.lostMember !== undefined && { lostMember: last.lostMember }),
+    ...(unfinishedReturn?.lostMember !== undefined && { lostMember: unfinishedReturn.lostMember }),
   };
 }
 
@@ -254,11 +254,9 @@ const formatTime = (seconds: number): string => new Date(seconds * 1000).toISOSt
 
 /** Finds a declared master that runs on this machine under another name and address. */
 function findMasterOnMachine(world: World, change: Change, machine: string | undefined): Successor | undefined {
-  const name = stayingMasters(change).find((master) => {
-    const facts = world.hosts[master];
-    return machine !== undefined && isReachable(facts) && facts.identity.machineId === machine;
-  });
-  return name === undefined ? undefined : { name, role: "masters", by: `the machine ${machine ?? ""}` };
+  if (machine === undefined) return undefined;
+  const name = stayingMasters(change).find((other) => ifReachable(world.hosts[other])?.identity.machineId === machine);
+  return name === undefined ? undefined : { name, role: "masters", by: `the machine ${machine}` };
 }
 
 export const refuseTakenFromDeclared = (change: Change): Refusal[] =>
@@ -293,9 +291,7 @@ const refuseMoved = (name: string, successor: Successor): Refusal =>
 /** Finds a Node that is not a master and now has the retired master's name or address. */
 const findNodeInPlace = ({ node }: ClusterTrace, { cluster }: World, address: string): ClusterNode | undefined =>
   node ??
-  (isReachable(cluster)
-    ? cluster.nodes.find((other) => canonicalAddress(other.address ?? "") === canonicalAddress(address))
-    : undefined);
+  ifReachable(cluster)?.nodes.find((other) => canonicalAddress(other.address ?? "") === canonicalAddress(address));
 
 function findMasterReferences(name: string, world: World, change: Change): RemainingReference[] {
   const identity = identityOf(name, change);

@@ -76,24 +76,19 @@ const retiredNameOf = ({ name, addresses }: UndeclaredHost, change: Change): str
     name === "" ? addresses.includes(canonicalAddress(address)) : retiredName === name,
   )?.[0];
 
-function checkUnknownToState(
-  world: World,
-  change: Change,
-  before: HostAddresses,
-): Required<Pick<PreflightResult, "refusals" | "notes">> {
+function checkUnknownToState(world: World, change: Change, before: HostAddresses): Partial<PreflightResult> {
   const refusals: Refusal[] = [];
   const notes: string[] = [];
   for (const undeclared of unknownMasters(world, change, before)) {
     const name = retiredNameOf(undeclared, change);
     if (name === undefined) {
       if (isActiveInCluster(undeclared)) notes.push(unknownMasterNote(undeclared));
-    } else if (isEtcdMember(undeclared))
-      refusals.push(
-        new Refusal("master-again", describeReappearance(undeclared, name, change), {
-          about: [undeclared.name, ...undeclared.addresses].join(" "),
-        }),
-      );
-    else notes.push(describeReappearance(undeclared, name, change));
+      continue;
+    }
+    const text = describeReappearance(undeclared, name, change);
+    const about = [undeclared.name, ...undeclared.addresses].join(" ");
+    if (isEtcdMember(undeclared)) refusals.push(new Refusal("master-again", text, { about }));
+    else notes.push(text);
   }
   return { refusals, notes };
 }

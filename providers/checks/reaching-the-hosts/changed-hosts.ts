@@ -36,13 +36,10 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUp):
   const current = Object.entries(currentIdentities(world, change)).filter(
     ([name]) => !isNewMaster(name, change, before) && returningHosts(change)[name]?.anew !== true,
   );
-  const changed = current.flatMap(([name, is]) =>
-    identityKinds.flatMap((what) =>
-      compareIdentity({ name, what, was: known[name]?.[what], is: is[what] }, change, lastUp),
-    ),
-  );
   const refusalsFor = (what: IdentityKind) =>
-    changed.filter((entry) => entry.what === what).map(({ refusal }) => refusal);
+    current.flatMap(([name, is]) =>
+      compareIdentity({ name, what, was: known[name]?.[what], is: is[what] }, change, lastUp),
+    );
   const masters = leavingMasters(change);
   const hasRemoval = masters.length + leavingMembers(change).length > 0;
   const forgotten = undeclaredBalancers(world, change, known).filter(
@@ -123,15 +120,12 @@ function compareIdentity({ name, what, was, is }: ComparedIdentity, change: Chan
       ? `${at} is another machine than at the last \`pulumi up\`: ${ids}`
       : `the etcd member of ${at} is another than at the last \`pulumi up\`: ${ids}`;
   const code = identityChangeRisks[what];
-  if (leaves)
-    return [
-      { what, refusal: new Refusal(code, `${subject}. ${replacementRemedy(name, change, [what])}`, { about: name }) },
-    ];
+  if (leaves) return [new Refusal(code, `${subject}. ${replacementRemedy(name, change, [what])}`, { about: name })];
   const text =
     what === "machine"
       ? `${subject}. If that address is wrong, correct it; if the host was installed anew, ${accept}`
       : `${subject}. If nobody replaced it, find out who did; if it was replaced on purpose, ${accept}`;
-  return [{ what, refusal: new Refusal(code, text, { about: name, risks: [wanted] }) }];
+  return [new Refusal(code, text, { about: name, risks: [wanted] })];
 }
 
 /** Explains how to retire the machine that has replaced a master. `what` lists the kinds of id that have changed. */

@@ -67,9 +67,7 @@ export function refuseWrongAddresses({ cluster }: World, change: Change, before:
   if (!isReachable(cluster)) return [];
 
   const unknownNames = Object.entries(addressesOf(leavingHosts(change))).flatMap(([name, address]) => {
-    const node = cluster.nodes.find(
-      (candidate) => candidate.address !== undefined && isSameAddress(candidate.address, address),
-    );
+    const node = cluster.nodes.find((each) => each.address !== undefined && isSameAddress(each.address, address));
     const isKnown =
       node === undefined || !(name in before) || cluster.nodes.some((candidate) => candidate.name === name);
     if (isKnown || staysAs(node.name, change, "master", "node")) return [];

@@ -37,8 +37,8 @@ const hasPool = (facts: BalancerFacts, change: Change): boolean =>
 export function findRemovalEvidence(undeclared: UndeclaredHost, world: World, change: Change): Record<string, string> {
   const aliases = new Set([undeclared.name, ...undeclared.addresses].map(canonicalAddress));
   const names = [undeclared.name, ...undeclared.sightings.flatMap(({ name }) => name ?? [])];
-  const hasLeft = ({ left: isMissingElsewhere = [] }: KeptFile) =>
-    isMissingElsewhere.some((retired) => names.some((name) => mayBeSameHost(retired, name)));
+  const hasLeft = ({ left = [] }: KeptFile) =>
+    left.some((retired) => names.some((name) => mayBeSameHost(retired, name)));
   const created = nodeOf(undeclared, world)?.created ?? 0;
   // A backup copy that is older than the Node concerns an earlier master with that name, so it is ignored.
   const showsRemoval = (file: KeptFile) =>
@@ -51,7 +51,7 @@ export function findRemovalEvidence(undeclared: UndeclaredHost, world: World, ch
     );
   return Object.fromEntries(
     poolsWithout(undeclared, world, change).flatMap((name) => {
-      const copy = (world.undeclared?.kept[name] ?? []).find(showsRemoval);
+      const copy = world.undeclared?.kept[name]?.find(showsRemoval);
       return copy === undefined ? [] : [[name, copy.path]];
     }),
   );

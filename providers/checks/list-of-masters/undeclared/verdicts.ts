@@ -46,8 +46,8 @@ const declaredMasters = (change: Change): HostAddresses => ({
   ...returningMasters(change),
 });
 
-const isSeenIn = ({ sightings: all }: UndeclaredHost, ...places: readonly SightingPlace[]): boolean =>
-  all.some(({ place }) => places.includes(place));
+const isSeenIn = ({ sightings }: UndeclaredHost, ...places: readonly SightingPlace[]): boolean =>
+  sightings.some(({ place }) => places.includes(place));
 
 /** Checks whether anything lists the host as a master. Being an etcd member is not enough. */
 export const isListedAsMaster = (undeclared: UndeclaredHost): boolean =>
@@ -101,7 +101,7 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
   if (isSeenIn(undeclared, "new") && (isActive || isListedAsMaster(undeclared)))
     return refused(
       "scale-up-unfinished",
-      `${describeHost(undeclared)} is not declared and is being added, as ${describePlace(undeclared, "new")} says, so its retirement is not begun (seen in ${describePlaces(undeclared)}): finish its scale-up and declare it, or take it out of that group`,
+      `${describeHost(undeclared)} is not declared and is being added, as ${describePlaces(undeclared, "new")} says, so its retirement is not begun (seen in ${describePlaces(undeclared)}): finish its scale-up and declare it, or take it out of that group`,
     );
   if (!isListedAsMaster(undeclared))
     return isActive || isSeenIn(undeclared, "new") ? undefined : verdict("told", staleReferenceNote(undeclared));
@@ -175,9 +175,8 @@ const describeHost = ({ name, addresses }: UndeclaredHost): string => {
   const shown = escapeControls(name);
   return name === "" ? addresses.join(" or ") : addresses.length === 0 ? shown : `${shown} (${addresses.join(", ")})`;
 };
-const describePlaces = ({ sightings: all }: UndeclaredHost): string => describeSightings(all);
-const describePlace = ({ sightings: all }: UndeclaredHost, place: SightingPlace): string =>
-  describeSightings(all.filter((sighting) => sighting.place === place));
+const describePlaces = ({ sightings }: UndeclaredHost, only?: SightingPlace): string =>
+  describeSightings(sightings.filter(({ place }) => only === undefined || place === only));
 
 const declareAdvice = (undeclared: UndeclaredHost): string =>
   `declare it, as \`${undeclared.name}: { address: ${firstAddressOf(undeclared)} }\` below openshift-masters:masters, run \`pulumi up\`, and delete that line again if it is to go`;

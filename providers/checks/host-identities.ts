@@ -38,7 +38,7 @@ export const identityRiskOf = (what: IdentityKind, name: string): string => `${i
 /**
  * Checks whether a host's new machine id or member id is acknowledged. An acknowledgement without an id is valid for
  * one `up` only. An acknowledgement that ends with an id prefix accepts only that id, and stays valid.
- * @param usedUp the risks that were already acknowledged at the last `up`
+ * @param usedRisks the risks that were already acknowledged at the last `up`
  */
 export function isChangeAccepted(
   { settings }: Change,

@@ -63,7 +63,7 @@ const commandPoolNotes = (change: Change): string[] =>
             `${name}: its own health check must notice when a staying master's API restarts (openshift-masters cannot take a server out of it for that time)`,
         );
 
-/** Checks one haproxy. DOWN servers of the masters in `broken` are not reported, since their API is known to be down. */
+/** Checks one haproxy. DOWN servers of `brokenMasters` are not reported, since their API is known to be down. */
 function checkLoadBalancer(
   name: string,
   facts: BalancerFacts,

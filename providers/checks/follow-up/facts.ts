@@ -17,7 +17,7 @@ export type FormerHostState =
   /** The host is unreachable, which is fine because it is known to be gone or had no credentials left. */
   | { readonly is: "off" }
   | { readonly is: "unchecked"; readonly why: string }
-  /** If set, `objection` is the reason why the host's credentials must not be destroyed yet. */
+  /** If set, `keepReason` explains why the host's credentials must not be destroyed yet. */
   | { readonly is: "checked"; readonly credentials: CredentialFacts; readonly objection?: string };
 
 export interface FormerHost {

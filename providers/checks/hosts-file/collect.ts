@@ -42,7 +42,7 @@ export async function collectDueCleanup(
 /**
  * @param world must include the cluster's storage facts
  * @param change a change in which the retired hosts leave
- * @param holds for each retired host, the reason why its entries cannot be deleted yet, if one is already known
+ * @param keepReasons for each retired host, why its entries cannot be deleted yet, if a reason is already known
  */
 export async function collectCleanupFacts(
   session: FactSource,

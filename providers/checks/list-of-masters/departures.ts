@@ -65,7 +65,7 @@ type DepartureVerdict =
   | { readonly is: "over"; readonly why: string }
   | { readonly is: "refused"; readonly why: Refusal };
 
-/** Decides which masters are retired. `survey` lists an unfinished retirement only if the cluster still has the host. */
+/** Decides which masters leave. `queriedChange` lists a half-retired master only if the cluster still has it. */
 export function decideRetirements(input: DecisionInput, survey: Change): Retirements {
   const { ledger, world, isFirstRun } = input;
   const { settings } = survey;

@@ -20,13 +20,19 @@ export interface FlannelEndpoint {
  * @throws Refusal if a variable would be left empty, or its line cannot be edited safely
  */
 export function dropEndpoint(conf: string, host: HostIdentity): { text: string; dropped: FlannelEndpoint[] } {
-  return KEYS.reduce<{ text: string; dropped: FlannelEndpoint[] }>(
-    (before, key) => {
-      const after = dropFromKey(before.text, key, host);
-      return { text: after.text, dropped: [...before.dropped, ...after.dropped.map((url) => ({ key, url }))] };
-    },
-    { text: conf, dropped: [] },
-  );
+  let text = conf;
+  const dropped = KEYS.flatMap((key) => {
+    const assignment = effectiveAssignment(text, key);
+    if (assignment === undefined) return [];
+    const after = dropItems(text, assignment, (url) => isAddressOf(host, hostAndPort(url)?.host ?? ""));
+    if (after.dropped.length > 0 && after.left.length === 0) {
+      const message = `refusing to leave ${key} empty: ${host.name} is the only endpoint it names`;
+      throw new Refusal("last-endpoint", message).at(`line ${assignment.line}`);
+    }
+    text = after.text;
+    return after.dropped.map((url) => ({ key, url }));
+  });
+  return { text, dropped };
 }
 
 /** Appends the URL that `urlToAdd` returns to each of flannel's endpoint lists. @throws Refusal as `dropEndpoint` */
@@ -41,15 +47,3 @@ export const addEndpoint = (conf: string, urlToAdd: (urls: readonly string[]) =>
 export const parseFlannelEndpoints = (conf: string): string[] => [
   ...new Set(KEYS.flatMap((key) => splitItems(effectiveAssignment(conf, key)?.value ?? ""))),
 ];
-
-function dropFromKey(conf: string, key: string, host: HostIdentity): { text: string; dropped: readonly string[] } {
-  const assignment = effectiveAssignment(conf, key);
-  if (assignment === undefined) return { text: conf, dropped: [] };
-  const { text, dropped, left } = dropItems(conf, assignment, (url) => isAddressOf(host, hostAndPort(url)?.host ?? ""));
-  if (dropped.length > 0 && left.length === 0) {
-    throw new Refusal("last-endpoint", `refusing to leave ${key} empty: ${host.name} is the only endpoint it names`).at(
-      `line ${assignment.line}`,
-    );
-  }
-  return { text, dropped };
-}

@@ -269,14 +269,10 @@ function findChild(yaml: string, map: YAMLMap, key: string): RangedNode | undefi
   }
   const node = map.get(key, true) as RangedNode | undefined;
   const line = `line ${lineNumberAt(yaml, (node ?? (map as RangedNode & YAMLMap)).range[0])}`;
-  if (node === undefined && hasMergeKey(map))
+  if (node === undefined && map.items.some((item) => isScalar(item.key) && item.key.source === "<<"))
     throw new Refusal("key-merged", `${key} may come from a merge key (<<); write it out`).at(line);
   if (isAlias(node)) throw new Refusal("key-aliased", `${key} is an alias (*${node.source}); write it out`).at(line);
   return node;
-}
-
-function hasMergeKey(map: YAMLMap): boolean {
-  return map.items.some(({ key }) => isScalar(key) && key.source === "<<");
 }
 
 /** The parsed YAML is cached, because every plan and check reads the same few files. Callers must not modify it. */

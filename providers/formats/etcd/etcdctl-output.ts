@@ -90,8 +90,7 @@ export function parseMembers(stdout: string): ListedMember[] {
 
 function parseV2Member(line: string): ListedMember | undefined {
   const pattern = /^([0-9a-f]{1,16}): name=(\S+) peerURLs=(\S*) clientURLs=(\S*)(?: isLeader=(?:true|false))?$/i;
-  const started = pattern.exec(line);
-  const [, id, name, peers, clients] = started ?? [];
+  const [, id, name, peers, clients] = pattern.exec(line) ?? [];
   if (id !== undefined) return member(id, name, peers, clients, true);
   const [, unstarted, at] = /^([0-9a-f]{1,16})\[unstarted\]: peerURLs=(\S*)$/i.exec(line) ?? [];
   return unstarted === undefined ? undefined : member(unstarted, "", at, "", false);

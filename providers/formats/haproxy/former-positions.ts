@@ -61,7 +61,8 @@ export function placeMissingServers(
     if (!behind) return [];
     refuseConditional(behind, text[behind.number], server, host);
     currentLines[at] = behind;
-    return { server, behind, put: newLineAfter(text, behind, server.body) };
+    const eol = behind.eol || text[behind.number]?.eol || eolOf(text);
+    return { server, behind, put: configLineAt({ body: server.body, eol }, behind) };
   });
 }
 
@@ -116,14 +117,6 @@ function insertionAnchor(
 
 function lastServer(section: readonly ConfigLine[]): ConfigLine | undefined {
   return section.findLast((line) => line.keyword === "server") ?? section.findLast((line) => line.keyword !== "");
-}
-
-function newLineAfter(
-  text: readonly ConfigLine[],
-  { file, number, section, eol }: ConfigLine,
-  body: string,
-): ConfigLine {
-  return configLineAt({ body, eol: eol || text[number]?.eol || eolOf(text) }, { file, number, section });
 }
 
 export function mergeRestoredLines(text: readonly ConfigLine[], added: readonly RestoredLine[]): ConfigLine[] {

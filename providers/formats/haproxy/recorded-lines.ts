@@ -69,19 +69,16 @@ export function restoreHostServers(
     const ofHost = lines[0] && servers.get(sectionKey(lines[0].section));
     return ofHost ? [{ path, lines, gaps: findGaps(lines), servers: ofHost, present: present.get(of) ?? [] }] : [];
   });
-  const hashLine = lineHasher();
-  return insertMissingLines(config, sections, host, (line) =>
-    isStoredAsText(line) ? lineIdentity(line) : hashLine(line.body),
-  );
+  return insertMissingLines(config, sections, host);
 }
 
-/** @param keyOf returns the key by which a current line is matched with a recorded line */
 function insertMissingLines(
   config: HaproxyConfig,
   sections: readonly RecordedSection[],
   host: HostIdentity,
-  keyOf: (line: ConfigLine) => string,
 ): { config: HaproxyConfig; restored: ServerFileLocation[] } {
+  const hashLine = lineHasher();
+  const keyOf = (line: ConfigLine): string => (isStoredAsText(line) ? lineIdentity(line) : hashLine(line.body));
   const servers = bySection(config.servers);
   const incomplete = sections
     .map((section) => ({ ...section, missing: findMissingServers(section, servers, host) }))

@@ -26,7 +26,10 @@ export function refuseReferences(
       mentions.get(`${section.name}/${name}`) ??
       mentions.get(`?/${name}`) ??
       unbalancedLines.find((line) => line.body.includes(line.section === section ? name : `${section.name}/${name}`));
-    if (referrer) refuseReference(referrer, server, host);
+    if (!referrer) continue;
+    const target = `${name} of ${section.title} (${host.name}, ${relativeLocation(referrer, server.line)})`;
+    const text = `refers to ${target}: "${maskLine(referrer.body.trim())}"; change that line first`;
+    throw lineRefusal("server-referred-to", referrer, text);
   }
   refuseShiftedIds(staying, servers, leaving, host);
 }
@@ -37,15 +40,6 @@ function firstMentions(lines: readonly ConfigLine[]): Map<string, ConfigLine> {
     for (const name of mentionedServers(line)) if (!mentions.has(name)) mentions.set(name, line);
   }
   return mentions;
-}
-
-function refuseReference(referrer: ConfigLine, { section, name, line }: ServerLine, host: HostIdentity): never {
-  const server = `${name} of ${section.title} (${host.name}, ${relativeLocation(referrer, line)})`;
-  throw lineRefusal(
-    "server-referred-to",
-    referrer,
-    `refers to ${server}: "${maskLine(referrer.body.trim())}"; change that line first`,
-  );
 }
 
 /** Refuses if a rule such as `srv_id 3` would match another server, because removing a server renumbers later ones. */

@@ -82,16 +82,11 @@ export const bySection = (servers: readonly ServerLine[]): Map<string, ServerLin
 /** Returns the words after the server's name and address. */
 export const optionsOf = ({ line }: ServerLine): string[] => line.words.slice(3);
 
-/** Checks whether the word is the option `disabled`, and not the value of the preceding option. */
-function isDisabledMark(options: readonly string[], at: number): boolean {
-  return options[at] === "disabled" && !TAKES_VALUE.test(options[at - 1] ?? "");
-}
-
 /** Checks whether the options, which start at index `from`, disable a server. The last `enabled` or `disabled` wins. */
 function isDisabled(words: readonly string[], inherited: boolean, from: number): boolean {
   for (let at = words.length - 1; at >= from; at--) {
     if (words[at] === "enabled") return false;
-    if (isDisabledMark(words, at)) return true;
+    if (words[at] === "disabled" && !TAKES_VALUE.test(words[at - 1] ?? "")) return true;
   }
   return inherited;
 }
@@ -119,16 +114,12 @@ export function serversOfHost(servers: readonly ServerLine[], host: HostIdentity
   const isHost = addressMatcher(host);
   const byAddress = servers.filter(({ machine }) => isHost(machine));
   const byName = servers.filter((server) => server.name === host.name && !isHost(server.machine));
-  const foreign = new Set(byName.filter((server) => hasOtherAddress(server, host)));
+  const foreign = new Set(byName.filter(({ machine }) => isIpLiteral(machine) && host.addresses.some(isIpLiteral)));
   refuseContradictions([...foreign], byAddress, host);
   const named = byName.filter((server) => !foreign.has(server));
   const matching = new Set([...byAddress, ...named]);
   refuseEnvAddresses(servers, matching, host);
   return servers.filter((server) => matching.has(server));
-}
-
-function hasOtherAddress(server: ServerLine, host: HostIdentity): boolean {
-  return isIpLiteral(server.machine) && host.addresses.some(isIpLiteral);
 }
 
 function refuseContradictions(

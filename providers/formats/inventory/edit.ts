@@ -111,10 +111,7 @@ export function editInventories(
         { about: first.group },
       );
     moved.push({ ...first, path: file.path });
-    after = withFileTexts(
-      after,
-      after.files.map((part) => (part === file ? file.toFront(move) : part.text)),
-    );
+    after = withFileTexts(after, (part) => (part === file ? file.toFront(move) : part.text));
   }
   if (after.files.every(({ text }, at) => text === before.files[at]?.text)) return { edits: [], after };
   const movedNames = moved.flatMap(({ host }) => [...namesInInventory(before, host)]);
@@ -172,15 +169,13 @@ function keepOnlyInGroups(before: Inventories, name: string, groups: readonly Ke
 }
 
 const withoutNames = (current: Inventories, names: ReadonlySet<string>, groups?: ReadonlySet<string>): Inventories =>
-  withFileTexts(
-    current,
-    current.files.map((file) => file.drop(names, groups).text),
-  );
+  withFileTexts(current, (file) => file.drop(names, groups).text);
 
 const hasAddress = (variables: ReadonlyMap<string, unknown>): boolean =>
   variables.has("ansible_host") || variables.has("ansible_ssh_host");
 
-function withFileTexts(current: Inventories, texts: readonly string[]): Inventories {
+function withFileTexts(current: Inventories, textOf: (file: Inventories["files"][number]) => string): Inventories {
+  const texts = current.files.map(textOf);
   if (current.files.every(({ text }, at) => text === texts[at])) return current;
   return joinInventories(
     current.files.map((file, at) => {

@@ -56,11 +56,7 @@ function iniLineWithout(line: IniLine, names: ReadonlySet<string>): string[] {
 }
 
 /** Replaces the host pattern of a line, and keeps its port, variables and comment. */
-export function iniLineWithPattern(
-  body: string,
-  { start, end }: { start: number; end: number },
-  pattern: string,
-): string {
+export function iniLineWithPattern(body: string, { start, end }: IniHost, pattern: string): string {
   return body.slice(0, start) + pattern + body.slice(end);
 }
 

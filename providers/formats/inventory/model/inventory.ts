@@ -80,13 +80,7 @@ export interface Inventory {
 }
 
 /** Like Ansible, picks YAML if the extension (`.yml`, `.yaml`, `.json` or none) and the content both fit. */
-export function detectInventoryFormat({
-  path,
-  text,
-}: {
-  readonly path: string;
-  readonly text: string;
-}): InventoryFormat {
+export function detectInventoryFormat({ path, text }: Readonly<Record<"path" | "text", string>>): InventoryFormat {
   const isNamedYaml = /\.(?:ya?ml|json)$/.test(path);
   if (!isNamedYaml && /\.[^./]*$/.test(path)) return "ini";
   const first = firstContentLine(text);

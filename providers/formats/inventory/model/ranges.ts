@@ -21,11 +21,7 @@ export function expandPattern(pattern: string): string[] {
 }
 
 /** Removes hosts from a pattern by splitting its ranges as little as possible: `m[1:4]` minus m2 is `m1`, `m[3:4]`. */
-export function patternsWithout(pattern: string, isRemoved: (name: string) => boolean): string[] {
-  return splitPattern("", pattern, isRemoved);
-}
-
-function splitPattern(before: string, pattern: string, isRemoved: (name: string) => boolean): string[] {
+export function patternsWithout(pattern: string, isRemoved: (name: string) => boolean, before = ""): string[] {
   const range = firstRange(pattern);
   if (!range) return isRemoved(before + pattern) ? [] : [before + pattern];
   const tails = expandPattern(range.tail);
@@ -34,7 +30,7 @@ function splitPattern(before: string, pattern: string, isRemoved: (name: string)
     const [first = ""] = run;
     const start = before + range.head;
     return isAffected(first)
-      ? splitPattern(start + first, range.tail, isRemoved)
+      ? patternsWithout(range.tail, isRemoved, start + first)
       : [start + formatRange(run, range.step) + range.tail];
   });
 }

@@ -38,10 +38,8 @@ export interface ResolvedInventory {
   readonly groups: ReadonlyMap<string, ResolvedGroup>;
 }
 
-export const variableOf = (
-  { beside: varsFiles, own, inherited }: ResolvedHost,
-  key: string,
-): VariableValue | undefined => varsFiles.get(key) ?? own.get(key) ?? inherited.get(key);
+export const variableOf = (host: ResolvedHost, key: string): VariableValue | undefined =>
+  host.beside.get(key) ?? host.own.get(key) ?? host.inherited.get(key);
 
 /**
  * Resolves files that are given in Ansible's reading order.

@@ -13,14 +13,9 @@ type AnchoredNode = Node & { anchor: string };
 /** Returns the edits that move a removed entry's YAML anchor to a remaining alias. @throws Refusal if it cannot move */
 export function relocateAnchors(file: YamlInventory, pair: HostPair, leaving: readonly HostPair[]): Splice[] {
   const anchors = anchorsOfPair(pair);
-  const usages =
-    anchors.length === 0
-      ? []
-      : aliasesOf(
-          file,
-          anchors.map(({ anchor }) => anchor),
-          leaving,
-        );
+  if (anchors.length === 0) return [];
+  const names = anchors.map(({ anchor }) => anchor);
+  const usages = aliasesOf(file, names, leaving);
   const node = anchors.find(({ anchor }) => usages.some(({ source }) => source === anchor));
   const first = usages.find(({ source }) => source === node?.anchor);
   if (!node || !first) return [];

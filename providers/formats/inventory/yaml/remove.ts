@@ -37,9 +37,7 @@ export function removeFromPair(
   if (pair.written === undefined) return [removeFromScalar(pair, names)];
   const place = rangeOfPair(file, pair);
   const isWhole = pair.names.every((name) => names.has(name));
-  if (isWhole) {
-    return [...relocateAnchors(file, pair, leaving), ...removePair(text, place)];
-  }
+  if (isWhole) return [...relocateAnchors(file, pair, leaving), ...removePair(text, place)];
   const { patternAt } = pair;
   if (patternAt === undefined)
     return refuseLine("inventory-line-fixed", pair.line, "holds the host in a range with escapes", "write it without");

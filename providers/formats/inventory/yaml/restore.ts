@@ -270,15 +270,6 @@ function hunksOf(text: string, splices: readonly Splice[]): Hunk[] {
 
 function applyHunks(text: string, hunks: readonly Hunk[]): string {
   const lines = splitLines(text);
-  const changed = hunks
-    .toReversed()
-    .reduce<readonly TextLine[]>(
-      (current, { from, lines: { length }, rest }) => [
-        ...current.slice(0, from),
-        ...rest,
-        ...current.slice(from + length),
-      ],
-      lines,
-    );
-  return joinLines(changed);
+  for (const hunk of hunks.toReversed()) lines.splice(hunk.from, hunk.lines.length, ...hunk.rest);
+  return joinLines(lines);
 }

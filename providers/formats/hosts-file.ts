@@ -36,7 +36,7 @@ export function withoutEntries(text: string, entries: readonly HostsEntry[]): st
 
 const entryKey = ({ address, names }: HostsEntry): string => [address, ...names].map(canonicalAddress).join(" ");
 
-/** Restores a host's entries from `copies`, the backups of the file from before they were deleted, newest first. */
+/** Restores a host's entries from `backups`, the copies of the file from before they were deleted, newest first. */
 export function withRestoredEntries(
   text: string,
   copies: readonly string[],
@@ -51,7 +51,7 @@ export function withRestoredEntries(
   return (restored.find(({ copy, result }) => copy === result) ?? restored[0])?.result ?? text;
 }
 
-/** Finds the host's entries that are in `earlier` but not in `current`. Returns none if a new entry reuses a name. */
+/** Finds the host's entries that the backup has and the file now lacks. Returns none if a new entry reuses a name. */
 function findDeletedEntries(
   current: readonly HostsEntry[],
   earlier: readonly HostsEntry[],

@@ -41,8 +41,8 @@ export interface ServerFileEntry extends ServerEntry {
  * Removes a host's `server` lines from every backend and listen section, and preserves everything else. Unchanged
  * files, and an unchanged configuration, are returned as the same objects. Source: OpenShift 3.11 Day Two Operations
  * Guide, "Decommissioning a master host".
- * @param accepted the acknowledged risks; `lone-server:<section name>` allows that section to be left without a server
- * @param dispensable titles of the sections to which that risk applies; by default, those that only this host serves
+ * @param acknowledged the accepted risks; `lone-server:<section name>` allows that section to be left without a server
+ * @param emptiable titles of the sections to which that risk applies; by default, those that only this host serves
  * @throws Refusal if a section would have no active server, another line refers to the server or sends traffic to the
  * host, or a line is ambiguous
  */
@@ -82,7 +82,7 @@ export const withoutDisabledMark = (body: string): string => body.replace(disabl
  * Adds or removes this program's `disabled` mark on a host's server lines. This drains a server through a reload when
  * the stats socket has no admin level. Removing the mark restores the original bytes. Lines that an administrator
  * disabled stay disabled.
- * @param only selects some of the host's server lines, e.g. those of one port
+ * @param isSelected selects some of the host's server lines, e.g. those of one port
  * @throws Refusal if a section would have no enabled server, or a line is ambiguous
  */
 export function disableHostServers(

@@ -41,7 +41,7 @@ export function lineIdentity(line: ConfigLine): string {
 /**
  * Finds a position for each missing server: after the nearest preceding line that still exists, or else before the
  * nearest following line, or else after the section's last server.
- * @param text all lines of the section's file
+ * @param fileLines all lines of the section's file
  * @param keyOf maps a current line to the `lineIdentity` of its recorded version
  * @throws Refusal if the position is between `.if` and `.endif`
  */

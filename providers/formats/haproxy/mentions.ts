@@ -52,7 +52,7 @@ function serversInCalls(text: string): string[] {
   return [...calls].map(([, fetched, converted]) => fetched ?? converted ?? "");
 }
 
-/** Returns the values that a haproxy ACL compares `fetch` with, as in `acl x srv_name m1 m2` or `{ srv_id 3 }`. */
+/** Returns the values that a haproxy ACL compares a fetch with, as in `acl x srv_name m1 m2` or `{ srv_id 3 }`. */
 function comparedValues(words: readonly string[], fetch: string): string[] {
   return words.flatMap((word, at) => {
     if (word !== fetch && !word.startsWith(`${fetch},`)) return [];

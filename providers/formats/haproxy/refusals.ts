@@ -20,7 +20,7 @@ export const loneServerRisk = (pool: string): string => `lone-server:${pool}`;
 /**
  * Refuses if a section would lose its last server that takes traffic. Disabled, backup and weight-0 servers do not
  * count. Nor does a `server-template`, because its servers come from DNS.
- * @param dispensable titles of the sections that `lone-server` may empty; by default, those that only this host serves
+ * @param emptiable titles of the sections that `lone-server` may empty; by default, those that only this host serves
  */
 export function refuseEmptyPool(
   servers: readonly ServerLine[],

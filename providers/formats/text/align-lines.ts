@@ -88,7 +88,7 @@ function longestIncreasing(pairs: readonly Pair[]): Pair[] {
 }
 
 /**
- * `best[i][j]` is the best score for the lines from i and j onward. `ifMatched[i][j]` is that score if line i is
+ * `best[i][j]` is the best score for the lines from i and j onward. `scoreIfMatched[i][j]` is that score if line i is
  * matched with line j. Adjacent matches earn a bonus of 1, and one more match always outweighs all bonuses.
  */
 function alignByTable(before: readonly string[], after: readonly string[], gaps: ReadonlySet<number>): Alignment {

@@ -6,7 +6,7 @@ const ignoreSignals = 'trap "" HUP INT PIPE TERM';
 const codes = { HUP: 129, INT: 130, PIPE: 141, TERM: 143 } as const;
 const signals = Object.entries(codes).map(([signal, code]) => `trap '${ignoreSignals}; exit ${code}' ${signal}`);
 
-/** Returns traps that run `work` on exit, ignoring signals. `work` must have no single quotes; $code is the exit code. */
+/** Returns traps that run `cleanup` (no single quotes) on exit, with signals ignored and the exit code in $code. */
 export const cleanupOnExit = (work: string): string =>
   [`trap 'code=$?; ${ignoreSignals}; ${work}' EXIT`, ...signals].join("; ");
 

@@ -58,7 +58,7 @@ export function inventoryDifference(
   return undefined;
 }
 
-/** @param compared caches inherited variables that were found equal, because most hosts share the same objects */
+/** @param knownEqual caches inherited variables that were found equal, because most hosts share the same objects */
 function hostDifference(
   before: ResolvedHost,
   after: ResolvedHost,

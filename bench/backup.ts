@@ -8,7 +8,7 @@ import { randomBytes } from "node:crypto";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { takeArchive } from "../providers/backup/apply-archive.ts";
-import { Connections } from "../providers/remote/ssh/connections.ts";
+import { ConnectionPool } from "../providers/remote/ssh/connections.ts";
 import { startSshd } from "../tests/remote/sshd.ts";
 import { main, showProgress } from "../tools/progress.ts";
 
@@ -37,7 +37,7 @@ const seconds = async (work: () => Promise<unknown>): Promise<number> => {
 await main(async () => {
   const root = mkdtempSync(join(process.env["TMPDIR"] ?? "/var/tmp", "openshift-masters-bench-"));
   const sshd = await startSshd();
-  const connections = new Connections(sshd.settings());
+  const connections = new ConnectionPool(sshd.settings());
   try {
     showProgress("planting 200 MB in 20,000 files, and 2 GB in one");
     const trees: [string, string, number, number][] = [
@@ -58,7 +58,7 @@ await main(async () => {
         date: "20261124",
         log: () => undefined,
         kind: "master",
-        content: { paths: [tree], noted: [], packages: true },
+        content: { paths: [tree], notedIfMissing: [], packages: true },
       });
     const each = (n: number, work: (at: number) => Promise<unknown>) =>
       Promise.all(Array.from({ length: n }, (_, at) => work(at)));

@@ -28,7 +28,7 @@ import { type LoadResult, describeLoad, startLoad } from "../lab/load.ts";
 import type { LabOptions } from "../lab/stack.ts";
 import { median, sumOf } from "../providers/formats/collections.ts";
 import { parseEndpointStatus } from "../providers/formats/etcd/etcdctl-output.ts";
-import { timingsVariable } from "../providers/remote/machine/timings.ts";
+import { timingsEnvVar } from "../providers/remote/machine/timings.ts";
 import { resourceChain } from "../providers/resources/chain.ts";
 import { hostsFile } from "../providers/resources/hosts-file/resource.ts";
 import { giveLeasesTo } from "../tests/lab/control-plane.ts";
@@ -173,7 +173,7 @@ async function timedRun(
 ): Promise<MeasuredProgram["preview"]> {
   const path = join(workFolder, `timings-${name}.jsonl`);
   rmSync(path, { force: true });
-  const ran = await stack.with({ [timingsVariable]: path }, run);
+  const ran = await stack.with({ [timingsEnvVar]: path }, run);
   assertSucceeded(ran);
   return { seconds: ran.took, ...secondsSpentIn(path, ran.took) };
 }

@@ -15,10 +15,10 @@ import { removeLab, resetLab } from "../lab/lab.ts";
 import { type NodeSimulator, registerSimulatedNode, simulateKubelets } from "../lab/simulated-nodes.ts";
 import { editLabFile, stackFiles, withLineInGroup } from "../lab/stack.ts";
 import { hostPatterns } from "../providers/cluster/host/patterns.ts";
-import { probeSearchedNode } from "../providers/cluster/leftovers/collect.ts";
+import { probeNodeWithLeftovers } from "../providers/cluster/leftovers/collect.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
 import { runConcurrently } from "../providers/remote/machine/concurrently.ts";
-import { Connections } from "../providers/remote/ssh/connections.ts";
+import { ConnectionPool } from "../providers/remote/ssh/connections.ts";
 import { TestStack, assertSucceeded } from "../tests/lab/stack.ts";
 import { Failed } from "../tools/command.ts";
 import { main, showProgress } from "../tools/progress.ts";
@@ -124,7 +124,7 @@ async function measureCommand(
   nodes: readonly [string, string][],
   send: (host: RemoteHost) => Promise<unknown>,
 ): Promise<string> {
-  const connections = new Connections(sshd.settings({ knownHosts: sshd.knownHosts(...knownHosts) }));
+  const connections = new ConnectionPool(sshd.settings({ knownHosts: sshd.knownHosts(...knownHosts) }));
   const started = Date.now();
   await runConcurrently(nodes, 20, ([name, address]) => send(connections.host({ name, address })));
   await connections.close();
@@ -137,7 +137,7 @@ async function printLowerBounds(fakeHosts: FakeSshHosts, nodes: readonly [string
   const empty = await measureCommand(fakeHosts, nodes, (host) =>
     host.ask(":", { what: "doing nothing", deadline: 20 }),
   );
-  const search = await measureCommand(fakeHosts, nodes, (host) => probeSearchedNode(host, retiring));
+  const search = await measureCommand(fakeHosts, nodes, (host) => probeNodeWithLeftovers(host, retiring));
   console.log(`without Pulumi: an empty command on every node takes ${empty}, the preview's one command ${search}`);
 }
 

@@ -2,11 +2,11 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { planVariable } from "../providers/engine/lifecycle/approval.ts";
+import { planFileVariable } from "../providers/engine/lifecycle/approval.ts";
 import { type PlanDocument, planSchema } from "../providers/engine/pages/document.ts";
-import { ownCommand } from "../providers/formats/text/own-command.ts";
+import { cliCommand } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
-import { approvedVariable } from "../providers/remote/record/origin.ts";
+import { approvedPlanEnvVar } from "../providers/remote/record/origin.ts";
 
 /** Splits the value of `--approved` from the other arguments. Throws a Refusal if the preview would be skipped. */
 export function parseApprovedOption(args: readonly string[]): { approved: string; rest: string[] } {
@@ -35,7 +35,7 @@ export async function upApproved(
   const document =
     statSync(approved, { throwIfNoEntry: false })?.isFile() === true ? readPlanFile(approved) : undefined;
   return withPlanFile(async (path) => {
-    const code = await run({ [approvedVariable]: document?.plan ?? approved, [planVariable]: path });
+    const code = await run({ [approvedPlanEnvVar]: document?.plan ?? approved, [planFileVariable]: path });
     if (code !== 0 && document !== undefined && existsSync(path)) {
       const differences = planDifferences(document, readPlanFile(path));
       if (differences.length > 0)
@@ -93,6 +93,6 @@ export function readPlanFile(path: string): PlanDocument {
   try {
     return planSchema.parse(JSON.parse(text));
   } catch {
-    throw new Refusal("usage", `${path} is no plan that \`${ownCommand("plan", "--json")}\` has written`);
+    throw new Refusal("usage", `${path} is no plan that \`${cliCommand("plan", "--json")}\` has written`);
   }
 }

@@ -2,7 +2,7 @@
 import { accessSync, constants, existsSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { createInterface } from "node:readline/promises";
-import { manualLine } from "../providers/formats/text/own-command.ts";
+import { manualLink } from "../providers/formats/text/own-command.ts";
 import { manualLocationByCode } from "../providers/formats/text/refusal-codes.ts";
 import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
 import { errorCode } from "../providers/remote/host/errors.ts";
@@ -81,7 +81,7 @@ export const renderDocument = <T>(
 
 /** After a negative result, prints a link to the manual (except with JSON output), and returns exit status 1. */
 export function failWithManualLink(form: DocumentFormat, code: keyof typeof manualLocationByCode): 1 {
-  if (form !== "json") process.stderr.write(`\n${manualLine(manualLocationByCode[code])}\n`);
+  if (form !== "json") process.stderr.write(`\n${manualLink(manualLocationByCode[code])}\n`);
   return 1;
 }
 

@@ -92,7 +92,7 @@ async function drillStack(options: DrillOptions): Promise<DrillOutcome> {
       set: options.set,
       master: options.master,
       programs: options.programs ?? settings.backup.programs,
-      opening: decryptionOptionsFor(options.identity ?? settings.backup.identity),
+      decryption: decryptionOptionsFor(options.identity ?? settings.backup.identity),
       hosts: { master: hosts("master"), etcd: hosts("etcd") },
       log: options.quiet ? () => undefined : showProgress,
       warn: (text) => session.pages.log.warn(text),

@@ -1,6 +1,6 @@
 /** The `--help` text of each command, and the link to the manual that follows a command's refusal. */
-import { type ManualLocation, manualLine, ownCommand } from "../providers/formats/text/own-command.ts";
-import { Refusal, manualLineOf } from "../providers/formats/text/refusal.ts";
+import { type ManualLocation, manualLink, cliCommand } from "../providers/formats/text/own-command.ts";
+import { Refusal, manualLinkOf } from "../providers/formats/text/refusal.ts";
 
 interface CommandHelp {
   readonly what: string;
@@ -224,7 +224,7 @@ export const isOwnCommand = (name: string): name is OwnCommandName => Object.has
 /** Returns the command line as the user would type it. A checkout has no npm script for `init` and `migrate`. */
 function commandAsTyped(name: CommandName, args: string): string {
   if (name === "init" || name === "migrate") return `npx openshift-masters ${name} ${args}`;
-  return isOwnCommand(name) ? ownCommand(name, args) : ownCommand("pulumi", name, args);
+  return isOwnCommand(name) ? cliCommand(name, args) : cliCommand("pulumi", name, args);
 }
 
 export const usageOf = (name: CommandName): string => `usage: ${commandAsTyped(name, helpByName[name].usage)}`;
@@ -237,7 +237,7 @@ export function helpOf(name: CommandName): string {
     details,
     usage.includes(stackUsage) ? stackHelp : undefined,
     `example: ${commandAsTyped(name, example)}`,
-    manualLine(manual),
+    manualLink(manual),
   ];
   return `${parts.filter((part) => part !== undefined).join("\n\n")}\n`;
 }
@@ -259,7 +259,7 @@ pulumi's own otherwise.
 
 example: npx openshift-masters preview
 
-${manualLine({ page: "README.md" })}
+${manualLink({ page: "README.md" })}
 `;
 
 /** Runs a command, and appends a link to the manual to any Refusal. A usage error links to the command's own page. */
@@ -268,7 +268,7 @@ export async function withManualLine(name: CommandName, run: () => Promise<numbe
     return await run();
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
-    const line = error.code === "usage" ? manualLine(helpByName[name].manual) : manualLineOf(error);
+    const line = error.code === "usage" ? manualLink(helpByName[name].manual) : manualLinkOf(error);
     throw new Refusal(error.code, `${error.message}\n\n${line}`, { cause: error });
   }
 }

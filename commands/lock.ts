@@ -7,8 +7,8 @@ import type { RemoteHost } from "../providers/remote/host/host.ts";
 import { clearHostLock, probeHostLock } from "../providers/remote/lock/inspect.ts";
 import { lockPath } from "../providers/remote/lock/script.ts";
 import { formatLock } from "../providers/remote/lock/status.ts";
-import { localMachine } from "../providers/remote/machine/process.ts";
-import { Connections } from "../providers/remote/ssh/connections.ts";
+import { localMachineFacts } from "../providers/remote/machine/process.ts";
+import { ConnectionPool } from "../providers/remote/ssh/connections.ts";
 import { stackOptions, stackOptionsOf, withUsage } from "./command-line.ts";
 import { type StackOptions, openStack } from "./stack-settings.ts";
 
@@ -23,7 +23,7 @@ export const lockOptions = (args: readonly string[]): StackOptions & { verb: "sh
 export async function lockCommand(args: readonly string[]): Promise<number> {
   const options = lockOptions(args);
   const settings = await openStack(options);
-  const connections = new Connections(settings.ssh);
+  const connections = new ConnectionPool(settings.ssh);
   const hosts = Object.entries(settings.masters).map(([name, { address }]) =>
     connections.host({ name, address, logIn: hostLoginSettings(settings, name) }),
   );
@@ -45,12 +45,12 @@ interface LockReport {
 }
 
 async function showLockOf(host: RemoteHost): Promise<LockReport> {
-  return { good: true, lines: formatLock(await probeHostLock(host), localMachine()) };
+  return { good: true, lines: formatLock(await probeHostLock(host), localMachineFacts()) };
 }
 
 async function clearLockOf(host: RemoteHost): Promise<LockReport> {
-  const before = formatLock(await probeHostLock(host), localMachine());
-  const cleared = await clearHostLock(host, localMachine);
+  const before = formatLock(await probeHostLock(host), localMachineFacts());
+  const cleared = await clearHostLock(host, localMachineFacts);
   if (cleared.did === "free") return { good: true, lines: ["free"] };
   if (cleared.did === "kept") return { good: false, lines: [...before.slice(0, -1), `  not cleared: ${cleared.why}`] };
   const message = `  cleared: ${cleared.proof}; its holder was ended, ${lockPath} itself stays`;

@@ -1,7 +1,7 @@
 /** The `migrate` command rewrites a state that was created from a checkout, so that it loads the installed package. */
 import { rmSync, writeFileSync } from "node:fs";
 import { shim } from "../providers/dynamic.ts";
-import { ownCommand } from "../providers/formats/text/own-command.ts";
+import { cliCommand } from "../providers/formats/text/own-command.ts";
 import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
 import { queryPulumi } from "../tools/engine.ts";
 import { usageOf } from "./help.ts";
@@ -47,7 +47,7 @@ export async function migrateCommand(commandArgs: readonly string[]): Promise<nu
     rmSync(next);
   }
   console.log(
-    `the state loads the package now; no host was touched. The way back: ${ownCommand("pulumi", "stack", "import", "--file", kept)}`,
+    `the state loads the package now; no host was touched. The way back: ${cliCommand("pulumi", "stack", "import", "--file", kept)}`,
   );
   return 0;
 }

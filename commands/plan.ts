@@ -3,9 +3,9 @@ import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { z } from "zod";
-import { planVariable } from "../providers/engine/lifecycle/approval.ts";
+import { planFileVariable } from "../providers/engine/lifecycle/approval.ts";
 import { type PlanDocument, planSchema } from "../providers/engine/pages/document.ts";
-import { ownCommand } from "../providers/formats/text/own-command.ts";
+import { cliCommand } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { pulumiProgram } from "../tools/engine.ts";
 import { withProgress } from "../tools/progress.ts";
@@ -63,7 +63,7 @@ const stackArguments = (stack: string | undefined, configFile: string | undefine
 const planSchemaText = (): string => `${JSON.stringify(z.toJSONSchema(planSchema), null, 2)}\n`;
 
 function planText(plan: PlanDocument, form: "html" | "markdown" | "json", stack: readonly string[]): string {
-  const command = ownCommand("pulumi", "up", ...stack, "--approved", plan.plan);
+  const command = cliCommand("pulumi", "up", ...stack, "--approved", plan.plan);
   if (form === "json") return `${JSON.stringify(plan, null, 2)}\n`;
   return form === "html" ? planHtml(plan, command) : planMarkdown(plan, command);
 }
@@ -75,7 +75,7 @@ const previewPlan = (stack: readonly string[]): Promise<PlanDocument> =>
     const failure = await withProgress("planning", async () => {
       const child = spawn(program, ["preview", "--non-interactive", "--suppress-outputs", ...stack], {
         cwd: projectFolder(),
-        env: { ...env, [planVariable]: path },
+        env: { ...env, [planFileVariable]: path },
         stdio: ["ignore", "pipe", "pipe"],
       });
       let text = "";

@@ -4,12 +4,12 @@ import { hostname } from "node:os";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import type { Settings } from "../providers/formats/settings.ts";
-import { ownCommand } from "../providers/formats/text/own-command.ts";
+import { cliCommand } from "../providers/formats/text/own-command.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { expandHome } from "../providers/remote/machine/home.ts";
 import { type RecordedRun, type RunSummary, summarizeRecord } from "../providers/remote/record/read.ts";
-import { formatRunDetails, runTable } from "../providers/remote/record/show.ts";
+import { formatRunDetails, formatRunTable } from "../providers/remote/record/show.ts";
 import { transcriptPathIn } from "../providers/remote/record/transcript.ts";
 import {
   flagOption,
@@ -136,7 +136,7 @@ function writeRunPage(sources: RecordSources, run: RunSummary | undefined, outpu
 function newestRuns(runs: readonly RunSummary[], { all }: RecordOptions): string[] {
   const newest = all ? runs : runs.slice(-maxRuns);
   const more = runs.length - newest.length;
-  return [...(more === 0 ? [] : [`${more} earlier runs (--all shows them)`]), ...runTable(newest, isRunAlive)];
+  return [...(more === 0 ? [] : [`${more} earlier runs (--all shows them)`]), ...formatRunTable(newest, isRunAlive)];
 }
 
 /** Finds the newest run by a prefix of its id, or else of `<date>-<id>` as used in the names of backups. */
@@ -146,7 +146,7 @@ const findRun = (runs: readonly RunSummary[], name: string): RunSummary | undefi
 function refuseUnknownRun(name: string): never {
   throw new Refusal(
     "usage",
-    `there is no run ${escapeControls(name)} in the record; \`${ownCommand("record")}\` lists them`,
+    `there is no run ${escapeControls(name)} in the record; \`${cliCommand("record")}\` lists them`,
   );
 }
 

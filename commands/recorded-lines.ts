@@ -7,7 +7,7 @@ import { runConcurrently } from "../providers/remote/machine/concurrently.ts";
 import { checkSeals, compareWithJournals } from "../providers/remote/record/compare.ts";
 import { readJournalScript } from "../providers/remote/record/journal-script.ts";
 import { type RecordedRun, type RunSummary, parseRecordLines, parseRecord } from "../providers/remote/record/read.ts";
-import { Connections } from "../providers/remote/ssh/connections.ts";
+import { ConnectionPool } from "../providers/remote/ssh/connections.ts";
 
 /** Only this many of the newest bytes are read from each journal. */
 const maxJournalBytes = 4 * 2 ** 20;
@@ -26,7 +26,7 @@ export interface JournalLines {
 
 /** Queries all declared hosts for the lines of the runs whose id starts with `run`. */
 export async function readJournals(settings: Settings, run: string): Promise<JournalLines> {
-  const connections = new Connections(settings.ssh);
+  const connections = new ConnectionPool(settings.ssh);
   const lines: Record<string, readonly string[]> = {};
   const silent: Record<string, string> = {};
   const hosts = Object.entries(addressesOf(declaredHosts(settings)));

@@ -3,7 +3,7 @@ import { parseArgs } from "node:util";
 import { z } from "zod";
 import { sshDriver } from "../providers/actions/ssh-driver.ts";
 import { type StoredRetirements, collectFollowUp } from "../providers/checks/follow-up/collect.ts";
-import { retiringOperations } from "../providers/checks/follow-up/former-hosts.ts";
+import { retirementsByHost } from "../providers/checks/follow-up/former-hosts.ts";
 import { type FollowUpReport, followUpReport } from "../providers/checks/follow-up/report.ts";
 import { unhideProperties } from "../providers/engine/lifecycle/provider.ts";
 import { storedLedger } from "../providers/engine/lifecycle/resource-ledger.ts";
@@ -94,7 +94,7 @@ export async function checkRetiredHosts(
   stored: StoredRetirements,
   wanted: readonly string[],
 ): Promise<FollowUpReport> {
-  const retired = Object.keys(retiringOperations(stored.ledger));
+  const retired = Object.keys(retirementsByHost(stored.ledger));
   const matches = (word: string, name: string): boolean => name === word || name.startsWith(`${word}.`);
   const unknown = wanted.find((word) => !retired.some((name) => matches(word, name)));
   if (unknown !== undefined) {

@@ -17,10 +17,10 @@ import { type Settings, hostLoginSettings } from "../providers/formats/settings.
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
-import { lockAll } from "../providers/remote/lock/take-lock.ts";
+import { lockAllHosts } from "../providers/remote/lock/take-lock.ts";
 import { expandHome } from "../providers/remote/machine/home.ts";
 import { RunRecord } from "../providers/remote/record/run-record.ts";
-import { Connections } from "../providers/remote/ssh/connections.ts";
+import { ConnectionPool } from "../providers/remote/ssh/connections.ts";
 import { withProgress } from "../tools/progress.ts";
 import {
   promptToConfirm,
@@ -73,7 +73,7 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
       "usage",
       `${options.host} is not among the masters and hosts of etcd of the stack's configuration: give its address with --address`,
     );
-  const connections = new Connections(settings.ssh);
+  const connections = new ConnectionPool(settings.ssh);
   try {
     const host = connections.host({ name: options.host, address, logIn: hostLoginSettings(settings, options.host) });
     return await restoreOnHost(connections, host, settings, options);
@@ -84,15 +84,15 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
 }
 
 async function restoreOnHost(
-  connections: Connections,
+  connections: ConnectionPool,
   host: RemoteHost,
   settings: Settings,
   options: RestoreOptions,
 ): Promise<number> {
   const { identity, directory } = settings.backup;
-  const opening = decryptionOptionsFor(identity);
+  const decryption = decryptionOptionsFor(identity);
   const backup = await withProgress(`reading ${options.from}`, () =>
-    readBackup(options.from, { ...opening, sha256: options.sha256 }),
+    readBackup(options.from, { ...decryption, sha256: options.sha256 }),
   );
   const choice = chooseEntries(backup.entries, options);
   const run = newRunId();
@@ -107,14 +107,14 @@ async function restoreOnHost(
   const { folder } = backupLocation("master", host.name, { directory, run, date: run.slice(0, 8) });
   const record = new RunRecord(resolve(expandHome(settings.backup.archive)), run);
   record.prepare();
-  const lock = await lockAll([host], run);
-  connections.guardBy((decided) => lock.guard(decided));
+  const lock = await lockAllHosts([host], run);
+  connections.setGuard((decided) => lock.guard(decided));
   try {
     await record.begin({ leaves: [], stays: [host.name] });
     const title = `put ${changes.length} files and folders back from ${options.from}`;
     await withProgress(`putting ${changes.length} files and folders back on ${host.name}`, () =>
       record.step({ resource: "restore", number: 1, of: 1 }, { do: "restore", host: host.name, title }, () =>
-        restoreFiles(host, { backup, opening, differences, folder, run }),
+        restoreFiles(host, { backup, decryption, differences, folder, run }),
       ),
     );
     record.ended("restore");

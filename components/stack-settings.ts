@@ -7,14 +7,14 @@ import {
   readSettings,
   unknownKeys,
 } from "../providers/formats/settings.ts";
-import { type ManualLocation, manualLine } from "../providers/formats/text/own-command.ts";
+import { type ManualLocation, manualLink } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { missingCommandPlugin } from "../providers/remote/machine/command-plugin.ts";
 import { type ControlPlaneSettings, settingsReader } from "./given-settings.ts";
 
 /** Creates an error without a stack trace, because Pulumi would spend seconds and gigabytes inspecting one. */
 const refusal = (message: string, place: ManualLocation = { page: "docs/configure.md" }): Error =>
-  Object.assign(new pulumi.RunError(`${message}\n\n${manualLine(place)}`), { stack: "" });
+  Object.assign(new pulumi.RunError(`${message}\n\n${manualLink(place)}`), { stack: "" });
 
 /**
  * Reads the `openshift-masters:` keys, whatever the project's name is, and merges them with the program's settings.

@@ -12,7 +12,7 @@ import { pdbProbe } from "../providers/cluster/api/disruption-budgets.ts";
 import { egressProbe } from "../providers/cluster/api/egress.ts";
 import { clusterProbe, endpointsProbe, leasesProbe, nodeListProbe, podsProbe } from "../providers/cluster/api/probe.ts";
 import { sdnProbe } from "../providers/cluster/api/sdn.ts";
-import { serverProbe, volumeProbe } from "../providers/cluster/api/storage.ts";
+import { storageServersProbe, volumeProbe } from "../providers/cluster/api/storage.ts";
 import { verificationProbe } from "../providers/cluster/api/verification.ts";
 import {
   masterArchiveContent,
@@ -44,12 +44,12 @@ import {
   unpackScript,
   writeHostsFileScript,
 } from "../providers/cluster/drill/boot-scripts.ts";
-import { objectsProbe } from "../providers/cluster/drill/objects.ts";
+import { objectCountsProbe } from "../providers/cluster/drill/objects.ts";
 import { programCopyScript, programProbe } from "../providers/cluster/drill/programs.ts";
 import { isolationProbe, sandboxScript } from "../providers/cluster/drill/sandbox-script.ts";
 import { etcdBinariesScript } from "../providers/cluster/etcd/binaries.ts";
-import { surveyScript } from "../providers/cluster/etcd/member-survey.ts";
-import { setAsideScript } from "../providers/cluster/etcd/shell.ts";
+import { queryMembersScript } from "../providers/cluster/etcd/member-survey.ts";
+import { renameEtcdDataScript } from "../providers/cluster/etcd/shell.ts";
 import { snapshotScript, v2BackupScript } from "../providers/cluster/etcd/snapshot-script.ts";
 import { testRestoreScript } from "../providers/cluster/etcd/test-restore-script.ts";
 import { flannelRestartScript } from "../providers/cluster/flannel-restart.ts";
@@ -66,11 +66,11 @@ import {
   secretCertificatesProbe,
 } from "../providers/cluster/host/certificates.ts";
 import { hostsFileScript } from "../providers/cluster/host/hosts-file.ts";
-import { keptTextsProbe, newestCopiesProbe } from "../providers/cluster/host/kept-copies.ts";
+import { copyTextsProbe, newestCopiesProbe } from "../providers/cluster/host/kept-copies.ts";
 import { hostPatterns } from "../providers/cluster/host/patterns.ts";
 import { identityProbe } from "../providers/cluster/host/probe.ts";
 import { ansibleCheckScript } from "../providers/cluster/inventory/ansible-check.ts";
-import { inventoryProbe, keptCopiesProbe } from "../providers/cluster/inventory/facts.ts";
+import { inventoryProbe, inventoryCopiesProbe } from "../providers/cluster/inventory/facts.ts";
 import { commitScript, gitProbe } from "../providers/cluster/inventory/git.ts";
 import { ansibleVariablesScript } from "../providers/cluster/inventory/variables/ansible.ts";
 import { variableFilesProbe } from "../providers/cluster/inventory/variables/files.ts";
@@ -144,7 +144,7 @@ export const hostScripts = (): Record<string, string> => ({
   }),
   pdbProbe: pdbProbe([sampleHost], true),
   recordEndScript: recordEndScript(["20260101-120000-abcdef-123456"]),
-  surveyScript: surveyScript("192.0.2.1", [endpoint], "12"),
+  queryMembersScript: queryMembersScript("192.0.2.1", [endpoint], "12"),
   clearLockScript: clearLockScript("a line", [{ pid: 7, start: "8" }]),
   clusterProbe: clusterProbe([sampleHost, "a", "b", "c", "d"]),
   nodeListProbe: nodeListProbe(),
@@ -178,7 +178,7 @@ export const hostScripts = (): Record<string, string> => ({
     still: 20,
   }),
   evictScript: evictScript(sampleHost, ["--force"], 300),
-  keptCopiesProbe: keptCopiesProbe({ texts: new InventoryTexts([sampleKeptFile]) }),
+  inventoryCopiesProbe: inventoryCopiesProbe({ texts: new InventoryTexts([sampleKeptFile]) }),
   gitProbe: gitProbe([file.path], "/root"),
   hashedFilesScript: hashedFilesScript(credentialTable(sampleHost, "/backup")),
   missingFilesScript: missingFilesScript(),
@@ -197,10 +197,10 @@ export const hostScripts = (): Record<string, string> => ({
   firstStartScript: firstStartScript(firstStartCommands(true)),
   resolveScript: resolveScript(5),
   newestCopiesProbe: newestCopiesProbe(["/etc/haproxy/haproxy.cfg"]),
-  keptTextsProbe: keptTextsProbe(["/etc/haproxy/haproxy.cfg"], "master-3"),
-  apiLogTailScript: apiLogTailScript,
+  copyTextsProbe: copyTextsProbe(["/etc/haproxy/haproxy.cfg"], "master-3"),
+  apiLogTailScript,
   leasesProbe: leasesProbe(),
-  inspectLockScript: inspectLockScript,
+  inspectLockScript,
   etcdBinariesScript,
   statFilesScript: statFilesScript(""),
   masterProbe: masterProbe({ address: "192.0.2.1", backupDirectory: "/backup" }),
@@ -236,9 +236,9 @@ export const hostScripts = (): Record<string, string> => ({
   replaceScript: replaceScript({
     path: "/etc/a",
     temporary: "/etc/.a.new",
-    keepAs: "/etc/a.before-120000-abcdef",
+    backupPath: "/etc/a.before-120000-abcdef",
     expected: sampleHash,
-    arrives: sampleHash,
+    newSha256: sampleHash,
     validation: "true",
     remove: ["/etc/a.before-110000-abcdef"],
   }),
@@ -246,7 +246,11 @@ export const hostScripts = (): Record<string, string> => ({
   finalizeBackupScript: finalizeBackupScript(backupLocation("master", sampleHost, sampleRun)),
   listBackupsScript: listBackupsScript(`/backup/${sampleHost}`),
   removeBackupsScript: removeBackupsScript([backupLocation("master", sampleHost, sampleRun).path]),
-  setAsideScript: setAsideScript({ from: "/var/lib/etcd/member", to: "/var/lib/etcd/old", manifest: "/etc/etcd.yaml" }),
+  renameEtcdDataScript: renameEtcdDataScript({
+    from: "/var/lib/etcd/member",
+    to: "/var/lib/etcd/old",
+    manifest: "/etc/etcd.yaml",
+  }),
   snapshotScript: snapshotScript(backupLocation("etcd-snapshot", sampleHost, sampleRun), {
     via: "host",
     endpoint,
@@ -267,14 +271,15 @@ export const hostScripts = (): Record<string, string> => ({
   capacityProbe: capacityProbe(),
   workloadProbe: workloadProbe(["default", "demo"]),
   volumeProbe: volumeProbe(),
-  serverProbe:
-    serverProbe([{ servers: [{ protocol: "NFS", host: "nfs.example.com" }], glusterEndpoints: ["demo/gluster"] }]) ??
-    "",
+  storageServersProbe:
+    storageServersProbe([
+      { servers: [{ protocol: "NFS", host: "nfs.example.com" }], glusterEndpoints: ["demo/gluster"] },
+    ]) ?? "",
   egressProbe: egressProbe(),
   removeEndpointScript: removeEndpointScript("192.0.2.4"),
   deleteLeaseScript: deleteLeaseScript("192.0.2.1", "192.0.2.4"),
   sandboxScript: sandboxScript({ bytes: 1000, addresses: ["192.0.2.1"], programs: { oc: "/usr/bin/oc" } }),
-  isolationProbe: isolationProbe,
+  isolationProbe,
   programProbe: programProbe("openshift"),
   programCopyScript: programCopyScript("oc"),
   programVersionScript: programVersionScript("etcd"),
@@ -284,6 +289,6 @@ export const hostScripts = (): Record<string, string> => ({
   etcdStartScript: etcdStartScript(bootedMaster, bootedMember, endpoint, 60),
   publishedCasScript: publishedCasScript(bootedMaster, endpoint),
   apiStartScript: apiStartScript(bootedMaster, 60),
-  objectsProbe: objectsProbe(bootedMaster.server),
+  objectCountsProbe: objectCountsProbe(bootedMaster.server),
   memoryUsedScript,
 });

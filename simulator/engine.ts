@@ -72,16 +72,16 @@ const labelOf = ({ kind, inputs }: DeclaredResource<ResourceKind>): string => re
 function openSession(
   settings: Settings,
   driver: Driver,
-  plansDrift: boolean,
+  isRefreshedPlan: boolean,
 ): { session: Session; pages: CapturedPages } {
-  const pages = new CapturedPages(settings.backup.archive, { plansDrift });
+  const pages = new CapturedPages(settings.backup.archive, { isRefreshedPlan });
   return { session: new Session(retirementChain, settings, driver, { pages }), pages };
 }
 
-/** @param plansDrift true for the refresh at the start of an `up`, false for the command `pulumi refresh` */
-export async function refreshState(state: StackState, driver: Driver, plansDrift: boolean): Promise<StackState> {
+/** @param isRefreshedPlan true for the refresh at the start of an `up`, false for the command `pulumi refresh` */
+export async function refreshState(state: StackState, driver: Driver, isRefreshedPlan: boolean): Promise<StackState> {
   if (state.settings === undefined) return state;
-  const { session } = openSession(state.settings, driver, plansDrift);
+  const { session } = openSession(state.settings, driver, isRefreshedPlan);
   const resources = { ...state.resources };
   for (const resource of declaredResources(retirementChain, state.settings)) {
     const stored = resources[labelOf(resource)];

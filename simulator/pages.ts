@@ -12,7 +12,7 @@ class CapturedLog implements RunLog {
   readonly pages: string[] = [];
 
   constructor(command: Partial<EngineCommand>) {
-    this.command = { diff: false, refreshes: false, plansDrift: false, terminal: false, ...command };
+    this.command = { diff: false, isRefresh: false, isRefreshedPlan: false, terminal: false, ...command };
   }
 
   now(): void {

@@ -2,7 +2,7 @@
 import {
   type Ledger,
   type Operation,
-  fieldOf,
+  fieldByHost,
   isReturn,
   isUnfinished,
   operationsOn,
@@ -32,9 +32,9 @@ function keysOfFormat2(ledger: Ledger): Properties {
   const returns = mapValues(masters, (operation) => (isReturn(operation) ? operation : undefined));
   const adoptions = filterKeys(masters, (name) => !(name in retired || name in returns));
   const nodes = operationsOn(ledger, "node");
-  const isPreflight = Object.keys(fieldOf(ledger, "identity")).length > 0;
+  const isPreflight = Object.keys(fieldByHost(ledger, "identity")).length > 0;
   const ofPreflight = {
-    known: mapValues(fieldOf(ledger, "identity"), (identity, name) => {
+    known: mapValues(fieldByHost(ledger, "identity"), (identity, name) => {
       const { left, marks } = retired[name] ?? {};
       return { ...identity, left, marks };
     }),
@@ -48,12 +48,12 @@ function keysOfFormat2(ledger: Ledger): Properties {
         ...(source === "archive" && { anew: true }),
       }),
     ),
-    knownNodes: filterKeys(fieldOf(ledger, "node"), (name) => !(name in nodes)),
+    knownNodes: filterKeys(fieldByHost(ledger, "node"), (name) => !(name in nodes)),
   };
   return {
     ...(isPreflight && ofPreflight),
-    called: fieldOf(ledger, "names"),
-    logIns: fieldOf(ledger, "logIn"),
+    called: fieldByHost(ledger, "names"),
+    logIns: fieldByHost(ledger, "logIn"),
     retired: addressesOf(retired),
     membersOut: mapValues(removalsOn(ledger, "etcd"), ({ address, roles }) => ({ address, roles })),
     joining: Object.keys(
@@ -61,7 +61,7 @@ function keysOfFormat2(ledger: Ledger): Properties {
     ),
     adopting: Object.keys(filterKeys(adoptions, (_name, { state }) => state === "open")),
     lastReturn: mapValues(returns, ({ left }) => left),
-    nodesOut: filterKeys(fieldOf(ledger, "node"), (name) => name in nodes && nodes[name]?.state !== "superseded"),
+    nodesOut: filterKeys(fieldByHost(ledger, "node"), (name) => name in nodes && nodes[name]?.state !== "superseded"),
   };
 }
 

@@ -24,7 +24,7 @@ function secondsCovered(timings: readonly Timing[]): number {
   return covered / 1000;
 }
 
-/** @param path the file that the run wrote its timings to (see `timingsVariable`) */
+/** @param path the file that the run wrote its timings to (see `timingsEnvVar`) */
 export function secondsSpentIn(path: string, total: number): SecondsSpent {
   const lines = readFileSync(path, "utf8").trim().split("\n");
   const timings = lines.map((line) => JSON.parse(line) as Timing);

@@ -12,7 +12,7 @@ import {
   wrapText,
 } from "../../providers/engine/pages/layout.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
-import { ownCommand } from "../../providers/formats/text/own-command.ts";
+import { cliCommand } from "../../providers/formats/text/own-command.ts";
 import { escapeControls } from "../../providers/formats/text/quote.ts";
 import type { Diagnosis, HostState, RetirementAnswer } from "./diagnosis.ts";
 import { findingSections } from "./findings.ts";
@@ -66,7 +66,7 @@ function drillLines({ made, drills }: Diagnosis): string[] {
     const ago = daysBetween(at, made) === 0 ? "" : `, ${pluralize(daysBetween(at, made), "day")} ago`;
     return `${formatUtcMinute(at)}${ago}${set === "" ? "" : `, the set ${set}`}: ${message}`;
   };
-  const never = failed === undefined ? [`never here: \`${ownCommand("drill")}\` tries it`] : [];
+  const never = failed === undefined ? [`never here: \`${cliCommand("drill")}\` tries it`] : [];
   const withoutPass = damaged === undefined ? never : [`unknown: ${damaged}`];
   return [
     ...(notTried === undefined ? [] : [`NOT TRIED ${describe(notTried)}`]),

@@ -6,7 +6,7 @@ import { changeOf, withRetirements } from "../../providers/engine/ledger/change.
 import { emptyLedger } from "../../providers/engine/ledger/ledger.ts";
 import { declaredResources } from "../../providers/engine/lifecycle/declared-resources.ts";
 import { allWithRole, hostNamesOf } from "../../providers/engine/model/change-hosts.ts";
-import { formatFault, healthParts } from "../../providers/engine/model/check-result.ts";
+import { formatFault, healthComponents } from "../../providers/engine/model/check-result.ts";
 import { cordonedMasters, findMasterFaults } from "../../providers/engine/model/health/health.ts";
 import { identityAtBalancer } from "../../providers/engine/model/pools.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
@@ -40,7 +40,7 @@ const hostSchema = z.object({
   certificateEnds: textSchema.optional().describe("ISO 8601: the first that does, of those that etcd and the API need"),
   backup: textSchema.optional().describe("ISO 8601: the newest complete set on this machine that contains it"),
   healthy: z.boolean().describe("It has no faults"),
-  faults: z.array(z.object({ part: z.enum(healthParts), problem: textSchema, fix: textSchema })),
+  faults: z.array(z.object({ part: z.enum(healthComponents), problem: textSchema, fix: textSchema })),
   cordoned: z.boolean().describe("Its Node is unschedulable, which is not a fault"),
 });
 const answerSchema = z.object({

@@ -1,5 +1,5 @@
 /** Renders the result of a drill as text for a terminal, and as a self-contained HTML page. */
-import type { BootedSet, DrillReport } from "../../providers/backup/drill/report.ts";
+import type { BootedBackupSet, DrillReport } from "../../providers/backup/drill/report.ts";
 import { isInFuture } from "../../providers/backup/sets.ts";
 import {
   pluralize,
@@ -50,7 +50,7 @@ function factsOf({ made, cause, passedOver, files, booted }: DrillReport): Label
 }
 
 /** Lists the certificates, grouped by expiry date. */
-const certificateLines = ({ certificates }: BootedSet, made: string): string[] =>
+const certificateLines = ({ certificates }: BootedBackupSet, made: string): string[] =>
   [...groupBy(certificates, ({ ends }) => ends.slice(0, 10))].map(([day, group]) => {
     const left = daysBetween(made, group[0].ends);
     const names = group.map(({ path }) => path.replace(/^\/etc\/(?:origin\/master\/)?|\.crt$/g, ""));
@@ -63,7 +63,7 @@ const criticalPackage = /^(?:origin|atomic-openshift|etcd|docker|cri-o|container
 
 /** Lists what a real restore needs in addition to the backup, with at most `maxNames` names in each list. */
 function prerequisiteLines(
-  { lacks: { packages, images, absent, leftOut, others } }: BootedSet,
+  { lacks: { packages, images, absent, leftOut, others } }: BootedBackupSet,
   maxNames: number,
 ): string[] {
   const critical = packages.filter((name) => criticalPackage.test(name));
@@ -78,14 +78,14 @@ function prerequisiteLines(
   ];
 }
 
-const liveCountCell = ({ backup, today }: BootedSet["objects"][number]): string =>
+const liveCountCell = ({ backup, today }: BootedBackupSet["objects"][number]): string =>
   today === undefined
     ? "?"
     : today === backup
       ? "the same"
       : `${today} (${today > backup ? "+" : "−"}${Math.abs(today - backup)})`;
 
-function objectLines({ objects }: BootedSet): string[] {
+function objectLines({ objects }: BootedBackupSet): string[] {
   const row = (kind: string, backup: string, today: string): string =>
     `    ${kind.padEnd(20)}${backup.padStart(8)}   ${today}`;
   const shown = objects.filter(({ backup, today = 0 }) => backup + today > 0);

@@ -7,7 +7,7 @@ import {
   formatDifferenceFix,
 } from "../../providers/checks/master-comparison/compare.ts";
 import { kubeletCertificatePaths } from "../../providers/cluster/master/certificate-summary.ts";
-import { type ItemName, comparedItems } from "../../providers/cluster/master/configured-files.ts";
+import { type ComparedItemName, comparedItems } from "../../providers/cluster/master/configured-files.ts";
 import { formatFault } from "../../providers/engine/model/check-result.ts";
 import type { World } from "../../providers/engine/model/world.ts";
 import { pluralize, daysBetween, truncateItems } from "../../providers/engine/pages/layout.ts";
@@ -19,7 +19,7 @@ export const findingsSchema = z.object({
   differences: z
     .array(
       z.object({
-        item: z.enum(Object.keys(comparedItems) as ItemName[]),
+        item: z.enum(Object.keys(comparedItems) as ComparedItemName[]),
         masters: z.array(z.string()),
         peers: z.array(z.string()).describe("The largest group of masters that are equal in this item"),
         harmful: z.boolean().describe("It can break the cluster"),

@@ -9,7 +9,7 @@ import {
   shortNames,
   wrapText,
 } from "../../providers/engine/pages/layout.ts";
-import { ownCommand } from "../../providers/formats/text/own-command.ts";
+import { cliCommand } from "../../providers/formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
 import { emptyMarkup, html, htmlPage, htmlTable } from "./html.ts";
 
@@ -39,7 +39,7 @@ const forgottenNotes = ({ forgotten }: FollowUpReport): string[] =>
   forgotten === undefined
     ? []
     : [
-        `The stack no longer tracks ${truncatedList(forgotten, 10)}. \`${ownCommand("pulumi", "stack", "output", "report")}\` shows what was found at the retirement.`,
+        `The stack no longer tracks ${truncatedList(forgotten, 10)}. \`${cliCommand("pulumi", "stack", "output", "report")}\` shows what was found at the retirement.`,
       ];
 
 /** Lists the retired hosts that an action concerns, and the hosts on which it must be performed. */

@@ -6,7 +6,7 @@ import {
   type SshArguments,
   parseProxyBastion,
   isPortNumber,
-  otherSshOptions,
+  unhandledSshOptions,
   parseJumpHost,
   parseSshArguments,
 } from "../../providers/remote/ssh/arguments.ts";
@@ -70,7 +70,7 @@ export function ansibleAccess(name: string, valueOf: (variable: string) => strin
   const become = /^(?:true|t|yes|y|on|1)$/i.test(read("become", "set ssh.become") ?? "") && user !== "root";
   if (become) read("becomeMethod", "only `sudo -n` is used", /^(?:ansible\.builtin\.)?sudo$/);
   read("connection", "every host is reached by SSH", /^(?:ansible\.builtin\.)?(?:ssh|smart|paramiko(?:_ssh)?)$/);
-  const others = ssh === undefined ? [] : otherSshOptions(ssh, importedOptions);
+  const others = ssh === undefined ? [] : unhandledSshOptions(ssh, importedOptions);
   if (ssh === undefined) notTaken.push("the arguments for ssh, which have a quote that is never closed: mend them");
   if (others.length > 0) notTaken.push(`${others.join(", ")} of the arguments for ssh: ${sshConfigAdvice}`);
   if (isWayUnknown)

@@ -9,7 +9,7 @@ import { escapeControls } from "../../providers/formats/text/quote.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { queryHost } from "../../providers/remote/host/host.ts";
 import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
-import { Connections } from "../../providers/remote/ssh/connections.ts";
+import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
 import { type SshRoute, SshRoutes } from "../../providers/remote/ssh/route.ts";
 import type { SshSettings } from "../../providers/remote/ssh/settings.ts";
 import { clusterAddress } from "./addresses.ts";
@@ -60,7 +60,7 @@ interface HostWithAddresses extends RoutedHost {
 
 /** Finds each host's cluster address. An unreachable host keeps the inventory's address, and gets a comment. */
 export async function collectHostAddresses(routed: readonly RoutedHost[], settings: SshSettings): Promise<HostLine[]> {
-  const connections = new Connections(settings);
+  const connections = new ConnectionPool(settings);
   const routes = new SshRoutes(settings);
   try {
     const hosts = await runConcurrently(routed, initConcurrency, (host) => queryAddresses(host, connections));
@@ -98,7 +98,7 @@ async function hasSameRoute(host: RoutedHost, address: string, routes: SshRoutes
   );
 }
 
-async function queryAddresses(host: RoutedHost, connections: Connections): Promise<HostWithAddresses> {
+async function queryAddresses(host: RoutedHost, connections: ConnectionPool): Promise<HostWithAddresses> {
   if (host.route === undefined) return { ...host, addresses: [], unreachable: "the way to it was not taken over" };
   const options = { what: "asking for its addresses", deadline: 30, limit: 2 ** 22 };
   const parse = (stdout: string) => ({ addresses: stdout.split(/\s+/).filter(isIpLiteral) });
@@ -108,7 +108,7 @@ async function queryAddresses(host: RoutedHost, connections: Connections): Promi
 
 async function queryClusterFacts(
   masters: readonly HostWithAddresses[],
-  connections: Connections,
+  connections: ConnectionPool,
 ): Promise<ClusterFacts | undefined> {
   const options = { what: "asking for the Nodes", deadline: 60, limit: 2 ** 26 };
   for (const master of masters.filter(({ addresses }) => addresses.length > 0)) {

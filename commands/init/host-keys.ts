@@ -6,9 +6,9 @@ import { groupBy } from "../../providers/formats/collections.ts";
 import { escapeControls } from "../../providers/formats/text/quote.ts";
 import { Refusal, messageOf } from "../../providers/formats/text/refusal.ts";
 import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
-import { Connections } from "../../providers/remote/ssh/connections.ts";
-import { type HostKeyCheck, hostKeyCheck, keyFingerprint } from "../../providers/remote/ssh/host-key.ts";
-import { type HostKeyVerdict, keyType, lookupName } from "../../providers/remote/ssh/known-hosts.ts";
+import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
+import { type HostKeyCheck, loadHostKeyCheck, keyFingerprint } from "../../providers/remote/ssh/host-key.ts";
+import { type HostKeyVerdict, keyType, knownHostsName } from "../../providers/remote/ssh/known-hosts.ts";
 import { type SshRoute, hopsOf } from "../../providers/remote/ssh/route.ts";
 import { promptToConfirm } from "../command-line.ts";
 import { initConcurrency } from "./hosts.ts";
@@ -35,7 +35,7 @@ export async function confirmedKeys(
   if (checks.every(({ types }) => types.length > 0)) return undefined;
   const folder = mkdtempSync(join(tmpdir(), "openshift-masters-init-"));
   const confirmed = join(folder, "known_hosts");
-  const connections = new Connections({ become: false });
+  const connections = new ConnectionPool({ become: false });
   const scan = async (hop: SshRoute) =>
     scanHostKey(connections, withKnownHostsFile(hop, confirmed), await knownKeysOf(hop, earlier));
   try {
@@ -54,13 +54,13 @@ export async function confirmedKeys(
 }
 
 const entryNames = ({ hostKey: { names, port } }: SshRoute): string =>
-  names.map((name) => lookupName(name, port)).join(",");
+  names.map((name) => knownHostsName(name, port)).join(",");
 const describeHop = ({ hostKey, address }: SshRoute): string =>
   escapeControls(`${hostKey.names[0] ?? ""} (${address})`);
 
 /** A known_hosts file that does not exist yet counts as empty. */
 const knownKeysOf = ({ hostKey }: SshRoute, ...more: string[]): Promise<HostKeyCheck> =>
-  hostKeyCheck({ ...hostKey, files: [...hostKey.files, ...more, "/dev/null"] });
+  loadHostKeyCheck({ ...hostKey, files: [...hostKey.files, ...more, "/dev/null"] });
 
 /** Returns the route with all host keys, including those of its bastions, looked up in this file. */
 const withKnownHostsFile = <Route extends SshRoute>(route: Route, file: string): Route => ({
@@ -69,9 +69,9 @@ const withKnownHostsFile = <Route extends SshRoute>(route: Route, file: string):
   ...(route.through && { through: withKnownHostsFile(route.through, file) }),
 });
 
-async function scanHostKey(connections: Connections, route: SshRoute, check: HostKeyCheck): Promise<ScannedKey[]> {
+async function scanHostKey(connections: ConnectionPool, route: SshRoute, check: HostKeyCheck): Promise<ScannedKey[]> {
   try {
-    const key = await connections.shownKey(route, check);
+    const key = await connections.fetchHostKey(route, check);
     if (!/^[\w@.-]+$/.test(keyType(key) ?? "")) throw new Error("what it sent is no key");
     return [{ route, key, verdict: check.accepts(key) ? "match" : (check.refused()?.verdict ?? "mismatch") }];
   } catch (error) {

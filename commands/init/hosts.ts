@@ -6,7 +6,7 @@ import { ansibleHostIn, declarationsOfName } from "../../providers/formats/inven
 import { variableOf } from "../../providers/formats/inventory/model/resolve.ts";
 import { valueAsText } from "../../providers/formats/inventory/variables.ts";
 import { truncatedList } from "../../providers/formats/text/quote.ts";
-import { userEnvironment } from "../../providers/remote/machine/local-host.ts";
+import { envWithoutSecrets } from "../../providers/remote/machine/local-host.ts";
 import type { SshTarget } from "../../providers/remote/ssh/settings.ts";
 import { type AnsibleAccess, ansibleAccess } from "./ansible-log-in.ts";
 import { renderTemplates } from "./templates.ts";
@@ -60,7 +60,7 @@ export function hostsOfInventory(
   const listings = groupOfKind.flatMap(([kind, group]) =>
     (resolved.groups.get(group)?.hosts ?? []).map((name) => ({ kind, name })),
   );
-  const environment = userEnvironment();
+  const environment = envWithoutSecrets();
   return [...groupBy(listings, ({ name }) => name)].flatMap(([name, entries]): InventoryHost[] => {
     const host = resolved.hosts.get(name);
     if (host === undefined) return [];

@@ -8,7 +8,7 @@ import { groupBy } from "../../providers/formats/collections.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
 import { escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
 import { Refusal, messageOf } from "../../providers/formats/text/refusal.ts";
-import { thisMachine } from "../../providers/remote/machine/local-host.ts";
+import { localRunner } from "../../providers/remote/machine/local-host.ts";
 import { type SshRoute, hopsOf } from "../../providers/remote/ssh/route.ts";
 import { withProgress } from "../../tools/progress.ts";
 import { settingsFromConfig } from "../stack-settings.ts";
@@ -64,7 +64,7 @@ function requireValidConfig(setup: ProjectSetup): void {
 
 /** @throws Refusal if the inventory cannot be read, or has no master */
 async function listHosts(path: string, report: (notes: readonly string[]) => void): Promise<InventoryHost[]> {
-  const facts = await probeInventory(thisMachine, path);
+  const facts = await probeInventory(localRunner, path);
   if (!isReachable(facts)) throw new Refusal("inventory-unread", facts.unreachable);
   const all = facts.texts.read();
   report([...repeatedVariableNotes(all), ...unreadVariableNotes(all.beside), ...scaleUpNotes(all)]);

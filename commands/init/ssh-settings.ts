@@ -95,7 +95,7 @@ async function withSshConfig(
       host,
       route: await routes.to(ansibleSshTarget(host)),
     }));
-    const isConfigured = routed.some(({ route }) => hopsOf(route).some((hop) => hop.isConfigured));
+    const isConfigured = routed.some(({ route }) => hopsOf(route).some((hop) => hop.usesSshConfig));
     if (!isConfigured && !(await needsSshKeyLookup(hosts))) return undefined;
     return routed.map(({ host, route }) => withBastionUser(host, route.through?.user));
   } catch (error) {

@@ -1,7 +1,7 @@
 /** Records on the masters that operations have finished. */
-import { maxFinishedLines } from "../cluster/master/probe.ts";
+import { maxFinishedOperations } from "../cluster/master/probe.ts";
 import { masterPaths } from "../cluster/paths.ts";
-import { finishedLines } from "../engine/ledger/finished-operations.ts";
+import { finishedMarkers } from "../engine/ledger/finished-operations.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import { stayingMasters } from "../engine/model/change-hosts.ts";
@@ -13,14 +13,14 @@ import { messageOf } from "../formats/text/refusal.ts";
 /** Appends the lines to the file of finished operations, keeps only the newest, and replaces the file atomically. */
 export const recordEndScript = (lines: readonly string[], path: string = masterPaths.finished): string =>
   sh`set -e; umask 077; f=${path}; mkdir -p "\${f%/*}"; rm -f "$f.new"
-{ [ ! -f "$f" ] || tail -c 131072 "$f" | awk 1; printf '%s\n' ${lines}; } | awk '!seen[$0]++' | tail -n ${maxFinishedLines} >"$f.new"
+{ [ ! -f "$f" ] || tail -c 131072 "$f" | awk 1; printf '%s\n' ${lines}; } | awk '!seen[$0]++' | tail -n ${maxFinishedOperations} >"$f.new"
 for line in ${lines}; do grep -qxF -e "$line" "$f.new"; done
 mv -f "$f.new" "$f"`;
 
-type WriteLines = (host: string, lines: readonly string[]) => Promise<unknown>;
+type EndRecordWriter = (host: string, lines: readonly string[]) => Promise<unknown>;
 
-export const writeLinesOn =
-  (context: StepContext): WriteLines =>
+export const sshRecordWriter =
+  (context: StepContext): EndRecordWriter =>
   async (host, lines) =>
     remoteHostOf(context, host).run(recordEndScript(lines), { what: "recording the end of the change", deadline: 30 });
 
@@ -28,7 +28,7 @@ export const writeLinesOn =
 export async function recordOnMasters(
   { change, log }: StepContext,
   lines: readonly string[],
-  write: WriteLines,
+  write: EndRecordWriter,
 ): Promise<void> {
   const masters = stayingMasters(afterReturn(change));
   const results = await Promise.allSettled(masters.map((host) => write(host, lines)));
@@ -38,10 +38,18 @@ export async function recordOnMasters(
   for (const error of errors) log(`the other masters have the record: ${error}`);
 }
 
-export function recordEndWith(context: StepContext, { ids }: Step<"record-end">, write: WriteLines): Promise<void> {
-  const { decision, hasLeftBehind } = context.session.sharedFacts;
-  return recordOnMasters(context, finishedLines(ids, hasLeftBehind || decision?.hasUnreachableHosts === true), write);
+export function recordEndWith(
+  context: StepContext,
+  { ids }: Step<"record-end">,
+  write: EndRecordWriter,
+): Promise<void> {
+  const { decision, hasSkippedHosts } = context.session.sharedFacts;
+  return recordOnMasters(
+    context,
+    finishedMarkers(ids, hasSkippedHosts || decision?.hasUnreachableHosts === true),
+    write,
+  );
 }
 
 export const recordEnd = (context: StepContext, step: Step<"record-end">): Promise<void> =>
-  recordEndWith(context, step, writeLinesOn(context));
+  recordEndWith(context, step, sshRecordWriter(context));

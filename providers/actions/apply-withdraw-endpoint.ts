@@ -13,19 +13,19 @@ import { messageOf } from "../formats/text/refusal.ts";
 export async function withdrawEndpoint(context: StepContext, name: string): Promise<void> {
   const { address } = remoteHostOf(context, name);
   const masters = stayingMasters(context.change).filter((other) => other !== name);
-  const members = Object.keys(stayingAs(context.change, "etcd"));
+  const etcdHosts = Object.keys(stayingAs(context.change, "etcd"));
   // Prefer a master that also runs etcd. There is none if etcd has its own hosts.
-  const etcdMaster = masters.find((other) => members.includes(other));
+  const etcdMaster = masters.find((other) => etcdHosts.includes(other));
   const apiHost = etcdMaster ?? masters[0];
-  const etcdHost = etcdMaster ?? members.find((other) => other !== name) ?? members[0];
+  const etcdHost = etcdMaster ?? etcdHosts.find((other) => other !== name) ?? etcdHosts[0];
   if (apiHost === undefined || etcdHost === undefined) return;
-  const lease = deleteLeaseScript(remoteHostOf(context, etcdHost).address, address);
-  const endpoint = removeEndpointScript(address);
+  const deleteLease = deleteLeaseScript(remoteHostOf(context, etcdHost).address, address);
+  const dropEndpoint = removeEndpointScript(address);
   const what = `taking ${address} out of the kubernetes service`;
   const run = (host: string, script: string) => remoteHostOf(context, host).run(script, { what, deadline: 40 });
   try {
-    if (etcdMaster === undefined) await run(etcdHost, lease);
-    await run(apiHost, etcdMaster === undefined ? endpoint : `${lease}\n${endpoint}`);
+    if (etcdMaster === undefined) await run(etcdHost, deleteLease);
+    await run(apiHost, etcdMaster === undefined ? dropEndpoint : `${deleteLease}\n${dropEndpoint}`);
   } catch (error) {
     context.log(`pods may be sent to the API of ${name} for up to 25 s after its end: ${messageOf(error)}`);
   }

@@ -77,25 +77,27 @@ export function findCaHolders(world: World, fullChange: Change, name: CaName): C
   const eligible = eligibleCaHosts(change, name);
   const order = caHostOrder(world, change, name);
   const held = order.flatMap((host) => caCopiesOn(world, host, name));
-  const onStaying = held.filter(({ host }) => host in eligible);
+  const stayingCopies = held.filter(({ host }) => host in eligible);
   const usableCopies = held.filter(isUsableCopy);
   const archived = leavingHostNames(change).flatMap((host) => archivedCaCopies(world, change, host, name));
   // An archive is outdated if its CA certificate differs from the one on the remaining hosts.
-  const relevant = archived.filter(
+  const validArchived = archived.filter(
     (copy) =>
-      !onStaying.some(isUsableCopy) ||
-      onStaying.some((other) => isUsableCopy(other) && hasSameCertificate(copy.certificate, other.certificate)),
+      !stayingCopies.some(isUsableCopy) ||
+      stayingCopies.some((other) => isUsableCopy(other) && hasSameCertificate(copy.certificate, other.certificate)),
   );
-  const newest = newestOf([...usableCopies, ...relevant.filter(isUsableCopy)]);
-  const isLost = relevant.length === 0 && findDeadHolder(world, change) !== undefined;
+  const newest = newestCopy([...usableCopies, ...validArchived.filter(isUsableCopy)]);
+  const isLost = validArchived.length === 0 && findDeadHolder(world, change) !== undefined;
   const made = isLost && held.length === 0 && name === "openshift" ? generateSerial(world, change) : [];
   const holder = newest ?? made[0];
-  const leaving = [...held.filter(({ host }) => isLeaving(host, change)), ...relevant, ...made].filter(isUsableCopy);
+  const leaving = [...held.filter(({ host }) => isLeaving(host, change)), ...validArchived, ...made].filter(
+    isUsableCopy,
+  );
   const handOvers = holder === undefined ? [] : planHandovers(change, name, { order, held, leaving, holder, isLost });
-  const holderChanges =
+  const hasNewHolder =
     holder !== undefined &&
     (isLost || isLeaving(order[0] ?? "", change) || leaving.some((copy) => isAsNewAs(copy, holder)));
-  const newHolder = holderChanges ? order.find((host) => host in eligible) : undefined;
+  const newHolder = hasNewHolder ? order.find((host) => host in eligible) : undefined;
   return { name, order, held, holder, handOvers, newHolder };
 }
 export const caLostRisk = "authority-lost";
@@ -114,17 +116,17 @@ function generateSerial(world: World, change: Change): CaCopy[] {
   const facts = stayingMasters(change)
     .map((host) => world.hosts[host])
     .find(isReachable<MasterFacts>);
-  const dead = findDeadHolder(world, change);
-  if (facts === undefined || dead === undefined) return [];
-  const day = Math.floor(facts.identity.time / 86_400);
-  const serial = (day * 2 ** 20).toString(16).toUpperCase().padStart(10, "0");
+  const deadHost = findDeadHolder(world, change);
+  if (facts === undefined || deadHost === undefined) return [];
+  const epochDay = Math.floor(facts.identity.time / 86_400);
+  const serial = (epochDay * 2 ** 20).toString(16).toUpperCase().padStart(10, "0");
   const digest = sha256Hex(`${serial}\n`);
   const path = masterPaths.caSerial;
-  return [{ host: dead, path, serial, certificate: facts.trust.openshift, key: true, digest, made: true }];
+  return [{ host: deadHost, path, serial, certificate: facts.trust.openshift, key: true, digest, made: true }];
 }
 
 /** Returns the CA copy with the highest serial, or the first such copy on a tie. */
-const newestOf = (copies: readonly CaCopy[]): CaCopy | undefined =>
+const newestCopy = (copies: readonly CaCopy[]): CaCopy | undefined =>
   copies.toSorted((a, b) => Number(serialOrLowest(b) - serialOrLowest(a)))[0];
 
 const caCopiesOn = (world: World, host: string, name: CaName): CaCopy[] => {
@@ -140,12 +142,12 @@ export const isReadableArchive = ({ stored }: ArchivedCa, change: Change): boole
 /** For an unreachable host, returns the copies of the CA in the newest readable archive that has any. */
 function archivedCaCopies(world: World, change: Change, host: string, name: CaName): CaCopy[] {
   if (isReachable(world.hosts[host])) return [];
-  const usable = (world.archives?.[host] ?? []).filter((archive) => isReadableArchive(archive, change));
-  for (const archive of usable) {
-    const places = archive.places.filter(
+  const readable = (world.archives?.[host] ?? []).filter((archive) => isReadableArchive(archive, change));
+  for (const archive of readable) {
+    const caCopies = archive.places.filter(
       (copy) => caDetails[name].serial.test(copy.path) && hasCertificateAndKey(copy),
     );
-    if (places.length > 0) return places.map((place) => ({ ...place, host, archive }));
+    if (caCopies.length > 0) return caCopies.map((place) => ({ ...place, host, archive }));
   }
   return [];
 }
@@ -154,16 +156,16 @@ function archivedCaCopies(world: World, change: Change, host: string, name: CaNa
 function caHostOrder(world: World, change: Change, name: CaName): string[] {
   const { role, group } = caDetails[name];
   const hosts = [...Object.keys(allWithRole(change, role)), ...(name === "etcd" ? membersDown(change) : [])];
-  const listed = listedHosts(world, group, hosts, change);
+  const listed = inInventoryOrder(world, group, hosts, change);
   return [...listed, ...hosts.filter((host) => !listed.includes(host))];
 }
-function listedHosts({ inventory }: World, group: string, hosts: readonly string[], change: Change): string[] {
+function inInventoryOrder({ inventory }: World, group: string, hosts: readonly string[], change: Change): string[] {
   if (!isReachable(inventory)) return [];
   const identities = hosts.map((host) => identityOf(host, change));
   return undefinedIfRefused(() => hostsInGroupOrder(inventory.texts.read(), group, identities)) ?? [];
 }
 
-interface FoundCopies {
+interface FoundCaCopies {
   readonly order: readonly string[];
   readonly held: readonly CaCopy[];
   /** The copies of the CA on leaving hosts and in their backup archives. */
@@ -176,24 +178,27 @@ interface FoundCopies {
 function planHandovers(
   change: Change,
   name: CaName,
-  { order, held, leaving, holder, isLost }: FoundCopies,
+  { order, held, leaving, holder, isLost }: FoundCaCopies,
 ): CaHandover[] {
   const eligible = eligibleCaHosts(change, name);
   const staying = order.filter((host) => host in eligible);
-  const first = staying[0];
-  if (first === undefined || noHostLeaves(change)) return [];
-  const newest = (host: string) => newestOf(held.filter((copy) => copy.host === host && isUsableCopy(copy)));
+  const firstStaying = staying[0];
+  if (firstStaying === undefined || noHostLeaves(change)) return [];
+  const newest = (host: string) => newestCopy(held.filter((copy) => copy.host === host && isUsableCopy(copy)));
   const isAsNew = (copy: CaCopy | undefined) => copy !== undefined && isAsNewAs(copy, holder);
   const hasNewest = (host: string) => isAsNew(newest(host));
   const copyTo = (target: string): CaHandover => ({ source: holder, target, replaces: newest(target) });
-  const wasFirst = isLeaving(order[0] ?? "", change);
+  const isFirstLeaving = isLeaving(order[0] ?? "", change);
   if (name === "openshift") {
     // Check the leaving hosts' copies too, so that a handover that was interrupted halfway is completed.
-    const isNeeded = isLost || leaving.some(isAsNew) || (wasFirst && !hasNewest(first));
+    const isNeeded = isLost || leaving.some(isAsNew) || (isFirstLeaving && !hasNewest(firstStaying));
     return isNeeded ? staying.filter((host) => !hasNewest(host)).map(copyTo) : [];
   }
-  const isEqual = holder.host in eligible || !hasValidDigest(holder) || newest(first)?.digest === holder.digest;
-  return (isLeaving(holder.host, change) || wasFirst) && !(hasNewest(first) && isEqual) ? [copyTo(first)] : [];
+  const hasSameFiles =
+    holder.host in eligible || !hasValidDigest(holder) || newest(firstStaying)?.digest === holder.digest;
+  return (isLeaving(holder.host, change) || isFirstLeaving) && !(hasNewest(firstStaying) && hasSameFiles)
+    ? [copyTo(firstStaying)]
+    : [];
 }
 
 /** Returns the remaining host that holds the CA now, or "" if there is none. */
@@ -226,15 +231,15 @@ export function describeCaConflicts({ name, held }: CaHolders): string[] {
 
 /** Describes drift that `pulumi up` cannot repair: the recorded CA host has lost the CA, or hosts have different CAs. */
 export function caDriftNotes(world: World, change: Change, recorded: unknown): string[] {
-  const before = (recorded ?? {}) as Readonly<Partial<Record<CaName, string>>>;
+  const recordedHosts = (recorded ?? {}) as Readonly<Partial<Record<CaName, string>>>;
   return (["openshift", "etcd"] as const).flatMap((name) => {
     const holders = findCaHolders(world, withLeaving(change, {}), name);
-    const host = before[name] ?? "";
+    const host = recordedHosts[name] ?? "";
     const wasQueried = host in eligibleCaHosts(change, name) && isReachable(world.hosts[host]);
     const isLost = wasQueried && !holders.held.some((copy) => copy.host === host && hasCertificateAndKey(copy));
-    const current = holders.holder === undefined ? "no declared master has it" : `it is on ${holders.holder.host} now`;
+    const whereNow = holders.holder === undefined ? "no declared master has it" : `it is on ${holders.holder.host} now`;
     return [
-      ...(isLost ? [`${host} held ${caDetails[name].what} and has it no more: ${current}`] : []),
+      ...(isLost ? [`${host} held ${caDetails[name].what} and has it no more: ${whereNow}`] : []),
       ...describeCaConflicts(holders),
     ];
   });

@@ -25,13 +25,13 @@ export function refuseCaHandover(world: World, fullChange: Change, holders: CaHo
 }
 
 function* handoverRefusals(world: World, change: Change, holders: CaHolders): Generator<Refusal> {
-  const leaving = holders.held.filter(({ host }) => isLeaving(host, change));
+  const leavingCopies = holders.held.filter(({ host }) => isLeaving(host, change));
   for (const what of describeCaConflicts(holders))
     yield new Refusal("authority-doubled", `${what}; move away what is not the cluster's`, { about: holders.name });
   yield* refuseUntrustedCa(world, change, holders);
-  for (const copy of leaving)
+  for (const copy of leavingCopies)
     if (hasCertificateAndKey(copy) && serialNumberOf(copy) === undefined) yield refuseInvalidSerial(holders, copy);
-  for (const copy of leaving)
+  for (const copy of leavingCopies)
     if (holders.holder === undefined && !hasCertificateAndKey(copy)) yield refuseIncompleteCa(holders, copy);
   for (const { source, target } of holders.handOvers) {
     if (!hasValidDigest(source)) yield refuseUncopyableCa(holders, source);
@@ -47,20 +47,20 @@ function* handoverRefusals(world: World, change: Change, holders: CaHolders): Ge
 /** Refuses a CA that some remaining host does not trust, because such a CA probably belongs to another cluster. */
 export function refuseUntrustedCa(world: World, change: Change, { name, held, holder }: CaHolders): Refusal[] {
   const { what, trust } = caDetails[name];
-  const all = [...held, ...(holder?.archive === undefined ? [] : [holder])].filter(hasCertificateAndKey);
-  const distinct = all.filter(
-    (copy, n) => !all.slice(0, n).some((other) => hasSameCertificate(copy.certificate, other.certificate)),
+  const copies = [...held, ...(holder?.archive === undefined ? [] : [holder])].filter(hasCertificateAndKey);
+  const distinctCas = copies.filter(
+    (copy, n) => !copies.slice(0, n).some((other) => hasSameCertificate(copy.certificate, other.certificate)),
   );
-  return distinct.flatMap((copy) => {
-    const distrusting = Object.keys(eligibleCaHosts(change, name)).flatMap((host) => {
+  return distinctCas.flatMap((copy) => {
+    const distrustingHosts = Object.keys(eligibleCaHosts(change, name)).flatMap((host) => {
       const facts = world.hosts[host];
       if (!isReachable(facts) || hasSameCertificate(copy.certificate, facts.trust[name])) return [];
       return [`${host} (${facts.trust[name][0]?.slice(0, 12) ?? "not there"})`];
     });
-    if (distrusting.length === 0) return [];
+    if (distrustingHosts.length === 0) return [];
     return new Refusal(
       "authority-distrusted",
-      `${what} is not the cluster's: found ${describeCaCopy(copy)}; ${trust} is another on ${distrusting.join(", ")}; move away what is not the cluster's`,
+      `${what} is not the cluster's: found ${describeCaCopy(copy)}; ${trust} is another on ${distrustingHosts.join(", ")}; move away what is not the cluster's`,
       { about: describeCaCopy(copy) },
     );
   });

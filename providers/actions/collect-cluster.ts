@@ -7,7 +7,7 @@ import { type FactSource, masterToQuery } from "../engine/lifecycle/fact-access.
 import type { StepContext } from "../engine/lifecycle/session.ts";
 import { queryOutput } from "../engine/lifecycle/step-context.ts";
 import { type KnownHosts, leavingAs, returningHosts, stayingAs, stayingMasters } from "../engine/model/change-hosts.ts";
-import { nodeNames } from "../engine/model/identity.ts";
+import { nodeNamesByHost } from "../engine/model/identity.ts";
 import { isLeavingNode } from "../engine/model/nodes.ts";
 import { type Change, type World, cannotBeDrained } from "../engine/model/world.ts";
 import { type Unknown, ifReachable, isReachable } from "../formats/facts.ts";
@@ -20,12 +20,15 @@ export async function probePdbs(
   host: RemoteHost,
   nodes: readonly string[],
   change: KnownHosts,
-  jobs = false,
+  withJobs = false,
 ): Promise<PdbFacts | Unknown> {
   // The limit is doubled because base64 encoding makes the output larger.
   const options = { what: "asking for the disruption budgets", deadline: 90, limit: 2 * maxPdbOutputBytes };
   try {
-    const { stdout } = await host.ask(pdbProbe(nodes, jobs, nodeNames(nodes, change)), { ...options, ok: "any" });
+    const { stdout } = await host.ask(pdbProbe(nodes, withJobs, nodeNamesByHost(nodes, change)), {
+      ...options,
+      ok: "any",
+    });
     return parsePdbFacts(stdout, nodes);
   } catch (error) {
     return { unknown: messageOf(error) };
@@ -41,14 +44,14 @@ export async function collectPdbs(session: FactSource, world: World, change: Cha
       (cluster.pods[name] ?? []).some((pod) => isEvictable(pod) || isFinished(pod)) &&
       !cannotBeDrained(name, world, change),
   );
-  const jobs = nodes.some((name) => cluster.pods[name]?.some((pod) => isFinished(pod) && pod.owner === "Job"));
+  const withJobs = nodes.some((name) => cluster.pods[name]?.some((pod) => isFinished(pod) && pod.owner === "Job"));
   if (nodes.length === 0) return {};
-  let budgets: PdbFacts | Unknown = { unknown: "no master to ask" };
+  let pdbs: PdbFacts | Unknown = { unknown: "no master to ask" };
   for (const [name, address] of Object.entries(stayingAs(change, "master"))) {
-    budgets = await session.driver.probes.budgets(session.host(name, address), nodes, change, jobs);
-    if (!("unknown" in budgets)) break;
+    pdbs = await session.driver.probes.budgets(session.host(name, address), nodes, change, withJobs);
+    if (!("unknown" in pdbs)) break;
   }
-  return { budgets };
+  return { budgets: pdbs };
 }
 
 /** Collects `world.sdn` if the cluster uses OpenShift SDN. */
@@ -80,11 +83,11 @@ export async function collectEgress(session: FactSource, world: World, change: C
 export async function recordHeartbeats(context: StepContext): Promise<void> {
   const [host] = stayingMasters(context.change);
   if (host === undefined || Object.keys(context.session.sharedFacts.lastHeard).length > 0) return;
-  const { nodes } = await queryClusterProgress(context, host);
+  const { nodes } = await queryVerificationFacts(context, host);
   context.session.shareFacts({ lastHeard: Object.fromEntries(nodes.map(({ name, lastHeard }) => [name, lastHeard])) });
 }
 
-export async function queryClusterProgress(context: StepContext, host: string): Promise<VerificationFacts> {
+export async function queryVerificationFacts(context: StepContext, host: string): Promise<VerificationFacts> {
   try {
     return parseVerificationFacts(
       await queryOutput(context, host, verificationProbe(), "asking how the cluster goes on", 60),

@@ -6,10 +6,10 @@ import type { Step } from "../engine/model/step.ts";
 
 /** Returns `edit`, if given, and then a restart of flanneld if this edit or an earlier one requires it. */
 export function flannelSteps(host: string, edit: Step | undefined, service: ServiceFacts | undefined): Step[] {
-  const restart = service !== undefined && (edit !== undefined ? service.active : service.stale);
+  const needsRestart = service !== undefined && (edit !== undefined ? service.active : service.stale);
   const spares = service?.requiredBy ?? [];
   const edits = edit ? [edit] : [];
-  if (!restart) return edits;
+  if (!needsRestart) return edits;
   const step = { do: "restart-flannel", host, title: "restart flanneld, proved active" } as const;
   if (spares.length === 0) return [...edits, { ...step, commands: [unitCommand("restart", "flanneld")] }];
   const notes = [`without ${spares.join(", ")}, which systemd would restart with it: proved to run on`];

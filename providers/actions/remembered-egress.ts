@@ -39,11 +39,13 @@ export function planEgressRestore(node: string, remembered: HostEgress, { subnet
   if (remembered.egressCIDRs.length > 0)
     return { patch: egressIPs.length > 0 ? undefined : { egressCIDRs: remembered.egressCIDRs }, taken: [] };
   const taken = remembered.egressIPs.flatMap((ip) => {
-    const other = subnets.find((subnet) => subnet.name !== node && [subnet.hostIP, ...subnet.egressIPs].includes(ip));
-    return other === undefined ? [] : [{ ip, node: other.name }];
+    const ownerSubnet = subnets.find(
+      (subnet) => subnet.name !== node && [subnet.hostIP, ...subnet.egressIPs].includes(ip),
+    );
+    return ownerSubnet === undefined ? [] : [{ ip, node: ownerSubnet.name }];
   });
-  const free = remembered.egressIPs.filter((ip) => !egressIPs.includes(ip) && !taken.some((used) => used.ip === ip));
-  return { patch: free.length === 0 ? undefined : { egressIPs: [...egressIPs, ...free] }, taken };
+  const freeIps = remembered.egressIPs.filter((ip) => !egressIPs.includes(ip) && !taken.some((used) => used.ip === ip));
+  return { patch: freeIps.length === 0 ? undefined : { egressIPs: [...egressIPs, ...freeIps] }, taken };
 }
 
 export const formatTakenIp = ({ ip, node }: EgressRestore["taken"][number]): string =>

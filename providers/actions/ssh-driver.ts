@@ -1,12 +1,12 @@
 /** The driver for a real cluster. It runs scripts over SSH, and uses the files on this machine. */
-import { backupOrSuccessor } from "../backup/apply-archive.ts";
+import { intactOrLaterArchive } from "../backup/apply-archive.ts";
 import { probeProfile } from "../backup/collect-compared-files.ts";
 import { collectCredentials } from "../backup/collect-credentials.ts";
 import { findDrillProblem } from "../backup/drill/apply-drill.ts";
 import { collectNewMachine } from "../backup/new-machine/collect.ts";
 import { findCaArchives } from "../backup/store/archived-ca.ts";
 import { archiveState, freeBytesFor } from "../backup/store/local-archive.ts";
-import { snapshotOrSuccessor } from "../backup/store/stored-sets.ts";
+import { intactOrNewerSnapshot } from "../backup/store/stored-sets.ts";
 import { probeCapacity, probeEgress, probeSdnPods, probeStorage } from "../cluster/api/collect.ts";
 import { parseClusterFacts } from "../cluster/api/facts.ts";
 import { clusterProbe } from "../cluster/api/probe.ts";
@@ -16,44 +16,46 @@ import { balancerProbe } from "../cluster/haproxy/probe.ts";
 import {
   probeHostCertificates,
   probeHostsFile,
-  probeKeptFiles,
-  probeKeptTexts,
+  probeNewestCopies,
+  probeCopyTexts,
   probeMachine,
   probePendingRequests,
   probeSecretCertificates,
 } from "../cluster/host/collect.ts";
 import { maxFileBytes } from "../cluster/host/framed-output.ts";
 import { probeInventory, addGitFacts, compareInAnsible, readKeptCopies } from "../cluster/inventory/collect.ts";
-import { probeClusterLeftovers, probeHostLeftovers, probeSearchedNode } from "../cluster/leftovers/collect.ts";
+import { probeClusterLeftovers, probeHostLeftovers, probeNodeWithLeftovers } from "../cluster/leftovers/collect.ts";
 import { parseMasterFacts, parseNodeFacts } from "../cluster/master/facts.ts";
 import { masterProbe, nodeProbe } from "../cluster/master/probe.ts";
 import type { ProbeContext, Probes } from "../engine/lifecycle/probes.ts";
 import { type Driver, actionOf } from "../engine/lifecycle/session.ts";
 import { wasLastRunInterrupted } from "../engine/lifecycle/transcript-end.ts";
-import { nodeNames } from "../engine/model/identity.ts";
+import { nodeNamesByHost } from "../engine/model/identity.ts";
 import type { LocalFacts } from "../engine/model/world.ts";
 import type { Unreachable } from "../formats/facts.ts";
 import { messageOf } from "../formats/text/refusal.ts";
 import { type RemoteHost, queryHost } from "../remote/host/host.ts";
-import { lockAll } from "../remote/lock/take-lock.ts";
+import { lockAllHosts } from "../remote/lock/take-lock.ts";
 import { waitSeconds } from "../remote/machine/clock.ts";
 import { RunRecord } from "../remote/record/run-record.ts";
-import { Connections } from "../remote/ssh/connections.ts";
+import { ConnectionPool } from "../remote/ssh/connections.ts";
 import { probePdbs } from "./collect-cluster.ts";
-import { surveyThrough } from "./etcd/collect.ts";
+import { surveyFromHost } from "./etcd/collect.ts";
 
 function runProbe<T>(host: RemoteHost, script: string, parse: (stdout: string) => T): Promise<T | Unreachable> {
   const options = { what: "asking for the state of things", deadline: 60, limit: 8 * maxFileBytes };
   return queryHost(host, script, options, parse);
 }
 
-async function probeThisMachine(access: ProbeContext): Promise<LocalFacts> {
-  const keyProblem = await access.encryption().then(() => undefined, messageOf);
-  const { settings, archive } = access;
-  const drillProblem = settings.backup.drill ? await access.once("drill", () => findDrillProblem(settings)) : undefined;
+async function probeThisMachine(probeContext: ProbeContext): Promise<LocalFacts> {
+  const keyProblem = await probeContext.encryption().then(() => undefined, messageOf);
+  const { settings, archive } = probeContext;
+  const drillProblem = settings.backup.drill
+    ? await probeContext.once("drill", () => findDrillProblem(settings))
+    : undefined;
   return {
     keyProblem,
-    freeForArchive: await freeBytesFor(archive),
+    freeBackupBytes: await freeBytesFor(archive),
     ...(drillProblem !== undefined && { drillProblem }),
   };
 }
@@ -62,11 +64,11 @@ const probes: Probes = {
   master: (host, backupDirectory) =>
     runProbe(host, masterProbe({ address: host.address, backupDirectory }), parseMasterFacts),
   node: (host) => runProbe(host, nodeProbe(), parseNodeFacts),
-  searchedNode: probeSearchedNode,
+  searchedNode: probeNodeWithLeftovers,
   balancer: (host, probe, api) =>
     runProbe(host, balancerProbe(probe), (stdout) => parseBalancerFacts(stdout, probe.config, api)),
-  keptBalancerFiles: probeKeptFiles,
-  keptTexts: probeKeptTexts,
+  savedBalancerFiles: probeNewestCopies,
+  savedCopies: probeCopyTexts,
   hostLeftovers: probeHostLeftovers,
   machine: probeMachine,
   credentials: probeCredentials,
@@ -76,7 +78,8 @@ const probes: Probes = {
   profile: probeProfile,
   hostCertificates: probeHostCertificates,
 
-  cluster: (host, nodes, known) => runProbe(host, clusterProbe(nodes, nodeNames(nodes, known)), parseClusterFacts),
+  cluster: (host, nodes, known) =>
+    runProbe(host, clusterProbe(nodes, nodeNamesByHost(nodes, known)), parseClusterFacts),
   budgets: probePdbs,
   storage: probeStorage,
   egress: probeEgress,
@@ -84,7 +87,7 @@ const probes: Probes = {
   secretCertificates: probeSecretCertificates,
   pendingRequests: probePendingRequests,
   capacity: probeCapacity,
-  members: (host, members) => surveyThrough(host, members).catch((error: unknown) => ({ unknown: messageOf(error) })),
+  members: (host, members) => surveyFromHost(host, members).catch((error: unknown) => ({ unknown: messageOf(error) })),
   clusterLeftovers: probeClusterLeftovers,
 
   inventory: probeInventory,
@@ -96,15 +99,15 @@ const probes: Probes = {
   archivedCas: findCaArchives,
   wasLastRunInterrupted,
   archiveState,
-  intactOrLaterBackup: backupOrSuccessor,
-  intactOrLaterSnapshot: snapshotOrSuccessor,
+  intactOrLaterBackup: intactOrLaterArchive,
+  intactOrLaterSnapshot: intactOrNewerSnapshot,
 };
 
 export const sshDriver: Driver = {
   clock: { now: () => Date.now(), sleep: waitSeconds },
   probes,
   apply: (context, step) => actionOf(step, context.session.chain).apply(context, step),
-  connect: (settings, log) => new Connections(settings, log),
-  lock: lockAll,
+  connect: (settings, log) => new ConnectionPool(settings, log),
+  lock: lockAllHosts,
   openRecord: (archive, run, log) => new RunRecord(archive, run, log),
 };

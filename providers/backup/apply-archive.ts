@@ -13,7 +13,7 @@ import {
   etcdConfigContent,
   masterArchiveContent,
   parseArchiveCounts,
-  parsePrepared,
+  parsePreparedArchive,
   prepareArchiveScript,
   streamArchiveScript,
 } from "../cluster/archive/script.ts";
@@ -23,21 +23,21 @@ import { pathsOutside } from "../cluster/master/pod-mounts.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import type { Step } from "../engine/model/step.ts";
-import { type StoredFile, serialFiles } from "../formats/archive-entries.ts";
+import { type LocalBackup, caSerialFiles } from "../formats/archive-entries.ts";
 import { type BackupKind, type BackupLocation, backupLocation } from "../formats/backup-names.ts";
 import { RemoteError } from "../remote/host/errors.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
-import type { Encryption } from "../remote/machine/encryption.ts";
+import type { EncryptionKeys } from "../remote/machine/encryption.ts";
 import { noteBackupAfterHandOver } from "./in-service.ts";
 import { laterSetName } from "./sets.ts";
 import { RawJson } from "./store/local-archive.ts";
-import { type ReceivedFile, megabytes, receiveFile } from "./store/receive.ts";
+import { type ReceivedFile, formatMB, receiveFile } from "./store/receive.ts";
 import { findReplacement, storedFileSchema } from "./store/stored-sets.ts";
 import { readEntries } from "./store/tar-entries.ts";
-import { checkCounts, discardOnFailure, finalizeOnHost, parseHostOutput, storedBackup } from "./store/verify-copy.ts";
+import { checkCounts, discardOnFailure, finalizeOnHost, parseHostOutput, storedCopyOf } from "./store/verify-copy.ts";
 
 /** A backup whose local copy and host copy were both verified. */
-export interface BackupRecord extends StoredFile {
+export interface BackupRecord extends LocalBackup {
   /** The path of the copy on the host. */
   path: string;
   /** The number of entries that are not folders. */
@@ -56,7 +56,7 @@ export interface BackupOptions {
   /** The date in the backup's file name, as YYYYMMDD. */
   date: string;
   /** If set, the local copies are encrypted. */
-  encryption?: Encryption | undefined;
+  encryption?: EncryptionKeys | undefined;
   log: (text: string) => void;
 }
 
@@ -76,44 +76,44 @@ export interface ArchiveOptions extends BackupOptions {
  */
 export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Promise<BackupRecord> {
   const started = Date.now();
-  const first = backupLocation(options.kind, host.name, options);
+  const initialPlace = backupLocation(options.kind, host.name, options);
   options.log(`${host.name}: counting ${options.content.paths.join(", ")}`);
-  const what = `preparing ${first.path}`;
-  const { stdout } = await host.run(prepareArchiveScript(first, options.content), {
+  const what = `preparing ${initialPlace.path}`;
+  const { stdout } = await host.run(prepareArchiveScript(initialPlace, options.content), {
     what,
     deadline: preparationSeconds,
     limit: 2 ** 24,
   });
-  const prepared = parseHostOutput(host, what, () => parsePrepared(stdout));
+  const prepared = parseHostOutput(host, what, () => parsePreparedArchive(stdout));
   const place = backupLocation(options.kind, host.name, options, prepared.ending);
   return discardOnFailure(host, place, async () => {
     options.log(
-      `${host.name}: ${prepared.count} entries, at most ${megabytes(prepared.announced)}; packing and copying them here`,
+      `${host.name}: ${prepared.count} entries, at most ${formatMB(prepared.announced)}; packing and copying them here`,
     );
     const listing = listWhileStreaming(prepared.ending === "tar.gz");
     let sha256 = "";
     const received = await receiveFile(
       host,
-      deliveryOf(host, options, place, prepared, listing.tap),
-      async (arrived) => {
-        const counted = parseHostOutput(host, `packing ${place.path}`, () => parseArchiveCounts(arrived.said));
-        for (const note of counted.notes) options.log(`${host.name}: ${note}`);
-        const listed = await listing.done;
-        checkCounts(host, place, listed, counted);
-        sha256 = await finalizeOnHost(host, arrived, place);
-        return manifest(host, options, place, prepared, counted, listed, { ...arrived, sha256 }, started);
+      fileTransferOf(host, options, place, prepared, listing.tap),
+      async (download) => {
+        const hostCounts = parseHostOutput(host, `packing ${place.path}`, () => parseArchiveCounts(download.said));
+        for (const note of hostCounts.notes) options.log(`${host.name}: ${note}`);
+        const tarListing = await listing.done;
+        checkCounts(host, place, tarListing, hostCounts);
+        sha256 = await finalizeOnHost(host, download, place);
+        return buildManifest(host, options, place, prepared, hostCounts, tarListing, { ...download, sha256 }, started);
       },
     ).catch(async (error: unknown) => {
       // If the tar was unreadable, report the tar parser's error instead of the broken stream.
       throw await listing.failure(host, place, error);
     });
     const { entries, files } = await listing.done;
-    options.log(`${host.name}: ${received.archive} is verified: ${entries} entries, ${megabytes(received.bytes)}`);
+    options.log(`${host.name}: ${received.archive} is verified: ${entries} entries, ${formatMB(received.bytes)}`);
     return backupRecord(place, { ...received, sha256 }, files, new Date(started).toISOString());
   });
 }
 
-const deliveryOf = (
+const fileTransferOf = (
   host: RemoteHost,
   options: ArchiveOptions,
   place: BackupLocation,
@@ -152,7 +152,7 @@ function listWhileStreaming(compressed: boolean) {
       if (entry.type !== "folder") files += 1;
       lines.push(JSON.stringify(entry));
     },
-    capture: (path) => serialFiles.includes(path),
+    capture: (path) => caSerialFiles.includes(path),
     captured: (path, text) => (serials[path] = text.trim().slice(0, 200)),
   }).then(() => ({ entries: lines.length, files, lines, serials }));
   done.catch((error: unknown) => {
@@ -180,18 +180,18 @@ function listWhileStreaming(compressed: boolean) {
 type HashedCopy = Omit<ReceivedFile, "sha256"> & { readonly sha256: string };
 
 const backupRecord = (place: BackupLocation, received: HashedCopy, files: number, takenAt: string): BackupRecord => ({
-  ...storedBackup(place, received, received.sha256),
+  ...storedCopyOf(place, received, received.sha256),
   files,
   takenAt,
 });
 
-function manifest(
+function buildManifest(
   host: RemoteHost,
   options: ArchiveOptions,
   place: BackupLocation,
   prepared: PreparedArchive,
-  counted: ArchiveCounts,
-  listed: TarListing,
+  hostCounts: ArchiveCounts,
+  tarListing: TarListing,
   received: HashedCopy,
   started: number,
 ): object {
@@ -201,29 +201,30 @@ function manifest(
     host: host.name,
     machineId: prepared.machineId,
     run: options.run,
-    ...backupRecord(place, received, counted.files, new Date(started).toISOString()),
+    ...backupRecord(place, received, hostCounts.files, new Date(started).toISOString()),
     seconds: (Date.now() - started) / 1000,
     encrypted: options.encryption === undefined ? undefined : { recipient: options.encryption.recipient },
-    restore: manualRestore(place, received),
+    restore: manualRestoreCommands(place, received),
     paths: prepared.paths,
     absent: prepared.absent,
     leftOut: options.leftOut ?? [],
-    notes: counted.notes,
+    notes: hostCounts.notes,
     packages: prepared.packages,
     tools: [...prepared.tools, `node: ${process.version}`],
-    serials: listed.serials,
-    entries: listed.lines.map((json) => new RawJson(json)),
+    serials: tarListing.serials,
+    entries: tarListing.lines.map((json) => new RawJson(json)),
   };
 }
 
 /** Returns the commands for restoring the archive without this program. */
-function manualRestore(place: BackupLocation, received: HashedCopy): string[] {
-  const z = place.file.endsWith(".gz") ? "z" : "";
-  const open = received.stored === undefined ? "" : `age -d -i <identity file> ${place.file}.age >${place.file} && `;
+function manualRestoreCommands(place: BackupLocation, received: HashedCopy): string[] {
+  const gzipFlag = place.file.endsWith(".gz") ? "z" : "";
+  const decryptCommand =
+    received.stored === undefined ? "" : `age -d -i <identity file> ${place.file}.age >${place.file} && `;
   return [
-    `${open}sha256sum ${place.file}   # must be ${received.sha256}`,
-    `tar -t${z}vf ${place.file}   # look first: paths are relative to /`,
-    `mkdir -m 700 /root/restore && tar -x${z}pf ${place.file} -C /root/restore --numeric-owner --xattrs --xattrs-include='*' --acls --selinux`,
+    `${decryptCommand}sha256sum ${place.file}   # must be ${received.sha256}`,
+    `tar -t${gzipFlag}vf ${place.file}   # look first: paths are relative to /`,
+    `mkdir -m 700 /root/restore && tar -x${gzipFlag}pf ${place.file} -C /root/restore --numeric-owner --xattrs --xattrs-include='*' --acls --selinux`,
     "cp -a /root/restore/etc/<what is wanted> /etc/<where it was>   # as root, on the host it came from",
     "restorecon -R /etc   # where SELinux is on; then restart what reads those files, and remove /root/restore",
   ];
@@ -240,7 +241,7 @@ export const backupOptions = async ({ session, change, log }: StepContext): Prom
 });
 
 /** Returns the backup set's name. A backup after a CA handover gets a new one, so it overwrites no verified file. */
-export const setOfBackup = ({ session }: StepContext, step: Step<"backup">): string =>
+export const backupSetNameOf = ({ session }: StepContext, step: Step<"backup">): string =>
   step.afterHandOver ? laterSetName(session.set, session.driver.clock.now()) : session.set;
 
 /** Returns the paths to archive for this step. `root` is a prefix for every path on the host, used by tests. */
@@ -248,17 +249,17 @@ export async function contentOfBackup(context: StepContext, step: Step<"backup">
   if (step.what !== "master") return etcdConfigContent;
   const paths = [...masterArchiveContent.paths, ...(step.mounted ?? [])];
   if (!step.withCredentials) return { ...masterArchiveContent, paths };
-  const table = destroyableCredentials(step.host, context.change.settings.backup.directory);
-  const files = await probeDestroyableFiles(remoteHostOf(context, step.host), table, root);
-  const elsewhere = files.filter(({ path, listedAs = path }) => pathsOutside(paths, [listedAs]).length > 0);
-  return { ...masterArchiveContent, paths: [...paths, ...elsewhere.map(({ path }) => path)] };
+  const credentials = destroyableCredentials(step.host, context.change.settings.backup.directory);
+  const files = await probeDestroyableFiles(remoteHostOf(context, step.host), credentials, root);
+  const extraFiles = files.filter(({ path, listedAs = path }) => pathsOutside(paths, [listedAs]).length > 0);
+  return { ...masterArchiveContent, paths: [...paths, ...extraFiles.map(({ path }) => path)] };
 }
 
 /** Runs a `backup` step. Each archive is created once per run, even if a backup drill also requests it. */
 export async function backUp(context: StepContext, step: Step<"backup">): Promise<BackupRecord> {
   const { session } = context;
   const { what: kind, leftOut = [] } = step;
-  const take = async (name: Partial<Pick<BackupOptions, "date" | "run">> = {}): Promise<BackupRecord> =>
+  const createArchive = async (name: Partial<Pick<BackupOptions, "date" | "run">> = {}): Promise<BackupRecord> =>
     takeArchive(remoteHostOf(context, step.host), {
       ...(await backupOptions(context)),
       ...name,
@@ -266,14 +267,14 @@ export async function backUp(context: StepContext, step: Step<"backup">): Promis
       content: await contentOfBackup(context, step),
       leftOut,
     });
-  if (!step.afterHandOver) return session.once(`backup ${kind} ${step.host}`, () => take());
-  const set = setOfBackup(context, step);
-  const record = await take({ date: set.slice(0, 8), run: set.slice(9) });
+  if (!step.afterHandOver) return session.once(`backup ${kind} ${step.host}`, () => createArchive());
+  const set = backupSetNameOf(context, step);
+  const record = await createArchive({ date: set.slice(0, 8), run: set.slice(9) });
   noteBackupAfterHandOver(session, step.host);
   return record;
 }
 
 const archiveManifest = storedFileSchema.extend({ files: z.number() });
 
-export const backupOrSuccessor = async (record: StoredFile, kind: ArchiveOptions["kind"]): Promise<StoredFile> =>
+export const intactOrLaterArchive = async (record: LocalBackup, kind: ArchiveOptions["kind"]): Promise<LocalBackup> =>
   (await findReplacement(record, kind, archiveManifest)) ?? record;

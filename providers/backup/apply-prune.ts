@@ -7,7 +7,7 @@ import { createLimiter } from "../remote/machine/concurrently.ts";
 import { lastDrillsIn } from "./drill/collect-last-drills.ts";
 import { type PruneOptions, removeExpiredBackups } from "./store/retention.ts";
 
-export interface PruneRequest extends Omit<PruneOptions, "spared"> {
+export interface PruneRequest extends Omit<PruneOptions, "keptSets"> {
   /** If true, old backups are deleted only after this run's backup set has passed a backup drill (a test boot). */
   readonly drill: boolean;
 }
@@ -20,7 +20,7 @@ export async function pruneBackups(request: PruneRequest): Promise<void> {
       request.log("this run's set has not booted yet, so no old backup is removed");
     else if (damaged !== undefined)
       request.warn(`Old backups were not removed, because the last set that booted is unknown: ${damaged}`);
-    else await removeExpiredBackups({ ...request, spared: passed === undefined ? [] : [passed.set] });
+    else await removeExpiredBackups({ ...request, keptSets: passed === undefined ? [] : [passed.set] });
   } catch (error) {
     request.warn(`Old backups were not removed: ${messageOf(error)}`);
   }

@@ -1,12 +1,12 @@
 /** Collects the files that are compared between masters. For a master to be restored, they come from its archive. */
 import { posix } from "node:path";
 import { summarizeCertificates } from "../cluster/master/certificate-summary.ts";
-import type { ItemFiles } from "../cluster/master/configured-files.ts";
+import type { CertsAndSecrets } from "../cluster/master/configured-files.ts";
 import { pathsOutside } from "../cluster/master/pod-mounts.ts";
 import {
   type FileContents,
   type ProfileFacts,
-  type ProfileQuery,
+  type ComparisonQuery,
   hashOfSecret,
   parseProfile,
   profileProbe,
@@ -28,33 +28,33 @@ const maxLinkDepth = 20;
 
 /** Resolves the archive's symbolic links in any component of the path. */
 function resolveLinks(path: string, entries: ReadonlyMap<string, ArchiveEntry>, remaining = maxLinkDepth): string {
-  const names = path.split("/");
-  for (let depth = 2; depth <= names.length && remaining > 0; depth += 1) {
-    const link = names.slice(0, depth).join("/");
+  const segments = path.split("/");
+  for (let depth = 2; depth <= segments.length && remaining > 0; depth += 1) {
+    const link = segments.slice(0, depth).join("/");
     const { type, target = "" } = entries.get(link) ?? {};
     if (type === "symlink")
-      return resolveLinks(posix.resolve(posix.dirname(link), target, ...names.slice(depth)), entries, remaining - 1);
+      return resolveLinks(posix.resolve(posix.dirname(link), target, ...segments.slice(depth)), entries, remaining - 1);
   }
   return path;
 }
 
 /** Reads certificates and secrets' hashes from an archive. @throws Refusal if it is altered or cannot be decrypted */
 async function readArchivedContents(
-  wanted: ItemFiles,
-  { archive, paths }: NonNullable<ProfileQuery["restored"]>,
+  wanted: CertsAndSecrets,
+  { archive, paths }: NonNullable<ComparisonQuery["restored"]>,
   settings: Settings,
 ): Promise<FileContents> {
   const backup = await readBackup(archive, decryptionOptionsFor(settings.backup.identity));
   const entries = new Map(backup.entries.map((entry) => [`/${entry.path}`, entry]));
   const isRestored = (path: string): boolean =>
     ["file", "link"].includes(entries.get(path)?.type ?? "") && pathsOutside(paths, [path]).length === 0;
-  const sourcesOf = (list: readonly string[]): Record<string, string> =>
+  const archivePathsOf = (list: readonly string[]): Record<string, string> =>
     Object.fromEntries(
       list
         .map((path) => [path, resolveLinks(posix.normalize(path), entries)] as const)
         .filter(([, to]) => isRestored(to)),
     );
-  const [certificates, secrets] = [sourcesOf(wanted.certificates), sourcesOf(wanted.secrets)];
+  const [certificates, secrets] = [archivePathsOf(wanted.certificates), archivePathsOf(wanted.secrets)];
   const files = await readVerifiedFiles(backup, Object.values({ ...certificates, ...secrets }), settings);
   const contents = new Map(files.map(({ entry, bytes }) => [`/${entry.path}`, bytes]));
   const bytesOf = (source: string): Buffer => contents.get(source) ?? Buffer.alloc(0);
@@ -68,7 +68,7 @@ async function readArchivedContents(
 export async function probeProfile(
   { settings }: ProbeContext,
   host: RemoteHost,
-  query: ProfileQuery,
+  query: ComparisonQuery,
 ): Promise<ProfileFacts | Unknown> {
   const options = { what: "hashing the files that masters share", deadline: 180, limit: 2 ** 24 };
   const facts = await queryOrUnknown(host, profileProbe(query), options, (stdout) => parseProfile(stdout, query));

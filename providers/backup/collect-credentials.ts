@@ -41,18 +41,18 @@ export async function collectCredentials(
   root = "",
 ): Promise<ArchivedCredentials | Unknown | undefined> {
   const host = session.host(name, address);
-  const table = destroyableCredentials(name, session.settings.backup.directory);
-  const isListed = credentialMatcher(table);
+  const credentialTable = destroyableCredentials(name, session.settings.backup.directory);
+  const isListed = credentialMatcher(credentialTable);
   // A registry login is archived under its real path, which differs if /root or /var/lib/origin is a link.
-  const isNamed = (path: string): boolean => isListed(path) || path.endsWith("/.docker/config.json");
+  const isKnownPath = (path: string): boolean => isListed(path) || path.endsWith("/.docker/config.json");
   const folder = join(session.archive, name);
   const archives = (await archivesOfMaster(folder)).filter(({ machineId }) => machineId === machine);
-  const needed = [
+  const requiredPaths = [
     ...essentialFiles,
     ...(roles.includes("etcd") ? ["peer.key", "server.key"].map((file) => `${masterPaths.etcdFolder}/${file}`) : []),
   ];
-  const candidates = [...new Set([...needed, ...archives.flatMap(({ listed }) => listed)])].filter(
-    (path) => (isNamed(path) || isSearchedPath(table, path)) && !/[\0-\x1f\ufffd]/.test(path),
+  const candidates = [...new Set([...requiredPaths, ...archives.flatMap(({ listed }) => listed)])].filter(
+    (path) => (isKnownPath(path) || isSearchedPath(credentialTable, path)) && !/[\0-\x1f\ufffd]/.test(path),
   );
   const stdin = Buffer.from(candidates.map((path) => `${path}\n`).join(""));
   const missing = await selectOnHost(host, missingFilesScript(root), candidates, stdin).catch(messageOf);
@@ -62,7 +62,7 @@ export async function collectCredentials(
     const paths = listed.filter((path) => missing.includes(path));
     if (paths.length === 0) break;
     try {
-      const files = await readCredentials(archive, paths, isNamed, session.settings);
+      const files = await readCredentials(archive, paths, isKnownPath, session.settings);
       const restorable = await planRestore(host, archive, files, root);
       if (restorable.paths.length === 0) break;
       return restorable;
@@ -70,8 +70,10 @@ export async function collectCredentials(
       problem = messageOf(error);
     }
   }
-  const unusable = await findMissing(host, needed, root);
-  return unusable.length === 0 ? undefined : { unknown: `it lacks ${unusable.join(", ")}, and ${problem}` };
+  const missingRequired = await findMissing(host, requiredPaths, root);
+  return missingRequired.length === 0
+    ? undefined
+    : { unknown: `it lacks ${missingRequired.join(", ")}, and ${problem}` };
 }
 
 /** Returns the `items` that a script on the host selects. @throws RemoteError; Error if the output is incomplete */
@@ -86,7 +88,7 @@ async function selectOnHost<T>(host: RemoteHost, script: string, items: readonly
 async function readCredentials(
   archive: string,
   paths: readonly string[],
-  isNamed: (path: string) => boolean,
+  isKnownPath: (path: string) => boolean,
   settings: Settings,
 ): Promise<ArchivedFile[]> {
   const backup = await readBackup(archive, decryptionOptionsFor(settings.backup.identity));
@@ -94,11 +96,11 @@ async function readCredentials(
   const wanted = paths.filter((path) => {
     const entry = entries.get(path);
     const { size = Infinity } = (entry?.type === "link" ? entries.get(`/${entry.target ?? ""}`) : entry) ?? {};
-    return isRestorable(path, size) && (isNamed(path) || size <= maxSearchedFileBytes);
+    return isRestorable(path, size) && (isKnownPath(path) || size <= maxSearchedFileBytes);
   });
   const files = await readVerifiedFiles(backup, wanted, settings, maxCredentialBytes);
   return files.filter(
-    ({ entry, bytes }) => isNamed(`/${entry.path}`) || hasCredentialContent(bytes.toString("latin1")),
+    ({ entry, bytes }) => isKnownPath(`/${entry.path}`) || hasCredentialContent(bytes.toString("latin1")),
   );
 }
 
@@ -113,18 +115,19 @@ async function planRestore(
 ): Promise<ArchivedCredentials> {
   const clusterFiles = files.filter((file) => !belongsInHome(file));
   if (clusterFiles.length > 0) await locateOnHost(host, clusterFiles, root);
-  const inHomes = files.filter(belongsInHome).map(({ entry }) => entry);
-  const usable = inHomes.length === 0 ? [] : await selectOnHost(host, usableHomesScript(inHomes, root), inHomes);
-  const factsOf = (path: string): FileFacts | undefined => {
+  const homeFiles = files.filter(belongsInHome).map(({ entry }) => entry);
+  const usableHomeFiles =
+    homeFiles.length === 0 ? [] : await selectOnHost(host, usableHomesScript(homeFiles, root), homeFiles);
+  const fileFactsOf = (path: string): FileFacts | undefined => {
     const file = clusterFiles.find(({ entry }) => `/${entry.path}` === path);
     return file && fileFromBytes(path, file.bytes);
   };
   return {
     archive,
-    paths: [...clusterFiles.map(({ entry }) => entry), ...usable].map(({ path }) => `/${path}`),
-    skipped: inHomes.filter((entry) => !usable.includes(entry)).map(({ path }) => `/${path}`),
-    masterConfig: factsOf(masterPaths.masterConfig),
-    masterEnv: factsOf(masterPaths.masterEnv),
+    paths: [...clusterFiles.map(({ entry }) => entry), ...usableHomeFiles].map(({ path }) => `/${path}`),
+    skipped: homeFiles.filter((entry) => !usableHomeFiles.includes(entry)).map(({ path }) => `/${path}`),
+    masterConfig: fileFactsOf(masterPaths.masterConfig),
+    masterEnv: fileFactsOf(masterPaths.masterEnv),
   };
 }
 
@@ -139,16 +142,19 @@ export async function locateOnHost(
   archived: readonly ArchivedFile[],
   root = "",
 ): Promise<{ machineId: string; files: ArchivedFile[]; differences: FileDifference[] }> {
-  const topOf = ({ entry }: ArchivedFile): string => entry.path.replace(/\/.*/s, "");
-  const script = sh`cd ${`${root}/`} && for top in ${[...new Set(archived.map(topOf))]}; do
+  const topFolderOf = ({ entry }: ArchivedFile): string => entry.path.replace(/\/.*/s, "");
+  const script = sh`cd ${`${root}/`} && for top in ${[...new Set(archived.map(topFolderOf))]}; do
   [ ! -L "$top" ] || printf '%s %s\\n' "$top" "$(readlink -e -- "$top")"
 done`;
   const { stdout } = await host.ask(script, { what: "resolving links in /", deadline: 30, limit: 65_536 });
   const links = stdout.replaceAll(` ${root}/`, " /").matchAll(/^(\w+) \/(\w[\w-]*(?:\/\w[\w-]*)*)$/gm);
-  const targets = new Map([...links].map(([, top, target]) => [top, target]));
+  const targets = new Map([...links].map(([, topFolder, target]) => [topFolder, target]));
   const files = archived.map((file) => {
-    const top = topOf(file);
-    return { ...file, entry: { ...file.entry, path: (targets.get(top) ?? top) + file.entry.path.slice(top.length) } };
+    const topFolder = topFolderOf(file);
+    return {
+      ...file,
+      entry: { ...file.entry, path: (targets.get(topFolder) ?? topFolder) + file.entry.path.slice(topFolder.length) },
+    };
   });
   const entries = files.map(({ entry }) => entry);
   const { machineId, seen } = await probeFiles(host, entries, root);
@@ -159,6 +165,6 @@ done`;
 async function findMissing(host: RemoteHost, paths: readonly string[], root: string): Promise<readonly string[]> {
   const script = sh`for path in ${paths}; do [ ! -s ${root}"$path" ] || echo "$path"; done`;
   const options = { what: "looking for the credentials that it needs", deadline: 30 };
-  const present = await queryHost(host, script, options, (stdout) => stdout.split("\n"));
-  return paths.filter((path) => !Array.isArray(present) || !present.includes(path));
+  const existingPaths = await queryHost(host, script, options, (stdout) => stdout.split("\n"));
+  return paths.filter((path) => !Array.isArray(existingPaths) || !existingPaths.includes(path));
 }

@@ -23,7 +23,7 @@ export const leavingOutOfService = (world: World, change: Change): string[] =>
   });
 
 /** Detects a freshly installed machine, or a master whose credentials were destroyed. Neither is worth backing up. */
-export const isEmptiedMaster = (facts: MasterFacts): boolean =>
+export const lacksMasterFiles = (facts: MasterFacts): boolean =>
   facts.files.masterConfig === undefined && facts.unreadable.length === 0 && !facts.pods.includes(apiPod.manifest);
 
 /**
@@ -34,39 +34,39 @@ export const isEmptiedMaster = (facts: MasterFacts): boolean =>
 export function hostsInService(world: World, change: Change): { change: Change; missed: string[] } {
   const missed: string[] = [];
   const declared = stayingAs(change, "master", "etcd");
-  const stays = mapValues(stayingHosts(change), (host, name) => {
+  const inService = mapValues(stayingHosts(change), (host, name) => {
     const facts = world.hosts[name];
     if (!(name in declared)) return undefined;
     const roles = isReachable(facts) ? host.roles.filter((role) => servesAs(role, facts)) : [];
-    const main = host.roles.includes("master") ? "master" : "etcd";
+    const mainRole = host.roles.includes("master") ? "master" : "etcd";
     const reason =
-      main === "master"
+      mainRole === "master"
         ? "it has no master-config.yaml, or no static pod of the API"
         : "it has no etcd.conf, or runs no etcd";
-    if (!roles.includes(main))
+    if (!roles.includes(mainRole))
       missed.push(
         `${name} is not backed up: ${isReachable(facts) ? reason : (facts?.unreachable ?? "it was not looked at")}`,
       );
     return roles.length === 0 ? undefined : { ...host, roles };
   });
-  const clusters = Object.entries(
-    mapValues(withRole(stays, "etcd"), (_address, name) => ifReachable(world.hosts[name])?.etcd?.status?.clusterId),
+  const clusterIds = Object.entries(
+    mapValues(withRole(inService, "etcd"), (_address, name) => ifReachable(world.hosts[name])?.etcd?.status?.clusterId),
   );
-  const other = clusters.find(([, id]) => id !== clusters[0]?.[1]);
-  if (other !== undefined)
+  const foreignMember = clusterIds.find(([, id]) => id !== clusterIds[0]?.[1]);
+  if (foreignMember !== undefined)
     throw new Refusal(
       "backup-foreign",
-      `nothing was backed up: ${clusters[0]?.[0] ?? ""} and ${other[0]} are members of different clusters of etcd; declare the hosts of one cluster`,
+      `nothing was backed up: ${clusterIds[0]?.[0] ?? ""} and ${foreignMember[0]} are members of different clusters of etcd; declare the hosts of one cluster`,
     );
-  return { change: withStaying(change, stays), missed };
+  return { change: withStaying(change, inService), missed };
 }
 
 /** For each session, the hosts that were backed up after they took over the CAs. */
-const backedUp = new WeakMap<object, readonly string[]>();
+const backedUpCaHosts = new WeakMap<object, readonly string[]>();
 
 export function noteBackupAfterHandOver(session: object, host: string): void {
-  backedUp.set(session, [...(backedUp.get(session) ?? []), host]);
+  backedUpCaHosts.set(session, [...(backedUpCaHosts.get(session) ?? []), host]);
 }
 
 export const isBackedUpAfterHandOver = (session: object, host: string): boolean =>
-  backedUp.get(session)?.includes(host) === true;
+  backedUpCaHosts.get(session)?.includes(host) === true;

@@ -7,7 +7,7 @@ import { leavingMasterFacts } from "../engine/model/planner.ts";
 import type { Step } from "../engine/model/step.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { isReachable } from "../formats/facts.ts";
-import { isEmptiedMaster } from "./in-service.ts";
+import { lacksMasterFiles } from "./in-service.ts";
 
 declare module "../engine/model/step.ts" {
   interface Steps {
@@ -31,7 +31,7 @@ export const planBackups = (world: World, change: Change): Step<"backup">[] =>
   [
     ...leavingMasters(change).filter((name) => {
       const facts = leavingMasterFacts(world, change, name);
-      return facts !== undefined && !isEmptiedMaster(facts);
+      return facts !== undefined && !lacksMasterFiles(facts);
     }),
     ...stayingMasters(change),
   ].map((host) => masterBackupStep(host, world, change));
@@ -48,22 +48,24 @@ export function masterBackupStep(host: string, world: World, change: Change): St
   const { saved, leftOut } = mountsOf(isReachable(facts) ? facts.manifests : []);
   const { directory, archive, encrypt } = change.settings.backup;
   // Credentials are destroyed only if an archive contains them, so this backup has to include them.
-  const destroyed = change.settings.credentials === "destroy" && leavesAs(host, change, "master");
-  const files = destroyed ? destroyableCredentials(host, directory).flatMap(({ files = [] }) => files) : [];
+  const willDestroy = change.settings.credentials === "destroy" && leavesAs(host, change, "master");
+  const files = willDestroy ? destroyableCredentials(host, directory).flatMap(({ files = [] }) => files) : [];
   const mounted = pathsOutside(masterArchiveContent.paths, saved);
-  const elsewhere = pathsOutside([...masterArchiveContent.paths, ...mounted], files);
-  const encrypted = encrypt === undefined ? "" : `, encrypted to the key in ${encrypt}`;
+  const extraFiles = pathsOutside([...masterArchiveContent.paths, ...mounted], files);
+  const encryptionNote = encrypt === undefined ? "" : `, encrypted to the key in ${encrypt}`;
   return {
     do: "backup",
     what: "master",
     host,
     mounted,
     leftOut,
-    ...(destroyed && { withCredentials: true }),
-    title: `back up the master's files to ${directory}/${host}/ and, at the same time, to ${archive}/${host}/ here${encrypted}; verify both`,
+    ...(willDestroy && { withCredentials: true }),
+    title: `back up the master's files to ${directory}/${host}/ and, at the same time, to ${archive}/${host}/ here${encryptionNote}; verify both`,
     commands: [
       `tar -cf - ${tarExcludeVolumes} -C / ${[...masterArchiveContent.paths, ...mounted].map((path) => path.slice(1)).join(" ")}   # those that are there`,
-      ...(destroyed ? [`# also those of ${elsewhere.join(" ")} that will be destroyed; ~ is every home folder`] : []),
+      ...(willDestroy
+        ? [`# also those of ${extraFiles.join(" ")} that will be destroyed; ~ is every home folder`]
+        : []),
       ...leftOut.map((path) => `# not saved though a static pod mounts it: ${path}`),
     ],
   };

@@ -38,7 +38,7 @@ export interface RetentionPolicy {
   /** The current time, in milliseconds since the epoch. */
   readonly now: number;
   /** The names of backup sets that are kept in full, regardless of their age. */
-  readonly spared: readonly string[];
+  readonly keptSets: readonly string[];
   /** Hosts whose archives are all kept, because this run's archives may lack keys that older ones have. */
   readonly outOfService?: readonly string[] | undefined;
 }
@@ -48,30 +48,33 @@ export const seriesOf = ({ kind, host }: ListedBackup): string =>
   kind === "etcd-snapshot" || kind === "etcd-v2" ? "snapshot" : `${kind} ${host}`;
 
 /** Returns the backup sets that must be kept in full, including the newest `keep` that are complete and verified. */
-export function setsToKeep(copies: readonly BackupCopy[], { keep, current, now, spared }: RetentionPolicy): string[] {
-  const restorable = backupSetsOf(copies, now).filter(
-    (set) => !set.isAhead && isCompleteSet(set) && set.files.every(({ verified }) => verified),
+export function backupSetsToKeep(
+  copies: readonly BackupCopy[],
+  { keep, current, now, keptSets }: RetentionPolicy,
+): string[] {
+  const completeSets = backupSetsOf(copies, now).filter(
+    (set) => !set.isFutureDated && isCompleteSet(set) && set.files.every(({ verified }) => verified),
   );
-  return [current, ...spared, ...restorable.slice(0, keep).map(({ name }) => name)];
+  return [current, ...keptSets, ...completeSets.slice(0, keep).map(({ name }) => name)];
 }
 
 /**
  * Returns the files that have `keep` newer verified backups in their series (see `seriesOf`) and are not in
- * `setsToKeep`. Nothing expires for a host that this run did not back up, or that is out of service. Backups dated in
+ * `backupSetsToKeep`. Nothing expires for a host that this run did not back up, or that is out of service. Backups dated in
  * the future are ignored, as their age is unknown. The caller must check that this run's backup set is complete.
  */
 export function expiredBackups<T extends BackupCopy>(copies: readonly T[], policy: RetentionPolicy): T[] {
-  const spared = new Set(setsToKeep(copies, policy));
+  const keptSets = new Set(backupSetsToKeep(copies, policy));
   const replaceable = copies.filter(
     (copy) => seriesOf(copy) === "snapshot" || policy.outOfService?.includes(copy.host) !== true,
   );
   return [...groupBy(replaceable, seriesOf).values()].flatMap((series) => {
-    const counted = backupSetsOf(series, policy.now).filter(
-      ({ isAhead, files }) =>
-        !isAhead && files.every(({ verified }) => verified) && files.some(({ kind }) => kind !== "etcd-v2"),
+    const validSets = backupSetsOf(series, policy.now).filter(
+      ({ isFutureDated, files }) =>
+        !isFutureDated && files.every(({ verified }) => verified) && files.some(({ kind }) => kind !== "etcd-v2"),
     );
-    const oldestKept = counted[policy.keep - 1];
-    if (oldestKept === undefined || !counted.some(({ name }) => name === policy.current)) return [];
-    return series.filter(({ set }) => set < oldestKept.name && !spared.has(set));
+    const oldestKept = validSets[policy.keep - 1];
+    if (oldestKept === undefined || !validSets.some(({ name }) => name === policy.current)) return [];
+    return series.filter(({ set }) => set < oldestKept.name && !keptSets.has(set));
   });
 }

@@ -1,6 +1,6 @@
 /** A backup set consists of the backup files that one run created. */
 import { masterPaths } from "../cluster/paths.ts";
-import { type BackupKind, parseBackupSet, backupNamePattern } from "../formats/backup-names.ts";
+import { type BackupKind, parseBackupSetId, backupNamePattern } from "../formats/backup-names.ts";
 import { groupBy } from "../formats/collections.ts";
 import { escapeControls, truncatedList } from "../formats/text/quote.ts";
 import { Refusal } from "../formats/text/refusal.ts";
@@ -18,7 +18,7 @@ export interface BackupSet<T extends ListedBackup = ListedBackup> {
   readonly name: string;
   readonly files: readonly T[];
   /** True if the backup set is dated in the future. */
-  readonly isAhead: boolean;
+  readonly isFutureDated: boolean;
 }
 
 const backupKinds = ["master", "etcd-config", "etcd-snapshot", "etcd-v2"] as const satisfies readonly BackupKind[];
@@ -29,18 +29,18 @@ export const backupFilesIn = (names: readonly string[], folder: string, host: st
     const pattern = new RegExp(`^${backupNamePattern(kind, host)}(?:\\.age)?$`);
     return names
       .filter((name) => pattern.test(name))
-      .map((name) => ({ kind, host, set: parseBackupSet(name), archive: `${folder}/${name}` }));
+      .map((name) => ({ kind, host, set: parseBackupSetId(name), archive: `${folder}/${name}` }));
   });
 
 /** Returns the time in a backup set's name (the start of its run), in milliseconds since the epoch. */
-export function timeOfSet(name: string): number {
-  const digits = (from: number, length = 2): number => Number(name.slice(from, from + length));
-  return Date.UTC(digits(0, 4), digits(4) - 1, digits(6), digits(9), digits(11), digits(13));
+export function backupSetTime(name: string): number {
+  const numberAt = (from: number, length = 2): number => Number(name.slice(from, from + length));
+  return Date.UTC(numberAt(0, 4), numberAt(4) - 1, numberAt(6), numberAt(9), numberAt(11), numberAt(13));
 }
 
 /** Returns a backup set name for later backups of the same run. It sorts after `set`, and ends with the same id. */
 export function laterSetName(set: string, now: number): string {
-  const time = new Date(Math.max(now, timeOfSet(set) + 1000)).toISOString().replaceAll(/[-:]/g, "");
+  const time = new Date(Math.max(now, backupSetTime(set) + 1000)).toISOString().replaceAll(/[-:]/g, "");
   return `${time.slice(0, 8)}-${time.slice(9, 15)}${set.slice(15)}`;
 }
 
@@ -58,51 +58,53 @@ export const newestFirst = <T>(items: readonly T[], timeOf: (item: T) => number,
 /** Groups the files into backup sets, sorted as by `newestFirst`. */
 export function backupSetsOf<T extends ListedBackup>(files: readonly T[], now: number): BackupSet<T>[] {
   const sets = [...groupBy(files, ({ set }) => set)]
-    .map(([name, group]) => ({ name, files: group, isAhead: isInFuture(timeOfSet(name), now) }))
+    .map(([name, group]) => ({ name, files: group, isFutureDated: isInFuture(backupSetTime(name), now) }))
     .sort((a, b) => (a.name < b.name ? 1 : -1));
-  return newestFirst(sets, ({ name }) => timeOfSet(name), now);
+  return newestFirst(sets, ({ name }) => backupSetTime(name), now);
 }
 
-const neededToBoot = {
+const requiredFiles = {
   "etcd-snapshot": "snapshot of etcd",
   master: "archive of a master",
   "etcd-config": `archive of a member's ${masterPaths.etcdFolder}`,
 } as const;
 
 /** Describes the files that a backup set lacks for starting a cluster. Empty if it is complete. */
-const listGaps = ({ files }: Pick<BackupSet, "files">): string =>
-  Object.entries(neededToBoot)
+const describeGaps = ({ files }: Pick<BackupSet, "files">): string =>
+  Object.entries(requiredFiles)
     .flatMap(([kind, label]) => (files.some((file) => file.kind === kind) ? [] : `no ${label}`))
     .join(", ");
 
 /** A backup set is complete if a cluster can be started from it. It can still lack a host that was down. */
-export const isCompleteSet = (set: Pick<BackupSet, "files">): boolean => listGaps(set) === "";
+export const isCompleteSet = (set: Pick<BackupSet, "files">): boolean => describeGaps(set) === "";
 
 /**
  * Chooses the newest complete backup set, or the named one, and reports each newer one that was skipped.
  * @param sets sorted newest first
- * @param named a backup set's name, its run id, or one of its files
+ * @param wantedName a backup set's name, its run id, or one of its files
  * @throws Refusal if there is no such complete backup set
  */
 export function chooseBackupSet(
   sets: readonly BackupSet[],
   folder: string,
-  named?: string,
+  wantedName?: string,
 ): { set: BackupSet; passedOver: string[] } {
   const isNamed = ({ name }: BackupSet): boolean =>
-    [name, name.slice(9)].includes(parseBackupSet(named ?? "") || (named ?? ""));
-  const candidates = named === undefined ? sets : sets.filter(isNamed);
-  const at = candidates.findIndex(isCompleteSet);
-  const incomplete = (at < 0 ? candidates : candidates.slice(0, at)).map((set) => `${set.name} has ${listGaps(set)}`);
-  const set = candidates[at];
+    [name, name.slice(9)].includes(parseBackupSetId(wantedName ?? "") || (wantedName ?? ""));
+  const candidates = wantedName === undefined ? sets : sets.filter(isNamed);
+  const index = candidates.findIndex(isCompleteSet);
+  const incomplete = (index < 0 ? candidates : candidates.slice(0, index)).map(
+    (set) => `${set.name} has ${describeGaps(set)}`,
+  );
+  const set = candidates[index];
   const futureSets = candidates
-    .slice(at + 1)
-    .flatMap(({ name, isAhead }) => (isAhead ? `${name} is dated in the future` : []));
-  if (set !== undefined) return { set, passedOver: [...incomplete, ...(set.isAhead ? [] : futureSets)] };
+    .slice(index + 1)
+    .flatMap(({ name, isFutureDated }) => (isFutureDated ? `${name} is dated in the future` : []));
+  if (set !== undefined) return { set, passedOver: [...incomplete, ...(set.isFutureDated ? [] : futureSets)] };
   const complete = sets.filter(isCompleteSet).map(({ name }) => name);
-  const wanted = named === undefined ? "complete set of backups" : `complete set "${escapeControls(named)}"`;
-  const seen = incomplete[0] === undefined ? "" : ` (${incomplete[0]})`;
+  const wanted = wantedName === undefined ? "complete set of backups" : `complete set "${escapeControls(wantedName)}"`;
+  const details = incomplete[0] === undefined ? "" : ` (${incomplete[0]})`;
   const remedy =
     complete.length > 0 ? `name one of ${truncatedList(complete, 7)}` : "take one with `openshift-masters backup`";
-  throw new Refusal("no-backup", `there is no ${wanted} in ${folder}${seen}: ${remedy}`);
+  throw new Refusal("no-backup", `there is no ${wanted} in ${folder}${details}: ${remedy}`);
 }

@@ -1,9 +1,9 @@
 /** What the stack's state stores about an etcd snapshot. */
-import type { StoredFile } from "../formats/archive-entries.ts";
+import type { LocalBackup } from "../formats/archive-entries.ts";
 import type { DrillSummary } from "./drill/report.ts";
 
 /** A file that exists both on the host and on the local machine. */
-export interface StoredCopy extends StoredFile {
+export interface StoredCopy extends LocalBackup {
   /** The path of the copy on the host. */
   path: string;
 }

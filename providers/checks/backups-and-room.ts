@@ -14,10 +14,11 @@ export const checkBackupSpace: PreflightCheck = (world, change) => {
     const facts = world.hosts[name];
     if (!isReachable(facts)) return [];
     const dbSize = facts.etcd?.status?.dbSize ?? 0;
-    return [{ name, free: facts.freeForBackup, files: facts.backupNeed, dbSize }];
+    return [{ name, free: facts.freeForBackup, files: facts.backupBytes, dbSize }];
   });
-  const localNeed = 2 * (sumOf(hostNeeds, (host) => host.files) + Math.max(0, ...hostNeeds.map((host) => host.dbSize)));
-  const { freeForArchive, keyProblem, drillProblem } = world.local;
+  const localBytes =
+    2 * (sumOf(hostNeeds, (host) => host.files) + Math.max(0, ...hostNeeds.map((host) => host.dbSize)));
+  const { freeBackupBytes, keyProblem, drillProblem } = world.local;
   const refusals: Refusal[] = [];
   const requireSpace = (name: string, folder: string, free: number | undefined, need: number, hint = ""): void => {
     if (free === undefined || free >= need) return;
@@ -25,7 +26,7 @@ export const checkBackupSpace: PreflightCheck = (world, change) => {
     refusals.push(new Refusal("no-room", `${name}: ${shortage}: make room first${hint}`, { about: name }));
   };
   for (const { name, free, files, dbSize } of hostNeeds) requireSpace(name, directory, free, 2 * (files + dbSize));
-  requireSpace("this machine", archive, freeForArchive, localNeed, ", or name another backup.archive");
+  requireSpace("this machine", archive, freeBackupBytes, localBytes, ", or name another backup.archive");
   if (keyProblem !== undefined) refusals.push(new Refusal("backup-encrypt", keyProblem));
   if (drillProblem !== undefined) refusals.push(new Refusal("drill-impossible", drillProblem));
   return { refusals };

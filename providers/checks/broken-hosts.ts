@@ -18,17 +18,17 @@ export interface BrokenHosts {
 }
 
 export function findBrokenHosts(world: World, change: Change): BrokenHosts {
-  const brokenAmong = (hosts: HostAddresses, isBroken: (facts: World["hosts"][string] | undefined) => boolean) =>
+  const findBroken = (hosts: HostAddresses, isBroken: (facts: World["hosts"][string] | undefined) => boolean) =>
     new Set(Object.keys(hosts).filter((name) => isBroken(world.hosts[name])));
   return {
-    silent: brokenAmong(stayingAs(change, "master", "etcd"), (facts) => !isReachable(facts)),
-    etcd: brokenAmong(stayingAs(change, "etcd"), (facts) => !isReachable(facts) || facts.etcd?.healthy !== true),
-    api: brokenAmong(stayingAs(change, "master"), (facts) => !isReachable(facts) || !facts.readiness.ready),
+    silent: findBroken(stayingAs(change, "master", "etcd"), (facts) => !isReachable(facts)),
+    etcd: findBroken(stayingAs(change, "etcd"), (facts) => !isReachable(facts) || facts.etcd?.healthy !== true),
+    api: findBroken(stayingAs(change, "master"), (facts) => !isReachable(facts) || !facts.readiness.ready),
   };
 }
 
 /** Marks the etcd members whose faults are already reported as healthy, so that the quorum check does not repeat them. */
-export const assumeRepaired = (
+export const assumeReportedHealthy = (
   members: readonly ObservedMember[],
   isReported: (member: ObservedMember) => boolean,
 ): ObservedMember[] =>
@@ -37,24 +37,24 @@ export const assumeRepaired = (
 const memberCountRisks = ["below-three-masters", "even-members"];
 
 /** Returns ", or retire <hosts> instead", to append to repair advice. Empty if the broken masters cannot be retired. */
-export function retireInsteadAdvice(world: World, change: Change, before: HostAddresses | undefined): string {
+export function retireInsteadAdvice(world: World, change: Change, previousMasters: HostAddresses | undefined): string {
   const broken = findBrokenHosts(world, change);
-  const names = [...broken.etcd];
+  const brokenNames = [...broken.etcd];
   const etcdSource = stayingEtcd(world, change);
   const members = etcdSource && undefinedIfRefused(() => observedMembers(world, change, etcdSource.etcd));
   if (
     members === undefined ||
     hasSeparateEtcd(stayingHosts(change)) ||
-    names.some((name) => before?.[name] === undefined)
+    brokenNames.some((name) => previousMasters?.[name] === undefined)
   )
     return "";
-  const reasonsWith = (acknowledge: readonly string[]) =>
-    decideRemovals({ members, leaving: names, acknowledge }).reasons;
-  if (names.length === 0 || reasonsWith(memberCountRisks).length > 0) return "";
-  const gone = names.filter((name) => broken.silent.has(name)).map((name) => `host-gone:${name}`);
-  const risks = [...missingRisks(reasonsWith([])), ...gone].map((risk) => `\`${risk}\``);
+  const refusalsGiven = (acknowledge: readonly string[]) =>
+    decideRemovals({ members, leaving: brokenNames, acknowledge }).reasons;
+  if (brokenNames.length === 0 || refusalsGiven(memberCountRisks).length > 0) return "";
+  const hostGoneRisks = brokenNames.filter((name) => broken.silent.has(name)).map((name) => `host-gone:${name}`);
+  const risks = [...missingRisks(refusalsGiven([])), ...hostGoneRisks].map((risk) => `\`${risk}\``);
   const riskHint = risks.length === 0 ? "" : `, which asks for ${risks.join(" and ")}`;
-  return `, or${gone.length === 0 ? "" : ", if the machine is lost for good,"} retire ${names.join(" and ")} instead${riskHint}`;
+  return `, or${hostGoneRisks.length === 0 ? "" : ", if the machine is lost for good,"} retire ${brokenNames.join(" and ")} instead${riskHint}`;
 }
 
 /** Returns advice on how to continue without a host's etcd member. The text is empty if the host has no member. */

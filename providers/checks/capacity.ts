@@ -24,33 +24,33 @@ export const checkCapacity: PreflightCheck = (world, change) => {
   const pendingNotes = simulation.pending.map(
     ({ pod, why }) => `${namespacedName(pod)} would stay Pending: ${escapeControls(why)}`,
   );
-  const degraded = findDegradedApplications(simulation.moving, world).map(
+  const degradedNotes = findDegradedApplications(simulation.moving, world).map(
     ({ down, evicted }) =>
       `${namespacedName(down)} is not ready, and this change evicts ${namespacedName(evicted)} of the same application`,
   );
   return {
     room: [describeCapacity(simulation), ...describePending(simulation.pending)],
-    notes: [...degraded, ...pendingNotes],
+    notes: [...degradedNotes, ...pendingNotes],
     routine: pendingNotes,
   };
 };
 
 /** Capacity is tight if evicted pods need over 50% of the free CPU or memory, or if 80% of all memory is requested. */
-const tightThreshold = { ofFree: 0.5, ofMemory: 0.8 };
+const tightLimits = { shareOfFree: 0.5, shareOfMemory: 0.8 };
 
 function describeCapacity({ moving, free, memoryShare, pending }: ReschedulingResult): string {
   const formatAmounts = ({ cpu, memory }: ResourceAmounts): string => `${formatCpu(cpu)}, ${formatMemory(memory)}`;
-  const sum = (resource: keyof ResourceAmounts): number => sumOf(moving, ({ asks }) => asks[resource]);
-  const requested = `${pluralize(moving.length, "pod asks", "pods ask")} for ${formatAmounts({ cpu: sum("cpu"), memory: sum("memory") })}`;
-  if (free.hosts === 0) return `${requested}; no host that stays takes ${moving.length === 1 ? "it" : "them"}`;
+  const totalOf = (resource: keyof ResourceAmounts): number => sumOf(moving, ({ asks }) => asks[resource]);
+  const requestedText = `${pluralize(moving.length, "pod asks", "pods ask")} for ${formatAmounts({ cpu: totalOf("cpu"), memory: totalOf("memory") })}`;
+  if (free.hosts === 0) return `${requestedText}; no host that stays takes ${moving.length === 1 ? "it" : "them"}`;
   const isTight =
     pending.length > 0 ||
-    memoryShare[1] >= tightThreshold.ofMemory ||
-    (["cpu", "memory"] as const).some((resource) => sum(resource) > tightThreshold.ofFree * free[resource]);
+    memoryShare[1] >= tightLimits.shareOfMemory ||
+    (["cpu", "memory"] as const).some((resource) => totalOf(resource) > tightLimits.shareOfFree * free[resource]);
   if (!isTight) return moving.length === 1 ? "the evicted pod fits" : `the ${moving.length} evicted pods fit`;
   const [current, afterwards] = memoryShare.map((share) => `${Math.round(100 * share)} %`);
-  const hosts = `${pluralize(free.hosts, "host has", "hosts have")} ${formatAmounts(free)} free`;
-  return `${requested}; ${hosts}; memory asked for: ${current ?? ""} → ${afterwards ?? ""}${pending.length === 0 ? "; none stays Pending" : ""}`;
+  const freeText = `${pluralize(free.hosts, "host has", "hosts have")} ${formatAmounts(free)} free`;
+  return `${requestedText}; ${freeText}; memory asked for: ${current ?? ""} → ${afterwards ?? ""}${pending.length === 0 ? "; none stays Pending" : ""}`;
 }
 
 /** The plan summary shows at most this many reasons why pods would stay Pending. `--diff` lists every pod. */
@@ -58,7 +58,7 @@ const maxPendingReasons = 2;
 
 function describePending(pending: readonly UnplacedPod[]): string[] {
   const groups = [...groupBy(pending, ({ why }) => why)];
-  const omitted = sumOf(groups.slice(maxPendingReasons), ([, pods]) => pods.length);
+  const omittedPods = sumOf(groups.slice(maxPendingReasons), ([, pods]) => pods.length);
   return [
     ...groups.slice(0, maxPendingReasons).map(([why, pods]) => {
       const names = truncatedList(
@@ -67,6 +67,6 @@ function describePending(pending: readonly UnplacedPod[]): string[] {
       );
       return `would stay Pending: ${names}, since ${escapeControls(why)}`;
     }),
-    ...(omitted === 0 ? [] : [`and ${pluralize(omitted, "pod")} for other reasons: --diff`]),
+    ...(omittedPods === 0 ? [] : [`and ${pluralize(omittedPods, "pod")} for other reasons: --diff`]),
   ];
 }

@@ -28,10 +28,10 @@ export const checkCaHandOver: PreflightCheck = (world, fullChange) => {
     };
   });
   const { refusals, notes } = mergeCheckResults(results);
-  const left = notes.includes(newCaNote)
+  const followUps = notes.includes(newCaNote)
     ? ["a new authority for etcd: openshift-ansible's playbooks/openshift-etcd/redeploy-ca.yml"]
     : [];
-  return { refusals, notes, left };
+  return { refusals, notes, left: followUps };
 };
 
 /** Refuses the change if no reachable host has the CA, and an unreachable leaving host may have had it. */
@@ -40,19 +40,19 @@ function refuseLostCa(world: World, change: Change, { name, held, holder, order 
   // The etcd CA is on the first host of the [etcd] group. If that host is only down temporarily, the CA is not lost.
   if (name === "etcd" && membersDown(change).includes(order[0] ?? "")) return [];
   const { what } = caDetails[name];
-  const folder = (host: string) => `${change.settings.backup.archive}/${host}`;
+  const archiveDirOf = (host: string) => `${change.settings.backup.archive}/${host}`;
   return leavingHostNames(change)
     .filter((host) => !isReachable(world.hosts[host]) && isStillInCluster(host, world, change, undefined))
     .map((host) => {
-      const encrypted = (world.archives?.[host] ?? []).some((archive) => archive.stored !== undefined);
-      const isLocked = encrypted && change.settings.backup.identity === undefined;
-      const remedy = isLocked
-        ? `archives in ${folder(host)} are encrypted: name the file of their identity in openshift-masters:backup.identity`
-        : `no verified archive of it in ${folder(host)} on this machine holds that either: bring ${host} back, put an archive there with the manifest beside it, or acknowledge \`${caLostRisk}\``;
+      const isEncrypted = (world.archives?.[host] ?? []).some((archive) => archive.stored !== undefined);
+      const lacksKey = isEncrypted && change.settings.backup.identity === undefined;
+      const remedy = lacksKey
+        ? `archives in ${archiveDirOf(host)} are encrypted: name the file of their identity in openshift-masters:backup.identity`
+        : `no verified archive of it in ${archiveDirOf(host)} on this machine holds that either: bring ${host} back, put an archive there with the manifest beside it, or acknowledge \`${caLostRisk}\``;
       return new Refusal(
-        isLocked ? "archive-encrypted" : "authority-lost",
+        lacksKey ? "archive-encrypted" : "authority-lost",
         `${host} cannot be asked and no ${leavesAs(host, change, "master") ? "master" : "host of etcd"} that stays holds ${what}, without which no node or member can ever be added; ${remedy}`,
-        { about: `${host} ${name}`, risks: isLocked ? [] : [caLostRisk] },
+        { about: `${host} ${name}`, risks: lacksKey ? [] : [caLostRisk] },
       );
     });
 }
@@ -64,25 +64,25 @@ const newCaNote =
 
 function caHolderNotes(world: World, change: Change, holders: CaHolders): string[] {
   const { order, holder, name } = holders;
-  const staying = eligibleCaHosts(change, name);
+  const eligibleHosts = eligibleCaHosts(change, name);
   const { what, group } = caDetails[name];
-  const noneLeaves = noHostLeaves(change);
-  const [first, firstStaying] = [order[0] ?? "", order.find((host) => host in staying)];
-  const unreachableFirst = leavingHostNames(change).find((host) => !isReachable(world.hosts[host]) && host === first);
-  const isLost =
-    name === "etcd" && holder === undefined && holders.held.length === 0 && !noneLeaves && isLossAccepted(change);
-  const notes = isLost ? [newCaNote] : [];
-  if (noneLeaves)
+  const isNoHostLeaving = noHostLeaves(change);
+  const [first, firstStaying] = [order[0] ?? "", order.find((host) => host in eligibleHosts)];
+  const deadFirstHost = leavingHostNames(change).find((host) => !isReachable(world.hosts[host]) && host === first);
+  const isCaLost =
+    name === "etcd" && holder === undefined && holders.held.length === 0 && !isNoHostLeaving && isLossAccepted(change);
+  const notes = isCaLost ? [newCaNote] : [];
+  if (isNoHostLeaving)
     notes.push(...describeCaConflicts(holders), ...refusalTexts(refuseUntrustedCa(world, change, holders)));
   if (holder === undefined) return notes;
-  if (holder.host in staying && !isLeaving(first, change) && holder.host !== firstStaying)
+  if (holder.host in eligibleHosts && !isLeaving(first, change) && holder.host !== firstStaying)
     notes.push(
       `${holder.host} holds ${what} with the highest serial and is not the first of [${group}] in the inventory, which is ${firstStaying ?? "nobody"}`,
     );
-  const isOnHost = holder.made === undefined && holder.archive === undefined;
-  if (unreachableFirst !== undefined && isOnHost && isStillInCluster(unreachableFirst, world, change, undefined))
+  const isCaOnHost = holder.made === undefined && holder.archive === undefined;
+  if (deadFirstHost !== undefined && isCaOnHost && isStillInCluster(deadFirstHost, world, change, undefined))
     notes.push(
-      `${unreachableFirst} cannot be asked: it may have had a newer serial of ${what} than ${holder.host} (serial ${holder.serial})`,
+      `${deadFirstHost} cannot be asked: it may have had a newer serial of ${what} than ${holder.host} (serial ${holder.serial})`,
     );
   return notes;
 }

@@ -11,7 +11,7 @@ import { runConcurrently } from "../remote/machine/concurrently.ts";
 
 export const expiryWarningDays = 90;
 
-const concurrentHosts = 20;
+const maxParallelHosts = 20;
 
 export interface ExpiringCertificate extends StoredCertificate {
   /** The host that has the certificate file. Undefined if the certificate is stored in a Secret. */
@@ -35,8 +35,8 @@ async function listCertificatesOf(
   // Connecting to an unreachable host again would only cause another timeout.
   if (facts !== undefined && "unreachable" in facts) return { unknown: facts.unreachable };
   const config = ifReachable(world.hosts[host.name])?.files.masterConfig;
-  const configured = config === undefined ? [] : allConfiguredFiles(findConfiguredFiles(config.text)).certificates;
-  return session.driver.probes.hostCertificates(host, configured);
+  const configuredPaths = config === undefined ? [] : allConfiguredFiles(findConfiguredFiles(config.text)).certificates;
+  return session.driver.probes.hostCertificates(host, configuredPaths);
 }
 
 /** Collects the certificate report. It never throws: failed queries are listed in `unchecked`. */
@@ -45,22 +45,22 @@ export async function collectCertificateReport(session: FactSource, world: World
   const { masters, etcd, nodes } = session.settings;
   const hosts = Object.entries(addressesOf({ ...nodes, ...etcd.hosts, ...masters }));
   const readyMaster = hosts.find(([name]) => name in masters && ifReachable(world.hosts[name])?.readiness.ready);
-  const noApi = { unknown: "no master's API is ready" };
+  const noApiResult = { unknown: "no master's API is ready" };
   const [secrets, pending, hostLists] = await Promise.all([
-    readyMaster ? probes.secretCertificates(session.host(...readyMaster)) : noApi,
-    readyMaster ? probes.pendingRequests(session.host(...readyMaster)) : noApi,
-    runConcurrently(hosts, concurrentHosts, async ([host, address]) => ({
+    readyMaster ? probes.secretCertificates(session.host(...readyMaster)) : noApiResult,
+    readyMaster ? probes.pendingRequests(session.host(...readyMaster)) : noApiResult,
+    runConcurrently(hosts, maxParallelHosts, async ([host, address]) => ({
       what: `the certificates of ${host}`,
       place: { host },
       list: await listCertificatesOf(session.host(host, address), session, world),
     })),
   ]);
   const sources = [...hostLists, { what: "the certificates of the router and the registry", place: {}, list: secrets }];
-  const limit = clock.now() / 1000 + expiryWarningDays * 86_400;
+  const warnUntil = clock.now() / 1000 + expiryWarningDays * 86_400;
   return {
     expiring: sources
       .flatMap(({ place, list }) => ("unknown" in list ? [] : list.certificates.map((cert) => ({ ...cert, ...place }))))
-      .filter(({ expires }) => expires <= limit)
+      .filter(({ expires }) => expires <= warnUntil)
       .toSorted((a, b) => a.expires - b.expires),
     requests: "unknown" in pending ? [] : pending.requests,
     unchecked: [...sources, { what: "certificate requests", list: pending }].flatMap(({ what, list }) =>

@@ -44,8 +44,8 @@ function checkRemainingControllers(
   const text = `no remaining master runs the controllers, so nothing would schedule pods after this change. Start them on at least one master: ${faults.map(formatFault).join("; ")}`;
   const refusals = [new Refusal("no-controllers", text)];
   // The failure may be temporary: controllers exit when their API restarts, and the kubelet starts them again.
-  const mayStart = masters.some((name) => ifReachable(world.hosts[name])?.pods.includes(controllersPod.manifest));
-  return mayStart ? { transient: refusals } : { refusals };
+  const mayRestartSoon = masters.some((name) => ifReachable(world.hosts[name])?.pods.includes(controllersPod.manifest));
+  return mayRestartSoon ? { transient: refusals } : { refusals };
 }
 
 /** Advises uncordoning each cordoned master. If all masters are cordoned, that is taken to be intentional. */

@@ -1,11 +1,11 @@
 /** Allows destroying credentials only on the retired machine, once it has left the cluster and its services are off. */
-import type { RetiredAs } from "../cluster/credentials/table.ts";
+import type { RetiredRole } from "../cluster/credentials/table.ts";
 import { type MasterFacts, hasEtcdService } from "../cluster/master/facts.ts";
 import { apiPod, controllersPod, etcdPod, masterPaths } from "../cluster/paths.ts";
 import { isLeaving, leavesAs, staysAs } from "../engine/model/change-hosts.ts";
 import { successorOf } from "../engine/model/declared-hosts.ts";
 import { clusterTraceOf, isTraceUnknown } from "../engine/model/foreign-machines.ts";
-import type { Change, RememberedHosts, World } from "../engine/model/world.ts";
+import type { Change, KnownIdentities, World } from "../engine/model/world.ts";
 import { isReachable } from "../formats/facts.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 
@@ -13,7 +13,7 @@ export interface DestructionFacts {
   readonly world: World;
   readonly change: Change;
   /** The hosts' identities at the last `up`. */
-  readonly known: RememberedHosts;
+  readonly known: KnownIdentities;
   /** The machine id of the computer that runs this program, or empty if it has none. */
   readonly here: string;
 }
@@ -25,7 +25,7 @@ export function findReasonNotToDestroy(name: string, context: DestructionFacts):
   return (
     machineProblem(name, facts, context) ??
     clusterProblem(name, context) ??
-    hostProblem(facts) ??
+    runningServiceProblem(facts) ??
     balancerProblem(name, context)
   );
 }
@@ -45,23 +45,23 @@ function machineProblem(
   { identity }: MasterFacts,
   { world, change, known, here }: DestructionFacts,
 ): string | undefined {
-  const machine = known[name]?.machine;
-  if (machine === undefined)
+  const storedId = known[name]?.machine;
+  if (storedId === undefined)
     return "its machine id was never seen, so nobody can tell whether it is the master that left";
-  if (identity.machineId !== machine)
-    return `another machine answers there: its machine id is ${escapeControls(identity.machineId)}, and was ${machine}`;
-  if (machine === here) return "pulumi runs on it, so its archive is not off the host";
+  if (identity.machineId !== storedId)
+    return `another machine answers there: its machine id is ${escapeControls(identity.machineId)}, and was ${storedId}`;
+  if (storedId === here) return "pulumi runs on it, so its archive is not off the host";
   const successor = successorOf(name, change);
   if (successor !== undefined)
     return `${successor.by} belongs to ${successor.name}, which is declared below openshift-masters:${successor.role}`;
-  const others = [
+  const allHostFacts = [
     ...Object.entries<object>(world.hosts),
     ...Object.entries<object>(world.balancers),
     ...Object.entries<object>(world.nodes),
   ];
-  const duplicate = others.find(
+  const duplicate = allHostFacts.find(
     ([other, facts]) =>
-      !isLeaving(other, change) && "identity" in facts && (facts.identity as typeof identity).machineId === machine,
+      !isLeaving(other, change) && "identity" in facts && (facts.identity as typeof identity).machineId === storedId,
   );
   return duplicate === undefined
     ? undefined
@@ -79,7 +79,7 @@ function clusterProblem(name: string, { world, change }: DestructionFacts): stri
 
 const controlPlaneManifests = [apiPod.manifest, controllersPod.manifest, etcdPod.manifest];
 
-function hostProblem(facts: MasterFacts): string | undefined {
+function runningServiceProblem(facts: MasterFacts): string | undefined {
   const { pods, listeners, nodeService } = facts;
   if (hasEtcdService(facts)) return "its etcd service is not off";
   const [manifest] = controlPlaneManifests.filter((file) => pods.includes(file));
@@ -90,7 +90,7 @@ function hostProblem(facts: MasterFacts): string | undefined {
     : undefined;
 }
 
-export function retiredAs(host: string, change: Change): RetiredAs {
+export function retiredAs(host: string, change: Change): RetiredRole {
   if (leavesAs(host, change, "master")) return "master";
   if (leavesAs(host, change, "node")) return "node";
   return staysAs(host, change, "master") ? "staying master" : "etcd";

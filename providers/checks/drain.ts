@@ -2,7 +2,7 @@
 import { nodesToDrain, podsToMove } from "../actions/drain/applications.ts";
 import {
   describePdb,
-  firstFew,
+  listFirstFive,
   isCountedByJob,
   isEvictable,
   isFinished,
@@ -28,24 +28,28 @@ export const checkDrains: PreflightCheck = (world, change) => {
   const results = Object.keys(leavingAs(change, "node")).flatMap((name): PreflightResult[] => {
     const pods = isReachable(world.cluster) ? (world.cluster.pods[name] ?? []) : [];
     const evictable = pods.filter(isEvictable);
-    const risks = { refusals: refuseRiskyPods(name, evictable, change.settings.acknowledge), transient: [], notes: [] };
+    const podRisks = {
+      refusals: refuseRiskyPods(name, evictable, change.settings.acknowledge),
+      transient: [],
+      notes: [],
+    };
     // Another check refuses an unreachable host. List its pod risks too, so that all can be acknowledged at once.
-    if (!isReachable(world.hosts[name]) && !isAcknowledgedGone(name, world, change)) return [risks];
+    if (!isReachable(world.hosts[name]) && !isAcknowledgedGone(name, world, change)) return [podRisks];
     const nodes = isReachable(world.cluster) ? world.cluster.nodes : [];
     const deletesPods = pods.some(isFinished) && nodes.some((node) => node.name === name && !node.unschedulable);
-    if ((evictable.length === 0 && !deletesPods) || cannotBeDrained(name, world, change)) return [risks];
+    if ((evictable.length === 0 && !deletesPods) || cannotBeDrained(name, world, change)) return [podRisks];
     const result = checkSimulatedDrain(name, pods, world, change);
-    return [risks, hasDrainableNode && isLeavingNode(name, change) ? withBlocksAsNotes(result) : result];
+    return [podRisks, hasDrainableNode && isLeavingNode(name, change) ? withBlockersAsNotes(result) : result];
   });
   return mergeCheckResults(results);
 };
 
-function withBlocksAsNotes({ transient, notes, ...result }: PreflightResult): PreflightResult {
-  const blocks = transient.filter(({ code }) => code === "drain-blocked");
+function withBlockersAsNotes({ transient, notes, ...result }: PreflightResult): PreflightResult {
+  const blockers = transient.filter(({ code }) => code === "drain-blocked");
   return {
     ...result,
-    transient: transient.filter((refusal) => !blocks.includes(refusal)),
-    notes: [...refusalTexts(blocks), ...notes],
+    transient: transient.filter((refusal) => !blockers.includes(refusal)),
+    notes: [...refusalTexts(blockers), ...notes],
   };
 }
 
@@ -67,34 +71,34 @@ function refuseRiskyPods(name: string, evictable: readonly PodFacts[], acknowled
 function checkSimulatedDrain(name: string, pods: readonly PodFacts[], world: World, change: Change): PreflightResult {
   const facts = world.budgets ?? { unknown: "they were not asked" };
   const note = `${name}: the drain ${describeDrain(pods, podsToMove(name, world))}`;
-  const stateNote = describeCordonState(name, world, change);
+  const cordonNote = describeCordonState(name, world, change);
   const refusals: Refusal[] = [];
   const transient: Refusal[] = [];
   const notes = [note];
   const result = { refusals, transient, notes, routine: [note] };
   if ("unknown" in facts) {
-    const text = `the drain of ${name} cannot be rehearsed, since its disruption budgets could not be asked (${facts.unknown}); make \`oc get poddisruptionbudget --all-namespaces\` work first${stateNote}`;
+    const text = `the drain of ${name} cannot be rehearsed, since its disruption budgets could not be asked (${facts.unknown}); make \`oc get poddisruptionbudget --all-namespaces\` work first${cordonNote}`;
     if (pods.some((pod) => isEvictable(pod) || (isFinished(pod) && pod.owner === "Job")))
       transient.push(new Refusal("budgets-unanswered", text, { about: name }));
     return result;
   }
   const jobPods = pods.filter((pod) => isCountedByJob(pod, facts));
-  const { moves: evictable, several, blocking, slow } = dryRunDrain(name, pods, facts);
+  const { moves: evictable, withManyPdbs, blocking, slow } = dryRunDrain(name, pods, facts);
   const unlabeled = evictable.filter(({ budgets }) => budgets === undefined).map(({ pod }) => namespacedName(pod));
-  for (const { pod, budgets = [] } of several) {
-    const text = `the drain of ${name} would be blocked for ever: ${namespacedName(pod)} is selected by ${budgets.length} budgets (${firstFew(budgets.map(namespacedName))}), and the eviction API refuses such a pod; change their selectors so that one is left${stateNote}`;
+  for (const { pod, budgets = [] } of withManyPdbs) {
+    const text = `the drain of ${name} would be blocked for ever: ${namespacedName(pod)} is selected by ${budgets.length} budgets (${listFirstFive(budgets.map(namespacedName))}), and the eviction API refuses such a pod; change their selectors so that one is left${cordonNote}`;
     refusals.push(new Refusal("drain-blocked-for-ever", text, { about: `${name} ${namespacedName(pod)}` }));
   }
   for (const { budget, pods: held } of blocking) {
-    const text = `the drain of ${name} would be blocked: the budget ${describePdb(budget)}${emptySelectorNote(budget)}, and it selects ${firstFew(held.map(namespacedName))} there; ${pdbRemedy(budget)}${stateNote}`;
+    const text = `the drain of ${name} would be blocked: the budget ${describePdb(budget)}${emptySelectorNote(budget)}, and it selects ${listFirstFive(held.map(namespacedName))} there; ${pdbRemedy(budget)}${cordonNote}`;
     transient.push(new Refusal("drain-blocked", text, { about: `${name} ${namespacedName(budget)}` }));
   }
   if (jobPods.length > 0) {
-    const text = `the drain of ${name} would make Jobs do again what is done: ${firstFew(jobPods.map(namespacedName))} there succeeded, and a Job that is not over yet counts its pods; wait until it is over, or delete them yourself${stateNote}`;
+    const text = `the drain of ${name} would make Jobs do again what is done: ${listFirstFive(jobPods.map(namespacedName))} there succeeded, and a Job that is not over yet counts its pods; wait until it is over, or delete them yourself${cordonNote}`;
     transient.push(new Refusal("jobs-repeated", text, { about: name }));
   }
   if (unlabeled.length > 0) {
-    const text = `the drain of ${name} cannot be rehearsed: the labels of ${firstFew(unlabeled)} were not seen; run this again${stateNote}`;
+    const text = `the drain of ${name} cannot be rehearsed: the labels of ${listFirstFive(unlabeled)} were not seen; run this again${cordonNote}`;
     transient.push(new Refusal("labels-unseen", text, { about: name }));
   }
   for (const { budget, pods: held } of slow)
@@ -112,15 +116,15 @@ function checkSimulatedDrain(name: string, pods: readonly PodFacts[], world: Wor
 /** Example output: `moves 1 pod (demo/web-1) and deletes 1 that ended (demo/job-1), with logs and local data; …`. */
 function describeDrain(pods: readonly PodFacts[], moving: readonly PodFacts[]): string {
   const listPods = (items: readonly PodFacts[]) =>
-    items.length === 0 ? "" : ` (${firstFew(items.map(namespacedName))})`;
+    items.length === 0 ? "" : ` (${listFirstFive(items.map(namespacedName))})`;
   const finished = pods.filter(isFinished);
   const deletesPods =
     finished.length === 0
       ? ""
       : ` and deletes ${finished.length} that ended${listPods(finished)}, with logs and local data`;
-  const daemonPods = pods.filter((pod) => pod.owner === "DaemonSet").length;
-  const staticPods = pods.filter((pod) => pod.mirror || pod.owner === "Node").length;
-  return `moves ${formatPodCount(moving.length)}${listPods(moving)}${deletesPods}; it leaves ${formatPodCount(daemonPods)} of daemon sets and ${formatPodCount(staticPods, "static pod")} where they are`;
+  const daemonPodCount = pods.filter((pod) => pod.owner === "DaemonSet").length;
+  const staticPodCount = pods.filter((pod) => pod.mirror || pod.owner === "Node").length;
+  return `moves ${formatPodCount(moving.length)}${listPods(moving)}${deletesPods}; it leaves ${formatPodCount(daemonPodCount)} of daemon sets and ${formatPodCount(staticPodCount, "static pod")} where they are`;
 }
 
 const hasEvictablePod = (namespace: string, pods: readonly PodFacts[]): boolean =>
@@ -147,9 +151,9 @@ export const checkNodeServices: PreflightCheck = (world, change) => ({
   refusals: leavingHostNames(change).flatMap((name) => {
     const facts = world.hosts[name];
     if (!isReachable(facts) || facts.nodeService === undefined || facts.nodeService.active) return [];
-    const hasPods =
+    const hasStaticPods =
       leavesAs(name, change, "master") || (leavesAs(name, change, "etcd") && facts.pods.includes(etcdPod.manifest));
-    if (facts.listeners.length === 0 || !hasPods) return [];
+    if (facts.listeners.length === 0 || !hasStaticPods) return [];
     return new Refusal(
       "node-service-stopped",
       `the node service of ${name} (${facts.nodeService.unit}) is not running, so nothing there would end when it is told to: start it (\`systemctl start ${facts.nodeService.unit}\`); if it cannot run any more, switch the machine off and run this again, which then asks for \`host-gone:${name}\`${balancerWarning(name, change)}`,

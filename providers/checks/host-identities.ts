@@ -2,7 +2,7 @@
 import {
   type Identity,
   type Ledger,
-  fieldOf,
+  fieldByHost,
   identitySchema,
   isReturn,
   isUnfinished,
@@ -22,9 +22,9 @@ import {
   stayingAs,
   staysAs,
 } from "../engine/model/change-hosts.ts";
-import { hostsOfMembers } from "../engine/model/identity.ts";
+import { allEtcdHosts } from "../engine/model/identity.ts";
 import { memberOfHost, stayingEtcd } from "../engine/model/members.ts";
-import type { Change, RememberedHosts, World } from "../engine/model/world.ts";
+import type { Change, KnownIdentities, World } from "../engine/model/world.ts";
 import { mapValues } from "../formats/collections.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../formats/facts.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
@@ -43,30 +43,30 @@ export const identityRiskOf = (what: IdentityKind, name: string): string => `${i
 export function isChangeAccepted(
   { settings }: Change,
   { what, name, is: observed }: { readonly what: IdentityKind; readonly name: string; readonly is: string | undefined },
-  usedUp: readonly string[],
+  usedRisks: readonly string[],
 ): boolean {
   const risk = identityRiskOf(what, name);
-  if (settings.acknowledge.includes(risk) && !usedUp.includes(risk)) return true;
+  if (settings.acknowledge.includes(risk) && !usedRisks.includes(risk)) return true;
   return settings.acknowledge.some(
     (entry) => entry.startsWith(`${risk}:`) && observed?.startsWith(entry.slice(risk.length + 1)),
   );
 }
 
 /** Returns the host's current machine id if the user has acknowledged that specific id. */
-export function confirmedMachine(name: string, { hosts }: World, { settings }: Change): string | undefined {
+export function confirmedMachineId(name: string, { hosts }: World, { settings }: Change): string | undefined {
   const id = ifReachable(hosts[name])?.identity.machineId ?? "";
   return acknowledgedMachines(name, settings).some((prefix) => id.startsWith(prefix)) ? id : undefined;
 }
 
 /** Returns the load balancers that an earlier run knew and that are no longer declared. */
-export const undeclaredBalancers = (world: World, change: Change, known: RememberedHosts): string[] => [
+export const undeclaredBalancers = (world: World, change: Change, known: KnownIdentities): string[] => [
   ...new Set([...undeclaredBalancerHosts(world, change, known), ...deletedSharedBalancers(change)]),
 ];
 
 /** Returns the undeclared hosts that were only load balancers. A host that was just renamed is left out. */
-function undeclaredBalancerHosts(world: World, change: Change, known: RememberedHosts): string[] {
+function undeclaredBalancerHosts(world: World, change: Change, known: KnownIdentities): string[] {
   const { settings } = change;
-  const machines = new Set(Object.values(currentIdentities(world, change)).map(({ machine }) => machine));
+  const machineIds = new Set(Object.values(currentIdentities(world, change)).map(({ machine }) => machine));
   return Object.keys(known).filter(
     (name) =>
       ![
@@ -79,7 +79,7 @@ function undeclaredBalancerHosts(world: World, change: Change, known: Remembered
       ].some((hosts) => name in hosts) &&
       // A stored etcd member id shows that the host was not just a load balancer.
       known[name]?.member === undefined &&
-      !machines.has(known[name]?.machine),
+      !machineIds.has(known[name]?.machine),
   );
 }
 
@@ -87,18 +87,18 @@ function undeclaredBalancerHosts(world: World, change: Change, known: Remembered
 const validIdentity = (fields: Identity): Identity =>
   mapValues(identitySchema.shape, (schema, key) => schema.safeParse(fields[key as keyof Identity]).data);
 
-export function currentIdentities(world: World, change: Change): RememberedHosts {
-  const hosts = { ...allWithRole(change, "master"), ...hostsOfMembers(change), ...returningMasters(change) };
+export function currentIdentities(world: World, change: Change): KnownIdentities {
+  const hosts = { ...allWithRole(change, "master"), ...allEtcdHosts(change), ...returningMasters(change) };
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
   const nodes = new Map(
     (isReachable(world.cluster) ? world.cluster.nodes : []).map(({ name, created = 0 }) => [name, created]),
   );
-  const all = [
+  const hostFacts = [
     ...Object.entries<object>(world.hosts).filter(([name]) => name in hosts),
     ...Object.entries<object>(world.balancers),
   ];
   return Object.fromEntries(
-    all.map(([name, facts]) => {
+    hostFacts.map(([name, facts]) => {
       const machine =
         isReachable(facts) && "identity" in facts ? (facts.identity as { machineId: string }).machineId : "";
       const member = name in hosts ? undefinedIfRefused(() => memberOfHost(name, change, members)?.id) : undefined;
@@ -109,7 +109,7 @@ export function currentIdentities(world: World, change: Change): RememberedHosts
 }
 
 export interface LastUp {
-  readonly known: RememberedHosts;
+  readonly known: KnownIdentities;
   /** The masters at the last `up`. Undefined in the first run, which adopts the cluster. */
   readonly before?: HostAddresses | undefined;
   /** The risks that were acknowledged at the last `up`. */
@@ -124,27 +124,27 @@ export function identitiesToKeep(
   world: World,
   change: Change,
   { known, before, acknowledged }: LastUp,
-): RememberedHosts {
+): KnownIdentities {
   const current = currentIdentities(world, change);
   const { acknowledge } = change.settings;
-  const forgotten = undeclaredBalancerHosts(world, change, known).filter((name) =>
+  const forgottenBalancers = undeclaredBalancerHosts(world, change, known).filter((name) =>
     acknowledge.includes(forgottenBalancerRisk(name)),
   );
-  const names = Object.keys({ ...known, ...current }).filter((name) => !forgotten.includes(name));
-  const kept = names.map((name): [string, Identity] => {
+  const names = Object.keys({ ...known, ...current }).filter((name) => !forgottenBalancers.includes(name));
+  const identities = names.map((name): [string, Identity] => {
     // A returning or rejoining host may still get a new etcd member and Node, so only its machine id is stored now.
     const isArriving = name in returningHosts(change) || rejoiningMasters(change).includes(name);
     const observed = isArriving ? { machine: current[name]?.machine } : (current[name] ?? {});
     const stored = isNewMaster(name, change, before) ? {} : (known[name] ?? {});
-    const keptId = (what: IdentityKind) =>
+    const idToStore = (what: IdentityKind) =>
       stored[what] === undefined || isChangeAccepted(change, { what, name, is: observed[what] }, acknowledged)
         ? (observed[what] ?? stored[what])
         : stored[what];
     const isRetired = leavesAs(name, change, "master");
     const node = isRetired ? (stored.node ?? observed.node) : (observed.node ?? stored.node);
-    return [name, validIdentity({ machine: keptId("machine"), member: keptId("member"), node })];
+    return [name, validIdentity({ machine: idToStore("machine"), member: idToStore("member"), node })];
   });
-  return Object.fromEntries(kept);
+  return Object.fromEntries(identities);
 }
 
 /** Returns a leaving master's identity. After an unfinished machine replacement, its Node shows which machine it is. */
@@ -161,19 +161,19 @@ export function retiringIdentity(name: string, ledger: Ledger, { cluster }: Worl
  */
 export const clearReplacedIdentities = (
   before: Ledger,
-  decided: Ledger,
+  decidedLedger: Ledger,
   world: World,
   { settings }: Change,
-): RememberedHosts =>
-  mapValues(fieldOf(before, "identity"), (identity, name) => {
-    const { master, etcd } = decided.hosts[name]?.operations ?? {};
+): KnownIdentities =>
+  mapValues(fieldByHost(before, "identity"), (identity, name) => {
+    const { master, etcd } = decidedLedger.hosts[name]?.operations ?? {};
     if (master?.direction === "out") return retiringIdentity(name, before, world);
     if (isReturn(master) && master.state === "open" && master.followUp !== true)
       return validIdentity({ machine: master.source === "archive" ? master.machine : identity.machine });
-    const wasOut = before.hosts[name]?.operations?.etcd?.direction === "out";
-    if (etcd?.direction === "in" && (wasOut || etcd.state === "open"))
+    const wasMemberRemoved = before.hosts[name]?.operations?.etcd?.direction === "out";
+    if (etcd?.direction === "in" && (wasMemberRemoved || etcd.state === "open"))
       return validIdentity({ ...identity, member: undefined });
-    return wasOut && name in settings.etcd.hosts ? undefined : identity;
+    return wasMemberRemoved && name in settings.etcd.hosts ? undefined : identity;
   });
 
 /** Checks whether a master was added since the last `up`. Anything stored under its name belongs to a retired master. */

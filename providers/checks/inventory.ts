@@ -10,7 +10,7 @@ import {
   leavingHostNames,
   leavingMasters,
   stayingMasters,
-  undeclaredLeaving,
+  fullyLeavingHosts,
 } from "../engine/model/change-hosts.ts";
 import { type PreflightCheck, catchRefusals } from "../engine/model/check-result.ts";
 import { identityOf } from "../engine/model/identity.ts";
@@ -25,58 +25,58 @@ import { Refusal, refusalTexts, undefinedIfRefused } from "../formats/text/refus
 
 export const checkInventory: PreflightCheck = (world, change, before) => {
   const { path, host } = change.settings.inventory;
-  const place = isReachable(world.inventory)
+  const defaultPath = isReachable(world.inventory)
     ? inventoryPathOf(world.inventory)
     : "the inventory that Ansible takes by default";
-  const where = `${host ?? "this machine"}: ${path ?? place}`;
+  const location = `${host ?? "this machine"}: ${path ?? defaultPath}`;
   if (!isReachable(world.inventory))
     return {
       refusals: [
-        new Refusal("inventory-unread", `the inventory cannot be read (${where}): ${world.inventory.unreachable}`),
+        new Refusal("inventory-unread", `the inventory cannot be read (${location}): ${world.inventory.unreachable}`),
       ],
     };
   const { texts } = world.inventory;
   const identities = stayingMasters(change).map((name) => identityOf(name, change));
-  let listed: readonly string[] = [];
+  let listedMasters: readonly string[] = [];
   const parseRefusals = catchRefusals(() => {
-    listed = hostsInGroupOrder(texts.read(), "masters", identities);
-  }).map((reason) => reason.at(`the inventory is not understood (${where})`));
+    listedMasters = hostsInGroupOrder(texts.read(), "masters", identities);
+  }).map((reason) => reason.at(`the inventory is not understood (${location})`));
   if (parseRefusals.length > 0) return { refusals: parseRefusals };
-  const unread = unreadVariableNotes(texts.beside);
-  const missing = stayingMasters(change)
-    .filter((name) => !listed.includes(name))
+  const unreadNotes = unreadVariableNotes(texts.beside);
+  const missingRefusals = stayingMasters(change)
+    .filter((name) => !listedMasters.includes(name))
     .map((name) => {
-      const remedy = scaleUpRemedy(texts.read(), identityOf(name, change)) ?? unread[0];
-      const text = `${name} is declared and not in [masters] of the inventory (${where})${remedy === undefined ? "" : `: ${escapeControls(remedy)}`}`;
+      const remedy = scaleUpRemedy(texts.read(), identityOf(name, change)) ?? unreadNotes[0];
+      const text = `${name} is declared and not in [masters] of the inventory (${location})${remedy === undefined ? "" : `: ${escapeControls(remedy)}`}`;
       return new Refusal("master-not-listed", text, { about: name });
     });
-  const withHost = (note: string) => `${host ?? "this machine"}: ${escapeControls(note)}`;
-  const ansibleResults = ansibleNotes(world).map(withHost);
-  const hidden = undefinedIfRefused(() => hiddenHostNotes(texts.read(), world, change, before ?? {})) ?? [];
+  const withHostPrefix = (note: string) => `${host ?? "this machine"}: ${escapeControls(note)}`;
+  const ansibleResults = ansibleNotes(world).map(withHostPrefix);
+  const notFound = undefinedIfRefused(() => hiddenHostNotes(texts.read(), world, change, before ?? {})) ?? [];
   // Unread files are only a routine note, because any refusal or note about a missing host lists them again.
   const routine = [
-    ...unread.map(withHost),
+    ...unreadNotes.map(withHostPrefix),
     ...(world.ansible !== undefined && "agrees" in world.ansible ? ansibleResults : []),
   ];
   const notes = [
     ...[
       ...inventoryFileNotes(world.inventory, world, change),
       ...repeatedVariableNotes(texts.read()),
-      ...unread,
-      ...hidden,
+      ...unreadNotes,
+      ...notFound,
       ...(hasOperation(change, "rejoin", "return") ? change.planners.inventoryNotes(world, change) : []),
-    ].map(withHost),
+    ].map(withHostPrefix),
     ...ansibleResults,
   ];
   // Refuse a new master that the playbooks would not know, but only in the first run or if another master leaves.
   const isRefused = ({ about }: Refusal): boolean =>
     before === undefined || (!(about in before) && leavingMasters(change).some((name) => name in before));
-  const missingNotes = refusalTexts(missing.filter((refusal) => !isRefused(refusal)));
-  return { refusals: missing.filter(isRefused), notes: [...missingNotes, ...notes], routine };
+  const missingNotes = refusalTexts(missingRefusals.filter((refusal) => !isRefused(refusal)));
+  return { refusals: missingRefusals.filter(isRefused), notes: [...missingNotes, ...notes], routine };
 };
 
 function* inventoryFileNotes(inventory: InventoryFacts, world: World, change: Change): Generator<string> {
-  const { notRead = [], named = [], unseen = [], through } = inventory;
+  const { notRead = [], named = [], unreadableFiles = [], through } = inventory;
   const varsPaths = noHostLeaves(change) ? [] : (undefinedIfRefused(() => leavingHostVars(inventory, change)) ?? []);
   const isLeavingVars = (path: string): boolean =>
     varsPaths.some((vars) => path === vars || path.startsWith(`${vars}/`));
@@ -84,8 +84,8 @@ function* inventoryFileNotes(inventory: InventoryFacts, world: World, change: Ch
   yield* undefinedIfRefused(() => strayFileNotes(inventory)) ?? [];
   if (notRead.length > 0)
     yield `Ansible does not read these files of the inventory's folder: ${truncatedList(notRead, 10)}`;
-  if (unseen.length > 0)
-    yield `openshift-ansible's playbooks may read these files of the inventory's folder, which are too large or not readable here: ${truncatedList(unseen, 10)}`;
+  if (unreadableFiles.length > 0)
+    yield `openshift-ansible's playbooks may read these files of the inventory's folder, which are too large or not readable here: ${truncatedList(unreadableFiles, 10)}`;
   for (const path of inventory.scripts ?? [])
     yield `${path} is a script that Ansible runs for more hosts: if one of them leaves, take it out at its source`;
   if (!noHostLeaves(change)) yield* undefinedIfRefused(() => notesAfterEdit(inventory, world, change)) ?? [];
@@ -118,12 +118,12 @@ const limitNotes = (notes: readonly string[], others: string): readonly string[]
 
 /** Warns about backups and other stray files from which the next playbook would read retired hosts again. */
 function strayFileNotes(inventory: InventoryFacts): string[] {
-  const strays = ignoredFilesWithHosts(inventory);
-  if (strays.length === 0) return [];
-  const alone = [...new Set(strays.flatMap((file) => file.alone))];
-  const paths = strays.map(({ path }) => path);
+  const strayFiles = ignoredFilesWithHosts(inventory);
+  if (strayFiles.length === 0) return [];
+  const hostsOnlyInStrays = [...new Set(strayFiles.flatMap((file) => file.alone))];
+  const paths = strayFiles.map(({ path }) => path);
   return [
-    `openshift-ansible's playbooks read ${truncatedList(paths, 4)} too, though a bare ansible does not${alone.length === 0 ? "" : `, and with that ${truncatedList(alone, 4)}, which no other file has`}: if that is no inventory, rename it with \`${renameCommand(paths.slice(0, 4))}\``,
+    `openshift-ansible's playbooks read ${truncatedList(paths, 4)} too, though a bare ansible does not${hostsOnlyInStrays.length === 0 ? "" : `, and with that ${truncatedList(hostsOnlyInStrays, 4)}, which no other file has`}: if that is no inventory, rename it with \`${renameCommand(paths.slice(0, 4))}\``,
   ];
 }
 
@@ -131,16 +131,16 @@ function strayFileNotes(inventory: InventoryFacts): string[] {
 function notesAfterEdit(inventory: InventoryFacts, world: World, change: Change): string[] {
   const { groups } = inventory.texts.read().resolved;
   const { after } = editedInventory(inventory, world, change);
-  const emptied = [...after.resolved.groups].filter(
+  const emptiedGroups = [...after.resolved.groups].filter(
     ([group, { hosts }]) => group !== "ungrouped" && hosts.length === 0 && (groups.get(group)?.hosts.length ?? 0) > 0,
   );
   const hosts = allWithRole(change, "master");
-  const files = after.files.map(({ path, text }) => ({ path, text, mayName: wordFilter(text) }));
-  const mentions = undeclaredLeaving(change).flatMap((name) => {
+  const files = after.files.map(({ path, text }) => ({ path, text, mayMention: mentionFilter(text) }));
+  const mentions = fullyLeavingHosts(change).flatMap((name) => {
     const { addresses } = identityOf(name, change);
     const { whole } = hostPatterns(name, addresses, hosts);
-    return files.flatMap(({ path, text, mayName }) => {
-      if (![name, ...addresses].some(mayName)) return [];
+    return files.flatMap(({ path, text, mayMention }) => {
+      if (![name, ...addresses].some(mayMention)) return [];
       const lines = findMatchingLines(text, whole);
       if (lines.length === 0) return [];
       return `${path} still names ${name} afterwards, in line ${truncatedList(lines.map(String), 10)}: look whether that is still right`;
@@ -148,12 +148,12 @@ function notesAfterEdit(inventory: InventoryFacts, world: World, change: Change)
   });
   return [
     ...limitNotes(mentions, "times the inventory still names a host that leaves"),
-    ...emptied.map(([group]) => `the inventory's group [${group}] has no host afterwards`),
+    ...emptiedGroups.map(([group]) => `the inventory's group [${group}] has no host afterwards`),
   ];
 }
 
 /** Returns a quick test of whether the text may contain a name or IPv4 address, to avoid a full search for every host. */
-function wordFilter(text: string): (word: string) => boolean {
+function mentionFilter(text: string): (word: string) => boolean {
   const unescaped = text.replaceAll(/\\[nrt]/gi, " ").replaceAll(/\\(?=[.-])/g, "");
   const words = new Set(unescaped.match(/[\w.-]+/g)?.map(canonicalAddress));
   return (word) => !/^[\w.-]*\w$/.test(word) || words.has(canonicalAddress(word));
@@ -161,20 +161,20 @@ function wordFilter(text: string): (word: string) => boolean {
 
 /** A leaving host that is not found in the inventory may be hidden behind a template or in a file that was not read. */
 function hiddenHostNotes(inventories: Inventories, world: World, change: Change, before: HostAddresses): string[] {
-  const hidden = [
+  const notFound = [
     ...leavingMasters(change).filter((name) => name in before),
     ...leavingHostNames(change).filter((name) => leavesAsNode(name, change)),
   ].filter((name) => namesInInventory(inventories, identityOf(name, change)).size === 0);
-  if (hidden.length === 0) return [];
+  if (notFound.length === 0) return [];
   const note = (names: readonly string[], reason: string): string =>
     `the inventory has ${truncatedList(names, 10)} by no name or address, and ${reason}`;
-  const templated = templatedHosts(inventories.resolved);
-  const template = `the ansible_host of ${truncatedList(templated, 10)} is a template ({{ … }}) or encrypted, which is not resolved: if one of them is meant, take it out by hand`;
-  const reasons = [...(templated.length === 0 ? [] : [template]), ...unreadVariableNotes(inventories.beside)];
-  if (reasons.length > 0) return reasons.map((reason) => note(hidden, reason));
+  const templateHosts = templatedHosts(inventories.resolved);
+  const templateReason = `the ansible_host of ${truncatedList(templateHosts, 10)} is a template ({{ … }}) or encrypted, which is not resolved: if one of them is meant, take it out by hand`;
+  const reasons = [...(templateHosts.length === 0 ? [] : [templateReason]), ...unreadVariableNotes(inventories.beside)];
+  if (reasons.length > 0) return reasons.map((reason) => note(notFound, reason));
   // The inventory is edited after the Node is deleted, so an earlier run may have removed a host that has no Node.
-  const registered = new Set(ifReachable(world.cluster)?.nodes.map(({ name }) => name));
-  const nodes = hidden.filter((name) => leavesAsNode(name, change) && registered.has(name));
+  const nodeNames = new Set(ifReachable(world.cluster)?.nodes.map(({ name }) => name));
+  const nodes = notFound.filter((name) => leavesAsNode(name, change) && nodeNames.has(name));
   const remedy = "so no line goes for that: if one stands there under another name, take it out by hand";
   return nodes.length === 0 ? [] : [note(nodes, remedy)];
 }
@@ -184,7 +184,7 @@ function ansibleNotes({ ansible }: World): string[] {
   const what =
     ansible.back === undefined
       ? "the leaving hosts would leave the inventory"
-      : `${ansible.back.join(", ")} would come back into the inventory${ansible.alsoOut ? ", and the leaving hosts would leave it" : ""}`;
+      : `${ansible.back.join(", ")} would come back into the inventory${ansible.alsoRemovesHosts ? ", and the leaving hosts would leave it" : ""}`;
   return "agrees" in ansible
     ? [`ansible-inventory, asked on copies, agrees that nothing but ${what}`]
     : [`ansible-inventory was not asked (${ansible.unanswered}): our own resolver alone proves the inventory's edit`];

@@ -5,7 +5,7 @@ import {
   apiThroughBalancer,
   backendOf,
   isInMaintenance,
-  isRowOf,
+  isStatsRowOf,
   sectionsServedOnlyBy,
 } from "../cluster/haproxy/server-state.ts";
 import { hasOperation, leavingMasters, stayingMasters } from "../engine/model/change-hosts.ts";
@@ -33,8 +33,8 @@ export const checkLoadBalancers: PreflightCheck = (world, change) => {
     const text = `the load balancer ${name} cannot be reached: ${facts.unreachable}`;
     return { refusals: [new Refusal("balancer-unreachable", text, { about: name })] };
   });
-  const shared = Object.keys(world.balancers).map((name) => checkSharedBalancer(name, world, change));
-  return mergeCheckResults([...results, ...shared, { notes: commandPoolNotes(change) }]);
+  const sharedHostResults = Object.keys(world.balancers).map((name) => checkSharedBalancer(name, world, change));
+  return mergeCheckResults([...results, ...sharedHostResults, { notes: commandPoolNotes(change) }]);
 };
 
 /** Checks `apiPort` of each load balancer of kind `command`. A wrong port would take all masters out of service. */
@@ -68,7 +68,7 @@ function checkLoadBalancer(
   name: string,
   facts: BalancerFacts,
   change: Change,
-  broken: ReadonlySet<string>,
+  brokenMasters: ReadonlySet<string>,
 ): Partial<PreflightResult> {
   const settings = change.settings.loadBalancers[name];
   if (settings?.kind !== "haproxy") return {};
@@ -88,12 +88,12 @@ function checkLoadBalancer(
       `${config} cannot be read (${facts.filesOutput}): correct the path in openshift-masters:loadBalancers`,
     );
   const identities = stayingMasters(change).map((host) => identityAtBalancer(facts, host, change));
-  const linesOf = (hosts: readonly HostIdentity[]) =>
+  const serverLinesOf = (hosts: readonly HostIdentity[]) =>
     hosts.flatMap((host) => undefinedIfRefused(() => apiLines(facts.config, host)) ?? []);
-  const entries = linesOf(identities);
-  const working = linesOf(identities.filter((host) => !broken.has(host.name)));
-  const down = (facts.stats ?? []).filter(
-    (row) => /^DOWN/.test(row.status) && working.some((entry) => isRowOf(row, entry)),
+  const entries = serverLinesOf(identities);
+  const workingLines = serverLinesOf(identities.filter((host) => !brokenMasters.has(host.name)));
+  const downServers = (facts.stats ?? []).filter(
+    (row) => /^DOWN/.test(row.status) && workingLines.some((entry) => isStatsRowOf(row, entry)),
   );
   const api = apiThroughBalancer(settings, facts);
   const refusals: Refusal[] = [];
@@ -101,7 +101,7 @@ function checkLoadBalancer(
     const text = `${name}: haproxy does not accept its own configuration ${facts.config.files.map(({ path }) => path).join(", ")} as it is now: ${facts.checkOutput}; repair it first`;
     refusals.push(new Refusal("haproxy-invalid", text, { about: name }));
   }
-  const transient = down.map(
+  const transient = downServers.map(
     (row) =>
       new Refusal(
         "server-down",
@@ -112,7 +112,7 @@ function checkLoadBalancer(
   const binds = (undefinedIfRefused(() => bindsFor(facts.config, identities)) ?? []).filter(
     ({ port }) => port !== undefined,
   );
-  if (!facts.listening || (!facts.through.ready && broken.size !== identities.length))
+  if (!facts.listening || (!facts.through.ready && brokenMasters.size !== identities.length))
     transient.push(new Refusal("api-not-through", describeNoResponse(name, facts, binds, api), { about: name }));
   const notes = [
     ...standbyNotes(name, facts),
@@ -125,13 +125,13 @@ function checkLoadBalancer(
 /** Describes why the API does not respond through haproxy, with haproxy's bind addresses if they may be the cause. */
 function describeNoResponse(name: string, facts: BalancerFacts, binds: readonly Bind[], api: string): string {
   const answer = facts.listening ? `${facts.through.asked}: ${facts.through.seen}` : "nothing listens on that port";
-  const isElsewhere = binds.length > 0 && !binds.some((bind) => isBoundAt(bind, api));
-  const bound = isElsewhere || facts.api !== undefined ? `; it binds ${binds.map(describeBind).join(", ")}` : "";
-  const summary = `${name}: the API does not answer through it at ${api} (${answer}${bound})`;
+  const bindsElsewhere = binds.length > 0 && !binds.some((bind) => isBoundAt(bind, api));
+  const bindsText = bindsElsewhere || facts.api !== undefined ? `; it binds ${binds.map(describeBind).join(", ")}` : "";
+  const summary = `${name}: the API does not answer through it at ${api} (${answer}${bindsText})`;
   if (facts.standbyFor !== undefined)
     return `${summary}: this host does not hold ${facts.standbyFor}; look at keepalived, and at the load balancer that should hold it`;
   const settingAdvice = `name where it does in openshift-masters:loadBalancers.${name}.api`;
-  return isElsewhere && facts.listening
+  return bindsElsewhere && facts.listening
     ? `${summary}: ${settingAdvice}, or repair it if it answers nowhere`
     : `${summary}: repair it first, or ${settingAdvice}`;
 }
@@ -162,7 +162,7 @@ const runtimeDisabledNotes = (
 function* reloadNotes(name: string, facts: BalancerFacts): Generator<string> {
   // In haproxy 2.6, workers keep the sockets on reload without `expose-fd listeners`. Older versions are untested.
   const hasLine = (line: RegExp) => facts.config.files.some(({ text }) => line.test(text));
-  const hasWorkers = facts.workers || hasLine(/^\s*master-worker\b/m);
+  const hasWorkers = facts.isMasterWorker || hasLine(/^\s*master-worker\b/m);
   const workersKeepSockets = hasWorkers && /^(?:2\.(?:[6-9]|\d\d)|[3-9]|\d\d)\b/.test(facts.version);
   const keepsSockets = workersKeepSockets || hasLine(/^\s*stats\s+socket\s.*\bexpose-fd\s+listeners\b/m);
   if (facts.stats === undefined && facts.standbyFor === undefined)
@@ -205,7 +205,7 @@ function loneServersIn(world: World, change: Change): LoneServer[] {
 }
 
 /** Finds the pools in which all servers are leaving hosts. They may be left empty if `lone-server` is acknowledged. */
-export const dispensablePools = (world: World, change: Change): PoolAtRisk[] =>
+export const poolsLeftEmpty = (world: World, change: Change): PoolAtRisk[] =>
   Object.entries(withAdoptedServers(world, change).balancers).flatMap(([balancer, facts]) => {
     const settings = change.settings.loadBalancers[balancer];
     if (!isReachable(facts) || settings?.kind !== "haproxy") return [];
@@ -216,13 +216,13 @@ export const dispensablePools = (world: World, change: Change): PoolAtRisk[] =>
   });
 
 /** Returns the change with all `lone-server` risks acknowledged, so that other checks can find further problems. */
-export const acceptingLoneServers = (world: World, change: Change): Change => ({
+export const withLoneServersAccepted = (world: World, change: Change): Change => ({
   ...change,
   settings: {
     ...change.settings,
     acknowledge: [
       ...change.settings.acknowledge,
-      ...[...loneServersIn(world, change), ...dispensablePools(world, change)].map(({ risk }) => risk),
+      ...[...loneServersIn(world, change), ...poolsLeftEmpty(world, change)].map(({ risk }) => risk),
     ],
   },
 });
@@ -249,7 +249,7 @@ export const checkLoneServers: PreflightCheck = (world, change) => {
 };
 
 /** Refuses to empty these pools unless acknowledged. All are reported at once, while a planner stops at the first. */
-export function checkDispensablePools(pools: readonly PoolAtRisk[], change: Change): PreflightResult {
+export function checkEmptiedPools(pools: readonly PoolAtRisk[], change: Change): PreflightResult {
   return mergeCheckResults(
     [...groupBy(pools, ({ section }) => section)].map(([section, group]) => {
       const [{ risk }] = group;

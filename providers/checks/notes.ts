@@ -1,6 +1,6 @@
 /** Adds notes to the plan summary about dead hosts, the controllers' lease and postponed restarts. Nothing is refused. */
 import { findCaHolders } from "../actions/ca-holders.ts";
-import { describeRemainingLeader, leaseHolders } from "../cluster/api/leases.ts";
+import { describeHeldLeases, leaseHolders } from "../cluster/api/leases.ts";
 import type { CaName } from "../cluster/archive/archived-ca.ts";
 import { caDetails } from "../cluster/master/ca-transfer.ts";
 import { etcdUnit, masterPaths, nodeServiceUnits } from "../cluster/paths.ts";
@@ -28,16 +28,16 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
       const facts = world.hosts[name];
       const reason = isReachable(facts) ? "" : escapeControls(facts?.unreachable ?? "it was not looked at");
       if (!leavesAs(name, change, "master"))
-        return `${name} is gone (${reason}), as acknowledged, so this is skipped: the backup of its ${masterPaths.etcdFolder}, ${skippedHandOver(world, change, name)}, switching its etcd off. Should the machine come back, the others refuse its etcd: \`systemctl disable --now ${etcdUnit}\` there`;
-      const skipped = [
+        return `${name} is gone (${reason}), as acknowledged, so this is skipped: the backup of its ${masterPaths.etcdFolder}, ${skippedCaHandOver(world, change, name)}, switching its etcd off. Should the machine come back, the others refuse its etcd: \`systemctl disable --now ${etcdUnit}\` there`;
+      const skippedSteps = [
         "its backup",
         "its drain",
-        skippedHandOver(world, change, name),
+        skippedCaHandOver(world, change, name),
         "moving controller.yaml, apiserver.yaml and etcd.yaml to disabled/",
         ...(change.settings.etcd.purge ? [`renaming ${masterPaths.etcdData}`] : []),
         "stopping and disabling its node service",
       ];
-      return `${name} is gone (${reason}), as acknowledged, so this is skipped: ${skipped.join(", ")}. ${restartWarning}`;
+      return `${name} is gone (${reason}), as acknowledged, so this is skipped: ${skippedSteps.join(", ")}. ${restartWarning}`;
     }),
 });
 
@@ -46,7 +46,7 @@ const restartWarning =
   "as before, with the etcd endpoints of before, and its controllers want their lease. Off the network, first " +
   `\`systemctl disable --now\` ${nodeServiceUnits.join(" or ")}, then move these manifests out of ${masterPaths.pods} (docs/retired-host.md)`;
 
-function skippedHandOver(world: World, change: Change, name: string): string {
+function skippedCaHandOver(world: World, change: Change, name: string): string {
   const fromArchives = (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((ca) => {
     const { handOvers } = findCaHolders(world, change, ca);
     const archives = handOvers.flatMap(({ source }) => (source.host === name ? (source.archive ?? []) : []));
@@ -74,7 +74,7 @@ export const checkControllersLease: PreflightCheck = (world, change) => {
       ],
     };
   }
-  const leavingHolder = leavingMasters(change).find((name) => describeRemainingLeader(leases, name) !== undefined);
+  const leavingHolder = leavingMasters(change).find((name) => describeHeldLeases(leases, name) !== undefined);
   const note =
     leavingHolder === undefined
       ? `the controllers' lease is held by ${holders.join(" and ")}, which ${holders.length === 1 ? "stays" : "stay"}`
@@ -86,21 +86,21 @@ export const checkControllersLease: PreflightCheck = (world, change) => {
 
 /** Warns that with `restart: later` the APIs keep the old etcd endpoints, so etcd must not be started there. */
 export const checkWaitingRestarts: PreflightCheck = (world, change) => {
-  const later = mastersRestartedAfterReturn(world, change);
-  if (later.length > 0)
+  const restartedLater = mastersRestartedAfterReturn(world, change);
+  if (restartedLater.length > 0)
     return {
       left: [
-        `run \`pulumi up\` again afterwards: it restarts the API of ${formatHosts(later, change)}, whose configuration was edited by an interrupted run`,
+        `run \`pulumi up\` again afterwards: it restarts the API of ${formatHosts(restartedLater, change)}, whose configuration was edited by an interrupted run`,
       ],
     };
   const hosts = undefinedIfRefused(() => mastersAwaitingRestart(world, change)) ?? [];
   if (hosts.length === 0) return {};
-  const gone = Object.keys({ ...retiredMasters(change), ...removedMembers(change), ...leavingHosts(change) });
-  if (gone.length === 0) return {};
-  const apis = hosts.length === 1 ? "1 API" : `${hosts.length} APIs`;
+  const formerHosts = Object.keys({ ...retiredMasters(change), ...removedMembers(change), ...leavingHosts(change) });
+  if (formerHosts.length === 0) return {};
+  const apiCountText = hosts.length === 1 ? "1 API" : `${hosts.length} APIs`;
   return {
     left: [
-      `start no etcd on ${formatHosts(gone, change)}: ${apis} would ask it until restarted, which openshift-masters:restart: now does`,
+      `start no etcd on ${formatHosts(formerHosts, change)}: ${apiCountText} would ask it until restarted, which openshift-masters:restart: now does`,
     ],
   };
 };

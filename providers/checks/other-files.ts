@@ -4,7 +4,7 @@ import { masterPaths } from "../cluster/paths.ts";
 import { allWithRole, stayingAs } from "../engine/model/change-hosts.ts";
 import { type PreflightCheck, catchRefusals } from "../engine/model/check-result.ts";
 import { identityOf } from "../engine/model/identity.ts";
-import { clusterPlans } from "../engine/model/planner.ts";
+import { clusterPlanners } from "../engine/model/planner.ts";
 import { pluralize } from "../engine/pages/layout.ts";
 import { formatHosts } from "../engine/pages/outline.ts";
 import { canonicalAddress } from "../formats/addresses.ts";
@@ -13,7 +13,7 @@ import { ifReachable, isReachable } from "../formats/facts.ts";
 import { findUnmarkedComments } from "../formats/shell-assignments.ts";
 import { escapeControls, truncatedList } from "../formats/text/quote.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
-import { acceptingLoneServers } from "./load-balancers.ts";
+import { withLoneServersAccepted } from "./load-balancers.ts";
 
 export const checkUnreachableNodes: PreflightCheck = (world) => ({
   notes: Object.entries(world.nodes).flatMap(([name, facts]) =>
@@ -28,21 +28,21 @@ export const checkUnreachableNodes: PreflightCheck = (world) => ({
 /** The flannel configuration is only edited on declared hosts, so undeclared Nodes are reported. */
 export const checkUndeclaredNodes: PreflightCheck = (world, change) => {
   const steps = undefinedIfRefused(() => change.planners.flannel(world, change)) ?? [];
-  const removed = [...new Set(steps.flatMap(({ takesOut = [] }) => takesOut))];
-  if (removed.length === 0 || !isReachable(world.cluster)) return {};
+  const removedHosts = [...new Set(steps.flatMap(({ takesOut = [] }) => takesOut))];
+  if (removedHosts.length === 0 || !isReachable(world.cluster)) return {};
   const declared = Object.keys(allWithRole(change, "node")).map((name) => identityOf(name, change));
-  const known = new Set(declared.flatMap(({ name, addresses }) => [name, ...addresses]).map(canonicalAddress));
-  const others = world.cluster.nodes
+  const knownAliases = new Set(declared.flatMap(({ name, addresses }) => [name, ...addresses]).map(canonicalAddress));
+  const undeclaredNodes = world.cluster.nodes
     .filter(
       ({ name, address = "", addresses = [] }) =>
-        ![name, address, ...addresses].some((word) => known.has(canonicalAddress(word))),
+        ![name, address, ...addresses].some((alias) => knownAliases.has(canonicalAddress(alias))),
     )
     .map(({ name }) => escapeControls(name));
-  if (others.length === 0) return {};
-  const nodes = `${pluralize(others.length, "Node")} that nobody declares (${truncatedList(others, 3)})`;
+  if (undeclaredNodes.length === 0) return {};
+  const nodes = `${pluralize(undeclaredNodes.length, "Node")} that nobody declares (${truncatedList(undeclaredNodes, 3)})`;
   return {
     left: [
-      `flannel keeps the endpoint of ${formatHosts(removed, change)} on ${nodes}: declare them in openshift-masters:nodes before this is run, or edit ${masterPaths.flanneld} there`,
+      `flannel keeps the endpoint of ${formatHosts(removedHosts, change)} on ${nodes}: declare them in openshift-masters:nodes before this is run, or edit ${masterPaths.flanneld} there`,
     ],
   };
 };
@@ -69,11 +69,11 @@ export const checkUnmarkedComments: PreflightCheck = ({ hosts }, change) => {
 
 /** Tries every edit in memory on the hosts' current files, so that a failing edit is refused before anything changes. */
 export const checkEdits: PreflightCheck = (world, change) => {
-  const accepting = acceptingLoneServers(world, change);
+  const acceptedChange = withLoneServersAccepted(world, change);
   // Other checks report unreachable hosts, quorum problems, and pools with a single server.
   return {
-    refusals: clusterPlans(change)
-      .flatMap((plan) => catchRefusals(() => plan(world, accepting)))
+    refusals: clusterPlanners(change)
+      .flatMap((plan) => catchRefusals(() => plan(world, acceptedChange)))
       .filter(({ code }) => code !== "removal-unsafe"),
   };
 };

@@ -54,8 +54,8 @@ function loopbackServers({ config }: BalancerFacts, apiPort: number | undefined)
   const servers = undefinedIfRefused(() => config.servers) ?? [];
   return servers.filter(isLoopback).filter(({ section, address }) => {
     const port = portPart(address);
-    const isPeer = (other: ServerLine): boolean =>
+    const isRemotePeer = (other: ServerLine): boolean =>
       other.section === section && !isLoopback(other) && portPart(other.address) === port;
-    return (port !== undefined && port === apiPort) || servers.some(isPeer);
+    return (port !== undefined && port === apiPort) || servers.some(isRemotePeer);
   });
 }

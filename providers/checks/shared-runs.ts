@@ -2,7 +2,7 @@
  * Decides which operations may share one `pulumi up`. Removals can always be combined, and the user can turn any return
  * or rejoin into a removal in the configuration. So there is always a sequence of runs that works.
  */
-import { isEmptyMachine } from "../cluster/master/facts.ts";
+import { isFreshInstall } from "../cluster/master/facts.ts";
 import { type DecisionInput, settleOperation } from "../engine/ledger/decision.ts";
 import {
   type Ledger,
@@ -30,35 +30,35 @@ import { isDisabledInPools, isMissingFromLists } from "./list-of-masters/returns
  * The kinds of operation. A `reversal` puts a half-retired master back into service. A `completion` adds a working
  * master to the lists and pools that lack it. A `late rejoin` is a rejoin whose etcd member has already been added.
  */
-type Kind = "retirement" | "member removal" | "node retirement" | Arrival;
-type Arrival = "return" | "reversal" | "replacement" | "rejoin" | "late rejoin" | "completion";
+type OperationKind = "retirement" | "member removal" | "node retirement" | ArrivalKind;
+type ArrivalKind = "return" | "reversal" | "replacement" | "rejoin" | "late rejoin" | "completion";
 
-const returns = ["return", "reversal", "replacement"] as const;
-const rejoins = ["rejoin", "late rejoin"] as const;
+const returnKinds = ["return", "reversal", "replacement"] as const;
+const rejoinKinds = ["rejoin", "late rejoin"] as const;
 
 type Conflict = readonly [
-  kinds: readonly Kind[],
-  otherKinds: readonly Kind[],
+  kinds: readonly OperationKind[],
+  otherKinds: readonly OperationKind[],
   code: RefusalCode,
-  unless?: (arrival: Participant, input: DecisionInput) => boolean,
+  unless?: (arrival: RunOperation, input: DecisionInput) => boolean,
 ];
 
 /** The combinations of operations that need separate runs. All others may run together. */
 const conflicts: readonly Conflict[] = [
   [["return", "replacement"], ["return", "replacement"], "return-not-alone"],
-  [returns, ["retirement", "member removal", ...rejoins, "completion"], "return-not-alone"],
+  [returnKinds, ["retirement", "member removal", ...rejoinKinds, "completion"], "return-not-alone"],
   // A returning master would not be added to a half-retired master's files. A lost master is still listed in them.
   [["return", "replacement"], ["reversal"], "return-not-alone", isListedReplacement],
   [["rejoin"], ["rejoin"], "join-not-alone"],
-  [rejoins, ["retirement", "member removal"], "join-not-alone"],
-  [[...returns, ...rejoins], ["node retirement"], "node-not-alone"],
+  [rejoinKinds, ["retirement", "member removal"], "join-not-alone"],
+  [[...returnKinds, ...rejoinKinds], ["node retirement"], "node-not-alone"],
 ];
 
 /** Some commands include the name of every leaving node, and a command line is limited to 128 KiB. */
 const maxLeavingNodes = 100;
 
-interface Participant extends ListedOperation {
-  readonly kind: Kind;
+interface RunOperation extends ListedOperation {
+  readonly kind: OperationKind;
   /** The operation has not started, so the user can postpone it by reverting the configuration change. */
   readonly isNew: boolean;
 }
@@ -72,33 +72,33 @@ export interface SharedRun {
 /** Checks which operations can run together. `presentNodes` lists the leaving nodes whose Node objects still exist. */
 export function combineOperations(decided: Ledger, input: DecisionInput, presentNodes: readonly string[]): SharedRun {
   const present = new Set(presentNodes);
-  const all = listOperations(decided)
+  const operations = listOperations(decided)
     .filter(({ name, role, operation }) => operation.state === "open" && (role !== "node" || present.has(name)))
-    .map((listed) => asParticipant(listed, input));
-  const hasKind = (...kinds: readonly Kind[]): boolean => all.some(({ kind }) => kinds.includes(kind));
-  const hasOthers = all.some(({ kind, operation }) => kind !== "completion" || !isReturn(operation));
-  const hasReturn = all.some(({ operation }) => isReturn(operation) && operation.followUp !== true);
+    .map((listed) => asRunOperation(listed, input));
+  const hasKind = (...kinds: readonly OperationKind[]): boolean => operations.some(({ kind }) => kinds.includes(kind));
+  const hasOtherWork = operations.some(({ kind, operation }) => kind !== "completion" || !isReturn(operation));
+  const hasReturn = operations.some(({ operation }) => isReturn(operation) && operation.followUp !== true);
   const updates = new Map<string, OperationUpdate>();
   const left: string[] = [];
-  for (const { name, kind, operation } of all) {
+  for (const { name, kind, operation } of operations) {
     const followsReturn = hasReturn && operation.followUp === true;
-    if (kind !== "completion" || !(hasOthers || followsReturn)) continue;
-    const isDue = !isReturn(operation) || isMissingFromLists(name, input) || isDisabledInPools(name, input);
+    if (kind !== "completion" || !(hasOtherWork || followsReturn)) continue;
+    const hasWork = !isReturn(operation) || isMissingFromLists(name, input) || isDisabledInPools(name, input);
     // The master already works, so adding it to the lists can wait for more urgent operations.
-    const waits = hasKind("replacement") || followsReturn;
-    if (!isDue) updates.set(operation.id, settleOperation(operation, input));
-    else if (waits) updates.set(operation.id, { state: "waiting" });
-    else if (isReturn(operation) && !hasKind(...returns)) updates.set(operation.id, { listsOnly: true });
-    if (isDue && waits) left.push(`run \`pulumi up\` again afterwards: it adds ${name} to the lists that lack it`);
+    const mustWait = hasKind("replacement") || followsReturn;
+    if (!hasWork) updates.set(operation.id, settleOperation(operation, input));
+    else if (mustWait) updates.set(operation.id, { state: "waiting" });
+    else if (isReturn(operation) && !hasKind(...returnKinds)) updates.set(operation.id, { listsOnly: true });
+    if (hasWork && mustWait) left.push(`run \`pulumi up\` again afterwards: it adds ${name} to the lists that lack it`);
   }
-  for (const { name } of all.filter((participant) => staysListedAsMember(participant, input)))
+  for (const { name } of operations.filter((item) => staysListedAsMember(item, input)))
     left.push(`run \`pulumi up\` again afterwards: it removes ${name} from the lists of etcd members`);
-  const sharing = all.filter(({ operation }) => (updates.get(operation.id)?.state ?? "open") === "open");
+  const inThisRun = operations.filter(({ operation }) => (updates.get(operation.id)?.state ?? "open") === "open");
   return {
     ledger: updateOperations(decided, ({ operation }) => updates.get(operation.id)),
     refusals: [
-      ...refuseConflict(sharing, input),
-      ...refuseTwiceOnOneHost(sharing, input),
+      ...refuseConflict(inThisRun, input),
+      ...refuseTwiceOnOneHost(inThisRun, input),
       ...refuseManyNodes(present.size),
     ],
     left,
@@ -106,29 +106,29 @@ export function combineOperations(decided: Ledger, input: DecisionInput, present
 }
 
 /** Checks whether a master returns without an etcd member while the APIs still list it as one. */
-const staysListedAsMember = ({ name, operation }: Participant, input: DecisionInput): boolean =>
+const staysListedAsMember = ({ name, operation }: RunOperation, input: DecisionInput): boolean =>
   isReturn(operation) && !operation.roles.includes("etcd") && isListedAsMember(name, input);
 
-function isListedReplacement({ name, kind }: Participant, input: DecisionInput): boolean {
+function isListedReplacement({ name, kind }: RunOperation, input: DecisionInput): boolean {
   return kind === "replacement" && isListedAsMember(name, input);
 }
 
 const isListedAsMember = (name: string, { world, change }: DecisionInput): boolean =>
   stayingMasters(change).some((master) => listsEtcdHost(world.hosts[master], identityOf(name, change)));
 
-function asParticipant(listed: ListedOperation, input: DecisionInput): Participant {
+function asRunOperation(listed: ListedOperation, input: DecisionInput): RunOperation {
   const { name, role, operation } = listed;
   const kind = kindOf(listed, input);
   const before = input.ledger.hosts[name]?.operations?.[role];
-  const interrupts = before?.state === "open" || before?.id === operation.id;
+  const hasStarted = before?.state === "open" || before?.id === operation.id;
   // A retirement that the first run finds was begun by an earlier run whose Pulumi state is lost, so it is not new.
-  const isNew = !interrupts && !input.isFirstRun && operation.listsOnly !== true;
+  const isNew = !hasStarted && !input.isFirstRun && operation.listsOnly !== true;
   const facts = input.world.hosts[name];
-  const isLost = role === "master" && (!isReachable(facts) || isEmptyMachine(facts));
+  const isLost = role === "master" && (!isReachable(facts) || isFreshInstall(facts));
   return { ...listed, kind, isNew: isNew && !isLost && kind !== "replacement" && kind !== "completion" };
 }
 
-function kindOf({ name, role, operation }: ListedOperation, { world, change }: DecisionInput): Kind {
+function kindOf({ name, role, operation }: ListedOperation, { world, change }: DecisionInput): OperationKind {
   if (operation.direction === "out")
     return ({ master: "retirement", etcd: "member removal", node: "node retirement" } as const)[role];
   if (role === "etcd") return hasMember(name, world, change) === false ? "rejoin" : "late rejoin";
@@ -138,7 +138,7 @@ function kindOf({ name, role, operation }: ListedOperation, { world, change }: D
   return operation.wasOut ? "return" : "reversal";
 }
 
-const titles: Readonly<Record<Kind, string>> = {
+const kindTitles: Readonly<Record<OperationKind, string>> = {
   retirement: "the retirement",
   "member removal": "the removal of the etcd member",
   "node retirement": "the retirement",
@@ -150,56 +150,56 @@ const titles: Readonly<Record<Kind, string>> = {
   completion: "the adoption",
 };
 
-const namesOf = (items: readonly Participant[]): string =>
+const namesOf = (items: readonly RunOperation[]): string =>
   truncatedList(
     items.map(({ name }) => name),
     3,
   );
 
-const describe = (items: readonly Participant[]): string =>
-  [...groupBy(items, ({ kind }) => titles[kind])]
+const describeOperations = (items: readonly RunOperation[]): string =>
+  [...groupBy(items, ({ kind }) => kindTitles[kind])]
     .map(([title, group]) => `${title} of ${namesOf(group)}`)
     .join(" and ");
 
 /** Only the first conflict is reported, because resolving it may resolve the others too. */
-function refuseConflict(all: readonly Participant[], input: DecisionInput): Refusal[] {
+function refuseConflict(operations: readonly RunOperation[], input: DecisionInput): Refusal[] {
   for (const [kinds, otherKinds, code, unless] of conflicts) {
-    const arrivals = all.filter((each) => kinds.includes(each.kind) && unless?.(each, input) !== true);
-    const others = all.filter((each) => otherKinds.includes(each.kind) && each !== arrivals[0]);
+    const arrivals = operations.filter((each) => kinds.includes(each.kind) && unless?.(each, input) !== true);
+    const others = operations.filter((each) => otherKinds.includes(each.kind) && each !== arrivals[0]);
     if (arrivals.length === 0 || others.length === 0) continue;
     const first = arrivals.filter((each) => !others.includes(each));
-    const text = `${describe(first)} cannot share a run with ${describe(others)}. ${conflictAdvice(arrivals, others, input)}`;
+    const text = `${describeOperations(first)} cannot share a run with ${describeOperations(others)}. ${conflictAdvice(arrivals, others, input)}`;
     return [new Refusal(code, text)];
   }
   return [];
 }
 
 function conflictAdvice(
-  arrivals: readonly Participant[],
-  others: readonly Participant[],
+  arrivals: readonly RunOperation[],
+  others: readonly RunOperation[],
   { isFirstRun, change }: DecisionInput,
 ): string {
   const postponed = [others, arrivals].find((items) => items.every(({ isNew }) => isNew));
   if (postponed !== undefined)
     return `Do one at a time: undo the change to the line of ${namesOf(postponed)}, run \`pulumi up\`, and then make that change again`;
-  const lost = arrivals.filter(({ kind }) => kind === "replacement");
+  const lostMasters = arrivals.filter(({ kind }) => kind === "replacement");
   // The first run retires an undeclared master only if it is unreachable, so the machine must be powered off.
-  const turnOff = isFirstRun ? "power it off, " : "";
-  const warnings = isFirstRun ? lost.map(({ name }) => balancerWarning(name, change)).join("") : "";
-  if (lost.length > 0)
-    return `Retire the lost machine first: ${turnOff}delete the line of ${namesOf(lost)} and run \`pulumi up\`, which may ask for \`host-gone:${lost[0]?.name ?? ""}\`. Then add one such line back for each \`pulumi up\`${warnings}`;
+  const powerOffAdvice = isFirstRun ? "power it off, " : "";
+  const warnings = isFirstRun ? lostMasters.map(({ name }) => balancerWarning(name, change)).join("") : "";
+  if (lostMasters.length > 0)
+    return `Retire the lost machine first: ${powerOffAdvice}delete the line of ${namesOf(lostMasters)} and run \`pulumi up\`, which may ask for \`host-gone:${lostMasters[0]?.name ?? ""}\`. Then add one such line back for each \`pulumi up\`${warnings}`;
   const undo = arrivals.some(({ role }) => role === "etcd") ? "write `etcd: false` into the line" : "delete the line";
   return `Finish what has begun first: ${undo} of ${namesOf(arrivals)}, run \`pulumi up\`, and then undo that edit`;
 }
 
-function refuseTwiceOnOneHost(all: readonly Participant[], { change }: DecisionInput): Refusal[] {
-  const members = new Set(all.flatMap(({ name, kind }) => (kind === "member removal" ? [name] : [])));
-  return all.flatMap(({ name, kind, operation }) => {
+function refuseTwiceOnOneHost(operations: readonly RunOperation[], { change }: DecisionInput): Refusal[] {
+  const members = new Set(operations.flatMap(({ name, kind }) => (kind === "member removal" ? [name] : [])));
+  return operations.flatMap(({ name, kind, operation }) => {
     if (kind === "node retirement" && members.has(name)) {
       const text = `${name} leaves as a node and as a host of etcd in one change: do one, \`pulumi up\`, then the other`;
       return new Refusal("node-not-alone", text, { about: name });
     }
-    const keepsMember = (returns as readonly Kind[]).includes(kind) && operation.roles.includes("etcd");
+    const keepsMember = (returnKinds as readonly OperationKind[]).includes(kind) && operation.roles.includes("etcd");
     if (!keepsMember || !mastersWithoutEtcd(change.settings).includes(name)) return [];
     const text = `${name} comes back with \`etcd: false\`, but etcd still has its member. Either delete its line, run \`pulumi up\`, and add the line again; or restore it without \`etcd: false\`, and add that key afterwards`;
     return new Refusal("return-not-alone", text, { about: name });

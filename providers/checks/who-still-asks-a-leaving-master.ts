@@ -48,7 +48,7 @@ export const checkLeftovers: PreflightCheck = (world, change) => {
   const all = leftoverFindings(world, change);
   const unsearched = unsearchedPlaces(world);
   const removals = leavingHostNames(change).flatMap((leaving) => describeRemovals(leaving, all));
-  const routine = [...removals, ...describeRemaining(all)];
+  const routine = [...removals, ...describeUnfixed(all)];
   return {
     refusals: refuseClients(all),
     notes: [
@@ -62,8 +62,8 @@ export const checkLeftovers: PreflightCheck = (world, change) => {
 
 /** Lists the references to remove manually, such as `/etc/hosts names master-3 on 6 hosts (line 8)`. */
 function describeManualFixes(all: readonly Finding[]): string[] {
-  const left = all.filter(({ outcome, isHarmless }) => needsManualFix(outcome) && !isHarmless);
-  return [...groupBy(left, ({ what }) => what)].map(([what, group]) => {
+  const manualFixes = all.filter(({ outcome, isHarmless }) => needsManualFix(outcome) && !isHarmless);
+  return [...groupBy(manualFixes, ({ what }) => what)].map(([what, group]) => {
     const hosts = [...new Set(group.map(({ on }) => on))];
     const lines = [...new Set(group.flatMap((finding) => finding.lines))].map(String);
     const where = hosts.length === 1 ? (hosts[0] ?? "") : `${hosts.length} hosts`;
@@ -75,7 +75,7 @@ function describeManualFixes(all: readonly Finding[]): string[] {
 function describeRemovals(leaving: string, all: readonly Finding[]): string[] {
   const group = all.filter((finding) => finding.leaving === leaving);
   const types = [...new Set(group.flatMap(({ outcome }) => (needsManualFix(outcome) ? [] : [outcome.fixedBy])))];
-  const fixed = types.map((type) => {
+  const fixSummaries = types.map((type) => {
     const removed = group.filter(({ outcome }) => !needsManualFix(outcome) && outcome.fixedBy === type);
     const places = [...groupBy(removed, ({ what }) => what)].map(([what, findings]) => {
       const on = [...new Set(findings.map((finding) => finding.on))];
@@ -83,12 +83,12 @@ function describeRemovals(leaving: string, all: readonly Finding[]): string[] {
     });
     return `${type} (${truncatedList(places, 4)})`;
   });
-  return fixed.length === 0 ? [] : [`${leaving} is named by what this change mends: ${fixed.join("; ")}`];
+  return fixSummaries.length === 0 ? [] : [`${leaving} is named by what this change mends: ${fixSummaries.join("; ")}`];
 }
 
-function describeRemaining(all: readonly Finding[]): string[] {
-  const left = all.filter(({ outcome }) => needsManualFix(outcome));
-  const names = [...new Set(left.map(({ leaving }) => leaving))];
+function describeUnfixed(all: readonly Finding[]): string[] {
+  const manualFixes = all.filter(({ outcome }) => needsManualFix(outcome));
+  const names = [...new Set(manualFixes.map(({ leaving }) => leaving))];
   const subject = `${truncatedList(names, 3)} ${names.length === 1 ? "is" : "are"}`;
-  return describeWithAdvice(left).map((place) => `${subject} named in a place that is left to you: ${place}`);
+  return describeWithAdvice(manualFixes).map((place) => `${subject} named in a place that is left to you: ${place}`);
 }

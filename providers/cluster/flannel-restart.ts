@@ -11,7 +11,7 @@ import { parseFramedOutput, partUtf8, withFramedOutput } from "./host/framed-out
 export const flannelRestartCommand = "systemctl --job-mode=ignore-dependencies restart flanneld.service";
 
 /** Allows 30 seconds to stop, 60 to start, 30 to abort a hanging start, and some time for systemd itself. */
-export const flannelRestartSeconds = 150;
+export const flannelRestartTimeout = 150;
 
 /** Restarts flanneld, and prints the state of flanneld and its dependent units before and after the restart. */
 export const flannelRestartScript = (units: readonly string[]): string =>
@@ -42,10 +42,10 @@ export function evaluateFlannelRestart(stdout: string, units: readonly string[])
   const parts = parseFramedOutput(stdout);
   const text = (name: string) => partUtf8(parts.get(name));
   const [before, after] = [parseUnitStates(text("before")), parseUnitStates(text("after"))];
-  const unreported = units.filter((unit) => !before.has(unit) || !after.has(unit));
-  if (unreported.length > 0)
+  const missingUnits = units.filter((unit) => !before.has(unit) || !after.has(unit));
+  if (missingUnits.length > 0)
     return {
-      harm: `flanneld was restarted alone, and the host does not tell whether ${unreported.join(", ")} ran on. Look there before the next \`pulumi up\` goes on with the other hosts`,
+      harm: `flanneld was restarted alone, and the host does not tell whether ${missingUnits.join(", ")} ran on. Look there before the next \`pulumi up\` goes on with the other hosts`,
     };
   const hasChanged = (unit: string) => !hasSameProperties(before.get(unit), after.get(unit));
   const disrupted = units.filter(hasChanged);
@@ -59,13 +59,15 @@ export function evaluateFlannelRestart(stdout: string, units: readonly string[])
       harm: `flannel gave the host another subnet, ${escapeControls(newSubnet)} for ${escapeControls(oldSubnet)}: its containers are out of reach of other hosts until docker is restarted, which is left to you (it stops them all). Find out why before the next \`pulumi up\` goes on with the other hosts`,
     };
   const restart = parts.get("restart");
-  const tailOf = (name: string) => escapeControls(lastLines(text(name), 3).join(" / "));
+  const lastLinesOf = (name: string) => escapeControls(lastLines(text(name), 3).join(" / "));
   if (restart === undefined)
-    return { failed: `flanneld was not restarted: its unit did not take Restart=no for that time (${tailOf("once")})` };
+    return {
+      failed: `flanneld was not restarted: its unit did not take Restart=no for that time (${lastLinesOf("once")})`,
+    };
   const state = after.get("flanneld.service")?.get("ActiveState") ?? "unknown";
   if (restart.state === 0 && hasChanged("flanneld.service") && state === "active") return {};
   return {
-    failed: `flanneld did not come back (${escapeControls(state)}; ${tailOf("restart")}); ${units.join(", ")} and all containers run on. See \`journalctl -u flanneld\`, and mend it before docker is restarted: docker does not start without it`,
+    failed: `flanneld did not come back (${escapeControls(state)}; ${lastLinesOf("restart")}); ${units.join(", ")} and all containers run on. See \`journalctl -u flanneld\`, and mend it before docker is restarted: docker does not start without it`,
   };
 }
 

@@ -36,7 +36,7 @@ export const staticPodManifests = [apiPod, controllersPod, etcdPod].flatMap(({ m
 ]);
 
 /** The folders of the CAs that openshift-ansible creates only on the first master. */
-export const signerFolders = ["/etc/origin/logging", "/etc/origin/service-catalog"] as const;
+export const extraCaFolders = ["/etc/origin/logging", "/etc/origin/service-catalog"] as const;
 
 export const nodeServiceUnits = ["origin-node", "atomic-openshift-node"] as const;
 

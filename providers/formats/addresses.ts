@@ -10,17 +10,18 @@ export interface HostIdentity {
   readonly apiPort?: number;
 }
 
-const HEXTETS = 8;
+const IPV6_GROUPS = 8;
 
 /** Normalizes an address: `FD00:0::1` equals `fd00::1`, and a name is lower-cased and loses its final dot. */
 export function canonicalAddress(address: string): string {
-  const lower = address.toLowerCase();
-  if (!lower.includes(":") || !/^[0-9a-f:]*$/.test(lower)) return lower.endsWith(".") ? lower.slice(0, -1) : lower;
-  const halves = lower.split("::").map((half) => half.split(":").filter((hextet) => hextet !== ""));
+  const lowerCase = address.toLowerCase();
+  if (!lowerCase.includes(":") || !/^[0-9a-f:]*$/.test(lowerCase))
+    return lowerCase.endsWith(".") ? lowerCase.slice(0, -1) : lowerCase;
+  const halves = lowerCase.split("::").map((half) => half.split(":").filter((hextet) => hextet !== ""));
   const [head = [], tail] = halves;
-  const gap = tail === undefined ? 0 : HEXTETS - head.length - tail.length;
-  if (halves.length > 2 || gap < 0) return lower;
-  const hextets = [...head, ...Array.from({ length: gap }, () => "0"), ...(tail ?? [])];
+  const omittedGroups = tail === undefined ? 0 : IPV6_GROUPS - head.length - tail.length;
+  if (halves.length > 2 || omittedGroups < 0) return lowerCase;
+  const hextets = [...head, ...Array.from({ length: omittedGroups }, () => "0"), ...(tail ?? [])];
   return hextets.map((hextet) => Number.parseInt(hextet, 16).toString(16)).join(":");
 }
 
@@ -29,9 +30,9 @@ export const isAddressOf = (host: HostIdentity, address: string): boolean => add
 
 /** Returns a test like `isAddressOf` that normalizes the host's addresses only once. */
 export function addressMatcher({ name, addresses }: HostIdentity): (address: string) => boolean {
-  const known = new Set([name, ...addresses].map(canonicalAddress));
-  known.delete("");
-  return (address) => known.has(canonicalAddress(address));
+  const hostAddresses = new Set([name, ...addresses].map(canonicalAddress));
+  hostAddresses.delete("");
+  return (address) => hostAddresses.has(canonicalAddress(address));
 }
 
 /** Puts an IPv6 address in brackets, as is required before a port or in a URL. */

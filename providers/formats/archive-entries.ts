@@ -28,14 +28,14 @@ export function withoutSelfLinks<
 }
 
 /** The serial number files of the CAs. They are not secret, and show which backup has the newest CA state. */
-export const serialFiles: readonly string[] = [
+export const caSerialFiles: readonly string[] = [
   "etc/origin/master/ca.serial.txt",
   "etc/etcd/ca/serial",
   "etc/origin/master/etc/etcd/ca/serial",
 ];
 
 /** A local backup file. `sha256` and `bytes` describe the plaintext, and `stored` describes the encrypted file. */
-export interface StoredFile {
+export interface LocalBackup {
   /** The local path of the file. */
   archive: string;
   sha256: string;

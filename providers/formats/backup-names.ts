@@ -28,7 +28,7 @@ export interface BackupLocation {
 }
 
 /** A master's archive has no prefix, to match the file name in Red Hat's guide. */
-const prefixOf = (kind: BackupKind): string => (kind === "master" ? "" : `${kind}-`);
+const filePrefixOf = (kind: BackupKind): string => (kind === "master" ? "" : `${kind}-`);
 
 /** @throws Refusal if a part of the path could escape the folder, or is special to a shell or a terminal */
 export function backupLocation(
@@ -43,14 +43,14 @@ export function backupLocation(
   requireMatch("backup directory", run.directory, /^(\/(?!\.{1,2}(\/|$))[^/\0-\x1f]+)+\/?$/);
   const folder = `${run.directory.replace(/\/$/, "")}/${hostName}`;
   const stamp = `${run.date}-${run.run}`;
-  const stem = `${prefixOf(kind)}${hostName}-${stamp}`;
-  const file = `${stem}.${extension}`;
+  const baseName = `${filePrefixOf(kind)}${hostName}-${stamp}`;
+  const file = `${baseName}.${extension}`;
   return {
     folder,
     file,
     path: `${folder}/${file}`,
     part: `${folder}/${file}.part`,
-    work: `${folder}/${stem}.work`,
+    work: `${folder}/${baseName}.work`,
     stamp,
   };
 }
@@ -63,16 +63,16 @@ const defaultExtension = (kind: BackupKind): BackupExtension => (kind === "etcd-
  */
 export function backupNamePattern(kind: BackupKind, hostName: string): string {
   const extension = kind === "etcd-snapshot" ? "db" : "tar(\\.gz)?";
-  return `${prefixOf(kind)}${hostName.replaceAll(".", "\\.")}-[0-9]{8}-[0-9]{6}-[0-9a-f]{6}\\.${extension}`;
+  return `${filePrefixOf(kind)}${hostName.replaceAll(".", "\\.")}-[0-9]{8}-[0-9]{6}-[0-9a-f]{6}\\.${extension}`;
 }
 
-function requireMatch(what: string, value: string, pattern: RegExp): void {
+function requireMatch(fieldName: string, value: string, pattern: RegExp): void {
   if (!pattern.test(value))
     throw new Refusal(
       "backup-misnamed",
-      `refusing to take a backup: ${what} ${JSON.stringify(value)} does not match ${pattern.source}`,
+      `refusing to take a backup: ${fieldName} ${JSON.stringify(value)} does not match ${pattern.source}`,
     );
 }
 
 /** Extracts the date and run id (`20261124-213301-a1b2c3`) from a backup's file name. Other names give "". */
-export const parseBackupSet = (name: string): string => /-(\d{8}-\d{6}-[0-9a-f]{6})\.[^/]*$/.exec(name)?.[1] ?? "";
+export const parseBackupSetId = (name: string): string => /-(\d{8}-\d{6}-[0-9a-f]{6})\.[^/]*$/.exec(name)?.[1] ?? "";

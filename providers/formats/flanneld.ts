@@ -7,7 +7,7 @@ import { hostAndPort } from "./etcd/conf.ts";
 import { appendItem, dropItems, effectiveAssignment, splitItems } from "./shell-assignments.ts";
 import { Refusal } from "./text/refusal.ts";
 
-const KEYS = ["FLANNEL_ETCD_ENDPOINTS", "FLANNEL_ETCD"] as const;
+const ENDPOINT_KEYS = ["FLANNEL_ETCD_ENDPOINTS", "FLANNEL_ETCD"] as const;
 
 /** An etcd client URL, and the variable of /etc/sysconfig/flanneld that lists it. */
 export interface FlannelEndpoint {
@@ -21,7 +21,7 @@ export interface FlannelEndpoint {
  */
 export function dropEndpoint(conf: string, host: HostIdentity): { text: string; dropped: FlannelEndpoint[] } {
   let text = conf;
-  const dropped = KEYS.flatMap((key) => {
+  const dropped = ENDPOINT_KEYS.flatMap((key) => {
     const assignment = effectiveAssignment(text, key);
     if (assignment === undefined) return [];
     const after = dropItems(text, assignment, (url) => isAddressOf(host, hostAndPort(url)?.host ?? ""));
@@ -37,7 +37,7 @@ export function dropEndpoint(conf: string, host: HostIdentity): { text: string; 
 
 /** Appends the URL that `urlToAdd` returns to each of flannel's endpoint lists. @throws Refusal as `dropEndpoint` */
 export const addEndpoint = (conf: string, urlToAdd: (urls: readonly string[]) => string | undefined): string =>
-  KEYS.reduce((text, key) => {
+  ENDPOINT_KEYS.reduce((text, key) => {
     const assignment = effectiveAssignment(text, key);
     const url = assignment && urlToAdd(splitItems(assignment.value));
     return assignment === undefined || url === undefined ? text : appendItem(text, assignment, url);
@@ -45,5 +45,5 @@ export const addEndpoint = (conf: string, urlToAdd: (urls: readonly string[]) =>
 
 /** Returns the URLs in FLANNEL_ETCD_ENDPOINTS and FLANNEL_ETCD. @throws Refusal as `dropEndpoint` does */
 export const parseFlannelEndpoints = (conf: string): string[] => [
-  ...new Set(KEYS.flatMap((key) => splitItems(effectiveAssignment(conf, key)?.value ?? ""))),
+  ...new Set(ENDPOINT_KEYS.flatMap((key) => splitItems(effectiveAssignment(conf, key)?.value ?? ""))),
 ];

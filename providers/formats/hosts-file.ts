@@ -18,8 +18,8 @@ const withoutNewline = (line: string): string => (line.endsWith("\n") ? line.sli
 
 /** Parses /etc/hosts. Lines that are not an address followed by names are left out, so that no edit touches them. */
 export function parseHostsEntries(text: string): HostsEntry[] {
-  return linesWithEndings(text).flatMap((whole, at): HostsEntry[] => {
-    const line = withoutNewline(whole);
+  return linesWithEndings(text).flatMap((rawLine, at): HostsEntry[] => {
+    const line = withoutNewline(rawLine);
     // Skip a line with a lone carriage return, because an editor may show it to the administrator as two lines.
     if (/\r[^\r]/.test(line)) return [];
     const [address = "", ...names] = line.split("#", 1)[0]?.match(/[^ \t\r]+/g) ?? [];
@@ -28,9 +28,9 @@ export function parseHostsEntries(text: string): HostsEntry[] {
 }
 
 export function withoutEntries(text: string, entries: readonly HostsEntry[]): string {
-  const deleted = new Set(entries.map(({ line }) => line));
+  const deletedLines = new Set(entries.map(({ line }) => line));
   return linesWithEndings(text)
-    .filter((_line, at) => !deleted.has(at + 1))
+    .filter((_line, at) => !deletedLines.has(at + 1))
     .join("");
 }
 
@@ -39,11 +39,11 @@ const entryKey = ({ address, names }: HostsEntry): string => [address, ...names]
 /** Restores a host's entries from `backups`, the copies of the file from before they were deleted, newest first. */
 export function withRestoredEntries(
   text: string,
-  copies: readonly string[],
+  backups: readonly string[],
   belongsToHost: (entry: HostsEntry) => boolean,
 ): string {
   const current = parseHostsEntries(text);
-  const restored = copies.flatMap((copy) => {
+  const restored = backups.flatMap((copy) => {
     const missing = findDeletedEntries(current, parseHostsEntries(copy), belongsToHost);
     return missing.length === 0 ? [] : [{ copy, result: insertLines(text, copy, missing) }];
   });
@@ -54,14 +54,14 @@ export function withRestoredEntries(
 /** Finds the host's entries that the backup has and the file now lacks. Returns none if a new entry reuses a name. */
 function findDeletedEntries(
   current: readonly HostsEntry[],
-  earlier: readonly HostsEntry[],
+  backupEntries: readonly HostsEntry[],
   belongsToHost: (entry: HostsEntry) => boolean,
 ): HostsEntry[] {
-  const [present, known] = [new Set(current.map(entryKey)), new Set(earlier.map(entryKey))];
-  const missing = earlier.filter((entry) => !present.has(entryKey(entry)) && belongsToHost(entry));
+  const [currentKeys, backupKeys] = [new Set(current.map(entryKey)), new Set(backupEntries.map(entryKey))];
+  const missing = backupEntries.filter((entry) => !currentKeys.has(entryKey(entry)) && belongsToHost(entry));
   const names = new Set(missing.flatMap((entry) => entry.names.map(canonicalAddress)));
   const isReplaced = current.some(
-    (entry) => !known.has(entryKey(entry)) && entry.names.some((name) => names.has(canonicalAddress(name))),
+    (entry) => !backupKeys.has(entryKey(entry)) && entry.names.some((name) => names.has(canonicalAddress(name))),
   );
   return isReplaced ? [] : missing;
 }
@@ -70,17 +70,17 @@ function findDeletedEntries(
 function insertLines(text: string, copy: string, entries: readonly HostsEntry[]): string {
   const lines = linesWithEndings(text);
   const positions = groupBy(lines.keys(), (at) => withoutNewline(lines[at] ?? ""));
-  const wanted = new Set(entries.map(({ line }) => line));
+  const linesToRestore = new Set(entries.map(({ line }) => line));
   const insertions: { at: number; line: string }[] = [];
   let at = 0;
   for (const [n, line] of linesWithEndings(copy).entries()) {
     const [first, second] = positions.get(withoutNewline(line)) ?? [];
-    if (wanted.has(n + 1)) insertions.push({ at, line });
+    if (linesToRestore.has(n + 1)) insertions.push({ at, line });
     else if (at < lines.length && withoutNewline(lines[at] ?? "") === withoutNewline(line)) at += 1;
     else if (first !== undefined && second === undefined) at = first + 1;
   }
-  const byPlace = groupBy(insertions, (insertion) => insertion.at);
-  const insertedAt = (place: number): string[] => (byPlace.get(place) ?? []).map(({ line }) => line);
-  const all = [...lines.flatMap((line, place) => [...insertedAt(place), line]), ...insertedAt(lines.length)];
-  return all.map((line, place) => (place < all.length - 1 ? `${withoutNewline(line)}\n` : line)).join("");
+  const insertionsByIndex = groupBy(insertions, (insertion) => insertion.at);
+  const insertedAt = (place: number): string[] => (insertionsByIndex.get(place) ?? []).map(({ line }) => line);
+  const merged = [...lines.flatMap((line, place) => [...insertedAt(place), line]), ...insertedAt(lines.length)];
+  return merged.map((line, place) => (place < merged.length - 1 ? `${withoutNewline(line)}\n` : line)).join("");
 }

@@ -23,8 +23,8 @@ import { appendItem, dropItems, effectiveAssignment, splitItems } from "./shell-
 import type { RefusalCode } from "./text/refusal-codes.ts";
 import { Refusal } from "./text/refusal.ts";
 
-const URLS = "etcdClientInfo.urls";
-const COUNT = "kubernetesMasterConfig.masterCount";
+const URLS_KEY = "etcdClientInfo.urls";
+const COUNT_KEY = "kubernetesMasterConfig.masterCount";
 const NO_PROXY_KEYS = ["NO_PROXY", "no_proxy"];
 
 /** A setting that was removed or replaced. `value` is its old value. */
@@ -33,9 +33,9 @@ export interface DroppedSetting {
   readonly value: string;
 }
 
-export const isEtcdUrl = ({ path }: DroppedSetting): boolean => path === URLS;
+export const isEtcdUrl = ({ path }: DroppedSetting): boolean => path === URLS_KEY;
 
-interface Edited<Dropped> {
+interface EditResult<Dropped> {
   readonly text: string;
   readonly dropped: Dropped[];
 }
@@ -59,12 +59,12 @@ export function dropMaster(
   host: HostIdentity,
   masterCount: number,
   others: readonly string[] = [],
-): Edited<DroppedSetting> {
+): EditResult<DroppedSetting> {
   if (!Number.isInteger(masterCount) || masterCount < 1)
-    throw new Refusal("master-count-impossible", `${COUNT} cannot become ${masterCount}`);
+    throw new Refusal("master-count-impossible", `${COUNT_KEY} cannot become ${masterCount}`);
   const urls = dropUrls(yaml, host, others);
   const text = withMasterCount(urls.text, masterCount);
-  const count = text === urls.text ? [] : [{ path: COUNT, value: String(masterCountOf(urls.text)) }];
+  const count = text === urls.text ? [] : [{ path: COUNT_KEY, value: String(masterCountOf(urls.text)) }];
   return { text, dropped: [...urls.dropped, ...count] };
 }
 
@@ -107,7 +107,7 @@ export function masterCountOf(yaml: string): number | undefined {
  * Removes exact matches of the host's name and addresses from NO_PROXY and no_proxy in a shell file (master.env). The
  * value may become empty. @throws Refusal if a line cannot be edited safely
  */
-export function dropNoProxy(env: string, host: HostIdentity): Edited<{ key: string; value: string }> {
+export function dropNoProxy(env: string, host: HostIdentity): EditResult<{ key: string; value: string }> {
   let text = env;
   const dropped = NO_PROXY_KEYS.flatMap((key) => {
     if (refersToOtherKey(text, key)) return [];
@@ -151,7 +151,7 @@ function refersToOtherKey(env: string, key: string): boolean {
 }
 
 /** Removes one URL at a time and parses the text again, because each removal shifts the offsets. */
-function dropUrls(yaml: string, host: HostIdentity, others: readonly string[]): Edited<DroppedSetting> {
+function dropUrls(yaml: string, host: HostIdentity, others: readonly string[]): EditResult<DroppedSetting> {
   const sequence = urlSequence(yaml);
   const urls = urlsOf(yaml, sequence);
   const index = urls.findIndex(({ url }) => urlMatchesHost(host, hostAndPort(url)?.host ?? "", urls, others));
@@ -160,17 +160,17 @@ function dropUrls(yaml: string, host: HostIdentity, others: readonly string[]): 
   const { url, node } = leaving;
   const where = `line ${lineNumberAt(yaml, node.range[0])}`;
   if (urls.length === 1)
-    throw new Refusal("last-url", `refusing to leave ${URLS} empty: ${url} is the only URL left`).at(where);
+    throw new Refusal("last-url", `refusing to leave ${URLS_KEY} empty: ${url} is the only URL left`).at(where);
   if (node.anchor !== undefined || node.tag !== undefined) {
     throw new Refusal(
       "url-anchored",
-      `${URLS} puts an anchor or tag before ${url}, which other lines may refer to; write it plainly`,
+      `${URLS_KEY} puts an anchor or tag before ${url}, which other lines may refer to; write it plainly`,
     ).at(where);
   }
   const [start, end] =
     sequence.flow === true ? flowItemRange(yaml, urls, index) : blockItemRange(yaml, sequence, index, node);
   const rest = dropUrls(yaml.slice(0, start) + yaml.slice(end), host, others);
-  return { text: rest.text, dropped: [{ path: URLS, value: url }, ...rest.dropped] };
+  return { text: rest.text, dropped: [{ path: URLS_KEY, value: url }, ...rest.dropped] };
 }
 
 /** Checks whether a URL's host is this host. The name without domain also matches, unless another host or URL has it. */
@@ -181,12 +181,12 @@ function urlMatchesHost(
   others: readonly string[],
 ): boolean {
   if (isAddressOf(host, urlHost)) return true;
-  const short = shortHostName(host.name);
-  const sameShortName = urls.filter(({ url }) => shortHostName(hostAndPort(url)?.host ?? "") === short);
+  const shortName = shortHostName(host.name);
+  const sameShortName = urls.filter(({ url }) => shortHostName(hostAndPort(url)?.host ?? "") === shortName);
   return (
-    urlHost.toLowerCase() === short &&
+    urlHost.toLowerCase() === shortName &&
     sameShortName.length === 1 &&
-    !others.some((other) => shortHostName(other) === short)
+    !others.some((other) => shortHostName(other) === shortName)
   );
 }
 
@@ -202,7 +202,7 @@ function blockItemRange(yaml: string, sequence: YAMLSeq, index: number, { range 
   if (dashes.length === sequence.items.length && /^[ \t]*$/.test(yaml.slice(lineStart, dash))) {
     return [lineStart, lineEnd < 0 ? yaml.length : lineEnd + 1];
   }
-  const text = `${URLS} is laid out in a way that cannot be cut safely; put each URL on its own line`;
+  const text = `${URLS_KEY} is laid out in a way that cannot be cut safely; put each URL on its own line`;
   throw refusalAt(yaml, dash, "urls-beside-others", text);
 }
 
@@ -213,15 +213,15 @@ function flowItemRange(yaml: string, urls: readonly ClientUrl[], index: number):
   if (commaAfter !== undefined) return expandToLine(yaml, start, end + commaAfter.length);
   const before = urls[index - 1]?.node.range[1] ?? start;
   if (index === urls.length - 1 && /^\s*,\s*$/.test(yaml.slice(before, start))) return [before, end];
-  const text = `${URLS} has comments between its items; put each URL on its own "- url" line`;
+  const text = `${URLS_KEY} has comments between its items; put each URL on its own "- url" line`;
   throw refusalAt(yaml, start, "urls-with-comments", text);
 }
 
 function expandToLine(yaml: string, start: number, end: number): [number, number] {
   const lineStart = yaml.lastIndexOf("\n", start - 1) + 1;
   const rest = /^(?:#[^\n]*)?\r?\n/.exec(yaml.slice(end))?.[0];
-  const alone = lineStart > 0 && /^[ \t]*$/.test(yaml.slice(lineStart, start));
-  return alone && rest !== undefined ? [lineStart, end + rest.length] : [start, end];
+  const startsLine = lineStart > 0 && /^[ \t]*$/.test(yaml.slice(lineStart, start));
+  return startsLine && rest !== undefined ? [lineStart, end + rest.length] : [start, end];
 }
 
 function urlsOf(yaml: string, sequence: YAMLSeq | undefined): ClientUrl[] {
@@ -229,7 +229,7 @@ function urlsOf(yaml: string, sequence: YAMLSeq | undefined): ClientUrl[] {
     const node = item as RangedNode;
     if (isScalar(node) && typeof node.value === "string" && !node.type?.startsWith("BLOCK"))
       return { url: node.value, node };
-    const text = `${URLS} holds an item that is not a plain URL (an alias, or no text)`;
+    const text = `${URLS_KEY} holds an item that is not a plain URL (an alias, or no text)`;
     throw refusalAt(yaml, node.range[0], "url-not-plain", text);
   });
 }
@@ -238,7 +238,7 @@ function urlSequence(yaml: string): YAMLSeq | undefined {
   const node = nodeAt(yaml, ["etcdClientInfo", "urls"]);
   if (node === undefined || (isScalar(node) && node.value === null)) return undefined;
   if (isSeq(node)) return node;
-  throw refusalAt(yaml, node.range[0], "urls-not-listed", `${URLS} is not a list of URLs`);
+  throw refusalAt(yaml, node.range[0], "urls-not-listed", `${URLS_KEY} is not a list of URLs`);
 }
 
 function countNode(yaml: string): { value: number; node: RangedNode } | undefined {
@@ -247,7 +247,7 @@ function countNode(yaml: string): { value: number; node: RangedNode } | undefine
   // A quoted number is accepted too. It does no harm, because OpenShift 3.11 no longer reads `masterCount`.
   const value = isScalar(node) && /^\d+$/.test(String(node.value)) ? Number(node.value) : undefined;
   if (value !== undefined) return { value, node };
-  throw refusalAt(yaml, node.range[0], "master-count-no-number", `${COUNT} is not a whole number`);
+  throw refusalAt(yaml, node.range[0], "master-count-no-number", `${COUNT_KEY} is not a whole number`);
 }
 
 /** Returns the node at a path of two keys, or undefined if a key is absent or the parent is null. */
@@ -260,9 +260,9 @@ function nodeAt(yaml: string, path: readonly [string, string]): RangedNode | und
 
 /** Returns a key's value. Aliases and merge keys are refused, as editing their source would change other settings. */
 function findChild(yaml: string, map: YAMLMap, key: string): RangedNode | undefined {
-  const same = map.items.filter((item) => isScalar(item.key) && item.key.value === key);
-  if (same.length > 1) {
-    const lines = same.map((item) => lineNumberAt(yaml, (item.key as RangedNode).range[0]));
+  const matchingItems = map.items.filter((item) => isScalar(item.key) && item.key.value === key);
+  if (matchingItems.length > 1) {
+    const lines = matchingItems.map((item) => lineNumberAt(yaml, (item.key as RangedNode).range[0]));
     throw new Refusal("key-twice", `${key} stands there twice, and the last one counts: take the other out`).at(
       `line ${lines.join(" and line ")}`,
     );
@@ -308,14 +308,14 @@ const perHostKeys = ["etcdClientInfo", "corsAllowedOrigins"];
 /** Lists the top-level keys in which two masters' configs differ, ignoring per-host values. Empty if one is invalid. */
 export function differingSettings(first: ConfigOfHost, second: ConfigOfHost): string[] {
   const matchers = [first, second].map(({ host }) => addressMatcher(host));
-  const [ours, theirs] = [first, second].map(({ text }) => parseMasterSettings(text));
-  if (ours === undefined || theirs === undefined) return [];
-  const comparable = (value: unknown): string =>
+  const [firstConfig, secondConfig] = [first, second].map(({ text }) => parseMasterSettings(text));
+  if (firstConfig === undefined || secondConfig === undefined) return [];
+  const normalize = (value: unknown): string =>
     sortedKeysJson(value)
       .replace(/"masterCount":"?\d+"?/, "")
       .replace(/[\w.-]+/g, (word) => (matchers.some((isHost) => isHost(word)) ? "" : word));
-  return Object.keys({ ...ours, ...theirs }).filter(
-    (key) => !perHostKeys.includes(key) && comparable(ours[key]) !== comparable(theirs[key]),
+  return Object.keys({ ...firstConfig, ...secondConfig }).filter(
+    (key) => !perHostKeys.includes(key) && normalize(firstConfig[key]) !== normalize(secondConfig[key]),
   );
 }
 

@@ -18,7 +18,7 @@ export const asMasters = (hosts: HostAddresses): ClusterHosts =>
   Object.fromEntries(Object.entries(hosts).map(([name, address]) => [name, { address, roles: allRoles }]));
 
 /** Gives the hosts only the role `etcd`. This is used when a host leaves etcd but keeps its other roles. */
-export const asMembers = (hosts: HostAddresses): ClusterHosts =>
+export const asEtcdMembers = (hosts: HostAddresses): ClusterHosts =>
   mapValues(hosts, (address): ClusterHost => ({ address, roles: ["etcd"] }));
 
 export const asNodes = (hosts: HostAddresses): ClusterHosts =>

@@ -7,22 +7,22 @@ import { type ClusterHost, type ClusterHosts, type Role, addressesOf, asMasters,
 import { escapeControls } from "./text/quote.ts";
 import { Refusal } from "./text/refusal.ts";
 
-const label = /^(?!-)[a-z0-9-]{1,63}(?<!-)$/;
+const dnsLabel = /^(?!-)[a-z0-9-]{1,63}(?<!-)$/;
 
 /** Checks for a lower-case RFC 1123 host name. */
 export const isHostName = (text: string): boolean =>
-  text.length <= 253 && text.split(".").every((part) => label.test(part));
+  text.length <= 253 && text.split(".").every((part) => dnsLabel.test(part));
 
-const ipv4 = /^((25[0-5]|2[0-4]\d|1?\d?\d)(\.(?!$)|$)){4}$/;
+const ipv4Pattern = /^((25[0-5]|2[0-4]\d|1?\d?\d)(\.(?!$)|$)){4}$/;
 
 export const isAddress = (text: string): boolean =>
-  ipv4.test(text) || z.ipv6().safeParse(text).success || (isHostName(text) && !/^[\d.]+$/.test(text));
+  ipv4Pattern.test(text) || z.ipv6().safeParse(text).success || (isHostName(text) && !/^[\d.]+$/.test(text));
 
 /** Accepts `192.168.55.5:8443`, `[fd00::5]:8443` and `api.example.com:443`. */
 const isEndpoint = (text: string): boolean => {
   const [, bracketed, plain, port = ""] = /^(?:\[([^\]]*)\]|([^:]*)):(\d{1,5})$/.exec(text) ?? [];
-  const inRange = Number(port) > 0 && Number(port) < 65536;
-  return inRange && (bracketed === undefined ? isAddress(plain ?? "") : z.ipv6().safeParse(bracketed).success);
+  const isValidPort = Number(port) > 0 && Number(port) < 65536;
+  return isValidPort && (bracketed === undefined ? isAddress(plain ?? "") : z.ipv6().safeParse(bracketed).success);
 };
 
 const hostName = z.string().refine(isHostName, { error: "expected a host name as of RFC 1123, in lower case" });
@@ -36,7 +36,7 @@ const addressOrAlias = z.string().refine((text) => isAddress(text) || /^[A-Za-z_
 
 const absolutePath = z.string().regex(/^\/[^\0\n]*$/, { error: "expected an absolute path" });
 
-const oneLine = z
+const oneLineText = z
   .string()
   .min(1)
   .regex(/^[^\0\n\r]*$/, { error: "expected one line of text" });
@@ -44,20 +44,20 @@ const oneLine = z
 const port = z.int().min(1).max(65535);
 
 const bastion = z.strictObject({
-  host: oneLine,
-  user: oneLine,
+  host: oneLineText,
+  user: oneLineText,
   port: port.optional(),
-  privateKeyPath: oneLine.optional(),
+  privateKeyPath: oneLineText.optional(),
 });
 
 /** The SSH settings that a host can set to override the shared `ssh` section. */
 export const logInFields = {
   // The address for SSH, if it differs from the address that the cluster uses.
   sshAddress: addressOrAlias.optional(),
-  user: oneLine.optional(),
+  user: oneLineText.optional(),
   port: port.optional(),
   become: z.boolean().optional(),
-  privateKeyPath: oneLine.optional(),
+  privateKeyPath: oneLineText.optional(),
   bastion: z.union([z.literal(false), bastion], { error: "expected false, or a host: { host, user, … }" }).optional(),
 };
 export type LogInSettings = z.infer<z.ZodObject<typeof logInFields>>;
@@ -69,12 +69,12 @@ const masterEntry = host.extend({
   etcd: z.boolean().optional(),
 });
 
-const haproxy = z.strictObject({
+const haproxyEntry = z.strictObject({
   kind: z.literal("haproxy").default("haproxy"),
   address,
   ...logInFields,
   config: absolutePath.default("/etc/haproxy/haproxy.cfg"),
-  service: oneLine
+  service: oneLineText
     .regex(/^(?!.*\.service$)[A-Za-z0-9@_][A-Za-z0-9@._-]*$/, {
       error: "expected a systemd unit's name, without .service",
     })
@@ -86,18 +86,18 @@ const haproxy = z.strictObject({
   api: z.string().refine(isEndpoint, { error: "expected <address>:<port>" }).optional(),
 });
 
-const variable = z.string().regex(/^(?!OPENSHIFT_MASTERS_)[A-Za-z_][A-Za-z0-9_]*$/, {
+const envVariableName = z.string().regex(/^(?!OPENSHIFT_MASTERS_)[A-Za-z_][A-Za-z0-9_]*$/, {
   error: "expected the name of an environment variable, of letters, digits and _; OPENSHIFT_MASTERS_… are taken",
 });
 
 const commandBalancer = z.strictObject({
   kind: z.literal("command"),
-  set: oneLine,
-  verify: oneLine,
+  set: oneLineText,
+  verify: oneLineText,
   // The masters' API port. It is part of the pool description that is passed to the user's commands.
   apiPort: port.default(8443),
   environment: z
-    .record(variable, z.string().regex(/^[^\0]*$/, { error: "expected text (in YAML, in quotes), without NUL" }))
+    .record(envVariableName, z.string().regex(/^[^\0]*$/, { error: "expected text (in YAML, in quotes), without NUL" }))
     .default({}),
 });
 
@@ -113,14 +113,14 @@ const testRestoreHost = z.strictObject(
 /** All keys under `openshift-masters:`, with their defaults. */
 export const settingsSchema = z.strictObject({
   ssh: z.strictObject({
-    config: z.union([z.boolean(), oneLine]).optional(),
+    config: z.union([z.boolean(), oneLineText]).optional(),
     // user, port and knownHosts get their defaults in remote/ssh/route.ts, after the SSH configuration is read.
-    user: oneLine.optional(),
+    user: oneLineText.optional(),
     become: z.boolean().default(false),
-    privateKeyPath: oneLine.optional(),
+    privateKeyPath: oneLineText.optional(),
     agent: z.boolean().optional(),
     sshPassphrase: z.string().optional(),
-    knownHosts: oneLine.optional(),
+    knownHosts: oneLineText.optional(),
     port: port.optional(),
     bastion: bastion.optional(),
   }),
@@ -129,14 +129,14 @@ export const settingsSchema = z.strictObject({
     .record(hostName, masterEntry)
     .refine((masters) => Object.keys(masters).length > 0, { error: "expected at least one master" }),
   /** Each entry is a haproxy that is edited over SSH or, with `kind: "command"`, the user's own commands. */
-  loadBalancers: z.record(hostName, z.union([commandBalancer, haproxy])).default({}),
+  loadBalancers: z.record(hostName, z.union([commandBalancer, haproxyEntry])).default({}),
   /** The nodes that are not masters, keyed by name. */
   nodes: z.record(hostName, host).default({}),
   /** If true, deleting an entry of `nodes` retires that node. Otherwise the stack just stops tracking the node. */
   retireNodes: z.boolean().default(false),
   inventory: z.strictObject({
     // An inventory file or folder. The default is the inventory that Ansible uses on this machine.
-    path: oneLine.optional(),
+    path: oneLineText.optional(),
     host: hostName.optional(),
     address: address.optional(),
     // If true, a retired host's host_vars are moved to the folder retired-<run>. Otherwise they are only reported.
@@ -147,16 +147,16 @@ export const settingsSchema = z.strictObject({
   /** Where backups and snapshots are stored, how many are kept, and for which recipients they are encrypted. */
   backup: z.strictObject({
     directory: absolutePath.default("/backup"),
-    archive: oneLine.default("./backups"),
+    archive: oneLineText.default("./backups"),
     keep: z.int().min(1).default(7),
     stamp: z.string().max(200).default(""),
-    encrypt: oneLine.optional(),
-    identity: oneLine.optional(),
+    encrypt: oneLineText.optional(),
+    identity: oneLineText.optional(),
     rehearsal: z.union([z.boolean(), testRestoreHost]).default(true),
     // If true, a test control plane is booted on this machine from each new backup set. The run stops if that fails.
     drill: z.boolean().default(false),
     // A folder with openshift, oc, etcd and etcdctl for the backup drill. By default they are copied from the hosts.
-    programs: oneLine.optional(),
+    programs: oneLineText.optional(),
   }),
   drain: z
     .strictObject({
@@ -213,7 +213,7 @@ export type Settings = z.infer<typeof settingsSchema>;
 /** The configuration as the user writes it, in which keys with a default may be missing. */
 export type SettingsInput = z.input<typeof settingsSchema>;
 
-export type HaproxySettings = z.infer<typeof haproxy>;
+export type HaproxySettings = z.infer<typeof haproxyEntry>;
 
 /** A load balancer that is managed through the user's own commands. The values in `environment` are secrets. */
 export type CommandSettings = z.infer<typeof commandBalancer>;
@@ -268,17 +268,22 @@ export function parseConfigValue(text: string | undefined): unknown {
 
 /** Validates the value of each key and fills in the defaults. @throws Refusal with one line for each problem */
 export function checkSettings(raw: Readonly<Record<string, unknown>>): Settings {
-  const set = filterKeys(raw, (_key, value) => value !== undefined && value !== null);
-  const given: Record<string, unknown> = { ssh: {}, backup: {}, ...set, etcd: withoutEmptyHosts(set["etcd"]) };
-  const result = settingsSchema.safeParse(given);
+  const nonNull = filterKeys(raw, (_key, value) => value !== undefined && value !== null);
+  const rawConfig: Record<string, unknown> = {
+    ssh: {},
+    backup: {},
+    ...nonNull,
+    etcd: withoutEmptyHosts(nonNull["etcd"]),
+  };
+  const result = settingsSchema.safeParse(rawConfig);
   const problems = result.success
     ? [
         ...duplicateHostErrors(result.data),
         ...conflictingLogins(result.data),
         ...inventoryErrors(result.data),
-        ...restoreHostErrors(result.data),
+        ...testRestoreHostErrors(result.data),
       ]
-    : result.error.issues.flatMap((issue) => describeIssue(issue, given));
+    : result.error.issues.flatMap((issue) => describeIssue(issue, rawConfig));
   if (!result.success || problems.length > 0)
     throw new Refusal(
       "settings",
@@ -295,25 +300,29 @@ const withoutEmptyHosts = (etcd: unknown): unknown =>
 
 type Issue = z.core.$ZodIssue;
 
-function describeIssue(issue: Issue, given: unknown): string[] {
+function describeIssue(issue: Issue, rawConfig: unknown): string[] {
   if (issue.code === "invalid_union" && issue.errors.length > 0) {
-    const kind = (valueAt(given, issue.path) as { kind?: unknown } | undefined)?.kind;
-    const branch = issue.errors[kind === "command" ? 0 : issue.errors.length - 1] ?? [];
-    return branch.flatMap((inner) => describeIssue({ ...inner, path: [...issue.path, ...inner.path] }, given));
+    const kind = (valueAt(rawConfig, issue.path) as { kind?: unknown } | undefined)?.kind;
+    const unionIssues = issue.errors[kind === "command" ? 0 : issue.errors.length - 1] ?? [];
+    return unionIssues.flatMap((inner) => describeIssue({ ...inner, path: [...issue.path, ...inner.path] }, rawConfig));
   }
-  const where = ["openshift-masters:" + String(issue.path[0] ?? ""), ...issue.path.slice(1).map(String)].join(".");
+  const location = ["openshift-masters:" + String(issue.path[0] ?? ""), ...issue.path.slice(1).map(String)].join(".");
   if (issue.code === "unrecognized_keys")
-    return issue.keys.map((key) => `${where}${where.endsWith(":") ? "" : "."}${maskedKey(key)}: there is no such key`);
-  const got = issue.path.some(isSecret) ? "" : `, got ${maskedValue(valueAt(given, issue.path))}`;
+    return issue.keys.map(
+      (key) => `${location}${location.endsWith(":") ? "" : "."}${maskedKey(key)}: there is no such key`,
+    );
+  const actualValue = issue.path.some(isSecret) ? "" : `, got ${maskedValue(valueAt(rawConfig, issue.path))}`;
   const inner = issue.code === "invalid_key" ? issue.issues.map((cause) => cause.message).join(", ") : issue.message;
-  return [`${where}: ${inner}${issue.code === "invalid_key" ? `, got ${maskedValue(issue.path.at(-1))}` : got}`];
+  return [
+    `${location}: ${inner}${issue.code === "invalid_key" ? `, got ${maskedValue(issue.path.at(-1))}` : actualValue}`,
+  ];
 }
 
-const valueAt = (given: unknown, path: readonly PropertyKey[]): unknown =>
+const valueAt = (rawConfig: unknown, path: readonly PropertyKey[]): unknown =>
   path.reduce<unknown>(
     (value, key) =>
       typeof value === "object" && value !== null ? (value as Record<PropertyKey, unknown>)[key] : undefined,
-    given,
+    rawConfig,
   );
 
 /** Checks whether a configuration key holds a secret. Such values never appear in a message. */
@@ -323,11 +332,12 @@ const isSecret = (key: PropertyKey): boolean => key === "sshPassphrase" || key =
 const maskedKey = (key: string): string => escapeControls(key.replace(/(?<=[\s:=])[^]+/, "(not shown)"));
 
 /** Matches the text after a word such as `password`, because a YAML typo can put a secret inside another value. */
-const secretInText = /(?<=passphrase|password|environment)(?!":"\(not shown\)")[^]+/i;
+const secretPattern = /(?<=passphrase|password|environment)(?!":"\(not shown\)")[^]+/i;
 
 function maskedValue(value: unknown): string {
-  const masked = (key: string, inner: unknown): unknown => (isSecret(key) ? "(not shown)" : inner);
-  const json = value === undefined ? "nothing" : JSON.stringify(value, masked).replace(secretInText, " (not shown)");
+  const maskSecret = (key: string, inner: unknown): unknown => (isSecret(key) ? "(not shown)" : inner);
+  const json =
+    value === undefined ? "nothing" : JSON.stringify(value, maskSecret).replace(secretPattern, " (not shown)");
   return json.length > 80 ? `${json.slice(0, 80)}…` : json;
 }
 
@@ -336,7 +346,7 @@ type HostMap = Settings["nodes"];
 const sharedHostHint = ". For haproxy on a master or a node, use the same name and address in both lines";
 
 function duplicateHostErrors(settings: Settings): string[] {
-  const places = new Map<string, string>();
+  const keyPathsSeen = new Map<string, string>();
   const problems: string[] = [];
   const { masters, nodes } = settings;
   // One host may have two entries: haproxy may run on a master or a node, and etcd on a node or a load balancer.
@@ -345,12 +355,12 @@ function duplicateHostErrors(settings: Settings): string[] {
   for (const [group, hosts] of Object.entries({ masters, loadBalancers, nodes, "etcd.hosts": etcdHosts }))
     for (const [name, { address, sshAddress = address }] of Object.entries<HostMap[string]>(hosts)) {
       const keyPath = `openshift-masters:${group}.${name}`;
-      for (const identifier of new Set([canonicalAddress(address), canonicalAddress(sshAddress), `name ${name}`])) {
-        const other = places.get(identifier);
-        if (other === undefined) places.set(identifier, keyPath);
+      for (const nameOrAddress of new Set([canonicalAddress(address), canonicalAddress(sshAddress), `name ${name}`])) {
+        const other = keyPathsSeen.get(nameOrAddress);
+        if (other === undefined) keyPathsSeen.set(nameOrAddress, keyPath);
         else
           problems.push(
-            `${keyPath}: ${identifier.startsWith("name ") ? "the name" : `the address ${identifier}`} is already that of ${other}; every host needs its own${group === "loadBalancers" || other.includes(":loadBalancers.") ? sharedHostHint : ""}`,
+            `${keyPath}: ${nameOrAddress.startsWith("name ") ? "the name" : `the address ${nameOrAddress}`} is already that of ${other}; every host needs its own${group === "loadBalancers" || other.includes(":loadBalancers.") ? sharedHostHint : ""}`,
           );
       }
     }
@@ -380,7 +390,7 @@ const conflictingLogins = (settings: Settings): string[] =>
   );
 
 /** Reports an error if the host for test restores is declared elsewhere in the configuration with another address. */
-function restoreHostErrors({ backup: { rehearsal }, ...settings }: Settings): string[] {
+function testRestoreHostErrors({ backup: { rehearsal }, ...settings }: Settings): string[] {
   if (typeof rehearsal === "boolean") return [];
   return (["masters", "loadBalancers", "nodes"] as const).flatMap((group) => {
     const entry = settings[group][rehearsal.host];
@@ -433,6 +443,6 @@ export function hostLoginSettings(
   name: string,
 ): LogInSettings | undefined {
   const entry: object = masters[name] ?? loadBalancers[name] ?? nodes[name] ?? etcd.hosts[name] ?? {};
-  const logIn = filterKeys({ ...entry }, (key) => key in logInFields);
-  return Object.keys(logIn).length === 0 ? undefined : logIn;
+  const login = filterKeys({ ...entry }, (key) => key in logInFields);
+  return Object.keys(login).length === 0 ? undefined : login;
 }

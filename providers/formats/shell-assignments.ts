@@ -7,7 +7,7 @@ import { memoizeRecent } from "./collections.ts";
 import { Refusal } from "./text/refusal.ts";
 
 /** A part of an assigned value that is either unquoted or inside one pair of quotes. */
-interface Piece {
+interface ValuePart {
   readonly quote: string;
   readonly text: string;
 }
@@ -21,7 +21,7 @@ export interface Assignment {
   readonly end: number;
   /** The value as the shell sees it, without quotes. */
   readonly value: string;
-  readonly pieces: readonly Piece[];
+  readonly pieces: readonly ValuePart[];
 }
 
 /** A word or operator as written. The operators are `;`, `&`, `|`, `(`, `)`, `<` and `>`. */
@@ -46,27 +46,27 @@ interface ScannedLine {
   readonly depth: number;
 }
 
-const WORD = /(?:[^ \t'"\\;&|()<>]|'[^']*'|"(?:\\.|[^"\\])*"|\\.)+/y;
-const QUOTED = /'[^']*'|"(?:\\.|[^"\\])*"/g;
-const OPENERS = new Set(["if", "for", "while", "until", "case", "select", "function", "{"]);
-const CLOSERS = new Set(["fi", "done", "esac", "}"]);
+const SHELL_WORD = /(?:[^ \t'"\\;&|()<>]|'[^']*'|"(?:\\.|[^"\\])*"|\\.)+/y;
+const QUOTED_STRING = /'[^']*'|"(?:\\.|[^"\\])*"/g;
+const BLOCK_OPENERS = new Set(["if", "for", "while", "until", "case", "select", "function", "{"]);
+const BLOCK_CLOSERS = new Set(["fi", "done", "esac", "}"]);
 const COMMAND_PREFIXES = new Set("then do else elif ! if while until { ; & | ( )".split(" "));
 /** bash's keywords, and the built-in commands that can change variables or affect later lines. */
-const SHELL_WORDS = new Set([
-  ...OPENERS,
-  ...CLOSERS,
+const RESERVED_WORDS = new Set([
+  ...BLOCK_OPENERS,
+  ...BLOCK_CLOSERS,
   ...COMMAND_PREFIXES,
   ...". : [ [[ ]] alias builtin cd command coproc declare enable eval exec exit export getopts in let local".split(" "),
   ..."mapfile printf read readarray readonly return set shift shopt source time trap typeset unset wait".split(" "),
 ]);
 /** Matches function definitions, `alias`, `set -e` and the like. After one, an unknown command is no longer harmless. */
-const CHANGES_COMMANDS =
+const ALTERS_SHELL =
   /\(\s*\)|(?:^|[;&|{]|\bthen|\belse)\s*(?:(?:function|alias|trap|source|eval|\.)\s|set\s.*(?:-\w*e|errexit))/;
 
 /** Returns a file's lines, except harmless comments that lack a `#`. It caches, as the same files are read often. */
 const commandLines = memoizeRecent(64, (text): readonly ScannedLine[] => {
   const lines = scanLines(text);
-  const comments = new Set(proseLines(lines).filter(isHarmlessProse));
+  const comments = new Set(plainTextLines(lines).filter(isHarmlessText));
   return lines.filter((line) => !comments.has(line));
 });
 
@@ -96,14 +96,15 @@ export interface UnmarkedComment {
 }
 
 export const findUnmarkedComments = (text: string): UnmarkedComment[] =>
-  proseLines(scanLines(text)).map((line) => ({ line: line.number, isHarmless: isHarmlessProse(line) }));
+  plainTextLines(scanLines(text)).map((line) => ({ line: line.number, isHarmless: isHarmlessText(line) }));
 
-function proseLines(lines: readonly ScannedLine[]): ScannedLine[] {
-  const end = lines.findIndex(({ code }) => CHANGES_COMMANDS.test(code));
+function plainTextLines(lines: readonly ScannedLine[]): ScannedLine[] {
+  const end = lines.findIndex(({ code }) => ALTERS_SHELL.test(code));
   return lines
     .slice(0, end < 0 ? undefined : end)
     .filter(
-      ({ carried, depth, tokens }) => !carried && depth === 0 && (beginsProse(tokens, 0) || isStrayKeyword(tokens[0])),
+      ({ carried, depth, tokens }) =>
+        !carried && depth === 0 && (beginsPlainText(tokens, 0) || isStrayKeyword(tokens[0])),
     );
 }
 
@@ -111,18 +112,18 @@ function proseLines(lines: readonly ScannedLine[]): ScannedLine[] {
 const isStrayKeyword = (word: Token | undefined): boolean => /^(?:do|done|then|else|in)$/.test(word?.raw ?? "");
 
 /** Checks that a word may start plain text: it is not special to the shell, nor an assignment, not even `KEY = x`. */
-function beginsProse(tokens: readonly Token[], at: number): boolean {
+function beginsPlainText(tokens: readonly Token[], at: number): boolean {
   const word = tokens[at];
-  if (word?.kind !== "word" || SHELL_WORDS.has(word.raw.replace(/['"\\]/g, ""))) return false;
+  if (word?.kind !== "word" || RESERVED_WORDS.has(word.raw.replace(/['"\\]/g, ""))) return false;
   return !/[$`{]|[\w\]]\+?=/.test(word.raw) && !/^\+?=/.test(tokens[at + 1]?.raw ?? "");
 }
 
 /** Checks that the shell would only try to run the line as external commands, which cannot change its variables. */
-const isHarmlessProse = ({ open, code, tokens }: ScannedLine): boolean =>
+const isHarmlessText = ({ open, code, tokens }: ScannedLine): boolean =>
   open === "" &&
-  beginsProse(tokens, 0) &&
+  beginsPlainText(tokens, 0) &&
   !/[$`]/.test(code) &&
-  tokens.every(({ kind, raw }, at) => kind === "word" || (!"()".includes(raw) && beginsProse(tokens, at + 1)));
+  tokens.every(({ kind, raw }, at) => kind === "word" || (!"()".includes(raw) && beginsPlainText(tokens, at + 1)));
 
 export interface DroppedItems {
   readonly text: string;
@@ -174,7 +175,7 @@ function keptCharacters(items: readonly string[], isDropped: readonly boolean[])
 }
 
 /** Rebuilds a value from its kept characters. Emptied pairs of quotes are removed, unless the whole value is empty. */
-function renderPieces(pieces: readonly Piece[], kept: readonly boolean[]): string {
+function renderPieces(pieces: readonly ValuePart[], kept: readonly boolean[]): string {
   let offset = 0;
   const parts = pieces.map(({ quote, text }) => {
     const rest = text.replace(/[^]/g, (char, index: number) => (kept[offset + index] === true ? char : ""));
@@ -191,14 +192,14 @@ function maySetKey(line: ScannedLine, key: string): boolean {
   if (line.carried || line.open !== "" || line.tokens.some((token) => token.kind === "operator")) return true;
   const words = line.tokens.map((token) => token.raw);
   if (words[0] === "export" && words.slice(1).every((word) => word === key)) return false;
-  const assigned = (words[0] === "export" ? words.slice(1) : words).map((word) => /^(\w+)\+?=/.exec(word)?.[1]);
-  return assigned.some((name) => name === undefined || name === key);
+  const assignedNames = (words[0] === "export" ? words.slice(1) : words).map((word) => /^(\w+)\+?=/.exec(word)?.[1]);
+  return assignedNames.some((name) => name === undefined || name === key);
 }
 
 /** Returns the reason why the line cannot be edited, or undefined if it is a plain assignment. */
 function whyNotEditable(line: ScannedLine, key: string): string | undefined {
   const { raw = "" } = assignmentWord(line) ?? {};
-  const expandable = line.code.replace(QUOTED, (quoted) => (quoted.startsWith("'") ? "" : quoted));
+  const expandable = line.code.replace(QUOTED_STRING, (quoted) => (quoted.startsWith("'") ? "" : quoted));
   if (line.carried) return "it stands in a value or command that began on an earlier line";
   const withoutExport = line.code.trimStart().replace(/^export[ \t]+/, "");
   if (withoutExport.startsWith(`${key}+=`)) return `${key}+= appends to an earlier value`;
@@ -237,36 +238,36 @@ function scanLines(text: string): ScannedLine[] {
   let open = "";
   let depth = 0;
   /** If the previous line ends with a backslash, this is the character before that backslash. */
-  let joined = "";
-  for (const [index, whole] of text.split("\n").entries()) {
-    const written = whole.replace(/\r$/, "");
+  let previousChar = "";
+  for (const [index, rawLine] of text.split("\n").entries()) {
+    const written = rawLine.replace(/\r$/, "");
     const line: ScannedLine = {
       number: index + 1,
       offset,
       carried: open !== "",
       depth,
-      ...scanLine(written, open, joined),
+      ...scanLine(written, open, previousChar),
     };
     lines.push(line);
-    offset += whole.length + 1;
+    offset += rawLine.length + 1;
     open = line.open;
-    joined = open === "\\" ? (joined + written.slice(0, -1)).slice(-1) : "";
+    previousChar = open === "\\" ? (previousChar + written.slice(0, -1)).slice(-1) : "";
     depth = depthAfter(line.tokens, depth);
   }
   return lines;
 }
 
 /** Splits a line into tokens, up to a comment or an unclosed quote. The other arguments are state from earlier lines. */
-function scanLine(line: string, open: string, joined: string): Pick<ScannedLine, "tokens" | "code" | "open"> {
+function scanLine(line: string, open: string, previousChar: string): Pick<ScannedLine, "tokens" | "code" | "open"> {
   const tokens: Token[] = [];
-  let at = open === "" || open === "\\" ? 0 : afterQuote(line, open);
+  let at = open === "" || open === "\\" ? 0 : columnAfterQuote(line, open);
   if (at < 0) return { tokens, code: line, open };
   while (at < line.length) {
     const char = line.charAt(at);
-    WORD.lastIndex = at;
-    if (char === "#" && !/[^ \t;&|()<>]/.test(line.charAt(at - 1) || joined))
+    SHELL_WORD.lastIndex = at;
+    if (char === "#" && !/[^ \t;&|()<>]/.test(line.charAt(at - 1) || previousChar))
       return { tokens, code: line.slice(0, at), open: "" };
-    const word = ";&|()<>".includes(char) ? null : WORD.exec(line);
+    const word = ";&|()<>".includes(char) ? null : SHELL_WORD.exec(line);
     if (word !== null) tokens.push({ kind: "word", raw: word[0], column: at });
     else if (/['"\\]/.test(char)) return { tokens, code: line, open: char };
     else if (!/[ \t]/.test(char)) tokens.push({ kind: "operator", raw: char, column: at });
@@ -276,21 +277,22 @@ function scanLine(line: string, open: string, joined: string): Pick<ScannedLine,
 }
 
 /** Returns the column after the closing quote, or -1 if the quote is not closed on this line. */
-function afterQuote(line: string, quote: string): number {
-  const closing = quote === "'" ? /^[^']*'/ : /^(?:\\.|[^"\\])*"/;
-  return closing.exec(line)?.[0].length ?? -1;
+function columnAfterQuote(line: string, quote: string): number {
+  const closingPattern = quote === "'" ? /^[^']*'/ : /^(?:\\.|[^"\\])*"/;
+  return closingPattern.exec(line)?.[0].length ?? -1;
 }
 
 /** Returns the nesting depth after a line. It is infinite once a here-document starts, since these are not parsed. */
 function depthAfter(tokens: readonly Token[], before: number): number {
   let depth = before;
-  let command = true;
+  let atCommandStart = true;
   for (const [index, { kind, raw }] of tokens.entries()) {
     if (raw === "<" && tokens[index + 1]?.raw === "<") return Infinity;
-    const opens = raw === "(" || (command && OPENERS.has(raw));
-    const closes = (raw === ")" && tokens.some((token) => token.raw === "(")) || (command && CLOSERS.has(raw));
+    const opens = raw === "(" || (atCommandStart && BLOCK_OPENERS.has(raw));
+    const closes =
+      (raw === ")" && tokens.some((token) => token.raw === "(")) || (atCommandStart && BLOCK_CLOSERS.has(raw));
     depth = Math.max(0, depth + (opens ? 1 : 0) - (closes ? 1 : 0));
-    command = COMMAND_PREFIXES.has(raw) || (command && kind === "word" && /^\w+\+?=/.test(raw));
+    atCommandStart = COMMAND_PREFIXES.has(raw) || (atCommandStart && kind === "word" && /^\w+\+?=/.test(raw));
   }
   return depth;
 }

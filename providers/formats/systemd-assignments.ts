@@ -28,14 +28,14 @@ function skip(pattern: RegExp, text: string, from: number): number {
 function endOfValue(text: string, from: number): number {
   let at = skip(patterns.blanks, text, from);
   while (text[at] === "'" || text[at] === '"') {
-    const closing = skip(text[at] === "'" ? patterns.singleQuoted : patterns.doubleQuoted, text, at + 1);
-    at = skip(patterns.blanks, text, closing + 1);
+    const closingQuote = skip(text[at] === "'" ? patterns.singleQuoted : patterns.doubleQuoted, text, at + 1);
+    at = skip(patterns.blanks, text, closingQuote + 1);
   }
   return skip(patterns.restOfLine, text, at);
 }
 
 function findLastValue(text: string, key: string): { written: string; from: number } | undefined {
-  let last;
+  let lastValue;
   for (let at = 0; at < text.length;) {
     const start = skip(patterns.whitespace, text, at);
     const isComment = text[start] === "#" || text[start] === ";";
@@ -43,9 +43,9 @@ function findLastValue(text: string, key: string): { written: string; from: numb
     if (text[at] !== "=") continue;
     const [name, from] = [text.slice(start, at).trim(), at + 1];
     at = endOfValue(text, from);
-    if (name === key) last = { written: text.slice(from, at), from };
+    if (name === key) lastValue = { written: text.slice(from, at), from };
   }
-  return last;
+  return lastValue;
 }
 
 /**
@@ -53,18 +53,18 @@ function findLastValue(text: string, key: string): { written: string; from: numb
  * @throws Refusal with the line number unless the value is on one line, and is unquoted or in one pair of quotes
  */
 export function systemdAssignment(text: string, key: string): Assignment | undefined {
-  const last = findLastValue(text, key);
-  if (last === undefined) return undefined;
-  const { written, from } = last;
+  const lastValue = findLastValue(text, key);
+  if (lastValue === undefined) return undefined;
+  const { written, from } = lastValue;
   const start = from + written.length - written.trimStart().length;
   const line = text.slice(0, from).split("\n").length;
-  const plain = /^(?:'([^'\\\r\n]*)'|"([^"\\\r\n]*)"|([^'"\\\r\n]*))$/.exec(written.trim());
-  if (plain === null)
+  const simpleValue = /^(?:'([^'\\\r\n]*)'|"([^"\\\r\n]*)"|([^'"\\\r\n]*))$/.exec(written.trim());
+  if (simpleValue === null)
     throw new Refusal(
       "assignment-not-plain",
       `cannot tell what systemd sets ${key} to: its value holds a backslash, or quotes that are not one pair around all of it; write it as one plain ${key}=value line`,
     ).at(`line ${line}`);
-  const value = plain[1] ?? plain[2] ?? plain[3] ?? "";
-  const quote = plain[3] === undefined ? plain[0].charAt(0) : "";
-  return { key, line, start, end: start + plain[0].length, value, pieces: [{ quote, text: value }] };
+  const value = simpleValue[1] ?? simpleValue[2] ?? simpleValue[3] ?? "";
+  const quote = simpleValue[3] === undefined ? simpleValue[0].charAt(0) : "";
+  return { key, line, start, end: start + simpleValue[0].length, value, pieces: [{ quote, text: value }] };
 }

@@ -21,12 +21,12 @@ export async function connectEngineLog(address: string): Promise<EngineLogger> {
 export async function onCancelRequest(listener: () => void): Promise<void> {
   const { Server } = await import("@grpc/grpc-js");
   const server = Server.prototype as unknown as { _retrieveHandler?: (path: string) => unknown };
-  const retrieve = server._retrieveHandler;
+  const originalRetrieve = server._retrieveHandler;
   // If this private method is missing, a cancelled run stops after the current resource, not the current step.
-  if (typeof retrieve !== "function") return;
+  if (typeof originalRetrieve !== "function") return;
   server._retrieveHandler = function (path) {
     if (path === "/pulumirpc.ResourceProvider/Cancel") listener();
-    return retrieve.call(this, path);
+    return originalRetrieve.call(this, path);
   };
 }
 

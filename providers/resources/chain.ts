@@ -2,7 +2,7 @@
 import { collectEgress, collectSdn, collectPdbs, collectCapacity } from "../actions/collect-cluster.ts";
 import { surveyMembers } from "../actions/etcd/collect.ts";
 import { collectStorage } from "../checks/dependents/collect.ts";
-import { collectDueCleanup, collectRestorableFiles } from "../checks/hosts-file/collect.ts";
+import { collectHostsCleanup, collectRestorableFiles } from "../checks/hosts-file/collect.ts";
 import { collectLeftovers } from "../checks/leftovers/collect.ts";
 import { collectUndeclared } from "../checks/list-of-masters/undeclared/collect.ts";
 import { collectReturnProfiles } from "../checks/master-comparison/collect.ts";
@@ -17,7 +17,7 @@ import type { ChangeBasis, RemovalPlan, SharedPlanners } from "../engine/model/w
 import { mapValues } from "../formats/collections.ts";
 import type { Settings } from "../formats/settings.ts";
 import { collectAnsibleCheck, collectGitStatus } from "./ansible-inventory/collect.ts";
-import { inventoryReturnNotes, planInventoryReturn, withInventoryReturned } from "./ansible-inventory/plan-return.ts";
+import { inventoryReturnNotes, planInventoryReturn, withMastersInInventory } from "./ansible-inventory/plan-return.ts";
 import { ansibleInventory } from "./ansible-inventory/resource.ts";
 import { collectCaHolderArchives } from "./certificate-authority/collect.ts";
 import { certificateAuthority } from "./certificate-authority/resource.ts";
@@ -75,7 +75,7 @@ const editAction: StepAction<"edit"> = {
 
 const collectors: FactCollectors = {
   leftovers: collectLeftovers,
-  hostsCleanup: collectDueCleanup,
+  hostsCleanup: collectHostsCleanup,
   hostsRestore: collectRestorableFiles,
   budgets: collectPdbs,
   storage: collectStorage,
@@ -101,7 +101,7 @@ const sharedPlanners: SharedPlanners = {
   masterReturn: planReturn,
   inventoryReturn: planInventoryReturn,
   inventoryNotes: inventoryReturnNotes,
-  returnParts: {
+  returnPlanners: {
     hostsFile: planHostsRestore,
     etcdConf: planEtcdConfReturn,
     masterConfig: planMasterConfigReturn,
@@ -110,10 +110,10 @@ const sharedPlanners: SharedPlanners = {
     restarts: planRestartsAfterReturn,
   },
   outputsAfterReturn: (world, change) => {
-    const after = afterReturn(change);
+    const changeAfterReturn = afterReturn(change);
     return {
-      ...certificateAuthority.liveOutputs(withInventoryReturned(world, change), after, {}, {}),
-      ...etcdMembership.liveOutputs(world, after),
+      ...certificateAuthority.liveOutputs(withMastersInInventory(world, change), changeAfterReturn, {}, {}),
+      ...etcdMembership.liveOutputs(world, changeAfterReturn),
       ...serviceEndpoints.liveOutputs(world),
       pools: mapValues(world.balancers, (_facts, name) => poolsOutputOf(world, name)),
     };
@@ -137,6 +137,6 @@ export const retirementChain = {
   kinds: ({ etcHosts }) => resourceKinds.filter((kind) => kind !== hostsFile || etcHosts === "clean"),
   actions: Object.assign({ edit: editAction }, ...resourceKinds.map((kind) => kind.actions)) as StepActions,
   collectors,
-  basis: changeBasis,
+  changeBasis,
   endBlockedDrains,
 } satisfies Chain;

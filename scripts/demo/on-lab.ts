@@ -7,7 +7,7 @@ import { containerName, podman } from "../../lab/hosts.ts";
 import { labEnvironment, startLab } from "../../lab/lab.ts";
 import { type LoadResult, describeLoad, startLoad } from "../../lab/load.ts";
 import { stackFiles } from "../../lab/stack.ts";
-import { ownCommand } from "../../providers/formats/text/own-command.ts";
+import { cliCommand } from "../../providers/formats/text/own-command.ts";
 import { escapeControls } from "../../providers/formats/text/quote.ts";
 import { Failed } from "../../tools/command.ts";
 import { withResumeHint } from "../../tools/first-run.ts";
@@ -89,7 +89,7 @@ const commandsToTry = `${labEnvCommand}
 npm run lab -- ssh ${stayingHost} oc get nodes
 
 # which files of ${stayingHost} are not as they were backed up before the retirement
-${ownCommand("restore", "--host", qualifiedName(stayingHost), "--list", "--skip-links")} \\
+${cliCommand("restore", "--host", qualifiedName(stayingHost), "--list", "--skip-links")} \\
   --from $(ls ${relativePath(stackFiles.archive)}/${stayingHost}*/${stayingHost}*.tar.gz | tail -1)
 
 # may the next one go? It is not safe, and the preview says why

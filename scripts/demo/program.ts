@@ -4,7 +4,7 @@ import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
-import { ownCommand } from "../../providers/formats/text/own-command.ts";
+import { cliCommand } from "../../providers/formats/text/own-command.ts";
 
 export interface ProgramRun {
   /** The command as a user would type it. */
@@ -16,7 +16,7 @@ export interface ProgramRun {
 
 const root = join(import.meta.dirname, "../..");
 
-export const displayCommand = (args: readonly string[]): string => ownCommand("pulumi", ...args);
+export const displayCommand = (args: readonly string[]): string => cliCommand("pulumi", ...args);
 
 /** @param onLine called with each line of output as it arrives */
 export async function runProgram(

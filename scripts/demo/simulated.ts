@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers";
 import { withDefaultOptions } from "../../commands/pulumi-args.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
-import { ownCommand, programRoot } from "../../providers/formats/text/own-command.ts";
+import { cliCommand, programRoot } from "../../providers/formats/text/own-command.ts";
 import { type StackConfig, configFor } from "../../simulator/config.ts";
 import { installCluster, site } from "../../simulator/model/install.ts";
 import { parseServers } from "../../simulator/model/parsed.ts";
@@ -144,7 +144,7 @@ export async function runSimulatedDemo(folder = join(programRoot, ".demo")): Pro
 
   printTitle("Try it yourself, on the same simulated hosts");
   print(`# edit ${displayPath(demo.project.configFile)}, then\nexport PULUMI_CONFIG_PASSPHRASE=${passphrase}\n`);
-  print(`${ownCommand("pulumi", "--cwd", relative(programRoot, folder), "preview", "--diff")}\n\n`);
+  print(`${cliCommand("pulumi", "--cwd", relative(programRoot, folder), "preview", "--diff")}\n\n`);
   print(`The full output is in ${displayPath(demo.log)}.\n`);
   return 0;
 }

@@ -51,7 +51,7 @@ function simulatedConnections(cluster: Cluster): HostConnections {
       const isOpen = (logIn?.port ?? 22) === (cluster.machineAt(address)?.sshPort ?? 22);
       return { name, address: isOpen ? address : "", ask: refuse, run: refuse, stream: refuse, hold: refuse };
     },
-    guardBy: noop,
+    setGuard: noop,
     rest: noop,
     flushJournals: resolved,
     cut: resolved,
@@ -112,7 +112,7 @@ export const simulatedDriver = (cluster: Cluster, observer: StepObserver): Drive
     const unreachable = hosts.find(({ address }) => reachableAt(cluster, address) === undefined);
     if (unreachable) return Promise.reject(new Error(sshTimeoutMessage(unreachable.name)));
     const verify = (): Promise<void> => resolved().then(() => observer.requireEngine());
-    return Promise.resolve({ freeFor: Infinity, verify: verify, guard: () => undefined, release: noop });
+    return Promise.resolve({ freeSeconds: Infinity, verify, guard: () => undefined, release: noop });
   },
   openRecord: (_archive, run) => simulatedRecord(cluster, run),
 });

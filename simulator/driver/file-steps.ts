@@ -1,5 +1,5 @@
 /** Simulates the steps that back up, restore and edit files, and the final report. */
-import { type BackupRecord, setOfBackup } from "../../providers/backup/apply-archive.ts";
+import { type BackupRecord, backupSetNameOf } from "../../providers/backup/apply-archive.ts";
 import { credentialsOf } from "../../providers/cluster/credentials/table.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { remoteHostOf } from "../../providers/engine/lifecycle/step-context.ts";
@@ -51,7 +51,7 @@ export const fileSteps: SimulatedSteps<
   | "prove-cluster"
   | "report"
 > = {
-  backup: (scope, step) => backUpHost(scope, step.host, step.what, setOfBackup(scope.context, step)),
+  backup: (scope, step) => backUpHost(scope, step.host, step.what, backupSetNameOf(scope.context, step)),
   snapshot: (scope, { host, revision }) => {
     if (!scope.cluster.voters.includes(scope.connect(host))) throw new Error(`${host}: etcd does not answer`);
     return { ...backUpHost(scope, host, "etcd-snapshot"), member: host, revision, v2: null };

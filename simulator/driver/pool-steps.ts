@@ -1,15 +1,15 @@
 /** Simulates the steps that change a load balancer, using the product's own code to edit haproxy.cfg. */
-import { serversNeedingOthers } from "../../providers/actions/pools/plan.ts";
+import { serversNeedingUpPeer } from "../../providers/actions/pools/plan.ts";
 import {
   backendOf,
-  canSetState,
-  isRowOf,
+  canSetServerState,
+  isStatsRowOf,
   isServerUp,
   serverStateEdits,
   toggleableApiLines,
 } from "../../providers/cluster/haproxy/server-state.ts";
 import { stayingMasters } from "../../providers/engine/model/change-hosts.ts";
-import { acknowledgedSections, identityAtBalancer } from "../../providers/engine/model/pools.ts";
+import { loneServerSections, identityAtBalancer } from "../../providers/engine/model/pools.ts";
 import { afterReturn } from "../../providers/engine/model/returns.ts";
 import type { Change } from "../../providers/engine/model/world.ts";
 import { isServing } from "../../providers/formats/haproxy/stats.ts";
@@ -24,11 +24,11 @@ function setInService(scope: StepScope, balancer: string, master: string, inServ
   const machine = scope.connect(balancer);
   const facts = balancerFactsOf(scope.cluster, machine);
   const identity = identityAtBalancer(facts, master, change);
-  const loneSections = inService ? [] : acknowledgedSections(facts, identity, change);
+  const loneSections = inService ? [] : loneServerSections(facts, identity, change);
   const lines = toggleableApiLines(facts.config, identity).filter(({ section }) => !loneSections.includes(section));
   if (lines.length === 0 || machine.haproxy === undefined) return;
   const edits = serverStateEdits(balancer, facts, identity, !inService, loneSections);
-  if (canSetState(facts) && (!inService || edits.length === 0)) {
+  if (canSetServerState(facts) && (!inService || edits.length === 0)) {
     const others = machine.haproxy.maintenance.filter((address) => !identity.addresses.includes(address));
     machine.haproxy.maintenance = inService ? others : [...others, ...identity.addresses];
   } else {
@@ -46,8 +46,8 @@ export const poolSteps: SimulatedSteps<"balance" | "put-back" | "take-out" | "re
     const { host, edits, up, gone } = step;
     const machine = scope.connect(host);
     const rows = serverStatsOf(scope.cluster, machine);
-    const others = rows.filter((row) => isServing(row) && !gone.some((server) => isRowOf(row, server)));
-    const last = serversNeedingOthers(step).find(
+    const others = rows.filter((row) => isServing(row) && !gone.some((server) => isStatsRowOf(row, server)));
+    const last = serversNeedingUpPeer(step).find(
       (server) => isServerUp(rows, server) && !others.some(({ backend }) => backend === backendOf(server.section)),
     );
     if (last !== undefined) throw new Error(`${host}: ${last.server} is the only one of ${last.section}`);

@@ -6,7 +6,7 @@ import { findManagerComment } from "../../providers/cluster/host/hosts-file.ts";
 import { maxCopiesPerFile } from "../../providers/cluster/host/kept-copies.ts";
 import { findMatchingLines } from "../../providers/cluster/host/patterns.ts";
 import { type InventoryFacts, type InventoryFileFacts, withGitFacts } from "../../providers/cluster/inventory/facts.ts";
-import type { FileMention, SearchedHost } from "../../providers/cluster/leftovers/host-files.ts";
+import type { FileMention, SearchTarget } from "../../providers/cluster/leftovers/host-files.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import type {
   ClusterProbes,
@@ -15,9 +15,9 @@ import type {
   LocalProbes,
   Probes,
 } from "../../providers/engine/lifecycle/probes.ts";
-import { nodeNameOf, nodeNames } from "../../providers/engine/model/identity.ts";
-import type { StoredFile } from "../../providers/formats/archive-entries.ts";
-import { parseBackupSet } from "../../providers/formats/backup-names.ts";
+import { nodeNameOf, nodeNamesByHost } from "../../providers/engine/model/identity.ts";
+import type { LocalBackup } from "../../providers/formats/archive-entries.ts";
+import { parseBackupSetId } from "../../providers/formats/backup-names.ts";
 import { mapValues, memoizeRecent } from "../../providers/formats/collections.ts";
 import { type Unknown, type Unreachable, isReachable } from "../../providers/formats/facts.ts";
 import { hostsFilePath } from "../../providers/formats/hosts-file.ts";
@@ -64,7 +64,7 @@ const throughApi = <T>(cluster: Cluster, host: Host, read: () => T): Promise<T |
   onHost(cluster, host, (machine) => (cluster.serves(machine) ? read() : { unreachable: "connection refused" }));
 
 /** Searches only machines that have an /etc/hosts, because the search would slow down all other scenarios. */
-const mentionsOn = ({ files }: Machine, retiring: readonly SearchedHost[]): FileMention[] =>
+const mentionsOn = ({ files }: Machine, retiring: readonly SearchTarget[]): FileMention[] =>
   Object.entries(hostsFilePath in files ? files : {}).flatMap(([path, { text }]) =>
     retiring.flatMap(({ name, words }) => {
       const lines = findMatchingLines(text, path === hostsFilePath ? words.short : words.whole);
@@ -88,7 +88,7 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
       search: { retiring, found: { named: mentionsOn(machine, retiring), unread: [], cut: "" } },
     })),
   balancer: (host) => onHost(cluster, host, (machine) => balancerFactsOf(cluster, machine)),
-  keptBalancerFiles: ({ address }, paths) => {
+  savedBalancerFiles: ({ address }, paths) => {
     const copies = reachableAt(cluster, address)?.keptCopies ?? [];
     const newest = paths.flatMap((path) => copies.find((copy) => copy.path === path) ?? []);
     return Promise.resolve(
@@ -99,7 +99,7 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
       })),
     );
   },
-  keptTexts: (host, paths, pattern) =>
+  savedCopies: (host, paths, pattern) =>
     orUnknown(
       onHost(cluster, host, ({ keptCopies }) => {
         const textsOf = (path: string): string[] =>
@@ -139,7 +139,7 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
       cluster,
       machine,
     );
-    const { lacks = { packages: undefined, images: [], otherPackages: [] } } = machine;
+    const { lacks = { packages: undefined, images: [], optionalMissing: [] } } = machine;
     return Promise.resolve({
       archive: {
         archive: found.archive,
@@ -174,7 +174,8 @@ function surveyMember(cluster: Cluster, { id, url }: Pick<SurveyedMember, "id" |
 }
 
 const clusterProbes = (cluster: Cluster): ClusterProbes => ({
-  cluster: (host, nodes, known) => throughApi(cluster, host, () => clusterFactsOf(cluster, nodeNames(nodes, known))),
+  cluster: (host, nodes, known) =>
+    throughApi(cluster, host, () => clusterFactsOf(cluster, nodeNamesByHost(nodes, known))),
   budgets: (host, nodes, known) => {
     const labelled = (name: string) =>
       new Map(podsOn(cluster, nodeNameOf(name, known)).map((pod) => [`${pod.namespace}/${pod.name}`, pod]));
@@ -252,13 +253,13 @@ const inventoryProbes = ({ inventory }: Cluster): InventoryProbes => ({
 });
 
 function localProbes(cluster: Cluster): LocalProbes {
-  const exists = (file: StoredFile): boolean => cluster.archives.some(({ archive }) => archive === file.archive);
-  const orLater = <T extends StoredFile>(file: T, isOfKind: (other: Archive) => boolean) => {
-    const later = cluster.archives.find((other) => isOfKind(other) && other.set > parseBackupSet(file.archive));
+  const exists = (file: LocalBackup): boolean => cluster.archives.some(({ archive }) => archive === file.archive);
+  const orLater = <T extends LocalBackup>(file: T, isOfKind: (other: Archive) => boolean) => {
+    const later = cluster.archives.find((other) => isOfKind(other) && other.set > parseBackupSetId(file.archive));
     return Promise.resolve(exists(file) || later === undefined ? file : { ...file, ...backupRecordOf(later) });
   };
   return {
-    local: () => Promise.resolve({ freeForArchive: 2 ** 40, keyProblem: undefined }),
+    local: () => Promise.resolve({ freeBackupBytes: 2 ** 40, keyProblem: undefined }),
     archivedCas: (_folder, name) =>
       Promise.resolve(
         cluster.archives

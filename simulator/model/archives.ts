@@ -33,7 +33,7 @@ export function pruneArchives(cluster: Cluster, current: string, keep: number, o
     keep,
     current,
     now: cluster.now * 1000,
-    spared: [],
+    keptSets: [],
     outOfService,
   });
   cluster.archives = cluster.archives.filter((archive) => !expired.includes(archive));

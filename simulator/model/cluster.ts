@@ -9,8 +9,8 @@ import type { PersistentVolume } from "../../providers/cluster/api/volumes.ts";
 import type { PendingRequest } from "../../providers/cluster/host/certificates.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import type { ListedMember } from "../../providers/formats/etcd/etcdctl-output.ts";
-import type { StepBegins } from "../../providers/remote/record/entries.ts";
-import type { RunSubject } from "../../providers/remote/record/run-record.ts";
+import type { StepBeginEntry } from "../../providers/remote/record/entries.ts";
+import type { AffectedHosts } from "../../providers/remote/record/run-record.ts";
 import {
   type Component,
   type KeptCopy,
@@ -45,8 +45,8 @@ export interface InventoryState {
 }
 
 export interface JournalEntry {
-  readonly subject: RunSubject;
-  readonly steps: Pick<StepBegins, "resource" | "does" | "host">[];
+  readonly subject: AffectedHosts;
+  readonly steps: Pick<StepBeginEntry, "resource" | "does" | "host">[];
   /** Set if a resource failed or was killed. */
   hasFailed?: true;
 }

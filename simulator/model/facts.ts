@@ -7,7 +7,7 @@ import { backendOf } from "../../providers/cluster/haproxy/server-state.ts";
 import type { IdentityFacts, Readiness, ServiceFacts } from "../../providers/cluster/host/facts.ts";
 import type { EtcdFacts, MasterFacts, NodeFacts } from "../../providers/cluster/master/facts.ts";
 import { pathsOutside } from "../../providers/cluster/master/pod-mounts.ts";
-import type { ProfileFacts, ProfileQuery } from "../../providers/cluster/master/profile.ts";
+import type { ProfileFacts, ComparisonQuery } from "../../providers/cluster/master/profile.ts";
 import { masterPaths } from "../../providers/cluster/paths.ts";
 import { filterKeys, mapValues } from "../../providers/formats/collections.ts";
 import type { EndpointStatus } from "../../providers/formats/etcd/etcdctl-output.ts";
@@ -116,7 +116,7 @@ export function masterFactsOf(cluster: Cluster, machine: Machine): MasterFacts {
     ...(etcdService && { etcdService }),
     flanneld: serviceOn(machine, "flanneld"),
     freeForBackup: 30 * 2 ** 30,
-    backupNeed: 2 ** 20,
+    backupBytes: 2 ** 20,
     ...machine.pki,
     openssl: true,
     readiness: readinessFacts(cluster.serves(machine)),
@@ -154,8 +154,8 @@ export function balancerFactsOf(cluster: Cluster, machine: Machine): BalancerFac
     active: haproxy !== undefined,
     canReload: haproxy !== undefined,
     version: "2.6.12",
-    workers: true,
-    unloaded: haproxy?.loaded !== text && machine.keptCopies[0]?.at === machine.files[haproxyPath]?.modified,
+    isMasterWorker: true,
+    needsReload: haproxy?.loaded !== text && machine.keptCopies[0]?.at === machine.files[haproxyPath]?.modified,
     stats: haproxy && stats,
     socket: "/var/lib/haproxy/stats",
     admin: haproxy?.loaded.includes("level admin") === true,
@@ -213,7 +213,11 @@ export const sdnFactsOf = (cluster: Cluster): SdnFacts => ({
   })),
 });
 
-export function profileFactsOf(cluster: Cluster, machine: Machine, { images, restored }: ProfileQuery): ProfileFacts {
+export function profileFactsOf(
+  cluster: Cluster,
+  machine: Machine,
+  { images, restored }: ComparisonQuery,
+): ProfileFacts {
   const archived = cluster.archives.find(({ archive }) => archive === restored?.archive)?.content.keys;
   const read = <T>(
     own: Readonly<Record<string, T>>,

@@ -3,7 +3,7 @@ import { staysOnNode } from "../../providers/actions/drain/dry-run.ts";
 import type { CapacityPod } from "../../providers/cluster/api/capacity-facts.ts";
 import { type Pdb, type Labels, selectsPod } from "../../providers/cluster/api/disruption-budgets.ts";
 import type { HostEgress } from "../../providers/cluster/api/egress.ts";
-import type { NodeMarks } from "../../providers/cluster/api/node-labels.ts";
+import type { LabelsAndTaints } from "../../providers/cluster/api/node-labels.ts";
 import { type PersistentVolume, noVolumes } from "../../providers/cluster/api/volumes.ts";
 import { shortName } from "./texts.ts";
 
@@ -14,7 +14,7 @@ export interface Node {
   machine: string;
   created: number;
   unschedulable: boolean;
-  marks: NodeMarks;
+  marks: LabelsAndTaints;
   returned?: string;
   /** The egress settings of the Node's HostSubnet, which is deleted together with the Node. */
   egress?: HostEgress;
@@ -47,11 +47,11 @@ export const appPod = (app: string, node: string, overrides: Partial<CapacityPod
   images: [],
   ending: false,
   ready: true,
-  unplaceable: false,
+  isUnschedulable: false,
   asks: { cpu: 0.5, memory: 2 ** 30 },
   hostPorts: [],
   selector: labelsFrom(["role=node"]),
-  near: [],
+  nodeAffinity: [],
   apart: [],
   tolerations: [],
   created: 0,
@@ -85,7 +85,7 @@ export const appPdb = (app: string, allowed: number): Pdb => ({
   healthy: 2,
   desired: 2 - allowed,
   expected: 2,
-  wants: `minAvailable ${2 - allowed}`,
+  rule: `minAvailable ${2 - allowed}`,
   empty: false,
   selector: { labels: labelsFrom([`app=${app}`]), requirements: [] },
 });
@@ -93,9 +93,9 @@ export const appPdb = (app: string, allowed: number): Pdb => ({
 export const nfsVolume = (name: string, server: string): PersistentVolume => ({
   name,
   claim: "demo/data",
-  onHost: undefined,
+  hostVolume: undefined,
   affinity: [],
-  hints: [],
+  nodeHints: [],
   servers: [{ protocol: "NFS", host: server }],
   glusterEndpoints: [],
 });
@@ -113,7 +113,7 @@ export function schedulePods(cluster: Workloads): void {
       [...pod.selector].every(([key, value]) => nodeLabels(node).get(key) === value) &&
       !podsOn(cluster, node.name).some(({ hostPorts }) => hostPorts.some((port) => pod.hostPorts.includes(port)));
     const node = cluster.nodes.find(fits)?.name ?? "";
-    cluster.pods[at] = { ...pod, node, ready: node !== "", unplaceable: node === "" };
+    cluster.pods[at] = { ...pod, node, ready: node !== "", isUnschedulable: node === "" };
   }
 }
 

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, describe, it } from "node:test";
 import { recordEndScript } from "../../providers/actions/apply-record-end.ts";
-import { finishedLines } from "../../providers/engine/ledger/finished-operations.ts";
+import { finishedMarkers } from "../../providers/engine/ledger/finished-operations.ts";
 
 const root = mkdtempSync(join(tmpdir(), "apply-end-"));
 after(() => rmSync(root, { recursive: true, force: true }));
@@ -43,8 +43,8 @@ for (const shell of ["sh", "bash"])
 
     it("records the end of an operation after its follow-up", () => {
       const path = finishedFile();
-      record(path, ...finishedLines(["a"], true));
-      assert.deepEqual(record(path, ...finishedLines(["a"], false)), ["a+follow-up", "a"]);
+      record(path, ...finishedMarkers(["a"], true));
+      assert.deepEqual(record(path, ...finishedMarkers(["a"], false)), ["a+follow-up", "a"]);
     });
 
     it("keeps the newest 1,000 lines", () => {

@@ -23,16 +23,16 @@ import { after, before, describe, test } from "node:test";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import { type ArchiveOptions, takeArchive } from "../../providers/backup/apply-archive.ts";
 import { archiveState, manifestPath } from "../../providers/backup/store/local-archive.ts";
-import { plainTar } from "../../providers/backup/store/open-archive.ts";
+import { openTar } from "../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../providers/backup/store/tar-entries.ts";
 import type { ArchiveEntry } from "../../providers/formats/archive-entries.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { RemoteError } from "../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
-import { readEncryption } from "../../providers/remote/machine/encryption.ts";
-import { Connections } from "../../providers/remote/ssh/connections.ts";
+import { loadEncryptionKeys } from "../../providers/remote/machine/encryption.ts";
+import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
 import {
-  archiveKey,
+  archivedFileId,
   findArchivedFiles,
 } from "../../providers/resources/retirement-report/apply-destroy-credentials.ts";
 import { type Sshd, startSshd } from "../remote/sshd.ts";
@@ -44,11 +44,11 @@ const [there, here] = [join(root, "there"), join(root, "here")];
 /** `tree` has unusual names, types, modes and owners. `hole` has a sparse file with almost no data. */
 const [tree, hole] = [join(root, "tree"), join(root, "hole")];
 let sshd: Sshd;
-let connections: Connections;
+let connections: ConnectionPool;
 let host: RemoteHost;
 before(async () => {
   sshd = await startSshd();
-  connections = new Connections(sshd.settings());
+  connections = new ConnectionPool(sshd.settings());
   host = connections.host({ name, address: "127.0.0.1" });
   mkdirSync(tree);
   mkdirSync(hole);
@@ -86,7 +86,7 @@ const order = (run: string, over: Partial<ArchiveOptions> & { said?: string[] } 
   date: "20261124",
   log: (text) => over.said?.push(text),
   kind: "master",
-  content: { paths: [tree], noted: [join(tree, "missing")], packages: false },
+  content: { paths: [tree], notedIfMissing: [join(tree, "missing")], packages: false },
   ...over,
 });
 const namesIn = (folder: string, run: string): string[] =>
@@ -135,7 +135,7 @@ print("\\n".join(sorted(rows)))`,
 describe("an archive", () => {
   test("preserves unusual names, owners, modes, links, sparse files and attributes, and only reports sockets", async () => {
     const lines: string[] = [];
-    const content = { paths: [tree, hole], noted: [join(tree, "missing")], packages: false };
+    const content = { paths: [tree, hole], notedIfMissing: [join(tree, "missing")], packages: false };
     const record = await takeArchive(host, order("odd", { said: lines, content }));
     assert.ok(record.bytes < 200_000, "a hole takes no room, not even that of packed zeros");
     const out = join(root, "out");
@@ -148,7 +148,7 @@ describe("an archive", () => {
   });
 
   test("is private and verified on both sides, and its manifest lists every entry with size, mode and hash", async () => {
-    const content = { paths: [tree, hole], noted: [], packages: true };
+    const content = { paths: [tree, hole], notedIfMissing: [], packages: true };
     const record = await takeArchive(host, order("listed", { content }));
     const modes = [record.archive, manifestPath(record.archive), record.path].map(
       (path) => statSync(path).mode & 0o777,
@@ -178,7 +178,7 @@ describe("an archive", () => {
   });
 
   test("includes both a link to a folder and the contents of that folder", async () => {
-    const options = order("behind", { content: { paths: [join(tree, "link")], noted: [], packages: false } });
+    const options = order("behind", { content: { paths: [join(tree, "link")], notedIfMissing: [], packages: false } });
     const entries = manifest((await takeArchive(host, options)).archive).entries.map((entry) => entry.path);
     assert.ok(entries.includes(`${tree.slice(1)}/link`) && entries.includes(`${tree.slice(1)}/real/s`));
   });
@@ -186,7 +186,10 @@ describe("an archive", () => {
   test("includes each file once, even if the backed-up paths overlap", async () => {
     const within = join(tree, "real");
     const paths = [within, tree, join(within, "s"), tree, hole];
-    const record = await takeArchive(host, order("within", { content: { paths, noted: [], packages: false } }));
+    const record = await takeArchive(
+      host,
+      order("within", { content: { paths, notedIfMissing: [], packages: false } }),
+    );
     const names = manifest(record.archive).entries.map(({ path }) => path);
     assert.deepEqual(names.length, new Set(names).size);
     assert.ok([join(within, "s"), join(hole, "sparse")].every((path) => names.includes(path.slice(1))));
@@ -198,7 +201,7 @@ describe("an archive", () => {
     writeFileSync(join(text, "file"), "all work and no play\n".repeat(3_500_000));
     writeFileSync(join(noise, "file"), randomBytes(70_000_000));
     const take = (run: string, path: string) =>
-      takeArchive(host, order(run, { content: { paths: [path], noted: [], packages: false } }));
+      takeArchive(host, order(run, { content: { paths: [path], notedIfMissing: [], packages: false } }));
     const [dense, plain] = [await take("text", text), await take("noise", noise)];
     [text, noise].forEach((folder) => rmSync(folder, { recursive: true }));
     assert.ok(dense.archive.endsWith(".tar.gz") && dense.bytes < 10_000_000);
@@ -221,7 +224,7 @@ describe("an archive", () => {
     try {
       const record = await takeArchive(
         host,
-        order("moving", { said: lines, content: { paths: [moving], noted: [], packages: false } }),
+        order("moving", { said: lines, content: { paths: [moving], notedIfMissing: [], packages: false } }),
       );
       assert.equal(await archiveState(record), "there");
     } finally {
@@ -310,7 +313,7 @@ describe("an archive that cannot be trusted does not get its final name", () => 
     mkdirSync(big);
     writeFileSync(join(big, "file"), randomBytes(6_000_000));
     const slow = tamperedHost({ stream: stalling });
-    const oc = (run: string) => order(run, { content: { paths: [big], noted: [], packages: false } });
+    const oc = (run: string) => order(run, { content: { paths: [big], notedIfMissing: [], packages: false } });
     const taking = takeArchive(slow, oc("broken"));
     await Promise.all([
       assert.rejects(taking, /connection was lost/),
@@ -329,7 +332,7 @@ describe("a run killed with SIGKILL during the transfer", () => {
     const big = join(root, "killed");
     mkdirSync(big);
     writeFileSync(join(big, "file"), randomBytes(6_000_000));
-    const over = { content: { paths: [big], noted: [], packages: false } };
+    const over = { content: { paths: [big], notedIfMissing: [], packages: false } };
     // The backup runs in a separate process, like the provider, and is killed during the transfer.
     const script = `import { Connections } from ${JSON.stringify(join(import.meta.dirname, "../../providers/remote/ssh/connections.ts"))};
       import { takeArchive } from ${JSON.stringify(join(import.meta.dirname, "../../providers/backup/apply-archive.ts"))};
@@ -404,7 +407,7 @@ describe("full disks", () => {
     writeFileSync(join(noise, "file"), randomBytes(6_000_000));
   });
   const oc = (run: string, over: Partial<ArchiveOptions>) =>
-    order(run, { content: { paths: [noise], noted: [], packages: false }, ...over });
+    order(run, { content: { paths: [noise], notedIfMissing: [], packages: false }, ...over });
 
   test("the host's free space is checked first, and the error gives the sizes", { skip }, async () => {
     const directory = join(root, "small-there");
@@ -482,7 +485,7 @@ describe("the volumes of pods", () => {
     // /var/lib/origin is often a link to a larger disk.
     symlinkSync(data, join(root, "origin-link"));
     const messages: string[] = [];
-    const content = { paths: [join(root, "origin-link")], noted: [], packages: false };
+    const content = { paths: [join(root, "origin-link")], notedIfMissing: [], packages: false };
     const { archive } = await takeArchive(host, order("volumes", { content, said: messages }));
     assert.deepEqual(
       manifest(archive).entries.map(({ path }) => path.replace(root.slice(1), "")),
@@ -503,19 +506,19 @@ describe("encrypted copies", () => {
 
   test("the local copy is an age file that needs the key, and decrypts to the same bytes as the host's copy", async () => {
     const { secret, open } = await keys();
-    const record = await takeArchive(host, order("sealed", { encryption: await readEncryption(open) }));
+    const record = await takeArchive(host, order("sealed", { encryption: await loadEncryptionKeys(open) }));
     assert.match(record.archive, /\.tar\.gz\.age$/);
     assert.match(readFileSync(record.archive, "latin1"), /^age-encryption\.org\/v1\n/);
     assert.equal(await archiveState(record), "there");
     assert.deepEqual(namesIn(join(here, name), "sealed").length, 2, "the file and its manifest, nothing plain");
     let entries = 0;
-    await readEntries(await plainTar(record.archive, { identityFile: secret }), { each: () => (entries += 1) });
+    await readEntries(await openTar(record.archive, { identityFile: secret }), { each: () => (entries += 1) });
     assert.equal(entries, manifest(record.archive).entries.length);
-    const bytes = await plainTar(record.archive, { identityFile: secret }).then((stream) => stream.toArray());
+    const bytes = await openTar(record.archive, { identityFile: secret }).then((stream) => stream.toArray());
     assert.ok(bytes.length > 0);
-    await assert.rejects(plainTar(record.archive), /is encrypted: name the identity file/);
+    await assert.rejects(openTar(record.archive), /is encrypted: name the identity file/);
     const other = await keys();
-    await assert.rejects(plainTar(record.archive, { identityFile: other.secret }), /cannot be decrypted/);
+    await assert.rejects(openTar(record.archive, { identityFile: other.secret }), /cannot be decrypted/);
     appendFileSync(record.archive, "x");
     assert.equal(await archiveState(record), "altered");
   });
@@ -524,9 +527,9 @@ describe("encrypted copies", () => {
     const { open } = await keys();
     const machine = readFileSync("/etc/machine-id", "utf8").trim();
     const hashes = Object.entries({ hard: "s\n", "real/s": "s\n", größe: "s\n", noise: "never there" }).map(
-      ([path, text]) => archiveKey(join(tree, path), createHash("sha256").update(text).digest("hex")),
+      ([path, text]) => archivedFileId(join(tree, path), createHash("sha256").update(text).digest("hex")),
     );
-    for (const encryption of [undefined, await readEncryption(open)]) {
+    for (const encryption of [undefined, await loadEncryptionKeys(open)]) {
       const archive = join(root, `own-${encryption === undefined ? "plain" : "sealed"}`);
       const record = await takeArchive(host, order(`own-${encryption === undefined ? 1 : 2}`, { archive, encryption }));
       const saved = () => findArchivedFiles(dirname(record.archive), { name, machine }, new Set(hashes));
@@ -538,11 +541,11 @@ describe("encrypted copies", () => {
 
   test("a key file that is invalid, secret, missing or has several keys gives a clear error", async () => {
     const { secret, open } = await keys();
-    await assert.rejects(readEncryption(join(root, "nowhere")), /backup\.encrypt: .*nowhere cannot be read/);
-    await assert.rejects(readEncryption(secret), /holds a secret key; name a file with the public one alone/);
+    await assert.rejects(loadEncryptionKeys(join(root, "nowhere")), /backup\.encrypt: .*nowhere cannot be read/);
+    await assert.rejects(loadEncryptionKeys(secret), /holds a secret key; name a file with the public one alone/);
     writeFileSync(open, "ssh-ed25519 AAAA\n");
-    await assert.rejects(readEncryption(open), /must hold one age public key/);
+    await assert.rejects(loadEncryptionKeys(open), /must hold one age public key/);
     writeFileSync(open, `age1qqqqqqqqqqqqqqqqqqqq\n`);
-    await assert.rejects(readEncryption(open), /is no age public key/);
+    await assert.rejects(loadEncryptionKeys(open), /is no age public key/);
   });
 });

@@ -7,11 +7,11 @@ import { after, test } from "node:test";
 import fc from "fast-check";
 import { pruneBackups } from "../../providers/backup/apply-prune.ts";
 import { saveDrillResult } from "../../providers/backup/drill/collect-last-drills.ts";
-import { timeOfSet } from "../../providers/backup/sets.ts";
+import { backupSetTime } from "../../providers/backup/sets.ts";
 import { scheduleOf } from "../../providers/engine/model/schedule.ts";
 import type { BackupKind } from "../../providers/formats/backup-names.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
-import { thisMachine } from "../../providers/remote/machine/local-host.ts";
+import { localRunner } from "../../providers/remote/machine/local-host.ts";
 import { etcdSnapshot } from "../../providers/resources/etcd-snapshot/resource.ts";
 import { masterBackup } from "../../providers/resources/master-backup/resource.ts";
 import { samples } from "../support/samples.ts";
@@ -77,9 +77,9 @@ class BackupSite {
     const { archive, directory, keep, drill } = this;
     const down = () => Promise.reject(new Error("no connection"));
     const host = (name: string) =>
-      ({ ...thisMachine, name, ...(this.broken.has(name) && { ask: down }) }) as RemoteHost;
+      ({ ...localRunner, name, ...(this.broken.has(name) && { ask: down }) }) as RemoteHost;
     const [log, warn] = [() => undefined, (text: string) => void this.warnings.push(text)];
-    return pruneBackups({ archive, directory, keep, drill, current, now: timeOfSet(current), host, log, warn });
+    return pruneBackups({ archive, directory, keep, drill, current, now: backupSetTime(current), host, log, warn });
   }
 
   async nights(days: readonly number[], night: Night = {}): Promise<void> {
@@ -97,7 +97,7 @@ class BackupSite {
   /** Returns the days for which backups of a kind still exist, locally and on the hosts. */
   days(kind: BackupKind, host?: string): { here: number[]; there: number[] } {
     const some = this.files.filter((file) => file.kind === kind && (host ?? file.host) === file.host);
-    const dayOf = ({ set }: TakenFile): number => 1 + (timeOfSet(set) - timeOfSet(setOfDay(1))) / 86_400_000;
+    const dayOf = ({ set }: TakenFile): number => 1 + (backupSetTime(set) - backupSetTime(setOfDay(1))) / 86_400_000;
     const left = (side: "archive" | "path") => some.filter((file) => existsSync(file[side])).map(dayOf);
     return { here: left("archive"), there: left("path") };
   }

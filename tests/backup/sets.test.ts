@@ -8,7 +8,7 @@ import { sshDriver } from "../../providers/actions/ssh-driver.ts";
 import { drillBackups } from "../../providers/backup/drill/apply-drill.ts";
 import { saveDrillResult, lastDrillsIn } from "../../providers/backup/drill/collect-last-drills.ts";
 import { openDrillFile, verifyDrillFile } from "../../providers/backup/drill/collect-set.ts";
-import { backupSetsOf, chooseBackupSet, laterSetName, timeOfSet } from "../../providers/backup/sets.ts";
+import { backupSetsOf, chooseBackupSet, laterSetName, backupSetTime } from "../../providers/backup/sets.ts";
 import { lastCompleteBackups, storedBackups } from "../../providers/backup/store/stored-sets.ts";
 import type { BackupKind } from "../../providers/formats/backup-names.ts";
 import { etcdSnapshot } from "../../providers/resources/etcd-snapshot/resource.ts";
@@ -21,7 +21,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 const taken = (kind: BackupKind, host: string, day: number) =>
   storeBackup({ archive: folder }, kind, host, setOfDay(day));
-const now = timeOfSet(setOfDay(10));
+const now = backupSetTime(setOfDay(10));
 const takeWhole = (day: number) =>
   (["master", "etcd-config", "etcd-snapshot"] as const).map((kind) => taken(kind, "m0", day));
 const chosen = async (named?: string) => {
@@ -56,7 +56,7 @@ test("chooses a set dated in the future only if there is no other", async () => 
 
 async function drill(log: () => void = () => undefined) {
   const warn = (text: string) => assert.fail(text);
-  return (await drillBackups({ archive: folder, hosts: { master: [], etcd: [] }, opening: {}, log, warn })).report;
+  return (await drillBackups({ archive: folder, hosts: { master: [], etcd: [] }, decryption: {}, log, warn })).report;
 }
 
 test('reports "not tried" if the set is deleted during its drill', async () => {
@@ -155,6 +155,6 @@ test("a master's last backup is the newest complete set that has a verified arch
 test("a run's later backup sorts after its set, even within the same second or after the clock went back", () => {
   const set = "20260101-235959-a1b2c3";
   for (const offset of [-60_000, 0, 999])
-    assert.equal(laterSetName(set, timeOfSet(set) + offset), "20260102-000000-a1b2c3");
-  assert.equal(laterSetName(set, timeOfSet(set) + 62_000), "20260102-000101-a1b2c3");
+    assert.equal(laterSetName(set, backupSetTime(set) + offset), "20260102-000000-a1b2c3");
+  assert.equal(laterSetName(set, backupSetTime(set) + 62_000), "20260102-000101-a1b2c3");
 });

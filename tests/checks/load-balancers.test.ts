@@ -92,26 +92,26 @@ describe("warnings about reloads", () => {
   it("there is no note if the workers keep the sockets", () =>
     assert.deepEqual([notes(world), notes(world, lb1)], [[], []]));
   it("there is a note without workers and without `expose-fd listeners`", () =>
-    assert.deepEqual(notes(lb({ workers: false })), [
+    assert.deepEqual(notes(lb({ isMasterWorker: false })), [
       `${lb0}: a reload may drop connections, since no stats socket has \`expose-fd listeners\`, and haproxy 2.6.12-1+deb12u1 runs without workers (-W, -Ws)`,
     ]));
   it("there is no note with `expose-fd listeners`, unless that line is commented out", () => {
-    assert.deepEqual(notes(lb({ workers: false }, lb1), lb1), []);
-    const commented = withHaproxyConfig(lb({ workers: false }), lb0, (text) =>
+    assert.deepEqual(notes(lb({ isMasterWorker: false }, lb1), lb1), []);
+    const commented = withHaproxyConfig(lb({ isMasterWorker: false }), lb0, (text) =>
       replaceOrThrow(text, "    stats socket", "    # stats socket /x expose-fd listeners\n    stats socket"),
     );
     assert.equal(notes(commented).length, 1);
   });
   it("there is no note if the configuration has `master-worker`", () => {
-    const changedWorld = withHaproxyConfig(lb({ workers: false }), lb0, (text) =>
+    const changedWorld = withHaproxyConfig(lb({ isMasterWorker: false }), lb0, (text) =>
       replaceOrThrow(text, "    daemon\n", "    master-worker\n"),
     );
     assert.deepEqual(notes(changedWorld), []);
   });
   for (const version of ["1.5.18", "1.5-dev22-1a34d57", "1.7.14"])
     it(`haproxy ${version} drops connections on reload, with or without workers`, () => {
-      for (const workers of [true, false])
-        assert.deepEqual(notes(lb({ version, workers })), [
+      for (const isMasterWorker of [true, false])
+        assert.deepEqual(notes(lb({ version, isMasterWorker })), [
           `${lb0}: haproxy ${version} cannot reload without dropping connections; some requests may fail`,
         ]);
     });

@@ -14,7 +14,7 @@ import { withLeaving } from "../../providers/engine/model/change-edits.ts";
 import { withObservedNames } from "../../providers/engine/model/host-names.ts";
 import { leavingPatterns } from "../../providers/engine/model/search-patterns.ts";
 import type { World } from "../../providers/engine/model/world.ts";
-import { asMembers } from "../../providers/formats/roles.ts";
+import { asEtcdMembers } from "../../providers/formats/roles.ts";
 import { checkSettings } from "../../providers/formats/settings.ts";
 import { FakeShellHost } from "../support/fake-host.ts";
 import { preflightTexts as judge } from "../support/preflight.ts";
@@ -226,7 +226,7 @@ it("clients may keep using a master that only leaves etcd, and references to its
     "/etc/hosts": `${masterAddress(0)} ${m0}\n`,
     "/etc/calico/calicoctl.cfg": `etcdEndpoints: https://${m0}:2379\n`,
   };
-  const leaves = asMembers({ [m0]: masterAddress(0) });
+  const leaves = asEtcdMembers({ [m0]: masterAddress(0) });
   const { refusals, left } = await resultFor(files, staying, undefined, [], {
     world,
     change: withLeaving({ ...change, settings }, leaves),

@@ -120,7 +120,7 @@ describe("a plan", () => {
     const [other, changed] = [fileFactsOf("/srv/stack/a", "[lb]\n"), fileFactsOf("/srv/stack/hosts", "[masters]\n")];
     for (const inventory of [
       { texts: new InventoryTexts([other, changed]) },
-      { texts: new InventoryTexts([other]), strays: [changed] },
+      { texts: new InventoryTexts([other]), ignoredFiles: [changed] },
     ])
       assert.deepEqual(changedFiles(document, { ...world, inventory }, change), ["this machine: /srv/stack/hosts"]);
   });

@@ -8,11 +8,16 @@ import { drillHtml, drillProblems, drillText } from "../../commands/documents/dr
 import { drillOptions } from "../../commands/drill.ts";
 import { evidenceOf } from "../../commands/evidence.ts";
 import { lastDrillsIn } from "../../providers/backup/drill/collect-last-drills.ts";
-import { type BootedSet, type DrillReport, drillSchema, drillSummaryOf } from "../../providers/backup/drill/report.ts";
+import {
+  type BootedBackupSet,
+  type DrillReport,
+  drillSchema,
+  drillSummaryOf,
+} from "../../providers/backup/drill/report.ts";
 import { parseRecord } from "../../providers/remote/record/read.ts";
 import { writeProject, runCli, stackText } from "./cli.ts";
 
-const booted: BootedSet = {
+const booted: BootedBackupSet = {
   ...{ master: "master-0", member: "etcd-1", seconds: 21.3, revision: "812", takenAt: "2026-01-01T02:00:00.000Z" },
   ...{ memory: 2 ** 29, versions: ["openshift v3.11.0"], programsFrom: "master-0, copied 2025-12-01" },
   objects: [

@@ -8,7 +8,7 @@ import { findProjectSetup } from "../../commands/init/setup.ts";
 import { readStackConfig } from "../../commands/stack-file.ts";
 import { settingsFromConfig } from "../../commands/stack-settings.ts";
 import { type Settings, hostLoginSettings } from "../../providers/formats/settings.ts";
-import { Connections } from "../../providers/remote/ssh/connections.ts";
+import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
 import { putInHome, useEmptyHome } from "../remote/home.ts";
 import { keygen, startSshd, testUser } from "../remote/sshd.ts";
 
@@ -27,7 +27,7 @@ async function workingSettings(connectionsNeeded: number, inventory?: string): P
   assert.doesNotMatch(text, /could not be asked/);
   putInHome({ "stack.yaml": text });
   const settings = settingsFromConfig(readStackConfig("stack.yaml"), {});
-  const connections = new Connections(settings.ssh);
+  const connections = new ConnectionPool(settings.ssh);
   try {
     for (const [name, { address }] of Object.entries(settings.masters))
       await connections

@@ -10,19 +10,19 @@ import type { RemoteHost } from "../../providers/remote/host/host.ts";
 import { probeHostLock } from "../../providers/remote/lock/inspect.ts";
 import { describeOwner } from "../../providers/remote/lock/owner.ts";
 import { clearLockScript, lockPath } from "../../providers/remote/lock/script.ts";
-import { Connections } from "../../providers/remote/ssh/connections.ts";
+import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
 import { FreezableLink, LockRun } from "../remote/lock/lock-run.ts";
 import { type Sshd, startMaster, testUser } from "../remote/sshd.ts";
 
 const name = "master-1.example.com";
 let sshd: Sshd;
 let host: RemoteHost;
-let connections: Connections;
+let connections: ConnectionPool;
 const links: FreezableLink[] = [];
 const runs: LockRun[] = [];
 before(async () => {
   sshd = await startMaster();
-  connections = new Connections(sshd.settings({ knownHosts: sshd.knownHosts(`* ${sshd.hostKey("ed25519")}`) }));
+  connections = new ConnectionPool(sshd.settings({ knownHosts: sshd.knownHosts(`* ${sshd.hostKey("ed25519")}`) }));
   host = connections.host({ name, address: "127.0.0.1" });
 });
 afterEach(async () => {
@@ -145,7 +145,7 @@ describe("a lock that is held", () => {
     // Earlier versions took the lock like this, so `cat` holds it too.
     const script = sh`exec 9>>${lockPath} || exit 1
 if flock -n 9; then printf '%s\n' ${line} >${lockPath}; echo locked; cat >/dev/null; : >${lockPath}; fi`;
-    const theirs = new Connections(sshd.settings({ knownHosts: sshd.knownHosts(`* ${sshd.hostKey("ed25519")}`) }));
+    const theirs = new ConnectionPool(sshd.settings({ knownHosts: sshd.knownHosts(`* ${sshd.hostKey("ed25519")}`) }));
     const held = await theirs.host({ name, address: "127.0.0.1" }).hold(script, { what: "locking", deadline: 10 });
     assert.equal(held.line, "locked");
     const refused = await runLockCli("clear");

@@ -7,9 +7,9 @@ import { test } from "node:test";
 import { parseApprovedOption, upApproved } from "../../commands/approved.ts";
 import { doctorOptions } from "../../commands/doctor.ts";
 import { planOptions } from "../../commands/plan.ts";
-import { planVariable, refusalUnlessApproved } from "../../providers/engine/lifecycle/approval.ts";
+import { planFileVariable, refusalUnlessApproved } from "../../providers/engine/lifecycle/approval.ts";
 import { planDocument } from "../../providers/engine/pages/document.ts";
-import { approvedVariable } from "../../providers/remote/record/origin.ts";
+import { approvedPlanEnvVar } from "../../providers/remote/record/origin.ts";
 import { planOf } from "../engine/pages/plan.ts";
 import { mastersOf, removalPlanOf } from "../support/world.ts";
 
@@ -40,7 +40,7 @@ test("a preview that produces a different plan is refused, and the differences a
   const file = join(folder, "approved.json");
   t.after(() => {
     rmSync(folder, { recursive: true });
-    Reflect.deleteProperty(process.env, approvedVariable);
+    Reflect.deleteProperty(process.env, approvedPlanEnvVar);
   });
   const of = (acknowledge: string[]) => {
     const { world, change } = removalPlanOf(4, [3], acknowledge);
@@ -52,14 +52,14 @@ test("a preview that produces a different plan is refused, and the differences a
   t.mock.method(console, "error", (text: string) => messages.push(text));
   let used = "";
   const code = await upApproved(file, (environment) => {
-    assert.equal(environment[approvedVariable], approved.plan);
-    process.env[approvedVariable] = approved.plan;
+    assert.equal(environment[approvedPlanEnvVar], approved.plan);
+    process.env[approvedPlanEnvVar] = approved.plan;
     assert.equal(refusalUnlessApproved(approved.plan), undefined);
     assert.match(
       refusalUnlessApproved(other.plan)?.message ?? "",
       new RegExp(`is ${other.plan} now, and ${approved.plan} is approved`),
     );
-    used = environment[planVariable] ?? "";
+    used = environment[planFileVariable] ?? "";
     writeFileSync(used, JSON.stringify(other));
     return Promise.resolve(255);
   });

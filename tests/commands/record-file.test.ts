@@ -7,7 +7,7 @@ import { recordHtml } from "../../commands/documents/record-html.ts";
 import { evidenceOf } from "../../commands/evidence.ts";
 import { verifyRecord } from "../../commands/recorded-lines.ts";
 import { parseRecord } from "../../providers/remote/record/read.ts";
-import { formatRunDetails, runTable } from "../../providers/remote/record/show.ts";
+import { formatRunDetails, formatRunTable } from "../../providers/remote/record/show.ts";
 import { type CliResult, writeProject, runCli, stackText } from "./cli.ts";
 import { nightlyRun, sealedRun } from "./sealed-run.ts";
 
@@ -119,7 +119,7 @@ test("a line with any field missing or replaced by a list still gives a table, a
         const lines = retirement.with(at, JSON.stringify({ ...(JSON.parse(line) as object), [key]: value }));
         const { runs } = parseRecord(lines);
         const run = runs[0] ?? assert.fail();
-        assert.equal(runTable(runs, () => false).length, 2);
+        assert.equal(formatRunTable(runs, () => false).length, 2);
         assert.match([...formatRunDetails(run, false, true)].join("\n"), /120000-aaaaaa/);
         const page = recordHtml(evidenceOf({ lines, runs, archive: "", journals: undefined }, run, () => false));
         // The last line has no seal after it.

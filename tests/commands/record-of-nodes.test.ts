@@ -6,7 +6,7 @@ import { evidenceOf } from "../../commands/evidence.ts";
 import { compareWithJournals } from "../../providers/remote/record/compare.ts";
 import { type RecordEntry, formatJournalLine, formatRecordLine } from "../../providers/remote/record/entries.ts";
 import { parseRecord } from "../../providers/remote/record/read.ts";
-import { formatRunDetails, runTable } from "../../providers/remote/record/show.ts";
+import { formatRunDetails, formatRunTable } from "../../providers/remote/record/show.ts";
 
 const begin = (run: string, nodes?: readonly string[]): RecordEntry => ({
   ...{ at: "2026-12-20T10:00:00Z", run, kind: "run", state: "begin", user: "root", machine: "vm", pid: 1 },
@@ -24,7 +24,7 @@ function pageOf(lines: readonly string[]): string {
 it("the nodes appear in the table, the step list and the page, and a run without nodes mentions none", () => {
   const lines = [begin("old"), begin("new", ["n-1"])].map(formatRecordLine);
   const { runs } = parseRecord(lines);
-  assert.match(runTable(runs, () => false).join("\n"), /^old .* – .*\nnew .* n-1 /m);
+  assert.match(formatRunTable(runs, () => false).join("\n"), /^old .* – .*\nnew .* n-1 /m);
   const [old, story] = runs.map((run) => [...formatRunDetails(run, false, false)].join("\n"));
   assert.match(story ?? "", /^retired +n-1\nas nodes +n-1$/m);
   assert.doesNotMatch(`${old ?? ""}${pageOf(lines.slice(0, 1))}`, /node/i);
@@ -50,7 +50,7 @@ it("every kind of change is listed in the table, the step list and the page", ()
   const lines = [formatRecordLine({ ...begin("a"), ...subject })];
   const { runs } = parseRecord(lines);
   const changes = ["retired: m-1", "member removed: m-2", "returned: m-3", "member rejoined: m-4", "adopted: m-5"];
-  assert.ok(runTable(runs, () => false)[1]?.includes(changes.join("; ")));
+  assert.ok(formatRunTable(runs, () => false)[1]?.includes(changes.join("; ")));
   const story = runs
     .flatMap((run) => [...formatRunDetails(run, false, false)])
     .map((line) => line.replace(/ {2,}/, ": "));

@@ -21,7 +21,7 @@ import { restoreOptions } from "../../commands/restore.ts";
 import { readStackConfig } from "../../commands/stack-file.ts";
 import { passphraseVariable, settingsFromConfig, settingsInState } from "../../commands/stack-settings.ts";
 import { hashFile, manifestPath } from "../../providers/backup/store/local-archive.ts";
-import { plainTar } from "../../providers/backup/store/open-archive.ts";
+import { openTar } from "../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../providers/backup/store/tar-entries.ts";
 import type { ArchiveEntry } from "../../providers/formats/archive-entries.ts";
 import type { Settings } from "../../providers/formats/settings.ts";
@@ -40,7 +40,7 @@ before(async () => {
   writeFileSync(at("live/other"), "right\n");
   execFileSync("tar", ["-czf", archive, "-C", "/", at("live").slice(1)]);
   const entries: ArchiveEntry[] = [];
-  await readEntries(await plainTar(archive), { each: (entry) => entries.push(entry) });
+  await readEntries(await openTar(archive), { each: (entry) => entries.push(entry) });
   const machineId = readFileSync("/etc/machine-id", "utf8").trim();
   const about = { host: "master-1.example.com", machineId, takenAt: "2026-11-24T00:00:00Z", paths: [at("live")] };
   writeFileSync(manifestPath(archive), JSON.stringify({ ...about, sha256: await hashFile(archive), entries }));

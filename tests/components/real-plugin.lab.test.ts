@@ -9,7 +9,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { commandPlugin } from "../../providers/remote/machine/command-plugin.ts";
+import { findCommandPlugin } from "../../providers/remote/machine/command-plugin.ts";
 import { engine } from "../../tools/engine.ts";
 
 const repositoryRoot = join(import.meta.dirname, "../..");
@@ -42,7 +42,7 @@ test(
   "runs set and verify when the pool changes and after a failure, never on destroy, and leaks no secret",
   {
     skip:
-      commandPlugin(process.env) === undefined &&
+      findCommandPlugin(process.env) === undefined &&
       "pulumi's plugin command is not installed here; docs/load-balancers.md says how",
   },
   async (t) => {

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { before, test } from "node:test";
 import { workFolder } from "../../lab/cluster.ts";
 import { resetLab } from "../../lab/lab.ts";
-import { timingsVariable } from "../../providers/remote/machine/timings.ts";
+import { timingsEnvVar } from "../../providers/remote/machine/timings.ts";
 import { giveLeasesTo } from "./control-plane.ts";
 import { assertNothingToDo } from "./members.ts";
 import { type PulumiRun, TestStack, assertSucceeded, runScriptOn } from "./stack.ts";
@@ -39,7 +39,7 @@ before(async () => {
 test("under the real engine, a preview queries the leaving master once, and not in the refresh too", async () => {
   const path = join(workFolder, "timings-api-restart.jsonl");
   rmSync(path, { force: true });
-  assertSucceeded(await stack.with({ [timingsVariable]: path }, () => stack.previewInBrief()));
+  assertSucceeded(await stack.with({ [timingsEnvVar]: path }, () => stack.previewInBrief()));
   assert.equal(readFileSync(path, "utf8").match(/master-3\.example\.com: asking for the state/g)?.length, 1);
 });
 

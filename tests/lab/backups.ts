@@ -23,7 +23,7 @@ import { etcdctlCommand } from "../../providers/cluster/etcd/command.ts";
 import { parseEndpointStatus } from "../../providers/formats/etcd/etcdctl-output.ts";
 import { sh } from "../../providers/formats/text/quote.ts";
 import type { RemoteHost } from "../../providers/remote/host/host.ts";
-import { Connections } from "../../providers/remote/ssh/connections.ts";
+import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
 import {
   type SnapshotOptions,
   findSnapshotProblem,
@@ -31,7 +31,7 @@ import {
 } from "../../providers/resources/etcd-snapshot/apply.ts";
 import { eventually } from "./stack.ts";
 
-const connections = new Connections({
+const connections = new ConnectionPool({
   user: "root",
   become: false,
   privateKeyPath: stackFiles.key,

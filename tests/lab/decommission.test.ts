@@ -17,11 +17,11 @@ import { type ServiceLoadResult, startServiceLoad } from "../../lab/service-load
 import { stackFiles } from "../../lab/stack.ts";
 import { type WriteResult, describeWrites, startWriter } from "../../lab/writer.ts";
 import { removeEndpointScript } from "../../providers/cluster/api/change-scripts.ts";
-import { planVariable } from "../../providers/engine/lifecycle/approval.ts";
+import { planFileVariable } from "../../providers/engine/lifecycle/approval.ts";
 import { type PlanDocument, planSchema } from "../../providers/engine/pages/document.ts";
 import type { RetirementRecord } from "../../providers/engine/pages/follow-up.ts";
 import type { RecordEntry } from "../../providers/remote/record/entries.ts";
-import { approvedVariable } from "../../providers/remote/record/origin.ts";
+import { approvedPlanEnvVar } from "../../providers/remote/record/origin.ts";
 import { parseRecord } from "../../providers/remote/record/read.ts";
 import { controlPlaneProcesses, etcdOfApi } from "./control-plane.ts";
 import { ObservedEffects } from "./effects.ts";
@@ -300,7 +300,7 @@ test("a preview of retiring two masters lists every host's changes, and leaves e
   await makeLeader("master-3", "master-4");
   for (const going of leaving) stack.drop(going);
   const prints = await Promise.all(allHosts.map(fingerprintOf));
-  const seen = await stack.with({ [planVariable]: planFile }, () => stack.preview());
+  const seen = await stack.with({ [planFileVariable]: planFile }, () => stack.preview());
   assertSucceeded(seen);
   assert.deepEqual(await Promise.all(allHosts.map(fingerprintOf)), prints);
   approvedPlan = planSchema.parse(JSON.parse(readFileSync(planFile, "utf8")));
@@ -439,7 +439,7 @@ test(
 );
 
 /** The environment with which `up --approved` starts pulumi, without the preceding preview. */
-const approved = (name = approvedPlan.plan) => ({ [planVariable]: planFile, [approvedVariable]: name });
+const approved = (name = approvedPlan.plan) => ({ [planFileVariable]: planFile, [approvedPlanEnvVar]: name });
 
 test("an approved plan is refused before anything is touched when a byte of one of its files has changed", async () => {
   assertSucceeded(await stack.own("plan", "--json", "--output", planFile, "--stack", stack.name));

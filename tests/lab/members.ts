@@ -6,10 +6,10 @@ import { everyHost, isMasterName, qualifiedName, workFolder } from "../../lab/cl
 import { describeLoad, startLoad } from "../../lab/load.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { startWriter, describeWrites } from "../../lab/writer.ts";
-import { planVariable } from "../../providers/engine/lifecycle/approval.ts";
+import { planFileVariable } from "../../providers/engine/lifecycle/approval.ts";
 import { type PlanDocument, planSchema } from "../../providers/engine/pages/document.ts";
 import { inventoryGroups, readInventories } from "../../providers/formats/inventory/files.ts";
-import { approvedVariable } from "../../providers/remote/record/origin.ts";
+import { approvedPlanEnvVar } from "../../providers/remote/record/origin.ts";
 import { ObservedEffects } from "./effects.ts";
 import { type PulumiRun, type TestStack, labEtcdctl, assertSucceeded, memberIdsByHost, runScriptOn } from "./stack.ts";
 
@@ -43,9 +43,9 @@ export async function upAsPlanned(
 ): Promise<{ plan: PlanDocument; ran: PulumiRun }> {
   const effects = await ObservedEffects.on(watched);
   const planFile = join(workFolder, "plan.json");
-  assertSucceeded(await stack.with({ [planVariable]: planFile }, () => stack.previewInBrief()));
+  assertSucceeded(await stack.with({ [planFileVariable]: planFile }, () => stack.previewInBrief()));
   const plan = planSchema.parse(JSON.parse(readFileSync(planFile, "utf8")));
-  const ran = await stack.with({ [planVariable]: planFile, [approvedVariable]: plan.plan }, () => stack.up());
+  const ran = await stack.with({ [planFileVariable]: planFile, [approvedPlanEnvVar]: plan.plan }, () => stack.up());
   assertSucceeded(ran);
   assert.deepEqual(await effects.against(plan), []);
   return { plan, ran };

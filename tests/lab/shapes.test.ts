@@ -14,9 +14,9 @@ import type { EtcdVersion } from "../../lab/programs.ts";
 import { startServiceLoad } from "../../lab/service-load.ts";
 import { type Shape, labApiPort } from "../../lab/shapes.ts";
 import { stackFiles } from "../../lab/stack.ts";
-import { planVariable } from "../../providers/engine/lifecycle/approval.ts";
+import { planFileVariable } from "../../providers/engine/lifecycle/approval.ts";
 import { planSchema } from "../../providers/engine/pages/document.ts";
-import { approvedVariable } from "../../providers/remote/record/origin.ts";
+import { approvedPlanEnvVar } from "../../providers/remote/record/origin.ts";
 import { apiProcessScript } from "./control-plane.ts";
 import { ObservedEffects } from "./effects.ts";
 import { makeProjectFolder, npmInstall, runInFolder, tarball } from "./installed.ts";
@@ -84,14 +84,14 @@ async function retire(
   await byHand?.(stack);
   const effects = await ObservedEffects.on(Object.keys(stack.hosts));
   const planFile = join(workFolder, "plan.json");
-  assertSucceeded(await stack.with({ [planVariable]: planFile }, () => stack.preview()));
+  assertSucceeded(await stack.with({ [planFileVariable]: planFile }, () => stack.preview()));
   const plan = planSchema.parse(JSON.parse(readFileSync(planFile, "utf8")));
   const port = labApiPort(shape);
   // Without a managed load balancer, the clients themselves have to try another master.
   const ways = shape.includes("no-balancer") ? [] : [`192.168.55.5:${port}`, `192.168.55.6:${port}`];
   const load = ways.length === 0 ? undefined : await startLoad(ways, { fresh: 200, kept: 200, reads: 1000 });
   const pods = ways.length === 0 || port !== 8443 ? undefined : await startServiceLoad("192.168.55.5", 250);
-  const ran = await stack.with({ [planVariable]: planFile, [approvedVariable]: plan.plan }, () => stack.up());
+  const ran = await stack.with({ [planFileVariable]: planFile, [approvedPlanEnvVar]: plan.plan }, () => stack.up());
   const [seen, inside] = await Promise.all([load?.stop(), pods?.stop()]);
   assertSucceeded(ran);
   assert.deepEqual(await effects.against(plan), []);

@@ -6,7 +6,7 @@ import { planStaticPods } from "../../providers/actions/static-pods/plan.ts";
 import { planBackups } from "../../providers/backup/plan.ts";
 import { withLeaving } from "../../providers/engine/model/change-edits.ts";
 import { leavingHostNames, leavingHosts } from "../../providers/engine/model/change-hosts.ts";
-import { clusterPlans } from "../../providers/engine/model/planner.ts";
+import { clusterPlanners } from "../../providers/engine/model/planner.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import type { Planner, World } from "../../providers/engine/model/world.ts";
 import { diffOf, editsOfStep } from "../../providers/engine/pages/steps.ts";
@@ -367,17 +367,17 @@ describe("a planner refuses if it lacks the facts that it needs", () => {
       ),
     );
 
-  const local = { freeForArchive: undefined, keyProblem: undefined };
+  const local = { freeBackupBytes: undefined, keyProblem: undefined };
   const nothing: World = { hosts: {}, balancers: {}, nodes: {}, inventory: refused, cluster: refused, local };
   for (const [name, plan] of chainPlanners)
     it(`${name} needs no facts if no host leaves`, () =>
       assert.deepEqual(plan(nothing, removalPlanOf(4, []).change), []));
-  it("clusterPlans has the chain's planners, except those for the CAs, controllers, drain, static pods and return", () => {
+  it("clusterPlanners has the chain's planners, except those for the CAs, controllers, drain, static pods and return", () => {
     const cluster = chainPlanners.filter(
       ([name]) => !["CertificateAuthority", "Controllers", "NodeDrain", "StaticPods", "MasterReturn"].includes(name),
     );
     assert.deepEqual(
-      clusterPlans(change).map((plan) => briefSteps(plan(world, change))),
+      clusterPlanners(change).map((plan) => briefSteps(plan(world, change))),
       cluster.map(([, plan]) => briefSteps(plan(world, change))),
     );
   });

@@ -205,7 +205,7 @@ describe("a local volume", () => {
   const onAny = (key: string, ...values: string[]): PersistentVolume => ({
     ...nfsVolume("pv-1", ""),
     servers: [],
-    onHost: { kind: "local", path: "/mnt/a", type: "" },
+    hostVolume: { kind: "local", path: "/mnt/a", type: "" },
     affinity: [[{ key, operator: "In", values }]],
   });
   const userOn = (node: string): CapacityPod =>

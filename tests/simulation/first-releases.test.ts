@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { unhideProperties } from "../../providers/engine/lifecycle/provider.ts";
-import type { RememberedHosts } from "../../providers/engine/model/world.ts";
+import type { KnownIdentities } from "../../providers/engine/model/world.ts";
 import { mapValues } from "../../providers/formats/collections.ts";
 import { addressesOf } from "../../providers/formats/roles.ts";
 import { addMaster, addNode, installCluster, site } from "../../simulator/model/install.ts";
@@ -19,7 +19,7 @@ for (const commit of ["3785390", "ede7d90"])
     const file = join(import.meta.dirname, `../fixtures/states/retired-${commit}.json`);
     const resources = resourcesIn(JSON.parse(readFileSync(file, "utf8")) as CheckpointResource[]);
     const inputs = unhideProperties(resources["Preflight"]?.inputs ?? {});
-    const known = inputs["known"] as RememberedHosts;
+    const known = inputs["known"] as KnownIdentities;
 
     /** Returns a stack with the recorded state, on a model of the lab with three masters. */
     function opened(): Stack {

@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { diagnosisText } from "../../commands/documents/diagnosis-page.ts";
 import { diagnosisSchema } from "../../commands/documents/diagnosis.ts";
 import type { Probes } from "../../providers/engine/lifecycle/probes.ts";
-import type { HealthPart } from "../../providers/engine/model/check-result.ts";
+import type { HealthComponent } from "../../providers/engine/model/check-result.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
 import { editHaproxies, site } from "../../simulator/model/install.ts";
@@ -35,7 +35,7 @@ const withoutControllersPort =
   });
 
 interface DegradedState {
-  readonly part: HealthPart;
+  readonly part: HealthComponent;
   readonly text: RegExp;
   readonly change?: (stack: Stack) => unknown;
   readonly probes?: UpOptions["probes"];

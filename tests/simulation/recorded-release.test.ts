@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parse } from "yaml";
 import { unhideProperties } from "../../providers/engine/lifecycle/provider.ts";
-import type { RememberedHosts } from "../../providers/engine/model/world.ts";
+import type { KnownIdentities } from "../../providers/engine/model/world.ts";
 import { readSettings } from "../../providers/formats/settings.ts";
 import type { Stack } from "../../simulator/stack.ts";
 import { type Recording, operationStories, readRecordings } from "../states/recording.ts";
@@ -22,7 +22,7 @@ function withRecordedState(stack: Stack, { state, config, identities, transcript
   const resources = resourcesIn(stored);
   const inputs = unhideProperties(resources["Preflight"]?.inputs ?? {});
   const lastReturn = (inputs["lastReturn"] ?? {}) as Record<string, string>;
-  const known = inputs["known"] as RememberedHosts;
+  const known = inputs["known"] as KnownIdentities;
   for (const balancer of cluster.balancers) balancer.id = known[balancer.name]?.machine ?? "";
   assumeIdentities(cluster, identities);
   for (const node of cluster.nodes) if (node.returned !== undefined) node.returned = lastReturn[node.name] ?? "";

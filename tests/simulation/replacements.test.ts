@@ -134,7 +134,7 @@ describe("a master's machine is lost, and an empty machine has its name and addr
   const lacks = {
     packages: "yum install origin-node-3.11.0-1.x86_64",
     images: ["docker pull r/cp:v3.11"],
-    otherPackages: [],
+    optionalMissing: [],
   };
   const cases: [string, (machine: Machine, cluster: Cluster) => unknown, RegExp][] = [
     [

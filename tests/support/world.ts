@@ -462,7 +462,7 @@ export function healthyWorld(count: number, leaving: readonly string[] = [], lea
     ),
     inventory: inventoryOfFile("/srv/stack/hosts", inventoryText(count)),
     cluster: parseClusterFacts(probeOutput(clusterParts(count, leaving))),
-    local: { freeForArchive: 10 * 2 ** 30, keyProblem: undefined },
+    local: { freeBackupBytes: 10 * 2 ** 30, keyProblem: undefined },
     budgets: parsePdbFacts(probeOutput(pdbParts(leaving)), leaving),
   };
 }
@@ -661,7 +661,7 @@ export function worldAfter(world: World, step: Step): World {
       return withBalancer(edited, step.host, ({ config, stats }) => {
         const servers = serverEntries(config);
         return {
-          unloaded: false,
+          needsReload: false,
           ...(stats && { stats: stats.filter((row) => servers.some((entry) => entry.server === row.server)) }),
         };
       });

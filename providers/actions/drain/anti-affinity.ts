@@ -9,7 +9,7 @@ interface PlacedPod {
 }
 
 /** The cached result for one anti-affinity term. */
-interface TermState {
+interface TermCache {
   /** Append-only lists of the pods that may match the term. `read` counts the pods already examined. */
   readonly candidates: readonly { readonly pods: readonly PlacedPod[]; read: number }[];
   readonly taken: Set<string>;
@@ -17,22 +17,22 @@ interface TermState {
 
 export class PlacedPods {
   /** The label keys that at least one term selects with the `In` operator. */
-  readonly #indexed: ReadonlySet<string>;
+  readonly #indexedKeys: ReadonlySet<string>;
   /** The pods, indexed both by namespace and by namespace and label. */
-  readonly #lists = new Map<string, PlacedPod[]>();
-  readonly #terms = new Map<string, TermState>();
+  readonly #podLists = new Map<string, PlacedPod[]>();
+  readonly #terms = new Map<string, TermCache>();
 
   /** @param moving the pods whose anti-affinity terms will be passed to `takenDomains` */
   constructor(moving: readonly CapacityPod[]) {
     const rules = moving.flatMap(({ apart }) => apart.flatMap(({ from }) => from));
-    this.#indexed = new Set(rules.filter(({ operator }) => operator === "In").map(({ key }) => key));
+    this.#indexedKeys = new Set(rules.filter(({ operator }) => operator === "In").map(({ key }) => key));
   }
 
   add(pod: CapacityPod, node: CapacityNode): void {
     const placed = { pod, node };
     this.#list(pod.namespace).push(placed);
     for (const [key, value] of pod.labels)
-      if (this.#indexed.has(key)) this.#list(pod.namespace, key, value).push(placed);
+      if (this.#indexedKeys.has(key)) this.#list(pod.namespace, key, value).push(placed);
   }
 
   /** Returns the values of the term's topology label on the Nodes that run a matching pod. */
@@ -52,19 +52,19 @@ export class PlacedPods {
   }
 
   /** Returns the pods that match the term's most selective `In` rule, or all pods of the namespace if it has none. */
-  #candidates(namespace: string, { from }: CapacityPod["apart"][number]): TermState["candidates"] {
-    const size = (lists: readonly PlacedPod[][]): number => sumOf(lists, ({ length }) => length);
+  #candidates(namespace: string, { from }: CapacityPod["apart"][number]): TermCache["candidates"] {
+    const podCount = (lists: readonly PlacedPod[][]): number => sumOf(lists, ({ length }) => length);
     const [lists = [this.#list(namespace)]] = from
       .filter(({ operator }) => operator === "In")
       .map(({ key, values }) => values.map((value) => this.#list(namespace, key, value)))
-      .sort((a, b) => size(a) - size(b));
+      .sort((a, b) => podCount(a) - podCount(b));
     return lists.map((pods) => ({ pods, read: 0 }));
   }
 
   #list(...path: readonly string[]): PlacedPod[] {
     const name = path.join("\0");
-    const list = this.#lists.get(name) ?? [];
-    this.#lists.set(name, list);
+    const list = this.#podLists.get(name) ?? [];
+    this.#podLists.set(name, list);
     return list;
   }
 }

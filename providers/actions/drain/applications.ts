@@ -13,7 +13,7 @@ import { isEvictable, mustMove, namespacedName, dryRunDrain, staysOnNode } from 
 type ControlledPod = Pick<PodFacts, "namespace" | "owner" | "controller">;
 
 /** A controller, and the number of its pods that must be ready. */
-export interface ReadyPods extends ControlledPod {
+export interface AwaitedController extends ControlledPod {
   readonly ready: number;
 }
 
@@ -34,8 +34,8 @@ const applicationCache = new WeakMap<
 >();
 
 /** Pods that share a controller, DeploymentConfig, PDB or Service, even indirectly, form one application. */
-function findApplications({ room, budgets }: World): ApplicationOf {
-  const [facts, pdbs] = [ifKnown(room), ifKnown(budgets)?.budgets];
+function findApplications({ room, budgets: pdbFacts }: World): ApplicationOf {
+  const [facts, pdbs] = [ifKnown(room), ifKnown(pdbFacts)?.budgets];
   if (facts === undefined) return controllerKey;
   const cached = applicationCache.get(facts);
   if (cached !== undefined && cached.pdbs === pdbs) return cached.applicationOf;
@@ -49,18 +49,18 @@ function groupApplications(facts: CapacityFacts, pdbs: readonly Pdb[]): Applicat
   const services = facts.services
     .filter(({ selector }) => selector.size > 0)
     .map(({ namespace, selector }) => ({ namespace, selector: { labels: selector, requirements: [] } }));
-  const deployed = replicas.filter(({ config }) => config !== "");
+  const dcPods = replicas.filter(({ config }) => config !== "");
   const groups = [
-    ...groupBy(deployed, ({ namespace, config }) => `${namespace}/${config}`).values(),
+    ...groupBy(dcPods, ({ namespace, config }) => `${namespace}/${config}`).values(),
     ...[...services, ...pdbs].map(indexPodsByLabel(replicas)),
   ];
   // Merge the controllers of each group with a union-find structure.
   const parents = new Map<string, string>();
   const rootOf = (key: string): string => {
     const path = [key];
-    for (let up = parents.get(key); up !== undefined; up = parents.get(up)) path.push(up);
+    for (let parent = parents.get(key); parent !== undefined; parent = parents.get(parent)) path.push(parent);
     const root = path.pop() ?? key;
-    for (const below of path) parents.set(below, root);
+    for (const descendant of path) parents.set(descendant, root);
     return root;
   };
   for (const pods of groups) {
@@ -77,10 +77,10 @@ function indexPodsByLabel(pods: readonly CapacityPod[]): (by: Pick<Pdb, "namespa
   );
   const index = groupBy(entries, ({ key }) => key);
   return (by) => {
-    const [fewest = []] = [[], ...(by.selector?.labels ?? [])]
+    const [shortestList = []] = [[], ...(by.selector?.labels ?? [])]
       .map((label) => index.get([by.namespace, ...label].join("\0")) ?? [])
       .sort((a, b) => a.length - b.length);
-    return fewest.map(({ pod }) => pod).filter((pod) => selectsPod(by, pod, pod.labels));
+    return shortestList.map(({ pod }) => pod).filter((pod) => selectsPod(by, pod, pod.labels));
   };
 }
 
@@ -101,7 +101,11 @@ export function podsToMove(name: string, world: World): PodFacts[] {
  * For each host, lists the controllers that must be ready before its drain: those that had pods evicted by an earlier
  * drain and belong to an application that also runs on this host. `hosts` must be in drain order.
  */
-export function planAwaitedPods(hosts: readonly string[], world: World, change: Change): Map<string, ReadyPods[]> {
+export function planAwaitedPods(
+  hosts: readonly string[],
+  world: World,
+  change: Change,
+): Map<string, AwaitedController[]> {
   const facts = ifKnown(world.room);
   if (facts === undefined) return new Map();
   const applicationOf = findApplications(world);
@@ -109,21 +113,25 @@ export function planAwaitedPods(hosts: readonly string[], world: World, change: 
   const pods = facts.pods.filter((pod) => isReplica(pod) && !pod.ending && !unplaced.has(pod));
   const starting = new Set(findStartingPods(pods, world, change));
   const readyOrStarting = pods.filter((pod) => pod.ready || starting.has(pod));
-  const expected = groupBy(readyOrStarting, controllerKey);
-  const evicted = new Map<string, Map<string, ReadyPods>>();
+  const podsByController = groupBy(readyOrStarting, controllerKey);
+  const evicted = new Map<string, Map<string, AwaitedController>>();
   const addEvicted = (pod: ControlledPod): void => {
     const { namespace, owner, controller } = pod;
     const [application, key] = [applicationOf(pod), controllerKey(pod)];
-    const ready = expected.get(key)?.length ?? 0;
-    const controllers = evicted.get(application) ?? new Map<string, ReadyPods>();
+    const ready = podsByController.get(key)?.length ?? 0;
+    const controllers = evicted.get(application) ?? new Map<string, AwaitedController>();
     if (ready > 0) evicted.set(application, controllers.set(key, { namespace, owner, controller, ready }));
   };
   for (const pod of starting) addEvicted(pod);
   return new Map(
     hosts.map((name) => {
-      const onHost = (ifReachable(world.cluster)?.pods[name] ?? []).filter((pod) => isEvictable(pod) && isReplica(pod));
-      const awaited = [...new Set(onHost.map(applicationOf))].flatMap((key) => [...(evicted.get(key)?.values() ?? [])]);
-      for (const pod of onHost) addEvicted(pod);
+      const hostPods = (ifReachable(world.cluster)?.pods[name] ?? []).filter(
+        (pod) => isEvictable(pod) && isReplica(pod),
+      );
+      const awaited = [...new Set(hostPods.map(applicationOf))].flatMap((key) => [
+        ...(evicted.get(key)?.values() ?? []),
+      ]);
+      for (const pod of hostPods) addEvicted(pod);
       return [name, awaited];
     }),
   );
@@ -137,7 +145,7 @@ function findStartingPods(pods: readonly CapacityPod[], { cluster, hosts }: Worl
   const nodes = ifReachable(cluster)?.nodes ?? [];
   if (!nodes.some(({ name, unschedulable }) => unschedulable && leavesAs(name, change, "node"))) return [];
   const now = Math.max(...Object.values(hosts).map((facts) => (isReachable(facts) ? facts.identity.time : 0)));
-  return pods.filter((pod) => !pod.ready && !pod.unplaceable && pod.created > now - change.settings.drain.timeout);
+  return pods.filter((pod) => !pod.ready && !pod.isUnschedulable && pod.created > now - change.settings.drain.timeout);
 }
 
 /** For each application that is already degraded, returns an unready pod and a ready pod that the change evicts. */
@@ -160,24 +168,24 @@ export interface NodeToDrain {
   readonly isSchedulable: boolean;
   readonly pods: readonly PodFacts[];
   /** The PDBs and applications that the node's pods belong to. */
-  readonly shares: ReadonlySet<string>;
+  readonly podGroups: ReadonlySet<string>;
   readonly isBlocked: boolean;
 }
 
 /** Returns the nodes that still need a drain. Nodes that a PDB currently blocks come last. */
 export function nodesToDrain(world: World, change: Change): NodeToDrain[] {
-  const budgets = ifKnown(world.budgets);
+  const pdbFacts = ifKnown(world.budgets);
   const cluster = ifReachable(world.cluster);
   const applicationOf = findApplications(world);
-  const all = (cluster?.nodes ?? []).flatMap(({ name, unschedulable }): NodeToDrain[] => {
+  const candidates = (cluster?.nodes ?? []).flatMap(({ name, unschedulable }): NodeToDrain[] => {
     if (!isLeavingNode(name, change) || cannotBeDrained(name, world, change)) return [];
     const pods = (cluster?.pods[name] ?? []).filter(isEvictable);
     if (unschedulable && podsToMove(name, world).length === 0) return [];
-    const dryRun = budgets && dryRunDrain(name, pods, budgets);
+    const dryRun = pdbFacts && dryRunDrain(name, pods, pdbFacts);
     // Pods whose PDBs are unknown are assumed to share a PDB.
     const pdbNames = pods.flatMap((_pod, at) => dryRun?.moves[at]?.budgets?.map(namespacedName) ?? ["unknown"]);
-    const shares = new Set([...pdbNames, ...pods.filter(isReplica).map(applicationOf)]);
-    return [{ name, isSchedulable: !unschedulable, pods, shares, isBlocked: (dryRun?.blocking.length ?? 0) > 0 }];
+    const podGroups = new Set([...pdbNames, ...pods.filter(isReplica).map(applicationOf)]);
+    return [{ name, isSchedulable: !unschedulable, pods, podGroups, isBlocked: (dryRun?.blocking.length ?? 0) > 0 }];
   });
-  return all.toSorted((a, b) => Number(a.isBlocked) - Number(b.isBlocked));
+  return candidates.toSorted((a, b) => Number(a.isBlocked) - Number(b.isBlocked));
 }

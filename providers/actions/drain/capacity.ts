@@ -61,11 +61,11 @@ const simulationCache = new WeakMap<CapacityFacts, { readonly who: string; reado
 
 export function simulateRescheduling(facts: CapacityFacts, change: Change): ReschedulingResult {
   const nonMasters = leavingNodeNames(change).map((name) => nodeNameOf(name, change));
-  const all = nodesBeingRemoved(change);
-  const who = JSON.stringify([nonMasters, [...all]]);
+  const leavingNames = nodesBeingRemoved(change);
+  const who = JSON.stringify([nonMasters, [...leavingNames]]);
   const cached = simulationCache.get(facts);
   if (cached?.who === who) return cached.result;
-  const result = placeAndScale(facts, new Set(nonMasters), all);
+  const result = placeAndScale(facts, new Set(nonMasters), leavingNames);
   simulationCache.set(facts, { who, result });
   return result;
 }
@@ -80,20 +80,20 @@ function placeAndScale(
   leaving: ReadonlySet<string>,
 ): ReschedulingResult {
   const leavingNodes = facts.nodes.filter(({ name }) => nonMasters.has(name));
-  const scalable = new Set(
+  const scalablePods = new Set(
     facts.pods.filter(
       (pod) => !pod.ending && infraWorkloadOf(pod) && leavingNodes.some((node) => matchesNodeLabels(pod, node)),
     ),
   );
-  const placement = placePods(facts, leaving, (pod) => scalable.has(pod));
+  const placement = placePods(facts, leaving, (pod) => scalablePods.has(pod));
   const keyOf = (pod: CapacityPod): string => workloadKey(infraWorkloadOf(pod));
-  const unplaced = placement.unplaced.filter(({ pod }) => scalable.has(pod));
+  const unplaced = placement.unplaced.filter(({ pod }) => scalablePods.has(pod));
   const scalings = [...groupBy(unplaced, ({ pod }) => keyOf(pod))].flatMap(([key, pods]): Scaling[] => {
     const [{ pod, why }] = pods;
     const workload = infraWorkloadOf(pod);
-    const from = facts.pods.filter((other) => !other.ending && keyOf(other) === key).length;
-    return workload === undefined ? [] : [{ workload, from, to: from - pods.length, why }];
+    const replicas = facts.pods.filter((other) => !other.ending && keyOf(other) === key).length;
+    return workload === undefined ? [] : [{ workload, from: replicas, to: replicas - pods.length, why }];
   });
-  const scaled = new Set(scalings.filter(({ to }) => to > 0).map(({ workload }) => workloadKey(workload)));
-  return { ...placement, scalings, pending: placement.unplaced.filter(({ pod }) => !scaled.has(keyOf(pod))) };
+  const scaledKeys = new Set(scalings.filter(({ to }) => to > 0).map(({ workload }) => workloadKey(workload)));
+  return { ...placement, scalings, pending: placement.unplaced.filter(({ pod }) => !scaledKeys.has(keyOf(pod))) };
 }

@@ -42,11 +42,11 @@ export const isCountedByJob = (pod: PodFacts, { jobs }: PdbFacts): boolean =>
 
 /** Returns the PDBs that select the pod, or undefined if the pod's labels are unknown. */
 function pdbsForPod(node: string, pod: PodFacts, { budgets, pods }: PdbFacts): readonly Pdb[] | undefined {
-  const inNamespace = budgets.filter(({ namespace }) => namespace === pod.namespace);
-  const labelled = pods.get(node)?.get(`${pod.namespace}/${pod.name}`);
-  return inNamespace.length === 0
+  const namespacePdbs = budgets.filter(({ namespace }) => namespace === pod.namespace);
+  const podDetails = pods.get(node)?.get(`${pod.namespace}/${pod.name}`);
+  return namespacePdbs.length === 0
     ? []
-    : labelled && inNamespace.filter((budget) => selectsPod(budget, pod, labelled.labels));
+    : podDetails && namespacePdbs.filter((pdb) => selectsPod(pdb, pod, podDetails.labels));
 }
 
 export interface MovingPod {
@@ -65,7 +65,7 @@ export interface PdbWithPods {
 export interface DrainDryRun {
   readonly moves: readonly MovingPod[];
   /** Pods that several PDBs select. The eviction API always refuses to evict such pods. */
-  readonly several: readonly MovingPod[];
+  readonly withManyPdbs: readonly MovingPod[];
   /** PDBs that currently allow no disruption. */
   readonly blocking: readonly PdbWithPods[];
   /** PDBs that allow some disruptions, but fewer than the number of pods to evict. */
@@ -79,17 +79,17 @@ export function dryRunDrain(node: string, pods: readonly PodFacts[], facts: PdbF
     budgets: pdbsForPod(node, pod, facts),
     ending: facts.pods.get(node)?.get(`${pod.namespace}/${pod.name}`)?.ending === true,
   }));
-  const covered = facts.budgets
-    .map((budget) => ({
-      budget,
-      pods: moves.filter(({ budgets }) => budgets?.includes(budget)).map(({ pod }) => pod),
+  const affectedPdbs = facts.budgets
+    .map((pdb) => ({
+      budget: pdb,
+      pods: moves.filter(({ budgets }) => budgets?.includes(pdb)).map(({ pod }) => pod),
     }))
     .filter((entry) => entry.pods.length > 0);
   return {
     moves,
-    several: moves.filter(({ budgets = [] }) => budgets.length > 1),
-    blocking: covered.filter(({ budget }) => budget.allowed === 0),
-    slow: covered.filter(({ budget, pods: selected }) => budget.allowed > 0 && budget.allowed < selected.length),
+    withManyPdbs: moves.filter(({ budgets = [] }) => budgets.length > 1),
+    blocking: affectedPdbs.filter(({ budget: pdb }) => pdb.allowed === 0),
+    slow: affectedPdbs.filter(({ budget: pdb, pods: selected }) => pdb.allowed > 0 && pdb.allowed < selected.length),
   };
 }
 
@@ -99,23 +99,23 @@ export const namespacedName = ({ namespace, name }: { readonly namespace: string
   return escapeControls(fullName.length > 300 ? `${fullName.slice(0, 300)}…` : fullName);
 };
 
-export const firstFew = (all: readonly string[]): string => truncatedList(all, 5);
+export const listFirstFive = (all: readonly string[]): string => truncatedList(all, 5);
 
 /** Formats a PDB as `demo/web (minAvailable 2) allows 0 disruptions: 2 of 2 pods are healthy, 2 have to be`. */
-export function describePdb(budget: Pdb): string {
-  const { allowed, healthy, desired, expected, wants } = budget;
+export function describePdb(pdb: Pdb): string {
+  const { allowed, healthy, desired, expected, rule } = pdb;
   const disruptions = allowed === 1 ? "1 disruption" : `${allowed} disruptions`;
-  return `${namespacedName(budget)}${wants === "" ? "" : ` (${wants})`} allows ${disruptions}: ${healthy} of ${expected} pods are healthy, ${desired} have to be`;
+  return `${namespacedName(pdb)}${rule === "" ? "" : ` (${rule})`} allows ${disruptions}: ${healthy} of ${expected} pods are healthy, ${desired} have to be`;
 }
 
 /** Lists the pods that are still on the Node, each with the reason if that is known. */
 export function describeRemainingPods(node: string, pods: readonly PodFacts[], facts: PdbFacts | Unknown): string {
   if ("unknown" in facts) {
     const names = pods.filter(isEvictable).map(namespacedName);
-    return `${firstFew(names)} (the budgets could not be asked: ${facts.unknown})`;
+    return `${listFirstFive(names)} (the budgets could not be asked: ${facts.unknown})`;
   }
   const { moves } = dryRunDrain(node, pods, facts);
-  return firstFew(moves.map((move) => `${namespacedName(move.pod)} (${reasonPodRemains(move)})`));
+  return listFirstFive(moves.map((move) => `${namespacedName(move.pod)} (${reasonPodRemains(move)})`));
 }
 
 function reasonPodRemains({ budgets, ending }: MovingPod): string {
@@ -123,6 +123,6 @@ function reasonPodRemains({ budgets, ending }: MovingPod): string {
   if (budgets === undefined) return "its labels were not seen";
   if (budgets.length > 1)
     return `the budgets ${budgets.map(namespacedName).join(" and ")} select it, which the eviction API refuses for ever`;
-  const [budget] = budgets;
-  return budget === undefined ? "no budget selects it" : `the budget ${describePdb(budget)}`;
+  const [pdb] = budgets;
+  return pdb === undefined ? "no budget selects it" : `the budget ${describePdb(pdb)}`;
 }

@@ -1,7 +1,7 @@
 /** Simulates where the pods of leaving hosts would be rescheduled, using the scheduler's hard constraints. */
 import type { ResourceAmounts, CapacityFacts, CapacityNode, CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import type { Labels } from "../../cluster/api/disruption-budgets.ts";
-import { type NodeTerms, meetsNodeTerms } from "../../cluster/api/volumes.ts";
+import { type NodeAffinity, matchesNodeAffinity } from "../../cluster/api/volumes.ts";
 import { groupBy, sumOf } from "../../formats/collections.ts";
 import { PlacedPods } from "./anti-affinity.ts";
 import { staysOnNode } from "./dry-run.ts";
@@ -41,31 +41,31 @@ export function placePods(
   hasPriority: (pod: CapacityPod) => boolean,
 ): Placement {
   const pods = all.filter(({ ending }) => !ending);
-  const byNode = groupBy(pods, ({ node }) => node);
+  const podsByNode = groupBy(pods, ({ node }) => node);
   const moving = pods.filter((pod) => (leaving.has(pod.node) ? isRecreated(pod) : pod.node === "" && hasPriority(pod)));
   const hosts = nodes
     .filter(({ name, takesPods }) => takesPods && !leaving.has(name))
-    .map((node) => simulatedHost(node, byNode.get(node.name) ?? []));
-  const usable = hosts.filter(({ node }) =>
+    .map((node) => simulatedHost(node, podsByNode.get(node.name) ?? []));
+  const usableHosts = hosts.filter(({ node }) =>
     moving.some((pod) => matchesNodeLabels(pod, node) && toleratesTaints(pod, node)),
   );
-  const totalFree = (what: keyof ResourceAmounts): number => sumOf(usable, (host) => Math.max(0, host[what]));
-  const free = { hosts: usable.length, cpu: totalFree("cpu"), memory: totalFree("memory") };
-  const staying = usable.map(({ node }) => node);
-  const share = (onNodes: readonly CapacityNode[], extraPods: readonly CapacityPod[]): number => {
-    const requesting = [...onNodes.flatMap(({ name }) => byNode.get(name) ?? []), ...extraPods];
+  const totalFree = (what: keyof ResourceAmounts): number => sumOf(usableHosts, (host) => Math.max(0, host[what]));
+  const free = { hosts: usableHosts.length, cpu: totalFree("cpu"), memory: totalFree("memory") };
+  const staying = usableHosts.map(({ node }) => node);
+  const memoryFraction = (onNodes: readonly CapacityNode[], extraPods: readonly CapacityPod[]): number => {
+    const countedPods = [...onNodes.flatMap(({ name }) => podsByNode.get(name) ?? []), ...extraPods];
     const allocatable = sumOf(onNodes, ({ offers }) => offers.memory);
-    return sumOf(requesting, ({ asks }) => asks.memory) / Math.max(1, allocatable);
+    return sumOf(countedPods, ({ asks }) => asks.memory) / Math.max(1, allocatable);
   };
 
   const placed = new PlacedPods(moving);
   for (const node of nodes)
-    if (!leaving.has(node.name)) for (const pod of byNode.get(node.name) ?? []) placed.add(pod, node);
-  const inOrder = moving.toSorted(
+    if (!leaving.has(node.name)) for (const pod of podsByNode.get(node.name) ?? []) placed.add(pod, node);
+  const sortedPods = moving.toSorted(
     (a, b) => Number(hasPriority(b)) - Number(hasPriority(a)) || b.asks.memory - a.asks.memory,
   );
   const affinityByClaim = new Map(volumes.map(({ claim, affinity }) => [claim, affinity]));
-  const unplaced = inOrder.flatMap((pod): UnplacedPod[] => {
+  const unplaced = sortedPods.flatMap((pod): UnplacedPod[] => {
     const volumeTerms = pod.volumes.claims.map(({ name }) => affinityByClaim.get(name) ?? []);
     const host = pod.pinned
       ? "its template ties it to its host by nodeName"
@@ -76,7 +76,12 @@ export function placePods(
     return [];
   });
   const leavingNodes = nodes.filter(({ name }) => leaving.has(name));
-  return { moving, unplaced, free, memoryShare: [share([...staying, ...leavingNodes], []), share(staying, moving)] };
+  return {
+    moving,
+    unplaced,
+    free,
+    memoryShare: [memoryFraction([...staying, ...leavingNodes], []), memoryFraction(staying, moving)],
+  };
 }
 
 const isRecreated = (pod: CapacityPod): boolean => pod.owner !== "" && !staysOnNode(pod);
@@ -97,14 +102,14 @@ function assignPod(host: SimulatedHost, { asks, hostPorts }: CapacityPod): void 
 /** Returns the suitable host with the most free memory, or the reason why no host is suitable. */
 function chooseHost(
   pod: CapacityPod,
-  volumeTerms: readonly NodeTerms[],
+  volumeTerms: readonly NodeAffinity[],
   hosts: readonly SimulatedHost[],
   placed: PlacedPods,
 ): SimulatedHost | string {
   const { cpu, memory } = pod.asks;
-  const avoided = pod.apart.map((term) => ({ by: term.by, values: placed.takenDomains(pod.namespace, term) }));
+  const takenByTerm = pod.apart.map((term) => ({ by: term.by, values: placed.takenDomains(pod.namespace, term) }));
   const meetsAntiAffinity = ({ node }: SimulatedHost): boolean =>
-    avoided.every(({ by, values }) => !node.labels.has(by) || !values.has(node.labels.get(by) ?? ""));
+    takenByTerm.every(({ by, values }) => !node.labels.has(by) || !values.has(node.labels.get(by) ?? ""));
   const wanted = [...pod.selector].map((label) => label.join("=")).join(", ");
   const rules: readonly (readonly [why: string, fits: (host: SimulatedHost) => boolean])[] = [
     ["no host that stays is Ready and schedulable", () => true],
@@ -112,7 +117,7 @@ function chooseHost(
     ["no host that stays meets its node affinity", ({ node }) => matchesNodeLabels(pod, node)],
     [
       "no host that stays meets the node affinity of its volume",
-      ({ node }) => volumeTerms.every((terms) => meetsNodeTerms(terms, node)),
+      ({ node }) => volumeTerms.every((terms) => matchesNodeAffinity(terms, node)),
     ],
     ["its hosts have taints that it does not tolerate", ({ node }) => toleratesTaints(pod, node)],
     [
@@ -124,28 +129,30 @@ function chooseHost(
     [`none of its hosts has ${formatCpu(cpu)} free`, (host) => cpu === 0 || host.cpu + cpuTolerance >= cpu],
     [`none of its hosts has ${formatMemory(memory)} free`, (host) => memory === 0 || host.memory >= memory],
   ];
-  let fitting = hosts;
+  let candidates = hosts;
   for (const [reason, fits] of rules) {
-    fitting = fitting.filter(fits);
-    if (fitting.length === 0) return reason;
+    candidates = candidates.filter(fits);
+    if (candidates.length === 0) return reason;
   }
-  return fitting.reduce((best, host) => (host.memory > best.memory ? host : best));
+  return candidates.reduce((best, host) => (host.memory > best.memory ? host : best));
 }
 
 const hasLabels = ({ labels }: CapacityNode, wanted: Labels): boolean =>
   [...wanted].every(([key, value]) => labels.get(key) === value);
 
 /** Checks whether the pod's node selector and node affinity allow this Node. */
-export const matchesNodeLabels = ({ selector, near }: CapacityPod, node: CapacityNode): boolean =>
-  hasLabels(node, selector) && meetsNodeTerms(near, node);
+export const matchesNodeLabels = ({ selector, nodeAffinity }: CapacityPod, node: CapacityNode): boolean =>
+  hasLabels(node, selector) && matchesNodeAffinity(nodeAffinity, node);
 
 const toleratesTaints = ({ tolerations }: CapacityPod, { taints }: CapacityNode): boolean =>
   taints.every(
     (taint) =>
       taint.effect === "PreferNoSchedule" ||
       tolerations.some(
-        ({ key, value, effect, anyValue }) =>
-          [taint.key, ""].includes(key) && [taint.effect, ""].includes(effect) && (anyValue || value === taint.value),
+        ({ key, value, effect, matchesAnyValue }) =>
+          [taint.key, ""].includes(key) &&
+          [taint.effect, ""].includes(effect) &&
+          (matchesAnyValue || value === taint.value),
       ),
   );
 

@@ -60,7 +60,7 @@ const gracefulStopSeconds = 40;
  * Waits for a stopping etcd to give up leadership. It closes its port at once, but remains leader until its clients
  * have gone, and removing it during that time leaves etcd without a leader for seconds. A timeout is not an error.
  */
-export const waitForHandover = (context: StepContext, member: string): Promise<void> =>
+export const waitForStepDown = (context: StepContext, member: string): Promise<void> =>
   waitForOtherLeader(context, member, Date.now() + gracefulStopSeconds * 1000);
 
 /** Waits for a new leader. Throws after `electionSeconds`, but returns without an error at the time `giveUpAt`. */
@@ -101,14 +101,15 @@ export async function stopLeader(context: StepContext, step: Step<"stop-leader">
     `the etcd of ${host} may be stopped`,
     etcdRetrySeconds,
     async () => {
-      const { refusals: current, lasting, members } = await recheckRemoval(context, host);
-      const others = quorumState(members.filter(({ id }) => id !== member)).healthy;
+      const { refusals: current, isPermanent, members } = await recheckRemoval(context, host);
+      const healthyOthers = quorumState(members.filter(({ id }) => id !== member)).healthy;
       const { members: voters, quorum: needed } = quorumState(members);
-      const tooFew = `without it ${others} of ${voters} members are healthy, and a quorum needs ${needed}`;
-      const all = current.length === 0 && others < needed ? [new Refusal("quorum-lost", tooFew)] : current;
-      return all.length === 0 || lasting || Date.now() >= giveUpAt
-        ? { done: all }
-        : { seen: refusalTexts(all).join("; ") };
+      const quorumMessage = `without it ${healthyOthers} of ${voters} members are healthy, and a quorum needs ${needed}`;
+      const allRefusals =
+        current.length === 0 && healthyOthers < needed ? [new Refusal("quorum-lost", quorumMessage)] : current;
+      return allRefusals.length === 0 || isPermanent || Date.now() >= giveUpAt
+        ? { done: allRefusals }
+        : { seen: refusalTexts(allRefusals).join("; ") };
     },
     backoffSeconds,
   );

@@ -15,7 +15,7 @@ export const backoffSeconds = (tries: number): number => Math.min(2 ** tries, 16
 export interface RemovalCheck {
   readonly refusals: readonly Refusal[];
   /** True if waiting will not clear the refusals, because etcd has an alarm. */
-  readonly lasting: boolean;
+  readonly isPermanent: boolean;
   /** The members as listed by the first healthy remaining member. Empty if no such member exists. */
   readonly members: readonly ObservedMember[];
   /** Whether the leaving host is reachable. */
@@ -26,13 +26,13 @@ export interface RemovalCheck {
 export async function recheckRemoval({ session, change: wanted }: StepContext, leaving: string): Promise<RemovalCheck> {
   session.forget("members");
   const { world, change } = await session.collectFacts(wanted, new Set(), ["survey"]);
-  const view = stayingEtcd(world, change);
-  const members = view === undefined ? [] : observedMembers(world, change, view.etcd);
+  const etcdView = stayingEtcd(world, change);
+  const members = etcdView === undefined ? [] : observedMembers(world, change, etcdView.etcd);
   const alarms = Object.values(world.hosts).flatMap((facts) => (isReachable(facts) ? (facts.etcd?.alarms ?? []) : []));
   return {
     // This also checks the planned order of removals. If a member has died since, another order may be safer.
     refusals: etcdRefusals(world, change, [leaving]),
-    lasting: alarms.length > 0,
+    isPermanent: alarms.length > 0,
     members,
     reachable: isReachable(world.hosts[leaving]),
   };

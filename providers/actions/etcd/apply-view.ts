@@ -70,16 +70,16 @@ export async function queryLeader(context: StepContext): Promise<{ leader: strin
   const parse = (stdout: string) => ({
     leader: undefinedIfRefused(() => parseEndpointStatus(findJsonList(stdout)))?.[0]?.leaderId ?? noLeader,
   });
-  const answers = Object.keys(stayingAs(context.change, "etcd")).map(async (host) => {
+  const queries = Object.keys(stayingAs(context.change, "etcd")).map(async (host) => {
     const remote = remoteHostOf(context, host);
     const answer = await queryHost(remote, `${etcdShell(remote.address)}\ne3 endpoint status -w json`, options, parse);
     return "leader" in answer
       ? { leader: answer.leader, seen: `${host}: leader ${answer.leader}` }
       : { leader: noLeader, seen: `${host}: ${answer.unreachable}` };
   });
-  const all = await Promise.all(answers);
-  const [first = noLeader, ...others] = new Set(all.map(({ leader }) => leader));
-  return { leader: others.length === 0 ? first : noLeader, seen: all.map(({ seen }) => seen).join("; ") };
+  const results = await Promise.all(queries);
+  const [first = noLeader, ...others] = new Set(results.map(({ leader }) => leader));
+  return { leader: others.length === 0 ? first : noLeader, seen: results.map(({ seen }) => seen).join("; ") };
 }
 
 /** Runs etcdctl (v3) against the host's own member. Ignores the exit status, which `master-exec` does not pass on. */

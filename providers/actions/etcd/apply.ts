@@ -1,5 +1,5 @@
 /** Removes an etcd member, verifies that the other members are healthy, and sets the removed member's data aside. */
-import { setAsideScript } from "../../cluster/etcd/shell.ts";
+import { renameEtcdDataScript } from "../../cluster/etcd/shell.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf, requireChangeAllowed, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
@@ -10,7 +10,7 @@ import type { Change } from "../../engine/model/world.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
-import { transferLeadership, waitForHandover } from "./apply-leadership.ts";
+import { transferLeadership, waitForStepDown } from "./apply-leadership.ts";
 import { etcdRetrySeconds, backoffSeconds, recheckRemoval } from "./apply-recheck.ts";
 import {
   type MemberView,
@@ -34,25 +34,25 @@ export async function removeMember(context: StepContext, step: Step<"remove-memb
   const deadline = Date.now() + etcdRetrySeconds * 1000;
   let memberIds: string[] = [];
   let triedTransfer = false;
-  let waited = false;
+  let hasWaited = false;
   const refusals = await pollUntilDone(
     context,
     `etcd member ${step.member} removed`,
     etcdRetrySeconds,
     async () => {
-      const before = await listMemberIds(context, step.host);
-      if (before === undefined) return { seen: "no master that stays lists the members" };
-      memberIds = before.filter((id) => id !== step.member);
-      if (!before.includes(step.member)) return { done: [] };
+      const idsBefore = await listMemberIds(context, step.host);
+      if (idsBefore === undefined) return { seen: "no master that stays lists the members" };
+      memberIds = idsBefore.filter((id) => id !== step.member);
+      if (!idsBefore.includes(step.member)) return { done: [] };
       const check = await recheckRemoval(context, step.of);
       if (check.refusals.length > 0)
-        return check.lasting || Date.now() >= deadline
+        return check.isPermanent || Date.now() >= deadline
           ? { done: check.refusals }
           : { seen: refusalTexts(check.refusals).join("; ") };
       const member = check.members.find(({ id }) => id === step.member);
-      if (member?.leader === true && !member.healthy && !waited) {
-        waited = true;
-        await waitForHandover(context, step.member);
+      if (member?.leader === true && !member.healthy && !hasWaited) {
+        hasWaited = true;
+        await waitForStepDown(context, step.member);
         return { seen: "it led, and did not serve any more" };
       }
       // The member may have been elected leader since the plan was made.
@@ -68,8 +68,8 @@ export async function removeMember(context: StepContext, step: Step<"remove-memb
         ["remove", step.member],
         `removing etcd member ${step.member}`,
       );
-      const after = await listMemberIds(context, step.host);
-      if (after?.includes(step.member) === false) return { done: [] };
+      const idsAfter = await listMemberIds(context, step.host);
+      if (idsAfter?.includes(step.member) === false) return { done: [] };
       if (!retryableEtcdErrors.test(output))
         throw new Error(`etcd on ${step.host} did not remove member ${step.member}: ${output}`);
       return { seen: output };
@@ -127,11 +127,11 @@ export async function waitUntilSettled(context: StepContext, memberIds: readonly
 function memberProblems({ host, etcd, seen }: MemberView, memberIds: readonly string[], change: Change): string[] {
   if (etcd === undefined) return [`${host}: ${seen}`];
   const ids = etcd.members.map(({ id }) => id);
-  const same = ids.toSorted().join() === memberIds.toSorted().join();
+  const hasSameIds = ids.toSorted().join() === memberIds.toSorted().join();
   // A member that has not started is acceptable if this change removes it too.
   const leaving = new Set(leavingHostNames(change).flatMap((name) => matchingMembers(name, change, etcd.members)));
   return [
-    ...(same ? [] : [`${host} lists ${ids.length} members (${ids.join(", ")})`]),
+    ...(hasSameIds ? [] : [`${host} lists ${ids.length} members (${ids.join(", ")})`]),
     ...etcd.members
       .filter((member) => !member.started && !leaving.has(member))
       .map(({ id }) => `${host} lists ${id}, which has not started`),
@@ -152,8 +152,8 @@ export async function setAsideData(context: StepContext, step: Step<"set-aside-d
       throw new Refusal("member-kept", `etcd's data on ${host} stays: ${peer} still lists its member ${member.id}`);
   }
   await requireChangeAllowed(context);
-  const to = `${masterPaths.etcdData}.removed-${context.session.run}`;
-  const script = setAsideScript({ from: masterPaths.etcdData, to, manifest: etcdManifest });
+  const asidePath = `${masterPaths.etcdData}.removed-${context.session.run}`;
+  const script = renameEtcdDataScript({ from: masterPaths.etcdData, to: asidePath, manifest: etcdManifest });
   await remoteHostOf(context, host).run(script, { what: "setting etcd's data aside", deadline: 30 });
-  context.log(`${host}: etcd's data is ${to} now`);
+  context.log(`${host}: etcd's data is ${asidePath} now`);
 }

@@ -4,14 +4,14 @@ import {
   type MemberSurvey,
   type SurveyedMember,
   commonRevision,
-  isSurveyConclusive,
-  surveyScript,
+  membersAgree,
+  queryMembersScript,
   withHashes,
   withStatus,
 } from "../../cluster/etcd/member-survey.ts";
 import type { FactSource } from "../../engine/lifecycle/fact-access.ts";
 import { leavingHostNames, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
-import { matchingMembers, membersToSurvey, stayingEtcd } from "../../engine/model/members.ts";
+import { matchingMembers, membersToQuery, stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
@@ -23,34 +23,34 @@ const retrySeconds = 2;
 
 /** Collects each member's revision and data hash (`world.survey`) if a member is to be removed. Never throws. */
 export async function surveyMembers(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
-  const listed = stayingEtcd(world, change)?.etcd.members ?? [];
-  if (!leavingHostNames(change).some((name) => matchingMembers(name, change, listed).length > 0)) return {};
-  const members = membersToSurvey(world, change);
+  const listedMembers = stayingEtcd(world, change)?.etcd.members ?? [];
+  if (!leavingHostNames(change).some((name) => matchingMembers(name, change, listedMembers).length > 0)) return {};
+  const members = membersToQuery(world, change);
   const healthyHosts = Object.entries(stayingAs(change, "etcd")).filter(
     ([name]) => ifReachable(world.hosts[name])?.etcd?.healthy,
   );
-  let best: World["survey"];
+  let bestSurvey: World["survey"];
   // Try a second host if the first could not reach all remaining members.
   for (const [name, address] of healthyHosts.slice(0, 2)) {
     const survey = await session.driver.probes.members(session.host(name, address), members);
     if ("members" in survey && coversStayingMembers(survey, change)) return { survey };
-    if (best === undefined || "unknown" in best) best = survey;
+    if (bestSurvey === undefined || "unknown" in bestSurvey) bestSurvey = survey;
   }
-  return best === undefined ? {} : { survey: best };
+  return bestSurvey === undefined ? {} : { survey: bestSurvey };
 }
 
 const coversStayingMembers = ({ members }: MemberSurvey, change: Change): boolean =>
   Object.entries(members).every(([name, { status }]) => status !== undefined || !staysAs(name, change, "etcd"));
 
 /** Queries all members through one host, and retries while the result is inconclusive. @throws RemoteError */
-export async function surveyThrough(
+export async function surveyFromHost(
   host: Pick<RemoteHost, "name" | "address" | "ask">,
   members: Readonly<Record<string, MemberAddress>>,
   seconds = retrySeconds,
 ): Promise<MemberSurvey> {
   for (let looks = 1; ; looks += 1) {
     const survey = { ...(await surveyOnce(host, members)), through: host.name, looks };
-    if (looks === maxAttempts || isSurveyConclusive(survey)) return survey;
+    if (looks === maxAttempts || membersAgree(survey)) return survey;
     await waitSeconds(seconds);
   }
 }
@@ -61,16 +61,16 @@ async function surveyOnce(
 ): Promise<Pick<MemberSurvey, "revision" | "members">> {
   const query = async (members: typeof addresses, what: string, revision?: string): Promise<string> => {
     const urls = Object.values(members).map(({ url }) => url);
-    return (await host.ask(surveyScript(host.address, urls, revision), { what, deadline: 60, ok: "any" })).stdout;
+    return (await host.ask(queryMembersScript(host.address, urls, revision), { what, deadline: 60, ok: "any" })).stdout;
   };
   const members = withStatus(addresses, await query(addresses, "asking all etcd members for their status"));
   const revision = commonRevision(members);
-  const answering = Object.entries(members).filter(([, { status }]) => status !== undefined);
-  if (revision === "" || answering.length === 0) return { revision: "", members };
-  const responding: Record<string, SurveyedMember> = Object.fromEntries(answering);
-  const hashed = withHashes(
+  const withAnswer = Object.entries(members).filter(([, { status }]) => status !== undefined);
+  if (revision === "" || withAnswer.length === 0) return { revision: "", members };
+  const responding: Record<string, SurveyedMember> = Object.fromEntries(withAnswer);
+  const hashedMembers = withHashes(
     responding,
     await query(responding, "asking all etcd members for the hash of their data", revision),
   );
-  return { revision, members: { ...members, ...hashed } };
+  return { revision, members: { ...members, ...hashedMembers } };
 }

@@ -1,9 +1,9 @@
 /** Checks that a member's removal is safe: no differing data, expiring certificates or unresponsive members. */
 import {
   type MemberSurvey,
-  compactionsOf,
+  compactRevisionsOf,
   groupsWithDifferentData,
-  isSurvey,
+  hasSurveyResult,
 } from "../../cluster/etcd/member-survey.ts";
 import { type ObservedMember, decideRemovals, hasMixedVersions } from "../../cluster/etcd/quorum.ts";
 import { etcdCertificatePaths } from "../../cluster/master/certificates.ts";
@@ -18,26 +18,26 @@ import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 /** A certificate that expires within `minDays` causes a refusal. One that expires within `warningDays` causes a note. */
-const minDays = 7;
-const warningDays = 30;
-const day = 86_400;
+const minCertDays = 7;
+const warnCertDays = 30;
+const daySeconds = 86_400;
 
 /** Checks etcd's health. It refuses only if a member is still to be removed, but always reports expiring certificates. */
-export const etcdHealth: PreflightCheck = (world, change) => {
+export const checkEtcdHealth: PreflightCheck = (world, change) => {
   const view = stayingEtcd(world, change);
   const observed = view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));
   const expiring = Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) =>
     findExpiringCerts(name, world.hosts[name], staysAs(name, change, "etcd")),
   );
-  const urgent = expiring.filter(({ days }) => days !== undefined && days < minDays);
-  const notUrgent = expiring.filter(({ days }) => days === undefined || days >= minDays).map(({ text }) => text);
+  const urgent = expiring.filter(({ days }) => days !== undefined && days < minCertDays);
+  const notUrgent = expiring.filter(({ days }) => days === undefined || days >= minCertDays).map(({ text }) => text);
   if (observed?.some(({ name }) => isLeaving(name, change)) !== true)
     return { notes: [...urgent.map(({ text }) => text), ...notUrgent] };
   const { survey } = world;
   const refusals = urgent.map(certificateRefusal);
   const notes = [...notUrgent, ...notePatchVersions(observed)];
   if (survey === undefined) return { refusals, transient: [], notes, routine: [] };
-  if (!isSurvey(survey)) {
+  if (!hasSurveyResult(survey)) {
     const text = `how far the etcd members are, and whether they hold the same, could not be asked (${escapeControls(survey.unknown)}): run this again`;
     return { refusals, transient: [new Refusal("survey-unanswered", text)], notes, routine: [] };
   }
@@ -58,11 +58,11 @@ export const etcdHealth: PreflightCheck = (world, change) => {
 export function etcdRefusals(world: World, change: Change, planned?: readonly string[]): Refusal[] {
   const view = stayingEtcd(world, change);
   if (view === undefined) return [new Refusal("etcd-down", "no master that stays could say who the etcd members are")];
-  const ambiguous = catchRefusals(() => observedMembers(world, change, view.etcd));
-  if (ambiguous.length > 0) return ambiguous;
+  const matchRefusals = catchRefusals(() => observedMembers(world, change, view.etcd));
+  if (matchRefusals.length > 0) return matchRefusals;
   const members = observedMembers(world, change, view.etcd);
   const { reasons } = decideRemovals({ ...memberRemovalInput(members, change), planned });
-  const { refusals = [], transient = [] } = etcdHealth(world, change, undefined);
+  const { refusals = [], transient = [] } = checkEtcdHealth(world, change, undefined);
   return [...reasons, ...refusals, ...transient];
 }
 
@@ -93,7 +93,9 @@ const certificateRefusal = ({ text, host, path }: CertificateExpiry): Refusal =>
 /** Refuses expired or expiring certificates: etcd's if `ofEtcd` is set, the API's and controllers' if `ofApi` is. */
 export const refuseExpiringCerts = (name: string, facts: MasterFacts, ofEtcd = true, ofApi = false): Refusal[] =>
   findExpiringCerts(name, facts, true)
-    .filter(({ path, days = minDays }) => days < minDays && (etcdCertificatePaths.includes(path) ? ofEtcd : ofApi))
+    .filter(
+      ({ path, days = minCertDays }) => days < minCertDays && (etcdCertificatePaths.includes(path) ? ofEtcd : ofApi),
+    )
     .map(certificateRefusal);
 
 /** Returns the host's certificates that expire soon, or whose expiry is unknown. */
@@ -110,23 +112,32 @@ function findExpiringCerts(
     return [
       unknownExpiry(`${name}: its clock could not be asked, so whether etcd's certificates have ended is not known`),
     ];
-  const unknown = (hasMember ? etcdCertificatePaths : []).filter(
+  const unknownPaths = (hasMember ? etcdCertificatePaths : []).filter(
     (path) => certificates.find((certificate) => certificate.path === path)?.ends === undefined,
   );
   return [
     ...certificates.flatMap(({ path, ends }) => {
-      if (ends === undefined || ends - identity.time >= warningDays * day) return [];
-      const left = ends - identity.time;
+      if (ends === undefined || ends - identity.time >= warnCertDays * daySeconds) return [];
+      const secondsLeft = ends - identity.time;
       const date = new Date(ends * 1000).toISOString().slice(0, 16);
-      const expiry = left <= 0 ? `expired on ${date}Z` : `expires on ${date}Z, in ${formatDays(left)},`;
-      return [{ text: `${name}: ${path} ${expiry} by the clock of that host`, host: name, path, days: left / day }];
+      const expiry = secondsLeft <= 0 ? `expired on ${date}Z` : `expires on ${date}Z, in ${formatDays(secondsLeft)},`;
+      return [
+        {
+          text: `${name}: ${path} ${expiry} by the clock of that host`,
+          host: name,
+          path,
+          days: secondsLeft / daySeconds,
+        },
+      ];
     }),
-    ...(unknown.length > 0 ? [unknownExpiry(`${name}: when ${unknown.join(", ")} ends could not be told`)] : []),
+    ...(unknownPaths.length > 0
+      ? [unknownExpiry(`${name}: when ${unknownPaths.join(", ")} ends could not be told`)]
+      : []),
   ];
 }
 
 function formatDays(seconds: number): string {
-  const days = Math.floor(seconds / day);
+  const days = Math.floor(seconds / daySeconds);
   return days === 0 ? "less than a day" : days === 1 ? "1 day" : `${days} days`;
 }
 
@@ -164,19 +175,21 @@ const respondingMembers = ({ members }: MemberSurvey) =>
 
 function noteMissingHashes(survey: MemberSurvey): string[] {
   const all = respondingMembers(survey);
-  const without = all.filter(([, { hash }]) => hash === "none").map(([name]) => name);
-  if (without.length === 0) return [];
-  const subject = without.length === all.length ? "this etcd" : `the etcd of ${truncatedList(without, 4)}`;
+  const unhashed = all.filter(([, { hash }]) => hash === "none").map(([name]) => name);
+  if (unhashed.length === 0) return [];
+  const subject = unhashed.length === all.length ? "this etcd" : `the etcd of ${truncatedList(unhashed, 4)}`;
   return [`${subject} has no hash of its data (it came with 3.3): that all members hold the same is not proved`];
 }
 
 function noteUncomparedData(survey: MemberSurvey): string[] {
-  const failed = respondingMembers(survey)
+  const hashFailures = respondingMembers(survey)
     .filter(([, { hash }]) => hash === undefined)
     .map(([name, { seen }]) => `${name}: ${seen}`);
   return [
-    ...(failed.length === 0 ? [] : [`the hash of etcd's data could not be had of ${truncatedList(failed, 4)}`]),
-    ...(compactionsOf(survey.members).length > 1
+    ...(hashFailures.length === 0
+      ? []
+      : [`the hash of etcd's data could not be had of ${truncatedList(hashFailures, 4)}`]),
+    ...(compactRevisionsOf(survey.members).length > 1
       ? [`the etcd members were compacted at different revisions on ${survey.looks} looks: their data was not compared`]
       : []),
   ];
@@ -184,9 +197,9 @@ function noteUncomparedData(survey: MemberSurvey): string[] {
 
 /** Reports different patch versions. Different minor versions are refused by another check. */
 function notePatchVersions(observed: readonly ObservedMember[]): string[] {
-  const known = observed.filter(({ version }) => version !== "");
-  if (hasMixedVersions(observed) || new Set(known.map(({ version }) => version)).size <= 1) return [];
+  const withVersion = observed.filter(({ version }) => version !== "");
+  if (hasMixedVersions(observed) || new Set(withVersion.map(({ version }) => version)).size <= 1) return [];
   return [
-    `the etcd members run different versions: ${known.map(({ name, version }) => `${name} ${version}`).join(", ")}`,
+    `the etcd members run different versions: ${withVersion.map(({ name, version }) => `${name} ${version}`).join(", ")}`,
   ];
 }

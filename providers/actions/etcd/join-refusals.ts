@@ -15,15 +15,15 @@ export function memberJoinRefusals(host: string, world: World, change: Change): 
   const view = stayingEtcd(world, change);
   const members = view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));
   if (members === undefined) return [new Refusal("etcd-down", "no host that stays could say who the etcd members are")];
-  const unhealthy = members
+  const healthRefusals = members
     .filter(({ started, healthy, alarms }) => !started || !healthy || alarms.length > 0)
     .map(({ name, id }) => {
       const text = `${host} joins etcd only while every member is healthy, and ${name} (${id}) is not: repair it first, or put \`etcd: false\` into the line of ${host}`;
       return new Refusal("join-unsafe", text, { about: name });
     });
-  if (members.length > 1 || change.settings.acknowledge.includes(secondMemberRisk)) return unhealthy;
+  if (members.length > 1 || change.settings.acknowledge.includes(secondMemberRisk)) return healthRefusals;
   const text = `${host} would be the second member of etcd, which writes nothing from the moment that it is added until it runs, and needs a restore if it never does: acknowledge \`${secondMemberRisk}\` to accept that`;
-  return [...unhealthy, new Refusal(secondMemberRisk, text, { risks: [secondMemberRisk] })];
+  return [...healthRefusals, new Refusal(secondMemberRisk, text, { risks: [secondMemberRisk] })];
 }
 
 /** Finds problems that would prevent the host's etcd from starting, or the other members from connecting to it. */
@@ -41,8 +41,8 @@ export function* hostJoinRefusals(host: string, world: World, change: Change): G
       "node-service-stopped",
       `its node service would not start the pod; \`systemctl start ${facts.nodeService.unit}\``,
     );
-  const trusted = ifReachable(world.hosts[stayingEtcd(world, change)?.host ?? ""])?.trust.etcd ?? [];
-  if (trusted.length > 0 && !facts.trust.etcd.some((hash) => trusted.includes(hash)))
+  const clusterCas = ifReachable(world.hosts[stayingEtcd(world, change)?.host ?? ""])?.trust.etcd ?? [];
+  if (clusterCas.length > 0 && !facts.trust.etcd.some((hash) => clusterCas.includes(hash)))
     yield refusal(
       "join-distrusted",
       `its ${masterPaths.etcdCa} is not that of the members, so its certificates are of another authority; ${remedy}`,

@@ -11,7 +11,7 @@ import { type NamedMember, confForJoining } from "../../formats/etcd/conf.ts";
 import type { ListedMember } from "../../formats/etcd/etcdctl-output.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { FactsUnavailable } from "../../formats/text/refusal.ts";
-import { etcdConfOf, disableEtcdSteps, setAsideStep } from "./plan.ts";
+import { etcdConfOf, disableEtcdSteps, setAsideDataStep } from "./plan.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -29,12 +29,12 @@ export const planJoiningHosts: Planner = (world, change) => {
     const member = memberOfHost(host, change, view.etcd.members);
     if (member?.started === true && facts.etcd?.healthy === true && facts.pods.includes(etcdPod.manifest)) return [];
     const join = joinStep(host, joiningMember(host, world, change), view.host, member);
-    return member === undefined ? [...preparingSteps(host, view.etcd.members, world), join] : [join];
+    return member === undefined ? [...prepareJoinSteps(host, view.etcd.members, world), join] : [join];
   });
 };
 
 /** Edits etcd.conf before moving the data away. With the old file and no data, etcd would create a new cluster. */
-function preparingSteps(host: string, members: readonly ListedMember[], world: World): Step[] {
+function prepareJoinSteps(host: string, members: readonly ListedMember[], world: World): Step[] {
   const facts = requireMasterFacts(world, host);
   const { file } = etcdConfOf(world, host);
   const edit = editOfHostFile(host, file, (text) => confForJoining(text, members));
@@ -42,18 +42,18 @@ function preparingSteps(host: string, members: readonly ListedMember[], world: W
   return [
     ...disableEtcdSteps(facts, host),
     ...(edit ? [fileEditStep(host, edit, title, [])] : []),
-    ...(facts.etcdData ? [setAsideStep(host)] : []),
+    ...(facts.etcdData ? [setAsideDataStep(host)] : []),
   ];
 }
 
 function joinStep(host: string, joining: NamedMember, through: string, member: ListedMember | undefined): Step {
-  const peers = joining.peerURLs.join();
-  const start = enableManifestCommand(etcdPod.manifest);
-  const add = member === undefined ? [sh`etcdctl member add ${joining.name} ${`--peer-urls=${peers}`}`] : [];
+  const peerUrls = joining.peerURLs.join();
+  const startCommand = enableManifestCommand(etcdPod.manifest);
+  const addCommands = member === undefined ? [sh`etcdctl member add ${joining.name} ${`--peer-urls=${peerUrls}`}`] : [];
   const what =
     member === undefined
-      ? `add its etcd member (${joining.name}, ${peers}) through ${through}, judged anew right before, and start it`
+      ? `add its etcd member (${joining.name}, ${peerUrls}) through ${through}, judged anew right before, and start it`
       : `start its etcd member ${member.id}`;
   const title = `${what}; then wait until it is as far as the others`;
-  return { do: "join-member", host, joining, through, title, commands: [start, ...add] };
+  return { do: "join-member", host, joining, through, title, commands: [startCommand, ...addCommands] };
 }

@@ -23,7 +23,7 @@ export function disableEtcdSteps(facts: MasterFacts, host: string): Step[] {
   return [{ do: "stop-etcd-service", host, title, commands: disableEtcdCommands }];
 }
 
-export const setAsideStep = (host: string): Step => ({
+export const setAsideDataStep = (host: string): Step => ({
   do: "set-aside-data",
   host,
   title: `set etcd's data aside: ${masterPaths.etcdData} becomes member.removed-<run>; nothing is deleted`,

@@ -11,7 +11,7 @@ import {
   returningMasters,
   stayingHosts,
 } from "../../engine/model/change-hosts.ts";
-import { hostsOfStayingMembers, identityOf } from "../../engine/model/identity.ts";
+import { stayingEtcdHosts, identityOf } from "../../engine/model/identity.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
@@ -38,37 +38,37 @@ export const leavingIdentities = (change: KnownHosts): LeavingIdentity[] =>
     if (!leavesAs(name, change, "master", "node")) return { ...identity, onlyEtcd: true };
     const isStaying = leavesAsNode(name, change) && Object.hasOwn(stayingHosts(change), name);
     const keeps: KeptGroup[] = [
-      ...(isStaying && name in hostsOfStayingMembers(change) ? (["etcd"] as const) : []),
+      ...(isStaying && name in stayingEtcdHosts(change) ? (["etcd"] as const) : []),
       ...(keepsBalancer(name, change) ? (["lb"] as const) : []),
     ];
     return keeps.length === 0 ? identity : { ...identity, keeps };
   });
 
 /** Returns the leaving hosts that will have no line left in the inventory. */
-const fullyRemovedHosts = (all: Inventories, change: KnownHosts): LeavingIdentity[] =>
+const fullyRemovedHosts = (inventories: Inventories, change: KnownHosts): LeavingIdentity[] =>
   leavingIdentities(change).filter((host) =>
     host.onlyEtcd
       ? !(host.name in stayingHosts(change)) &&
-        [...namesInInventory(all, host)].every((name) => nonEtcdGroups(all, name).length === 0)
+        [...namesInInventory(inventories, host)].every((name) => nonEtcdGroups(inventories, name).length === 0)
       : host.keeps === undefined,
   );
 
-const groupsLeftBy = ({ onlyEtcd, keeps }: LeavingIdentity): string =>
+const describeLeftGroups = ({ onlyEtcd, keeps }: LeavingIdentity): string =>
   onlyEtcd ? "[etcd]" : keeps ? `every group but ${formatGroups(keeps)}` : "every group";
 
 /** Returns a title such as `take a out of every group and b out of [etcd]`. */
 export function describeGroupRemoval(hosts: readonly LeavingIdentity[]): string {
   const rank = ({ onlyEtcd, keeps = [] }: LeavingIdentity): number => (onlyEtcd ? 3 : keeps.length);
   const sorted = hosts.toSorted((a, b) => rank(a) - rank(b));
-  const parts = [...groupBy(sorted, groupsLeftBy)].map(([where, members]) => {
+  const phrases = [...groupBy(sorted, describeLeftGroups)].map(([where, members]) => {
     const names = members.map(({ name }) => name);
     return `${truncatedList(names, maxNamesInTitle)} out of ${where}`;
   });
-  return `take ${parts.join(" and ")}`;
+  return `take ${phrases.join(" and ")}`;
 }
 
 /** The hosts that hold a CA move to the top of their inventory groups only if a master or an etcd member leaves. */
-export const holdersToPutFirst = (
+export const caHostsToPutFirst = (
   names: readonly string[],
   change: KnownHosts,
   holders: readonly FirstOfGroup[],
@@ -76,8 +76,8 @@ export const holdersToPutFirst = (
 
 /** Returns every name that the inventory uses for these hosts. */
 export function allInventoryNames(inventory: InventoryFacts, identities: readonly HostIdentity[]): Set<string> {
-  const all = inventory.texts.read();
-  return new Set(identities.flatMap((host) => [host.name, ...host.addresses, ...namesInInventory(all, host)]));
+  const inventories = inventory.texts.read();
+  return new Set(identities.flatMap((host) => [host.name, ...host.addresses, ...namesInInventory(inventories, host)]));
 }
 
 /** Returns the leaving hosts' files and folders in `host_vars`, under every name that the inventory uses for them. */
@@ -91,22 +91,24 @@ export function leavingHostVars(inventory: InventoryFacts, change: Change): stri
 export function aliasesByHostVars({ texts }: InventoryFacts, change: Change): Set<string> {
   const { hosts } = texts.beside;
   if (hosts.size === 0) return new Set();
-  const all = texts.read();
-  const withoutVars = joinInventories(all.files, noVarsFiles);
-  const unlisted = [...hosts].filter(([name]) => !all.resolved.hosts.has(name) && !(name in stayingHosts(change)));
-  const leaving = fullyRemovedHosts(all, change);
+  const inventories = texts.read();
+  const withoutVars = joinInventories(inventories.files, noVarsFiles);
+  const unlisted = [...hosts].filter(
+    ([name]) => !inventories.resolved.hosts.has(name) && !(name in stayingHosts(change)),
+  );
+  const leaving = fullyRemovedHosts(inventories, change);
   const isLeavingHost = anyHostMatcher(leaving);
   return new Set([
     ...leaving.flatMap((host) => {
-      const known = undefinedIfRefused(() => namesInInventory(withoutVars, host));
-      return [...namesInInventory(all, host)].filter((name) => known?.has(name) !== true);
+      const namesWithoutVars = undefinedIfRefused(() => namesInInventory(withoutVars, host));
+      return [...namesInInventory(inventories, host)].filter((name) => namesWithoutVars?.has(name) !== true);
     }),
     ...unlisted.filter(([, variables]) => isLeavingHost(ansibleHostIn(variables))).map(([name]) => name),
   ]);
 }
 
 export const editedInventory = (inventory: InventoryFacts, world: World, change: Change): EditedInventories =>
-  editInventoryFolder(inventory, leavingIdentities(change), holdersAfterRemoval(world, change));
+  editInventoryFolder(inventory, leavingIdentities(change), caHostsAfterRemoval(world, change));
 
 export const caHoldersByGroup = (world: World, change: Change): FirstOfGroup[] =>
   (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((name) => {
@@ -114,16 +116,16 @@ export const caHoldersByGroup = (world: World, change: Change): FirstOfGroup[] =
     return caHost === undefined ? [] : [{ group: caDetails[name].group, host: identityOf(caHost, change) }];
   });
 
-const holdersAfterRemoval = (world: World, change: Change): readonly FirstOfGroup[] =>
-  holdersToPutFirst(leavingHostNames(change), change, caHoldersByGroup(world, change));
+const caHostsAfterRemoval = (world: World, change: Change): readonly FirstOfGroup[] =>
+  caHostsToPutFirst(leavingHostNames(change), change, caHoldersByGroup(world, change));
 
 /**
  * Returns the CA hosts that must stay first in their inventory groups when a master returns. The returning master may
  * be first again, unless the CA has issued a certificate since it left, or this run also removes a host.
  */
-export function holdersAfterReturn(world: World, change: Change): readonly FirstOfGroup[] {
-  const ofRemoval = holdersAfterRemoval(world, change);
-  if (ofRemoval.length > 0) return ofRemoval;
+export function caHostsAfterReturn(world: World, change: Change): readonly FirstOfGroup[] {
+  const removalCaHosts = caHostsAfterRemoval(world, change);
+  if (removalCaHosts.length > 0) return removalCaHosts;
   return caHoldersByGroup(world, change).filter(({ group }) => {
     const { holder, held } = findCaHolders(world, afterReturn(change), group === "etcd" ? "etcd" : "openshift");
     const isAsNew = ({ serial, certificate }: CaCopy): boolean =>

@@ -35,7 +35,7 @@ export async function drainServers(
   });
   const what =
     options.peers.length > 0 ? options.peers.join(", ") : options.servers.map(({ server }) => server).join(", ");
-  let stillOpen = "0";
+  let openCount = "0";
   const { code, lines } = await runWithProgress(
     remoteHostOf(context, name),
     script,
@@ -43,18 +43,18 @@ export async function drainServers(
     (line) => {
       const [, sessions, after] = /^sessions (\d+|unknown) (\d+)$/.exec(line) ?? [];
       if (sessions === undefined) return;
-      stillOpen = sessions;
+      openCount = sessions;
       if (sessions !== "0")
         context.log(
-          `${name}: no new connections to ${what}; ${openConnections(sessions)} after ${after ?? ""} s of at most ${seconds}`,
+          `${name}: no new connections to ${what}; ${describeOpenCount(sessions)} after ${after ?? ""} s of at most ${seconds}`,
         );
     },
   );
   if (code !== 0) throw new Error(`${name}: draining ${what} failed:\n${formatHaproxyOutput(lines.join("\n"))}`);
-  if (stillOpen !== "0")
-    context.log(`${name}: ${openConnections(stillOpen)} to ${what} at the end of the wait; the API ends them itself`);
+  if (openCount !== "0")
+    context.log(`${name}: ${describeOpenCount(openCount)} to ${what} at the end of the wait; the API ends them itself`);
 }
-const openConnections = (n: string): string => (n === "1" ? "1 is open" : `${n} are open`);
+const describeOpenCount = (n: string): string => (n === "1" ? "1 is open" : `${n} are open`);
 
 /** Puts drained servers back into service. A server that no longer exists is not an error. */
 export async function undrainServers(

@@ -1,6 +1,6 @@
 /** Edits the configuration of one haproxy, reloads it and verifies the result. Rolls back if any of this fails. */
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
-import { unitShell } from "../../cluster/haproxy/probe.ts";
+import { unitEnvironmentShell } from "../../cluster/haproxy/probe.ts";
 import {
   type ExpectedServer,
   balancerExitCodes,
@@ -8,17 +8,22 @@ import {
   reloadScript,
   verifyBalancerScript,
 } from "../../cluster/haproxy/scripts.ts";
-import { type PoolServer, apiThroughBalancer, checkCommand, isServerUp } from "../../cluster/haproxy/server-state.ts";
+import {
+  type PoolServer,
+  apiThroughBalancer,
+  configCheckCommand,
+  isServerUp,
+} from "../../cluster/haproxy/server-state.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { applyEdit, keptCopyPath, remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
+import { applyEdit, savedCopyPath, remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import { readFile } from "../../remote/host/files.ts";
 import { withBackgroundTasks } from "../../remote/machine/concurrently.ts";
 import { drainServers, undrainServers } from "./apply-drain.ts";
-import { awaitOthersUp, haproxySettings, queryBalancer, verifySeconds } from "./collect.ts";
-import { serversNeedingOthers } from "./plan.ts";
+import { waitForOthersUp, haproxySettings, queryBalancer, verifySeconds } from "./collect.ts";
+import { serversNeedingUpPeer } from "./plan.ts";
 
 export const expectServers = (what: ExpectedServer["be"], servers: readonly PoolServer[]): ExpectedServer[] =>
   servers.map((server) => ({ server, be: what }));
@@ -40,20 +45,20 @@ export async function editAndReload(
   wanted: readonly ExpectedServer[],
   leaving: DroppedServers = { gone: [], drained: [] },
 ): Promise<void> {
-  const done: FileReplacement[] = [];
+  const appliedEdits: FileReplacement[] = [];
   try {
     for (const edit of edits) {
       // Check again before each edit, because Pulumi may have exited during the preceding drain.
       await requireChangeAllowed(context);
-      await editCheckedFile(context, name, facts, edit);
-      done.push(edit);
+      await validateAndEdit(context, name, facts, edit);
+      appliedEdits.push(edit);
     }
     const isTwoPhase = leaving.loaded !== undefined && facts.stats !== undefined;
     await loadAndVerify(context, name, facts, isTwoPhase ? wanted.filter(({ be }) => be !== "up") : wanted, "load");
     leaving.loaded?.();
     if (isTwoPhase) await loadAndVerify(context, name, facts, wanted, "look");
   } catch (error) {
-    if (done.length === 0) {
+    if (appliedEdits.length === 0) {
       await undrainServers(context, name, facts, leaving.drained);
       throw error;
     }
@@ -61,24 +66,24 @@ export async function editAndReload(
     await requireChangeAllowed(context);
     const reason = messageOf(error);
     context.log(`not proved, putting back what was there: ${reason}`);
-    const rollback = await restoreOldFiles(context, name, facts, done, leaving);
-    const kept = done.map(({ before }) => keptCopyPath(context, before.path)).join(", ");
-    throw new Error(`${name}: the edit was ${rollback}\nWhy: ${reason}\nWhat was there is kept in ${kept}`, {
+    const rollback = await restoreOldFiles(context, name, facts, appliedEdits, leaving);
+    const savedPaths = appliedEdits.map(({ before }) => savedCopyPath(context, before.path)).join(", ");
+    throw new Error(`${name}: the edit was ${rollback}\nWhy: ${reason}\nWhat was there is kept in ${savedPaths}`, {
       cause: error,
     });
   }
 }
 
 /** Edits one file, after haproxy has validated it together with the other files that its systemd unit loads. */
-function editCheckedFile(
+function validateAndEdit(
   context: StepContext,
   name: string,
   facts: BalancerFacts,
   edit: FileReplacement,
 ): Promise<void> {
-  const shell = unitShell(haproxySettings(context, name).service);
+  const shell = unitEnvironmentShell(haproxySettings(context, name).service);
   const check = (temporary: string) =>
-    `${shell}\nas_unit ${checkCommand(facts, { [edit.before.path]: temporary })} 2>&1`;
+    `${shell}\nas_unit ${configCheckCommand(facts, { [edit.before.path]: temporary })} 2>&1`;
   return applyEdit(context, remoteHostOf(context, name), edit, check);
 }
 
@@ -89,7 +94,7 @@ export async function loadAndVerify(
   facts: BalancerFacts,
   wanted: readonly ExpectedServer[],
   mode: "load" | "look",
-  first = "",
+  preScript = "",
 ): Promise<void> {
   const settings = haproxySettings(context, name);
   const script = verifyBalancerScript({
@@ -103,7 +108,7 @@ export async function loadAndVerify(
     first:
       mode === "load"
         ? { script: reloadScript(settings.service, settings.restart), reloads: true }
-        : { script: first, reloads: false },
+        : { script: preScript, reloads: false },
   });
   const { code, stdout } = await remoteHostOf(context, name).run(script, {
     what: mode === "load" ? `loading and proving ${settings.service}` : `proving ${settings.service}`,
@@ -123,11 +128,11 @@ async function restoreOldFiles(
   context: StepContext,
   name: string,
   facts: BalancerFacts,
-  done: readonly FileReplacement[],
+  appliedEdits: readonly FileReplacement[],
   { gone, drained }: DroppedServers,
 ): Promise<string> {
   const host = remoteHostOf(context, name);
-  for (const edit of done.toReversed()) {
+  for (const edit of appliedEdits.toReversed()) {
     const { path } = edit.before;
     const file = await readFile(host, path);
     if (file?.text !== edit.after) {
@@ -161,7 +166,7 @@ export async function editPools(context: StepContext, step: Step<"balance">): Pr
   const wanted = [...expectServers("gone", step.gone), ...expectServers("up", step.up)];
   // Query haproxy again, because the statistics in the plan may be a minute old.
   const current = on.stats === undefined ? on : await queryBalancer(context, name);
-  await awaitOthersUp(context, name, current, serversNeedingOthers(step));
+  await waitForOthersUp(context, name, current, serversNeedingUpPeer(step));
   if (drain.length === 0)
     return withBackgroundTasks((begin) => {
       const loaded = () => begin(() => drainServers(context, name, on, { servers: [], peers, then: [] }));

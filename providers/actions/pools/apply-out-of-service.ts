@@ -2,22 +2,22 @@
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import { runtimeCommandsScript } from "../../cluster/haproxy/scripts.ts";
 import {
-  canSetState,
-  peersOf,
+  canSetServerState,
+  serverAddressesOf,
   runtimeCommand,
   serverStateEdits,
   toggleableApiLines,
 } from "../../cluster/haproxy/server-state.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
-import { acknowledgedSections, identityAtBalancer } from "../../engine/model/pools.ts";
+import { loneServerSections, identityAtBalancer } from "../../engine/model/pools.ts";
 import { balancerBatches } from "../../engine/model/schedule.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import { runConcurrently, withBackgroundTasks } from "../../remote/machine/concurrently.ts";
 import { drainServers } from "./apply-drain.ts";
 import { editAndReload, expectServers, loadAndVerify } from "./apply-edit-and-reload.ts";
-import { awaitOthersUp, queryBalancer } from "./collect.ts";
+import { waitForOthersUp, queryBalancer } from "./collect.ts";
 
 /**
  * Takes a master out of all haproxies, and waits on all of them at once for its connections to close.
@@ -29,23 +29,23 @@ export async function takeOutOfPools(
   node: HostIdentity,
   meanwhile: () => Promise<void> = () => Promise.resolve(),
 ): Promise<void> {
-  const touched: string[] = [];
+  const changedBalancers: string[] = [];
   try {
     await withBackgroundTasks(async (begin) => {
       begin(meanwhile);
       const reloads = new Map<string, () => Promise<void>>();
       for (const { name, facts } of await queryBalancers(context, names)) {
         const identity = identityAtBalancer(facts, node.name, context.change);
-        const loneSections = acknowledgedSections(facts, identity, context.change);
+        const loneSections = loneServerSections(facts, identity, context.change);
         const lines = toggleableApiLines(facts.config, identity).filter(
           ({ section }) => !loneSections.includes(section),
         );
         if (lines.length === 0) continue;
-        const others = await awaitOthersUp(context, name, facts, lines);
-        const peers = peersOf(lines, identity);
-        if (canSetState(facts)) {
+        const others = await waitForOthersUp(context, name, facts, lines);
+        const peers = serverAddressesOf(lines, identity);
+        if (canSetServerState(facts)) {
           await requireChangeAllowed(context);
-          touched.push(name);
+          changedBalancers.push(name);
           const then = lines.map((line) => runtimeCommand(facts, line, "maint"));
           begin(() => drainServers(context, name, facts, { servers: lines, peers, then }));
           continue;
@@ -56,23 +56,23 @@ export async function takeOutOfPools(
         reloads.set(name, async () => {
           if (edits.length === 0) loaded();
           else await editAndReload(context, name, facts, edits, wanted, { gone: [], drained: [], loaded });
-          touched.push(name);
+          changedBalancers.push(name);
         });
       }
-      await reloadInTurns(context, reloads);
+      await reloadInBatches(context, reloads);
     });
   } catch (error) {
     // The API will not be restarted, so the master goes back into service.
-    for (const name of touched) await tryPutBack(context, name, node);
+    for (const name of changedBalancers) await tryPutBack(context, name, node);
     throw error;
   }
 }
 
 /** Reloads the load balancers batch by batch. `reloads` maps each name to the function that reloads it. */
-async function reloadInTurns(context: StepContext, reloads: ReadonlyMap<string, () => Promise<void>>): Promise<void> {
-  for (const turn of balancerBatches([...reloads.keys()], context.change.settings)) {
+async function reloadInBatches(context: StepContext, reloads: ReadonlyMap<string, () => Promise<void>>): Promise<void> {
+  for (const batch of balancerBatches([...reloads.keys()], context.change.settings)) {
     await requireChangeAllowed(context);
-    await runConcurrently(turn, turn.length, async (name) => reloads.get(name)?.());
+    await runConcurrently(batch, batch.length, async (name) => reloads.get(name)?.());
   }
 }
 
@@ -104,10 +104,10 @@ export async function putBackInAllPools(
     for (const { name, facts } of balancers) {
       const edits = serverStateEdits(name, facts, identityAtBalancer(facts, node.name, context.change), false);
       const putBack = () => returnToPools(context, name, facts, node);
-      if (edits.length > 0 || !canSetState(facts)) reloads.set(name, putBack);
+      if (edits.length > 0 || !canSetServerState(facts)) reloads.set(name, putBack);
       else begin(putBack);
     }
-    await reloadInTurns(context, reloads);
+    await reloadInBatches(context, reloads);
   });
 }
 
@@ -126,11 +126,11 @@ async function returnToPools(
   const identity = identityAtBalancer(facts, node.name, context.change);
   const lines = toggleableApiLines(facts.config, identity);
   if (lines.length === 0) return;
-  const weighted = lines.filter(({ weightless }) => !weightless);
-  const expected = expectServers("up", weighted);
+  const weightedLines = lines.filter(({ weightless }) => !weightless);
+  const expected = expectServers("up", weightedLines);
   const edits = serverStateEdits(name, facts, identity, false);
   // Without a runtime socket, reload even if nothing is edited. An interrupted run may have skipped the reload.
-  if (edits.length > 0 || !canSetState(facts)) return editAndReload(context, name, facts, edits, expected);
+  if (edits.length > 0 || !canSetServerState(facts)) return editAndReload(context, name, facts, edits, expected);
   const commands = lines.map((line) => runtimeCommand(facts, line, "ready"));
   await loadAndVerify(context, name, facts, expected, "look", runtimeCommandsScript(facts.socket, commands));
 }

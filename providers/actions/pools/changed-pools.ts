@@ -25,7 +25,7 @@ import { undefinedIfRefused } from "../../formats/text/refusal.ts";
  * Adds haproxy `server` lines for the adopted masters that have none. Existing lines are assumed to be intentional.
  * @throws Refusal if the correct line cannot be derived with certainty
  */
-export function adoptedServers(facts: BalancerFacts, change: Change): { config: HaproxyConfig; added: string[] } {
+export function addAdoptedServers(facts: BalancerFacts, change: Change): { config: HaproxyConfig; added: string[] } {
   const identity = (name: string) => identityAtBalancer(facts, name, change);
   const added = adoptedMasters(change).filter((name) => apiLines(facts.config, identity(name)).length === 0);
   if (added.length === 0) return { config: facts.config, added };
@@ -40,8 +40,8 @@ export function adoptedServers(facts: BalancerFacts, change: Change): { config: 
 
 /** Returns the load balancer's facts as they will be once this haproxy configuration is written and loaded. */
 export function factsAfterReload(facts: BalancerFacts, { files }: HaproxyConfig): BalancerFacts {
-  const written = facts.config.files.map((file, at) => fileWithText(file, files[at]?.text ?? file.text));
-  return { ...facts, config: new HaproxyConfig(written), unloaded: false };
+  const newFiles = facts.config.files.map((file, at) => fileWithText(file, files[at]?.text ?? file.text));
+  return { ...facts, config: new HaproxyConfig(newFiles), needsReload: false };
 }
 
 /** Returns the World as it will be once the adopted masters have been added to the load balancers. */
@@ -49,7 +49,7 @@ export function withAdoptedServers(world: World, change: Change): World {
   if (!hasOperation(change, "adoption")) return world;
   const balancers = mapValues(world.balancers, (facts) =>
     isReachable(facts)
-      ? (undefinedIfRefused(() => factsAfterReload(facts, adoptedServers(facts, change).config)) ?? facts)
+      ? (undefinedIfRefused(() => factsAfterReload(facts, addAdoptedServers(facts, change).config)) ?? facts)
       : facts,
   );
   return { ...world, balancers };
@@ -71,17 +71,19 @@ export function emptiableSections(
     Object.keys(leavingAs(change, "master", "node")).flatMap((name) => serversOfHost(config.servers, identity(name))),
   );
   const pools = [...groupBy(config.servers, ({ section }) => section.title).values()];
-  const emptied = pools.filter((servers) => servers.every((server) => leaving.has(server))).map(([first]) => first);
-  if (emptied.length === 0) return [];
-  const portsInto = clientPorts(config.lines);
+  const emptiedPools = pools
+    .filter((servers) => servers.every((server) => leaving.has(server)))
+    .map(([first]) => first);
+  if (emptiedPools.length === 0) return [];
+  const clientPortsOf = clientPorts(config.lines);
   const apiPort = portPart(apiThroughBalancer(settings, facts));
-  const served = new Set(
+  const stayingSections = new Set(
     stayingMasters(change).flatMap((name) => apiLines(config, identity(name)).map(({ section }) => section)),
   );
-  const getsApiPort = ({ section }: ServerLine): boolean => portsInto(section).some((port) => port === apiPort);
-  const isApiServed = pools.some(([first]) => served.has(first.section.title) && getsApiPort(first));
+  const getsApiPort = ({ section }: ServerLine): boolean => clientPortsOf(section).some((port) => port === apiPort);
+  const isApiServed = pools.some(([first]) => stayingSections.has(first.section.title) && getsApiPort(first));
   // If a pool's client ports are unknown, assume that it serves the API, unless a remaining master is in some pool.
-  const isNeeded = (server: ServerLine): boolean =>
-    portsInto(server.section).length === 0 ? served.size === 0 : getsApiPort(server) && !isApiServed;
-  return emptied.filter((server) => !isNeeded(server)).map(({ section }) => section.title);
+  const isApiPool = (server: ServerLine): boolean =>
+    clientPortsOf(server.section).length === 0 ? stayingSections.size === 0 : getsApiPort(server) && !isApiServed;
+  return emptiedPools.filter((server) => !isApiPool(server)).map(({ section }) => section.title);
 }

@@ -1,7 +1,7 @@
 /** Queries the current state of one haproxy during a step. */
 import { type BalancerFacts, parseBalancerFacts } from "../../cluster/haproxy/facts.ts";
 import { balancerProbe } from "../../cluster/haproxy/probe.ts";
-import { type PoolServer, isRowOf, isServerUp } from "../../cluster/haproxy/server-state.ts";
+import { type PoolServer, isStatsRowOf, isServerUp } from "../../cluster/haproxy/server-state.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
 import { probeBalancerApi } from "../../engine/model/api-ports.ts";
@@ -31,30 +31,31 @@ export async function queryBalancer(context: StepContext, name: string): Promise
 }
 
 /** Waits until each pool of a leaving server has another server UP. A leaving server that is DOWN needs no wait. */
-export async function awaitOthersUp(
+export async function waitForOthersUp(
   context: StepContext,
   name: string,
   facts: BalancerFacts,
   leaving: readonly PoolServer[],
 ): Promise<readonly PoolServer[]> {
-  const same = (a: PoolServer, b: PoolServer) => a.section === b.section && a.server === b.server;
+  const isSameServer = (a: PoolServer, b: PoolServer) => a.section === b.section && a.server === b.server;
   const others = serverEntries(facts.config).filter(
     (server) =>
       !server.disabled &&
       leaving.some((target) => target.section === server.section) &&
-      !leaving.some((target) => same(target, server)),
+      !leaving.some((target) => isSameServer(target, server)),
   );
   if (facts.stats === undefined) return [];
-  let rows = facts.stats;
+  let statRows = facts.stats;
   await pollUntilDone(context, `${name}: another server of each pool is UP`, verifySeconds, async () => {
-    const isDown = (server: PoolServer) => rows.some((row) => isRowOf(row, server) && row.status.startsWith("DOWN"));
-    const alone = leaving.filter(
+    const isDown = (server: PoolServer) =>
+      statRows.some((row) => isStatsRowOf(row, server) && row.status.startsWith("DOWN"));
+    const lastServers = leaving.filter(
       (target) =>
-        !isDown(target) && !others.some((server) => server.section === target.section && isServerUp(rows, server)),
+        !isDown(target) && !others.some((server) => server.section === target.section && isServerUp(statRows, server)),
     );
-    if (alone.length === 0) return { done: undefined };
-    rows = (await queryBalancer(context, name)).stats ?? [];
-    return { seen: alone.map((server) => `${server.server} is the only one of ${server.section}`).join("; ") };
+    if (lastServers.length === 0) return { done: undefined };
+    statRows = (await queryBalancer(context, name)).stats ?? [];
+    return { seen: lastServers.map((server) => `${server.server} is the only one of ${server.section}`).join("; ") };
   });
-  return others.filter((server) => isServerUp(rows, server));
+  return others.filter((server) => isServerUp(statRows, server));
 }

@@ -1,6 +1,6 @@
 /** Plans to take a remaining master out of the load balancer pools for a while, and to put it back. */
 import {
-  canSetState,
+  canSetServerState,
   runtimeCommand,
   serverStateEdits,
   toggleableApiLines,
@@ -9,7 +9,7 @@ import { apiPod } from "../../cluster/paths.ts";
 import { returningHosts } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { requireBalancerFacts } from "../../engine/model/planner.ts";
-import { acknowledgedSections, identityAtBalancer, isOutOfPool } from "../../engine/model/pools.ts";
+import { loneServerSections, identityAtBalancer, isOutOfPool } from "../../engine/model/pools.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -25,11 +25,11 @@ export const putBackStep = (master: string, balancer: string, change: Change): S
 });
 
 /** Describes how this load balancer takes a master out of service for a restart. Throws a Refusal if it cannot. */
-export function describeTakeOut(world: World, balancer: string, name: string, change: Change): string {
+export function describePoolRemoval(world: World, balancer: string, name: string, change: Change): string {
   const facts = requireBalancerFacts(world, change, balancer);
   const node = identityAtBalancer(facts, name, change);
-  const loneSections = acknowledgedSections(facts, node, change);
-  if (!canSetState(facts)) {
+  const loneSections = loneServerSections(facts, node, change);
+  if (!canSetServerState(facts)) {
     serverStateEdits(balancer, facts, node, true, loneSections);
     return "`disabled` on its server lines, reload";
   }
@@ -43,11 +43,11 @@ export function describeTakeOut(world: World, balancer: string, name: string, ch
 export function poolsToLeave(name: string, world: World, change: Change): string[] {
   const isApiOff = ifReachable(world.hosts[name])?.pods.includes(apiPod.manifest) === false;
   if (returningHosts(change)[name]?.anew !== true || !isApiOff) return [];
-  const after = afterReturn(change);
+  const returnedChange = afterReturn(change);
   return Object.keys(haproxiesIn(change.settings)).filter((balancer) => {
     const facts = requireBalancerFacts(world, change, balancer);
     const lines = toggleableApiLines(facts.config, identityAtBalancer(facts, name, change));
     // If haproxy has an unloaded edit, its reload comes first and undoes any drain set through the runtime socket.
-    return lines.length > 0 && !isOutOfPool(world, after, balancer, name, facts.unloaded);
+    return lines.length > 0 && !isOutOfPool(world, returnedChange, balancer, name, facts.needsReload);
   });
 }

@@ -26,27 +26,28 @@ export function planBalancerReturn(
   knownLines: RecordedLines,
   names: readonly string[],
 ): BalancerReturn {
-  const noStep = (reason: string): BalancerReturn => ({
+  const cannotRestore = (reason: string): BalancerReturn => ({
     step: undefined,
     missing: Object.fromEntries(names.map((name) => [name, reason])),
   });
   const facts = world.balancers[balancer];
-  if (!isReachable(facts)) return noStep(facts?.unreachable ?? "it was not looked at");
-  if (facts.config.files.length === 0) return noStep(`its configuration could not be read (${facts.filesOutput})`);
+  if (!isReachable(facts)) return cannotRestore(facts?.unreachable ?? "it was not looked at");
+  if (facts.config.files.length === 0)
+    return cannotRestore(`its configuration could not be read (${facts.filesOutput})`);
   // Restore only the lines of these hosts. The step still verifies that the other masters' servers are UP.
   const masters = filterKeys(world.hosts, (name) => names.includes(name));
   try {
     const [step] = planBalancer(balancer, knownLines)({ ...world, hosts: masters }, change);
-    const balance = step?.do === "balance" ? step : undefined;
-    const texts = new Map(balance?.edits.map((edit) => [edit.before.path, edit.after]));
+    const balanceStep = step?.do === "balance" ? step : undefined;
+    const texts = new Map(balanceStep?.edits.map((edit) => [edit.before.path, edit.after]));
     const config = facts.config.withTexts(({ path, text }) => texts.get(path) ?? text);
     const missing = names.flatMap((name): [string, string][] => {
       const reason = reasonLinesMissing(config, knownLines, identityAtBalancer(facts, name, change), world.hosts[name]);
       return reason === undefined ? [] : [[name, reason]];
     });
-    return { step: balance, missing: Object.fromEntries(missing) };
+    return { step: balanceStep, missing: Object.fromEntries(missing) };
   } catch (error) {
-    if (error instanceof Refusal) return noStep(error.message);
+    if (error instanceof Refusal) return cannotRestore(error.message);
     throw error;
   }
 }

@@ -4,12 +4,12 @@ import {
   type PoolServer,
   addressesAtBalancer,
   backendOf,
-  canSetState,
-  checkCommand,
+  canSetServerState,
+  configCheckCommand,
   drainLimits,
   editsBetween,
   isServerUp,
-  peersOf,
+  serverAddressesOf,
   runtimeCommand,
 } from "../../cluster/haproxy/server-state.ts";
 import { withLeaving } from "../../engine/model/change-edits.ts";
@@ -21,7 +21,7 @@ import {
   stayingMasters,
 } from "../../engine/model/change-hosts.ts";
 import { describeListEdit, noHostLeaves, requireBalancerFacts } from "../../engine/model/planner.ts";
-import { identityAtBalancer, serverOf, serversSharingNodePools } from "../../engine/model/pools.ts";
+import { identityAtBalancer, serverOf, poolsOfLeavingNodes } from "../../engine/model/pools.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { type HostIdentity, canonicalAddress, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
@@ -34,7 +34,7 @@ import { addressPart } from "../../formats/haproxy/servers.ts";
 import type { HaproxySettings } from "../../formats/settings.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused, withRefusalContext } from "../../formats/text/refusal.ts";
-import { adoptedServers, emptiableSections, factsAfterReload } from "./changed-pools.ts";
+import { addAdoptedServers, emptiableSections, factsAfterReload } from "./changed-pools.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -59,7 +59,7 @@ declare module "../../engine/model/step.ts" {
 }
 
 /** Returns the removed servers that may be removed only while another server in their pool is UP. */
-export const serversNeedingOthers = ({ gone, emptied = [] }: Step<"balance">): PoolServer[] =>
+export const serversNeedingUpPeer = ({ gone, emptied = [] }: Step<"balance">): PoolServer[] =>
   gone.filter(({ section }) => !emptied.includes(section));
 
 /** Describes the servers that should be UP after the step but are not. Returns undefined if all are UP. */
@@ -72,21 +72,23 @@ export function serversNotUp(step: Step<"balance">, world: World): string | unde
 
 /** Refuses a `server` host name that does not resolve and so may be the leaving master, if that has no other line. */
 function refuseUnknownNames(facts: BalancerFacts, change: Change): void {
-  const all = allWithRole(change, "master");
-  const names = Object.keys(all).map((name) => identityAtBalancer(facts, name, change));
-  const unknown = serverEntries(facts.config).filter((entry) => {
+  const masters = allWithRole(change, "master");
+  const names = Object.keys(masters).map((name) => identityAtBalancer(facts, name, change));
+  const unresolved = serverEntries(facts.config).filter((entry) => {
     const address = addressPart(entry.address);
-    const isName = address !== "" && !isIpLiteral(address) && !address.includes("$");
+    const isHostName = address !== "" && !isIpLiteral(address) && !address.includes("$");
     return (
-      isName &&
+      isHostName &&
       names.some((host) => isApiLine(entry, host)) &&
       (facts.aliases[address.toLowerCase()] ?? []).length === 0
     );
   });
-  for (const entry of unknown.filter(({ address }) => !names.some((host) => isAddressOf(host, addressPart(address)))))
+  for (const entry of unresolved.filter(
+    ({ address }) => !names.some((host) => isAddressOf(host, addressPart(address))),
+  ))
     for (const name of leavingMasters(change)) {
-      const known = hostServerEntries(facts.config, identityAtBalancer(facts, name, change));
-      if (known.some(({ section }) => section === entry.section)) continue;
+      const ownEntries = hostServerEntries(facts.config, identityAtBalancer(facts, name, change));
+      if (ownEntries.some(({ section }) => section === entry.section)) continue;
       throw new Refusal(
         "server-name-unresolved",
         `${entry.file} line ${entry.line} (${entry.section}) goes to ${entry.address}, which does not resolve there, so it cannot be told whether it is ${name}; ` +
@@ -126,85 +128,85 @@ export const planBalancer =
     const settings = change.settings.loadBalancers[balancer];
     if (settings?.kind !== "haproxy") return [];
     const back = mastersWithLostLines(world, change, balancer, knownLines);
-    const adopts = adoptedMasters(change).length > 0;
-    const hasUnloadedEdit = ifReachable(world.balancers[balancer])?.unloaded === true;
+    const isAdopting = adoptedMasters(change).length > 0;
+    const hasUnloadedEdit = ifReachable(world.balancers[balancer])?.needsReload === true;
     const isIdle = noHostLeaves(change) && back.length === 0 && !hasUnloadedEdit;
-    if (isIdle && !adopts) return [];
+    if (isIdle && !isAdopting) return [];
     const facts = requireBalancerFacts(world, change, balancer);
-    const { config, added } = withRefusalContext(balancer, () => adoptedServers(facts, change));
-    const pools = { balancer, settings, knownLines, back, grown: config, added };
+    const { config, added } = withRefusalContext(balancer, () => addAdoptedServers(facts, change));
+    const pools = { balancer, settings, knownLines, back, withAdopted: config, added };
     if (isIdle && added.length === 0) return [];
     const isServing = leavingMasters(change).some((name) => ifReachable(world.hosts[name])?.readiness.ready);
-    if (!isServing || (added.length === 0 && !(adopts && facts.unloaded))) return balanceSteps(pools, facts, change);
+    if (!isServing || (added.length === 0 && !(isAdopting && facts.needsReload)))
+      return balanceSteps(pools, facts, change);
     return [
       ...balanceSteps({ ...pools, back: [] }, facts, withLeaving(change, {})),
       ...balanceSteps({ ...pools, added: [] }, factsAfterReload(facts, config), change),
     ];
   };
 
-interface PoolsToPlan {
+interface PoolPlanInput {
   readonly balancer: string;
   readonly settings: HaproxySettings;
   readonly knownLines: RecordedLines;
   /** The masters whose missing haproxy server lines are restored. */
   readonly back: readonly string[];
   /** The haproxy configuration after adding the adopted masters, which are listed in `added`. */
-  readonly grown: HaproxyConfig;
+  readonly withAdopted: HaproxyConfig;
   readonly added: readonly string[];
 }
 
 /** Returns one step that edits and reloads haproxy, or no step if nothing has to change. */
 function balanceSteps(
-  { balancer, settings, knownLines, back, grown, added }: PoolsToPlan,
+  { balancer, settings, knownLines, back, withAdopted, added }: PoolPlanInput,
   facts: BalancerFacts,
   change: Change,
 ): Step[] {
   const { config, dropped, peers, takesOut, emptied } = withRefusalContext(balancer, () =>
-    withoutLeavingServers(grown, facts, settings, change),
+    withoutLeavingServers(withAdopted, facts, settings, change),
   );
-  const after = back.reduce((current, name) => withLostLines(current, facts, knownLines, name, change), config);
+  const after = back.reduce((current, name) => restoreLostLines(current, facts, knownLines, name, change), config);
   const edits = editsBetween(facts, after);
   if (edits.length === 0 && !hasStaleServers(facts)) return [];
-  const wait = `# wait for the open connections to ${peers.join(", ")}, ${drainLimits(settings).seconds} s at most; what is left ends with the API`;
-  const waiting = peers.length === 0 ? [] : [wait];
+  const waitComment = `# wait for the open connections to ${peers.join(", ")}, ${drainLimits(settings).seconds} s at most; what is left ends with the API`;
+  const waitComments = peers.length === 0 ? [] : [waitComment];
   return [
     {
       do: "balance",
       host: balancer,
       on: facts,
       edits,
-      title: titleOf(settings, edits.length > 0, { added, takesOut, back }),
+      title: balanceTitle(settings, edits.length > 0, { added, takesOut, back }),
       takesOut,
       ...(added.length > 0 && { added }),
-      drain: canSetState(facts) ? dropped.map(serverOf) : [],
+      drain: canSetServerState(facts) ? dropped.map(serverOf) : [],
       peers,
       gone: dropped.map(serverOf),
       ...(emptied.length > 0 && { emptied }),
-      up: [
-        ...expectedUp(after, facts, change),
-        ...serversSharingNodePools(facts, change).flatMap(({ others }) => others),
-      ],
+      up: [...expectedUp(after, facts, change), ...poolsOfLeavingNodes(facts, change).flatMap(({ others }) => others)],
       commands: [
-        ...(canSetState(facts) ? [...dropped.map((entry) => runtimeCommand(facts, entry, "drain")), ...waiting] : []),
-        checkCommand(facts),
+        ...(canSetServerState(facts)
+          ? [...dropped.map((entry) => runtimeCommand(facts, entry, "drain")), ...waitComments]
+          : []),
+        configCheckCommand(facts),
         sh`systemctl ${facts.canReload && !settings.restart ? "reload" : "restart"} ${settings.service}`,
-        ...(canSetState(facts) ? [] : waiting),
+        ...(canSetServerState(facts) ? [] : waitComments),
       ],
     },
   ];
 }
 
-function titleOf(
+function balanceTitle(
   { service, restart }: HaproxySettings,
   edits: boolean,
   { added, takesOut, back }: Readonly<Record<"added" | "takesOut" | "back", readonly string[]>>,
 ): string {
-  const load = `${restart ? "restart" : "reload"} ${service}`;
-  if (!edits) return `${load}: it still runs without the last edit`;
+  const reloadText = `${restart ? "restart" : "reload"} ${service}`;
+  if (!edits) return `${reloadText}: it still runs without the last edit`;
   const lines = describeListEdit({ added, dropped: takesOut }, "the pools");
-  const restored = back.length > 0 ? `put the lost lines of ${back.join(", ")} back where they were` : "";
+  const restoreText = back.length > 0 ? `put the lost lines of ${back.join(", ")} back where they were` : "";
   const verification = added.length > 0 ? "prove all that stay UP" : "prove the others UP";
-  return [lines, restored, load, verification].filter((part) => part !== "").join(", ");
+  return [lines, restoreText, reloadText, verification].filter((part) => part !== "").join(", ");
 }
 
 function withoutLeavingServers(
@@ -222,7 +224,7 @@ function withoutLeavingServers(
   const takesOut: string[] = [];
   for (const name of Object.keys(leavingAs(change, "master", "node"))) {
     const identity = identityAtBalancer(facts, name, change);
-    peers.push(...peersOf(hostServerEntries(config, identity), identity));
+    peers.push(...serverAddressesOf(hostServerEntries(config, identity), identity));
     const result = dropHostServers(config, identity, change.settings.acknowledge, emptied);
     config = result.config;
     dropped.push(...result.dropped);
@@ -238,7 +240,7 @@ function mastersWithLostLines(world: World, change: Change, balancer: string, kn
   return stayingMasters(change).filter((name) => {
     const master = world.hosts[name];
     if (!isReachable(master) || !master.readiness.ready) return false;
-    return withLostLines(facts.config, facts, knownLines, name, change) !== facts.config;
+    return restoreLostLines(facts.config, facts, knownLines, name, change) !== facts.config;
   });
 }
 
@@ -252,16 +254,18 @@ const expectedUp = (config: HaproxyConfig, facts: BalancerFacts, change: Change)
 
 /** Checks whether haproxy needs a reload: an edit is not loaded, or it has a server that its files do not list. */
 function hasStaleServers(facts: BalancerFacts): boolean {
-  if (facts.unloaded) return true;
+  if (facts.needsReload) return true;
   if (facts.config.files.some(({ text }) => /^\s*server-template\s/m.test(text))) return false;
   const servers = serverEntries(facts.config);
   const backends = new Set(servers.map((entry) => backendOf(entry.section)));
-  const inFile = new Set(servers.map((entry) => `${backendOf(entry.section)}/${entry.server}`));
-  return (facts.stats ?? []).some((row) => backends.has(row.backend) && !inFile.has(`${row.backend}/${row.server}`));
+  const configured = new Set(servers.map((entry) => `${backendOf(entry.section)}/${entry.server}`));
+  return (facts.stats ?? []).some(
+    (row) => backends.has(row.backend) && !configured.has(`${row.backend}/${row.server}`),
+  );
 }
 
 /** Restores the master's missing haproxy server lines. Returns `config` itself if there is nothing it can restore. */
-export function withLostLines(
+export function restoreLostLines(
   config: HaproxyConfig,
   facts: BalancerFacts,
   knownLines: RecordedLines,

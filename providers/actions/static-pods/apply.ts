@@ -4,7 +4,7 @@ import { type Leases, leaseHolders } from "../../cluster/api/leases.ts";
 import { leasesProbe } from "../../cluster/api/probe.ts";
 import { apiPod, masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { queryOutput, remoteHostOf, shortPause, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
+import { queryOutput, remoteHostOf, fastPollSeconds, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
 import { stayingMasters } from "../../engine/model/change-hosts.ts";
 import { withDeclaredNames } from "../../engine/model/host-names.ts";
 import type { Step } from "../../engine/model/step.ts";
@@ -49,7 +49,7 @@ export async function waitForPort(
     const isOpen = stdout.trim() !== "";
     return isOpen === (wanted === "open") ? { done: true } : { seen: isOpen ? "still listening" : "nothing listens" };
   };
-  await pollUntilDone(context, `${name}: port ${port} ${wanted}`, 120, check, shortPause);
+  await pollUntilDone(context, `${name}: port ${port} ${wanted}`, 120, check, fastPollSeconds);
 }
 
 /** Stops a static pod. If `step.lease` is set, also waits until other masters hold the controllers' leases. */
@@ -59,7 +59,7 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
   await disableManifest(context, step.host, step.manifest, step.port);
   if (isApi) await withdrawEndpoint(context, step.host);
   if (!step.lease) return;
-  const holders = await pollUntilDone(
+  const holderNames = await pollUntilDone(
     context,
     "other masters hold the controllers' leases",
     120,
@@ -69,9 +69,9 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
       return leader === undefined ? { done: leaseHolders(leases) } : { seen: leader };
     },
     // A lease that is not released expires after 15 s, so poll slowly at first.
-    (pauses) => (pauses < 4 ? 3 : 0.5),
+    (attempt) => (attempt < 4 ? 3 : 0.5),
   );
-  context.log(`the controllers' lease is with ${holders.join(" and ")}`);
+  context.log(`the controllers' lease is with ${holderNames.join(" and ")}`);
 }
 
 async function queryLeases(context: StepContext): Promise<Leases> {

@@ -5,7 +5,7 @@ import { queryOutput } from "../../engine/lifecycle/step-context.ts";
 import { quote } from "../../formats/text/quote.ts";
 
 /** The longest wait for a restarted API server. The kubelet's back-off lasts up to 5 min, and startup up to 1 min. */
-export const restartSeconds = 390;
+export const apiRestartSeconds = 390;
 
 /** A port number, or "api" for the port that is configured in the master's master-config.yaml. */
 type ApiPort = number | "api";

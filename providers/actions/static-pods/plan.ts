@@ -1,6 +1,6 @@
 /** Plans to stop the API servers of leaving masters, and provides the steps with which other plans stop static pods. */
-import { withdrawCommands } from "../../cluster/api/change-scripts.ts";
-import { type Leases, describeRemainingLeader } from "../../cluster/api/leases.ts";
+import { endpointRemovalCommands } from "../../cluster/api/change-scripts.ts";
+import { type Leases, describeHeldLeases } from "../../cluster/api/leases.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { apiPod, controllersPod, etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { type KnownHosts, leavingHosts, leavingMasters } from "../../engine/model/change-hosts.ts";
@@ -32,7 +32,7 @@ export function leaseNotHandedOver(
 
 /** Describes the leaving master that may still lead the controllers. Undefined if other hosts hold all leases. */
 export const leavingLeader = (leases: Leases, change: KnownHosts): string | undefined =>
-  leavingMasters(change).flatMap((host) => describeRemainingLeader(leases, host) ?? [])[0];
+  leavingMasters(change).flatMap((host) => describeHeldLeases(leases, host) ?? [])[0];
 
 export const reachableLeavingMasters = (world: World, change: Change): { host: string; facts: MasterFacts }[] =>
   leavingMasters(change).flatMap((host) => {
@@ -44,7 +44,7 @@ export const planStaticPods: Planner = (world, change) =>
   reachableLeavingMasters(world, change).flatMap(({ host, facts }) =>
     disableManifestSteps(facts, host, apiPod.manifest, facts.apiPort, false).map((step) => ({
       ...step,
-      commands: [withdrawCommands(leavingHosts(change)[host]?.address ?? host), ...(step.commands ?? [])],
+      commands: [endpointRemovalCommands(leavingHosts(change)[host]?.address ?? host), ...(step.commands ?? [])],
     })),
   );
 

@@ -10,22 +10,22 @@ import {
   snapshotRestoreScript,
   startExitCodes,
   unpackScript,
-  withDrillPath,
+  withProgramsInPath,
 } from "../../cluster/drill/boot-scripts.ts";
-import { type MasterBoot, type MemberBoot, planSandboxNetwork } from "../../cluster/drill/boot-settings.ts";
+import { type ApiSettings, type MemberSettings, planSandboxNetwork } from "../../cluster/drill/boot-settings.ts";
 import { requireSameCluster } from "../../cluster/drill/certificates.ts";
 import {
   type CountedObjects,
   countTimeoutSeconds,
-  objectsProbe,
-  parseObjects,
+  objectCountsProbe,
+  parseObjectCounts,
   describeUnreadKinds,
 } from "../../cluster/drill/objects.ts";
 import { drillProgramNames } from "../../cluster/drill/programs.ts";
 import { lastErrorIn } from "../../cluster/master/crash-log.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { sumOf } from "../../formats/collections.ts";
-import { parseCount } from "../../formats/etcd/etcdctl-output.ts";
+import { parseKeyCount } from "../../formats/etcd/etcdctl-output.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
@@ -35,13 +35,13 @@ import { type Sandbox, type SandboxCommand, inSandbox } from "./apply-sandbox.ts
 import { type OpenedArchive, type CheckedDrillFile, openDrillFile } from "./collect-set.ts";
 
 export interface BootInput {
-  readonly master: MasterBoot & OpenedArchive;
-  readonly member: MemberBoot & OpenedArchive;
+  readonly master: ApiSettings & OpenedArchive;
+  readonly member: MemberSettings & OpenedArchive;
   /** The URL at which the master connects to the etcd member. */
   readonly memberUrl: string;
   readonly snapshot: CheckedDrillFile;
   readonly programs: FoundPrograms;
-  readonly opening: DecryptionOptions;
+  readonly decryption: DecryptionOptions;
   /** The object counts of the live cluster, if it is reachable. */
   readonly today: Promise<CountedObjects | undefined>;
   readonly log: (text: string) => void;
@@ -63,39 +63,39 @@ const mebibyte = 2 ** 20;
 /** Starts etcd and the API from the backups. @throws Refusal if they do not start, or if this machine is unsuitable */
 export function bootBackups(input: BootInput): Promise<BootResult> {
   const { master, member, memberUrl, snapshot, programs } = input;
-  const files = master.unpacked + member.unpacked + 2 * snapshot.bytes;
-  requireMemory(files + 768 * mebibyte);
+  const fileBytes = master.unpackedBytes + member.unpackedBytes + 2 * snapshot.bytes;
+  requireMemory(fileBytes + 768 * mebibyte);
   const { addresses, hosts } = planSandboxNetwork(master, member, memberUrl);
   // The extra space covers the 128 MiB that etcd preallocates for its log.
-  return inSandbox({ bytes: files + 512 * mebibyte, addresses, programs: programs.files }, async (sandbox) => {
+  return inSandbox({ bytes: fileBytes + 512 * mebibyte, addresses, programs: programs.files }, async (sandbox) => {
     const versions = await checkPrograms(sandbox, programs);
     const started = performance.now();
     await unpackArchives(sandbox, input, hosts);
     const revision = await restoreEtcd(sandbox, input);
     input.log(`etcd is at revision ${revision}; starting the API of ${master.backup.host}`);
-    await startProgram(sandbox, `the API of ${master.backup.host}`, secondsFor(300, snapshot), (limit) =>
+    await startProgram(sandbox, `the API of ${master.backup.host}`, timeoutFor(300, snapshot), (limit) =>
       apiStartScript(master, limit),
     );
     const seconds = Math.round((performance.now() - started) / 100) / 10;
     input.log(`the API is ready after ${seconds} s; reading its objects`);
     const objects = await readObjects(sandbox, input);
-    const used = await runOrFail(sandbox, memoryUsedScript, { what: "measuring the memory", deadline: 60 });
-    const memory = 1024 * sumOf(used.match(/-?\d{1,12}/g) ?? [], Number);
+    const memoryOutput = await runOrFail(sandbox, memoryUsedScript, { what: "measuring the memory", deadline: 60 });
+    const memory = 1024 * sumOf(memoryOutput.match(/-?\d{1,12}/g) ?? [], Number);
     return { seconds, revision, objects, memory, versions };
   });
 }
 
-function requireMemory(need: number): void {
+function requireMemory(neededBytes: number): void {
   const free = Math.min(freemem(), process.constrainedMemory() || Infinity);
-  if (free < need)
+  if (free < neededBytes)
     throw new Refusal(
       "drill-impossible",
-      `this backup cannot be booted here: ${Math.floor(free / mebibyte)} MiB of memory are free, and it takes at least ${Math.ceil(need / mebibyte)}; free some, or use another machine`,
+      `this backup cannot be booted here: ${Math.floor(free / mebibyte)} MiB of memory are free, and it takes at least ${Math.ceil(neededBytes / mebibyte)}; free some, or use another machine`,
     );
 }
 
 /** Returns a timeout of `base` seconds, plus one second for every 5 MiB of the file. */
-const secondsFor = (base: number, { bytes }: CheckedDrillFile): number => base + Math.ceil(bytes / (5 * mebibyte));
+const timeoutFor = (base: number, { bytes }: CheckedDrillFile): number => base + Math.ceil(bytes / (5 * mebibyte));
 
 /** Runs a script and returns its output. @throws Refusal with the last lines of output if the script fails */
 async function runOrFail(sandbox: Sandbox, script: string, command: SandboxCommand): Promise<string> {
@@ -119,12 +119,16 @@ async function checkPrograms(sandbox: Sandbox, { from }: FoundPrograms): Promise
   return versions;
 }
 
-async function unpackArchives(sandbox: Sandbox, { master, member, opening }: BootInput, hosts: string): Promise<void> {
+async function unpackArchives(
+  sandbox: Sandbox,
+  { master, member, decryption }: BootInput,
+  hosts: string,
+): Promise<void> {
   const unpack = async (backup: CheckedDrillFile, replaces?: readonly string[]): Promise<string> =>
     runOrFail(sandbox, unpackScript(backup.bytes, isGzipped(backup.archive), replaces), {
       what: `unpacking ${backup.archive}`,
-      deadline: secondsFor(120, backup),
-      data: await openDrillFile(backup, opening),
+      deadline: timeoutFor(120, backup),
+      data: await openDrillFile(backup, decryption),
     });
   await unpack(master.backup);
   await unpack(member.backup, [masterPaths.etcdFolder]);
@@ -134,14 +138,14 @@ async function unpackArchives(sandbox: Sandbox, { master, member, opening }: Boo
 /** Restores the snapshot, starts etcd, and returns its revision. */
 async function restoreEtcd(sandbox: Sandbox, input: BootInput): Promise<string> {
   const { master, member, memberUrl, snapshot } = input;
-  const deadline = secondsFor(120, snapshot);
-  const data = await openDrillFile(snapshot, input.opening);
+  const deadline = timeoutFor(120, snapshot);
+  const data = await openDrillFile(snapshot, input.decryption);
   await runOrFail(sandbox, snapshotRestoreScript(member, snapshot.bytes), {
     what: `restoring ${snapshot.archive}`,
     deadline,
     data,
   });
-  const { revision, count } = parseCount(
+  const { revision, count } = parseKeyCount(
     await startProgram(sandbox, `the etcd of ${member.backup.host}`, deadline, (limit) =>
       etcdStartScript(master, member, memberUrl, limit),
     ),
@@ -169,8 +173,11 @@ async function startProgram(
 ): Promise<string> {
   const { code, output } = await sandbox(script(seconds), { what: `starting ${program}`, deadline: seconds + 120 });
   if (code === 0) return output;
-  const how = code === startExitCodes.late ? `is not ready after ${seconds} s` : "does not start";
-  throw new Refusal("drill-failed", `${program} ${how} from its backup: ${lastErrorIn(output) || "it says nothing"}`);
+  const failure = code === startExitCodes.late ? `is not ready after ${seconds} s` : "does not start";
+  throw new Refusal(
+    "drill-failed",
+    `${program} ${failure} from its backup: ${lastErrorIn(output) || "it says nothing"}`,
+  );
 }
 
 /** Reading the objects is retried, because the API reports ready shortly before it serves the OpenShift API groups. */
@@ -179,16 +186,16 @@ const maxReadAttempts = 3;
 async function readObjects(sandbox: Sandbox, { master, today }: BootInput): Promise<CountedObjects> {
   const what = `reading the objects from the API of ${master.backup.host}`;
   for (let attempt = 1; ; attempt += 1) {
-    const script = withDrillPath(objectsProbe(master.server));
+    const script = withProgramsInPath(objectCountsProbe(master.server));
     const { output } = await sandbox(script, { what, deadline: countTimeoutSeconds });
-    const objects = parseObjects(output);
-    const unread =
+    const objects = parseObjectCounts(output);
+    const unreadKinds =
       "unreachable" in objects ? [`anything (${objects.unreachable})`] : describeUnreadKinds(objects, await today);
-    if (unread.length === 0 && "counts" in objects) return objects;
+    if (unreadKinds.length === 0 && "counts" in objects) return objects;
     if (attempt === maxReadAttempts)
       throw new Refusal(
         "drill-failed",
-        `the API of ${master.backup.host} starts from its backup, and cannot read ${truncatedList(unread, 3)}`,
+        `the API of ${master.backup.host} starts from its backup, and cannot read ${truncatedList(unreadKinds, 3)}`,
       );
     await waitSeconds(5);
   }

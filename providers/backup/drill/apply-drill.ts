@@ -1,8 +1,13 @@
 /** Runs a backup drill: chooses a backup set, verifies it, boots it, and compares it with the live cluster. */
 import { existsSync, lstatSync } from "node:fs";
-import { readMasterBoot, readMemberBoot, urlOfMember } from "../../cluster/drill/boot-settings.ts";
+import { readApiSettings, readMemberSettings, urlOfMember } from "../../cluster/drill/boot-settings.ts";
 import { requireMatchingCas } from "../../cluster/drill/certificates.ts";
-import { type CountedObjects, countTimeoutSeconds, objectsProbe, parseObjects } from "../../cluster/drill/objects.ts";
+import {
+  type CountedObjects,
+  countTimeoutSeconds,
+  objectCountsProbe,
+  parseObjectCounts,
+} from "../../cluster/drill/objects.ts";
 import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
 import type { Settings } from "../../formats/settings.ts";
@@ -18,7 +23,13 @@ import { type ProgramSources, programsInFolder, programsOfCluster } from "./appl
 import { inSandbox } from "./apply-sandbox.ts";
 import { saveDrillResult } from "./collect-last-drills.ts";
 import { type CheckedDrillFile, openForBoot, verifyDrillFile } from "./collect-set.ts";
-import { type BootedSet, type DrillReport, certificateExpiries, drillSummaryOf, findRestoreGaps } from "./report.ts";
+import {
+  type BootedBackupSet,
+  type DrillReport,
+  certificateExpiries,
+  drillSummaryOf,
+  findRestoreGaps,
+} from "./report.ts";
 
 export interface DrillRequest extends ProgramSources {
   /** The name of the backup set to boot. The default is the newest complete one. */
@@ -27,7 +38,7 @@ export interface DrillRequest extends ProgramSources {
   readonly master?: string | undefined;
   /** A local folder with the `openshift` and etcd binaries to use, instead of copying them from the hosts. */
   readonly programs?: string | undefined;
-  readonly opening: DecryptionOptions;
+  readonly decryption: DecryptionOptions;
   readonly warn: (text: string) => void;
 }
 
@@ -44,19 +55,19 @@ const notTriedCodes: readonly RefusalCode[] = ["drill-impossible", "backup-ident
  * Runs a backup drill, and saves its result for the `doctor` command. Changes nothing on the hosts.
  * @returns a report whose result is "failed" if the backups are at fault, or "not tried" for any other failure
  */
-export async function drillBackups(order: DrillRequest): Promise<DrillOutcome> {
-  const outcome = await chooseAndBoot(order);
+export async function drillBackups(drill: DrillRequest): Promise<DrillOutcome> {
+  const outcome = await chooseAndBoot(drill);
   // A mistyped backup set or master name says nothing about the backups, so that result is not saved.
-  const isMistyped = outcome.code === "no-backup" && (order.set ?? order.master) !== undefined;
+  const isMistyped = outcome.code === "no-backup" && (drill.set ?? drill.master) !== undefined;
   // Failing to save is only a warning, so that backups on read-only media can still be tested.
-  if (!isMistyped && existsSync(order.archive))
-    await saveDrillResult(order.archive, drillSummaryOf(outcome.report)).catch((error: unknown) =>
-      order.warn(`The result of this drill could not be saved for doctor and retention: ${messageOf(error)}`),
+  if (!isMistyped && existsSync(drill.archive))
+    await saveDrillResult(drill.archive, drillSummaryOf(outcome.report)).catch((error: unknown) =>
+      drill.warn(`The result of this drill could not be saved for doctor and retention: ${messageOf(error)}`),
     );
   return outcome;
 }
 
-async function chooseAndBoot(order: DrillRequest): Promise<DrillOutcome> {
+async function chooseAndBoot(drill: DrillRequest): Promise<DrillOutcome> {
   let chosen: { set: BackupSet; passedOver: string[] } | undefined;
   const verified: CheckedDrillFile[] = [];
   const report = (outcome: Pick<DrillReport, "result" | "cause" | "booted">): DrillReport => ({
@@ -68,17 +79,17 @@ async function chooseAndBoot(order: DrillRequest): Promise<DrillOutcome> {
     files: verified.map(({ host, archive, sha256, bytes }) => ({ host, archive, sha256, bytes })),
   });
   try {
-    chosen = chooseBackupSet(backupSetsOf(await storedBackups(order.archive), Date.now()), order.archive, order.set);
+    chosen = chooseBackupSet(backupSetsOf(await storedBackups(drill.archive), Date.now()), drill.archive, drill.set);
     const { set } = chosen;
-    order.log(`verifying the ${set.files.length} files of the set ${set.name}`);
+    drill.log(`verifying the ${set.files.length} files of the set ${set.name}`);
     for (const file of set.files) verified.push(await verifyDrillFile(file));
-    return { report: report({ result: "passed", booted: await bootSet(order, set, verified) }) };
+    return { report: report({ result: "passed", booted: await bootBackupSet(drill, set, verified) }) };
   } catch (error) {
-    const removed = chosen?.set.files.find(
+    const deletedFile = chosen?.set.files.find(
       ({ archive }) => lstatSync(archive, { throwIfNoEntry: false }) === undefined,
     );
-    if (removed !== undefined) {
-      const cause = `${removed.archive} was removed during the drill, perhaps by a newer backup: run the drill again`;
+    if (deletedFile !== undefined) {
+      const cause = `${deletedFile.archive} was removed during the drill, perhaps by a newer backup: run the drill again`;
       return { report: report({ result: "not tried", cause }), code: "no-backup" };
     }
     if (!(error instanceof Refusal)) throw error;
@@ -87,23 +98,33 @@ async function chooseAndBoot(order: DrillRequest): Promise<DrillOutcome> {
   }
 }
 
-async function bootSet(order: DrillRequest, set: BackupSet, verified: readonly CheckedDrillFile[]): Promise<BootedSet> {
-  const { opening, log } = order;
-  const chosen = await chooseHosts(order, set, verified);
+async function bootBackupSet(
+  drill: DrillRequest,
+  set: BackupSet,
+  verified: readonly CheckedDrillFile[],
+): Promise<BootedBackupSet> {
+  const { decryption, log } = drill;
+  const chosen = await chooseHosts(drill, set, verified);
   const { master, member, snapshot } = chosen;
   requireMatchingCas(master, member, Date.now());
-  const programs = await (order.programs === undefined ? programsOfCluster(order) : programsInFolder(order.programs));
-  const live = countLiveObjects(order.hosts.master);
+  const programs = await (drill.programs === undefined ? programsOfCluster(drill) : programsInFolder(drill.programs));
+  const liveQuery = countLiveObjects(drill.hosts.master);
   log(`restoring the snapshot into the etcd of ${member.backup.host}, closed off on this machine`);
-  const { objects, ...boot } = await bootBackups({ ...chosen, programs, opening, log, today: live.then(ifReachable) });
-  const today = await live;
+  const { objects, ...boot } = await bootBackups({
+    ...chosen,
+    programs,
+    decryption,
+    log,
+    today: liveQuery.then(ifReachable),
+  });
+  const today = await liveQuery;
   if (isReachable(today) && today.cluster !== objects.cluster)
     throw new Refusal(
       "backup-foreign",
       `${snapshot.archive} boots, and is a snapshot of another cluster: its namespace kube-system has the uid ${objects.cluster}, that of the declared masters ${today.cluster}; give each cluster a backup.archive of its own, and take a fresh backup`,
     );
   const serials = verified.flatMap((file) => Object.keys(file.serials));
-  const declared = order.hosts.master.map(({ name }) => name);
+  const masterNames = drill.hosts.master.map(({ name }) => name);
   return {
     master: master.backup.host,
     member: member.backup.host,
@@ -117,38 +138,41 @@ async function bootSet(order: DrillRequest, set: BackupSet, verified: readonly C
     })),
     ...(isReachable(today) ? {} : { todayUnknown: today.unreachable }),
     certificates: certificateExpiries(master.files, member.files),
-    lacks: findRestoreGaps({ master: master.files, listed: master.backup, set, serials, declared }),
+    lacks: findRestoreGaps({ master: master.files, listed: master.backup, set, serials, declared: masterNames }),
   };
 }
 
 /** Chooses the master to boot and one of its etcd members: preferably on the same host, then on the snapshot's host. */
 async function chooseHosts(
-  { master: named, opening }: DrillRequest,
+  { master: named, decryption }: DrillRequest,
   set: BackupSet,
   verified: readonly CheckedDrillFile[],
 ): Promise<Pick<BootInput, "master" | "member" | "memberUrl" | "snapshot">> {
-  const ofKind = (wanted: CheckedDrillFile["kind"], ...first: readonly (string | undefined)[]): CheckedDrillFile[] => {
+  const backupsOfKind = (
+    wanted: CheckedDrillFile["kind"],
+    ...first: readonly (string | undefined)[]
+  ): CheckedDrillFile[] => {
     const rank = ({ host }: CheckedDrillFile): number => [...first, host].indexOf(host);
     return verified.filter(({ kind }) => kind === wanted).sort((a, b) => rank(a) - rank(b));
   };
-  const [snapshot] = ofKind("etcd-snapshot");
-  const masters = ofKind("master", snapshot?.host);
+  const [snapshot] = backupsOfKind("etcd-snapshot");
+  const masters = backupsOfKind("master", snapshot?.host);
   const backup = masters.find(({ host }) => named === undefined || host === named);
   if (snapshot === undefined || backup === undefined)
     throw new Refusal(
       "no-backup",
       `the set ${set.name} has no archive of ${escapeControls(named ?? "")}: name one of ${masters.map(({ host }) => host).join(", ")}`,
     );
-  const opened = await openForBoot(backup, opening);
-  const master = { ...opened, ...readMasterBoot(opened.files) };
-  const members = ofKind("etcd-config", backup.host, snapshot.host);
+  const opened = await openForBoot(backup, decryption);
+  const master = { ...opened, ...readApiSettings(opened.files) };
+  const members = backupsOfKind("etcd-config", backup.host, snapshot.host);
   for (const candidate of members) {
-    const archive = await openForBoot(candidate, opening);
+    const archive = await openForBoot(candidate, decryption);
     const isInPod =
       candidate.host === backup.host
         ? opened.files.read(`${masterPaths.pods}/${etcdPod.manifest}`) !== undefined
         : masters.some(({ host }) => host === candidate.host);
-    const member = { ...archive, ...readMemberBoot(archive.files, isInPod ? "shell" : "systemd") };
+    const member = { ...archive, ...readMemberSettings(archive.files, isInPod ? "shell" : "systemd") };
     const memberUrl = urlOfMember(master, member);
     if (memberUrl !== undefined) return { master, member, memberUrl, snapshot };
   }
@@ -163,7 +187,7 @@ async function countLiveObjects(masters: readonly RemoteHost[]): Promise<Counted
   let first: Unreachable | undefined;
   for (const host of masters) {
     const options = { what: "counting the cluster's objects", deadline: countTimeoutSeconds };
-    const objects = await queryHost(host, objectsProbe(), options, parseObjects);
+    const objects = await queryHost(host, objectCountsProbe(), options, parseObjectCounts);
     if (isReachable(objects)) return objects;
     first ??= objects;
   }

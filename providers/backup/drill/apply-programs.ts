@@ -6,7 +6,7 @@ import { parseSizeAndHash } from "../../cluster/archive/script.ts";
 import {
   type DrillProgram,
   drillProgramNames,
-  drillPrograms,
+  hostRoleByProgram,
   programCacheFolder,
   programCopyScript,
   programProbe,
@@ -16,7 +16,7 @@ import { Refusal, messageOf } from "../../formats/text/refusal.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { expandHome } from "../../remote/machine/home.ts";
 import { hashFile, manifestPath, readManifest } from "../store/local-archive.ts";
-import { megabytes, receiveFile } from "../store/receive.ts";
+import { formatMB, receiveFile } from "../store/receive.ts";
 import { parseHostOutput } from "../store/verify-copy.ts";
 
 export interface FoundPrograms {
@@ -26,12 +26,12 @@ export interface FoundPrograms {
   readonly from: string;
 }
 
-const maxHelpers = 50;
+const maxLibexecFiles = 50;
 
 /** Finds the drill's binaries in a folder, and their helpers in `libexec`. @throws Refusal if one is not executable */
-export async function programsInFolder(given: string): Promise<FoundPrograms> {
-  const folder = resolve(expandHome(given));
-  const helpers = (await readdir(join(folder, "libexec")).catch(() => [])).slice(0, maxHelpers);
+export async function programsInFolder(folderPath: string): Promise<FoundPrograms> {
+  const folder = resolve(expandHome(folderPath));
+  const helpers = (await readdir(join(folder, "libexec")).catch(() => [])).slice(0, maxLibexecFiles);
   const files: Record<string, string> = {};
   for (const name of [...drillProgramNames, ...helpers.map((helper) => `libexec/${helper}`)]) {
     const file = await executableAt(join(folder, name));
@@ -83,11 +83,12 @@ async function programOfCluster(name: DrillProgram, { archive, hosts, log }: Pro
   const folder = join(archive, programCacheFolder, name);
   const cached = await cachedProgramsIn(folder);
   const failures: string[] = [];
-  for (const host of hosts[drillPrograms[name]])
+  for (const host of hosts[hostRoleByProgram[name]])
     try {
-      const onHost = await probeProgram(host, name);
+      const hostFile = await probeProgram(host, name);
       const program =
-        cached.find(({ sha256 }) => sha256 === onHost.sha256) ?? (await copyProgram(host, name, onHost, folder, log));
+        cached.find(({ sha256 }) => sha256 === hostFile.sha256) ??
+        (await copyProgram(host, name, hostFile, folder, log));
       for (const { path } of cached.filter((other) => other.path !== program.path))
         for (const file of [path, manifestPath(path)]) await rm(file, { force: true });
       return program;
@@ -119,9 +120,9 @@ async function probeProgram(host: RemoteHost, name: DrillProgram): Promise<{ byt
   const what = `looking for ${name}`;
   const { stdout } = await host.ask(programProbe(name), { what, deadline: 120 });
   return parseHostOutput(host, what, () => {
-    const onHost = parseSizeAndHash(stdout);
-    requireProgramSize(name, onHost.bytes);
-    return onHost;
+    const hostFile = parseSizeAndHash(stdout);
+    requireProgramSize(name, hostFile.bytes);
+    return hostFile;
   });
 }
 
@@ -132,17 +133,17 @@ async function copyProgram(
   folder: string,
   log: (text: string) => void,
 ): Promise<CachedProgram> {
-  log(`copying ${name} from ${host.name}, ${megabytes(bytes)}`);
+  log(`copying ${name} from ${host.name}, ${formatMB(bytes)}`);
   const path = join(folder, sha256);
-  const about = { program: name, host: host.name, sha256, takenAt: new Date().toISOString() };
-  const delivery = { script: programCopyScript(name), what: `copying ${name}`, announced: bytes, into: path, log };
-  await receiveFile(host, delivery, async (arrived) => {
-    if ((await arrived.sha256()) === sha256) return { format: 1, ...about, bytes };
+  const metadata = { program: name, host: host.name, sha256, takenAt: new Date().toISOString() };
+  const transfer = { script: programCopyScript(name), what: `copying ${name}`, announced: bytes, into: path, log };
+  await receiveFile(host, transfer, async (download) => {
+    if ((await download.sha256()) === sha256) return { format: 1, ...metadata, bytes };
     throw new Refusal(
       "backup-altered",
       `${host.name}: the copy of its ${name} has not the sha256 ${sha256} that it has there`,
     );
   });
   await chmod(path, 0o700);
-  return { ...about, path };
+  return { ...metadata, path };
 }

@@ -6,14 +6,14 @@ import {
   type SandboxLayout,
   isolationProbe,
   maxSandboxOutput,
-  sandboxNamespaces,
-  sandboxPath,
+  unshareOptions,
+  sandboxSearchPath,
   sandboxScript,
   sandboxTools,
 } from "../../cluster/drill/sandbox-script.ts";
 import { escapeControls, lastLines, sh } from "../../formats/text/quote.ts";
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
-import { signalGroup, thisMachine } from "../../remote/machine/local-host.ts";
+import { signalProcessGroup, localRunner } from "../../remote/machine/local-host.ts";
 
 export interface SandboxResult {
   readonly code: number;
@@ -41,21 +41,21 @@ const setupSeconds = 60;
  */
 export async function inSandbox<T>(layout: SandboxLayout, work: (sandbox: Sandbox) => Promise<T>): Promise<T> {
   await requireTools();
-  const instance = new SandboxProcess(layout);
+  const sandboxProcess = new SandboxProcess(layout);
   try {
-    await instance.opened();
+    await sandboxProcess.opened();
     const what = "proving that it is closed";
-    const { output } = await instance.ask(isolationProbe, { what, deadline: setupSeconds });
+    const { output } = await sandboxProcess.ask(isolationProbe, { what, deadline: setupSeconds });
     if (output !== "") throw isolationRefusal(output);
-    return await work((script, command) => instance.ask(script, command));
+    return await work((script, command) => sandboxProcess.ask(script, command));
   } finally {
-    await instance.close();
+    await sandboxProcess.close();
   }
 }
 
 async function requireTools(): Promise<void> {
-  const script = sh`PATH=${sandboxPath}; for tool in ${sandboxTools}; do command -v "$tool" >/dev/null || echo "$tool"; done`;
-  const missing = lastLines((await thisMachine.ask(script, { what: "looking for tools", deadline: 60 })).stdout, 20);
+  const script = sh`PATH=${sandboxSearchPath}; for tool in ${sandboxTools}; do command -v "$tool" >/dev/null || echo "$tool"; done`;
+  const missing = lastLines((await localRunner.ask(script, { what: "looking for tools", deadline: 60 })).stdout, 20);
   if (missing.length > 0)
     throw new Refusal(
       "drill-impossible",
@@ -75,12 +75,12 @@ class SandboxProcess {
   readonly #commands: Writable;
   readonly #data: Writable;
   readonly #results: AsyncIterator<string, undefined>;
-  readonly #ended: Promise<unknown>;
+  readonly #exited: Promise<unknown>;
   #stderr = "";
 
   constructor(layout: SandboxLayout) {
-    const args = [...sandboxNamespaces, "sh", "-c", sandboxScript(layout)];
-    const env = { PATH: sandboxPath, LC_ALL: "C", HOME: "/tmp" };
+    const args = [...unshareOptions, "sh", "-c", sandboxScript(layout)];
+    const env = { PATH: sandboxSearchPath, LC_ALL: "C", HOME: "/tmp" };
     this.#child = spawn("unshare", args, { env, cwd: "/", detached: true, stdio: Array<"pipe">(5).fill("pipe") });
     const { stdin, stdout, stderr, stdio } = this.#child;
     [this.#commands, this.#data] = [stdio[3] as Writable, stdio[4] as Writable];
@@ -88,7 +88,7 @@ class SandboxProcess {
     for (const stream of [stdin, this.#commands, this.#data]) stream.on("error", () => undefined);
     stderr.setEncoding("utf8").on("data", (text: string) => (this.#stderr = (this.#stderr + text).slice(-4096)));
     this.#results = boundedLines(stdout);
-    this.#ended = new Promise((resolve) => {
+    this.#exited = new Promise((resolve) => {
       this.#child.once("close", resolve).once("error", (error) => resolve((this.#stderr = error.message)));
     });
   }
@@ -128,14 +128,14 @@ class SandboxProcess {
   }
 
   #kill(): void {
-    signalGroup(this.#child, "SIGKILL");
+    signalProcessGroup(this.#child, "SIGKILL");
   }
 
   /** Stops the sandbox. When its first process exits, the kernel kills all its other processes. */
   async close(): Promise<void> {
     const timer = setTimeout(() => this.#kill(), setupSeconds * 1000);
     for (const stream of [this.#child.stdin, this.#child.stdout, this.#commands, this.#data]) stream.destroy();
-    await this.#ended;
+    await this.#exited;
     clearTimeout(timer);
   }
 }

@@ -29,13 +29,13 @@ const lockTimeout = 30_000;
 
 export async function saveDrillResult(archive: string, drill: DrillSummary): Promise<void> {
   const update = async (): Promise<void> => {
-    const drills = withDrill(await lastDrillsIn(archive), drill);
+    const drills = addDrillResult(await lastDrillsIn(archive), drill);
     await writeManifest(drillsPath(archive), { format: 1, ...drills }, () => Promise.resolve());
   };
   await locked(`${drillsPath(archive)}.lock`, update, undefined, AbortSignal.timeout(lockTimeout));
 }
 
-function withDrill(before: LastDrills, drill: DrillSummary): LastDrills {
+function addDrillResult(before: LastDrills, drill: DrillSummary): LastDrills {
   if (drill.result === "passed") return { passed: drill };
   return drill.result === "failed" ? { ...before, failed: drill, notTried: undefined } : { ...before, notTried: drill };
 }

@@ -49,7 +49,7 @@ export const drillSchema = z
   .describe("What `openshift-masters drill` found");
 
 export type DrillReport = z.infer<typeof drillSchema>;
-export type BootedSet = z.infer<typeof bootedSchema>;
+export type BootedBackupSet = z.infer<typeof bootedSchema>;
 
 export const notTriedReport = (made: Date, cause: string): DrillReport => ({
   format: 1,
@@ -80,7 +80,7 @@ export function drillSummaryOf({ made, set, result, cause = "", booted }: DrillR
 }
 
 /** Lists the certificates that the API and etcd start with, sorted by expiry date, earliest first. */
-export const certificateExpiries = (master: ArchivedFiles, member: ArchivedFiles): BootedSet["certificates"] =>
+export const certificateExpiries = (master: ArchivedFiles, member: ArchivedFiles): BootedBackupSet["certificates"] =>
   certificatePaths
     .flatMap((path) => {
       const { host, read } = etcdCertificatePaths.includes(path) ? member : master;
@@ -100,19 +100,29 @@ export interface RestoreGapSources {
   readonly declared: readonly string[];
 }
 
-export function findRestoreGaps({ master, listed, set, serials, declared }: RestoreGapSources): BootedSet["lacks"] {
+export function findRestoreGaps({
+  master,
+  listed,
+  set,
+  serials,
+  declared,
+}: RestoreGapSources): BootedBackupSet["lacks"] {
   const sanitize = (lines: readonly string[]): string[] => lines.map((line) => escapeControls(line.slice(0, 400)));
-  const unsaved = declared.filter((name) => !set.files.some(({ kind, host }) => kind === "master" && host === name));
-  const has = (ending: string): boolean => serials.some((path) => path.endsWith(ending));
+  const notBackedUp = declared.filter(
+    (name) => !set.files.some(({ kind, host }) => kind === "master" && host === name),
+  );
+  const hasSerialFile = (ending: string): boolean => serials.some((path) => path.endsWith(ending));
   return {
     packages: sanitize((master.read("/packages.txt") ?? "").replaceAll("\t", " ").split("\n").filter(Boolean)),
     images: sanitize(imagesOf(staticPodManifests.map((name) => master.read(`${masterPaths.pods}/${name}`) ?? ""))),
     absent: sanitize(listed.absent),
     leftOut: sanitize(listed.leftOut),
     others: [
-      ...(unsaved.length === 0 ? [] : [`the files of ${unsaved.join(", ")}: this set has no archive of them`]),
-      ...(has("master/ca.serial.txt") ? [] : ["the serial of OpenShift's authority: no archive of this set has it"]),
-      ...(has("etcd/ca/serial") ? [] : ["etcd's authority: no archive of this set has it"]),
+      ...(notBackedUp.length === 0 ? [] : [`the files of ${notBackedUp.join(", ")}: this set has no archive of them`]),
+      ...(hasSerialFile("master/ca.serial.txt")
+        ? []
+        : ["the serial of OpenShift's authority: no archive of this set has it"]),
+      ...(hasSerialFile("etcd/ca/serial") ? [] : ["etcd's authority: no archive of this set has it"]),
       "the data of volumes and of the registry: no backup holds it",
     ],
   };

@@ -22,12 +22,12 @@ export async function collectPrerequisites(
   peers: readonly RemoteHost[],
   archived: { readonly packages: string; readonly images: readonly string[] },
 ): Promise<{ lacks: MissingPrerequisites; notes: string[] }> {
-  const node = await probeNodeImages(peers);
-  const { pod, daemons }: NodeImages = "unknown" in node ? { daemons: [] } : node;
-  const wanted = [...archived.images, ...daemons];
+  const nodeImages = await probeNodeImages(peers);
+  const { pod, daemonSetImages }: NodeImages = "unknown" in nodeImages ? { daemonSetImages: [] } : nodeImages;
+  const neededImages = [...archived.images, ...daemonSetImages];
   const options = { what: "listing packages and images", deadline: 300, limit: 2 ** 24 };
-  const missing = await queryHost(host, prerequisitesProbe(wanted, pod), options, (stdout) =>
-    parseMissingSoftware(stdout, archived.packages, wanted),
+  const missing = await queryHost(host, prerequisitesProbe(neededImages, pod), options, (stdout) =>
+    parseMissingSoftware(stdout, archived.packages, neededImages),
   );
   if (!isReachable(missing)) throw new Error(missing.unreachable);
   const { tool, images, ...packages } = missing;
@@ -38,7 +38,10 @@ export async function collectPrerequisites(
       images: images.map((image) => pullCommand(tool, image, digests.get(image))),
       withoutDigest: images.filter((image) => !isPinnedImage(image) && !digests.has(image)),
     },
-    notes: "unknown" in node ? [`the pod and node images of ${host.name} could not be checked: ${node.unknown}`] : [],
+    notes:
+      "unknown" in nodeImages
+        ? [`the pod and node images of ${host.name} could not be checked: ${nodeImages.unknown}`]
+        : [],
   };
 }
 

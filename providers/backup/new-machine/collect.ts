@@ -4,7 +4,7 @@ import {
   predictRestoredFacts,
   findArchiveProblem,
   hasApiManifest,
-  inspectedArchivePaths,
+  pathsToInspect,
   manifestPaths,
   manifestsIn,
   packageListPath,
@@ -41,7 +41,7 @@ export async function collectNewMachine(
     const problem = findArchiveProblem(entries, texts);
     if (problem !== undefined) return { archive: { unknown: `its newest archive, ${archive}, ${problem}` }, facts };
     const all = pathsToRestore(entries, texts);
-    const { differences } = await differencesOn(host, entriesToRestore(entries, all));
+    const { differences } = await diffAgainstHost(host, entriesToRestore(entries, all));
     const keepsMultipath = differences.some(
       ({ entry, state }) => `/${entry.path}` === multipathConf && state === "differs",
     );
@@ -50,10 +50,10 @@ export async function collectNewMachine(
       packages: texts.get(packageListPath)?.text ?? "",
       images: imagesOf(manifestsIn(texts)),
     });
-    const unsaved = unsavedSettings(entries, texts);
-    if (unsaved.length > 0)
+    const missingSettings = unsavedSettings(entries, texts);
+    if (missingSettings.length > 0)
       notes.push(
-        `the archive of ${host.name} is from an earlier release, and lacks ${unsaved.join(", ")}: before \`up\`, copy those that another master has`,
+        `the archive of ${host.name} is from an earlier release, and lacks ${missingSettings.join(", ")}: before \`up\`, copy those that another master has`,
       );
     if (keepsMultipath) notes.push(`${host.name} keeps its own ${multipathConf}, which differs from the archive's`);
     return {
@@ -75,7 +75,7 @@ async function newestIntactArchive({ archive: all, settings }: ProbeContext, nam
   for (const { archive, listed } of await archivesOfMaster(folder)) {
     if (!hasApiManifest(manifestPaths.filter((path) => listed.includes(path)))) continue;
     try {
-      const paths = inspectedArchivePaths.filter((path) => listed.includes(path));
+      const paths = pathsToInspect.filter((path) => listed.includes(path));
       const read = await readArchivedFiles(archive, paths, settings);
       return { ...read, passedOver: [...(await skippedArchives(archive)), ...passedOver] };
     } catch (error) {
@@ -94,20 +94,20 @@ async function newestIntactArchive({ archive: all, settings }: ProbeContext, nam
  * Lists what a restore would change on the host, with each folder before its contents. Changes nothing.
  * @throws Refusal if one of the paths exists on the host with a different file type
  */
-export async function differencesOn(
+export async function diffAgainstHost(
   host: RemoteHost,
   { folders, files }: Pick<EntriesToRestore, "folders" | "files">,
   root = "",
 ): Promise<{ machineId: string; differences: FileDifference[] }> {
   const all = [...folders, ...files].toSorted((a, b) => (a.path < b.path ? -1 : 1));
   const { machineId, seen } = await probeFiles(host, all, root);
-  const isKept = (entry: ArchiveEntry | undefined, at: number): boolean =>
+  const isCompared = (entry: ArchiveEntry | undefined, at: number): boolean =>
     entry !== undefined && (!folders.includes(entry) || seen[at]?.is === "absent");
   return {
     machineId,
     differences: compareFiles(
-      all.filter(isKept),
-      seen.filter((_seen, at) => isKept(all[at], at)),
+      all.filter(isCompared),
+      seen.filter((_seen, at) => isCompared(all[at], at)),
     ),
   };
 }

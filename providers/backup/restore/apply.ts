@@ -11,11 +11,11 @@ import { sha256Hex } from "../../formats/text/sha256.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { manifestPath, readManifest } from "../store/local-archive.ts";
-import { type DecryptionOptions, isGzipped, openArchive, plainTar } from "../store/open-archive.ts";
+import { type DecryptionOptions, isGzipped, openArchive, openTar } from "../store/open-archive.ts";
 import { readEntries } from "../store/tar-entries.ts";
 import { parseHostOutput } from "../store/verify-copy.ts";
 import { type FileDifference, type FileOnHost, bulletList, compareFiles, formatFileDiff } from "./compare.ts";
-import { cleanUpScript, statList, statFilesScript, parseFileStats, restoreList, restoreScript } from "./script.ts";
+import { cleanUpScript, statInput, statFilesScript, parseFileStats, restoreFileList, restoreScript } from "./script.ts";
 import { findArchiveProblems, isVolumeEntry } from "./validate.ts";
 
 /** An archive that was verified against its manifest or a given hash. */
@@ -44,7 +44,7 @@ const entry = z.object({
   sha256: z.string().exactOptional(),
   target: z.string().exactOptional(),
 });
-const manifest = z.object({
+const manifestSchema = z.object({
   host: z.string(),
   machineId: z.string(),
   takenAt: z.string(),
@@ -62,38 +62,44 @@ export async function readBackup(
   archive: string,
   options: DecryptionOptions & { sha256?: string | undefined },
 ): Promise<VerifiedBackup> {
-  const known = manifest.safeParse(await readManifest(archive)).data;
-  const wanted = options.sha256 ?? known?.sha256;
-  if (wanted === undefined)
+  const manifestData = manifestSchema.safeParse(await readManifest(archive)).data;
+  const expectedHash = options.sha256 ?? manifestData?.sha256;
+  if (expectedHash === undefined)
     throw new Refusal(
       "backup-altered",
       `${archive} has no manifest that can be read (${manifestPath(archive)}): give the sha256 it must have with --sha256, from a place you trust`,
     );
-  const unreadable = (error: unknown): never => {
+  const refuseUnreadable = (error: unknown): never => {
     if (error instanceof Refusal) throw error;
-    const why = escapeControls(messageOf(error));
-    throw new Refusal("backup-altered", `cannot read the archive ${archive} (${why}): check its name, or take another`);
-  };
-  const { sha256, bytes } = await openArchive(archive, options).then(hashStream).catch(unreadable);
-  if (sha256 !== wanted)
+    const reason = escapeControls(messageOf(error));
     throw new Refusal(
       "backup-altered",
-      `${archive} is not what was backed up: its sha256 is ${sha256}, and must be ${wanted}; take another archive`,
+      `cannot read the archive ${archive} (${reason}): check its name, or take another`,
+    );
+  };
+  const { sha256, bytes } = await openArchive(archive, options).then(hashStream).catch(refuseUnreadable);
+  if (sha256 !== expectedHash)
+    throw new Refusal(
+      "backup-altered",
+      `${archive} is not what was backed up: its sha256 is ${sha256}, and must be ${expectedHash}; take another archive`,
     );
   const entries: ArchiveEntry[] = [];
   let volumeEntries = 0;
-  await readEntries(await plainTar(archive, options), {
+  await readEntries(await openTar(archive, options), {
     each: (entry) => (isVolumeEntry(entry) ? (volumeEntries += 1) : entries.push(entry)),
-  }).catch(unreadable);
-  const listed = known?.entries.filter((entry) => !isVolumeEntry(entry));
-  const problems = findArchiveProblems({ entries, paths: known?.paths ?? masterArchiveContent.paths, listed });
+  }).catch(refuseUnreadable);
+  const listed = manifestData?.entries.filter((entry) => !isVolumeEntry(entry));
+  const problems = findArchiveProblems({ entries, paths: manifestData?.paths ?? masterArchiveContent.paths, listed });
   if (problems.length > 0)
     throw new Refusal(
       "backup-altered",
       `refusing the whole archive ${archive}, nothing was touched:\n${bulletList(problems)}`,
     );
-  const about = known === undefined ? {} : { host: known.host, machineId: known.machineId, takenAt: known.takenAt };
-  return { archive, entries, volumeEntries, bytes, compressed: isGzipped(archive), ...about };
+  const metadata =
+    manifestData === undefined
+      ? {}
+      : { host: manifestData.host, machineId: manifestData.machineId, takenAt: manifestData.takenAt };
+  return { archive, entries, volumeEntries, bytes, compressed: isGzipped(archive), ...metadata };
 }
 
 async function hashStream(stream: Readable): Promise<{ sha256: string; bytes: number }> {
@@ -114,15 +120,15 @@ export async function probeFiles(
 ): Promise<{ machineId: string; seen: FileOnHost[] }> {
   const what = `comparing ${chosen.length} files and folders`;
   const limit = 65_536 + chosen.length * 160;
-  const { stdout } = await host.ask(statFilesScript(root), { what, deadline: 900, stdin: statList(chosen), limit });
+  const { stdout } = await host.ask(statFilesScript(root), { what, deadline: 900, stdin: statInput(chosen), limit });
   return parseHostOutput(host, what, () => parseFileStats(stdout, chosen.length));
 }
 
 export interface RestoreRequest {
   readonly backup: VerifiedBackup;
-  readonly opening: DecryptionOptions;
+  readonly decryption: DecryptionOptions;
   /** An in-memory tar to send instead of the backup's archive. */
-  readonly packed?: Buffer;
+  readonly tarBuffer?: Buffer;
   /** The result of `compareFiles`. Files that already match are not touched. */
   readonly differences: readonly FileDifference[];
   /** The absolute path of the host's backup folder. */
@@ -150,28 +156,28 @@ export async function restoreFiles(host: RemoteHost, options: RestoreRequest): P
     await host.run(cleanUpScript(place), { what: `clearing up ${options.folder}`, deadline: restoreSeconds });
     return;
   }
-  const order = { ...place, changes, compressed: backup.compressed && options.packed === undefined };
-  const list = restoreList(order);
-  const kib = Math.ceil(sumOf(changes, ({ entry: { size } }) => size + 4096) / 1024);
-  const about = { bytes: list.length, sha256: sha256Hex(list), kib };
+  const scriptInput = { ...place, changes, compressed: backup.compressed && options.tarBuffer === undefined };
+  const list = restoreFileList(scriptInput);
+  const neededKiB = Math.ceil(sumOf(changes, ({ entry: { size } }) => size + 4096) / 1024);
+  const metadata = { bytes: list.length, sha256: sha256Hex(list), kib: neededKiB };
   const what = `putting back ${changes.length} files and folders`;
-  const { stdout } = await host.run(restoreScript(order, about), {
+  const { stdout } = await host.run(restoreScript(scriptInput, metadata), {
     what,
     deadline: restoreSeconds + Math.ceil(backup.bytes / minBytesPerSecond),
-    stdin: () => Readable.from(listThenArchive(list, options), { objectMode: false }),
+    stdin: () => Readable.from(restoreStdin(list, options), { objectMode: false }),
   });
-  const failed = (seen: string) =>
+  const restoreError = (seen: string) =>
     new RemoteError({ host: host.name, what, outcome: "unknown", seen, remedy: "list it again" });
-  if (!/^restored$/m.test(stdout)) throw failed("it did not say that everything is in place");
+  if (!/^restored$/m.test(stdout)) throw restoreError("it did not say that everything is in place");
   const chosen = changes.map((change) => change.entry);
   const { seen } = await probeFiles(host, chosen, root);
   const problems = compareFiles(chosen, seen).filter(({ state }) => state !== "same");
   const [first] = problems;
   if (first !== undefined)
-    throw failed(`read back, ${problems.length} are not as in the archive, first ${formatFileDiff(first)}`);
+    throw restoreError(`read back, ${problems.length} are not as in the archive, first ${formatFileDiff(first)}`);
 }
 
-async function* listThenArchive(list: Buffer, { backup, opening, packed }: RestoreRequest): AsyncGenerator<Buffer> {
+async function* restoreStdin(list: Buffer, { backup, decryption, tarBuffer }: RestoreRequest): AsyncGenerator<Buffer> {
   yield list;
-  yield* packed ? [packed] : ((await openArchive(backup.archive, opening)) as AsyncIterable<Buffer>);
+  yield* tarBuffer ? [tarBuffer] : ((await openArchive(backup.archive, decryption)) as AsyncIterable<Buffer>);
 }

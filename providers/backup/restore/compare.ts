@@ -6,7 +6,7 @@ import { masterPaths, sdnStateFiles } from "../../cluster/paths.ts";
 import { type ArchiveEntry, withoutSelfLinks } from "../../formats/archive-entries.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { isAddedByBackup, isUnreadableName } from "./validate.ts";
+import { isAddedByBackup, isNonUtf8Name } from "./validate.ts";
 
 export interface RestoreChoice {
   /** The absolute paths of the files and folders to restore. An empty list means everything. */
@@ -28,38 +28,44 @@ export interface ChosenEntries {
  */
 export function chooseEntries(archived: readonly ArchiveEntry[], choice: RestoreChoice): ChosenEntries {
   const entries = withoutSelfLinks(archived);
-  const wanted = choice.files.map(relative);
+  const wanted = choice.files.map(toRelativePath);
   const isBelow = (path: string, name: string) => path === name || path.startsWith(`${name}/`);
   const missing = wanted.filter((name) => !entries.some((entry) => isBelow(entry.path, name)));
-  const inside = entries.filter(
+  const selected = entries.filter(
     ({ path }) => !isAddedByBackup(path) && (wanted.length === 0 || wanted.some((name) => isBelow(path, name))),
   );
   // Include the parent folders, in case the host no longer has them.
-  const above = entries.filter(
+  const parentFolders = entries.filter(
     ({ path, type }) => type === "folder" && wanted.some((name) => name.startsWith(`${path}/`)),
   );
-  const byPath = new Map([...above, ...inside].map((entry) => [entry.path, entry]));
+  const byPath = new Map([...parentFolders, ...selected].map((entry) => [entry.path, entry]));
   const all = [...byPath.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
   const isLink = ({ type }: ArchiveEntry) => type === "symlink" || type === "link";
   const refused = [
     ...missing.map((name) => `/${escapeControls(name)}: the archive has nothing of that name`),
-    ...(choice.skipLinks ? [] : all.filter(isLink).map((entry) => `${linkText(entry)}; --skip-links leaves links out`)),
+    ...(choice.skipLinks
+      ? []
+      : all.filter(isLink).map((entry) => `${describeLink(entry)}; --skip-links leaves links out`)),
     ...all.flatMap((entry) =>
-      restoreProblems(entry).map((reason) => `${shown(entry)}: ${reason}; put it back by hand, with tar`),
+      restoreProblems(entry).map((reason) => `${displayPath(entry)}: ${reason}; put it back by hand, with tar`),
     ),
   ];
   if (refused.length > 0)
     throw new Refusal("restore-unsafe", `refusing to put this back, nothing was touched:\n${bulletList(refused)}`);
-  const isStale = ({ path }: ArchiveEntry) => sdnStateFiles.includes(`/${path}`) && !wanted.includes(path);
+  const isSdnState = ({ path }: ArchiveEntry) => sdnStateFiles.includes(`/${path}`) && !wanted.includes(path);
   const isRestorable = (entry: ArchiveEntry) =>
-    !isLink(entry) && !isUnreadableName(entry.path) && !isStale(entry) && !isInUserHome(entry);
+    !isLink(entry) && !isNonUtf8Name(entry.path) && !isSdnState(entry) && !isInUserHome(entry);
   return {
     chosen: all.filter(isRestorable),
     leftOut: [
-      ...all.filter(isLink).map(linkText),
-      ...all.filter(({ path }) => isUnreadableName(path)).map((entry) => `${shown(entry)}: its name is no UTF-8`),
-      ...all.filter(isStale).map((entry) => `${shown(entry)}: the SDN's pods write it; --files can select it by name`),
-      ...all.filter(isInUserHome).map((entry) => `${shown(entry)}: it is in a user's home folder; extract it with tar`),
+      ...all.filter(isLink).map(describeLink),
+      ...all.filter(({ path }) => isNonUtf8Name(path)).map((entry) => `${displayPath(entry)}: its name is no UTF-8`),
+      ...all
+        .filter(isSdnState)
+        .map((entry) => `${displayPath(entry)}: the SDN's pods write it; --files can select it by name`),
+      ...all
+        .filter(isInUserHome)
+        .map((entry) => `${displayPath(entry)}: it is in a user's home folder; extract it with tar`),
     ],
   };
 }
@@ -73,11 +79,11 @@ export const bulletList = (lines: readonly string[], max = 40): string =>
     .map((line) => `  - ${line}`)
     .join("\n");
 
-const shown = (entry: ArchiveEntry): string => `/${escapeControls(entry.path)}`;
-const linkText = (entry: ArchiveEntry): string =>
-  `${shown(entry)}: a ${entry.type === "link" ? "hard link" : "link"} to ${escapeControls(entry.target ?? "")}`;
+const displayPath = (entry: ArchiveEntry): string => `/${escapeControls(entry.path)}`;
+const describeLink = (entry: ArchiveEntry): string =>
+  `${displayPath(entry)}: a ${entry.type === "link" ? "hard link" : "link"} to ${escapeControls(entry.target ?? "")}`;
 
-function relative(file: string): string {
+function toRelativePath(file: string): string {
   const path = file.replace(/\/+$/, "");
   if (!path.startsWith("/") || path.split("/").some((part, n) => n > 0 && ["", ".", ".."].includes(part)))
     throw new Refusal(
@@ -91,7 +97,7 @@ function relative(file: string): string {
 const maxNameBytes = 255 - 50;
 
 function restoreProblems(entry: ArchiveEntry): string[] {
-  if (entry.type !== "file" || isUnreadableName(entry.path)) return [];
+  if (entry.type !== "file" || isNonUtf8Name(entry.path)) return [];
   const name = entry.path.slice(entry.path.lastIndexOf("/") + 1);
   return [
     ...(entry.sha256 === undefined ? ["it has no hash to be proved by"] : []),
@@ -123,16 +129,16 @@ export function compareFiles(chosen: readonly ArchiveEntry[], seen: readonly Fil
   const refused = chosen.flatMap((entry, n) => typeConflict(entry, seen[n] ?? { is: "absent" }));
   if (refused.length > 0)
     throw new Refusal("restore-unsafe", `refusing to put this back, nothing was touched:\n${bulletList(refused)}`);
-  return chosen.map((entry, n) => difference(entry, seen[n] as FileDifference["seen"]));
+  return chosen.map((entry, n) => compareEntry(entry, seen[n] as FileDifference["seen"]));
 }
 
 function typeConflict(entry: ArchiveEntry, seen: FileOnHost): string[] {
-  if (seen.is === "other") return [`${shown(entry)}: on the host ${seen.what}; see what it is and move it away`];
+  if (seen.is === "other") return [`${displayPath(entry)}: on the host ${seen.what}; see what it is and move it away`];
   if (seen.is === "absent" || seen.is === entry.type) return [];
-  return [`${shown(entry)}: a ${entry.type} in the archive, a ${seen.is} on the host`];
+  return [`${displayPath(entry)}: a ${entry.type} in the archive, a ${seen.is} on the host`];
 }
 
-function difference(entry: ArchiveEntry, seen: FileDifference["seen"]): FileDifference {
+function compareEntry(entry: ArchiveEntry, seen: FileDifference["seen"]): FileDifference {
   if (seen.is === "absent") return { entry, state: "new", seen, in: [] };
   const changes = [
     ...(seen.is === "file" && seen.sha256 !== entry.sha256 ? ["content"] : []),
@@ -144,8 +150,8 @@ function difference(entry: ArchiveEntry, seen: FileDifference["seen"]): FileDiff
 
 /** Formats a difference for the user: `differs 0600 0:0 /etc/etcd/etcd.conf (there: content, mode 0644)`. */
 export function formatFileDiff({ entry, state, in: changes }: FileDifference): string {
-  const there = changes.length === 0 ? "" : `  (there: ${changes.join(", ")})`;
-  return `${state.padEnd(8)} ${entry.mode} ${entry.uid}:${entry.gid}  ${shown(entry)}${entry.type === "folder" ? "/" : ""}${there}`;
+  const hostNote = changes.length === 0 ? "" : `  (there: ${changes.join(", ")})`;
+  return `${state.padEnd(8)} ${entry.mode} ${entry.uid}:${entry.gid}  ${displayPath(entry)}${entry.type === "folder" ? "/" : ""}${hostNote}`;
 }
 
 /** Daemons load every non-hidden file in these folders. A saved copy of etcd.yaml would start a second etcd. */
@@ -155,18 +161,22 @@ export interface RestoreFileNames {
   /** The restored file's parent folder. Like the other two paths, it is relative to `/`. */
   readonly folder: string;
   /** The temporary path of the new file, without the run id that is appended to it. */
-  readonly stem: string;
+  readonly tempPrefix: string;
   /** The path at which the old file is saved. */
   readonly kept: string;
 }
 
 export function restoreFileNames(path: string, run: string): RestoreFileNames {
-  const at = path.lastIndexOf("/");
-  const folder = path.slice(0, Math.max(at, 0));
-  const name = path.slice(at + 1);
+  const index = path.lastIndexOf("/");
+  const folder = path.slice(0, Math.max(index, 0));
+  const name = path.slice(index + 1);
   const inFolder = (file: string) => (folder === "" ? file : `${folder}/${file}`);
-  const dot = daemonConfigFolders.test(folder) && !name.startsWith(".") ? "." : "";
-  return { folder, stem: inFolder(`.${name}.restore-`), kept: inFolder(`${dot}${name}.before-restore-${run}`) };
+  const hiddenPrefix = daemonConfigFolders.test(folder) && !name.startsWith(".") ? "." : "";
+  return {
+    folder,
+    tempPrefix: inFolder(`.${name}.restore-`),
+    kept: inFolder(`${hiddenPrefix}${name}.before-restore-${run}`),
+  };
 }
 
 const syntheticFolder = (path: string, mode = "0755"): ArchiveEntry => ({
@@ -203,10 +213,10 @@ export function entriesToRestore(entries: readonly ArchiveEntry[], paths: readon
       "restore-unsafe",
       `${JSON.stringify(`/${dangling.path}`)} is a hard link to a file that is not put back`,
     );
-  const above = [...paths, "/var/lib/origin/", `${masterPaths.disabled}/`].flatMap((path) => {
+  const parentFolders = [...paths, "/var/lib/origin/", `${masterPaths.disabled}/`].flatMap((path) => {
     const parts = path.split("/").slice(1, -1);
-    return parts.map((_part, at) => parts.slice(0, at + 1).join("/"));
+    return parts.map((_part, index) => parts.slice(0, index + 1).join("/"));
   });
-  const folders = [...new Set(above)].filter((path) => !chosen.has(path)).map((path) => syntheticFolder(path));
+  const folders = [...new Set(parentFolders)].filter((path) => !chosen.has(path)).map((path) => syntheticFolder(path));
   return { folders: [...folders, syntheticFolder("var/lib/etcd", "0700")], files, links };
 }

@@ -18,7 +18,7 @@ export type RestoreRoot = string;
  * entries, because one shell per entry would take a minute. With `-x`, xargs fails instead of splitting an entry. The
  * size limit allows five names of 4 KiB per entry.
  */
-const forEach = (fields: number, variable: string): string =>
+const xargsLoop = (fields: number, variable: string): string =>
   `xargs -0rx -s 1000000 -n ${fields * 20} sh -c "$${variable}" restore`;
 
 /**
@@ -29,7 +29,7 @@ const sharedShell = `sound=
 through() { [ "$1" != "$sound" ] || return 1; [ "$(readlink -mn -- "$1"; echo .)" != "$1." ] || { sound=$1; return 1; }; }
 sum() { hash_of=$(sha256sum <"$1") && printf %s "\${hash_of%% *}"; }`;
 
-const statEach = `set -u
+const statLoop = `set -u
 ${sharedShell}
 look() {
   if through "$root/$3"; then echo "$1 through"
@@ -41,16 +41,16 @@ look() {
 }
 while [ $# -gt 0 ]; do look "$1" "$2" "$3"; shift 3; done`;
 
-/** Prints the type, mode, owner and hash of each path in `statList` (read from stdin), for `parseFileStats`. */
+/** Prints the type, mode, owner and hash of each path in `statInput` (read from stdin), for `parseFileStats`. */
 export const statFilesScript = (root: RestoreRoot): string =>
   [
     sh`root=${root}; export root
-each=${statEach}
+each=${statLoop}
 printf 'machine %s\\n' "$(head -c 64 "$root/etc/machine-id" 2>/dev/null)"`,
-    forEach(3, "each"),
+    xargsLoop(3, "each"),
   ].join("\n");
 
-export const statList = (chosen: readonly ArchiveEntry[]): Buffer =>
+export const statInput = (chosen: readonly ArchiveEntry[]): Buffer =>
   nulTerminated(chosen.map(({ path }, n) => [String(n), path, restoreFileNames(path, "").folder]));
 
 const nulTerminated = (rows: readonly (readonly string[])[]): Buffer =>
@@ -68,17 +68,17 @@ export function parseFileStats(stdout: string, count: number): { machineId: stri
 function parseFileOnHost(answer: string): FileOnHost {
   const [, is = "", mode = "", uid, gid, sha256 = ""] =
     /^(folder|file) ([0-7]{1,4}) (\d{1,10}) (\d{1,10})(?: ([0-9a-f]{64}))?$/.exec(answer) ?? [];
-  const owned = { mode, uid: Number(uid), gid: Number(gid) };
+  const modeAndOwner = { mode, uid: Number(uid), gid: Number(gid) };
   if (answer === "absent") return { is: "absent" };
   if (answer === "through") return { is: "other", what: "its folder is reached through a link" };
   if (answer === "link") return { is: "other", what: "it is a link" };
   if (answer === "special") return { is: "other", what: "it is neither a file nor a folder" };
-  if (is === "folder" && sha256 === "") return { is, ...owned };
-  if (is === "file" && sha256 !== "") return { is, ...owned, sha256 };
+  if (is === "folder" && sha256 === "") return { is, ...modeAndOwner };
+  if (is === "file" && sha256 !== "") return { is, ...modeAndOwner, sha256 };
   throw new Refusal("answer-not-understood", "the host did not tell of every file what it has there");
 }
 
-export interface RestorePlace {
+export interface RestoreLocation {
   readonly root: RestoreRoot;
   /** The host's backup folder, in which the scratch folder is created. */
   readonly folder: string;
@@ -86,7 +86,7 @@ export interface RestorePlace {
   readonly run: string;
 }
 
-export interface RestoreInput extends RestorePlace {
+export interface RestoreInput extends RestoreLocation {
   /** The entries that are new or differ. */
   readonly changes: readonly FileDifference[];
   /** Whether the archive, which follows the file list on stdin, is gzipped. */
@@ -96,14 +96,14 @@ export interface RestoreInput extends RestorePlace {
 /** The fields are type, path, parent folder, staging path, saved path, mode, uid, gid, sha256 and previous state. */
 const fieldsPerEntry = 10;
 
-export const restoreList = (options: RestoreInput): Buffer =>
+export const restoreFileList = (options: RestoreInput): Buffer =>
   nulTerminated(
     options.changes.map(({ entry, seen }) => {
-      const { folder, stem, kept } = restoreFileNames(entry.path, options.run);
-      const was = seen.is === "file" ? seen.sha256 : seen.is;
+      const { folder, tempPrefix, kept } = restoreFileNames(entry.path, options.run);
+      const oldState = seen.is === "file" ? seen.sha256 : seen.is;
       const mode = entry.mode.replace(/^0+(?=.)/, "");
       const { type, path, uid, gid, sha256 = "-" } = entry;
-      return [type, path, folder, stem, kept, mode, String(uid), String(gid), sha256, was];
+      return [type, path, folder, tempPrefix, kept, mode, String(uid), String(gid), sha256, oldState];
     }),
   );
 
@@ -124,15 +124,15 @@ while [ $# -gt 0 ]; do
 ${statements}
 done`;
 
-const nameEach = `while [ $# -gt 0 ]; do [ "$1" != file ] || printf "%s\\0" "$2"; shift ${fieldsPerEntry}; done`;
+const fileNamesLoop = `while [ $# -gt 0 ]; do [ "$1" != file ] || printf "%s\\0" "$2"; shift ${fieldsPerEntry}; done`;
 
 /** Checks every entry before anything is written. */
-const checkEach = entryLoop(`  ! through "$above" || no "$above is reached through a link"
+const checkLoop = entryLoop(`  ! through "$above" || no "$above is reached through a link"
   is_as_seen || no "$at is not what it was when it was listed; list again"
   [ "$kind" = folder ] || { [ -f "$new" ] && [ ! -L "$new" ] && [ "$(sum "$new")" = "$hash" ]; } || no "$at did not arrive as the manifest lists it"`);
 
 /** Stages each new file next to its target. No existing file is changed yet. */
-const stageEach = entryLoop(`  if [ "$kind" = folder ]; then
+const stageLoop = entryLoop(`  if [ "$kind" = folder ]; then
     [ "$was" = folder ] || { mkdir -- "$at" && printf "%s\\0" "$at" >>"$work/made" && chown -- "$owner" "$at" && chmod -- "$mode" "$at" || no "the folder $at cannot be made"; }
     continue
   fi
@@ -141,37 +141,37 @@ const stageEach = entryLoop(`  if [ "$kind" = folder ]; then
   [ "$was" = absent ] || { cp -dT --preserve=all -- "$at" "$kept" && chmod 600 -- "$kept" && cmp -s -- "$at" "$kept"; } || no "the old $at cannot be kept"`);
 
 /** Moves each staged file into place. It keeps its SELinux label from the archive, or else gets the default label. */
-const renameEach =
+const renameLoop =
   entryLoop(`  if [ "$kind" = folder ]; then [ -d "$at" ] && [ ! -L "$at" ] && chown -- "$owner" "$at" && chmod -- "$mode" "$at" || no "owner and mode cannot be put on $at"; continue; fi
   ! through "$above" && is_as_seen || no "$at changed in the meantime; what was renamed before it stays, list again"
   mv -fT -- "$temp" "$at" || no "$temp cannot be renamed"
   if command -v selinuxenabled >/dev/null && selinuxenabled && [ "$(stat -c %C -- "$new")" = "$(stat -c %C -- "$work")" ]; then restorecon -- "$at" || :; fi`);
 
-const dropEach = entryLoop(`  [ "$kind" != file ] || rm -f -- "$temp"
+const cleanupLoop = entryLoop(`  [ "$kind" != file ] || rm -f -- "$temp"
   [ -n "$renaming" ] || [ "$was" = absent ] || [ "$kind" = folder ] || rm -f -- "$kept"`);
 
 /**
  * Takes the host's restore lock, and deletes the scratch folder and staged files of a killed restore, but not the old
  * files that it saved. Sets $folder, $work, and a variable with the script of each phase.
  */
-const beginRestore = (options: RestorePlace): string =>
+const restorePreamble = (options: RestoreLocation): string =>
   [
     sh`set -uf; umask 077
 die() { printf '%s\\n' "$*" >&2; exit 1; }
 root=${options.root}; folder=${options.folder}; run=${options.run}; work=$folder/.restore-$run.work; renaming=; ended=
 export root work run renaming
-names=${nameEach}; check=${checkEach}; stage=${stageEach}; rename=${renameEach}; drop=${dropEach}
+names=${fileNamesLoop}; check=${checkLoop}; stage=${stageLoop}; rename=${renameLoop}; drop=${cleanupLoop}
 mkdir -p -- "$folder" && [ -d "$folder" ] && [ ! -L "$folder" ] && [ "$(stat -c %u -- "$folder")" = "$(id -u)" ] || die "$folder is not our own folder; see who made it and move it away"
 chmod 700 -- "$folder" && exec 9>>"$folder/.restore.lock" && flock -w 30 9 || die "another restore is at work on this host (it holds $folder/.restore.lock)"`,
     String.raw`${sharedShell}
 find "$folder" -xdev -mindepth 1 -maxdepth 1 -name '.restore-*.work' | while IFS= read -r old; do
-  [ ! -f "$old/list" ] || ( run=${"${old##*/.restore-}"}; run=${"${run%.work}"}; renaming=yes; ${forEach(fieldsPerEntry, "drop")} <"$old/list" )
+  [ ! -f "$old/list" ] || ( run=${"${old##*/.restore-}"}; run=${"${run%.work}"}; renaming=yes; ${xargsLoop(fieldsPerEntry, "drop")} <"$old/list" )
   rm -rf -- "$old"
 done`,
   ].join("\n");
 
 /** Cleans up after a killed restore. This script runs instead of `restoreScript` if there is nothing to restore. */
-export const cleanUpScript = (options: RestorePlace): string => beginRestore(options);
+export const cleanUpScript = (options: RestoreLocation): string => restorePreamble(options);
 
 /**
  * Reads the file list (of the given length and SHA-256) and then the archive from stdin. Prints `restored` on success,
@@ -179,10 +179,10 @@ export const cleanUpScript = (options: RestorePlace): string => beginRestore(opt
  */
 export function restoreScript(options: RestoreInput, list: { bytes: number; sha256: string; kib: number }): string {
   return [
-    beginRestore(options),
+    restorePreamble(options),
     String.raw`clean() {
   [ -n "$ended" ] || [ ! -f "$work/list" ] || {
-    ${forEach(fieldsPerEntry, "drop")} <"$work/list"
+    ${xargsLoop(fieldsPerEntry, "drop")} <"$work/list"
     [ -n "$renaming" ] || [ ! -f "$work/made" ] || sort -rz "$work/made" | xargs -0r rmdir --
   }
   rm -rf -- "$work"
@@ -191,14 +191,14 @@ mkdir -- "$work" "$work/tree" || die "$work cannot be made"
 ${cleanupOnExit("clean")}`,
     sh`head -c ${list.bytes} >"$work/arriving" && [ "$(sum "$work/arriving")" = ${list.sha256} ] || die "the list did not arrive whole"
 has=$(df -Pk -- "$folder" | tail -n 1 | awk '{ print $4 }'); [ "$has" -ge ${list.kib * 2} ] || die "$folder has $has KiB free, twice the need of ${list.kib} KiB is wanted"`,
-    extraction(options.compressed),
+    extractShell(options.compressed),
     String.raw`[ -z "$(find "$work/tree" ! -type f ! -type d | head -n 1)" ] || die "something that is no file came out of the archive"
-${forEach(fieldsPerEntry, "check")} <"$work/arriving" || die "nothing was changed"
+${xargsLoop(fieldsPerEntry, "check")} <"$work/arriving" || die "nothing was changed"
 mv -- "$work/arriving" "$work/list"
-${forEach(fieldsPerEntry, "stage")} <"$work/list" || die "nothing was changed"
+${xargsLoop(fieldsPerEntry, "stage")} <"$work/list" || die "nothing was changed"
 sync
 renaming=yes
-${forEach(fieldsPerEntry, "rename")} <"$work/list" || die "not everything is in place: run it again"
+${xargsLoop(fieldsPerEntry, "rename")} <"$work/list" || die "not everything is in place: run it again"
 sync
 ended=yes
 echo restored`,
@@ -206,15 +206,15 @@ echo restored`,
 }
 
 /** Extracts only the chosen files into the scratch folder, with the attribute options that the host's tar supports. */
-const extraction = (compressed: boolean): string => String.raw`${tarAttributesShell}
+const extractShell = (compressed: boolean): string => String.raw`${tarAttributesShell}
 for option in --xattrs-include=*; do tar $option -cf /dev/null -T /dev/null 2>/dev/null && kept="$kept $option"; done
-${forEach(fieldsPerEntry, "names")} <"$work/arriving" >"$work/names"
+${xargsLoop(fieldsPerEntry, "names")} <"$work/arriving" >"$work/names"
 if [ -s "$work/names" ]; then
   ${compressed ? "gzip -dc | " : ""}tar $kept -xpf - --numeric-owner --no-wildcards --no-unquote --no-recursion -C "$work/tree" --null -T "$work/names" || die "the archive did not arrive, or cannot be unpacked; is the disk of $folder full?"
 else cat >/dev/null; fi`;
 
 /** Creates each link, unless it is already correct. Anything else at its path is renamed first. */
-const linkEach = `set -u
+const linkLoop = `set -u
 ${sharedShell}
 aside() { { [ ! -e "$at" ] && [ ! -L "$at" ]; } || mv -T -- "$at" "$kept"; }
 label() { ! command -v selinuxenabled >/dev/null || ! selinuxenabled || restorecon -- "$at"; }
@@ -228,11 +228,11 @@ while [ $# -gt 0 ]; do
   esac || exit 255
 done`;
 
-/** Creates the links in `linksList`, read from stdin, and gives the folders in it their default SELinux label. */
+/** Creates the links in `linksInput`, read from stdin, and gives the folders in it their default SELinux label. */
 export const linksScript = (root: RestoreRoot): string =>
-  `${sh`root=${root}; export root; each=${linkEach}`}\n${forEach(6, "each")}`;
+  `${sh`root=${root}; export root; each=${linkLoop}`}\n${xargsLoop(6, "each")}`;
 
-export const linksList = (entries: readonly ArchiveEntry[], run: string): Buffer =>
+export const linksInput = (entries: readonly ArchiveEntry[], run: string): Buffer =>
   nulTerminated(
     entries.map(({ type, path, target = "", uid, gid }) => {
       const { folder, kept } = restoreFileNames(path, run);

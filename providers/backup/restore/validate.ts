@@ -21,14 +21,14 @@ export const isVolumeEntry = ({ path }: Pick<ArchiveEntry, "path">): boolean =>
   isInVolumeFolder(path) && !path.split("/").includes("..");
 
 /** A name that is not valid UTF-8 loses bytes when it is decoded, so the file can be reported but not restored. */
-export const isUnreadableName = (path: string): boolean => path.includes("\ufffd");
+export const isNonUtf8Name = (path: string): boolean => path.includes("\ufffd");
 
 /** Lists every reason to reject the whole archive. File names in the messages are escaped. */
 export function findArchiveProblems(archive: ArchiveFacts): string[] {
   const entries = withoutSelfLinks(archive.entries);
-  const kinds = new Map(entries.map((entry) => [entry.path, entry.type]));
+  const typeByPath = new Map(entries.map((entry) => [entry.path, entry.type]));
   const reasons = archive.entries.flatMap((entry) =>
-    entryProblems(entry, archive.paths, kinds).map((reason) => problem(entry.path, reason)),
+    entryProblems(entry, archive.paths, typeByPath).map((reason) => formatProblem(entry.path, reason)),
   );
   return [
     ...reasons,
@@ -37,9 +37,13 @@ export function findArchiveProblems(archive: ArchiveFacts): string[] {
   ];
 }
 
-const problem = (path: string, reason: string): string => `${escapeControls(path.slice(0, 200))}: ${reason}`;
+const formatProblem = (path: string, reason: string): string => `${escapeControls(path.slice(0, 200))}: ${reason}`;
 
-function entryProblems(entry: ArchiveEntry, paths: readonly string[], kinds: ReadonlyMap<string, string>): string[] {
+function entryProblems(
+  entry: ArchiveEntry,
+  paths: readonly string[],
+  typeByPath: ReadonlyMap<string, string>,
+): string[] {
   const { path, type } = entry;
   if (path.startsWith("/")) return ["an absolute name"];
   const parts = path.split("/");
@@ -51,41 +55,43 @@ function entryProblems(entry: ArchiveEntry, paths: readonly string[], kinds: Rea
     !paths.some((folder) => `/${path}` === folder || `/${path}`.startsWith(`${folder.replace(/\/+$/, "")}/`))
   )
     return ["outside the paths of this backup"];
-  const above = parts
+  const badParent = parts
     .map((_, n) => parts.slice(0, n).join("/"))
-    .find((folder) => (kinds.get(folder) ?? "folder") !== "folder");
-  return above === undefined ? [] : [`below ${escapeControls(above)}, which is no folder in this archive`];
+    .find((folder) => (typeByPath.get(folder) ?? "folder") !== "folder");
+  return badParent === undefined ? [] : [`below ${escapeControls(badParent)}, which is no folder in this archive`];
 }
 
 /** Nested backup paths can include a file twice. That is harmless unless the two entries differ. */
 function duplicateProblems(entries: readonly ArchiveEntry[]): string[] {
-  const first = new Map<string, string>();
+  const seenByPath = new Map<string, string>();
   return entries.flatMap((entry) => {
-    if (isUnreadableName(entry.path)) return [];
-    const before = first.get(entry.path);
-    first.set(entry.path, comparableText(entry));
-    return before === undefined || before === comparableText(entry)
+    if (isNonUtf8Name(entry.path)) return [];
+    const before = seenByPath.get(entry.path);
+    seenByPath.set(entry.path, comparisonKey(entry));
+    return before === undefined || before === comparisonKey(entry)
       ? []
-      : [problem(entry.path, "there twice, and not the same")];
+      : [formatProblem(entry.path, "there twice, and not the same")];
   });
 }
 
 function manifestProblems(entries: readonly ArchiveEntry[], listed: readonly ArchiveEntry[]): string[] {
-  const wanted = countOf(listed);
-  const counts = countOf(entries);
-  const names = (more: ReadonlyMap<string, number>, less: ReadonlyMap<string, number>) =>
+  const listedCounts = countEntries(listed);
+  const counts = countEntries(entries);
+  const surplusPaths = (more: ReadonlyMap<string, number>, less: ReadonlyMap<string, number>) =>
     [...more].filter(([key, count]) => (less.get(key) ?? 0) < count).map(([key]) => key.split("\0")[0] ?? "");
   return [
-    ...names(counts, wanted).map((path) => problem(path, "not as the manifest lists it")),
-    ...names(wanted, counts).map((path) => problem(path, "listed in the manifest, and not so in the archive")),
+    ...surplusPaths(counts, listedCounts).map((path) => formatProblem(path, "not as the manifest lists it")),
+    ...surplusPaths(listedCounts, counts).map((path) =>
+      formatProblem(path, "listed in the manifest, and not so in the archive"),
+    ),
   ];
 }
 
-function countOf(entries: readonly ArchiveEntry[]): ReadonlyMap<string, number> {
+function countEntries(entries: readonly ArchiveEntry[]): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
-  for (const entry of entries) counts.set(comparableText(entry), (counts.get(comparableText(entry)) ?? 0) + 1);
+  for (const entry of entries) counts.set(comparisonKey(entry), (counts.get(comparisonKey(entry)) ?? 0) + 1);
   return counts;
 }
 
-const comparableText = ({ path, type, mode, uid, gid, size, sha256 = "", target = "" }: ArchiveEntry): string =>
+const comparisonKey = ({ path, type, mode, uid, gid, size, sha256 = "", target = "" }: ArchiveEntry): string =>
   [path, type, mode, uid, gid, size, sha256, target].join("\0");

@@ -2,12 +2,12 @@
 import { join } from "node:path";
 import { z } from "zod";
 import { type ArchivedCa, findArchivedCas } from "../../cluster/archive/archived-ca.ts";
-import { signerFolders } from "../../cluster/paths.ts";
+import { extraCaFolders } from "../../cluster/paths.ts";
 import { newestFirst } from "../sets.ts";
 import { isUnaltered, readManifest, tarArchivesIn } from "./local-archive.ts";
 
 const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
-const manifest = z.object({
+const manifestSchema = z.object({
   host: z.string(),
   sha256,
   bytes: z.number(),
@@ -29,26 +29,26 @@ const manifest = z.object({
 /** Returns the host's intact archives that contain a CA, newest first. Stops as soon as each CA has been found. */
 export async function findCaArchives(folder: string, host: string): Promise<ArchivedCa[]> {
   const archives = await tarArchivesIn(join(folder, host));
-  const read = await Promise.all(archives.map((archive) => readCaArchive(archive, host)));
-  const all = newestFirst(
-    read.filter((candidate) => candidate !== undefined),
+  const results = await Promise.all(archives.map((archive) => readCaArchive(archive, host)));
+  const candidates = newestFirst(
+    results.filter((candidate) => candidate !== undefined),
     ({ takenAt }) => Date.parse(takenAt),
     Date.now(),
   );
-  const missing = new Set(all.flatMap(({ places }) => places.map(({ path }) => path)));
+  const unfoundCas = new Set(candidates.flatMap(({ places }) => places.map(({ path }) => path)));
   const verified: ArchivedCa[] = [];
-  for (const candidate of all) {
-    if (missing.size === 0) break;
+  for (const candidate of candidates) {
+    if (unfoundCas.size === 0) break;
     if (!(await isUnaltered(candidate))) continue;
     verified.push(candidate);
-    for (const { path } of candidate.places) missing.delete(path);
+    for (const { path } of candidate.places) unfoundCas.delete(path);
   }
   return verified;
 }
 
 /** Reads an archive's manifest. Returns undefined if it belongs to another host or lists no CA. */
 async function readCaArchive(archive: string, host: string): Promise<ArchivedCa | undefined> {
-  const { data } = manifest.safeParse(await readManifest(archive));
+  const { data } = manifestSchema.safeParse(await readManifest(archive));
   if (data?.host !== host) return undefined;
   if (data.encrypted !== undefined && data.stored === undefined) return undefined;
   const places = findArchivedCas(data.entries, data.serials);
@@ -60,6 +60,6 @@ async function readCaArchive(archive: string, host: string): Promise<ArchivedCa 
     takenAt: data.takenAt,
     ...(data.stored === undefined ? {} : { stored: data.stored }),
     places,
-    signers: signerFolders.filter((folder) => data.entries.some(({ path }) => path === folder.slice(1))),
+    signers: extraCaFolders.filter((folder) => data.entries.some(({ path }) => path === folder.slice(1))),
   };
 }

@@ -2,13 +2,13 @@
 import { createHash } from "node:crypto";
 import { chmod, lstat, mkdir, open, readFile, readdir, rename, rm, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import type { ArchiveState, StoredFile } from "../../formats/archive-entries.ts";
+import type { ArchiveState, LocalBackup } from "../../formats/archive-entries.ts";
 
 /** Archives up to this size in bytes are hashed to detect changes. Larger ones are compared only by size. */
 const maxHashedBytes = 256 * 1024 * 1024;
 
 /** Checks that an archive exists with its recorded size and hash. @throws file system errors, except a missing file */
-export async function archiveState(record: StoredFile): Promise<ArchiveState> {
+export async function archiveState(record: LocalBackup): Promise<ArchiveState> {
   const { sha256, bytes } = record.stored ?? record;
   const stats = await lstat(record.archive).catch((error: unknown) => {
     if (error instanceof Error && "code" in error && ["ENOENT", "ENOTDIR"].includes(String(error.code)))
@@ -24,20 +24,20 @@ export async function archiveState(record: StoredFile): Promise<ArchiveState> {
 const knownHashes = new Map<string, string>();
 
 /** Checks that the stored file, encrypted or not, still has the size and hash that its manifest lists. */
-export async function isUnaltered(candidate: Readonly<StoredFile>, useCache = true): Promise<boolean> {
+export async function isUnaltered(candidate: Readonly<LocalBackup>, useCache = true): Promise<boolean> {
   const wanted = candidate.stored ?? candidate;
   const stats = await lstat(candidate.archive, { bigint: true }).catch(() => undefined);
   if (stats?.isFile() !== true || stats.size !== BigInt(wanted.bytes)) return false;
   const key = [candidate.archive, stats.ino, stats.size, stats.mtimeNs, stats.ctimeNs].join(" ");
-  const known = useCache ? knownHashes.get(key) : undefined;
-  const hash = known ?? (await hashFile(candidate.archive).catch(() => ""));
+  const cachedHash = useCache ? knownHashes.get(key) : undefined;
+  const hash = cachedHash ?? (await hashFile(candidate.archive).catch(() => ""));
   knownHashes.set(key, hash);
   return hash === wanted.sha256;
 }
 
 /** Returns one message for each recorded file that is missing or altered. */
-export async function lostBackups(
-  records: readonly StoredFile[],
+export async function describeLostBackups(
+  records: readonly LocalBackup[],
   remedy: string,
   probes: { archiveState: typeof archiveState },
 ): Promise<string[]> {
@@ -93,9 +93,9 @@ export function manifestPath(archive: string): string {
 /** Writes a manifest atomically. `onWritten` runs before the rename, as the manifest marks its archive as complete. */
 export async function writeManifest(archive: string, content: object, onWritten: () => Promise<void>): Promise<void> {
   const path = manifestPath(archive);
-  const part = `${path}.part`;
-  await rm(part, { force: true });
-  const file = await open(part, "wx", 0o600);
+  const tempPath = `${path}.part`;
+  await rm(tempPath, { force: true });
+  const file = await open(tempPath, "wx", 0o600);
   try {
     await file.writeFile(formatJsonLines(content));
     await file.sync();
@@ -103,7 +103,7 @@ export async function writeManifest(archive: string, content: object, onWritten:
     await file.close();
   }
   await onWritten();
-  await rename(part, path);
+  await rename(tempPath, path);
 }
 
 /** A value that is already serialized as JSON. */
@@ -117,8 +117,8 @@ const jsonOf = (value: unknown): string => (value instanceof RawJson ? value.jso
 
 /** Yields readable JSON in chunks, with one line per key and one line per array element. */
 function* formatJsonLines(content: object): Iterable<string> {
-  const shown = Object.entries(content).filter(([, value]) => value !== undefined);
-  for (const [at, [key, value]] of shown.entries()) {
+  const fields = Object.entries(content).filter(([, value]) => value !== undefined);
+  for (const [at, [key, value]] of fields.entries()) {
     yield `${at === 0 ? "{" : ","}\n  ${JSON.stringify(key)}: `;
     if (!Array.isArray(value) || value.length === 0) yield jsonOf(value);
     else {

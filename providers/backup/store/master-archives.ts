@@ -7,14 +7,14 @@ import { z } from "zod";
 import { maxFileBytes } from "../../cluster/host/framed-output.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
-import { parseBackupSet } from "../../formats/backup-names.ts";
+import { parseBackupSetId } from "../../formats/backup-names.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import { type VerifiedBackup, readBackup } from "../restore/apply.ts";
-import { backupFilesIn, isInFuture, newestFirst, timeOfSet } from "../sets.ts";
+import { backupFilesIn, isInFuture, newestFirst, backupSetTime } from "../sets.ts";
 import { readManifest, tarArchivesIn } from "./local-archive.ts";
-import { decryptionOptionsFor, plainTar } from "./open-archive.ts";
+import { decryptionOptionsFor, openTar } from "./open-archive.ts";
 import { readEntries } from "./tar-entries.ts";
 
 const manifestSchema = z.object({
@@ -42,20 +42,20 @@ export async function archivesOfMaster(folder: string): Promise<ListedArchive[]>
       return { archive, machineId, takenAt, listed: [...new Set(files.map(({ path }) => `/${path}`))] };
     }),
   );
-  const ofMaster = all.flat().filter(({ listed }) => listed.includes(masterPaths.masterConfig));
-  return newestFirst(ofMaster, ({ takenAt }) => Date.parse(takenAt), Date.now());
+  const masterArchives = all.flat().filter(({ listed }) => listed.includes(masterPaths.masterConfig));
+  return newestFirst(masterArchives, ({ takenAt }) => Date.parse(takenAt), Date.now());
 }
 
 /** Returns a message for each newer archive that was skipped because of an unusable manifest or a future date. */
 export async function skippedArchives(chosen: string): Promise<string[]> {
   const folder = dirname(chosen);
   const newer = backupFilesIn(await readdir(folder), folder, basename(folder)).filter(
-    ({ kind, set }) => kind === "master" && set > parseBackupSet(chosen),
+    ({ kind, set }) => kind === "master" && set > parseBackupSetId(chosen),
   );
   const messages = newer.map(async ({ archive, set }) => {
     if (!manifestSchema.safeParse(await readManifest(archive)).success)
       return `the manifest of ${archive} is missing or damaged`;
-    return isInFuture(timeOfSet(set), Date.now()) ? `${archive} is dated in the future` : [];
+    return isInFuture(backupSetTime(set), Date.now()) ? `${archive} is dated in the future` : [];
   });
   return (await Promise.all(messages)).flat();
 }
@@ -83,19 +83,21 @@ export async function readVerifiedFiles(
   backup: VerifiedBackup,
   paths: readonly string[],
   settings: Settings,
-  most = maxFileBytes,
+  maxBytes = maxFileBytes,
 ): Promise<ArchivedFile[]> {
   const { archive } = backup;
-  const sources = new Map(backup.entries.filter(({ type }) => type === "file").map((entry) => [entry.path, entry]));
-  const links = new Map(backup.entries.map(({ path, type, target }) => [path, type === "link" ? target : undefined]));
+  const filesByPath = new Map(backup.entries.filter(({ type }) => type === "file").map((entry) => [entry.path, entry]));
+  const linkTargets = new Map(
+    backup.entries.map(({ path, type, target }) => [path, type === "link" ? target : undefined]),
+  );
   const wanted = paths
     .map((path) => path.slice(1))
-    .map((path) => ({ path, source: sources.get(path) ?? sources.get(links.get(path) ?? "") }));
+    .map((path) => ({ path, source: filesByPath.get(path) ?? filesByPath.get(linkTargets.get(path) ?? "") }));
   const captured = new Set(wanted.map(({ source }) => source?.path));
   const contents = new Map<string, Buffer>();
-  await readEntries(await plainTar(archive, decryptionOptionsFor(settings.backup.identity)), {
+  await readEntries(await openTar(archive, decryptionOptionsFor(settings.backup.identity)), {
     each: () => undefined,
-    most,
+    most: maxBytes,
     capture: (path) => captured.has(path),
     captured: (path, text) => contents.set(path, Buffer.from(text, "latin1")),
   });

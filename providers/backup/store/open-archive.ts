@@ -29,14 +29,14 @@ export const isGzipped = (path: string): boolean => /\.gz(\.age)?$/.test(path);
  * @throws Refusal if the file is encrypted and the identity is missing or wrong
  */
 export async function openArchive(path: string, options: DecryptionOptions = {}): Promise<Readable> {
-  const stored = createReadStream(path, { highWaterMark: 1 << 18 });
-  if (!(options.encrypted ?? path.endsWith(".age"))) return stored;
+  const fileStream = createReadStream(path, { highWaterMark: 1 << 18 });
+  if (!(options.encrypted ?? path.endsWith(".age"))) return fileStream;
   const identity = options.identity ?? (await readAgeKey(path, options.identityFile));
-  const decrypter = createDecrypter(path, identity, stored);
+  const decrypter = createDecrypter(path, identity, fileStream);
   try {
-    return Readable.fromWeb((await decrypter.decrypt(toWebStream(stored))) as ReadableStream);
+    return Readable.fromWeb((await decrypter.decrypt(toWebStream(fileStream))) as ReadableStream);
   } catch (cause) {
-    stored.destroy();
+    fileStream.destroy();
     throw new Refusal(
       "backup-identity",
       `${path} cannot be decrypted (${messageOf(cause)}): is this the identity that belongs to the public key of backup.encrypt?`,
@@ -46,12 +46,12 @@ export async function openArchive(path: string, options: DecryptionOptions = {})
 }
 
 /** age's error for a mistyped identity quotes the secret key, so it is not passed on, even as a cause. */
-function createDecrypter(path: string, identity: string, stored: Readable): Decrypter {
+function createDecrypter(path: string, identity: string, fileStream: Readable): Decrypter {
   const decrypter = new Decrypter();
   try {
     decrypter.addIdentity(identity);
   } catch {
-    stored.destroy();
+    fileStream.destroy();
     throw new Refusal(
       "backup-identity",
       `${path} cannot be decrypted: the identity given for it is not well-formed; is it cut off or mistyped?`,
@@ -61,7 +61,7 @@ function createDecrypter(path: string, identity: string, stored: Readable): Decr
 }
 
 /** Like `openArchive`, but also decompresses a gzipped tar. */
-export async function plainTar(path: string, options: DecryptionOptions = {}): Promise<Readable> {
+export async function openTar(path: string, options: DecryptionOptions = {}): Promise<Readable> {
   const bytes = await openArchive(path, options);
   return isGzipped(path) ? gunzipped(bytes) : bytes;
 }

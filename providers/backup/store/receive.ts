@@ -10,7 +10,7 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
-import { type Encryption, encryptBytes } from "../../remote/machine/encryption.ts";
+import { type EncryptionKeys, encryptBytes } from "../../remote/machine/encryption.ts";
 import { freeBytes, hashFile, makePrivateFolder, manifestPath, syncFolderOf, writeManifest } from "./local-archive.ts";
 import { openArchive } from "./open-archive.ts";
 
@@ -23,7 +23,7 @@ export interface FileTransfer {
   readonly announced: number;
   /** The final local path, without `.age`. Its folder gets mode 0700, and an existing file is replaced. */
   readonly into: string;
-  readonly encryption?: Encryption | undefined;
+  readonly encryption?: EncryptionKeys | undefined;
   readonly log: (text: string) => void;
   /** A stream that also receives all the unencrypted bytes, and is ended after the last one. */
   readonly tap?: Writable;
@@ -65,10 +65,10 @@ export async function receiveFile(
   const archive = `${transfer.into}${transfer.encryption === undefined ? "" : ".age"}`;
   const part = `${archive}.part`;
   await makePrivateFolder(dirname(archive));
-  await removeOldParts(archive);
+  await removePartialFiles(archive);
   await checkLocalSpace(dirname(archive), transfer);
   try {
-    const received = await copy(host, transfer, archive, part);
+    const received = await downloadToFile(host, transfer, archive, part);
     const manifest = await verify(received);
     await writeManifest(archive, manifest, () => rename(part, archive));
     await syncFolderOf(archive);
@@ -80,17 +80,18 @@ export async function receiveFile(
 }
 
 /** Extracts `<date>-<run>` from the name of a finished or partial backup file. Undefined for any other name. */
-const stampIn = (name: string): string | undefined =>
+const runStampOf = (name: string): string | undefined =>
   /^.*-(\d{8}-[a-z0-9-]+)\.(?:tar|tar\.gz|db)(?:\.age)?(?:\.json)?(?:\.part)?$/.exec(name)?.[1];
 
 /**
  * Deletes the partial files that a killed run left in this folder. We hold the cluster's lock, so no other run is
  * writing them. This run's other partial files are kept, because they may still be in use.
  */
-async function removeOldParts(archive: string): Promise<void> {
-  const [folder, own] = [dirname(archive), basename(archive)];
-  const isOld = (name: string): boolean => name.startsWith(own) || ![undefined, stampIn(own)].includes(stampIn(name));
-  const stale = (await readdir(folder)).filter((name) => name.endsWith(".part") && isOld(name));
+async function removePartialFiles(archive: string): Promise<void> {
+  const [folder, ownName] = [dirname(archive), basename(archive)];
+  const isLeftover = (name: string): boolean =>
+    name.startsWith(ownName) || ![undefined, runStampOf(ownName)].includes(runStampOf(name));
+  const stale = (await readdir(folder)).filter((name) => name.endsWith(".part") && isLeftover(name));
   await Promise.all(stale.map((name) => rm(join(folder, name), { force: true })));
 }
 
@@ -99,11 +100,16 @@ async function checkLocalSpace(folder: string, transfer: FileTransfer): Promise<
   if (free < 2 * transfer.announced + reservedBytes)
     throw new Refusal(
       "no-room",
-      `refusing to copy ${basename(transfer.into)} to ${folder}: ${megabytes(free)} free, twice its ${megabytes(transfer.announced)} and a reserve of ${megabytes(reservedBytes)} wanted; free some, or name another backup.archive`,
+      `refusing to copy ${basename(transfer.into)} to ${folder}: ${formatMB(free)} free, twice its ${formatMB(transfer.announced)} and a reserve of ${formatMB(reservedBytes)} wanted; free some, or name another backup.archive`,
     );
 }
 
-async function copy(host: RemoteHost, transfer: FileTransfer, archive: string, part: string): Promise<ReceivedFile> {
+async function downloadToFile(
+  host: RemoteHost,
+  transfer: FileTransfer,
+  archive: string,
+  part: string,
+): Promise<ReceivedFile> {
   const fail = (seen: string, remedy: string, cause?: unknown) =>
     new RemoteError({ host: host.name, what: transfer.what, outcome: "failed", seen, remedy, cause });
   // The timeout assumes at least 1 MB/s, and is never less than ten minutes.
@@ -111,22 +117,22 @@ async function copy(host: RemoteHost, transfer: FileTransfer, archive: string, p
   const { stdout, done } = await host.stream(transfer.script, options);
   const { encryption } = transfer;
   // An unencrypted copy is hashed from disk later. An encrypted copy has to be hashed in transit.
-  const plain = byteCounter(encryption !== undefined);
-  const onDisk = byteCounter(true);
+  const plainCounter = byteCounter(encryption !== undefined);
+  const diskCounter = byteCounter(true);
   const progress = progressReporter(transfer, host.name);
   const maybeRunGc = periodicGc();
-  let checkedAt = 0;
-  async function* watched(): AsyncIterable<Uint8Array> {
+  let lastDiskCheck = 0;
+  async function* checkedChunks(): AsyncIterable<Uint8Array> {
     for await (const chunk of stdout as AsyncIterable<Buffer>) {
-      plain.take(chunk);
-      progress(plain.bytes());
-      if (plain.bytes() > maxAcceptedBytes(transfer.announced))
+      plainCounter.take(chunk);
+      progress(plainCounter.bytes());
+      if (plainCounter.bytes() > maxAcceptedBytes(transfer.announced))
         throw fail(`more than 1.2 times the announced ${transfer.announced} bytes came`, "look at that host");
-      if (plain.bytes() - checkedAt > diskCheckBytes) {
-        checkedAt = plain.bytes();
+      if (plainCounter.bytes() - lastDiskCheck > diskCheckBytes) {
+        lastDiskCheck = plainCounter.bytes();
         if ((await freeBytes(dirname(part))) < reservedBytes)
           throw fail(
-            `this machine's disk is filling up: less than ${megabytes(reservedBytes)} are left below ${dirname(part)}`,
+            `this machine's disk is filling up: less than ${formatMB(reservedBytes)} are left below ${dirname(part)}`,
             "free some, or name another backup.archive",
           );
       }
@@ -136,35 +142,37 @@ async function copy(host: RemoteHost, transfer: FileTransfer, archive: string, p
     }
     transfer.tap?.end();
   }
-  const stream = encryption === undefined ? watched() : onDisk.through(encryptBytes(watched(), encryption));
+  const stream =
+    encryption === undefined ? checkedChunks() : diskCounter.through(encryptBytes(checkedChunks(), encryption));
   const writing = writeFile(part, stream).finally(() => stdout.destroy());
   // A local write error takes priority, because the host's command then fails only for lack of a reader.
-  const [written, ending] = await Promise.allSettled([writing, done]);
-  if (written.status === "rejected" || ending.status === "rejected" || ending.value.code !== 0)
+  const [written, exitResult] = await Promise.allSettled([writing, done]);
+  if (written.status === "rejected" || exitResult.status === "rejected" || exitResult.value.code !== 0)
     transfer.tap?.destroy(new Error("the transfer broke"));
   // The host's exit status is more useful than a write error that only says that the stream ended.
-  if (ending.status === "fulfilled" && ending.value.code !== 0 && noLocalWriteError(written))
+  if (exitResult.status === "fulfilled" && exitResult.value.code !== 0 && noLocalWriteError(written))
     throw new RemoteError({
       host: host.name,
       what: transfer.what,
       outcome: "failed",
-      seen: `exit ${ending.value.code}`,
-      exit: ending.value.code,
-      output: ending.value.stderr,
+      seen: `exit ${exitResult.value.code}`,
+      exit: exitResult.value.code,
+      output: exitResult.value.stderr,
     });
   if (written.status === "rejected") {
     const reason: unknown = written.reason;
     if (reason instanceof RemoteError || reason instanceof Refusal) throw reason;
-    if (ending.status === "rejected" && noLocalWriteError(written)) throw ending.reason;
+    if (exitResult.status === "rejected" && noLocalWriteError(written)) throw exitResult.reason;
     const seen = reason instanceof Error ? escapeControls(reason.message) : String(reason);
     throw fail(seen, "see that this machine can write there, and has room", reason);
   }
-  if (ending.status === "rejected") throw ending.reason;
-  const stored = encryption === undefined ? {} : { stored: { bytes: onDisk.bytes(), sha256: onDisk.sha256() } };
-  const opened = () => openArchive(part, { identity: encryption?.ownIdentity, encrypted: encryption !== undefined });
+  if (exitResult.status === "rejected") throw exitResult.reason;
+  const stored =
+    encryption === undefined ? {} : { stored: { bytes: diskCounter.bytes(), sha256: diskCounter.sha256() } };
+  const openCopy = () => openArchive(part, { identity: encryption?.runSecretKey, encrypted: encryption !== undefined });
   let hash: Promise<string> | undefined;
-  const sha256 = () => (hash ??= encryption === undefined ? hashFile(part) : Promise.resolve(plain.sha256()));
-  return { bytes: plain.bytes(), sha256, archive, ...stored, open: opened, said: ending.value.stderr };
+  const sha256 = () => (hash ??= encryption === undefined ? hashFile(part) : Promise.resolve(plainCounter.sha256()));
+  return { bytes: plainCounter.bytes(), sha256, archive, ...stored, open: openCopy, said: exitResult.value.stderr };
 }
 
 /** Checks that the write succeeded, or failed only because the host's stream ended. */
@@ -180,24 +188,24 @@ const noLocalWriteError = (written: PromiseSettledResult<void>): boolean =>
 async function writeFile(path: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
   const file = await open(path, "wx", 0o600);
   let [block, other] = [Buffer.allocUnsafe(blockSize), Buffer.allocUnsafe(blockSize)];
-  let filled = 0;
+  let filledBytes = 0;
   let last: Promise<unknown> = Promise.resolve();
   const flush = async () => {
     await last;
-    last = file.appendFile(block.subarray(0, filled));
+    last = file.appendFile(block.subarray(0, filledBytes));
     // This prevents an unhandled rejection if the promise is never awaited.
     last.catch(() => undefined);
     [block, other] = [other, block];
-    filled = 0;
+    filledBytes = 0;
   };
   try {
     for await (const piece of pieces)
       for (let at = 0; at < piece.length;) {
-        const part = piece.subarray(at, at + blockSize - filled);
-        block.set(part, filled);
-        filled += part.length;
+        const part = piece.subarray(at, at + blockSize - filledBytes);
+        block.set(part, filledBytes);
+        filledBytes += part.length;
         at += part.length;
-        if (filled === blockSize) await flush();
+        if (filledBytes === blockSize) await flush();
       }
     await flush();
     await last;
@@ -255,13 +263,13 @@ function progressReporter(transfer: FileTransfer, hostName: string): (size: numb
     last = performance.now();
     const percent = Math.min(100, Math.floor((100 * size) / Math.max(1, transfer.announced)));
     transfer.log(
-      `${hostName}: ${basename(transfer.into)}: ${megabytes(size)} of ${megabytes(transfer.announced)} copied (${percent} %)`,
+      `${hostName}: ${basename(transfer.into)}: ${formatMB(size)} of ${formatMB(transfer.announced)} copied (${percent} %)`,
     );
   };
 }
 
 /** Formats a size in bytes as `0.3 MB` or `120 MB`. */
-export function megabytes(bytes: number): string {
+export function formatMB(bytes: number): string {
   return `${(bytes / 1e6).toFixed(bytes < 9.95e6 ? 1 : 0)} MB`;
 }
 
@@ -269,30 +277,30 @@ export function megabytes(bytes: number): string {
  * V8 lets 64 MiB of ssh2's buffers pile up outside its heap, which is too much for a download. A minor garbage
  * collection (about 1 ms) frees them. Node has no public API for that, so it is skipped if `--expose-gc` fails.
  */
-type Collector = (options: { type: "minor" }) => void;
+type GcFunction = (options: { type: "minor" }) => void;
 
-function collector(): Collector {
+function loadGc(): GcFunction {
   try {
     setFlagsFromString("--expose-gc");
     const collect: unknown = runInNewContext("globalThis.gc");
-    return typeof collect === "function" ? (collect as Collector) : () => undefined;
+    return typeof collect === "function" ? (collect as GcFunction) : () => undefined;
   } catch {
     return () => undefined;
   } finally {
     setFlagsFromString("--no-expose-gc");
   }
 }
-const collectGarbage = collector();
+const collectGarbage = loadGc();
 
 const bytesBetweenGcs = 4 * 2 ** 20;
 
 /** Returns a function to call with the size of each used buffer. It triggers a garbage collection periodically. */
 function periodicGc(): (bytes: number) => void {
-  let passed = 0;
+  let bytesSinceGc = 0;
   return (bytes) => {
-    passed += bytes;
-    if (passed < bytesBetweenGcs) return;
-    passed = 0;
+    bytesSinceGc += bytes;
+    if (bytesSinceGc < bytesBetweenGcs) return;
+    bytesSinceGc = 0;
     collectGarbage({ type: "minor" });
   };
 }

@@ -6,7 +6,7 @@ import { listBackupsScript, removeBackupsScript } from "../../cluster/archive/sh
 import { truncatedList } from "../../formats/text/quote.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
-import { type BackupCopy, type RetentionPolicy, expiredBackups, seriesOf, setsToKeep } from "../retention.ts";
+import { type BackupCopy, type RetentionPolicy, expiredBackups, seriesOf, backupSetsToKeep } from "../retention.ts";
 import { type ListedBackup, backupSetsOf, backupFilesIn, isCompleteSet } from "../sets.ts";
 import { manifestPath, readManifest } from "./local-archive.ts";
 import { type CheckedBackup, checkBackups, storedBackups } from "./stored-sets.ts";
@@ -33,7 +33,7 @@ export async function removeExpiredBackups(options: PruneOptions): Promise<void>
     options.log("this run's set is not complete yet, so no old backup is removed");
     return;
   }
-  const local = await checkBackups(relevantFiles(await ofThisCluster(stored, current, options), current));
+  const local = await checkBackups(filesForRetention(await ownClusterBackups(stored, current, options), current));
   warnAboutIgnored(local, options);
   for (const { archive, hasManifestSize } of expiredBackups(local, options)) {
     if (!hasManifestSize) continue;
@@ -43,9 +43,9 @@ export async function removeExpiredBackups(options: PruneOptions): Promise<void>
     options.log(`removed ${archive}`);
   }
   const hosts = [...new Set(current.map(({ host }) => host))].map(options.host);
-  const remote = (await Promise.all(hosts.map((host) => listCopies(host, local, options)))).flat();
-  const expired = expiredBackups(remote, { ...options, spared: setsToKeep(local, options) });
-  await Promise.all(hosts.map((host) => removeCopies(host, expired, options)));
+  const hostCopies = (await Promise.all(hosts.map((host) => listHostCopies(host, local, options)))).flat();
+  const expired = expiredBackups(hostCopies, { ...options, keptSets: backupSetsToKeep(local, options) });
+  await Promise.all(hosts.map((host) => removeHostCopies(host, expired, options)));
 }
 
 const snapshotManifest = z.object({ clusterId: z.string() });
@@ -59,37 +59,37 @@ async function clusterIdOf(files: readonly ListedBackup[]): Promise<string | und
  * Selects this cluster's backups, because two stacks may share `./backups`. A backup set is ours if it shares a host or
  * the etcd cluster id with this run. Either is enough, as hosts get replaced and a restore changes the id.
  */
-async function ofThisCluster(
+async function ownClusterBackups(
   stored: readonly ListedBackup[],
   current: readonly ListedBackup[],
   { archive, now, warn }: PruneOptions,
 ): Promise<ListedBackup[]> {
   const [hosts, ownId] = [new Set(current.map(({ host }) => host)), await clusterIdOf(current)];
-  const own: ListedBackup[] = [];
-  const foreign: string[] = [];
+  const ownFiles: ListedBackup[] = [];
+  const foreignSets: string[] = [];
   for (const { name, files } of backupSetsOf(stored, now)) {
     const sharesHost = files.some(({ host }) => hosts.has(host));
     const id = sharesHost ? undefined : await clusterIdOf(files);
-    if (sharesHost || (id !== undefined && id === ownId)) own.push(...files);
-    else if (id !== undefined) foreign.push(name);
+    if (sharesHost || (id !== undefined && id === ownId)) ownFiles.push(...files);
+    else if (id !== undefined) foreignSets.push(name);
   }
-  if (foreign.length > 0)
+  if (foreignSets.length > 0)
     warn(
-      `${archive} also has sets of another cluster: ${truncatedList(foreign, 3)}. They are left alone, but a drill may ` +
+      `${archive} also has sets of another cluster: ${truncatedList(foreignSets, 3)}. They are left alone, but a drill may ` +
         "pick one. Give each stack its own backup.archive.",
     );
-  return own;
+  return ownFiles;
 }
 
 /** Excludes the old archives of retired hosts. Retention ignores them, so they do not need to be hashed. */
-function relevantFiles(stored: readonly ListedBackup[], current: readonly ListedBackup[]): ListedBackup[] {
+function filesForRetention(stored: readonly ListedBackup[], current: readonly ListedBackup[]): ListedBackup[] {
   const series = new Set(current.map(seriesOf));
-  const withSnapshot = new Set(stored.filter(({ kind }) => kind === "etcd-snapshot").map(({ set }) => set));
-  return stored.filter((file) => series.has(seriesOf(file)) || withSnapshot.has(file.set));
+  const snapshotSets = new Set(stored.filter(({ kind }) => kind === "etcd-snapshot").map(({ set }) => set));
+  return stored.filter((file) => series.has(seriesOf(file)) || snapshotSets.has(file.set));
 }
 
 function warnAboutIgnored(local: readonly CheckedBackup[], { current, now, archive, warn }: PruneOptions): void {
-  const futureSets = backupSetsOf(local, now).flatMap(({ name, isAhead }) => (isAhead ? name : []));
+  const futureSets = backupSetsOf(local, now).flatMap(({ name, isFutureDated }) => (isFutureDated ? name : []));
   if (futureSets.length > 0)
     warn(
       `${archive} has sets that are dated in the future: ${truncatedList(futureSets, 3)}. They are not counted and not removed. ` +
@@ -107,7 +107,7 @@ function warnAboutIgnored(local: readonly CheckedBackup[], { current, now, archi
  * Lists the backups on a host. They are not hashed again, as that would load etcd's disk every night. A file counts as
  * verified unless its size has changed or the local copy is damaged.
  */
-async function listCopies(
+async function listHostCopies(
   host: RemoteHost,
   local: readonly CheckedBackup[],
   { directory, warn }: PruneOptions,
@@ -134,7 +134,11 @@ const parseSizes = (stdout: string): Map<string, number> =>
 /** The number of paths that fit in one command. */
 const removalBatchSize = 100;
 
-async function removeCopies(host: RemoteHost, expired: readonly BackupCopy[], options: PruneOptions): Promise<void> {
+async function removeHostCopies(
+  host: RemoteHost,
+  expired: readonly BackupCopy[],
+  options: PruneOptions,
+): Promise<void> {
   const paths = expired.filter((file) => file.host === host.name).map(({ archive }) => archive);
   try {
     for (let at = 0; at < paths.length; at += removalBatchSize) {

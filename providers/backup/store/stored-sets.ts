@@ -3,16 +3,16 @@ import { lstat, readdir } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { z } from "zod";
 import type { StoredSnapshot } from "../../engine/lifecycle/probes.ts";
-import type { StoredFile } from "../../formats/archive-entries.ts";
-import { type BackupKind, parseBackupSet } from "../../formats/backup-names.ts";
+import type { LocalBackup } from "../../formats/archive-entries.ts";
+import { type BackupKind, parseBackupSetId } from "../../formats/backup-names.ts";
 import { isHostName } from "../../formats/settings.ts";
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
 import { errorCode } from "../../remote/host/errors.ts";
-import { type ListedBackup, backupFilesIn, backupSetsOf, isCompleteSet, newestFirst, timeOfSet } from "../sets.ts";
+import { type ListedBackup, backupFilesIn, backupSetsOf, isCompleteSet, newestFirst, backupSetTime } from "../sets.ts";
 import type { SnapshotRecord, TestRestore } from "../snapshot-record.ts";
 import { archiveState, isUnaltered, readManifest } from "./local-archive.ts";
 
-const namesIn = (folder: string): Promise<string[]> =>
+const listFolder = (folder: string): Promise<string[]> =>
   readdir(folder).then(
     (names) => names.sort(),
     (error: unknown) => {
@@ -23,9 +23,11 @@ const namesIn = (folder: string): Promise<string[]> =>
 
 /** Lists the backup files in the local backup folder. @throws Refusal if the folder exists but cannot be read */
 export async function storedBackups(archive: string): Promise<ListedBackup[]> {
-  const hosts = (await namesIn(archive)).filter(isHostName);
-  const each = hosts.map(async (host) => backupFilesIn(await namesIn(join(archive, host)), join(archive, host), host));
-  return (await Promise.all(each)).flat();
+  const hosts = (await listFolder(archive)).filter(isHostName);
+  const listings = hosts.map(async (host) =>
+    backupFilesIn(await listFolder(join(archive, host)), join(archive, host), host),
+  );
+  return (await Promise.all(listings)).flat();
 }
 
 const hashAndSize = z.object({ sha256: z.string().regex(/^[0-9a-f]{64}$/), bytes: z.int().min(0) });
@@ -72,7 +74,8 @@ export async function lastCompleteBackups(
   for (const set of backupSetsOf(await storedBackups(archive), now)) {
     if (!isCompleteSet(set) || !set.files.some(isWanted)) continue;
     const files = (await checkBackups(set.files)).filter(({ verified }) => verified);
-    if (isCompleteSet({ files })) for (const { host } of files.filter(isWanted)) times.set(host, timeOfSet(set.name));
+    if (isCompleteSet({ files }))
+      for (const { host } of files.filter(isWanted)) times.set(host, backupSetTime(set.name));
   }
   return Object.fromEntries(times);
 }
@@ -81,23 +84,24 @@ export async function lastCompleteBackups(
  * If a recorded backup is missing or altered, finds a replacement: the newest later backup that matches its manifest. A
  * snapshot can come from any etcd member, but other kinds must come from the same host.
  * @param schema the fields to read from the replacement's manifest
- * @param parts additional files that belong to the recorded backup
+ * @param extraFiles additional files that belong to the recorded backup
  */
 export async function findReplacement<T extends z.infer<typeof storedFileSchema>>(
-  recorded: StoredFile,
+  recorded: LocalBackup,
   kind: BackupKind,
   schema: z.ZodType<T>,
-  parts: readonly StoredFile[] = [],
+  extraFiles: readonly LocalBackup[] = [],
 ): Promise<(T & { archive: string }) | undefined> {
-  if ((await Promise.all([recorded, ...parts].map(archiveState))).every((state) => state === "there")) return undefined;
+  if ((await Promise.all([recorded, ...extraFiles].map(archiveState))).every((state) => state === "there"))
+    return undefined;
   const folder = dirname(recorded.archive);
   const later = (await storedBackups(dirname(folder))).filter(
     (file) =>
       file.kind === kind &&
-      file.set > parseBackupSet(recorded.archive) &&
+      file.set > parseBackupSetId(recorded.archive) &&
       (kind === "etcd-snapshot" || file.host === basename(folder)),
   );
-  for (const { archive } of newestFirst(later, ({ set }) => timeOfSet(set), Date.now())) {
+  for (const { archive } of newestFirst(later, ({ set }) => backupSetTime(set), Date.now())) {
     const { data } = schema.safeParse(await readManifest(archive));
     if (data !== undefined && (await archiveState({ ...data, archive })) === "there") return { ...data, archive };
   }
@@ -112,7 +116,7 @@ const snapshotManifest = storedFileSchema.extend({
   v2: storedFileSchema.omit({ takenAt: true }).extend({ archive: z.string() }).nullable(),
 });
 
-export async function snapshotOrSuccessor(record: StoredSnapshot): Promise<StoredSnapshot | SnapshotRecord> {
+export async function intactOrNewerSnapshot(record: StoredSnapshot): Promise<StoredSnapshot | SnapshotRecord> {
   const later = await findReplacement(record, "etcd-snapshot", snapshotManifest, record.v2 ? [record.v2] : []);
   return later === undefined ? record : { ...later, member: basename(dirname(later.archive)) };
 }

@@ -30,15 +30,15 @@ export interface EntryListener {
  */
 export async function readEntries(plain: Readable, listener: EntryListener): Promise<void> {
   const extract = tar.extract();
-  const read = (async () => {
+  const reading = (async () => {
     let count = 0;
     for await (const entry of extract) {
       if ((count += 1) > maxEntries)
         throw new Refusal("backup-altered", `the archive holds more than ${maxEntries} entries`);
-      listener.each(await archiveEntry(entry.header, entry as AsyncIterable<Buffer>, listener));
+      listener.each(await readTarEntry(entry.header, entry as AsyncIterable<Buffer>, listener));
     }
   })();
-  await Promise.all([pipeline(plain, extract), read]);
+  await Promise.all([pipeline(plain, extract), reading]);
 }
 
 const entryTypes: Readonly<Record<string, ArchiveEntry["type"]>> = {
@@ -49,7 +49,7 @@ const entryTypes: Readonly<Record<string, ArchiveEntry["type"]>> = {
   link: "link",
 };
 
-async function archiveEntry(
+async function readTarEntry(
   header: tar.Header,
   body: AsyncIterable<Buffer>,
   listener: EntryListener,
@@ -57,33 +57,34 @@ async function archiveEntry(
   const pax = header.pax as Readonly<Record<string, string>> | null | undefined;
   const path = (pax?.["GNU.sparse.name"] ?? header.name).replace(/\/+$/, "");
   const type = entryTypes[header.type] ?? "other";
-  const sparse = pax?.["GNU.sparse.realsize"] === undefined ? undefined : Number(pax["GNU.sparse.realsize"]);
+  const sparseSize = pax?.["GNU.sparse.realsize"] === undefined ? undefined : Number(pax["GNU.sparse.realsize"]);
   const hash = createHash("sha256");
   const text: Buffer[] = [];
-  const wanted = type === "file" && listener.capture?.(path) === true;
+  const isCaptured = type === "file" && listener.capture?.(path) === true;
   const { most = defaultCaptureBytes } = listener;
-  let kept = 0;
-  const take = (chunk: Buffer) => {
+  let bytesSeen = 0;
+  const onChunk = (chunk: Buffer) => {
     hash.update(chunk);
-    if (wanted && kept < most) text.push(chunk.subarray(0, most - kept));
-    kept += chunk.length;
+    if (isCaptured && bytesSeen < most) text.push(chunk.subarray(0, most - bytesSeen));
+    bytesSeen += chunk.length;
   };
-  const whole = sparse === undefined ? await plainBody(body, take) : await sparseBody(body, sparse, take);
-  if (wanted) listener.captured?.(path, Buffer.concat(text).toString("latin1"));
+  const isFullyRead =
+    sparseSize === undefined ? await readPlainBody(body, onChunk) : await readSparseBody(body, sparseSize, onChunk);
+  if (isCaptured) listener.captured?.(path, Buffer.concat(text).toString("latin1"));
   return {
     path,
     type,
     mode: (header.mode & 0o7777).toString(8).padStart(4, "0"),
     uid: header.uid,
     gid: header.gid,
-    size: type === "file" ? (sparse ?? header.size) : 0,
-    ...(type === "file" && whole ? { sha256: hash.digest("hex") } : {}),
+    size: type === "file" ? (sparseSize ?? header.size) : 0,
+    ...(type === "file" && isFullyRead ? { sha256: hash.digest("hex") } : {}),
     ...(type === "symlink" || type === "link" ? { target: header.linkname } : {}),
   };
 }
 
-async function plainBody(body: AsyncIterable<Buffer>, take: (chunk: Buffer) => void): Promise<boolean> {
-  for await (const chunk of body) take(chunk);
+async function readPlainBody(body: AsyncIterable<Buffer>, onChunk: (chunk: Buffer) => void): Promise<boolean> {
+  for await (const chunk of body) onChunk(chunk);
   return true;
 }
 
@@ -91,65 +92,65 @@ async function plainBody(body: AsyncIterable<Buffer>, take: (chunk: Buffer) => v
  * Reads GNU tar's sparse format 1.0: a map of decimal lines (the number of pieces, then each offset and size), padded
  * to whole blocks, and then the pieces. Returns whether the whole file, with holes as zeros, was passed to `take`.
  */
-async function sparseBody(
+async function readSparseBody(
   body: AsyncIterable<Buffer>,
   realSize: number,
-  take: (chunk: Buffer) => void,
+  onChunk: (chunk: Buffer) => void,
 ): Promise<boolean> {
   let map: number[] | undefined;
-  let head = Buffer.alloc(0);
+  let mapBytes = Buffer.alloc(0);
   let piece = 0;
-  let at = 0;
-  let left = 0;
-  const fits = realSize <= maxSparseBytes;
-  const zeros = async (upTo: number) => {
-    while (fits && at < upTo) {
-      const length = Math.min(zeroBlock.length, upTo - at);
-      take(zeroBlock.subarray(0, length));
-      at += length;
+  let position = 0;
+  let leftInPiece = 0;
+  const isHashable = realSize <= maxSparseBytes;
+  const emitZeros = async (upTo: number) => {
+    while (isHashable && position < upTo) {
+      const length = Math.min(zeroBlock.length, upTo - position);
+      onChunk(zeroBlock.subarray(0, length));
+      position += length;
       await setImmediate();
     }
   };
-  const data = async (bytes: Buffer) => {
+  const emitData = async (bytes: Buffer) => {
     for (let rest = bytes; rest.length > 0;) {
-      if (left === 0) {
+      if (leftInPiece === 0) {
         const [offset, size] = [map?.[1 + 2 * piece], map?.[2 + 2 * piece]];
         if (offset === undefined || size === undefined) return;
-        await zeros(Math.min(offset, realSize));
+        await emitZeros(Math.min(offset, realSize));
         piece += 1;
-        left = size;
+        leftInPiece = size;
         if (size === 0) continue;
       }
-      const part = rest.subarray(0, left);
-      if (fits) take(part);
-      at += part.length;
-      left -= part.length;
+      const part = rest.subarray(0, leftInPiece);
+      if (isHashable) onChunk(part);
+      position += part.length;
+      leftInPiece -= part.length;
       rest = rest.subarray(part.length);
     }
   };
   for await (const chunk of body) {
     if (map !== undefined) {
-      await data(chunk);
+      await emitData(chunk);
       continue;
     }
-    head = Buffer.concat([head, chunk]);
-    const parsed = sparseMap(head);
+    mapBytes = Buffer.concat([mapBytes, chunk]);
+    const parsed = parseSparseMap(mapBytes);
     if (parsed === undefined) continue;
     map = parsed.map;
-    await data(head.subarray(parsed.end));
+    await emitData(mapBytes.subarray(parsed.end));
   }
-  await zeros(realSize);
-  return fits;
+  await emitZeros(realSize);
+  return isHashable;
 }
 const zeroBlock = Buffer.alloc(1 << 22);
 
 /** Parses the sparse map and the offset at which the data starts. Returns undefined until the map is complete. */
-function sparseMap(head: Buffer): { map: number[]; end: number } | undefined {
-  const lines = head.toString("latin1").split("\n");
+function parseSparseMap(mapBytes: Buffer): { map: number[]; end: number } | undefined {
+  const lines = mapBytes.toString("latin1").split("\n");
   const pieces = Number(lines[0]);
   if (lines.length < 2 * pieces + 2 || lines.length < 2) return undefined;
   const map = lines.slice(0, 1 + 2 * pieces).map(Number);
   const length = sumOf(lines.slice(0, 1 + 2 * pieces), (line) => line.length + 1);
   const end = Math.ceil(length / 512) * 512;
-  return head.length < end ? undefined : { map, end };
+  return mapBytes.length < end ? undefined : { map, end };
 }

@@ -1,7 +1,7 @@
 /** Compares the two copies of a backup, and gives the host's copy its final name. */
 import { type ArchiveCounts, parseSizeAndHash } from "../../cluster/archive/script.ts";
 import { discardBackupScript, finalizeBackupScript, verifyBackupScript } from "../../cluster/archive/shell.ts";
-import type { StoredFile } from "../../formats/archive-entries.ts";
+import type { LocalBackup } from "../../formats/archive-entries.ts";
 import type { BackupLocation } from "../../formats/backup-names.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
@@ -31,11 +31,11 @@ export async function finalizeOnHost(host: RemoteHost, received: ReceivedFile, p
 }
 
 /** Returns the paths, size and hash of a finished backup, as stored in the Pulumi state and the manifest. */
-export const storedBackup = (
+export const storedCopyOf = (
   place: BackupLocation,
   { archive, stored, bytes }: Omit<ReceivedFile, "sha256">,
   sha256: string,
-): StoredFile & { path: string } => ({
+): LocalBackup & { path: string } => ({
   path: place.path,
   archive,
   sha256,

@@ -15,16 +15,16 @@ import { groupBy } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { findDependents, hostsToCheck } from "./dependents.ts";
+import { findDependents, hostsLeavingCluster } from "./dependents.ts";
 
 /** Returns the hosts whose retirement an earlier run accepted but did not finish. */
-export const resumedRetirements = (stored: Ledger): string[] =>
-  listOperations(stored).flatMap(({ name, operation }) =>
+export const resumedRetirements = (storedLedger: Ledger): string[] =>
+  listOperations(storedLedger).flatMap(({ name, operation }) =>
     operation.direction === "out" && isUnfinished(operation) ? [name] : [],
   );
 
 export const checkDependents = (world: World, change: Change, resumed: readonly string[]): Partial<PreflightResult> =>
-  mergeCheckResults(hostsToCheck(change).map((name) => checkHost(name, world, change, resumed.includes(name))));
+  mergeCheckResults(hostsLeavingCluster(change).map((name) => checkHost(name, world, change, resumed.includes(name))));
 
 /**
  * Records each host's dependents with its retirement, for the plan, the summary and the report. Once a retirement has
@@ -37,12 +37,12 @@ export function withRecordedDependents(
   change: Change,
   resumed: readonly string[],
 ): Ledger {
-  const names = new Set(hostsToCheck(change));
+  const names = new Set(hostsLeavingCluster(change));
   return updateOperations(ledger, ({ name, operation }) => {
     if (!names.has(name) || operation.direction !== "out" || operation.state !== "open") return undefined;
-    const earlier = hasRetirementBegun(name, world, change, resumed.includes(name)) ? operation.dependents : [];
+    const recorded = hasRetirementBegun(name, world, change, resumed.includes(name)) ? operation.dependents : [];
     const current = formatDependents(name, findDependents(name, world, change));
-    const dependents = [...new Set([...(earlier ?? []), ...current])];
+    const dependents = [...new Set([...(recorded ?? []), ...current])];
     return { dependents: dependents.length > 0 ? dependents : undefined };
   });
 }
@@ -54,14 +54,14 @@ const formatDependents = (name: string, { found, unchecked }: Dependents): strin
 
 function checkHost(name: string, world: World, change: Change, isResumed: boolean): Partial<PreflightResult> {
   const { found, unchecked } = findDependents(name, world, change);
-  const isGone = cannotBeDrained(name, world, change);
+  const isUndrainable = cannotBeDrained(name, world, change);
   const hasBegun = hasRetirementBegun(name, world, change, isResumed);
   // A half-drained node can safely stay as it is, whereas finishing its drain would stop the last router.
   const blocksEvenIfBegun = ({ code }: Loss): boolean => code === "no-host-left" && isLeavingNode(name, change);
   const isRefused = <T extends { readonly loss?: Loss }>(item: T): item is T & { readonly loss: Loss } =>
     item.loss !== undefined &&
     !change.settings.acknowledge.includes(item.loss.risk) &&
-    (blocksEvenIfBegun(item.loss) || !(isGone || hasBegun));
+    (blocksEvenIfBegun(item.loss) || !(isUndrainable || hasBegun));
   const losses = [...groupBy(found.filter(isRefused), ({ loss }) => loss.risk).values()];
   return {
     refusals: losses.map((group) => {

@@ -2,7 +2,7 @@
 import { type FactSource, masterToQuery } from "../../engine/lifecycle/fact-access.ts";
 import type { Change, CollectFacts, World } from "../../engine/model/world.ts";
 import { ifKnown } from "../../formats/facts.ts";
-import { hostsToCheck } from "./dependents.ts";
+import { hostsLeavingCluster } from "./dependents.ts";
 
 /** Collects the cluster's volumes. Pods are always listed too, because any pod may mount a leaving host's volume. */
 export async function collectStorage(
@@ -12,7 +12,7 @@ export async function collectStorage(
   collect: CollectFacts,
 ): Promise<Partial<World>> {
   const host = masterToQuery(session, world, change);
-  if (host === undefined || hostsToCheck(change).length === 0) return {};
+  if (host === undefined || hostsLeavingCluster(change).length === 0) return {};
   const { probes } = session.driver;
   const capacity = (await collect("room")).room ?? (await probes.capacity(host));
   return { room: capacity, storage: await probes.storage(host, ifKnown(capacity)) };

@@ -1,9 +1,9 @@
 /** Finds the data that a host serves or stores. A drain does not move this data. */
-import { firstFew, hasPodTerminated, namespacedName } from "../../actions/drain/dry-run.ts";
+import { listFirstFive, hasPodTerminated, namespacedName } from "../../actions/drain/dry-run.ts";
 import type { CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import type { PodFacts } from "../../cluster/api/facts.ts";
 import type { ServerAddresses, StorageFacts } from "../../cluster/api/storage.ts";
-import type { PersistentVolume, RemoteSources } from "../../cluster/api/volumes.ts";
+import type { PersistentVolume, StorageServers } from "../../cluster/api/volumes.ts";
 import { leavesAs, loginsOf } from "../../engine/model/change-hosts.ts";
 import { type Dependent, type Dependents, type Loss, joinDependents } from "../../engine/model/dependent.ts";
 import { isIdentifyingName } from "../../engine/model/host-names.ts";
@@ -20,18 +20,18 @@ import { dataPathsOf, findVolumesOnHost } from "./host-folders.ts";
 export function findStoredData(name: string, world: World, change: Change): Dependents {
   const { storage, room } = world;
   if (storage === undefined) return joinDependents([]);
-  const podData = [findStorageServers(name, world, change), findHostPaths(name, world, change)];
-  const parts = [...podData, findStorageGroups(name, world, change)].map((found) => ({ found }));
+  const podFindings = [findStorageServers(name, world, change), findHostPaths(name, world, change)];
+  const otherFindings = [...podFindings, findStorageGroups(name, world, change)].map((found) => ({ found }));
   const podListErrors = (room !== undefined && "unknown" in room ? [room.unknown] : []).map((reason) => ({
     text: `could not list the pods (${reason}), so their hostPath mounts, routers and registries were not checked`,
   }));
   if ("unknown" in storage) {
     const loss = { ...dataLoss(name, "make `oc get persistentvolumes` work"), code: "volumes-unanswered" } as const;
     const text = `could not check which volumes are on ${name} (${storage.unknown})`;
-    return joinDependents([...parts, { unchecked: [{ text, loss }, ...podListErrors] }]);
+    return joinDependents([...otherFindings, { unchecked: [{ text, loss }, ...podListErrors] }]);
   }
   const volumes = [findServedVolumes, findLocalVolumes].map((find) => find(name, storage, world, change));
-  return joinDependents([...volumes, ...parts, { unchecked: podListErrors }]);
+  return joinDependents([...volumes, ...otherFindings, { unchecked: podListErrors }]);
 }
 
 const dataLoss = (name: string, remedy = "move the data to another host"): Loss => ({
@@ -44,7 +44,9 @@ const volumeName = ({ name, claim }: PersistentVolume): string => (claim === "" 
 
 /** Example output: `the NFS volume pv-1 (demo/data)`, or `7 NFS volumes: pv-1, …`. */
 const listVolumes = (kind: string, names: readonly string[]): string =>
-  names.length === 1 ? `the ${kind} volume ${names.join()}` : `${names.length} ${kind} volumes: ${firstFew(names)}`;
+  names.length === 1
+    ? `the ${kind} volume ${names.join()}`
+    : `${names.length} ${kind} volumes: ${listFirstFive(names)}`;
 
 const podsOf = ({ room }: World): readonly CapacityPod[] => ifKnown(room)?.pods ?? [];
 
@@ -56,7 +58,7 @@ export function findServedVolumes(
   change: Change,
 ): Partial<Dependents> {
   const isThisHost = serverMatcher(name, storage, world, change);
-  const isRemote = ({ servers, glusterEndpoints }: RemoteSources): boolean =>
+  const isRemote = ({ servers, glusterEndpoints }: StorageServers): boolean =>
     servers.length + glusterEndpoints.length > 0;
   const volumes = [
     ...storage.volumes.filter(isRemote).map((volume) => ({ ...volume, shown: volumeName(volume) })),
@@ -65,29 +67,30 @@ export function findServedVolumes(
       .map((pod) => ({ ...pod.volumes, shown: `of the pod ${namespacedName(pod)}` })),
   ];
   const servers = volumes.flatMap(({ shown, servers: group }) => group.map((server) => ({ shown, ...server })));
-  const served = groupBy(
+  const servedByProtocol = groupBy(
     servers.filter(({ host }) => isThisHost(host)),
     ({ protocol }) => protocol,
   );
-  const found = [...served].map(([protocol, group]): Dependent => {
+  const found = [...servedByProtocol].map(([protocol, group]): Dependent => {
     const names = [...new Set(group.map(({ shown }) => shown))];
     const remedy = protocol === "Ceph" ? "replace this Ceph monitor in the volumes" : undefined;
     return { relation: `serves ${listVolumes(protocol, names)}`, loss: dataLoss(name, remedy) };
   });
-  const hasHost = (endpoints: string): boolean => (storage.endpoints.get(endpoints) ?? []).some((ip) => isThisHost(ip));
-  const gluster = volumes.filter(({ glusterEndpoints }) => glusterEndpoints.some(hasHost));
+  const listsHost = (endpoints: string): boolean =>
+    (storage.endpoints.get(endpoints) ?? []).some((ip) => isThisHost(ip));
+  const gluster = volumes.filter(({ glusterEndpoints }) => glusterEndpoints.some(listsHost));
   if (gluster.length > 0) {
-    const endpoints = [...new Set(gluster.flatMap(({ glusterEndpoints }) => glusterEndpoints.filter(hasHost)))];
-    const edit = `replace the address of ${name} in the Endpoints ${firstFew(endpoints)} (\`oc edit endpoints\`; heketi does not update them)`;
+    const endpoints = [...new Set(gluster.flatMap(({ glusterEndpoints }) => glusterEndpoints.filter(listsHost)))];
+    const endpointsAdvice = `replace the address of ${name} in the Endpoints ${listFirstFive(endpoints)} (\`oc edit endpoints\`; heketi does not update them)`;
     const names = gluster.map(({ shown }) => shown);
     found.push({
       relation: `serves ${listVolumes("GlusterFS", names)}`,
-      loss: dataLoss(name, `${glusterRemedy}, then ${edit}`),
-      followUp: edit,
+      loss: dataLoss(name, `${glusterRemedy}, then ${endpointsAdvice}`),
+      followUp: endpointsAdvice,
     });
   }
   const unresolved = [...new Set(servers.map(({ host }) => host))].filter((host) => isThisHost(host) === undefined);
-  const text = `could not resolve the storage server ${firstFew(unresolved)}: check that it is not another name of a host that is being retired`;
+  const text = `could not resolve the storage server ${listFirstFive(unresolved)}: check that it is not another name of a host that is being retired`;
   return { found, unchecked: unresolved.length === 0 ? [] : [{ text }] };
 }
 
@@ -96,11 +99,11 @@ const glusterRemedy = "move its bricks (`heketi-cli node disable`, then `heketi-
 function findLocalVolumes(name: string, { volumes }: StorageFacts, world: World, change: Change): Partial<Dependents> {
   if (!leavesAs(name, change, "node")) return {};
   const { certain, possible } = findVolumesOnHost(name, volumes, world, change);
-  const found = [...groupBy(certain, ({ onHost }) => onHost?.kind ?? "")].map(([kind, group]) => ({
+  const found = [...groupBy(certain, ({ hostVolume }) => hostVolume?.kind ?? "")].map(([kind, group]) => ({
     relation: `has the only copy of ${listVolumes(kind, group.map(volumeName))}`,
     loss: dataLoss(name, "move the data to another host and delete the volume"),
   }));
-  const text = `could not find out which host has the data of ${firstFew(possible.map(volumeName))}, since no running pod uses it: check that before you wipe a disk`;
+  const text = `could not find out which host has the data of ${listFirstFive(possible.map(volumeName))}, since no running pod uses it: check that before you wipe a disk`;
   return { found, unchecked: possible.length === 0 ? [] : [{ text }] };
 }
 
@@ -111,12 +114,12 @@ function findHostPaths(name: string, world: World, change: Change): Dependent[] 
     .flatMap((pod) => dataPathsOf(pod).map((path) => `${namespacedName(pod)} (${path})`));
   return mounts.length === 0
     ? []
-    : [{ relation: `has the hostPath data of ${firstFew(mounts)}`, loss: dataLoss(name) }];
+    : [{ relation: `has the hostPath data of ${listFirstFive(mounts)}`, loss: dataLoss(name) }];
 }
 
-const storageProduct =
+const storageServerPattern =
   /gluster|ceph-(?:osd|mon)(?!itor)|portworx|^px-|storageos|quobyte|minio|longhorn-manager|nfs-server/;
-const storageClient = /client|csi|exporter|operator|plugin|provisioner|s3/;
+const storageClientPattern = /client|csi|exporter|operator|plugin|provisioner|s3/;
 
 /** Recognizes storage servers run by a DaemonSet or by Rook Ceph. Other servers are found through their volumes. */
 export const isStorageServer = ({
@@ -126,7 +129,7 @@ export const isStorageServer = ({
 }: Pick<PodFacts, "owner" | "controller" | "name">): boolean => {
   const workload = controller || name;
   const isTiedToHost = owner === "DaemonSet" || workload.includes("ceph-");
-  return isTiedToHost && storageProduct.test(workload) && !storageClient.test(workload);
+  return isTiedToHost && storageServerPattern.test(workload) && !storageClientPattern.test(workload);
 };
 
 function findStorageServers(name: string, world: World, change: Change): Dependent[] {
@@ -137,14 +140,14 @@ function findStorageServers(name: string, world: World, change: Change): Depende
     .map((pod) => {
       const { selector } = podsOf(world).find((other) => other.name === pod.name && other.node === node) ?? {};
       // Do not advise removing built-in labels, such as the Node's role, which a project's node selector adds.
-      const keys = [...(selector?.keys() ?? [])].filter((key) => !key.includes("kubernetes.io/"));
-      const labels = pod.owner === "DaemonSet" ? keys.map((key) => `${key}-`) : [];
-      const move = pod.controller.includes("gluster") ? glusterRemedy : "move its replicas to other hosts";
-      const stop =
+      const labelKeys = [...(selector?.keys() ?? [])].filter((key) => !key.includes("kubernetes.io/"));
+      const labels = pod.owner === "DaemonSet" ? labelKeys.map((key) => `${key}-`) : [];
+      const moveAdvice = pod.controller.includes("gluster") ? glusterRemedy : "move its replicas to other hosts";
+      const stopAdvice =
         labels.length === 0 ? "stop that pod" : `stop that pod by \`${sh`oc label node ${node} ${labels}`}\``;
       return {
         relation: `runs the storage server ${namespacedName(pod)}`,
-        loss: dataLoss(name, `${move}, then ${stop}`),
+        loss: dataLoss(name, `${moveAdvice}, then ${stopAdvice}`),
       };
     });
 }
@@ -191,12 +194,12 @@ export function serverMatcher(
   const aliases = new Set(aliasesOf(name, world, change));
   const names = [...aliases].filter((alias) => !isIpLiteral(alias));
   // Compare short names only if the domain is unknown. The same short name in another domain is a different host.
-  const qualified = names.filter((alias) => alias.includes("."));
-  const comparable = qualified.length > 0 ? qualified : names;
+  const qualifiedNames = names.filter((alias) => alias.includes("."));
+  const namesToCompare = qualifiedNames.length > 0 ? qualifiedNames : names;
   return (server) => {
     const addresses = isIpLiteral(server) ? [] : resolved.get(server);
-    if ([server, ...(addresses ?? [])].some((word) => aliases.has(canonicalAddress(word)))) return true;
+    if ([server, ...(addresses ?? [])].some((alias) => aliases.has(canonicalAddress(alias)))) return true;
     if (addresses !== undefined) return false;
-    return comparable.some((alias) => mayBeSameHost(canonicalAddress(server), alias)) || undefined;
+    return namesToCompare.some((alias) => mayBeSameHost(canonicalAddress(server), alias)) || undefined;
   };
 }

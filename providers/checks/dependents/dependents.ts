@@ -1,5 +1,5 @@
 /** Finds what depends on a host that is being retired: data, egress IPs, workloads, and the clients of its haproxy. */
-import { keepsBalancer, leavingHosts, undeclaredLeaving } from "../../engine/model/change-hosts.ts";
+import { keepsBalancer, leavingHosts, fullyLeavingHosts } from "../../engine/model/change-hosts.ts";
 import { type Dependents, joinDependents } from "../../engine/model/dependent.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { findStoredData } from "./data.ts";
@@ -11,8 +11,8 @@ import { findStrandedWorkloads } from "./workloads.ts";
  * etcd, or is only removed from configuration files, is not included.
  * @param change must list the leaving nodes among its leaving hosts
  */
-export function hostsToCheck(change: Change): string[] {
-  const undeclared = new Set(undeclaredLeaving(change));
+export function hostsLeavingCluster(change: Change): string[] {
+  const undeclared = new Set(fullyLeavingHosts(change));
   return Object.entries(leavingHosts(change)).flatMap(([name, { roles }]) =>
     roles.includes("node") || (roles.length > 0 && undeclared.has(name)) ? [name] : [],
   );

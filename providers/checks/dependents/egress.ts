@@ -1,5 +1,5 @@
 /** Finds the egress IPs that are lost when a Node is deleted. The SDN drops traffic from an IP that no Node hosts. */
-import { firstFew } from "../../actions/drain/dry-run.ts";
+import { listFirstFive } from "../../actions/drain/dry-run.ts";
 import {
   type EgressFacts,
   type EgressProject,
@@ -29,25 +29,25 @@ export function findEgressProjects(name: string, world: World, change: Change): 
   const projects = egress.projects.filter(({ egressIPs }) => egressIPs.some((ip) => ownSubnet.egressIPs.includes(ip)));
   const ipsOf = ({ egressIPs }: EgressProject): string[] => egressIPs.filter((ip) => ownSubnet.egressIPs.includes(ip));
   const describeIps = (items: readonly EgressProject[]): string =>
-    firstFew(items.map((project) => `${ipsOf(project).join(", ")} (project ${project.name})`));
-  const lost = projects.filter((project) => !remaining.some((subnet) => takesOver(subnet, project)));
+    listFirstFive(items.map((project) => `${ipsOf(project).join(", ")} (project ${project.name})`));
+  const lost = projects.filter((project) => !remaining.some((subnet) => canTakeOverEgress(subnet, project)));
   const kept = projects.filter((project) => !lost.includes(project));
-  const found: Dependent[] = [];
+  const dependents: Dependent[] = [];
   if (lost.length > 0) {
     const leaving = nodesBeingRemoved(change);
     const sources = egress.subnets.filter((subnet) => leaving.has(subnet.name) && subnet.egressIPs.length > 0);
     const target = chooseTargets(sources, remaining).get(ownSubnet);
-    const { release, take } = moveCommands(ownSubnet, [...new Set(lost.flatMap(ipsOf))], target);
-    const where = `a node in the same subnet${target ? "" : ", adding those that it has already"}`;
-    found.push({
+    const { release, take } = egressMoveCommands(ownSubnet, [...new Set(lost.flatMap(ipsOf))], target);
+    const targetText = `a node in the same subnet${target ? "" : ", adding those that it has already"}`;
+    dependents.push({
       relation: `hosts the egress IP ${describeIps(lost)}, without which that project's outgoing traffic is dropped`,
-      loss: { code: "egress-lost", risk, remedy: `move it to ${where} (\`${release}\`, then \`${take}\`)` },
-      followUp: `once the Node of ${name} is deleted, give its egress IPs to ${where}: \`${take}\``,
+      loss: { code: "egress-lost", risk, remedy: `move it to ${targetText} (\`${release}\`, then \`${take}\`)` },
+      followUp: `once the Node of ${name} is deleted, give its egress IPs to ${targetText}: \`${take}\``,
     });
   }
   if (kept.length > 0)
-    found.push({ relation: `hosts the egress IP ${describeIps(kept)}; a remaining node takes over` });
-  return { found };
+    dependents.push({ relation: `hosts the egress IP ${describeIps(kept)}; a remaining node takes over` });
+  return { found: dependents };
 }
 
 /** Returns the HostSubnets of the remaining Nodes that are Ready, with masters sorted last. */
@@ -60,7 +60,7 @@ function remainingSubnets({ subnets }: EgressFacts, { cluster }: World, change: 
 }
 
 /** OpenShift 3.11 assigns an IP to a Node with matching `egressCIDRs` only if the project has no other egress IP. */
-const takesOver = ({ egressIPs, egressCIDRs }: HostSubnet, project: EgressProject): boolean =>
+const canTakeOverEgress = ({ egressIPs, egressCIDRs }: HostSubnet, project: EgressProject): boolean =>
   project.egressIPs.some(
     (ip) =>
       egressIPs.includes(ip) || (project.egressIPs.length === 1 && egressCIDRs.some((cidr) => isInCidr(ip, cidr))),
@@ -77,33 +77,33 @@ function isInCidr(ip: string, cidr: string): boolean {
  * whole list. A Node's IPs are assigned either automatically or manually, so the target must use the same mode.
  */
 function chooseTargets(sources: readonly HostSubnet[], remaining: readonly HostSubnet[]): Map<HostSubnet, HostSubnet> {
-  const free = new Set(remaining.toSorted((a, b) => b.egressIPs.length - a.egressIPs.length));
+  const unused = new Set(remaining.toSorted((a, b) => b.egressIPs.length - a.egressIPs.length));
   const targets = new Map<HostSubnet, HostSubnet>();
   for (const source of sources) {
     const isSameKind = ({ egressIPs, egressCIDRs }: HostSubnet): boolean =>
       source.egressCIDRs.length > 0 ? egressCIDRs.length > 0 || egressIPs.length === 0 : egressCIDRs.length === 0;
-    const target = [...free].find((subnet) => isSameKind(subnet) && isInCidr(subnet.hostIP, `${source.hostIP}/24`));
+    const target = [...unused].find((subnet) => isSameKind(subnet) && isInCidr(subnet.hostIP, `${source.hostIP}/24`));
     if (target === undefined) continue;
     targets.set(source, target);
-    free.delete(target);
+    unused.delete(target);
   }
   return targets;
 }
 
-function moveCommands(
-  from: HostSubnet,
+function egressMoveCommands(
+  source: HostSubnet,
   ips: readonly string[],
   target: HostSubnet | undefined,
 ): { release: string; take: string } {
-  const patch = (node: string, fields: Partial<HostEgress>): string => ocCommand(patchSubnetArgs(node, fields));
+  const patchCommand = (node: string, fields: Partial<HostEgress>): string => ocCommand(patchSubnetArgs(node, fields));
   const { name = "OTHER-NODE", egressIPs = [], egressCIDRs = [] } = target ?? {};
-  return from.egressCIDRs.length > 0
+  return source.egressCIDRs.length > 0
     ? {
-        release: patch(from.name, { egressCIDRs: [], egressIPs: [] }),
-        take: patch(name, { egressCIDRs: [...new Set([...egressCIDRs, ...from.egressCIDRs])] }),
+        release: patchCommand(source.name, { egressCIDRs: [], egressIPs: [] }),
+        take: patchCommand(name, { egressCIDRs: [...new Set([...egressCIDRs, ...source.egressCIDRs])] }),
       }
     : {
-        release: patch(from.name, { egressIPs: from.egressIPs.filter((ip) => !ips.includes(ip)) }),
-        take: patch(name, { egressIPs: [...egressIPs, ...ips] }),
+        release: patchCommand(source.name, { egressIPs: source.egressIPs.filter((ip) => !ips.includes(ip)) }),
+        take: patchCommand(name, { egressIPs: [...egressIPs, ...ips] }),
       };
 }

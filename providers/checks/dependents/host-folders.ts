@@ -1,7 +1,7 @@
 /** Finds data in a host's own directories: `local` and `hostPath` volumes, and the `hostPath` mounts of workloads. */
 import { staysOnNode } from "../../actions/drain/dry-run.ts";
 import type { CapacityNode, CapacityPod } from "../../cluster/api/capacity-facts.ts";
-import { type HostPath, type PersistentVolume, meetsNodeTerms } from "../../cluster/api/volumes.ts";
+import { type HostPath, type PersistentVolume, matchesNodeAffinity } from "../../cluster/api/volumes.ts";
 import { nodeNameOf, nodesBeingRemoved } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
@@ -19,8 +19,8 @@ export const dataPathsOf = (pod: CapacityPod): string[] =>
   staysOnNode(pod) ? [] : [...new Set(pod.volumes.writablePaths.filter(mayHoldData).map(({ path }) => path))];
 
 /** Checks whether a volume keeps data on a host. A `local` volume always does, even if its path is under /dev. */
-const isHostLocal = ({ onHost }: PersistentVolume): boolean =>
-  onHost !== undefined && (onHost.kind === "local" || mayHoldData(onHost));
+const isHostLocal = ({ hostVolume }: PersistentVolume): boolean =>
+  hostVolume !== undefined && (hostVolume.kind === "local" || mayHoldData(hostVolume));
 
 type LabelledNode = Pick<CapacityNode, "name" | "labels">;
 
@@ -60,22 +60,22 @@ export function findVolumesOnHost(
     name: nodeName,
     labels: new Map([["kubernetes.io/hostname", nodeName]]),
   };
-  const usesByClaim = groupBy(
+  const mountsByClaim = groupBy(
     (ifKnown(world.room)?.pods ?? [])
       .filter((pod) => pod.node !== "" && !staysOnNode(pod))
       .flatMap(({ node, volumes: { claims } }) => claims.map((claim) => ({ node, ...claim }))),
-    (use) => use.name,
+    (mount) => mount.name,
   );
   const nodeNames = new Set([nodeName, ...nodes.map((node) => node.name)]);
-  const locate = ({ claim, affinity, hints }: PersistentVolume): keyof VolumesOnHost | undefined => {
-    const uses = usesByClaim.get(claim) ?? [];
-    if (uses.some(({ node, isWritable }) => node === nodeName && isWritable)) return "certain";
-    const recorded = affinity.length > 0 ? [] : hints.filter((hint) => nodeNames.has(hint));
-    if (recorded.length > 0) return recorded.includes(nodeName) ? "certain" : undefined;
-    if (!meetsNodeTerms(affinity, ownNode)) return undefined;
-    if (!remaining.some((node) => meetsNodeTerms(affinity, node))) return "certain";
-    return claim !== "" && uses.length === 0 ? "possible" : undefined;
+  const locateVolume = ({ claim, affinity, nodeHints }: PersistentVolume): keyof VolumesOnHost | undefined => {
+    const mounts = mountsByClaim.get(claim) ?? [];
+    if (mounts.some(({ node, isWritable }) => node === nodeName && isWritable)) return "certain";
+    const recordedNodes = affinity.length > 0 ? [] : nodeHints.filter((hint) => nodeNames.has(hint));
+    if (recordedNodes.length > 0) return recordedNodes.includes(nodeName) ? "certain" : undefined;
+    if (!matchesNodeAffinity(affinity, ownNode)) return undefined;
+    if (!remaining.some((node) => matchesNodeAffinity(affinity, node))) return "certain";
+    return claim !== "" && mounts.length === 0 ? "possible" : undefined;
   };
-  const located = groupBy(volumes.filter(isHostLocal), locate);
-  return { certain: located.get("certain") ?? [], possible: located.get("possible") ?? [] };
+  const volumesByLocation = groupBy(volumes.filter(isHostLocal), locateVolume);
+  return { certain: volumesByLocation.get("certain") ?? [], possible: volumesByLocation.get("possible") ?? [] };
 }

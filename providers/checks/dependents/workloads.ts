@@ -20,12 +20,12 @@ export function findStrandedWorkloads(name: string, { room }: World, change: Cha
   const facts = ifKnown(room);
   if (facts === undefined) return {};
   const node = nodeNameOf(name, change);
-  const tiedPods = facts.pods.filter(
+  const podsAtRisk = facts.pods.filter(
     (pod) => pod.node === node && !pod.ending && (pod.pinned || isRouterOrRegistryPod(pod)),
   );
   return {
-    found: [...groupBy(tiedPods, workloadOf).values()].flatMap(([pod]) =>
-      pod.pinned ? [pinnedWorkload(pod)] : findLastProvider(pod, facts, change),
+    found: [...groupBy(podsAtRisk, workloadOf).values()].flatMap(([pod]) =>
+      pod.pinned ? [pinnedWorkload(pod)] : findLostService(pod, facts, change),
     ),
   };
 }
@@ -40,17 +40,17 @@ function pinnedWorkload(pod: CapacityPod): Dependent {
 }
 
 /** Reports the router or registry as lost, unless one of its pods is ready or can be scheduled on a remaining host. */
-function findLastProvider(pod: CapacityPod, facts: CapacityFacts, change: Change): Dependent[] {
+function findLostService(pod: CapacityPod, facts: CapacityFacts, change: Change): Dependent[] {
   const { moving, unplaced } = simulateRescheduling(facts, change);
   const leaving = nodesBeingRemoved(change);
-  const isPeer = (other: CapacityPod): boolean => workloadOf(other) === workloadOf(pod);
+  const isSameWorkload = (other: CapacityPod): boolean => workloadOf(other) === workloadOf(pod);
   // A remaining pod that is not ready cannot replace a ready pod.
   const isReplacement = (other: CapacityPod): boolean =>
     (other.ready || !pod.ready) && !other.ending && other.node !== "" && !leaving.has(other.node);
-  const unplacedPeers = unplaced.filter((other) => isPeer(other.pod));
+  const unplacedPeers = unplaced.filter((other) => isSameWorkload(other.pod));
   if (
-    facts.pods.some((other) => isReplacement(other) && isPeer(other)) ||
-    moving.filter(isPeer).length > unplacedPeers.length
+    facts.pods.some((other) => isReplacement(other) && isSameWorkload(other)) ||
+    moving.filter(isSameWorkload).length > unplacedPeers.length
   )
     return [];
   const reason =

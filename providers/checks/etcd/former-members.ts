@@ -1,6 +1,6 @@
 /** Finds etcd members that were removed manually but are still listed in the API servers' configuration. */
 import { leavingHosts, retiredMasters, stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
-import { hostsOfMembers, hostsOfStayingMembers, identityOf } from "../../engine/model/identity.ts";
+import { allEtcdHosts, stayingEtcdHosts, identityOf } from "../../engine/model/identity.ts";
 import { stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
@@ -36,25 +36,25 @@ export const formerMemberNotes = (world: World, change: Change): string[] =>
 
 function findFormerMembers(world: World, change: Change): FormerMember[] {
   if (stayingEtcd(world, change) === undefined) return [];
-  const knownHosts = { ...retiredMasters(change), ...addressesOf(leavingHosts(change)), ...hostsOfMembers(change) };
-  const found = undeclaredHosts(world, change, knownHosts).filter(
+  const knownHosts = { ...retiredMasters(change), ...addressesOf(leavingHosts(change)), ...allEtcdHosts(change) };
+  const candidates = undeclaredHosts(world, change, knownHosts).filter(
     (seen) => isFormerMember(seen) && findContradictions(seen).length === 0,
   );
-  if (found.length === 0 || !areAllMembersListed(world, change)) return [];
-  return found.flatMap((seen) => {
+  if (candidates.length === 0 || !areAllMembersListed(world, change)) return [];
+  return candidates.flatMap((seen) => {
     const aliases = [seen.name, ...seen.addresses];
-    const declared = Object.entries(addressesOf(stayingHosts(change))).find(([name]) =>
-      aliases.some((word) => isAddressOf(identityOf(name, change), word)),
+    const declaredHost = Object.entries(addressesOf(stayingHosts(change))).find(([name]) =>
+      aliases.some((alias) => isAddressOf(identityOf(name, change), alias)),
     );
     // An undeclared master must be removed from more than etcd's member lists, so it is not handled here.
-    if (declared === undefined && isListedAsMaster(seen)) return [];
-    const [name, address] = declared ?? [seen.name, firstAddressOf(seen)];
+    if (declaredHost === undefined && isListedAsMaster(seen)) return [];
+    const [name, address] = declaredHost ?? [seen.name, firstAddressOf(seen)];
     return isHostName(name) && isAddress(address) ? [{ name, address, seen }] : [];
   });
 }
 
 /** Checks that every API lists every remaining etcd member. If not, an unknown URL may be an alias of a live member. */
 function areAllMembersListed(world: World, change: Change): boolean {
-  const members = Object.keys(hostsOfStayingMembers(change)).map((name) => identityOf(name, change));
+  const members = Object.keys(stayingEtcdHosts(change)).map((name) => identityOf(name, change));
   return stayingMasters(change).every((master) => members.every((host) => listsEtcdHost(world.hosts[master], host)));
 }

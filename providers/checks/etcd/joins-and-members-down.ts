@@ -9,14 +9,14 @@ import { isReachable } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
-export const checkJoins: PreflightCheck = (world, change) => {
+export const checkEtcdRejoins: PreflightCheck = (world, change) => {
   const members = stayingEtcd(world, change)?.etcd.members;
   if (rejoiningMasters(change).length === 0 || members === undefined) return {};
   const memberOf = (host: string) => matchingMembers(host, change, members)[0];
-  const missing = rejoiningMasters(change).filter((host) => memberOf(host) === undefined);
+  const notYetJoined = rejoiningMasters(change).filter((host) => memberOf(host) === undefined);
   const hosts = rejoiningMasters(change).flatMap((host) => [...hostJoinRefusals(host, world, change)]);
   // Other checks report problems with the remaining members.
-  const memberRefusals = missing
+  const memberRefusals = notYetJoined
     .slice(0, 1)
     .flatMap((host) => memberJoinRefusals(host, world, change))
     .filter(({ about }) => !staysAs(about, change, "etcd"));
@@ -37,7 +37,7 @@ function refuseUnhealthyRejoin(host: string, { hosts }: World): Refusal[] {
 }
 
 export const checkMembersDown: PreflightCheck = ({ hosts }, change) => {
-  const skipped = membersDown(change).map((name) => {
+  const downNotes = membersDown(change).map((name) => {
     const facts = hosts[name];
     const reason = isReachable(facts)
       ? (facts.etcd?.detail ?? facts.etcdOutput)
@@ -45,8 +45,8 @@ export const checkMembersDown: PreflightCheck = ({ hosts }, change) => {
     return `the etcd member of ${name} is down (${reason}), as acknowledged: it counts against the quorum, and its ${masterPaths.etcdFolder} is neither backed up nor edited until it is back`;
   });
   const neededRisks = membersDown(change).map((name) => memberDownRisk(name));
-  const unneeded = change.settings.acknowledge
+  const unneededNotes = change.settings.acknowledge
     .filter((risk) => risk.startsWith(memberDownRisk("")) && !neededRisks.includes(risk))
     .map((risk) => `\`${risk}\` is acknowledged and needed no more: take it out of acknowledge`);
-  return { notes: [...skipped, ...unneeded] };
+  return { notes: [...downNotes, ...unneededNotes] };
 };

@@ -11,10 +11,10 @@ import {
   type Ledger,
   type Operation,
   type Operations,
-  fieldOf,
+  fieldByHost,
   isUnfinished,
   declaredHostsIn,
-  forbidsStarts,
+  mustNotStartServices,
   operationsOn,
   removalsOn,
 } from "../../engine/ledger/ledger.ts";
@@ -31,19 +31,19 @@ import {
 } from "../../engine/model/change-hosts.ts";
 import { successorOf } from "../../engine/model/declared-hosts.ts";
 import { matchingMembers, stayingEtcd } from "../../engine/model/members.ts";
-import { clusterPlans, isStillReferenced } from "../../engine/model/planner.ts";
+import { clusterPlanners, isStillReferenced } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
-import type { Change, RememberedHosts, World } from "../../engine/model/world.ts";
+import type { Change, KnownIdentities, World } from "../../engine/model/world.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { hostAndPort } from "../../formats/etcd/conf.ts";
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
-import { type ClusterHosts, addressesOf, asMembers, hasRole } from "../../formats/roles.ts";
+import { type ClusterHosts, addressesOf, asEtcdMembers, hasRole } from "../../formats/roles.ts";
 import { isAddress, mastersWithoutEtcd } from "../../formats/settings.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { formerMembers } from "./former-members.ts";
 
 /** `masters` holds the operations already decided for the masters, and `retiring` the masters that may leave now. */
-export function decideMembers(
+export function decideEtcdOperations(
   input: DecisionInput,
   masters: Operations<"master">,
   retiring: ClusterHosts,
@@ -54,14 +54,14 @@ export function decideMembers(
   const candidates = rejoinCandidates(ledger, settings).filter((name) => !(name in returns));
   const change = withHostNames(
     withRetired(input.change, { ...retiredMasters(input.change), ...addressesOf(retiring) }),
-    { ...fieldOf(ledger, "names"), ...hostNamesOf(input.change) },
+    { ...fieldByHost(ledger, "names"), ...hostNamesOf(input.change) },
   );
   const rejoins = mapValues(
     filterKeys(addressesOf(settings.masters), (name) => candidates.includes(name)),
     (address, name) => decideRejoin(name, address, { ...input, change }),
   );
   // Retiring or restoring a whole master includes its etcd member, so no separate etcd operation is needed.
-  const isCovered = (name: string, { direction }: Operation): boolean => {
+  const isCoveredByMaster = (name: string, { direction }: Operation): boolean => {
     const master = masters[name];
     if (direction === "in") return master?.direction === "out" || name in returns || !(name in settings.masters);
     const isBack = name in returns || (name in settings.masters && ledger.hosts[name]?.lines?.master === undefined);
@@ -69,10 +69,10 @@ export function decideMembers(
   };
   const kept = filterKeys(
     operationsOn(ledger, "etcd"),
-    (name, operation) => !(name in rejoins) && !isCovered(name, operation),
+    (name, operation) => !(name in rejoins) && !isCoveredByMaster(name, operation),
   );
-  const joins = Object.keys(filterKeys(rejoins, (_name, { state }) => state === "open"));
-  const removals = decideMemberRemovals({ ...input, change: withRejoining(change, joins) }, kept, retiring);
+  const rejoiningNames = Object.keys(filterKeys(rejoins, (_name, { state }) => state === "open"));
+  const removals = decideMemberRemovals({ ...input, change: withRejoining(change, rejoiningNames) }, kept, retiring);
   const earlier = mapValues(kept, (operation, name): Operation<"etcd"> => {
     if (name in retiredMasters(change)) return { ...operation, state: "superseded" };
     return isUnfinished(operation) ? settleOperation(operation, input) : operation;
@@ -102,27 +102,27 @@ function decideMemberRemovals(
 ): Operations<"etcd"> {
   const { ledger, world, change, isFirstRun, newId } = input;
   const earlier = filterKeys(removalsOn(ledger, "etcd"), (name) => name in kept);
-  const begun = filterKeys(earlier, (name, removal) => isUnfinished(removal) && !(name in retiredMasters(change)));
-  const onlyLeaving = (name: string, hosts: ClusterHosts): Change =>
+  const unfinished = filterKeys(earlier, (name, removal) => isUnfinished(removal) && !(name in retiredMasters(change)));
+  const withOnlyLeaving = (name: string, hosts: ClusterHosts): Change =>
     withLeaving(
       change,
       mapValues(hosts, ({ address, roles }, other) => (other === name ? { address, roles } : undefined)),
     );
-  const known = fieldOf(ledger, "identity");
+  const known = fieldByHost(ledger, "identity");
   const requested = {
-    ...filterKeys(begun, (name) => isRemovalDue(name, world, onlyLeaving(name, begun), known)),
-    ...asMembers({
+    ...filterKeys(unfinished, (name) => shouldResumeRemoval(name, world, withOnlyLeaving(name, unfinished), known)),
+    ...asEtcdMembers({
       ...unlistedEtcdHosts(world, change, ledger),
       ...deletedEtcdHosts(ledger, change.settings),
       ...mastersLeavingEtcd(world, change, earlier),
     }),
   };
-  const wanted = filterKeys(requested, (name) => successorOf(name, onlyLeaving(name, requested)) === undefined);
-  const manual =
+  const toRemove = filterKeys(requested, (name) => successorOf(name, withOnlyLeaving(name, requested)) === undefined);
+  const removedManually =
     isFirstRun || rejoiningMasters(change).length > 0
       ? {}
-      : formerMembers(world, withLeaving(change, { ...wanted, ...retiring }));
-  return mapValues({ ...manual, ...wanted }, ({ address, roles }, name): Operation<"etcd"> => {
+      : formerMembers(world, withLeaving(change, { ...toRemove, ...retiring }));
+  return mapValues({ ...removedManually, ...toRemove }, ({ address, roles }, name): Operation<"etcd"> => {
     const listsOnly = roles.length === 0 && earlier[name]?.roles.includes("etcd") === true;
     const removal = {
       address,
@@ -130,33 +130,33 @@ function decideMemberRemovals(
       state: "open",
       direction: "out",
     } as const;
-    if (begun[name]?.roles.length === removal.roles.length) return { ...begun[name], state: "open" };
+    if (unfinished[name]?.roles.length === removal.roles.length) return { ...unfinished[name], state: "open" };
     return { id: newId("etcd", name), ...removal, ...(listsOnly && { listsOnly }) };
   });
 }
 
 function decideRejoin(name: string, address: string, input: DecisionInput): Operation<"etcd"> {
   const { ledger, world, change, newId } = input;
-  const last = ledger.hosts[name]?.operations?.etcd;
-  const joining = withRejoining(change, [name]);
+  const lastOperation = ledger.hosts[name]?.operations?.etcd;
+  const rejoinChange = withRejoining(change, [name]);
   /** Checks whether the rejoin still needs a step that matches. If planning is refused, it is assumed that it does. */
-  const isDue = (isRelevant: (step: Step) => boolean): boolean =>
-    [...clusterPlans(change), change.planners.inventoryReturn].some(
-      (plan) => undefinedIfRefused(() => plan(world, joining))?.some(isRelevant) ?? true,
+  const needsStep = (isRelevant: (step: Step) => boolean): boolean =>
+    [...clusterPlanners(change), change.planners.inventoryReturn].some(
+      (plan) => undefinedIfRefused(() => plan(world, rejoinChange))?.some(isRelevant) ?? true,
     );
   const rejoin: Operation<"etcd"> =
-    last?.direction === "in"
-      ? last
+    lastOperation?.direction === "in"
+      ? lastOperation
       : { id: newId("etcd", name), address, roles: ["etcd"], state: "open", direction: "in", source: "disk" };
   // Re-enable a haproxy server only if this rejoin was interrupted. Otherwise an administrator may have disabled it.
-  const isInterrupted = rejoin === last && !forbidsStarts(rejoin);
-  if (forbidsStarts(rejoin) && isDue((step) => step.do === "join-member" || step.do === "put-back")) {
+  const isInterrupted = rejoin === lastOperation && !mustNotStartServices(rejoin);
+  if (mustNotStartServices(rejoin) && needsStep((step) => step.do === "join-member" || step.do === "put-back")) {
     const isFinished = rejoin.followUp === true && !input.hasUnreachableHosts;
-    const isMemberUp = !isDue((step) => step.do === "join-member");
-    if (!isMemberUp || !isDue((step) => step.do !== "put-back"))
+    const isMemberUp = !needsStep((step) => step.do === "join-member");
+    if (!isMemberUp || !needsStep((step) => step.do !== "put-back"))
       return { ...rejoin, state: isFinished ? "done" : "waiting" };
   }
-  return isDue((step) => step.do !== "put-back" || isInterrupted)
+  return needsStep((step) => step.do !== "put-back" || isInterrupted)
     ? { ...rejoin, state: "open" }
     : settleOperation(rejoin, input);
 }
@@ -164,22 +164,22 @@ function decideRejoin(name: string, address: string, input: DecisionInput): Oper
 /** Finds etcd hosts that an older release stored only by member id, and takes their addresses from the peer URLs. */
 function unlistedEtcdHosts(world: World, change: Change, ledger: Ledger): HostAddresses {
   const [masters, etcdHosts] = [declaredHostsIn(ledger, "master"), declaredHostsIn(ledger, "etcd")];
-  const [known, removals] = [fieldOf(ledger, "identity"), removalsOn(ledger, "etcd")];
+  const [known, removals] = [fieldByHost(ledger, "identity"), removalsOn(ledger, "etcd")];
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
   // Compare member ids, because a renamed host may also be stored under its old name.
-  const listed = Object.keys({
+  const knownMemberIds = Object.keys({
     ...masters,
     ...etcdHosts,
     ...retiredMasters(change),
     ...returningHosts(change),
     ...removals,
   }).map((name) => known[name]?.member);
-  const byMember = mapValues(known, ({ member }) => {
-    if (listed.includes(member)) return undefined;
+  const peerAddresses = mapValues(known, ({ member }) => {
+    if (knownMemberIds.includes(member)) return undefined;
     const address = hostAndPort(members.find(({ id }) => id === member)?.peerURLs[0] ?? "")?.host;
     return address !== undefined && isAddress(address) ? address : undefined;
   });
-  return filterKeys(byMember, (name) => !(name in change.settings.etcd.hosts));
+  return filterKeys(peerAddresses, (name) => !(name in change.settings.etcd.hosts));
 }
 
 /** Returns the masters with `etcd: false` that still have an etcd member, process or manifest to remove. */
@@ -195,9 +195,9 @@ function mastersLeavingEtcd(world: World, change: Change, earlier: ClusterHosts)
 }
 
 /** Checks whether an unfinished member removal should continue. It does not if the host now has a different member. */
-function isRemovalDue(name: string, world: World, change: Change, known: RememberedHosts): boolean {
+function shouldResumeRemoval(name: string, world: World, change: Change, known: KnownIdentities): boolean {
   const members = matchingMembers(name, change, stayingEtcd(world, change)?.etcd.members ?? []);
-  const isOwn = ({ id }: { readonly id: string }): boolean =>
+  const isMemberToRemove = ({ id }: { readonly id: string }): boolean =>
     leavesAs(name, change, "etcd") && (id === known[name]?.member || stayingMasters(change).includes(name));
-  return members.every(isOwn) && isStillReferenced(world, change);
+  return members.every(isMemberToRemove) && isStillReferenced(world, change);
 }

@@ -5,7 +5,7 @@ import { masterPaths } from "../../cluster/paths.ts";
 import { leavingHostNames, stayingAs, stayingHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, catchRefusals } from "../../engine/model/check-result.ts";
 import { canHaveEtcd } from "../../engine/model/host-names.ts";
-import { hostsOfMembers } from "../../engine/model/identity.ts";
+import { allEtcdHosts } from "../../engine/model/identity.ts";
 import { matchingMembers, memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { type HostIdentity, isAddressOf } from "../../formats/addresses.ts";
@@ -21,17 +21,17 @@ import { refusedMemberIds } from "../list-of-masters/undeclared-masters.ts";
 import { isApiDisabled } from "../list-of-masters/undeclared/half-retired.ts";
 
 /** Refuses if no remaining master runs etcd and no etcd host is declared. No other etcd check is possible then. */
-export function refuseEtcdElsewhere(world: World, change: Change): Refusal[] {
+export function refuseNoRemainingEtcd(world: World, change: Change): Refusal[] {
   const facts = stayingMasters(change).map((name) => world.hosts[name]);
   if (hasSeparateEtcd(stayingHosts(change)) || facts.length === 0 || facts.some(canHaveEtcd)) return [];
-  const leaving = leavingHostNames(change).filter(
+  const leavingEtcdHosts = leavingHostNames(change).filter(
     (name) => isReachable(world.hosts[name]) && canHaveEtcd(world.hosts[name]),
   );
-  if (leaving.length > 0)
+  if (leavingEtcdHosts.length > 0)
     return [
       new Refusal(
         "etcd-leaves-whole",
-        `etcd runs on ${leaving.join(", ")} alone: let openshift-ansible add members on hosts that stay, run \`pulumi up\`, and retire then`,
+        `etcd runs on ${leavingEtcdHosts.join(", ")} alone: let openshift-ansible add members on hosts that stay, run \`pulumi up\`, and retire then`,
       ),
     ];
   const urls = etcdUrlsOf(facts[0]);
@@ -56,7 +56,7 @@ export function* refuseUnhealthyMember(
   name: string,
   world: World,
   change: Change,
-  before: HostAddresses | undefined,
+  previousMasters: HostAddresses | undefined,
 ): Generator<Refusal> {
   const facts = world.hosts[name];
   if (!isReachable(facts)) return;
@@ -65,7 +65,7 @@ export function* refuseUnhealthyMember(
   // Other checks already refuse if the whole etcd cluster is down, or if this member never started.
   const isReported = members === undefined || matchingMembers(name, change, members).some(({ started }) => !started);
   const isMaster = staysAs(name, change, "master");
-  const api = isMaster && !readiness.ready ? `; its API is not ready either (${describeReadiness(facts)})` : "";
+  const apiNote = isMaster && !readiness.ready ? `; its API is not ready either (${describeReadiness(facts)})` : "";
   const requirement = `every ${isMaster ? "master that stays" : "host of etcd"} must run a healthy member`;
   const etcdHostsHint =
     !hasSeparateEtcd(stayingHosts(change)) && etcd === undefined && files.etcdConf === undefined
@@ -75,7 +75,7 @@ export function* refuseUnhealthyMember(
   if (etcd?.healthy !== true && !isReported)
     yield new Refusal(
       "member-ill",
-      `${etcd === undefined ? `etcd on ${name} cannot be asked (${etcdOutput})` : `the etcd member on ${name} is not healthy (${etcd.detail})`}${api}: ${requirement}; repair it first${retireInsteadAdvice(world, change, before)}${etcdHostsHint}${skipAdvice.text}`,
+      `${etcd === undefined ? `etcd on ${name} cannot be asked (${etcdOutput})` : `the etcd member on ${name} is not healthy (${etcd.detail})`}${apiNote}: ${requirement}; repair it first${retireInsteadAdvice(world, change, previousMasters)}${etcdHostsHint}${skipAdvice.text}`,
       { about: name, risks: skipAdvice.risks },
     );
   if (files.etcdConf === undefined)
@@ -86,41 +86,41 @@ export function* refuseUnhealthyMember(
     );
 }
 
-export const checkMembers: PreflightCheck = (world, change, before) => ({
-  refusals: [...refuseMembers(world, change, before)],
+export const checkMembers: PreflightCheck = (world, change, previousMasters) => ({
+  refusals: [...refuseMembers(world, change, previousMasters)],
 });
 
-function* refuseMembers(world: World, change: Change, before: HostAddresses | undefined): Generator<Refusal> {
-  const source = stayingEtcd(world, change);
-  if (source === undefined) {
+function* refuseMembers(world: World, change: Change, previousMasters: HostAddresses | undefined): Generator<Refusal> {
+  const etcdSource = stayingEtcd(world, change);
+  if (etcdSource === undefined) {
     yield* refuseEtcdDown(world, change);
     return;
   }
-  const hosts = hostsOfMembers(change);
-  const list = source.etcd.members;
-  const known = new Map(
+  const hosts = allEtcdHosts(change);
+  const memberList = etcdSource.etcd.members;
+  const hostByMemberId = new Map(
     Object.keys(hosts).flatMap((name) =>
-      matchingMembers(name, change, list).map((member) => [member.id, name] as const),
+      matchingMembers(name, change, memberList).map((member) => [member.id, name] as const),
     ),
   );
-  const reported = refusedMemberIds(world, change, before);
+  const refusedIds = refusedMemberIds(world, change, previousMasters);
   const staying = Object.keys(stayingAs(change, "etcd"));
-  for (const member of list)
-    if (!known.has(member.id) && !reported.has(member.id))
+  for (const member of memberList)
+    if (!hostByMemberId.has(member.id) && !refusedIds.has(member.id))
       yield new Refusal(
         "member-undeclared",
         `etcd has a member that is not declared: ${member.id} (${member.name || "unstarted"}, ${member.peerURLs.join(" ")}): declare its master, or its host in openshift-masters:etcd.hosts if it is none, or remove it by hand`,
         { about: member.id },
       );
-  for (const member of list)
-    if (!member.started && staysAs(known.get(member.id) ?? "", change, "etcd"))
+  for (const member of memberList)
+    if (!member.started && staysAs(hostByMemberId.get(member.id) ?? "", change, "etcd"))
       yield new Refusal(
         "member-unstarted",
-        `the etcd member ${member.id} of ${known.get(member.id) ?? ""} has never started: start or remove it first`,
+        `the etcd member ${member.id} of ${hostByMemberId.get(member.id) ?? ""} has never started: start or remove it first`,
         { about: member.id },
       );
   for (const name of staying)
-    if (matchingMembers(name, change, list).length === 0)
+    if (matchingMembers(name, change, memberList).length === 0)
       yield new Refusal(
         "member-missing",
         `${name} is declared and is not a member of etcd: scale up with openshift-ansible first, on an inventory without [lb] (docs/replace.md), then \`pulumi up\` adopts it; or, ${noMemberAdvice(name, world, change)}`,
@@ -128,13 +128,13 @@ function* refuseMembers(world: World, change: Change, before: HostAddresses | un
       );
   const idsOf = (members: readonly ListedMember[]): string[] => members.map(({ id }) => id).toSorted();
   for (const name of staying)
-    if (idsOf(ifReachable(world.hosts[name])?.etcd?.members ?? list).join() !== idsOf(list).join())
+    if (idsOf(ifReachable(world.hosts[name])?.etcd?.members ?? memberList).join() !== idsOf(memberList).join())
       yield new Refusal(
         "members-disagree",
-        `${name} sees other etcd members than ${source.host} does: wait until the cluster agrees, and run this again`,
+        `${name} sees other etcd members than ${etcdSource.host} does: wait until the cluster agrees, and run this again`,
         { about: name },
       );
-  for (const name of Object.keys(hosts)) yield* catchRefusals(() => memberOfHost(name, change, list));
+  for (const name of Object.keys(hosts)) yield* catchRefusals(() => memberOfHost(name, change, memberList));
 }
 
 /** Returns a single refusal for all members that do not respond. Unreachable hosts are refused separately. */
@@ -157,8 +157,8 @@ function noMemberAdvice(name: string, { hosts }: World, change: Change): string 
   const facts = hosts[name];
   if (isReachable(facts) && isApiDisabled(facts))
     return "as its API's manifest is in disabled/ like that of a retired master, delete its line";
-  const how = staysAs(name, change, "master") ? "write `etcd: false` into its line" : "delete its line";
-  return `if its member was removed on purpose, ${how}, and \`pulumi up\` takes out what is left of it`;
+  const removalAdvice = staysAs(name, change, "master") ? "write `etcd: false` into its line" : "delete its line";
+  return `if its member was removed on purpose, ${removalAdvice}, and \`pulumi up\` takes out what is left of it`;
 }
 
 /** Checks that each member's manifest points to its own etcd endpoint, since any member may be used for the snapshot. */

@@ -16,67 +16,67 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { hasSeparateEtcd } from "../../formats/roles.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { assumeRepaired } from "../broken-hosts.ts";
-import { hostGoneMemberIds, refusedMemberIds } from "../list-of-masters/undeclared-masters.ts";
+import { assumeReportedHealthy } from "../broken-hosts.ts";
+import { unreachableMemberIds, refusedMemberIds } from "../list-of-masters/undeclared-masters.ts";
 
 export const checkQuorum: PreflightCheck = (world, change, before) => {
-  const source = stayingEtcd(world, change);
-  if (source === undefined) return {};
-  const observed = undefinedIfRefused(() => observedMembers(world, change, source.etcd));
-  if (observed === undefined) return {};
-  const alarms = source.etcd.alarms.map(({ alarm, memberId }) => {
+  const etcdSource = stayingEtcd(world, change);
+  if (etcdSource === undefined) return {};
+  const allMembers = undefinedIfRefused(() => observedMembers(world, change, etcdSource.etcd));
+  if (allMembers === undefined) return {};
+  const alarms = etcdSource.etcd.alarms.map(({ alarm, memberId }) => {
     const text = `etcd has an alarm: ${alarm} on member ${memberId}: clear its cause first`;
     return new Refusal("etcd-alarm", text, { about: `${memberId} ${alarm}` });
   });
-  const ifGoneRefusals = refuseCountAfterHostGone(observed, hostGoneMemberIds(world, change, before), change);
+  const hostGoneRefusals = refuseCountIfGone(allMembers, unreachableMemberIds(world, change, before), change);
   if (noHostLeaves(change)) {
-    const notes = [describeTolerance(quorumState(observed))];
-    return { refusals: [...alarms, ...ifGoneRefusals], notes, routine: notes };
+    const notes = [describeTolerance(quorumState(allMembers))];
+    return { refusals: [...alarms, ...hostGoneRefusals], notes, routine: notes };
   }
-  const reported = refusedMemberIds(world, change, before);
+  const refusedIds = refusedMemberIds(world, change, before);
   // Other checks report problems with remaining hosts and undeclared members.
   const isReported = ({ id, name, down }: ObservedMember): boolean =>
-    staysAs(name, change, "etcd") || !(isLeaving(name, change) || reported.has(id) || down === true);
-  const current = quorumState(observed);
-  const decision = decideRemovals(memberRemovalInput(assumeRepaired(observed, isReported), change));
-  const remaining = quorumState(observed.filter((member) => !isLeaving(member.name, change)));
+    staysAs(name, change, "etcd") || !(isLeaving(name, change) || refusedIds.has(id) || down === true);
+  const current = quorumState(allMembers);
+  const decision = decideRemovals(memberRemovalInput(assumeReportedHealthy(allMembers, isReported), change));
+  const remaining = quorumState(allMembers.filter((member) => !isLeaving(member.name, change)));
   // An interrupted run may have removed the member already, but the risk must still be acknowledged.
-  const isCountChecked = decision.reasons.length > 0 || observed.some((member) => isLeaving(member.name, change));
+  const isCountChecked = decision.reasons.length > 0 || allMembers.some((member) => isLeaving(member.name, change));
   const left = [
     ...(isCountChecked || !leavingMasters(change).some((name) => hadMember(world, change, name))
       ? []
       : refuseMemberCount(remaining.members, change.settings.acknowledge)),
     ...(remaining.members < 3 || leavingMasters(change).length === 0 ? [] : refuseFewMasters(change)),
   ];
-  const isQuorumLost = current.tolerance < 0 && observed.some(({ name }) => isLeaving(name, change));
-  const lostText = `losing quorum: ${current.healthy} of ${current.members} members healthy, quorum needs ${current.quorum}, so no member can be removed: repair the others first`;
-  const lost = isQuorumLost ? [new Refusal("quorum-lost", lostText)] : [];
-  const { removals } = decideRemovals(memberRemovalInput(observed, change));
-  const routine = [describeTolerance(current, remaining), ...removals.map(describeMemberRemoval)];
+  const isQuorumLost = current.tolerance < 0 && allMembers.some(({ name }) => isLeaving(name, change));
+  const quorumLostText = `losing quorum: ${current.healthy} of ${current.members} members healthy, quorum needs ${current.quorum}, so no member can be removed: repair the others first`;
+  const quorumRefusals = isQuorumLost ? [new Refusal("quorum-lost", quorumLostText)] : [];
+  const { removals } = decideRemovals(memberRemovalInput(allMembers, change));
+  const routineNotes = [describeTolerance(current, remaining), ...removals.map(describeMemberRemoval)];
   return {
     refusals: [
-      ...lost,
+      ...quorumRefusals,
       ...(decision.reasons.length > 0 ? [] : alarms),
       ...decision.reasons,
       ...left,
-      ...ifGoneRefusals,
+      ...hostGoneRefusals,
     ],
-    routine,
+    routine: routineNotes,
     notes: [
-      ...routine,
+      ...routineNotes,
       ...(stayingMasters(change).length === 1 ? ["one master is left: its API is away while it restarts"] : []),
     ],
   };
 };
 
 /** Returns the member count risks that would arise once `host-gone` is acknowledged, so that all are shown at once. */
-function refuseCountAfterHostGone(
-  observed: readonly ObservedMember[],
-  gone: readonly string[],
+function refuseCountIfGone(
+  allMembers: readonly ObservedMember[],
+  goneIds: readonly string[],
   change: Change,
 ): Refusal[] {
-  if (gone.length === 0) return [];
-  const left = observed.filter(({ id, name }) => !gone.includes(id) && !isLeaving(name, change));
+  if (goneIds.length === 0) return [];
+  const left = allMembers.filter(({ id, name }) => !goneIds.includes(id) && !isLeaving(name, change));
   return refuseMemberCount(left.length, change.settings.acknowledge).map(
     ({ code, message, risks }) => new Refusal(code, `with \`host-gone\`, ${message}`, { risks }),
   );
@@ -110,9 +110,9 @@ const requireAcknowledged = (
     : [new Refusal(risk, `${left} masters are left: acknowledge \`${risk}\` to accept it`, { risks: [risk] })];
 
 function describeMemberRemoval({ name, id, before, after }: MemberRemoval): string {
-  const format = ({ members, healthy, quorum: needed, tolerance }: QuorumState) =>
+  const formatQuorum = ({ members, healthy, quorum: needed, tolerance }: QuorumState) =>
     `${healthy} of ${members} healthy, quorum ${needed}, ${tolerance <= 0 ? "none" : tolerance} may fail`;
-  return `etcd loses ${name} (${id}): ${format(before)} → ${format(after)}`;
+  return `etcd loses ${name} (${id}): ${formatQuorum(before)} → ${formatQuorum(after)}`;
 }
 
 /** Example output: `etcd 4→3: tolerates 1 failure, as before (quorum 2)`. */
@@ -120,7 +120,7 @@ export function describeTolerance(before: QuorumState, after = before): string {
   // Without a quorum the tolerance is negative, which is shown as zero.
   const [was = 0, is = 0] = [before, after].map(({ tolerance }) => Math.max(0, tolerance));
   const failures = is === 0 ? "no failure" : is === 1 ? "1 failure" : `${is} failures`;
-  const compared = before === after ? "" : is === was ? ", as before" : `, ${was === 0 ? "none" : was} before`;
+  const comparisonText = before === after ? "" : is === was ? ", as before" : `, ${was === 0 ? "none" : was} before`;
   const members = before === after ? `${after.members} members` : `${before.members}→${after.members}`;
-  return `etcd ${members}: tolerates ${failures}${compared} (quorum ${after.quorum})`;
+  return `etcd ${members}: tolerates ${failures}${comparisonText} (quorum ${after.quorum})`;
 }

@@ -32,7 +32,7 @@ export const newAction = (
   fields: Partial<Omit<FollowUpAction, "kind" | "title">>,
 ): FollowUpAction => ({ kind, title, retired: [], on: [], details: [], commands: [], ...fields });
 
-const union = (lists: readonly (readonly string[])[]): string[] => [...new Set(lists.flat())];
+const distinctValues = (lists: readonly (readonly string[])[]): string[] => [...new Set(lists.flat())];
 
 /** Merges actions that have the same title and commands into one action for all their hosts. */
 export function groupActions(actions: readonly FollowUpAction[]): FollowUpAction[] {
@@ -40,9 +40,9 @@ export function groupActions(actions: readonly FollowUpAction[]): FollowUpAction
   return [...groups.values()]
     .map((group) => ({
       ...group[0],
-      retired: union(group.map(({ retired }) => retired)),
-      on: union(group.map(({ on }) => on)),
-      details: union(group.map(({ details }) => details)),
+      retired: distinctValues(group.map(({ retired }) => retired)),
+      on: distinctValues(group.map(({ on }) => on)),
+      details: distinctValues(group.map(({ details }) => details)),
     }))
     .toSorted((a, b) => actionKinds.indexOf(a.kind) - actionKinds.indexOf(b.kind));
 }

@@ -2,7 +2,7 @@
 import { credentialsOf } from "../../cluster/credentials/table.ts";
 import { changeOf, withoutOpenOperations } from "../../engine/ledger/change.ts";
 import { closeFinishedOperations } from "../../engine/ledger/finished-operations.ts";
-import { type Ledger, type Removal, fieldOf } from "../../engine/ledger/ledger.ts";
+import { type Ledger, type Removal, fieldByHost } from "../../engine/ledger/ledger.ts";
 import type { Session } from "../../engine/lifecycle/session.ts";
 import { withLogIns } from "../../engine/model/change-edits.ts";
 import { loginsOf, stayingHosts } from "../../engine/model/change-hosts.ts";
@@ -26,7 +26,7 @@ import { searchForLeftovers } from "../leftovers/collect.ts";
 import { leftoverFindings } from "../leftovers/findings.ts";
 import { unsearchedPlaces } from "../leftovers/format.ts";
 import type { FollowUpFacts, FormerHost, FormerHostState, ReferenceSearch } from "./facts.ts";
-import { changeRetiring, knownMachineIn, retiringOperations, stateInCluster } from "./former-hosts.ts";
+import { changeThatRetires, storedMachineIdOf, retirementsByHost, stateInCluster } from "./former-hosts.ts";
 
 export interface StoredRetirements {
   readonly ledger: Ledger;
@@ -37,13 +37,13 @@ export interface StoredRetirements {
 const maxConcurrentHosts = 20;
 
 /** The search command includes the name of every retired host, and a command line is limited to 128 KiB. */
-const hostsPerSearch = 100;
+const maxHostsPerSearch = 100;
 
 interface CheckContext extends StoredRetirements {
   readonly session: Session;
   readonly world: World;
   /** The configured hosts as a `Change` in which no host leaves or returns. */
-  readonly atRest: Change;
+  readonly idleChange: Change;
 }
 
 /** Checks the retired hosts in `names`. It changes nothing, and does not throw if a host fails. */
@@ -53,40 +53,44 @@ export async function collectFollowUp(
   names: readonly string[],
 ): Promise<FollowUpFacts> {
   if (names.length === 0) return { hosts: [], searches: [], awaitingRestart: [] };
-  const basis = session.chain.basis(session.settings);
-  const retiring = changeRetiring(names, stored.ledger, basis);
+  const basis = session.chain.changeBasis(session.settings);
+  const retiringChange = changeThatRetires(names, stored.ledger, basis);
   // Retired hosts are no longer in the configuration, so add their stored SSH settings to the change.
-  const wanted = withLogIns(changeOf(withoutOpenOperations(stored.ledger), basis), loginsOf(retiring));
-  const { world: observed, change: atRest } = await session.collectFacts(wanted, undefined, ["allNodes"]);
-  const ledger = closeFinishedOperations(stored.ledger, observed, atRest);
-  const change = withObservedNames(observed, retiring);
+  const queryChange = withLogIns(changeOf(withoutOpenOperations(stored.ledger), basis), loginsOf(retiringChange));
+  const { world: observed, change: idleChange } = await session.collectFacts(queryChange, undefined, ["allNodes"]);
+  const ledger = closeFinishedOperations(stored.ledger, observed, idleChange);
+  const change = withObservedNames(observed, retiringChange);
   const world = { ...observed, ...(await collectStorage(session, observed, change, () => Promise.resolve({}))) };
-  const check = { session, world, atRest, ledger, reports: stored.reports };
-  const retirements = Object.entries(retiringOperations(ledger)).filter(([name]) => names.includes(name));
+  const context = { session, world, idleChange, ledger, reports: stored.reports };
+  const retirements = Object.entries(retirementsByHost(ledger)).filter(([name]) => names.includes(name));
   const hosts = await runConcurrently(retirements, maxConcurrentHosts, ([name, removal]) =>
-    checkFormerHost(name, removal, check, change),
+    checkFormerHost(name, removal, context, change),
   );
-  const searched = hosts.filter(({ state }) => !["unfinished", "rejoined", "reused"].includes(state.is));
+  const hostsToSearch = hosts.filter(({ state }) => !["unfinished", "rejoined", "reused"].includes(state.is));
   const searches: ReferenceSearch[] = [];
-  for (const chunk of inChunks(searched, hostsPerSearch)) searches.push(await searchReferences(chunk, check));
-  return { hosts, searches, awaitingRestart: undefinedIfRefused(() => mastersAwaitingRestart(observed, atRest)) ?? [] };
+  for (const chunk of inChunks(hostsToSearch, maxHostsPerSearch)) searches.push(await searchReferences(chunk, context));
+  return {
+    hosts,
+    searches,
+    awaitingRestart: undefinedIfRefused(() => mastersAwaitingRestart(observed, idleChange)) ?? [],
+  };
 }
 
 async function checkFormerHost(
   name: string,
   removal: Removal,
-  check: CheckContext,
+  context: CheckContext,
   change: Change,
 ): Promise<FormerHost> {
-  const { world, atRest, ledger } = check;
-  const inCluster = stateInCluster(name, { removal, machine: knownMachineIn(ledger.hosts[name]) }, world, change);
-  const keepsRole = name in stayingHosts(change) || findClusterUse(name, world, atRest, change) !== undefined;
-  const data = inCluster !== undefined || keepsRole ? [] : findStoredData(name, world, change).found;
+  const { world, idleChange, ledger } = context;
+  const clusterState = stateInCluster(name, { removal, machine: storedMachineIdOf(ledger.hosts[name]) }, world, change);
+  const keepsRole = name in stayingHosts(change) || findClusterUse(name, world, idleChange, change) !== undefined;
+  const data = clusterState !== undefined || keepsRole ? [] : findStoredData(name, world, change).found;
   return {
     name,
     as: retiredAs(name, change),
     removal,
-    state: inCluster ?? (await probeFormerHost(name, removal, check, change)),
+    state: clusterState ?? (await probeFormerHost(name, removal, context, change)),
     keepsRole,
     data: data.map(({ relation }) => relation),
   };
@@ -95,56 +99,56 @@ async function checkFormerHost(
 async function probeFormerHost(
   name: string,
   { address }: Removal,
-  check: CheckContext,
+  context: CheckContext,
   change: Change,
 ): Promise<FormerHostState> {
-  const { session, world, ledger, reports } = check;
+  const { session, world, ledger, reports } = context;
   const { probes } = session.driver;
   const host = session.host(name, address);
-  const probed = await probes.machine(host);
-  if ("hasOtherHostKey" in probed) return { is: "replaced", why: "its host key has changed" };
-  if (!isReachable(probed)) {
+  const machineFacts = await probes.machine(host);
+  if ("hasOtherHostKey" in machineFacts) return { is: "replaced", why: "its host key has changed" };
+  if (!isReachable(machineFacts)) {
     const last = ownValue(reports, name);
-    const isExpected = session.settings.acknowledge.includes(`host-gone:${name}`) || last?.reachable === false;
-    const wasClean = last !== undefined && last.seen === undefined && credentialsToHandle(last).length === 0;
-    return isExpected || wasClean ? { is: "off" } : { is: "unchecked", why: probed.unreachable };
+    const isKnownGone = session.settings.acknowledge.includes(`host-gone:${name}`) || last?.reachable === false;
+    const hadNoCredentials = last !== undefined && last.seen === undefined && credentialsToHandle(last).length === 0;
+    return isKnownGone || hadNoCredentials ? { is: "off" } : { is: "unchecked", why: machineFacts.unreachable };
   }
-  const machine = knownMachineIn(ledger.hosts[name]);
-  if (machine !== undefined && probed.machineId !== machine)
-    return { is: "replaced", why: describeMachineChange(probed.machineId, machine) ?? "it has no machine id" };
-  const as = retiredAs(name, change);
-  const credentials = await probes.credentials(host, credentialsOf(name, session.settings.backup.directory, as));
+  const machine = storedMachineIdOf(ledger.hosts[name]);
+  if (machine !== undefined && machineFacts.machineId !== machine)
+    return { is: "replaced", why: describeMachineChange(machineFacts.machineId, machine) ?? "it has no machine id" };
+  const role = retiredAs(name, change);
+  const credentials = await probes.credentials(host, credentialsOf(name, session.settings.backup.directory, role));
   if (!isReachable(credentials)) return { is: "unchecked", why: credentials.unreachable };
-  if (as !== "master" || !credentials.found.some(({ handling }) => handling === "destroy"))
+  if (role !== "master" || !credentials.found.some(({ handling }) => handling === "destroy"))
     return { is: "checked", credentials };
   const hosts = { ...world.hosts, ...(await session.hosts({ [name]: address })) };
   // If no machine id was ever stored for the host, only its SSH host key confirms its identity.
-  const known = { ...fieldOf(ledger, "identity"), [name]: { machine: probed.machineId } };
-  const objection = findReasonNotToDestroy(name, { world: { ...world, hosts }, change, known, here: "" });
-  return { is: "checked", credentials, ...(objection !== undefined && { objection }) };
+  const known = { ...fieldByHost(ledger, "identity"), [name]: { machine: machineFacts.machineId } };
+  const keepReason = findReasonNotToDestroy(name, { world: { ...world, hosts }, change, known, here: "" });
+  return { is: "checked", credentials, ...(keepReason !== undefined && { keepReason }) };
 }
 
-async function searchReferences(hosts: readonly FormerHost[], check: CheckContext): Promise<ReferenceSearch> {
-  const { session, atRest, ledger } = check;
+async function searchReferences(hosts: readonly FormerHost[], context: CheckContext): Promise<ReferenceSearch> {
+  const { session, idleChange, ledger } = context;
   const names = hosts.map(({ name }) => name);
-  const change = withObservedNames(check.world, changeRetiring(names, ledger, { ...atRest, removals: [] }));
-  const notVisited = Object.fromEntries(names.map((name) => [name, { unreachable: "it is retired" }]));
+  const change = withObservedNames(context.world, changeThatRetires(names, ledger, { ...idleChange, removals: [] }));
+  const retiredHostFacts = Object.fromEntries(names.map((name) => [name, { unreachable: "it is retired" }]));
   const declared = addressesOf(stayingHosts(change));
-  const base: World = { ...check.world, hosts: { ...notVisited, ...check.world.hosts } };
-  const runBlocker = findCleanupBlocker(check.world, atRest);
-  const holds = Object.fromEntries(
-    hosts.map(({ name, keepsRole }) => [name, keepsRole ? "that host is still in use" : runBlocker]),
+  const baseWorld: World = { ...context.world, hosts: { ...retiredHostFacts, ...context.world.hosts } };
+  const cleanupBlocker = findCleanupBlocker(context.world, idleChange);
+  const keepReasons = Object.fromEntries(
+    hosts.map(({ name, keepsRole }) => [name, keepsRole ? "that host is still in use" : cleanupBlocker]),
   );
   const [leftovers, hostsCleanup] = await Promise.all([
-    searchForLeftovers(session, base, change, declared),
-    collectCleanupFacts(session, check.world, change, holds),
+    searchForLeftovers(session, baseWorld, change, declared),
+    collectCleanupFacts(session, context.world, change, keepReasons),
   ]);
-  const world = { ...base, ...leftovers };
+  const world = { ...baseWorld, ...leftovers };
   // If a retirement skipped unreachable hosts, the next `up` removes the references there, so no manual fix is needed.
   const unfinished = new Set(hosts.flatMap(({ name, removal }) => (removal.state === "ended" ? [] : [name])));
   const findings = [
     ...leftoverFindings(world, change).filter(({ leaving }) => !unfinished.has(leaving)),
-    ...(unfinished.size === 0 ? [] : leftoverFindings(world, { ...change, removals: atRest.removals })).filter(
+    ...(unfinished.size === 0 ? [] : leftoverFindings(world, { ...change, removals: idleChange.removals })).filter(
       ({ leaving }) => unfinished.has(leaving),
     ),
   ];

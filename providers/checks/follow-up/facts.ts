@@ -1,6 +1,6 @@
 /** Defines the facts that the `report` command collects about retired hosts. */
 import type { CredentialFacts } from "../../cluster/credentials/facts.ts";
-import type { RetiredAs } from "../../cluster/credentials/table.ts";
+import type { RetiredRole } from "../../cluster/credentials/table.ts";
 import type { Finding } from "../../cluster/leftovers/finding.ts";
 import type { Removal } from "../../engine/ledger/ledger.ts";
 import type { FileVerdicts } from "../hosts-file/verdicts.ts";
@@ -18,11 +18,11 @@ export type FormerHostState =
   | { readonly is: "off" }
   | { readonly is: "unchecked"; readonly why: string }
   /** If set, `keepReason` explains why the host's credentials must not be destroyed yet. */
-  | { readonly is: "checked"; readonly credentials: CredentialFacts; readonly objection?: string };
+  | { readonly is: "checked"; readonly credentials: CredentialFacts; readonly keepReason?: string };
 
 export interface FormerHost {
   readonly name: string;
-  readonly as: RetiredAs;
+  readonly as: RetiredRole;
   readonly removal: Removal;
   readonly state: FormerHostState;
   /** The machine still has a role in the cluster, so its disk must not be wiped. */

@@ -21,22 +21,22 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import type { FormerHostState } from "./facts.ts";
 
 /** Returns the operation that retired each host. Operations that only edited lists of hosts are ignored. */
-export const retiringOperations = ({ hosts }: Ledger): Record<string, Removal> =>
+export const retirementsByHost = ({ hosts }: Ledger): Record<string, Removal> =>
   mapValues(hosts, (record) => {
     const { removal } = retirementIn(record) ?? {};
     return removal?.listsOnly ? undefined : removal;
   });
 
 /** Builds a hypothetical change that retires the named hosts again. It is only used for queries and is never applied. */
-export function changeRetiring(names: readonly string[], ledger: Ledger, basis: ChangeBasis): Change {
-  const ids = new Set(names.map((name) => retirementIn(ledger.hosts[name] ?? {})?.removal.id));
-  const reopened = updateOperations(withoutOpenOperations(ledger), ({ operation }) =>
-    ids.has(operation.id) ? { state: "open" } : undefined,
+export function changeThatRetires(names: readonly string[], ledger: Ledger, basis: ChangeBasis): Change {
+  const operationIds = new Set(names.map((name) => retirementIn(ledger.hosts[name] ?? {})?.removal.id));
+  const reopenedLedger = updateOperations(withoutOpenOperations(ledger), ({ operation }) =>
+    operationIds.has(operation.id) ? { state: "open" } : undefined,
   );
-  return withLeavingNodes(changeOf(reopened, basis));
+  return withLeavingNodes(changeOf(reopenedLedger, basis));
 }
 
-export const knownMachineIn = ({ identity, node }: HostRecord = {}): string | undefined =>
+export const storedMachineIdOf = ({ identity, node }: HostRecord = {}): string | undefined =>
   identity?.machine ?? node?.machine;
 
 /** Returns a retired host's state if it must not be contacted, or else undefined. `change` must list it as leaving. */
@@ -47,18 +47,18 @@ export function stateInCluster(
   change: Change,
 ): FormerHostState | undefined {
   const successor = successorOf(name, change);
-  const isItself =
+  const isSameHost =
     successor?.name === name &&
     !leavesAs(name, change, "master", "etcd") &&
     successor.role !== "nodes" &&
     successor.role !== "masters";
-  if (successor !== undefined && !isItself)
+  if (successor !== undefined && !isSameHost)
     return { is: "reused", why: `${successor.by} is declared in openshift-masters:${successor.role}` };
   if (isTraceUnknown(world, change)) return { is: "unchecked", why: "the cluster could not be queried" };
   if (removal.state === "open" && !removal.inherited && !removal.followUp) return { is: "unfinished" };
-  const isHost = addressMatcher(identityOf(name, change));
+  const matchesHost = addressMatcher(identityOf(name, change));
   const node = leavesAs(name, change, "node")
-    ? ifReachable(world.cluster)?.nodes.find((each) => [each.name, each.address ?? ""].some(isHost))
+    ? ifReachable(world.cluster)?.nodes.find((candidate) => [candidate.name, candidate.address ?? ""].some(matchesHost))
     : undefined;
   const isMember = leavesAs(name, change, "etcd") && hasMember(name, world, change) === true;
   if (node === undefined && !isMember) return undefined;

@@ -2,7 +2,7 @@
 import { shredCommands, wipeCommands } from "../../cluster/credentials/destroy-script.ts";
 import type { CredentialFacts, FoundCredential } from "../../cluster/credentials/facts.ts";
 import { groupBy } from "../../formats/collections.ts";
-import { ownCommand } from "../../formats/text/own-command.ts";
+import { cliCommand } from "../../formats/text/own-command.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { type FollowUpAction, newAction } from "./action.ts";
 import type { FormerHost } from "./facts.ts";
@@ -11,7 +11,7 @@ export function actionsOnHost(host: FormerHost): FollowUpAction[] {
   const { name, state, data } = host;
   const retired = [name];
   if (state.is === "reused") return [];
-  if (state.is === "unfinished") return [finishRetirement(name)];
+  if (state.is === "unfinished") return [finishRetirementAction(name)];
   if (state.is === "rejoined") {
     const details = [`${name} is a Node or an etcd member again. Declare it, or see docs/retired-host.md.`];
     return [newAction("finish-retirement", "Check why a retired host is in the cluster", { retired, details })];
@@ -20,14 +20,14 @@ export function actionsOnHost(host: FormerHost): FollowUpAction[] {
   return [
     ...(state.is === "unchecked" ? [recheckAction(name, state.why)] : []),
     ...(data.length === 0 ? [] : [newAction("move-data", "Move the data to another host", { retired, details })]),
-    ...(state.is === "checked" ? credentialActions(name, state.credentials, state.objection) : []),
+    ...(state.is === "checked" ? credentialActions(name, state.credentials, state.keepReason) : []),
     ...(state.is === "unchecked" ? [] : wipeActions(host)),
   ];
 }
 
-export const upCommand = ownCommand("pulumi", "up");
+export const upCommand = cliCommand("pulumi", "up");
 
-export const finishRetirement = (name: string, details: readonly string[] = []): FollowUpAction =>
+export const finishRetirementAction = (name: string, details: readonly string[] = []): FollowUpAction =>
   newAction("finish-retirement", "Finish the retirement", { retired: [name], details, commands: [upCommand] });
 
 const recheckAction = (name: string, reason: string): FollowUpAction =>
@@ -41,29 +41,29 @@ const recheckAction = (name: string, reason: string): FollowUpAction =>
 
 const pathOf = ({ path, files }: FoundCredential): string => (files === undefined ? path : `${path} (${files} files)`);
 
-function credentialActions(name: string, { found, whole }: CredentialFacts, objection?: string): FollowUpAction[] {
+function credentialActions(name: string, { found, whole }: CredentialFacts, keepReason?: string): FollowUpAction[] {
   const toDestroy = found.filter(({ handling }) => handling === "destroy");
   const toReview = found.filter(({ handling }) => handling === "review");
-  const where = { retired: [name], on: [name] };
-  const kinds = [...groupBy(toDestroy, ({ of }) => of.what)].map(
+  const scope = { retired: [name], on: [name] };
+  const kindSummaries = [...groupBy(toDestroy, ({ of }) => of.what)].map(
     ([what, group]) => `${what}: ${truncatedList(group.map(pathOf), 2)}`,
   );
-  const destroy =
-    objection === undefined
+  const destroyAction =
+    keepReason === undefined
       ? newAction("destroy-credentials", "Destroy the credentials that still open the cluster", {
-          ...where,
-          details: [...kinds, "If somebody may have copied them, rotate them too: docs/rotate.md"],
+          ...scope,
+          details: [...kindSummaries, "If somebody may have copied them, rotate them too: docs/rotate.md"],
           commands: shredCommands(toDestroy),
         })
       : newAction("destroy-credentials", "Take the host out of service before its credentials are destroyed", {
-          ...where,
-          details: [`${name}: ${objection}. See docs/retired-host.md.`],
+          ...scope,
+          details: [`${name}: ${keepReason}. See docs/retired-host.md.`],
         });
-  const review = newAction(
+  const reviewAction = newAction(
     "review-credentials",
     "Decide whether these files are still needed, and destroy them if not",
     {
-      ...where,
+      ...scope,
       details: toReview.map(
         (credential) => `${name}: ${pathOf(credential)}: ${credential.reason ?? credential.of.what}`,
       ),
@@ -71,27 +71,27 @@ function credentialActions(name: string, { found, whole }: CredentialFacts, obje
   );
   return [
     ...(whole ? [] : [recheckAction(name, "the search was cut short")]),
-    ...(toDestroy.length === 0 ? [] : [destroy]),
-    ...(toReview.length === 0 ? [] : [review]),
+    ...(toDestroy.length === 0 ? [] : [destroyAction]),
+    ...(toReview.length === 0 ? [] : [reviewAction]),
   ];
 }
 
 function wipeActions({ name, as, removal, state, keepsRole, data }: FormerHost): FollowUpAction[] {
-  const where = { retired: [name], on: [name] };
-  const kept = state.is === "checked" ? state.credentials.found.filter(({ handling }) => handling === "wipe") : [];
+  const scope = { retired: [name], on: [name] };
+  const toWipe = state.is === "checked" ? state.credentials.found.filter(({ handling }) => handling === "wipe") : [];
   if (keepsRole) {
-    const commands = wipeCommands(kept);
+    const commands = wipeCommands(toWipe);
     const title = "Destroy the backups and etcd's data when you no longer need them";
     const details = [`${name} still has another role, so do not wipe its disk.`];
-    return kept.length === 0 ? [] : [newAction("wipe-disk", title, { ...where, details, commands })];
+    return toWipe.length === 0 ? [] : [newAction("wipe-disk", title, { ...scope, details, commands })];
   }
-  const earlier = (removal.dependents ?? []).filter((line) => !data.some((relation) => line.endsWith(relation)));
+  const pastDependents = (removal.dependents ?? []).filter((line) => !data.some((relation) => line.endsWith(relation)));
   const rotateAdvice = `If the disk of ${name} may be in other hands, rotate its credentials: docs/rotate.md`;
   const details = [
-    ...(kept.length === 0
+    ...(toWipe.length === 0
       ? []
       : [`This also destroys the backups and etcd's data on ${name}, which hold every Secret.`]),
-    ...earlier.map((line) => `Check first; at its retirement: ${line}`),
+    ...pastDependents.map((line) => `Check first; at its retirement: ${line}`),
     ...(state.is === "off" && as === "master" ? ["Before you start a retired master, read docs/retired-host.md."] : []),
     ...(state.is === "checked" ? [] : [rotateAdvice]),
   ];
@@ -101,6 +101,6 @@ function wipeActions({ name, as, removal, state, keepsRole, data }: FormerHost):
           retired: [name],
           details,
         })
-      : newAction("wipe-disk", "Wipe the disk, once you are sure that the host will not return", { ...where, details }),
+      : newAction("wipe-disk", "Wipe the disk, once you are sure that the host will not return", { ...scope, details }),
   ];
 }

@@ -7,7 +7,7 @@ import { escapeControls, truncatedList, sh } from "../../formats/text/quote.ts";
 import { needsManualFix } from "../leftovers/findings.ts";
 import { type FollowUpAction, newAction } from "./action.ts";
 import type { FormerHost, ReferenceSearch } from "./facts.ts";
-import { finishRetirement, upCommand } from "./host-actions.ts";
+import { finishRetirementAction, upCommand } from "./host-actions.ts";
 
 export interface ReferenceContext {
   readonly hosts: readonly FormerHost[];
@@ -17,42 +17,42 @@ export interface ReferenceContext {
 }
 
 export function referenceActions(search: ReferenceSearch, context: ReferenceContext): FollowUpAction[] {
-  const inUse = new Set(context.hosts.flatMap(({ name, keepsRole }) => (keepsRole ? [name] : [])));
+  const hostsInUse = new Set(context.hosts.flatMap(({ name, keepsRole }) => (keepsRole ? [name] : [])));
   const findings = search.findings.filter(({ isHarmless }) => !isHarmless);
-  const inHostsFiles = findings.filter(({ what, leaving }) => what === hostsFilePath && !inUse.has(leaving));
+  const hostsFileFindings = findings.filter(({ what, leaving }) => what === hostsFilePath && !hostsInUse.has(leaving));
   const unchecked = search.unchecked.map((place) => escapeControls(place));
   return [
     ...(unchecked.length === 0
       ? []
       : [newAction("check-again", "Search these places again, or manually", { details: unchecked })]),
     ...Object.keys(search.hostsFiles).flatMap((host) => deletionActions(host, search, context)),
-    ...inHostsFiles.flatMap((finding) => keptEntryActions(finding, search)),
+    ...hostsFileFindings.flatMap((finding) => keptEntryActions(finding, search)),
     ...findings.filter(({ what }) => what !== hostsFilePath).map(adviceAction),
   ];
 }
 
-const lineNumbers = ({ lines }: Pick<Finding, "lines">): string =>
+const formatLineNumbers = ({ lines }: Pick<Finding, "lines">): string =>
   `${lines.length === 1 ? "line" : "lines"} ${truncatedList(lines.map(String), 5)}`;
 
 function adviceAction(finding: Finding): FollowUpAction {
   const { leaving, on, what, lines, outcome } = finding;
-  if (!needsManualFix(outcome)) return finishRetirement(leaving, [`${what} on ${on} has not been edited yet`]);
-  const where = { retired: [leaving], on: on === "the cluster" ? [] : [on] };
-  const place = lines.length === 0 ? what : `${what}, ${lineNumbers(finding)}`;
-  return newAction("remove-references", `Remove the reference in ${place}`, { ...where, details: [outcome.left] });
+  if (!needsManualFix(outcome)) return finishRetirementAction(leaving, [`${what} on ${on} has not been edited yet`]);
+  const scope = { retired: [leaving], on: on === "the cluster" ? [] : [on] };
+  const place = lines.length === 0 ? what : `${what}, ${formatLineNumbers(finding)}`;
+  return newAction("remove-references", `Remove the reference in ${place}`, { ...scope, details: [outcome.left] });
 }
 
 /** Returns a sed expression that deletes the entry by its content, which is safe even if line numbers have changed. */
-const sedDeletion = ({ address, names }: HostsEntry): string =>
+const sedDeleteExpression = ({ address, names }: HostsEntry): string =>
   String.raw`/^\s*${[address, ...names].map((word) => word.replaceAll(/[.*+?^$(){}|[\]\\/]/g, "\\$&")).join(String.raw`\s+`)}\s*(#.*)?$/d`;
 
 function deletionActions(host: string, search: ReferenceSearch, context: ReferenceContext): FollowUpAction[] {
   const { file, verdicts = [] } = search.hostsFiles[host] ?? {};
-  const cleaned = new Set(context.hosts.flatMap(({ name, removal }) => (removal.hostsCleaned ? [name] : [])));
+  const cleanedHosts = new Set(context.hosts.flatMap(({ name, removal }) => (removal.hostsCleaned ? [name] : [])));
   const deletable = verdicts.filter(({ kept }) => kept === undefined);
-  return [...groupBy(deletable, ({ retired }) => cleaned.has(retired))].map(([wasCleaned, group]) => {
+  return [...groupBy(deletable, ({ retired }) => cleanedHosts.has(retired))].map(([wasCleaned, group]) => {
     const path = file?.path ?? hostsFilePath;
-    const expressions = [...new Set(group.flatMap(({ entries }) => entries.map(sedDeletion)))];
+    const expressions = [...new Set(group.flatMap(({ entries }) => entries.map(sedDeleteExpression)))];
     const firstStep = context.settings.etcHosts === "clean" ? "run" : "set `openshift-masters:etcHosts: clean` and run";
     return newAction("remove-references", `Delete the entries from ${hostsFilePath}`, {
       retired: group.map(({ retired }) => retired),
@@ -65,19 +65,19 @@ function deletionActions(host: string, search: ReferenceSearch, context: Referen
 }
 
 function keptEntryActions(finding: Finding, { held, hostsFiles }: ReferenceSearch): FollowUpAction[] {
-  const where = { retired: [finding.leaving], on: [finding.on] };
+  const scope = { retired: [finding.leaving], on: [finding.on] };
   const holdReason = held[finding.leaving];
   if (holdReason !== undefined)
-    return [newAction("remove-references", `Delete the entries from ${hostsFilePath} later: ${holdReason}`, where)];
+    return [newAction("remove-references", `Delete the entries from ${hostsFilePath} later: ${holdReason}`, scope)];
   const { entries = [], kept } =
     hostsFiles[finding.on]?.verdicts.find(({ retired }) => retired === finding.leaving) ?? {};
   const lines = finding.lines.filter((line) => !entries.some((entry) => entry.line === line));
-  const shared = `Remove the name or address from ${hostsFilePath}, ${lineNumbers({ lines })}`;
+  const sharedLineTitle = `Remove the name or address from ${hostsFilePath}, ${formatLineNumbers({ lines })}`;
   const details = ["A line that has other names too, or another host's address, is never deleted automatically."];
   return [
     ...(kept === undefined
       ? []
-      : [newAction("remove-references", `Remove the entries from ${hostsFilePath} manually: ${kept}`, where)]),
-    ...(lines.length === 0 ? [] : [newAction("remove-references", shared, { ...where, details })]),
+      : [newAction("remove-references", `Remove the entries from ${hostsFilePath} manually: ${kept}`, scope)]),
+    ...(lines.length === 0 ? [] : [newAction("remove-references", sharedLineTitle, { ...scope, details })]),
   ];
 }

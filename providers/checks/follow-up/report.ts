@@ -1,5 +1,5 @@
 /** Builds the document that the `report` command shows. Its fields are the output of `report --json`. */
-import type { RetiredAs } from "../../cluster/credentials/table.ts";
+import type { RetiredRole } from "../../cluster/credentials/table.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { type FollowUpAction, groupActions, newAction } from "./action.ts";
 import type { FollowUpFacts, FormerHostState } from "./facts.ts";
@@ -9,7 +9,7 @@ import { referenceActions } from "./reference-actions.ts";
 export interface ReportedHost {
   readonly name: string;
   readonly address: string;
-  readonly retiredAs: RetiredAs;
+  readonly retiredAs: RetiredRole;
   readonly state: FormerHostState["is"];
   /** Why the host was not checked. */
   readonly reason?: string;
@@ -31,12 +31,12 @@ export function followUpReport(facts: FollowUpFacts, settings: Pick<Settings, "e
   const { hosts, searches, awaitingRestart } = facts;
   const made = now.toISOString();
   const stamp = made.slice(0, 19).replaceAll(/\D/g, "");
-  const restart = newAction("restart-apis", "Restart the APIs, which still use the old list of etcd members", {
+  const restartAction = newAction("restart-apis", "Restart the APIs, which still use the old list of etcd members", {
     details: [`Set \`openshift-masters:restart: now\`. This restarts ${awaitingRestart.join(", ")}, one at a time.`],
     commands: [upCommand],
   });
   const actions = groupActions([
-    ...(awaitingRestart.length === 0 ? [] : [restart]),
+    ...(awaitingRestart.length === 0 ? [] : [restartAction]),
     ...hosts.flatMap(actionsOnHost),
     ...searches.flatMap((search) => referenceActions(search, { hosts, settings, stamp })),
   ]);

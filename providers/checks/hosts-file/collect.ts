@@ -12,13 +12,13 @@ import type { RemoteHost } from "../../remote/host/host.ts";
 import { collectStorage } from "../dependents/collect.ts";
 import { findServedVolumes } from "../dependents/data.ts";
 import { findCleanupBlocker, findClusterUse, hostsDueForCleanup, withCleanupHostsLeaving } from "./due.ts";
-import { entryOwners, namePatterns } from "./verdicts.ts";
+import { entryOwnerFinder, namePatterns } from "./verdicts.ts";
 
 /** The search command includes the name of every retired host, and a command line is limited to 128 KiB. */
-const namesPerSearch = 50;
+const maxNamesPerSearch = 50;
 
 /** Collects `world.hostsCleanup` if any retired host's entries still have to be deleted. */
-export async function collectDueCleanup(
+export async function collectHostsCleanup(
   session: FactSource,
   world: World,
   change: Change,
@@ -27,16 +27,16 @@ export async function collectDueCleanup(
   const names = hostsDueForCleanup(world, change);
   if (names.length === 0) return {};
   const withRetired = withCleanupHostsLeaving(change);
-  const runBlocker = findCleanupBlocker(world, change);
-  const holds = Object.fromEntries(
-    names.map((name) => [name, runBlocker ?? findClusterUse(name, world, change, withRetired)]),
+  const cleanupBlocker = findCleanupBlocker(world, change);
+  const keepReasons = Object.fromEntries(
+    names.map((name) => [name, cleanupBlocker ?? findClusterUse(name, world, change, withRetired)]),
   );
   const collectVolumes = async (): Promise<Partial<World>> => {
     const collected = await collect("storage");
     return collected.storage === undefined ? collectStorage(session, world, withRetired, collect) : collected;
   };
-  const storage = Object.values(holds).includes(undefined) ? await collectVolumes() : {};
-  return { hostsCleanup: await collectCleanupFacts(session, { ...world, ...storage }, withRetired, holds) };
+  const storage = Object.values(keepReasons).includes(undefined) ? await collectVolumes() : {};
+  return { hostsCleanup: await collectCleanupFacts(session, { ...world, ...storage }, withRetired, keepReasons) };
 }
 
 /**
@@ -48,26 +48,26 @@ export async function collectCleanupFacts(
   session: FactSource,
   world: World,
   change: Change,
-  holds: Readonly<Record<string, string | undefined>>,
+  keepReasons: Readonly<Record<string, string | undefined>>,
 ): Promise<HostsCleanupFacts> {
-  const held = mapValues(holds, (hold, name) => hold ?? findServedVolume(name, world, change));
-  const ready = Object.keys(holds).filter((name) => !(name in held));
+  const held = mapValues(keepReasons, (reason, name) => reason ?? findServedVolume(name, world, change));
+  const ready = Object.keys(keepReasons).filter((name) => !(name in held));
   if (ready.length === 0) return { ready, held, files: {} };
   const { probes } = session.driver;
-  const ownerOf = entryOwners(world, change);
+  const ownerOf = entryOwnerFinder(world, change);
   const files = await probeHosts(session, world, addressesOf(stayingHosts(change)), async (host) => {
     const facts = await probes.hostsFile(host);
     if (!isReachable(facts)) return facts;
-    const listed = new Set(facts.readOnly === undefined ? parseHostsEntries(facts.file.text).map(ownerOf) : []);
-    const searched = ready
-      .filter((name) => listed.has(name))
+    const hostsInFile = new Set(facts.readOnly === undefined ? parseHostsEntries(facts.file.text).map(ownerOf) : []);
+    const searchTerms = ready
+      .filter((name) => hostsInFile.has(name))
       .map((name) => ({ name, words: namePatterns(name, change) }));
     const references: FileMention[] = [];
-    for (const chunk of inChunks(searched, namesPerSearch)) {
+    for (const chunk of inChunks(searchTerms, maxNamesPerSearch)) {
       const found = await probes.hostLeftovers(host, chunk);
       if (!isReachable(found)) return found;
       if (found.cut !== "") return { unreachable: `the search of its files was incomplete (${found.cut})` };
-      references.push(...usedReferences(found));
+      references.push(...referencesInUse(found));
     }
     return { ...facts, references };
   });
@@ -82,10 +82,10 @@ function findServedVolume(name: string, world: World, change: Change): string | 
 }
 
 /** Returns the references that depend on /etc/hosts. In a kubeconfig, only the current context's server counts. */
-const usedReferences = ({ named, kubeconfigs = [] }: HostLeftovers): FileMention[] =>
+const referencesInUse = ({ named, kubeconfigs = [] }: HostLeftovers): FileMention[] =>
   named.flatMap((mention) => {
-    const used = kubeconfigs.find(({ path }) => path === mention.path)?.lines;
-    const lines = mention.lines.filter((line) => used?.includes(line) ?? true);
+    const usedLines = kubeconfigs.find(({ path }) => path === mention.path)?.lines;
+    const lines = mention.lines.filter((line) => usedLines?.includes(line) ?? true);
     return mention.path === hostsFilePath || lines.length === 0 ? [] : [{ ...mention, lines }];
   });
 
@@ -101,9 +101,9 @@ export async function collectRestorableFiles(
   if (pattern === "") return {};
   const { probes } = session.driver;
   const probe = async (host: RemoteHost): Promise<RestorableHostsFile | Unreachable | undefined> => {
-    const kept = await probes.keptTexts(host, [hostsFilePath], pattern);
-    if ("unknown" in kept) return { unreachable: kept.unknown };
-    const copies = kept.texts[hostsFilePath] ?? [];
+    const backups = await probes.savedCopies(host, [hostsFilePath], pattern);
+    if ("unknown" in backups) return { unreachable: backups.unknown };
+    const copies = backups.texts[hostsFilePath] ?? [];
     const facts = copies.length === 0 ? undefined : await probes.hostsFile(host);
     return isReachable(facts) ? { ...facts, copies } : facts;
   };

@@ -1,5 +1,5 @@
 /** Decides which retired hosts should have their /etc/hosts entries deleted, before any of those files is read. */
-import { hostsCleanedLine, recordedLines } from "../../engine/ledger/finished-operations.ts";
+import { etcHostsMarker, recordedMarkers } from "../../engine/ledger/finished-operations.ts";
 import { withHostNames, withLeaving } from "../../engine/model/change-edits.ts";
 import { hasOperation, hostNamesOf, leavesAs, leavingHosts, uncleanedHosts } from "../../engine/model/change-hosts.ts";
 import { successorOf } from "../../engine/model/declared-hosts.ts";
@@ -16,35 +16,36 @@ import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 /** Adds the retired hosts that may still be in /etc/hosts to the leaving hosts, so that their names can be looked up. */
 export function withCleanupHostsLeaving(change: Change): Change {
-  const earlier = filterKeys(uncleanedHosts(change), (name) => !(name in leavingHosts(change)));
-  const named = withHostNames(change, { ...mapValues(earlier, ({ names }) => names), ...hostNamesOf(change) });
-  return withLeaving(named, { ...leavingHosts(change), ...mapValues(earlier, ({ host }) => host) });
+  const retired = filterKeys(uncleanedHosts(change), (name) => !(name in leavingHosts(change)));
+  const named = withHostNames(change, { ...mapValues(retired, ({ names }) => names), ...hostNamesOf(change) });
+  return withLeaving(named, { ...leavingHosts(change), ...mapValues(retired, ({ host }) => host) });
 }
 
 /** Returns the retired hosts to delete from /etc/hosts, except those whose name or address is declared again. */
 export function hostsDueForCleanup(world: World, change: Change): string[] {
-  const [recorded, all] = [recordedLines(world, change), withCleanupHostsLeaving(change)];
+  const [recorded, withRetired] = [recordedMarkers(world, change), withCleanupHostsLeaving(change)];
   return Object.entries(uncleanedHosts(change)).flatMap(([name, { id }]) =>
-    recorded.has(hostsCleanedLine(id)) || successorOf(name, all) ? [] : [name],
+    recorded.has(etcHostsMarker(id)) || successorOf(name, withRetired) ? [] : [name],
   );
 }
 
 /** Returns why /etc/hosts must not be cleaned now, such as an API that needs the old etcd names until it restarts. */
 export function findCleanupBlocker(world: World, change: Change): string | undefined {
   if (hasOperation(change, "return")) return "a master is returning";
-  const awaiting = undefinedIfRefused(() => mastersAwaitingRestart(world, change));
-  return awaiting?.length === 0 ? undefined : "an API restart is pending (openshift-masters:restart is later)";
+  const pendingRestarts = undefinedIfRefused(() => mastersAwaitingRestart(world, change));
+  return pendingRestarts?.length === 0 ? undefined : "an API restart is pending (openshift-masters:restart is later)";
 }
 
 /** Describes how the cluster still uses the host after `change`, if it does. `withRetired` must list it as leaving. */
-export function findClusterUse(name: string, world: World, change: Change, all: Change): string | undefined {
-  if (isTraceUnknown(world, all)) return "the cluster could not be queried";
-  if (hasMember(name, world, all) && !leavesAs(name, change, "etcd")) return "an etcd member stays on that host";
-  const isHost = addressMatcher(identityOf(name, all));
+export function findClusterUse(name: string, world: World, change: Change, withRetired: Change): string | undefined {
+  if (isTraceUnknown(world, withRetired)) return "the cluster could not be queried";
+  if (hasMember(name, world, withRetired) && !leavesAs(name, change, "etcd"))
+    return "an etcd member stays on that host";
+  const matchesHost = addressMatcher(identityOf(name, withRetired));
   const isUsed = ifReachable(world.cluster)?.nodes.some(
     (node) =>
       !leavesAs(node.name, change, "node") &&
-      [node.name, node.called ?? "", node.address ?? ""].filter(isIdentifyingName).some(isHost),
+      [node.name, node.called ?? "", node.address ?? ""].filter(isIdentifyingName).some(matchesHost),
   );
   return isUsed ? "a Node has its name or address" : undefined;
 }

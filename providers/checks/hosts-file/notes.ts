@@ -8,20 +8,20 @@ import { isReachable } from "../../formats/facts.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { findRestorations, classifyHostsEntries } from "./verdicts.ts";
 
-type Reasons = readonly (readonly [name: string, reason: string])[];
+type HostReasons = readonly (readonly [name: string, reason: string])[];
 
-const sentencesByReason = (reasons: Reasons, sentence: (names: string, reason: string) => string): string[] =>
+const sentencesByReason = (reasons: HostReasons, sentence: (names: string, reason: string) => string): string[] =>
   [...groupBy(reasons, ([, reason]) => reason)].map(([reason, group]) =>
     sentence(truncatedList(shortNames([...new Set(group.map(([name]) => name))]), 3), escapeControls(reason)),
   );
 
 function cleanupNotes(world: World, change: Change): string[] {
   const { held = {}, files = {} } = world.hostsCleanup ?? {};
-  const unreachable = Object.entries(files).flatMap(([host, facts]): Reasons =>
+  const unreachable = Object.entries(files).flatMap(([host, facts]): HostReasons =>
     isReachable(facts) ? [] : [[host, ""]],
   );
   const kept = Object.entries(classifyHostsEntries(world, change)).flatMap(([host, { verdicts }]) =>
-    verdicts.flatMap((verdict): Reasons => (verdict.kept === undefined ? [] : [[host, verdict.kept]])),
+    verdicts.flatMap((verdict): HostReasons => (verdict.kept === undefined ? [] : [[host, verdict.kept]])),
   );
   return [
     ...sentencesByReason(Object.entries(held), (names, reason) => `/etc/hosts keeps ${names} for now: ${reason}`),
@@ -34,14 +34,14 @@ function cleanupNotes(world: World, change: Change): string[] {
 }
 
 export const checkHostsFiles: PreflightCheck = (world, change) => {
-  const unrestored = Object.entries(findRestorations(world, change)).flatMap(([host, edit]): Reasons =>
+  const notRestored = Object.entries(findRestorations(world, change)).flatMap(([host, edit]): HostReasons =>
     typeof edit === "string" ? [[host, edit]] : [],
   );
   const returning = Object.keys(returningHosts(change)).join(", ");
   return {
     notes: cleanupNotes(world, change),
     left: sentencesByReason(
-      unrestored,
+      notRestored,
       (hosts, reason) => `put ${returning} back into /etc/hosts on ${hosts} manually: ${reason}`,
     ),
   };

@@ -13,7 +13,7 @@ import { type HostsEntry, parseHostsEntries, withRestoredEntries } from "../../f
 import { withCleanupHostsLeaving } from "./due.ts";
 
 /** The entries of one retired host in one /etc/hosts file, and whether they may be deleted. */
-export interface EntryVerdict {
+export interface HostsEntryVerdict {
   readonly retired: string;
   readonly entries: readonly HostsEntry[];
   /** The reason why the entries are kept. Undefined if they may be deleted. */
@@ -28,7 +28,7 @@ interface EntryPlace {
 
 export interface FileVerdicts {
   readonly file: FileFacts;
-  readonly verdicts: readonly EntryVerdict[];
+  readonly verdicts: readonly HostsEntryVerdict[];
 }
 
 export const deletableLines = (file: FileVerdicts | undefined, name: string): number[] =>
@@ -38,7 +38,7 @@ export const deletableLines = (file: FileVerdicts | undefined, name: string): nu
 
 /** Returns search patterns for the host's names only, because a reference by IP address needs no /etc/hosts entry. */
 export function namePatterns(name: string, change: Change): HostPatterns {
-  const names = identityOf(name, change).addresses.filter((word) => !isIpLiteral(word));
+  const names = identityOf(name, change).addresses.filter((alias) => !isIpLiteral(alias));
   const { short } = hostPatterns(name, names);
   return { whole: short, short };
 }
@@ -47,19 +47,19 @@ export function namePatterns(name: string, change: Change): HostPatterns {
 export function classifyHostsEntries(world: World, change: Change): Record<string, FileVerdicts> {
   const { ready = [], files = {} } = world.hostsCleanup ?? {};
   if (ready.length === 0) return {};
-  const all = withCleanupHostsLeaving(change);
-  const [ownerOf, readyHosts] = [entryOwners(world, all), new Set(ready)];
+  const withRetired = withCleanupHostsLeaving(change);
+  const [ownerOf, readyHosts] = [entryOwnerFinder(world, withRetired), new Set(ready)];
   const hasReferences = Object.values(files).some((facts) => isReachable(facts) && facts.references.length > 0);
   const plans = hasReferences ? planRemovals(world, change) : [];
   return mapValues(files, (facts, host) => {
     if (!isReachable(facts)) return undefined;
     const byOwner = groupBy(parseHostsEntries(facts.file.text), ownerOf);
-    const verdicts = [...byOwner].flatMap(([retired, entries]): EntryVerdict[] => {
+    const verdicts = [...byOwner].flatMap(([retired, entries]): HostsEntryVerdict[] => {
       if (retired === undefined || !readyHosts.has(retired)) return [];
       const kept =
         facts.readOnly ??
-        findSshUse({ host, retired }, facts, all) ??
-        findRemainingReference({ host, retired }, facts, plans, all);
+        findSshUse({ host, retired }, facts, withRetired) ??
+        findRemainingReference({ host, retired }, facts, plans, withRetired);
       return [{ retired, entries, ...(kept !== undefined && { kept }) }];
     });
     return { file: facts.file, verdicts };
@@ -82,19 +82,19 @@ function findRemainingReference(
   plans: RemovalSteps,
   change: Change,
 ): string | undefined {
-  const remaining = references.find(({ leaving, path, lines }) => {
+  const unremoved = references.find(({ leaving, path, lines }) => {
     if (leaving !== retired) return false;
     const removed = plannedRemoval(plans, host, path, namePatterns(retired, change).short)?.lines ?? [];
     return lines.some((line) => !removed.includes(line));
   });
-  return remaining && `${remaining.path} still uses that name`;
+  return unremoved && `${unremoved.path} still uses that name`;
 }
 
 /** Returns, for each declared host, the edit that restores the entries or the reason why they cannot be restored. */
 export function findRestorations(world: World, change: Change): Record<string, FileReplacement | string> {
   const { hostsRestore = {} } = world;
   if (Object.keys(hostsRestore).length === 0) return {};
-  const ownerOf = entryOwners(world, change);
+  const ownerOf = entryOwnerFinder(world, change);
   return mapValues(hostsRestore, (facts, host) => {
     if (!isReachable(facts)) return "the host did not answer";
     const edit = editOfHostFile(host, facts.file, (before) =>
@@ -111,12 +111,12 @@ export function findRestorations(world: World, change: Change): Record<string, F
  * Returns a function that finds the host that an /etc/hosts entry belongs to. All the entry's names must belong only to
  * that host, with or without their domain, and no other host in the cluster may have its address.
  */
-export function entryOwners({ cluster }: World, change: Change): (entry: HostsEntry) => string | undefined {
+export function entryOwnerFinder({ cluster }: World, change: Change): (entry: HostsEntry) => string | undefined {
   const owners = new Map<string, Set<string>>();
   const addOwner = (host: string, aliases: readonly (string | undefined)[]): void => {
-    const known = aliases.flatMap((alias) => (alias ? [canonicalAddress(alias)] : []));
-    const short = known.flatMap((alias) => (isIpLiteral(alias) ? [] : alias.split(".", 1)));
-    for (const alias of [...known, ...short]) owners.set(alias, (owners.get(alias) ?? new Set()).add(host));
+    const fullAliases = aliases.flatMap((alias) => (alias ? [canonicalAddress(alias)] : []));
+    const short = fullAliases.flatMap((alias) => (isIpLiteral(alias) ? [] : alias.split(".", 1)));
+    for (const alias of [...fullAliases, ...short]) owners.set(alias, (owners.get(alias) ?? new Set()).add(host));
   };
   for (const name of Object.keys(change.hosts))
     if (addressInChange(name, change) !== undefined)

@@ -22,21 +22,21 @@ interface ApiServer {
 }
 
 /** Returns a function that picks a host's API URL: one valid for all masters, else its own, else a placeholder. */
-export function apiUrls(world: World, change: Change): (host: string) => ApiUrl {
+export function apiUrlChooser(world: World, change: Change): (host: string) => ApiUrl {
   const masters = stayingMasters(change).flatMap((name): ApiServer[] => {
     const facts = world.hosts[name];
     return isReachable(facts) ? [{ name, facts, settings: apiSettings(facts) }] : [];
   });
-  const shared = sharedUrl(masters, world, change);
+  const commonUrl = sharedUrl(masters, world, change);
   return (host) => {
-    const url = shared ?? ownUrl(masters.find(({ name }) => name === host));
-    return url === undefined ? placeholderUrl(masters[0]) : { url, gap: "" };
+    const url = commonUrl ?? ownUrl(masters.find(({ name }) => name === host));
+    return url === undefined ? placeholderUrl(masters[0]) : { url, placeholderHelp: "" };
   };
 }
 
 const placeholderUrl = (master: ApiServer | undefined): ApiUrl => ({
   url: `https://<name of the API>:${master?.facts.apiPort ?? defaultApiPort}`,
-  gap: `, where <name of the API> is one that leads to the masters that stay and is in their certificates: \`openssl x509 -noout -text -in ${apiCertificatePath} | grep -A1 "Alternative Name"\` on ${master?.name ?? "one of them"} lists those`,
+  placeholderHelp: `, where <name of the API> is one that leads to the masters that stay and is in their certificates: \`openssl x509 -noout -text -in ${apiCertificatePath} | grep -A1 "Alternative Name"\` on ${master?.name ?? "one of them"} lists those`,
 });
 
 /** Finds a URL that all masters' certificates cover. URLs in use come first, and a single master's name comes last. */
@@ -46,12 +46,12 @@ function sharedUrl(masters: readonly ApiServer[], world: World, change: Change):
     ...masters.flatMap(({ settings: { oauthConfig } }) => [oauthConfig.masterURL, oauthConfig.masterPublicURL]),
     ...declaredUrls(world, change),
   ].flatMap((url) => (url !== undefined && URL.canParse(url) ? [new URL(url)] : []));
-  const isVerified = (host: string) =>
+  const isValidOnAllMasters = (host: string) =>
     masters.length > 0 && !isLeavingHost(host, world, change) && masters.every((master) => servesCertFor(host, master));
-  const verified = candidates.filter((url) => isVerified(hostOfUrl(url)));
+  const validUrls = candidates.filter((url) => isValidOnAllMasters(hostOfUrl(url)));
   const masterNames = new Set(stayingMasters(change).flatMap((name) => namesOf(name, change)));
-  const best = verified.find((url) => !masterNames.has(canonicalAddress(hostOfUrl(url)))) ?? verified[0];
-  return best && urlWithPort(best);
+  const bestUrl = validUrls.find((url) => !masterNames.has(canonicalAddress(hostOfUrl(url)))) ?? validUrls[0];
+  return bestUrl && urlWithPort(bestUrl);
 }
 
 /** Returns the URL of the master's own API, under a host name that its certificate covers. */
@@ -105,12 +105,12 @@ function isLeavingHost(host: string, { leftovers }: World, change: Change): bool
 function servesCertFor(host: string, { facts, settings: { servingInfo } }: ApiServer): boolean {
   if (servingInfo.certFile !== undefined && !apiCertificatePath.endsWith(`/${servingInfo.certFile}`)) return false;
   // Named certificates are usually signed by another CA, which the kubeconfigs do not trust.
-  if (servingInfo.namedCertificates.some(({ names }) => names.some((name) => covers(name, host)))) return false;
+  if (servingInfo.namedCertificates.some(({ names }) => names.some((name) => certNameCovers(name, host)))) return false;
   const names = facts.certificates.find(({ path }) => path === apiCertificatePath)?.names ?? [];
-  return names.some((name) => covers(name, host));
+  return names.some((name) => certNameCovers(name, host));
 }
 
-const covers = (name: string, host: string): boolean =>
+const certNameCovers = (name: string, host: string): boolean =>
   canonicalAddress(name) === canonicalAddress(host) ||
   (name.startsWith("*.") && canonicalAddress(name).slice(1) === canonicalAddress(host).replace(/^[^.]+/, ""));
 

@@ -1,5 +1,5 @@
 /** Searches all reachable hosts and the cluster for references to the leaving hosts. Nothing is changed. */
-import type { HostLeftovers, Leftovers, SearchedHost, SearchedNode } from "../../cluster/leftovers/host-files.ts";
+import type { HostLeftovers, Leftovers, SearchTarget, NodeWithLeftovers } from "../../cluster/leftovers/host-files.ts";
 import { type FactSource, reachableMasters, factsInAnyRole, probeHosts } from "../../engine/lifecycle/fact-access.ts";
 import { leavesAs, stayingAs, stayingHosts } from "../../engine/model/change-hosts.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
@@ -12,8 +12,8 @@ import { addressesOf } from "../../formats/roles.ts";
 /** Collects `world.leftovers` if a host leaves. Never throws: a host that does not respond is marked `unreachable`. */
 export function collectLeftovers(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   // Nodes do not refer to each other, so if only nodes leave, the other nodes are not searched.
-  const isForNodes = leavingPatterns(world, change).every(({ name }) => isLeavingNode(name, change));
-  const staying = isForNodes ? stayingAs(change, "master", "etcd", "balancer") : addressesOf(stayingHosts(change));
+  const onlyNodesLeave = leavingPatterns(world, change).every(({ name }) => isLeavingNode(name, change));
+  const staying = onlyNodesLeave ? stayingAs(change, "master", "etcd", "balancer") : addressesOf(stayingHosts(change));
   return searchForLeftovers(session, world, change, staying);
 }
 
@@ -26,8 +26,8 @@ export async function searchForLeftovers(
   const patterns = leavingPatterns(world, change);
   if (patterns.length === 0) return {};
   // A leaving master that remains a load balancer is not searched. Its files are kept in case it returns.
-  const searched = filterKeys(staying, (name) => !leavesAs(name, change, "master"));
-  const searches = probeHosts(session, world, searched, async (host, name) => {
+  const hostsToSearch = filterKeys(staying, (name) => !leavesAs(name, change, "master"));
+  const searches = probeHosts(session, world, hostsToSearch, async (host, name) => {
     const facts = factsInAnyRole(world, name);
     if (facts === undefined) return { unreachable: "it was not looked at" };
     return cachedSearch(facts, patterns) ?? session.driver.probes.hostLeftovers(host, patterns);
@@ -37,7 +37,10 @@ export async function searchForLeftovers(
 }
 
 /** Reuses the result if the same search already ran when the node's facts were collected. */
-const cachedSearch = ({ search }: Partial<SearchedNode>, hosts: readonly SearchedHost[]): HostLeftovers | undefined =>
+const cachedSearch = (
+  { search }: Partial<NodeWithLeftovers>,
+  hosts: readonly SearchTarget[],
+): HostLeftovers | undefined =>
   JSON.stringify(search?.retiring) === JSON.stringify(hosts) ? search?.found : undefined;
 
 /** Searches the cluster's objects through a remaining master, and tries a second master if the result is incomplete. */
@@ -45,16 +48,16 @@ async function searchCluster(
   session: FactSource,
   world: World,
   change: Change,
-  retiring: readonly SearchedHost[],
+  retiring: readonly SearchTarget[],
 ): Promise<Leftovers["cluster"]> {
   const { cluster } = world;
   const failure = isReachable(cluster) ? cluster.unknown[0] : cluster.unreachable;
   // The cluster has just failed to respond, so each of the many queries would only wait for its own timeout.
   if (failure !== undefined) return { unreachable: failure };
-  let last: Leftovers["cluster"] = { unreachable: "no master to ask" };
+  let result: Leftovers["cluster"] = { unreachable: "no master to ask" };
   for (const [name, address] of reachableMasters(world, change).slice(0, 2)) {
-    last = await session.driver.probes.clusterLeftovers(session.host(name, address), retiring);
-    if (isReachable(last) && last.unknown.length === 0) return last;
+    result = await session.driver.probes.clusterLeftovers(session.host(name, address), retiring);
+    if (isReachable(result) && result.unknown.length === 0) return result;
   }
-  return last;
+  return result;
 }

@@ -7,7 +7,7 @@ import { type HostPatterns, findMatchingLines } from "../../cluster/host/pattern
 import type { ObjectMention } from "../../cluster/leftovers/cluster.ts";
 import type { ApiClientKind, Finding, FindingOutcome } from "../../cluster/leftovers/finding.ts";
 import type { HostLeftovers, Leftovers } from "../../cluster/leftovers/host-files.ts";
-import { type AdviceFacts, adviceFor, isKubeconfig } from "../../cluster/leftovers/known-files.ts";
+import { type AdviceContext, adviceFor, isKubeconfig } from "../../cluster/leftovers/known-files.ts";
 import { objectAdvice, objectArgs } from "../../cluster/leftovers/object-advice.ts";
 import { masterPaths, nodeServiceUnits } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
@@ -21,7 +21,7 @@ import { canonicalAddress, hostApiPort } from "../../formats/addresses.ts";
 import { type Unreachable, isReachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
 import { classifyHostsEntries, deletableLines } from "../hosts-file/verdicts.ts";
-import { apiUrls } from "./api-url.ts";
+import { apiUrlChooser } from "./api-url.ts";
 
 /** Returns everything that still refers to a leaving host. The list is empty if no search for leftovers was run. */
 export function leftoverFindings(world: World, change: Change): Finding[] {
@@ -29,60 +29,60 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
   if (leftovers === undefined) return [];
   const patterns = new Map(leavingPatterns(world, change).map((host) => [host.name, host.words]));
   const plans = planRemovals(world, change);
-  const cleanup = classifyHostsEntries(world, change);
-  const api = apiUrls(world, change);
+  const hostsVerdicts = classifyHostsEntries(world, change);
+  const apiUrlFor = apiUrlChooser(world, change);
   const unit = nodeServiceOf(world);
-  const inFiles = Object.entries(leftovers.hosts).flatMap(([on, facts]) => {
+  const fileFindings = Object.entries(leftovers.hosts).flatMap(([hostName, facts]) => {
     if (!isReachable(facts)) return [];
-    const adviceFacts = { api: api(on), unit };
-    const servers = kubeconfigFindings(on, facts, patterns, change, adviceFacts);
+    const adviceFacts = { api: apiUrlFor(hostName), unit };
+    const serverFindings = kubeconfigFindings(hostName, facts, patterns, change, adviceFacts);
     const others = facts.named.flatMap((mention): Finding[] => {
       const { leaving, path, lines } = mention;
       // References in the leaving host's own etcd.conf and manifest are kept, in case the host returns.
-      if (leaving === on) return [];
-      const place = { leaving, on, what: path };
+      if (leaving === hostName) return [];
+      const place = { leaving, on: hostName, what: path };
       const pattern = patterns.get(leaving);
       const removal =
         path === hostsFilePath
-          ? { type: "HostsFile", lines: deletableLines(cleanup[on], leaving) }
-          : pattern && plannedRemoval(plans, on, path, pattern.whole);
+          ? { type: "HostsFile", lines: deletableLines(hostsVerdicts[hostName], leaving) }
+          : pattern && plannedRemoval(plans, hostName, path, pattern.whole);
       const removedLines = new Set(removal?.lines);
       const serverLines = new Set(
-        servers.flatMap((server) => (server.what === path && server.leaving === leaving ? server.lines : [])),
+        serverFindings.flatMap((server) => (server.what === path && server.leaving === leaving ? server.lines : [])),
       );
       const known = facts.kubeconfigs?.find((file) => file.path === path);
-      if (known && isThroughOwnBalancer(known.server, leaving, change))
+      if (known && isViaKeptHaproxy(known.server, leaving, change))
         for (const line of known.lines) serverLines.add(line);
-      const fixed = lines.filter((line) => removedLines.has(line));
+      const fixedLines = lines.filter((line) => removedLines.has(line));
       const left = lines.filter((line) => !removedLines.has(line) && !serverLines.has(line));
       const kubeconfig = known && { cluster: known.cluster, isCurrent: false };
       const caveat = keepsBalancer(leaving, change)
         ? "keep it if it refers to the load balancer on that host; otherwise "
         : "";
       const advice = caveat + adviceFor({ path, leaving, ...adviceFacts, ...(kubeconfig && { kubeconfig }) });
-      const harmless = known && ({ isHarmless: true } as const);
+      const harmlessFlag = known && ({ isHarmless: true } as const);
       // A kubeconfig that cannot be parsed may point to the leaving host.
-      const asks = isKubeconfig(path) && known === undefined ? clientOf(path, on, change) : undefined;
+      const asks = isKubeconfig(path) && known === undefined ? clientOf(path, hostName, change) : undefined;
       return [
-        ...(fixed.length > 0 ? [{ ...place, lines: fixed, outcome: { fixedBy: removal?.type ?? "" } }] : []),
+        ...(fixedLines.length > 0 ? [{ ...place, lines: fixedLines, outcome: { fixedBy: removal?.type ?? "" } }] : []),
         ...(left.length > 0
-          ? [{ ...place, lines: left, outcome: { left: advice }, ...(asks && { asks }), ...harmless }]
+          ? [{ ...place, lines: left, outcome: { left: advice }, ...(asks && { asks }), ...harmlessFlag }]
           : []),
       ];
     });
-    return [...servers, ...others];
+    return [...serverFindings, ...others];
   });
-  const inCluster = isReachable(leftovers.cluster)
+  const objectFindings = isReachable(leftovers.cluster)
     ? leftovers.cluster.named.map((mention) => objectFinding(mention, plans))
     : [];
   const masters = onlyLeavingAs(change, "master");
   return [
     // A host that only leaves etcd keeps running its API, so clients that use that API are not affected.
-    ...inFiles.map(({ asks, ...finding }) =>
+    ...fileFindings.map(({ asks, ...finding }) =>
       asks && isLeaving(finding.leaving, masters) ? { ...finding, asks } : finding,
     ),
     ...apiNameFindings(leftovers, masters, patterns),
-    ...inCluster,
+    ...objectFindings,
     ...nodeFindings(world, masters, plans),
   ];
 }
@@ -93,35 +93,35 @@ const nodeServiceOf = ({ hosts }: World): string =>
   nodeServiceUnits[0];
 
 /** Checks whether a URL reaches the haproxy on a leaving host, which keeps running, rather than that host's API. */
-const isThroughOwnBalancer = (url: string, name: string, change: Change): boolean =>
+const isViaKeptHaproxy = (url: string, name: string, change: Change): boolean =>
   keepsBalancer(name, change) &&
   URL.canParse(url) &&
   Number(new URL(url).port || 443) !== hostApiPort(identityOf(name, change));
 
 /** Returns the program that depends on this kubeconfig, or undefined if only people use it. */
-function clientOf(path: string, on: string, change: Change): ApiClientKind | undefined {
+function clientOf(path: string, hostName: string, change: Change): ApiClientKind | undefined {
   // This host only runs haproxy. Its kubelet was stopped when it was retired.
-  if (keepsBalancer(on, change) && !staysAs(on, change, "node")) return undefined;
+  if (keepsBalancer(hostName, change) && !staysAs(hostName, change, "node")) return undefined;
   if (path.startsWith(`${masterPaths.nodeFolder}/`)) return "kubelet";
-  if (!staysAs(on, change, "master")) return undefined;
+  if (!staysAs(hostName, change, "master")) return undefined;
   if (path === masterPaths.adminKubeconfig) return "oc";
   return path === masterPaths.controllersKubeconfig ? "controllers" : undefined;
 }
 
 /** Finds the kubeconfigs whose current context points to a leaving host. */
 function kubeconfigFindings(
-  on: string,
+  hostName: string,
   { kubeconfigs = [] }: HostLeftovers,
   patterns: ReadonlyMap<string, HostPatterns>,
   change: Change,
-  adviceFacts: Pick<AdviceFacts, "api" | "unit">,
+  adviceFacts: Pick<AdviceContext, "api" | "unit">,
 ): Finding[] {
   return kubeconfigs.flatMap(({ path, cluster, server, lines }) =>
     [...patterns].flatMap(([leaving, { short }]): Finding[] => {
-      if (findMatchingLines(server, short).length === 0 || isThroughOwnBalancer(server, leaving, change)) return [];
+      if (findMatchingLines(server, short).length === 0 || isViaKeptHaproxy(server, leaving, change)) return [];
       const left = adviceFor({ path, leaving, ...adviceFacts, kubeconfig: { cluster, isCurrent: true } });
-      const asks = clientOf(path, on, change);
-      return [{ leaving, on, what: path, lines, outcome: { left }, ...(asks && { asks }) }];
+      const asks = clientOf(path, hostName, change);
+      return [{ leaving, on: hostName, what: path, lines, outcome: { left }, ...(asks && { asks }) }];
     }),
   );
 }
@@ -132,18 +132,18 @@ function apiNameFindings({ hosts }: Leftovers, change: Change, patterns: Readonl
     name,
     own: new Set([name, ...identityOf(name, change).addresses].map(canonicalAddress)),
   }));
-  return Object.entries(hosts).flatMap(([on, facts]) =>
+  return Object.entries(hosts).flatMap(([hostName, facts]) =>
     (isReachable(facts) ? (facts.api ?? []) : []).flatMap(({ name, addresses }): Finding[] =>
       leaving.flatMap((host): Finding[] => {
         const matching = addresses.filter((address) => host.own.has(canonicalAddress(address)));
         const isOwnName = findMatchingLines(name, patterns.get(host.name)?.short ?? "$^").length > 0;
         if (matching.length === 0 || isOwnName || host.own.has(canonicalAddress(name))) return [];
         const others = addresses.filter((address) => !leaving.some((each) => each.own.has(canonicalAddress(address))));
-        const place = { leaving: host.name, on, what: `the name ${name}`, lines: [] };
-        const asks = clientUsingName({ name, leaving: host.name }, on, facts, change);
+        const place = { leaving: host.name, on: hostName, what: `the name ${name}`, lines: [] };
+        const asks = clientUsingName({ name, leaving: host.name }, hostName, facts, change);
         if (asks === undefined) return [];
-        const onlyLeaving = `it leads to ${matching.join(", ")} alone: let DNS have the masters that stay`;
-        if (others.length === 0) return [{ ...place, asks, outcome: { left: onlyLeaving } }];
+        const dnsAdvice = `it leads to ${matching.join(", ")} alone: let DNS have the masters that stay`;
+        if (others.length === 0) return [{ ...place, asks, outcome: { left: dnsAdvice } }];
         const left = `take ${matching.join(", ")} out of it in DNS before this is run, and wait until that is known everywhere: a client that tries that address first has to wait`;
         return [{ ...place, outcome: { left } }];
       }),
@@ -154,22 +154,22 @@ function apiNameFindings({ hosts }: Leftovers, change: Change, patterns: Readonl
 /** Returns the program that reaches the leaving host's API through this DNS name, if there is one. */
 function clientUsingName(
   { name, leaving }: { readonly name: string; readonly leaving: string },
-  on: string,
+  hostName: string,
   facts: HostLeftovers | Unreachable,
   change: Change,
 ): ApiClientKind | undefined {
   const { kubeconfigs } = isReachable(facts) ? facts : {};
   if (kubeconfigs === undefined) return "kubelet";
   const clients = kubeconfigs.flatMap(({ path, server }) =>
-    new URL(server).hostname === name.toLowerCase() && !isThroughOwnBalancer(server, leaving, change)
-      ? (clientOf(path, on, change) ?? [])
+    new URL(server).hostname === name.toLowerCase() && !isViaKeptHaproxy(server, leaving, change)
+      ? (clientOf(path, hostName, change) ?? [])
       : [],
   );
   return clients.includes("oc") ? "oc" : clients[0];
 }
 
-const hasStep = (plans: RemovalSteps, type: string, is: (step: Step) => boolean): boolean =>
-  plans.some((plan) => plan.type === type && plan.steps.some(is));
+const hasStep = (plans: RemovalSteps, type: string, matches: (step: Step) => boolean): boolean =>
+  plans.some((plan) => plan.type === type && plan.steps.some(matches));
 
 function objectFinding(mention: ObjectMention, plans: RemovalSteps): Finding {
   const { leaving, kind, namespace, name, key } = mention;

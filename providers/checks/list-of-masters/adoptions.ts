@@ -5,10 +5,10 @@ import {
   type Operations,
   isUnfinished,
   masterRoles,
-  forbidsStarts,
+  mustNotStartServices,
 } from "../../engine/ledger/ledger.ts";
 import { withAdopted, withLeaving, withRejoining, withReturning } from "../../engine/model/change-edits.ts";
-import { clusterPlans } from "../../engine/model/planner.ts";
+import { clusterPlanners } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { mapValues } from "../../formats/collections.ts";
@@ -22,7 +22,7 @@ export function needsAdoptionStep(
   isRelevant: (step: Step) => boolean,
 ): boolean {
   const onlyThisHost = withAdopted(withRejoining(withLeaving(withReturning(change, {}), {}), []), [name]);
-  return clusterPlans(change).some(
+  return clusterPlanners(change).some(
     (plan) => undefinedIfRefused(() => plan(world, onlyThisHost))?.some(isRelevant) ?? true,
   );
 }
@@ -33,17 +33,17 @@ export function decideAdoptions(input: DecisionInput, returns: Operations<"maste
   return mapValues(change.settings.masters, ({ address }, name): Operation<"master"> | undefined => {
     if (isFirstRun || name in returns) return undefined;
     const { lines, operations: { master: last } = {} } = ledger.hosts[name] ?? {};
-    const advance = (adoption: Operation<"master">, isRelevant: (step: Step) => boolean): Operation<"master"> =>
+    const resumeOrFinish = (adoption: Operation<"master">, isRelevant: (step: Step) => boolean): Operation<"master"> =>
       needsAdoptionStep(name, world, change, isRelevant)
         ? { ...adoption, state: "open" }
         : settleOperation(adoption, input);
     // Only a missing entry starts an adoption. An administrator may have disabled a server or postponed a restart.
     if (lines?.master === undefined)
-      return advance(
+      return resumeOrFinish(
         { id: newId("master", name), address, roles: masterRoles, state: "open", direction: "in", source: "scale-up" },
         (step) => step.do === "edit" || step.do === "balance",
       );
     if (last === undefined || !isUnfinished(last)) return last;
-    return advance(last, (step) => step.do !== "put-back" || !forbidsStarts(last));
+    return resumeOrFinish(last, (step) => step.do !== "put-back" || !mustNotStartServices(last));
   });
 }

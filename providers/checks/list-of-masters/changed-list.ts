@@ -13,10 +13,10 @@ import { isNewMaster } from "../host-identities.ts";
 
 export const checkListChange: PreflightCheck = (_world, change, before) => {
   if (before === undefined) return {};
-  const moved = stayingMasters(change).filter(
+  const movedMasters = stayingMasters(change).filter(
     (name) => name in before && before[name] !== stayingHosts(change)[name]?.address,
   );
-  const refusals = moved.map((name) => {
+  const refusals = movedMasters.map((name) => {
     const text = `the address of ${name} changes from ${before[name] ?? ""} to ${stayingHosts(change)[name]?.address ?? ""}: giving a master another address is not a change of the list; put the old address back`;
     return new Refusal("address-changed", text, { about: name });
   });
@@ -58,8 +58,8 @@ function refuseOtherMaster(
   // A retirement that an early release recorded has no stored Node name to compare with.
   if (inherited === true || newNode === oldNode || newNode === name || stayingHosts(change)[name]?.address !== address)
     return [];
-  const other = escapeControls(newNode);
-  const text = `${name} was retired ${formatRetirementDate(left)}, and its address now belongs to another master, the Node ${other}. Take that line out, and declare that master under its own name: \`${other}: { address: ${address} }\``;
+  const newNodeText = escapeControls(newNode);
+  const text = `${name} was retired ${formatRetirementDate(left)}, and its address now belongs to another master, the Node ${newNodeText}. Take that line out, and declare that master under its own name: \`${newNodeText}: { address: ${address} }\``;
   return [new Refusal("declared-again", text, { about: name })];
 }
 

@@ -66,24 +66,24 @@ type DepartureVerdict =
   | { readonly is: "refused"; readonly why: Refusal };
 
 /** Decides which masters leave. `queriedChange` lists a half-retired master only if the cluster still has it. */
-export function decideRetirements(input: DecisionInput, survey: Change): Retirements {
+export function decideRetirements(input: DecisionInput, queriedChange: Change): Retirements {
   const { ledger, world, isFirstRun } = input;
-  const { settings } = survey;
-  const begun = begunRetirements(ledger, settings);
-  const found = isFirstRun ? halfRetiredHosts(world, input.change) : {};
-  const unfinished = { ...begun, ...deletedMasters(ledger, settings) };
-  const candidates = filterKeys(leavingHosts(survey), (name) => name in unfinished);
+  const { settings } = queriedChange;
+  const begunEarlier = begunRetirements(ledger, settings);
+  const halfRetired = isFirstRun ? halfRetiredHosts(world, input.change) : {};
+  const unfinished = { ...begunEarlier, ...deletedMasters(ledger, settings) };
+  const candidates = filterKeys(leavingHosts(queriedChange), (name) => name in unfinished);
   const retiring = withRetired(withLeaving(input.change, candidates), {
     ...retiredMasters(input.change),
     ...addressesOf(candidates),
   });
-  const names = { ...hostNamesOf(survey), ...hostNamesOf(input.change) };
-  const change = withLogIns(withHostNames(retiring, names), loginsOf(survey));
+  const names = { ...hostNamesOf(queriedChange), ...hostNamesOf(input.change) };
+  const change = withLogIns(withHostNames(retiring, names), loginsOf(queriedChange));
   const verdicts = mapValues(candidates, (_host, name) => decideDeparture(name, { ...input, change }));
-  const retirements = mapValues({ ...unfinished, ...found }, (address, name): Operation<"master"> | undefined => {
+  const retirements = mapValues({ ...unfinished, ...halfRetired }, (address, name): Operation<"master"> | undefined => {
     const last = ledger.hosts[name]?.operations?.master;
-    const earlier = last?.direction === "out" && name in begun ? last : undefined;
-    const verdict = verdicts[name]?.is ?? (name in found ? "leaving" : undefined);
+    const earlier = last?.direction === "out" && name in begunEarlier ? last : undefined;
+    const verdict = verdicts[name]?.is ?? (name in halfRetired ? "leaving" : undefined);
     if (verdict === undefined) return earlier && { ...earlier, state: input.hasUnreachableHosts ? "waiting" : "done" };
     if (verdict === "over") return earlier && { ...earlier, state: "superseded" };
     const retirement = newRetirement(name, address, { ...input, change });
@@ -105,7 +105,7 @@ function newRetirement(name: string, address: string, { ledger, world, change, n
   // If the master's return was abandoned, its labels and egress IPs may not be back on the Node, so reuse the record.
   const abandonedReturn = node?.returned === unfinishedReturn?.left ? undefined : unfinishedReturn;
   const { marks } = abandonedReturn ?? node ?? {};
-  const time = Object.values(world.hosts).find((facts) => isReachable(facts) && facts.identity.time > 0);
+  const clockHost = Object.values(world.hosts).find((facts) => isReachable(facts) && facts.identity.time > 0);
   const hadMember = identity?.member !== undefined || unfinishedReturn?.roles.includes("etcd") === true;
   return {
     id: newId("master", name),
@@ -113,7 +113,8 @@ function newRetirement(name: string, address: string, { ledger, world, change, n
     roles: masterRoles,
     state: "open",
     direction: "out",
-    ...(isReachable(time) && /^\d{1,12}$/.test(String(time.identity.time)) && { left: String(time.identity.time) }),
+    ...(isReachable(clockHost) &&
+      /^\d{1,12}$/.test(String(clockHost.identity.time)) && { left: String(clockHost.identity.time) }),
     ...(marks && { marks }),
     ...(abandonedReturn?.egress && { egress: abandonedReturn.egress }),
     ...(hadMember && { hadMember }),
@@ -126,26 +127,26 @@ function newRetirement(name: string, address: string, { ledger, world, change, n
  * the cluster. The configuration may then be outdated too, and lack hosts by mistake.
  * @param nodes the nodes that were deleted from the configuration and whose Node objects still exist
  */
-export function refuseOldState(
+export function refuseOutdatedState(
   { candidates, named, over }: Retirements,
   nodes: HostAddresses,
   { ledger, world }: DecisionInput,
 ): Refusal[] {
   const before = declaredHostsIn(ledger, "master");
   const deleted = filterKeys(addressesOf(candidates), (name) => name in before);
-  const gone = Object.keys(deleted).filter((name) => name in named || name in over);
+  const alreadyLeft = Object.keys(deleted).filter((name) => name in named || name in over);
   const hasApi = (name: string) => ifReachable(world.hosts[name])?.pods.includes(apiPod.manifest) === true;
-  const masters = filterKeys(deleted, (name) => !gone.includes(name) && hasApi(name));
+  const masters = filterKeys(deleted, (name) => !alreadyLeft.includes(name) && hasApi(name));
   return Object.entries({ masters, nodes }).flatMap(([list, hosts]) => {
-    const working = Object.keys(hosts);
-    if (gone.length === 0 || working.length === 0) return [];
+    const workingHosts = Object.keys(hosts);
+    if (alreadyLeft.length === 0 || workingHosts.length === 0) return [];
     const lines = truncatedList(
-      working.map((name) => `\`${name}: { address: ${hosts[name] ?? ""} }\``),
+      workingHosts.map((name) => `\`${name}: { address: ${hosts[name] ?? ""} }\``),
       10,
     );
     return new Refusal(
       "state-old",
-      `this state is older than the cluster: ${gone.join(", ")}, which it lists, left without it. So it cannot tell whether ${truncatedList(working, 10)} ${working.length === 1 ? "is" : "are"} to go, or ` +
+      `this state is older than the cluster: ${alreadyLeft.join(", ")}, which it lists, left without it. So it cannot tell whether ${truncatedList(workingHosts, 10)} ${workingHosts.length === 1 ? "is" : "are"} to go, or ` +
         `forgotten in the configuration: put ${lines} back below openshift-masters:${list}, run \`pulumi up\`, and delete that line then if the host is to go`,
       { about: list },
     );
@@ -186,7 +187,7 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
     return { is: "refused", why: new Refusal("master-replaced", `${why}. ${remedy}`, { about: name }) };
   }
   if (isActive) return { is: "leaving" };
-  const otherNode = findNodeInPlace(trace, world, address);
+  const otherNode = findSuccessorNode(trace, world, address);
   if (otherNode !== undefined) {
     const left = isInMemberLists(name, world, change)
       ? "; files of hosts that stay still have it among the members of etcd: take it out there"
@@ -203,12 +204,12 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
 
 /** Checks whether files on the remaining hosts still list the host as an etcd member. */
 const isInMemberLists = (name: string, world: World, change: Change): boolean => {
-  const leaves = asMasters({ [name]: leavingHosts(change)[name]?.address ?? name });
+  const leaving = asMasters({ [name]: leavingHosts(change)[name]?.address ?? name });
   return change.removals.some(
     ({ onlyIfListedIn, plan }) =>
       onlyIfListedIn === undefined &&
       undefinedIfRefused(() =>
-        plan(world, withRejoining(withLeaving(change, leaves), [])).some(({ takesOut = [] }) => takesOut.length > 0),
+        plan(world, withRejoining(withLeaving(change, leaving), [])).some(({ takesOut = [] }) => takesOut.length > 0),
       ) !== false,
   );
 };
@@ -229,17 +230,18 @@ function differenceFromLastUp(
   { machine, member, node: created }: Identity,
   host: MasterFacts | Unreachable | undefined,
 ): HostDifference | undefined {
-  const isOwnMember = member !== undefined && members.includes(member);
-  const reportedMachine = isReachable(host) && !isOwnMember ? host.identity.machineId : "";
+  const hasStoredMember = member !== undefined && members.includes(member);
+  const reportedMachine = isReachable(host) && !hasStoredMember ? host.identity.machineId : "";
   const other = describeMachineChange(node?.machine ?? reportedMachine, machine);
-  const ids = [
+  const changes = [
     ...(other === undefined ? [] : [{ risk: "machine" as const, text: other }]),
-    ...(member !== undefined && members.length > 0 && !isOwnMember
+    ...(member !== undefined && members.length > 0 && !hasStoredMember
       ? [{ risk: "member" as const, text: `its etcd member is ${members.join(", ")}, and was ${member}` }]
       : []),
   ];
-  if (ids.length > 0) return { risks: ids.map(({ risk }) => risk), text: ids.map(({ text }) => text).join("; ") };
-  if (isOwnMember || created === undefined || !node?.created || String(node.created) === created) return undefined;
+  if (changes.length > 0)
+    return { risks: changes.map(({ risk }) => risk), text: changes.map(({ text }) => text).join("; ") };
+  if (hasStoredMember || created === undefined || !node?.created || String(node.created) === created) return undefined;
   const text = `its Node was created at ${formatTime(node.created)}, and the one before at ${formatTime(Number(created))}`;
   return { risks: [], text };
 }
@@ -259,7 +261,7 @@ function findMasterOnMachine(world: World, change: Change, machine: string | und
   return name === undefined ? undefined : { name, role: "masters", by: `the machine ${machine}` };
 }
 
-export const refuseTakenFromDeclared = (change: Change): Refusal[] =>
+export const refuseNameClash = (change: Change): Refusal[] =>
   leavingHostNames(change).flatMap((name) => {
     const successor = successorOf(name, change);
     if (successor === undefined) return [];
@@ -289,25 +291,25 @@ const refuseMoved = (name: string, successor: Successor): Refusal =>
   );
 
 /** Finds a Node that is not a master and now has the retired master's name or address. */
-const findNodeInPlace = ({ node }: ClusterTrace, { cluster }: World, address: string): ClusterNode | undefined =>
+const findSuccessorNode = ({ node }: ClusterTrace, { cluster }: World, address: string): ClusterNode | undefined =>
   node ??
   ifReachable(cluster)?.nodes.find((other) => canonicalAddress(other.address ?? "") === canonicalAddress(address));
 
 function findMasterReferences(name: string, world: World, change: Change): RemainingReference[] {
   const identity = identityOf(name, change);
   const aliases = new Set([name, ...identity.addresses].map(canonicalAddress));
-  const isServer = undeclaredSightings(world, change, stayingAs(change, "master")).some(
+  const isInPool = undeclaredSightings(world, change, stayingAs(change, "master")).some(
     (sighting) =>
       sighting.place === "server" &&
-      [sighting.name, sighting.address].some((word) => word !== undefined && aliases.has(word)),
+      [sighting.name, sighting.address].some((alias) => alias !== undefined && aliases.has(alias)),
   );
-  const isGroup = undefinedIfRefused(() => {
+  const isInInventory = undefinedIfRefused(() => {
     if (!isReachable(world.inventory)) return false;
-    const all = world.inventory.texts.read();
-    const names = namesInInventory(all, identity);
+    const inventories = world.inventory.texts.read();
+    const names = namesInInventory(inventories, identity);
     return ["masters", "etcd", "nodes"].some((group) =>
-      (all.resolved.groups.get(group)?.hosts ?? []).some((host) => names.has(host)),
+      (inventories.resolved.groups.get(group)?.hosts ?? []).some((host) => names.has(host)),
     );
   });
-  return [...(isServer ? (["server"] as const) : []), ...(isGroup === true ? (["group"] as const) : [])];
+  return [...(isInPool ? (["server"] as const) : []), ...(isInInventory === true ? (["group"] as const) : [])];
 }

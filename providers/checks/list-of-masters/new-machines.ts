@@ -1,7 +1,7 @@
 /** Checks whether a master can be restored from its backup archive onto a freshly installed machine. */
 import { etcdRefusals } from "../../actions/etcd/health.ts";
 import { hasHostName } from "../../cluster/host/facts.ts";
-import { type MasterFacts, isEmptyMachine } from "../../cluster/master/facts.ts";
+import { type MasterFacts, isFreshInstall } from "../../cluster/master/facts.ts";
 import { returningHosts, stayingAs } from "../../engine/model/change-hosts.ts";
 import { type PreflightResult, mergeCheckResults } from "../../engine/model/check-result.ts";
 import { clusterTraceOf } from "../../engine/model/foreign-machines.ts";
@@ -19,30 +19,30 @@ export const scaleUpAdvice =
   "take its line out, let openshift-ansible set the host up as a new master, and declare it then (docs/replace.md)";
 
 /** A freshly installed machine gets the cluster's keys only after the user has acknowledged its machine id. */
-function refuseUnconfirmed(name: string, address: string, { identity: { machineId } }: MasterFacts): Refusal {
-  const empty = `${name} (${address}) is an empty machine, without master-config.yaml and manifests`;
+function refuseUnconfirmedId(name: string, address: string, { identity: { machineId } }: MasterFacts): Refusal {
+  const description = `${name} (${address}) is an empty machine, without master-config.yaml and manifests`;
   if (!/^[0-9a-f]{32}$/.test(machineId))
     return new Refusal(
       "machine-empty",
-      `${empty}, and has no id in /etc/machine-id: \`systemd-machine-id-setup\` there`,
+      `${description}, and has no id in /etc/machine-id: \`systemd-machine-id-setup\` there`,
       { about: name },
     );
   const risk = `${identityRiskOf("machine", name)}:${machineId.slice(0, 12)}`;
-  const text = `${empty}. If it is the new ${name}, and \`cat /etc/machine-id\` on its console says ${machineId}, acknowledge \`${risk}\`: it then gets the master's files and keys from the newest archive (docs/replace.md)`;
+  const text = `${description}. If it is the new ${name}, and \`cat /etc/machine-id\` on its console says ${machineId}, acknowledge \`${risk}\`: it then gets the master's files and keys from the newest archive (docs/replace.md)`;
   return new Refusal("machine-empty", text, { about: name, risks: [risk] });
 }
 
 /** Refuses a freshly installed machine that is not acknowledged or has no archive. Other refusals would be symptoms. */
-export function refuseEmptyMachines(world: World, change: Change, before?: HostAddresses): Refusal[] {
-  const staying = Object.entries(stayingAs(change, "master")).flatMap(([name, address]) => {
+export function refuseFreshMachines(world: World, change: Change, before?: HostAddresses): Refusal[] {
+  const stayingRefusals = Object.entries(stayingAs(change, "master")).flatMap(([name, address]) => {
     const facts = ifReachable<MasterFacts>(world.hosts[name]);
-    const isEmpty = facts !== undefined && isEmptyMachine(facts) && facts.nodeService?.active !== true;
+    const isEmpty = facts !== undefined && isFreshInstall(facts) && facts.nodeService?.active !== true;
     const { members, node } = clusterTraceOf(name, world, change);
     // In the first run nothing is stored yet, so only the cluster can show that this host was a master.
     const wasMaster = before === undefined ? members.length > 0 || node?.master === true : before[name] === address;
-    return isEmpty && wasMaster ? [refuseUnconfirmed(name, address, facts)] : [];
+    return isEmpty && wasMaster ? [refuseUnconfirmedId(name, address, facts)] : [];
   });
-  const returning = Object.entries(returningHosts(change)).flatMap(([name, { address, machine }]) => {
+  const returnRefusals = Object.entries(returningHosts(change)).flatMap(([name, { address, machine }]) => {
     const [facts, archive] = [ifReachable<MasterFacts>(world.hosts[name]), world.returnFacts?.archives?.[name]];
     if (facts === undefined || archive === undefined) return [];
     const refusal = (code: "return-no-archive" | "return-occupied", reason: string): Refusal =>
@@ -54,9 +54,9 @@ export function refuseEmptyMachines(world: World, change: Change, before?: HostA
       );
     if ("unknown" in archive)
       return refusal("return-no-archive", `${escapeControls(archive.unknown)}; mend that, or ${scaleUpAdvice}`);
-    return machine !== "" && facts.identity.machineId === machine ? [] : refuseUnconfirmed(name, address, facts);
+    return machine !== "" && facts.identity.machineId === machine ? [] : refuseUnconfirmedId(name, address, facts);
   });
-  return [...staying, ...returning];
+  return [...stayingRefusals, ...returnRefusals];
 }
 
 /** Refuses a new machine with the wrong host name, because its kubelet would register under the wrong Node name. */
@@ -72,12 +72,12 @@ function refuseWrongHostName(name: string, world: World, change: Change): Refusa
 /** Checks the new machine's packages and images, that the old machine is off, and that the old member can be removed. */
 export function checkNewMachine(name: string, world: World, change: Change): Partial<PreflightResult> {
   // Other checks report problems with the remaining members.
-  const checksMember =
+  const shouldCheckMember =
     lostMemberOf(name, world, change) !== undefined && findBrokenHosts(world, change).etcd.size === 0;
-  const member = { refusals: checksMember ? etcdRefusals(world, lostMemberRemoval(name, change)) : [] };
+  const memberResult = { refusals: shouldCheckMember ? etcdRefusals(world, lostMemberRemoval(name, change)) : [] };
   const archive = pendingArchive(name, world);
-  if (archive === undefined) return member;
-  const { packages, images, withoutDigest = [], otherPackages } = archive.lacks;
+  if (archive === undefined) return memberResult;
+  const { packages, images, withoutDigest = [], optionalMissing } = archive.lacks;
   const refuseMissing = (what: string, commands: readonly string[], remark = ""): Refusal[] => {
     const text = `the new ${name} lacks ${what}, and nothing is installed by this program; run there: ${commands.map((command) => `\`${escapeControls(command)}\``).join(", ")}${remark}`;
     return commands.length === 0 ? [] : [new Refusal("return-not-installed", text, { about: `${name} ${what}` })];
@@ -89,7 +89,7 @@ export function checkNewMachine(name: string, world: World, change: Change): Par
   const stillAliveText = `the Node ${name} is still Ready, so its old machine may be running: switch that off for good; a dead one is NotReady within a minute`;
   const holdsCa = (ifReachable(world.hosts[name])?.authority.length ?? 0) > 0;
   return mergeCheckResults([
-    member,
+    memberResult,
     {
       refusals: [
         ...refuseWrongHostName(name, world, change),
@@ -104,10 +104,10 @@ export function checkNewMachine(name: string, world: World, change: Change): Par
         `${name} gets its files as they were on ${archive.takenAt.slice(0, 10)}${holdsCa ? ", the serials of its certificate authorities too" : ""}: what was changed there since is not in them`,
         ...archive.passedOver.map((reason) => `a newer archive of ${name} is passed over: ${escapeControls(reason)}`),
         ...(archive.notes ?? []).map((note) => escapeControls(note)),
-        ...(otherPackages.length === 0
+        ...(optionalMissing.length === 0
           ? []
           : [
-              `the old ${name} had ${pluralize(otherPackages.length, "more package")}: ${truncatedList(otherPackages, 5)}; packages.txt of its archive lists all`,
+              `the old ${name} had ${pluralize(optionalMissing.length, "more package")}: ${truncatedList(optionalMissing, 5)}; packages.txt of its archive lists all`,
             ]),
       ],
     },

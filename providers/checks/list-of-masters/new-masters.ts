@@ -8,7 +8,7 @@ import {
   staysAs,
 } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, trueUnlessRefused } from "../../engine/model/check-result.ts";
-import { hostsOfStayingMembers, identityOf, nodeNameOf } from "../../engine/model/identity.ts";
+import { stayingEtcdHosts, identityOf, nodeNameOf } from "../../engine/model/identity.ts";
 import { noHostLeaves } from "../../engine/model/planner.ts";
 import { identityAtBalancer } from "../../engine/model/pools.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -30,23 +30,23 @@ export const checkAdoption: PreflightCheck = (world, change, before) => {
     (what) => new Refusal("cluster-unanswered", `the cluster could not be asked: ${what}`, { about: what }),
   );
   const newMasters = stayingMasters(change).filter((name) => before === undefined || !(name in before));
-  const unlisted = stayingMasters(change).flatMap((name) => missingFromEtcdGroup(name, world, change));
-  if (newMasters.length === 0) return { transient: queryRefusals, left: unlisted };
+  const etcdGroupNotes = stayingMasters(change).flatMap((name) => etcdGroupAdvice(name, world, change));
+  if (newMasters.length === 0) return { transient: queryRefusals, left: etcdGroupNotes };
   return {
-    refusals: newMasters.flatMap((name) => [...refuseIncomplete(name, world, change)]),
+    refusals: newMasters.flatMap((name) => [...refuseIncompleteMaster(name, world, change)]),
     transient: queryRefusals,
     // A retirement corrects `masterCount` and the etcd URLs, so wrong counts are reported only if no host leaves.
     notes: noHostLeaves(change)
       ? stayingMasters(change).flatMap((name) => [...wrongCountNotes(name, world, change)])
       : [],
     left: [
-      ...(before === undefined ? [] : newMasters.flatMap((name) => missingFlannel(name, world, change))),
-      ...unlisted,
+      ...(before === undefined ? [] : newMasters.flatMap((name) => missingFlannelNotes(name, world, change))),
+      ...etcdGroupNotes,
     ],
   };
 };
 
-function* refuseIncomplete(name: string, { cluster, balancers }: World, change: Change): Generator<Refusal> {
+function* refuseIncompleteMaster(name: string, { cluster, balancers }: World, change: Change): Generator<Refusal> {
   if (isReachable(cluster) && cluster.unknown.length === 0) {
     if (!cluster.nodes.some((node) => node.name === name))
       yield new Refusal("node-missing", `${name} is declared and has no Node object: register its node first`, {
@@ -72,7 +72,7 @@ function* refuseIncomplete(name: string, { cluster, balancers }: World, change: 
 }
 
 /** A scale-up may have skipped flannel on the new master, and this program does not set it up. */
-function missingFlannel(name: string, { hosts }: World, change: Change): string[] {
+function missingFlannelNotes(name: string, { hosts }: World, change: Change): string[] {
   const hasFlannel = (master: string): boolean => ifReachable(hosts[master])?.flanneld?.active === true;
   return isReachable(hosts[name]) && !hasFlannel(name) && stayingMasters(change).some(hasFlannel)
     ? [`${name} runs no flanneld, as other masters do: set it up there`]
@@ -80,36 +80,36 @@ function missingFlannel(name: string, { hosts }: World, change: Change): string[
 }
 
 /** Reports a master that has an etcd member but is missing from the inventory's [etcd] group, as after a scale-up. */
-function missingFromEtcdGroup(name: string, world: World, change: Change): string[] {
+function etcdGroupAdvice(name: string, world: World, change: Change): string[] {
   const { hosts, inventory } = world;
   if (!isReachable(hosts[name]) || !isReachable(inventory) || !staysAs(name, change, "etcd")) return [];
   const listed = undefinedIfRefused(() =>
     hostsInGroupOrder(inventory.texts.read(), "etcd", [identityOf(name, change)]),
   );
-  const isManual =
+  const needsManualEdit =
     listed?.length === 0 && undefinedIfRefused(() => change.planners.inventoryReturn(world, change))?.length === 0;
-  return isManual ? [`${name} has a member of etcd: put it into [etcd] of the inventory`] : [];
+  return needsManualEdit ? [`${name} has a member of etcd: put it into [etcd] of the inventory`] : [];
 }
 
 function* wrongCountNotes(name: string, world: World, change: Change): Generator<string> {
   const config = ifReachable(world.hosts[name])?.files.masterConfig;
   if (config === undefined) return;
   const count = undefinedIfRefused(() => masterCountOf(config.text));
-  const urls = undefinedIfRefused(() => clientUrls(config.text))?.length;
-  const expected = stayingMasters(change).length;
-  const members = Object.keys(hostsOfStayingMembers(change)).length;
-  if (count !== undefined && count !== expected)
-    yield `${name}: masterCount is ${count}, ${expected} masters are declared`;
-  if (urls !== undefined && urls !== members)
-    yield `${name}: etcdClientInfo.urls has ${urls} entries, ${members} ${hasSeparateEtcd(stayingHosts(change)) ? "hosts of etcd" : "masters"} are declared`;
+  const urlCount = undefinedIfRefused(() => clientUrls(config.text))?.length;
+  const expectedCount = stayingMasters(change).length;
+  const memberCount = Object.keys(stayingEtcdHosts(change)).length;
+  if (count !== undefined && count !== expectedCount)
+    yield `${name}: masterCount is ${count}, ${expectedCount} masters are declared`;
+  if (urlCount !== undefined && urlCount !== memberCount)
+    yield `${name}: etcdClientInfo.urls has ${urlCount} entries, ${memberCount} ${hasSeparateEtcd(stayingHosts(change)) ? "hosts of etcd" : "masters"} are declared`;
 }
 
 /** Adds a note for each new or leaving master whose Node name differs from its declared name. */
 export const checkNodeNames: PreflightCheck = (_world, change, before = {}) => {
-  const pairs = Object.keys(allWithRole(change, "master")).flatMap((name) => {
+  const nameNotes = Object.keys(allWithRole(change, "master")).flatMap((name) => {
     const node = nodeNameOf(name, change);
     const isWorthNoting = !(name in before) || leavesAs(name, change, "master");
     return node === name || !isWorthNoting ? [] : [`${name} is the Node ${escapeControls(node)}`];
   });
-  return { notes: pairs.length === 0 ? [] : [pairs.join(", ")] };
+  return { notes: nameNotes.length === 0 ? [] : [nameNotes.join(", ")] };
 };

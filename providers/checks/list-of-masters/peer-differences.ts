@@ -23,9 +23,9 @@ export function checkAgainstPeers(
   if (profiles === undefined) return {};
   // If the API of a half-retired master never stopped, its return changes nothing for the other masters.
   const startsApi = returningHosts(change)[name]?.wasOut === true || !facts.readiness.ready;
-  const own = ifKnown(profiles[name]);
+  const ownProfile = ifKnown(profiles[name]);
   const peers = mapValues(stayingAs(change, "master"), (_address, peer) => ifKnown(profiles[peer]));
-  if (own === undefined || Object.keys(peers).length === 0) {
+  if (ownProfile === undefined || Object.keys(peers).length === 0) {
     const reasons = Object.entries(profiles).flatMap(([host, profile]) =>
       "unknown" in profile ? `${host}: ${escapeControls(profile.unknown)}` : [],
     );
@@ -36,31 +36,31 @@ export function checkAgainstPeers(
       return {};
     return { refusals: [new Refusal("comparison-unanswered", `${text}: fix that first`, { about: name })] };
   }
-  const differences = compareWithPeers(name, own, peers, facts.identity.time);
-  const isArchived = pendingArchive(name, world) !== undefined;
-  const refused = differences.filter(({ harmful }) => harmful && startsApi);
+  const differences = compareWithPeers(name, ownProfile, peers, facts.identity.time);
+  const isFromArchive = pendingArchive(name, world) !== undefined;
+  const blocking = differences.filter(({ harmful }) => harmful && startsApi);
   return {
-    refusals: refused.map((difference) => {
-      const fix = isArchived
+    refusals: blocking.map((difference) => {
+      const fix = isFromArchive
         ? `Its newest archive is older than that change: ${scaleUpAdvice}`
         : `To fix it, ${formatDifferenceFix(difference)}`;
       const text = `${name} cannot come back: ${formatDifference(difference, "it")}. ${fix}`;
       return new Refusal("return-unlike-peers", text, { about: `${name} ${difference.item}` });
     }),
     notes: differences
-      .filter((difference) => !refused.includes(difference))
+      .filter((difference) => !blocking.includes(difference))
       .map((difference) => {
-        const when = isArchived && difference.files.length > 0 ? "after the run, " : "";
-        return `${formatDifference(difference)}: ${when}${formatDifferenceFix(difference)}`;
+        const timingPrefix = isFromArchive && difference.files.length > 0 ? "after the run, " : "";
+        return `${formatDifference(difference)}: ${timingPrefix}${formatDifferenceFix(difference)}`;
       }),
-    left: expiredKubeletAdvice(name, own, facts.identity.time),
+    left: expiredKubeletAdvice(name, ownProfile, facts.identity.time),
   };
 }
 
 /** Warns about an expired kubelet serving certificate. The Node still looks Ready, and renewal needs manual approval. */
 function expiredKubeletAdvice(name: string, { certificates }: MasterProfile, now: number): string[] {
-  const [serving] = certificates[kubeletCertificatePaths.server] ?? [];
-  if (serving === undefined || serving.expires > now) return [];
+  const [servingCert] = certificates[kubeletCertificatePaths.server] ?? [];
+  if (servingCert === undefined || servingCert.expires > now) return [];
   return [
     `the kubelet's serving certificate on ${name} has expired: after the run, approve its request (\`oc get csr\`), or logs, exec and metrics fail for its pods`,
   ];

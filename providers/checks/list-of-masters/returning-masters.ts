@@ -46,19 +46,22 @@ export const checkReturns: PreflightCheck = (world, change) => {
   if (!hasOperation(change, "return")) return {};
   const [peer = ""] = stayingMasters(change).filter((name) => isReachable(world.hosts[name]));
   const hosts = Object.keys(returningHosts(change)).flatMap((name) => {
-    const [facts, like] = [ifReachable<MasterFacts>(world.hosts[name]), ifReachable<MasterFacts>(world.hosts[peer])];
-    if (facts === undefined || like === undefined || isNodeRestored(name, world, change)) return [];
-    const host = { name, facts, peer, like, hasEtcd: hasRole(returningHosts(change), name, "etcd") };
+    const [facts, peerFacts] = [
+      ifReachable<MasterFacts>(world.hosts[name]),
+      ifReachable<MasterFacts>(world.hosts[peer]),
+    ];
+    if (facts === undefined || peerFacts === undefined || isNodeRestored(name, world, change)) return [];
+    const host = { name, facts, peer, peerFacts, hasEtcd: hasRole(returningHosts(change), name, "etcd") };
     // Other checks report problems with the remaining members.
-    const adjustedWorld = withoutLostMember(name, world, change);
-    const members =
-      host.hasEtcd && hasMember(name, adjustedWorld, change) === false
-        ? memberJoinRefusals(name, adjustedWorld, change)
+    const worldAfterRemoval = withoutLostMember(name, world, change);
+    const joinRefusals =
+      host.hasEtcd && hasMember(name, worldAfterRemoval, change) === false
+        ? memberJoinRefusals(name, worldAfterRemoval, change)
         : [];
     const result = {
       refusals: [
-        ...refuseHost(host, world, change),
-        ...members.filter(({ about, code }) => code !== "etcd-down" && !staysAs(about, change, "etcd")),
+        ...refuseUnfitHost(host, world, change),
+        ...joinRefusals.filter(({ about, code }) => code !== "etcd-down" && !staysAs(about, change, "etcd")),
       ],
       transient: returningHosts(change)[name]?.wasOut === true ? refuseTakenPorts(host) : [],
       notes: [...notesOnHost(host, world, change)],
@@ -73,11 +76,11 @@ interface ComparedHost {
   readonly facts: MasterFacts;
   readonly hasEtcd: boolean;
   readonly peer: string;
-  readonly like: MasterFacts;
+  readonly peerFacts: MasterFacts;
 }
 
-function* refuseHost(host: ComparedHost, world: World, change: Change): Generator<Refusal> {
-  const { name, facts, hasEtcd, peer, like } = host;
+function* refuseUnfitHost(host: ComparedHost, world: World, change: Change): Generator<Refusal> {
+  const { name, facts, hasEtcd, peer, peerFacts } = host;
   const refusal = (code: RefusalCode, reason: string): Refusal =>
     new Refusal(code, `${name} cannot come back: ${reason}`, { about: `${name} ${reason}` });
   const needsEtcd = hasEtcd && facts.etcd?.healthy !== true;
@@ -99,18 +102,18 @@ function* refuseHost(host: ComparedHost, world: World, change: Change): Generato
   if (credentials !== undefined && "unknown" in credentials)
     yield refusal("return-no-credentials", `${escapeControls(credentials.unknown)}; mend that, or ${scaleUpAdvice}`);
   if (returningHosts(change)[name]?.wasOut !== true) return;
-  const member = ifReachable(world.hosts[stayingEtcd(world, change)?.host ?? ""]);
+  const etcdHostFacts = ifReachable(world.hosts[stayingEtcd(world, change)?.host ?? ""]);
   const caFiles = [
-    [masterPaths.masterCa, like.trust.openshift, facts.trust.openshift],
-    [masterPaths.etcdCa, hasEtcd ? (member?.trust.etcd ?? []) : [], facts.trust.etcd],
+    [masterPaths.masterCa, peerFacts.trust.openshift, facts.trust.openshift],
+    [masterPaths.etcdCa, hasEtcd ? (etcdHostFacts?.trust.etcd ?? []) : [], facts.trust.etcd],
   ] as const;
-  for (const [path, onPeer, own] of caFiles)
+  for (const [path, peerValues, ownHashes] of caFiles)
     // The first hash covers the whole CA file. Skip it if hashes of the individual certificates follow.
-    if (!onPeer.slice(onPeer.length > 1 ? 1 : 0).every((hash) => own.includes(hash)))
+    if (!peerValues.slice(peerValues.length > 1 ? 1 : 0).every((hash) => ownHashes.includes(hash)))
       yield refusal("return-outdated", `its ${path} lacks the cluster's authority of today; ${scaleUpAdvice}`);
   for (const { message } of refuseExpiringCerts(name, facts, hasEtcd, true))
     yield refusal("return-outdated", `${message.replace(/ by the clock of that host.*/, "")}; ${scaleUpAdvice}`);
-  for (const [image, other] of differingImages(facts, like))
+  for (const [image, other] of differingImages(facts, peerFacts))
     yield refusal(
       "return-outdated",
       pendingArchive(name, world) === undefined
@@ -138,24 +141,24 @@ function refuseTakenPorts({ name, facts, hasEtcd }: ComparedHost): Refusal[] {
 }
 
 /** Returns pairs of this master's image and the peer's image where the versions differ, as after an upgrade. */
-function differingImages(facts: MasterFacts, like: MasterFacts): [string, string][] {
-  const onPeer = imagesOf(like.manifests);
+function differingImages(facts: MasterFacts, peerFacts: MasterFacts): [string, string][] {
+  const peerValues = imagesOf(peerFacts.manifests);
   return imagesOf(facts.manifests).flatMap((image) => {
-    const other = onPeer.find((candidate) => repositoryOfImage(candidate) === repositoryOfImage(image));
-    return other === undefined || onPeer.includes(image) ? [] : [[image, other]];
+    const other = peerValues.find((candidate) => repositoryOfImage(candidate) === repositoryOfImage(image));
+    return other === undefined || peerValues.includes(image) ? [] : [[image, other]];
   });
 }
 
-function* notesOnHost({ name, peer, like }: ComparedHost, world: World, change: Change): Generator<string> {
+function* notesOnHost({ name, peer, peerFacts }: ComparedHost, world: World, change: Change): Generator<string> {
   const { wasOut, marks } = returningHosts(change)[name] ?? {};
   if (wasOut !== true) return;
   const hosts = asRejoining(change);
-  const differing = differingSettings(
+  const changedSettings = differingSettings(
     { text: ownMasterConfig(name, world)?.text ?? "", host: identityOf(name, hosts) },
-    { text: like.files.masterConfig?.text ?? "", host: identityOf(peer, hosts) },
+    { text: peerFacts.files.masterConfig?.text ?? "", host: identityOf(peer, hosts) },
   );
-  if (differing.length > 0)
-    yield `master-config.yaml of ${name} differs from that of ${peer} in ${escapeControls(differing.join(", "))}: if that was changed meanwhile, change it there first`;
+  if (changedSettings.length > 0)
+    yield `master-config.yaml of ${name} differs from that of ${peer} in ${escapeControls(changedSettings.join(", "))}: if that was changed meanwhile, change it there first`;
   if (marks === undefined) yield `the labels of ${name} are not remembered: its Node gets those of its kubelet alone`;
   for (const [balancer, { kind }] of Object.entries(change.settings.loadBalancers))
     if (kind === "command")

@@ -5,7 +5,7 @@
  * - A master that openshift-ansible reinstalled, or that its retirement left intact, is adopted instead.
  * - A return continues until it is recorded as finished. Once the Node is restored, the host is not changed any more.
  */
-import { hasEtcdManifest, isEmptyMachine, isManifestDisabled } from "../../cluster/master/facts.ts";
+import { hasEtcdManifest, isFreshInstall, isManifestDisabled } from "../../cluster/master/facts.ts";
 import { apiPod, controllersPod } from "../../cluster/paths.ts";
 import { type DecisionInput, settleOperation } from "../../engine/ledger/decision.ts";
 import {
@@ -15,7 +15,7 @@ import {
   isReturn,
   isUnfinished,
   masterRoles,
-  forbidsStarts,
+  mustNotStartServices,
 } from "../../engine/ledger/ledger.ts";
 import { withReturning } from "../../engine/model/change-edits.ts";
 import { staysAs } from "../../engine/model/change-hosts.ts";
@@ -28,7 +28,7 @@ import { mapValues } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { haproxiesIn, mastersWithoutEtcd } from "../../formats/settings.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { confirmedMachine } from "../host-identities.ts";
+import { confirmedMachineId } from "../host-identities.ts";
 import { needsAdoptionStep } from "./adoptions.ts";
 import { hasLeftCluster } from "./changed-list.ts";
 
@@ -38,23 +38,24 @@ type Returns = Readonly<Record<string, ReturnOperation>>;
 export const decideReturns = (input: DecisionInput): Returns =>
   mapValues(input.change.settings.masters, ({ address }, name) => {
     const { lines, operations: { master: last } = {} } = input.ledger.hosts[name] ?? {};
-    if (last?.direction === "out") return last.address === address ? returnOfRetired(name, last, input) : undefined;
+    if (last?.direction === "out") return last.address === address ? decideRetiredReturn(name, last, input) : undefined;
     if (!input.isFirstRun && lines?.master !== address) return undefined;
-    const isResumed = isReturn(last) && isUnfinished(last) && !forbidsStarts(last) && !isHostDone(name, last, input);
+    const isResumed =
+      isReturn(last) && isUnfinished(last) && !mustNotStartServices(last) && !isNodeBack(name, last, input);
     if (!isResumed) return replaceLostMachine(name, address, input);
     const resumed = { ...last, state: "open", roles: rolesOf(name, last.roles.includes("etcd"), input) } as const;
-    return isEmpty(name, input) ? onEmptyMachine(name, resumed, input) : resumed;
+    return isFreshMachine(name, input) ? asArchiveRestore(name, resumed, input) : resumed;
   });
 
 /** Returns the unfinished return operations for which only host lists and load balancer pools may need updating. */
-export const decideUnfinishedReturns = (input: DecisionInput, early: Returns): Returns =>
+export const decideUnfinishedReturns = (input: DecisionInput, activeReturns: Returns): Returns =>
   mapValues(input.change.settings.masters, (_line, name): ReturnOperation | undefined => {
     const last = input.ledger.hosts[name]?.operations?.master;
-    if (name in early || !isReturn(last) || !isUnfinished(last)) return undefined;
+    if (name in activeReturns || !isReturn(last) || !isUnfinished(last)) return undefined;
     const isServing = ifReachable(input.world.hosts[name])?.readiness.ready === true;
-    if (!forbidsStarts(last)) return { ...last, state: isServing ? "open" : "waiting" };
+    if (!mustNotStartServices(last)) return { ...last, state: isServing ? "open" : "waiting" };
     const isMissing = isMissingFromLists(name, input);
-    const isRestored = isHostDone(name, last, input) && isServing && !isDisabledInPools(name, input);
+    const isRestored = isNodeBack(name, last, input) && isServing && !isDisabledInPools(name, input);
     if (isRestored && isMissing) return { ...last, state: "open" };
     if (!isMissing && (isRestored || last.followUp === true || isInService(name, input)))
       return settleOperation(last, input);
@@ -62,15 +63,15 @@ export const decideUnfinishedReturns = (input: DecisionInput, early: Returns): R
   });
 
 /** Checks whether the return has restored the Node, which is its last step on the host. */
-const isHostDone = (name: string, { left }: ReturnOperation, { world, change }: DecisionInput): boolean =>
+const isNodeBack = (name: string, { left }: ReturnOperation, { world, change }: DecisionInput): boolean =>
   clusterTraceOf(name, world, change).node?.returned === left;
 
-function isEmpty(name: string, { world }: DecisionInput): boolean {
+function isFreshMachine(name: string, { world }: DecisionInput): boolean {
   const facts = ifReachable(world.hosts[name]);
-  return facts !== undefined && isEmptyMachine(facts);
+  return facts !== undefined && isFreshInstall(facts);
 }
 
-function returnOfRetired(name: string, retirement: Removal, input: DecisionInput): ReturnOperation | undefined {
+function decideRetiredReturn(name: string, retirement: Removal, input: DecisionInput): ReturnOperation | undefined {
   const { ledger, world, change } = input;
   const { identity = {} } = ledger.hosts[name] ?? {};
   const hadMember = retirement.hadMember === true || identity.member !== undefined;
@@ -85,7 +86,7 @@ function returnOfRetired(name: string, retirement: Removal, input: DecisionInput
     ...(egress && { egress }),
   };
   const hasLostMember = clusterTraceOf(name, world, change).members.some((id) => id === retirement.lostMember);
-  if (hasLostMember || isEmpty(name, input)) return onEmptyMachine(name, operation, input);
+  if (hasLostMember || isFreshMachine(name, input)) return asArchiveRestore(name, operation, input);
   if (wasOut) return operation;
   const isIntact = isInService(name, input) && !isMissingFromLists(name, input);
   return isIntact || isReinstalled(name, identity, input) ? undefined : operation;
@@ -109,28 +110,28 @@ function newReturn(name: string, address: string, hadMember: boolean, input: Dec
 /** Restores a master that was lost rather than retired. Its new machine must be freshly installed and acknowledged. */
 function replaceLostMachine(name: string, address: string, input: DecisionInput): ReturnOperation | undefined {
   const { ledger, world, change, isFirstRun } = input;
-  if (!isEmpty(name, input) || confirmedMachine(name, world, change) === undefined) return undefined;
+  if (!isFreshMachine(name, input) || confirmedMachineId(name, world, change) === undefined) return undefined;
   const { node, members } = clusterTraceOf(name, world, change);
   // In the first run nothing is stored yet, so only the cluster can show that this host was a master.
   if (isFirstRun && members.length === 0 && node?.master !== true) return undefined;
   const { identity, operations: { master: last } = {} } = ledger.hosts[name] ?? {};
-  const earlier = isReturn(last) ? last : undefined;
-  const hadMember = identity?.member !== undefined || earlier?.roles.includes("etcd") === true;
+  const earlierReturn = isReturn(last) ? last : undefined;
+  const hadMember = identity?.member !== undefined || earlierReturn?.roles.includes("etcd") === true;
   const left = String(
-    Math.max(Number(earlier?.left ?? 0), Number(/^\d{1,11}$/.exec(node?.returned ?? "")?.[0] ?? 0)) + 1,
+    Math.max(Number(earlierReturn?.left ?? 0), Number(/^\d{1,11}$/.exec(node?.returned ?? "")?.[0] ?? 0)) + 1,
   );
   const operation = {
     ...newReturn(name, address, hadMember, input),
     left,
     ...(node?.marks && { marks: node.marks }),
   };
-  return onEmptyMachine(name, operation, input);
+  return asArchiveRestore(name, operation, input);
 }
 
 /** Turns a return into a restore from the archive. Any etcd member that the host still has is recorded as lost. */
-function onEmptyMachine(name: string, operation: ReturnOperation, { world, change }: DecisionInput): ReturnOperation {
+function asArchiveRestore(name: string, operation: ReturnOperation, { world, change }: DecisionInput): ReturnOperation {
   const [lostMember] = clusterTraceOf(name, world, change).members;
-  const machine = confirmedMachine(name, world, change) ?? operation.machine;
+  const machine = confirmedMachineId(name, world, change) ?? operation.machine;
   return { ...operation, source: "archive", wasOut: true, machine, ...(lostMember !== undefined && { lostMember }) };
 }
 

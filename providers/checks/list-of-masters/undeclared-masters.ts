@@ -23,18 +23,18 @@ import {
  * gets a note. An undeclared etcd member is always refused, here or by `checkMembers`.
  */
 export const checkUndeclaredMasters: PreflightCheck = (world, change, before) => {
-  if (before !== undefined) return checkUnknownToState(world, change, before);
-  const all = classifyUndeclared(world, change);
+  if (before !== undefined) return checkUnknownMasters(world, change, before);
+  const verdicts = classifyUndeclared(world, change);
   const isPlanned = ({ undeclared }: UndeclaredVerdict): boolean => isLeaving(undeclared.name, change);
-  const unplanned = all
+  const unplanned = verdicts
     .filter((verdict) => verdict.message === "leaves" && !isPlanned(verdict))
     .map(({ undeclared, text }) => {
       const message = `${text}; that was not so a moment ago, and it is not in this plan: run this again`;
       return new Refusal("retirement-unplanned", message, { about: undeclared.name });
     });
   return {
-    refusals: [...all.flatMap(({ refusal }) => refusal ?? []), ...unplanned],
-    notes: all
+    refusals: [...verdicts.flatMap(({ refusal }) => refusal ?? []), ...unplanned],
+    notes: verdicts
       .filter((verdict) => verdict.message === "told" || (verdict.message === "leaves" && isPlanned(verdict)))
       .map(({ text }) => text),
   };
@@ -42,20 +42,20 @@ export const checkUndeclaredMasters: PreflightCheck = (world, change, before) =>
 
 /** Returns the ids of the etcd members that `checkUndeclaredMasters` refuses, so that other checks skip them. */
 export const refusedMemberIds = (world: World, change: Change, before: HostAddresses | undefined): Set<string> => {
-  const reported =
+  const refusedHosts =
     before === undefined
       ? classifyUndeclared(world, change)
           .filter(({ message }) => message === "refused")
           .map(({ undeclared }) => undeclared)
       : unknownMasters(world, change, before).filter((undeclared) => retiredNameOf(undeclared, change) !== undefined);
-  return new Set(reported.flatMap(memberIdsOf));
+  return new Set(refusedHosts.flatMap(memberIdsOf));
 };
 
 const memberIdsOf = ({ sightings }: UndeclaredHost): string[] =>
   sightings.filter(({ place }) => place === "member").map(({ detail }) => detail);
 
 /** Returns the etcd member ids of the unreachable undeclared masters. Acknowledging `host-gone` would remove them. */
-export const hostGoneMemberIds = (world: World, change: Change, before: HostAddresses | undefined): string[] =>
+export const unreachableMemberIds = (world: World, change: Change, before: HostAddresses | undefined): string[] =>
   (before === undefined ? classifyUndeclared(world, change) : [])
     .filter(({ refusal }) => refusal?.code === "undeclared-unreachable")
     .flatMap(({ undeclared }) => memberIdsOf(undeclared));
@@ -76,7 +76,7 @@ const retiredNameOf = ({ name, addresses }: UndeclaredHost, change: Change): str
     name === "" ? addresses.includes(canonicalAddress(address)) : retiredName === name,
   )?.[0];
 
-function checkUnknownToState(world: World, change: Change, before: HostAddresses): Partial<PreflightResult> {
+function checkUnknownMasters(world: World, change: Change, before: HostAddresses): Partial<PreflightResult> {
   const refusals: Refusal[] = [];
   const notes: string[] = [];
   for (const undeclared of unknownMasters(world, change, before)) {

@@ -1,5 +1,5 @@
 /** Compares the masters' certificates, secrets and versions. The majority is taken to be correct. */
-import { type FileItemName, type ItemName, comparedItems } from "../../cluster/master/configured-files.ts";
+import { type FileItemName, type ComparedItemName, comparedItems } from "../../cluster/master/configured-files.ts";
 import { repositoryOfImage } from "../../cluster/master/pod-mounts.ts";
 import type { MasterProfile } from "../../cluster/master/profile.ts";
 import { groupBy, mapValues } from "../../formats/collections.ts";
@@ -9,7 +9,7 @@ type Profiles = Readonly<Record<string, MasterProfile>>;
 
 /** How some masters differ from their peers. It contains no file hashes, so it is safe to display. */
 export interface MasterDifference {
-  readonly item: ItemName;
+  readonly item: ComparedItemName;
   readonly masters: readonly string[];
   readonly peers: readonly string[];
   /** The files that differ, or the two versions. */
@@ -21,31 +21,31 @@ export interface MasterDifference {
 }
 
 /** A file, a certificate in a bundle, or a version. Entries are compared only by `value`. */
-interface Entry {
+interface ComparedValue {
   readonly label: string;
   readonly value: string;
   readonly expires?: number;
 }
 
-interface Aspect {
-  readonly item: ItemName;
+interface Comparison {
+  readonly item: ComparedItemName;
   /** Returns the values to compare on one master, or undefined to leave that master out. */
-  readonly entriesOf: (profile: MasterProfile) => Entry[] | undefined;
+  readonly entriesOf: (profile: MasterProfile) => ComparedValue[] | undefined;
 }
 
-function fileEntries(item: FileItemName, profile: MasterProfile): Entry[] {
+function fileEntries(item: FileItemName, profile: MasterProfile): ComparedValue[] {
   const { certificates, secrets } = profile.files.items[item];
   return [
     ...certificates.flatMap((label) =>
       (profile.certificates[label] ?? []).map(({ fingerprint, expires }) => ({ label, value: fingerprint, expires })),
     ),
     ...secrets.flatMap((label) => (profile.hashes[label] === undefined ? [] : { label, value: profile.hashes[label] })),
-    ...(item === "front-proxy-ca" ? foreignProxyClient(profile) : []),
+    ...(item === "front-proxy-ca" ? staleProxyCerts(profile) : []),
   ];
 }
 
 /** Finds front-proxy client certificates that the master's CA did not issue, as when only the CA file was copied. */
-function foreignProxyClient({ files, certificates }: MasterProfile): Entry[] {
+function staleProxyCerts({ files, certificates }: MasterProfile): ComparedValue[] {
   const issuers = files.items["front-proxy-ca"].certificates.flatMap((path) => certificates[path] ?? []);
   return files.proxyClient.certificates.flatMap((label) => {
     const [client] = certificates[label] ?? [];
@@ -54,20 +54,20 @@ function foreignProxyClient({ files, certificates }: MasterProfile): Entry[] {
   });
 }
 
-function imageEntries(repository: string, { images }: MasterProfile): Entry[] | undefined {
+function imageEntries(repository: string, { images }: MasterProfile): ComparedValue[] | undefined {
   const own = Object.entries(images).filter(([image]) => repositoryOfImage(image) === repository);
   return own.length === 0 ? undefined : own.map(([image, id]) => ({ label: `${image} ${id.slice(0, 12)}`, value: id }));
 }
 
 const isFileItem = (item: string): item is FileItemName => item !== "image" && item !== "node-package";
 
-function aspectsOf(profiles: readonly MasterProfile[]): Aspect[] {
+function comparisonsFor(profiles: readonly MasterProfile[]): Comparison[] {
   const repositories = new Set(profiles.flatMap(({ images }) => Object.keys(images).map(repositoryOfImage)));
   return [
     ...Object.keys(comparedItems)
       .filter(isFileItem)
-      .map((item): Aspect => ({ item, entriesOf: (profile) => fileEntries(item, profile) })),
-    ...[...repositories].map((name): Aspect => ({
+      .map((item): Comparison => ({ item, entriesOf: (profile) => fileEntries(item, profile) })),
+    ...[...repositories].map((name): Comparison => ({
       item: "image",
       entriesOf: (profile) => imageEntries(name, profile),
     })),
@@ -78,15 +78,15 @@ function aspectsOf(profiles: readonly MasterProfile[]): Aspect[] {
   ];
 }
 
-interface Group {
+interface MasterGroup {
   readonly key: string;
   readonly masters: readonly string[];
-  readonly entries: readonly Entry[];
+  readonly entries: readonly ComparedValue[];
   readonly profile: MasterProfile;
 }
 
 /** Groups the masters that have the same values for the compared item, with the largest group first. */
-function groupsOf({ entriesOf }: Aspect, profiles: Profiles): Group[] {
+function groupMasters({ entriesOf }: Comparison, profiles: Profiles): MasterGroup[] {
   const members = mapValues(profiles, (profile, name) => {
     const entries = entriesOf(profile);
     return entries && { name, profile, entries, key: [...new Set(entries.map(({ value }) => value))].sort().join() };
@@ -96,25 +96,25 @@ function groupsOf({ entriesOf }: Aspect, profiles: Profiles): Group[] {
     .toSorted((a, b) => b.masters.length - a.masters.length);
 }
 
-function entriesOnlyIn(group: Group, other: Group): Entry[] {
+function entriesOnlyIn(group: MasterGroup, other: MasterGroup): ComparedValue[] {
   const values = new Set(other.entries.map(({ value }) => value));
   return group.entries.filter(({ value }) => !values.has(value));
 }
 
-function differenceBetween({ item }: Aspect, own: Group, peers: Group, now: number): MasterDifference {
+function differenceBetween({ item }: Comparison, own: MasterGroup, peers: MasterGroup, now: number): MasterDifference {
   const [missing, extra] = [entriesOnlyIn(peers, own), entriesOnlyIn(own, peers)];
-  const labels = (entries: readonly Entry[]): string[] => [
+  const labels = (entries: readonly ComparedValue[]): string[] => [
     ...new Set(entries.map(({ label }) => escapeControls(label))),
   ];
-  const common = { item, masters: own.masters, peers: peers.masters };
+  const commonFields = { item, masters: own.masters, peers: peers.masters };
   if (!isFileItem(item)) {
     const details = [`${labels(own.entries).join(", ")} instead of ${labels(peers.entries).join(", ")}`];
-    return { ...common, details, files: [], harmful: false };
+    return { ...commonFields, details, files: [], harmful: false };
   }
   const { items, proxyClient } = peers.profile.files;
   const files = [items[item], ...(item === "front-proxy-ca" ? [proxyClient] : [])];
   return {
-    ...common,
+    ...commonFields,
     details: labels([...missing, ...extra]),
     files: files
       .flatMap(({ certificates, secrets }) => [...certificates, ...secrets])
@@ -125,9 +125,9 @@ function differenceBetween({ item }: Aspect, own: Group, peers: Group, now: numb
 
 /** Finds the drift between running masters. `now` is in seconds since the epoch. */
 export const findDifferences = (profiles: Profiles, now: number): MasterDifference[] =>
-  aspectsOf(Object.values(profiles)).flatMap((aspect) => {
-    const [largest, ...others] = groupsOf(aspect, profiles);
-    return largest === undefined ? [] : others.map((group) => differenceBetween(aspect, group, largest, now));
+  comparisonsFor(Object.values(profiles)).flatMap((comparison) => {
+    const [largest, ...others] = groupMasters(comparison, profiles);
+    return largest === undefined ? [] : others.map((group) => differenceBetween(comparison, group, largest, now));
   });
 
 /** Compares one master with the majority of its peers. In a tie, either group is accepted. `now` is in Unix seconds. */
@@ -137,22 +137,22 @@ export const compareWithPeers = (
   peers: Profiles,
   now: number,
 ): MasterDifference[] =>
-  aspectsOf([profile]).flatMap((aspect) => {
-    const [own] = groupsOf(aspect, { [name]: profile });
-    const groups = groupsOf(aspect, peers);
+  comparisonsFor([profile]).flatMap((comparison) => {
+    const [own] = groupMasters(comparison, { [name]: profile });
+    const groups = groupMasters(comparison, peers);
     const [largest] = groups;
     if (own === undefined || largest === undefined) return [];
-    const isCurrent = groups.some(({ key, masters }) => key === own.key && masters.length === largest.masters.length);
-    return isCurrent ? [] : differenceBetween(aspect, own, largest, now);
+    const isInSync = groups.some(({ key, masters }) => key === own.key && masters.length === largest.masters.length);
+    return isInSync ? [] : differenceBetween(comparison, own, largest, now);
   });
 
 /** Example output: `master-2 differs from master-0, master-1 in the session secrets (…), which can mean that …`. */
 export function formatDifference(difference: MasterDifference, subject = difference.masters.join(", ")): string {
   const { item, masters, peers, details, harmful } = difference;
-  const described = comparedItems[item];
-  const harm = harmful && "harm" in described ? `, which can mean that ${described.harm}` : "";
+  const itemInfo = comparedItems[item];
+  const harm = harmful && "harm" in itemInfo ? `, which can mean that ${itemInfo.harm}` : "";
   const verb = masters.length === 1 ? "differs" : "differ";
-  return `${subject} ${verb} from ${peers.join(", ")} in ${described.title} (${truncatedList(details, 3)})${harm}`;
+  return `${subject} ${verb} from ${peers.join(", ")} in ${itemInfo.title} (${truncatedList(details, 3)})${harm}`;
 }
 
 export function formatDifferenceFix({ item, peers: [peer = ""], files }: MasterDifference): string {

@@ -9,17 +9,17 @@ import {
   mergeCheckResults,
   trueUnlessRefused,
 } from "../../engine/model/check-result.ts";
-import { nodesMatchingHostName, ownNodeName } from "../../engine/model/foreign-machines.ts";
-import { hostsOfStayingMembers, nodeNameOf } from "../../engine/model/identity.ts";
+import { nodesMatchingHostName, realNodeName } from "../../engine/model/foreign-machines.ts";
+import { stayingEtcdHosts, nodeNameOf } from "../../engine/model/identity.ts";
 import { leavingNodeNames } from "../../engine/model/nodes.ts";
-import { identityAtBalancer, serversSharingNodePools } from "../../engine/model/pools.ts";
+import { identityAtBalancer, poolsOfLeavingNodes } from "../../engine/model/pools.ts";
 import { type Change, type World, isAcknowledgedGone, cannotBeDrained } from "../../engine/model/world.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
 import { ifKnown, ifReachable, isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { dispensablePools, checkDispensablePools } from "../load-balancers.ts";
+import { poolsLeftEmpty, checkEmptiedPools } from "../load-balancers.ts";
 
 /** Each leaving node must be reachable and able to stop its pods. An etcd member on the node is reported. */
 export const checkLeavingNodes: PreflightCheck = (world, change) => {
@@ -37,10 +37,10 @@ export const checkLeavingNodes: PreflightCheck = (world, change) => {
       checkEtcdOnNode(name, facts, change),
     ]);
   });
-  const keepsCredentials = change.settings.credentials === "destroy" && results.length > 0;
+  const ignoresDestroySetting = change.settings.credentials === "destroy" && results.length > 0;
   const credentialsNote =
     "no credential is destroyed on a node, since no archive holds them: the report has the commands";
-  return mergeCheckResults([...results, { notes: keepsCredentials ? [credentialsNote] : [] }]);
+  return mergeCheckResults([...results, { notes: ignoresDestroySetting ? [credentialsNote] : [] }]);
 };
 
 /** Handles a host whose Node was deleted, or whose Node has neither the declared name nor the declared address. */
@@ -51,7 +51,7 @@ function checkMissingNode(name: string, world: World): Partial<PreflightResult> 
     return {
       notes: [`${name} has no Node, so nothing is drained or switched off there: it only leaves pools and inventory`],
     };
-  const text = `${name} leaves, and the host there is the Node ${escapeControls(ownNodeName(node))}, by what it calls itself: declare it by that name, run \`pulumi up\`, and delete that line then`;
+  const text = `${name} leaves, and the host there is the Node ${escapeControls(realNodeName(node))}, by what it calls itself: declare it by that name, run \`pulumi up\`, and delete that line then`;
   return { refusals: [new Refusal("node-name-unlearnt", text, { about: name })] };
 }
 
@@ -74,7 +74,7 @@ function refuseNotReady(name: string, { nodeService }: MasterFacts): Partial<Pre
 }
 
 function checkEtcdOnNode(name: string, facts: MasterFacts, change: Change): Partial<PreflightResult> {
-  const isMember = name in hostsOfStayingMembers(change);
+  const isMember = name in stayingEtcdHosts(change);
   if (isMember && facts.pods.includes(etcdPod.manifest)) {
     const text = `${name} runs its member of etcd as a static pod, which nothing would start again without the node service: put its line back into openshift-masters:nodes, and first retire the member by its line in etcd.hosts`;
     return { refusals: [new Refusal("node-runs-etcd", text, { about: name })] };
@@ -88,18 +88,18 @@ function checkEtcdOnNode(name: string, facts: MasterFacts, change: Change): Part
 
 /** Checks that each pool with a leaving node keeps a server that is UP, unless `lone-server` allows emptying it. */
 export const checkPoolsOfNodes: PreflightCheck = (world, change) => {
-  const dispensable = dispensablePools(world, change);
+  const emptied = poolsLeftEmpty(world, change);
   const transient = Object.entries(world.balancers).flatMap(([balancer, facts]) => {
-    const pools = isReachable(facts) ? (undefinedIfRefused(() => serversSharingNodePools(facts, change)) ?? []) : [];
+    const pools = isReachable(facts) ? (undefinedIfRefused(() => poolsOfLeavingNodes(facts, change)) ?? []) : [];
     return pools
       .filter(({ others }) => others.length === 0)
-      .filter(({ section }) => !dispensable.some((pool) => pool.balancer === balancer && pool.section === section))
+      .filter(({ section }) => !emptied.some((pool) => pool.balancer === balancer && pool.section === section))
       .map(({ section }) => {
         const text = `${balancer}: only hosts that leave are UP in ${escapeControls(section)}: first run a router on a host that stays, with a server line there`;
         return new Refusal("pool-unserved", text, { about: `${balancer} ${section}` });
       });
   });
-  return { ...checkDispensablePools(dispensable, change), transient };
+  return { ...checkEmptiedPools(emptied, change), transient };
 };
 
 /** Warns about routers on leaving nodes that no declared haproxy lists. DNS or another load balancer may use them. */

@@ -10,13 +10,13 @@ import {
   type NodeBinding,
   type Operation,
   type Operations,
-  fieldOf,
+  fieldByHost,
   declaredHostsIn,
   operationsOn,
 } from "../../engine/ledger/ledger.ts";
 import { keepsBalancer } from "../../engine/model/change-hosts.ts";
 import { declaredEntries } from "../../engine/model/declared-hosts.ts";
-import { ownNodeName } from "../../engine/model/foreign-machines.ts";
+import { realNodeName } from "../../engine/model/foreign-machines.ts";
 import { describeMachineChange, nodeNameOf } from "../../engine/model/identity.ts";
 import type { NodeBindings } from "../../engine/model/nodes.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -50,7 +50,7 @@ type NodeVerdict =
 export function decideNodes(input: DecisionInput): NodeDecision {
   const { ledger, world, change, newId } = input;
   const index = nodeIndexOf(world);
-  const [before, earlier] = [fieldOf(ledger, "node"), operationsOn(ledger, "node")];
+  const [before, earlier] = [fieldByHost(ledger, "node"), operationsOn(ledger, "node")];
   const declared = bindDeclaredNodes(world, change, before);
   const undeclared = filterKeys(before, (name) => !Object.hasOwn(declared, name));
   const candidates = filterKeys(undeclared, (name) => earlier[name]?.state !== "superseded");
@@ -59,14 +59,14 @@ export function decideNodes(input: DecisionInput): NodeDecision {
   const verdicts = mapValues(candidates, (node, name): NodeVerdict => {
     if (!change.settings.retireNodes) return { is: "forgotten", why: "openshift-masters:retireNodes is not true" };
     // A node that was already declared as an etcd host or a load balancer too does not count as moved to that list.
-    const hadLineIn = (role: string): boolean =>
+    const wasDeclaredIn = (role: string): boolean =>
       role === "etcd.hosts" ? name in etcdHosts : role === "loadBalancers" && keepsBalancer(name, change);
     const successor = [name, node.address, node.logIn?.sshAddress ?? name, node.node ?? name]
       .flatMap((word) => declaredByAlias.get(canonicalAddress(word)) ?? [])
-      .find((host) => !(host.name === name && hadLineIn(host.role)));
+      .find((host) => !(host.name === name && wasDeclaredIn(host.role)));
     if (successor === undefined) return decideNode(name, node, input, index);
-    const who = successor.name === name ? "it" : `${successor.name}, which has its place,`;
-    const why = `${who} is declared below openshift-masters:${successor.role}`;
+    const subject = successor.name === name ? "it" : `${successor.name}, which has its place,`;
+    const why = `${subject} is declared below openshift-masters:${successor.role}`;
     return { is: index?.byName.has(node.node ?? name) === false ? "superseded" : "forgotten", why };
   });
   const operations = mapValues(undeclared, ({ address }, name): Operation<"node"> | undefined => {
@@ -103,7 +103,7 @@ export function decideNodes(input: DecisionInput): NodeDecision {
       ...forgottenNotes(
         filterKeys(verdicts, (name) => !(name in earlier) || index?.byName.has(before[name]?.node ?? name) === true),
       ),
-      ...staleLineNotes(declared, index),
+      ...staleNodeNotes(declared, index),
     ],
     left: Object.entries(before).flatMap(([name, node]) =>
       name in abandoned ? manualUndoSteps(name, node, name in declared, index) : [],
@@ -122,11 +122,11 @@ function forgottenNotes(verdicts: Readonly<Record<string, NodeVerdict>>): string
 }
 
 /** Reports declared nodes whose Node is gone and whose address now belongs to another Node. */
-const staleLineNotes = (declared: NodeBindings, index: NodeIndex | undefined): string[] =>
+const staleNodeNotes = (declared: NodeBindings, index: NodeIndex | undefined): string[] =>
   Object.entries(declared).flatMap(([name, { node, address }]) => {
     const [otherNode] = node === undefined || index?.byName.has(node) !== false ? [] : index.at(address);
     if (otherNode === undefined) return [];
-    return `the Node of ${name} is gone, and ${address} belongs to the Node ${escapeControls(ownNodeName(otherNode))} now: rename the line to that, or delete it`;
+    return `the Node of ${name} is gone, and ${address} belongs to the Node ${escapeControls(realNodeName(otherNode))} now: rename the line to that, or delete it`;
   });
 
 /** Indexes the declared hosts by all their names and addresses, including their Node names. */
@@ -147,15 +147,15 @@ function decideNode(
   // Other checks refuse the change if the cluster cannot be queried.
   if (index === undefined) return { is: "out", node: stored, isPresent: wasDeclared };
   const node = index.byName.get(stored.node ?? name);
-  const replaced = (why: string): NodeVerdict => {
+  const replacedVerdict = (why: string): NodeVerdict => {
     if (!wasDeclared) return { is: "forgotten", why };
     const text = `${name} (${stored.address}) is not the node of the last \`pulumi up\`: ${why}. Put its line back, with the right address, and run \`pulumi up\`; if it is to go, delete the line again then`;
     return { is: "refused", why: new Refusal("node-replaced", text, { about: name }) };
   };
   const otherNode = index.at(stored.address).find((candidate) => candidate !== node);
   if (otherNode !== undefined) {
-    const why = `its address is that of the Node ${escapeControls(ownNodeName(otherNode))}`;
-    return node === undefined ? { is: "superseded", why } : replaced(why);
+    const why = `its address is that of the Node ${escapeControls(realNodeName(otherNode))}`;
+    return node === undefined ? { is: "superseded", why } : replacedVerdict(why);
   }
   if (node === undefined) {
     const machine = describeMachineChange(ifReachable(world.hosts[name])?.identity.machineId ?? "", stored.machine);
@@ -171,7 +171,7 @@ function decideNode(
   if ((node.created ?? 0) === stored.created) return { is: "out", node: stored, isPresent: true };
   const isSameMachine = wasDeclared && stored.machine !== undefined && node.machine === stored.machine;
   if (isSameMachine) return { is: "out", node: { ...stored, ...nodeIdentity(node, index) }, isPresent: true };
-  return replaced("its Node was registered anew since");
+  return replacedVerdict("its Node was registered anew since");
 }
 
 /** Returns the inventory group ([lb] or [nfs]) that the host is in, if it is no longer in [nodes]. */
@@ -192,10 +192,10 @@ function manualUndoSteps(name: string, stored: NodeBinding, isDeclared: boolean,
       ? [`${name} was retired, and its line does not bring it back: openshift-ansible's scale-up of nodes does`]
       : [];
   if ((node.created ?? 0) !== stored.created) return [];
-  const undo = [
+  const undoSteps = [
     ...(node.ready ? [] : ["start its node service, and flanneld if it had one"]),
-    ...(node.unschedulable ? [`\`${uncordonCommand(ownNodeName(node))}\``] : []),
+    ...(node.unschedulable ? [`\`${uncordonCommand(realNodeName(node))}\``] : []),
     "if it ran a router, put back its server lines and the replicas",
   ];
-  return [`${name} stays, half retired: ${undo.join("; ")} (docs/nodes.md)`];
+  return [`${name} stays, half retired: ${undoSteps.join("; ")} (docs/nodes.md)`];
 }

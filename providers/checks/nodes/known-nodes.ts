@@ -2,7 +2,7 @@
 import type { ClusterNode } from "../../cluster/api/facts.ts";
 import type { NodeBinding } from "../../engine/ledger/ledger.ts";
 import { stayingHosts } from "../../engine/model/change-hosts.ts";
-import { ownNodeName } from "../../engine/model/foreign-machines.ts";
+import { realNodeName } from "../../engine/model/foreign-machines.ts";
 import type { NodeBindings } from "../../engine/model/nodes.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
@@ -16,24 +16,24 @@ export interface NodeIndex {
 }
 
 const addressesOfNode = ({ address = "", addresses = [] }: ClusterNode): string[] =>
-  [...new Set([address, ...addresses])].filter((word) => word !== "");
+  [...new Set([address, ...addresses])].filter((alias) => alias !== "");
 
 /** Indexes the Nodes by name and by address. Returns undefined if the cluster could not be queried. */
 export function nodeIndexOf({ cluster }: Pick<World, "cluster">): NodeIndex | undefined {
   if (!isReachable(cluster) || cluster.unknown.length > 0) return undefined;
-  const entries = cluster.nodes.flatMap((node) => addressesOfNode(node).map((word) => ({ node, word })));
-  const byAddress = groupBy(entries, ({ word }) => canonicalAddress(word));
+  const entries = cluster.nodes.flatMap((node) => addressesOfNode(node).map((alias) => ({ node, word: alias })));
+  const byAddress = groupBy(entries, ({ word: alias }) => canonicalAddress(alias));
   return {
-    byName: new Map(cluster.nodes.map((node) => [ownNodeName(node), node])),
+    byName: new Map(cluster.nodes.map((node) => [realNodeName(node), node])),
     at: (address) => [...new Set(byAddress.get(canonicalAddress(address))?.map(({ node }) => node))],
   };
 }
 
 /** Returns the fields of a Node that are stored in the state. */
 export const nodeIdentity = (node: ClusterNode, index: NodeIndex): Omit<NodeBinding, "address" | "logIn"> => ({
-  node: ownNodeName(node),
+  node: realNodeName(node),
   created: node.created ?? 0,
-  others: addressesOfNode(node).filter((word) => isAddress(word) && index.at(word).length === 1),
+  others: addressesOfNode(node).filter((alias) => isAddress(alias) && index.at(alias).length === 1),
   ...(/^[0-9a-f]{1,64}$/.test(node.machine ?? "") && { machine: node.machine }),
 });
 
@@ -45,8 +45,8 @@ export function bindDeclaredNodes(world: World, change: Change, before: NodeBind
   const index = nodeIndexOf(world);
   return mapValues(change.settings.nodes, ({ address }, name): NodeBinding => {
     const logIn = hostLoginSettings(change.settings, name);
-    const line = { address, ...(logIn && { logIn }) };
-    if (index === undefined) return { ...before[name], ...line };
+    const declared = { address, ...(logIn && { logIn }) };
+    if (index === undefined) return { ...before[name], ...declared };
     const matching = new Set(
       [index.byName.get(name.split(".")[0] ?? "") ?? [], index.at(name), index.at(address)].flat(),
     );
@@ -55,6 +55,6 @@ export function bindDeclaredNodes(world: World, change: Change, before: NodeBind
     delete bound.logIn;
     const found = bound.node === undefined ? (free.length === 1 ? free[0] : undefined) : index.byName.get(bound.node);
     const node = index.byName.get(name) ?? found;
-    return node === undefined ? { ...bound, ...line } : { ...line, ...nodeIdentity(node, index) };
+    return node === undefined ? { ...bound, ...declared } : { ...declared, ...nodeIdentity(node, index) };
   });
 }

@@ -42,10 +42,10 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUp):
     );
   const masters = leavingMasters(change);
   const hasRemoval = masters.length + leavingMembers(change).length > 0;
-  const forgotten = undeclaredBalancers(world, change, known).filter(
+  const forgottenBalancers = undeclaredBalancers(world, change, known).filter(
     (name) => !change.settings.acknowledge.includes(forgottenBalancerRisk(name)),
   );
-  const pools = forgotten.map(
+  const balancerRefusals = forgottenBalancers.map(
     (name) =>
       new Refusal(
         "balancer-forgotten",
@@ -54,12 +54,12 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUp):
       ),
   );
   // Report acknowledgements that are no longer needed, because they might hide the next unexpected change.
-  const unneeded = current.flatMap(([name, is]) =>
+  const unneededNotes = current.flatMap(([name, is]) =>
     identityKinds.flatMap((what) => {
       const risk = identityRiskOf(what, name);
-      const accepting = change.settings.acknowledge.filter((entry) => entry === risk || entry.startsWith(`${risk}:`));
+      const entries = change.settings.acknowledge.filter((entry) => entry === risk || entry.startsWith(`${risk}:`));
       return is[what] !== undefined && is[what] === known[name]?.[what]
-        ? accepting.map((entry) => `\`${entry}\` is acknowledged and needed no more: take it out of acknowledge`)
+        ? entries.map((entry) => `\`${entry}\` is acknowledged and needed no more: take it out of acknowledge`)
         : [];
     }),
   );
@@ -67,12 +67,12 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUp):
     refusals: [
       ...refusalsFor("machine"),
       ...(hasRemoval ? refusalsFor("member") : []),
-      ...(masters.length > 0 ? pools : []),
+      ...(masters.length > 0 ? balancerRefusals : []),
     ],
     transient: [],
-    notes: [...(hasRemoval ? [] : refusalTexts(refusalsFor("member"))), ...unneeded],
+    notes: [...(hasRemoval ? [] : refusalTexts(refusalsFor("member"))), ...unneededNotes],
     left: Object.keys(returningHosts(change)).flatMap((master) =>
-      forgotten.map(
+      forgottenBalancers.map(
         (name) => `the load balancer ${name} is no longer declared: if it is in use, add ${master} to its pools`,
       ),
     ),
@@ -80,12 +80,12 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUp):
 }
 
 /** Matches the risks that apply to the removal of one host, and captures the host's name. */
-const removalRisk = /^(?:host-gone|evict-bare-pods|local-data|lost-replicas):(.*)$/;
+const removalRiskPattern = /^(?:host-gone|evict-bare-pods|local-data|lost-replicas):(.*)$/;
 
 /** Warns about removal risks that are acknowledged for a remaining host. They would pass unnoticed when it is retired. */
-export const checkPrematureRisks: PreflightCheck = (_world, change) => ({
+export const checkEarlyAcknowledgements: PreflightCheck = (_world, change) => ({
   notes: change.settings.acknowledge.flatMap((risk) => {
-    const [, name = ""] = removalRisk.exec(risk) ?? [];
+    const [, name = ""] = removalRiskPattern.exec(risk) ?? [];
     const mayLeave =
       name in change.settings.etcd.hosts || (change.settings.retireNodes && name in change.settings.nodes);
     if (!hasRole({ ...stayingHosts(change), ...returningHosts(change) }, name, "master") && !mayLeave) return [];
@@ -106,34 +106,34 @@ function compareIdentity({ name, what, was, is }: ComparedIdentity, change: Chan
   const leaves = what === "machine" ? retiringHosts(change).includes(name) : leavesAs(name, change, "master", "etcd");
   if (!leaves && isChangeAccepted(change, { what, name, is }, acknowledged)) return [];
   const address = allWithRole(change, "master", "etcd")[name];
-  const at = address === undefined ? name : `${name} (${address})`;
+  const hostLabel = address === undefined ? name : `${name} (${address})`;
   const risk = identityRiskOf(what, name);
   const { acknowledge } = change.settings;
   const isUsedUp = acknowledge.includes(risk);
-  const wanted = isUsedUp ? `${risk}:${is.slice(0, 8)}` : risk;
-  const accept = isUsedUp
-    ? `\`${risk}\` was acknowledged for the one before: to accept this one, acknowledge \`${wanted}\``
-    : `acknowledge \`${wanted}\` until the next \`pulumi up\` is through`;
-  const ids = `${what === "machine" ? "its machine id" : "its id"} is ${is}, and was ${was}`;
+  const requiredRisk = isUsedUp ? `${risk}:${is.slice(0, 8)}` : risk;
+  const acceptAdvice = isUsedUp
+    ? `\`${risk}\` was acknowledged for the one before: to accept this one, acknowledge \`${requiredRisk}\``
+    : `acknowledge \`${requiredRisk}\` until the next \`pulumi up\` is through`;
+  const idChangeText = `${what === "machine" ? "its machine id" : "its id"} is ${is}, and was ${was}`;
   const subject =
     what === "machine"
-      ? `${at} is another machine than at the last \`pulumi up\`: ${ids}`
-      : `the etcd member of ${at} is another than at the last \`pulumi up\`: ${ids}`;
+      ? `${hostLabel} is another machine than at the last \`pulumi up\`: ${idChangeText}`
+      : `the etcd member of ${hostLabel} is another than at the last \`pulumi up\`: ${idChangeText}`;
   const code = identityChangeRisks[what];
   if (leaves) return [new Refusal(code, `${subject}. ${replacementRemedy(name, change, [what])}`, { about: name })];
   const text =
     what === "machine"
-      ? `${subject}. If that address is wrong, correct it; if the host was installed anew, ${accept}`
-      : `${subject}. If nobody replaced it, find out who did; if it was replaced on purpose, ${accept}`;
-  return [new Refusal(code, text, { about: name, risks: [wanted] })];
+      ? `${subject}. If that address is wrong, correct it; if the host was installed anew, ${acceptAdvice}`
+      : `${subject}. If nobody replaced it, find out who did; if it was replaced on purpose, ${acceptAdvice}`;
+  return [new Refusal(code, text, { about: name, risks: [requiredRisk] })];
 }
 
 /** Explains how to retire the machine that has replaced a master. `what` lists the kinds of id that have changed. */
 export function replacementRemedy(name: string, change: Change, what: readonly IdentityKind[]): string {
   const risks = what.map((kind) => `\`${identityRiskOf(kind, name)}\``).join(" and ");
-  const up = `run \`pulumi up\`${risks === "" ? "" : ` with ${risks} acknowledged`}`;
+  const upAdvice = `run \`pulumi up\`${risks === "" ? "" : ` with ${risks} acknowledged`}`;
   if (!retiringHosts(change).includes(name))
-    return `The replacement is not taken out instead of the old member. Take \`etcd: false\` out of its line and ${up}; if it is to go, put that key back then`;
-  const [old, list] = leavingMasters(change).includes(name) ? ["master", "masters"] : ["host", "etcd.hosts"];
-  return `The replacement is not retired instead of the old ${old}. Put \`${name}: { address: ${leavingHosts(change)[name]?.address ?? ""} }\` back below openshift-masters:${list} and ${up}; if it is to go, delete the line again then`;
+    return `The replacement is not taken out instead of the old member. Take \`etcd: false\` out of its line and ${upAdvice}; if it is to go, put that key back then`;
+  const [role, settingName] = leavingMasters(change).includes(name) ? ["master", "masters"] : ["host", "etcd.hosts"];
+  return `The replacement is not retired instead of the old ${role}. Put \`${name}: { address: ${leavingHosts(change)[name]?.address ?? ""} }\` back below openshift-masters:${settingName} and ${upAdvice}; if it is to go, delete the line again then`;
 }

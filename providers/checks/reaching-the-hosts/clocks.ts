@@ -11,34 +11,41 @@ import { Refusal } from "../../formats/text/refusal.ts";
  * The largest accepted clock skew, in seconds. Synchronized clocks differ by less than a second, and measuring adds
  * little. At five minutes, new certificates would not yet be valid and backups would sort in the wrong order.
  */
-export const maxClockDifference = 60;
+export const maxClockSkewSeconds = 60;
 
 /** Refuses a wrong clock if a host leaves, and otherwise adds a note. Skew within the measuring error is ignored. */
 export const checkClocks: PreflightCheck = (world, change) => {
-  const wrong = findWrongClocks(world, change);
-  if (noHostLeaves(change)) return { notes: wrong.map(({ text }) => text) };
+  const skewed = findWrongClocks(world, change);
+  if (noHostLeaves(change)) return { notes: skewed.map(({ text }) => text) };
   const remedy = "set it right first (chronyd or ntpd): certificates, leases and the order of backups go by it";
-  return { refusals: wrong.map(({ name, text }) => new Refusal("clock-wrong", `${text}; ${remedy}`, { about: name })) };
+  return {
+    refusals: skewed.map(({ name, text }) => new Refusal("clock-wrong", `${text}; ${remedy}`, { about: name })),
+  };
 };
 
 function findWrongClocks(world: World, change: Change): { name: string; text: string }[] {
   const hosts = allWithRole(change, "master", "etcd");
   const clocks = Object.entries(world.hosts).flatMap(([name, facts]) => {
-    const ahead = isReachable(facts) && name in hosts ? facts.identity.ahead : undefined;
-    return ahead === undefined ? [] : [{ name, ahead }];
+    const clockOffset = isReachable(facts) && name in hosts ? facts.identity.clockOffset : undefined;
+    return clockOffset === undefined ? [] : [{ name, clockOffset }];
   });
-  const skewed = clocks.filter(({ ahead }) => ahead.least > maxClockDifference || ahead.most < -maxClockDifference);
+  const skewed = clocks.filter(
+    ({ clockOffset }) => clockOffset.least > maxClockSkewSeconds || clockOffset.most < -maxClockSkewSeconds,
+  );
   if (skewed.length > 0)
-    return skewed.map(({ name, ahead }) => ({
+    return skewed.map(({ name, clockOffset }) => ({
       name,
-      text: `the clock of ${name} is ${describeSkew(ahead)} this machine's`,
+      text: `the clock of ${name} is ${describeSkew(clockOffset)} this machine's`,
     }));
-  const fast = clocks.toSorted((a, b) => b.ahead.least - a.ahead.least)[0];
-  const slow = clocks.toSorted((a, b) => a.ahead.most - b.ahead.most)[0];
-  if (fast === undefined || slow === undefined) return [];
-  const spread = { least: fast.ahead.least - slow.ahead.most, most: fast.ahead.most - slow.ahead.least };
-  return spread.least > maxClockDifference
-    ? [{ name: fast.name, text: `the clock of ${fast.name} is ${describeSkew(spread)} that of ${slow.name}` }]
+  const fastest = clocks.toSorted((a, b) => b.clockOffset.least - a.clockOffset.least)[0];
+  const slowest = clocks.toSorted((a, b) => a.clockOffset.most - b.clockOffset.most)[0];
+  if (fastest === undefined || slowest === undefined) return [];
+  const spread = {
+    least: fastest.clockOffset.least - slowest.clockOffset.most,
+    most: fastest.clockOffset.most - slowest.clockOffset.least,
+  };
+  return spread.least > maxClockSkewSeconds
+    ? [{ name: fastest.name, text: `the clock of ${fastest.name} is ${describeSkew(spread)} that of ${slowest.name}` }]
     : [];
 }
 

@@ -65,8 +65,8 @@ function refuseSharedMachine(world: World, name: string, change: Change): Refusa
   const id = ifReachable(world.hosts[name])?.identity.machineId ?? "";
   const staying = stayingAs(change, "master", "etcd");
   return Object.entries(world.hosts).flatMap(([other, facts]) => {
-    const isPair = other !== name && (other > name || !(other in staying));
-    if (!isPair || id === "" || ifReachable(facts)?.identity.machineId !== id) return [];
+    const isDistinctPair = other !== name && (other > name || !(other in staying));
+    if (!isDistinctPair || id === "" || ifReachable(facts)?.identity.machineId !== id) return [];
     return new Refusal(
       "one-machine",
       `${name} and ${other} are one machine (machine id ${id}): one of the addresses is wrong`,

@@ -27,14 +27,14 @@ const nodeAddressOf = ({ nodes }: ClusterFacts, name: string): string =>
 export function refuseMixedUpAddresses({ hosts, cluster }: World, change: Change): Refusal[] {
   const { settings } = change;
   const nodes = new Set(isReachable(cluster) ? cluster.nodes.map(({ name }) => name) : []);
-  const all = Object.keys({ ...stayingHosts(change), ...leavingHosts(change), ...settings.loadBalancers });
+  const hostNames = Object.keys({ ...stayingHosts(change), ...leavingHosts(change), ...settings.loadBalancers });
   return Object.entries(allWithRole(change, "master", "etcd")).flatMap(([name, address]) => {
     const facts = hosts[name];
     if (!isReachable(facts)) return [];
     const hasName = (other: string): boolean => hasHostName(facts.identity, other);
     if ([name, nodeNameOf(name, change)].some(hasName)) return [];
     // Compare with Node names only if a Node has the declared name. Otherwise any Node may be this host's own.
-    const other = [...all, ...(nodes.has(name) ? nodes : [])].find(
+    const other = [...hostNames, ...(nodes.has(name) ? nodes : [])].find(
       (candidate) => candidate !== name && hasName(candidate),
     );
     if (other === undefined) return [];
@@ -66,7 +66,7 @@ export const refuseAmbiguousNodes = (world: World, change: Change): Refusal[] =>
 export function refuseWrongAddresses({ cluster }: World, change: Change, before: HostAddresses = {}): Refusal[] {
   if (!isReachable(cluster)) return [];
 
-  const unknownNames = Object.entries(addressesOf(leavingHosts(change))).flatMap(([name, address]) => {
+  const nameRefusals = Object.entries(addressesOf(leavingHosts(change))).flatMap(([name, address]) => {
     const node = cluster.nodes.find((each) => each.address !== undefined && isSameAddress(each.address, address));
     const isKnown =
       node === undefined || !(name in before) || cluster.nodes.some((candidate) => candidate.name === name);
@@ -77,7 +77,7 @@ export function refuseWrongAddresses({ cluster }: World, change: Change, before:
       { about: name },
     );
   });
-  const wrong = Object.entries(allWithRole(change, "master", "node")).flatMap(([name, declared]) => {
+  const addressRefusals = Object.entries(allWithRole(change, "master", "node")).flatMap(([name, declared]) => {
     const nodeAddress = nodeAddressOf(cluster, name);
     if (nodeAddress === "" || isSameAddress(nodeAddress, declared)) return [];
     const other = cluster.nodes.find(
@@ -90,21 +90,21 @@ export function refuseWrongAddresses({ cluster }: World, change: Change, before:
       { about: name },
     );
   });
-  return [...wrong, ...unknownNames];
+  return [...addressRefusals, ...nameRefusals];
 }
 
 /** Refuses a master whose API is not at the declared address. The user may have declared its SSH address by mistake. */
 export function refuseUnknownAddresses({ cluster }: World, change: Change): Refusal[] {
   if (!isReachable(cluster)) return [];
   const { nodes, endpoints } = cluster;
-  const isServed = (address: string): boolean =>
+  const isEndpoint = (address: string): boolean =>
     endpoints.addresses.some((endpoint) => isSameAddress(endpoint, address));
   return Object.entries(stayingAs(change, "master")).flatMap(([name, declared]) => {
     const nodeAddress =
-      nodes.find((node) => node.name === name)?.addresses?.find(isServed) ?? nodeAddressOf(cluster, name);
+      nodes.find((node) => node.name === name)?.addresses?.find(isEndpoint) ?? nodeAddressOf(cluster, name);
     const isKnown =
-      isServed(declared) || nodes.some((node) => node.name !== name && isSameAddress(node.address ?? "", declared));
-    if (isKnown || !isServed(nodeAddress)) return [];
+      isEndpoint(declared) || nodes.some((node) => node.name !== name && isSameAddress(node.address ?? "", declared));
+    if (isKnown || !isEndpoint(nodeAddress)) return [];
     return new Refusal(
       "address-unknown",
       `the cluster has ${name} at ${nodeAddress}, and ${declared} is declared: if only SSH uses that one, write \`${name}: { address: ${nodeAddress}, sshAddress: ${declared} }\``,

@@ -4,12 +4,12 @@ import type { Unknown } from "../../formats/facts.ts";
 import { controllerKinds } from "./capacity-probe.ts";
 import type { Labels, Requirement } from "./disruption-budgets.ts";
 import { type PodFacts, controllerKey } from "./facts.ts";
-import { fieldWords, hasCondition, parseLabelFields, parsePodIdentity, readRows } from "./rows.ts";
+import { fieldValues, hasCondition, parseLabelFields, parsePodIdentity, readRows } from "./rows.ts";
 import {
-  type NodeTerms,
+  type NodeAffinity,
   type PersistentVolume,
   type PodVolumes,
-  parseNodeTerms,
+  parseNodeAffinity,
   parsePodVolumes,
   parseRequirement,
   parseVolumeRow,
@@ -29,7 +29,7 @@ export interface Taint {
 
 /** A pod's toleration. If its key or effect is empty, it matches every taint's key or effect. */
 export interface Toleration extends Taint {
-  readonly anyValue: boolean;
+  readonly matchesAnyValue: boolean;
 }
 
 export interface CapacityNode {
@@ -55,13 +55,13 @@ export interface CapacityPod extends Pick<PodFacts, "namespace" | "name" | "owne
   readonly ending: boolean;
   readonly ready: boolean;
   /** Whether the scheduler has marked the pod as Unschedulable. */
-  readonly unplaceable: boolean;
+  readonly isUnschedulable: boolean;
   /** The pod's resource requests. */
   readonly asks: ResourceAmounts;
   /** The host ports that the pod uses, such as `80/TCP`. */
   readonly hostPorts: readonly string[];
   readonly selector: Labels;
-  readonly near: NodeTerms;
+  readonly nodeAffinity: NodeAffinity;
   /** The pod's required anti-affinity: `by` is the topology key, and `from` selects pods in the same namespace. */
   readonly apart: readonly { readonly by: string; readonly from: readonly Requirement[] }[];
   readonly tolerations: readonly Toleration[];
@@ -110,11 +110,11 @@ const parseControllerRow = (row: URLSearchParams): [controller: string, nodeName
 ];
 
 function parseNodeRow(row: URLSearchParams): CapacityNode {
-  const [cpu, memory, pods] = fieldWords(row, "offer")[0] ?? [];
+  const [cpu, memory, pods] = fieldValues(row, "offer")[0] ?? [];
   return {
     name: row.get("name") ?? "",
     labels: parseLabelFields(row),
-    taints: fieldWords(row, "taint").map(([key = "", value = "", effect = ""]) => ({ key, value, effect })),
+    taints: fieldValues(row, "taint").map(([key = "", value = "", effect = ""]) => ({ key, value, effect })),
     offers: { cpu: parseQuantity(cpu), memory: parseQuantity(memory), pods: parseQuantity(pods) },
     takesPods: hasCondition(row, "Ready True ") && row.get("cordoned") !== "true",
   };
@@ -125,8 +125,8 @@ function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string,
   // A pod requests the sum of its containers, or its largest init container (they run one at a time) if that is more.
   const totalRequest = (index: number): number =>
     Math.max(
-      sumOf(fieldWords(row, "ask"), (words) => parseQuantity(words[index])),
-      ...fieldWords(row, "first").map((words) => parseQuantity(words[index])),
+      sumOf(fieldValues(row, "ask"), (words) => parseQuantity(words[index])),
+      ...fieldValues(row, "first").map((words) => parseQuantity(words[index])),
     );
   return {
     ...identity,
@@ -138,20 +138,20 @@ function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string,
     created: Math.floor(Date.parse(row.get("created") ?? "") / 1000) || 0,
     ending: Boolean(row.get("ending")),
     ready: hasCondition(row, "Ready True "),
-    unplaceable: hasCondition(row, "PodScheduled False Unschedulable"),
+    isUnschedulable: hasCondition(row, "PodScheduled False Unschedulable"),
     asks: { cpu: totalRequest(0), memory: totalRequest(1) },
-    hostPorts: fieldWords(row, "port").map(([port = "", protocol = ""]) => `${port}/${protocol || "TCP"}`),
+    hostPorts: fieldValues(row, "port").map(([port = "", protocol = ""]) => `${port}/${protocol || "TCP"}`),
     selector: parseLabelFields(row, "select"),
-    near: parseNodeTerms(row),
-    apart: [...groupBy(fieldWords(row, "apart"), ([n]) => n).values()].map((term) => ({
+    nodeAffinity: parseNodeAffinity(row),
+    apart: [...groupBy(fieldValues(row, "apart"), ([n]) => n).values()].map((term) => ({
       by: term[0][1] ?? "",
       from: term.map((words) => parseRequirement(words.slice(2))),
     })),
-    tolerations: fieldWords(row, "tolerate").map(([key = "", operator, value = "", effect = ""]) => ({
+    tolerations: fieldValues(row, "tolerate").map(([key = "", operator, value = "", effect = ""]) => ({
       key,
       value,
       effect,
-      anyValue: operator === "Exists",
+      matchesAnyValue: operator === "Exists",
     })),
     volumes: parsePodVolumes(row),
     pinned: node !== "" && nodeByController.get(controllerKey(identity)) === node,

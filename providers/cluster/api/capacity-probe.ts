@@ -1,32 +1,33 @@
 /** Queries the resource requests of pods, the capacity of Nodes, and the rules that limit where a pod can run. */
 import { quote } from "../../formats/text/quote.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
-import { clusterShell } from "./oc-environment.ts";
+import { ocSetupShell } from "./oc-environment.ts";
 import { nodeBaseRow } from "./probe.ts";
 import { rowTemplate, rowsByKindFormat, rowsFormat } from "./rows.ts";
-import { nodeTermsTemplate, podVolumesTemplate, volumeRow } from "./volumes.ts";
+import { nodeAffinityTemplate, podVolumesTemplate, volumeRow } from "./volumes.ts";
 
 /** The timeout for listing all pods. A large cluster has tens of thousands of pods. */
-export const allPodsSeconds = 120;
+export const podListTimeout = 120;
 
 const { word, field, within, each, pairs, labels, annotation, requirement, objectName, owner, conditions } =
   rowTemplate;
 
-const requests = (name: string): string => within(".resources .requests", field(name, word(".cpu"), word(".memory")));
+const requestsField = (name: string): string =>
+  within(".resources .requests", field(name, word(".cpu"), word(".memory")));
 
-const hostPorts = each(".ports", `{{if .hostPort}}${field("port", word(".hostPort"), word(".protocol"))}{{end}}`);
+const hostPortFields = each(".ports", `{{if .hostPort}}${field("port", word(".hostPort"), word(".protocol"))}{{end}}`);
 
-const requiredRules = ".requiredDuringSchedulingIgnoredDuringExecution";
+const requiredRulesKey = ".requiredDuringSchedulingIgnoredDuringExecution";
 
-const nodeAffinity = within(`.affinity .nodeAffinity ${requiredRules}`, nodeTermsTemplate);
+const nodeAffinityFields = within(`.affinity .nodeAffinity ${requiredRulesKey}`, nodeAffinityTemplate);
 
 const antiAffinityField = (...words: readonly string[]): string =>
   field("apart", "{{$n}}", word("$term.topologyKey"), ...words);
 
-const antiAffinity = within(
+const antiAffinityFields = within(
   ".affinity .podAntiAffinity",
   each(
-    `$n, $term := ${requiredRules}`,
+    `$n, $term := ${requiredRulesKey}`,
     within(
       "$term.labelSelector",
       pairs(".matchLabels", (key, value) => antiAffinityField(key, "In", value)) +
@@ -54,10 +55,10 @@ const podRow = [
       field("node", word(".nodeName")),
       labels("select", ".nodeSelector"),
       each(".tolerations", field("tolerate", word(".key"), word(".operator"), word(".value"), word(".effect"))),
-      each(".containers", field("image", word(".image")) + requests("ask") + hostPorts),
-      each(".initContainers", requests("first")),
-      nodeAffinity,
-      antiAffinity,
+      each(".containers", field("image", word(".image")) + requestsField("ask") + hostPortFields),
+      each(".initContainers", requestsField("first")),
+      nodeAffinityFields,
+      antiAffinityFields,
       podVolumesTemplate,
     ].join(""),
   ),
@@ -72,7 +73,7 @@ const serviceRow = within(".metadata", objectName) + within(".spec", labels("sel
 const controllerRow =
   within(".metadata", objectName) + within(".spec .template .spec", field("node", word(".nodeName")));
 
-const podsShell = `pods() { timeout ${allPodsSeconds} oc get pods "$@" --field-selector 'status.phase!=Succeeded,status.phase!=Failed' -o ${rowsFormat(podRow)}; }`;
+const listPodsShell = `pods() { timeout ${podListTimeout} oc get pods "$@" --field-selector 'status.phase!=Succeeded,status.phase!=Failed' -o ${rowsFormat(podRow)}; }`;
 
 const objectKinds = [
   { kind: "Node", resource: "nodes", row: nodeRow },
@@ -86,18 +87,18 @@ const objectKinds = [
 
 export const controllerKinds = objectKinds.filter(({ row }) => row === controllerRow).map(({ kind }) => kind);
 
-const objectResources = objectKinds.map(({ resource }) => resource).join(",");
+const resourceList = objectKinds.map(({ resource }) => resource).join(",");
 
 /** Twice the timeout for pods, since a cluster may have as many Services and as many controllers as it has pods. */
-const objectsSeconds = 2 * allPodsSeconds + 30;
+const objectListTimeout = 2 * podListTimeout + 30;
 
-export const capacityProbeSeconds = objectsSeconds + allPodsSeconds + 30;
+export const capacityProbeTimeout = objectListTimeout + podListTimeout + 30;
 
 /** Lists all Nodes, volumes, Services and controllers, and all pods that have not finished. */
 export const capacityProbe = (): string =>
-  withFramedOutput(`${clusterShell}
-${podsShell}
-checked objects timeout ${objectsSeconds} oc get ${objectResources} --all-namespaces -o ${rowsByKindFormat(objectKinds)}
+  withFramedOutput(`${ocSetupShell}
+${listPodsShell}
+checked objects timeout ${objectListTimeout} oc get ${resourceList} --all-namespaces -o ${rowsByKindFormat(objectKinds)}
 checked pods pods --all-namespaces`);
 
 /** Up to this many namespaces are queried one by one. For more, a single query lists the pods of all namespaces. */
@@ -105,6 +106,6 @@ const maxSeparateNamespaces = 4;
 
 /** Lists the unfinished pods of these namespaces. The output may include pods of other namespaces. */
 export const workloadProbe = (namespaces: readonly string[]): string =>
-  withFramedOutput(`${clusterShell}
-${podsShell}
+  withFramedOutput(`${ocSetupShell}
+${listPodsShell}
 ${namespaces.length > maxSeparateNamespaces ? "checked pods pods --all-namespaces" : namespaces.map((name) => `checked pods pods -n ${quote(name)}`).join("\n")}`);

@@ -4,8 +4,8 @@ import { etcdShell } from "../etcd/shell.ts";
 import { ocExports } from "./oc-environment.ts";
 
 /** Deletes an API server's lease in etcd. Success is read from the output, as `master-exec` may lose the exit code. */
-export const deleteLeaseScript = (member: string, address: string): string =>
-  `${etcdShell(member)}
+export const deleteLeaseScript = (etcdAddress: string, address: string): string =>
+  `${etcdShell(etcdAddress)}
 said=$(e3 del ${quote(`/kubernetes.io/masterleases/${address}`)} 2>&1)
 printf '%s\\n' "$said" | tr -d '\\r' | grep -qx '[0-9][0-9]*' || { printf '%s\\n' "$said" | tail -n 3 >&2; exit 1; }`;
 
@@ -28,7 +28,7 @@ done
 exit 1`;
 
 /** The commands that the plan shows for removing an API server's address before that server stops. */
-export const withdrawCommands = (address: string): string =>
+export const endpointRemovalCommands = (address: string): string =>
   sh`etcdctl del ${`/kubernetes.io/masterleases/${address}`}; oc patch endpoints kubernetes -n default … # without ${address}: no pod is sent there any more`;
 
 /** Runs `oc adm drain`. It is killed if stdin closes, so that evictions stop when the SSH connection is lost. */

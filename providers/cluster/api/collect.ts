@@ -2,10 +2,10 @@
 import type { Unknown } from "../../formats/facts.ts";
 import { type RemoteHost, queryOrUnknown } from "../../remote/host/host.ts";
 import { type CapacityFacts, parseCapacityFacts } from "./capacity-facts.ts";
-import { allPodsSeconds, capacityProbe, capacityProbeSeconds, workloadProbe } from "./capacity-probe.ts";
+import { podListTimeout, capacityProbe, capacityProbeTimeout, workloadProbe } from "./capacity-probe.ts";
 import { type EgressFacts, egressProbe, parseEgress } from "./egress.ts";
 import { type SdnFacts, parseSdnPods, sdnProbe } from "./sdn.ts";
-import { type StorageFacts, parseServerAddresses, parseVolumes, serverProbe, volumeProbe } from "./storage.ts";
+import { type StorageFacts, parseServerAddresses, parseVolumes, storageServersProbe, volumeProbe } from "./storage.ts";
 
 export const probeSdnPods = (host: RemoteHost): Promise<SdnFacts | Unknown> =>
   queryOrUnknown(host, sdnProbe(), { what: "listing the SDN's pods", deadline: 60, limit: 2 ** 24 }, parseSdnPods);
@@ -21,7 +21,7 @@ export async function probeStorage(
     capacity?.volumes ??
     (await queryOrUnknown(host, volumeProbe(), queryOptions("asking for the cluster's volumes"), parseVolumes));
   if ("unknown" in volumes) return volumes;
-  const script = serverProbe([...volumes, ...(capacity?.pods ?? []).map((pod) => pod.volumes)]);
+  const script = storageServersProbe([...volumes, ...(capacity?.pods ?? []).map((pod) => pod.volumes)]);
   if (script === undefined) return { volumes, endpoints: new Map(), resolved: new Map() };
   const options = queryOptions("asking for the addresses of storage servers");
   const addresses = await queryOrUnknown(host, script, options, parseServerAddresses);
@@ -37,7 +37,7 @@ const maxCapacityBytes = 2 ** 27;
 const capacityOptions = (deadline: number) => ({ what: "asking what pods want", deadline, limit: maxCapacityBytes });
 
 export const probeCapacity = (host: RemoteHost): Promise<CapacityFacts | Unknown> =>
-  queryOrUnknown(host, capacityProbe(), capacityOptions(capacityProbeSeconds), parseCapacityFacts);
+  queryOrUnknown(host, capacityProbe(), capacityOptions(capacityProbeTimeout), parseCapacityFacts);
 
 export const probeWorkloads = (host: RemoteHost, namespaces: readonly string[]): Promise<CapacityFacts | Unknown> =>
-  queryOrUnknown(host, workloadProbe(namespaces), capacityOptions(allPodsSeconds + 30), parseCapacityFacts);
+  queryOrUnknown(host, workloadProbe(namespaces), capacityOptions(podListTimeout + 30), parseCapacityFacts);

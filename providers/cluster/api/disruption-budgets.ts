@@ -3,7 +3,7 @@ import { z } from "zod";
 import type { Unknown } from "../../formats/facts.ts";
 import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
 import { listOrEmpty, parseJsonPart } from "./json.ts";
-import { clusterShell } from "./oc-environment.ts";
+import { ocSetupShell } from "./oc-environment.ts";
 import { podsOfNodesShell } from "./probe.ts";
 import { hasCondition, parseLabelFields, parseRowsPart, rowTemplate, rowsFormat } from "./rows.ts";
 
@@ -26,7 +26,7 @@ export interface Pdb {
   readonly desired: number;
   readonly expected: number;
   /** The PDB's rule, such as `minAvailable 2` or `maxUnavailable 50%`. Empty if it cannot be parsed. */
-  readonly wants: string;
+  readonly rule: string;
   /** Whether the selector is empty. That selects no pod in policy/v1beta1 (3.11), and every pod in policy/v1. */
   readonly empty: boolean;
   /** The PDB's label selector. Undefined if the PDB selects no pod. */
@@ -65,11 +65,11 @@ const jobRow = within(".metadata", objectName) + conditions;
 export const pdbProbe = (
   nodes: readonly string[],
   jobs = false,
-  names: Readonly<Record<string, string>> = {},
+  nodeNames: Readonly<Record<string, string>> = {},
 ): string =>
-  withFramedOutput(`${clusterShell}
+  withFramedOutput(`${ocSetupShell}
 checked budgets o get poddisruptionbudget --all-namespaces -o json
-${podsOfNodesShell(nodes, names, podRow)}
+${podsOfNodesShell(nodes, nodeNames, podRow)}
 ${jobs ? `checked jobs o get jobs --all-namespaces -o ${rowsFormat(jobRow)}` : ""}`);
 
 export const requirementSchema = z.object({ key: z.string(), operator: z.string(), values: listOrEmpty(z.string()) });
@@ -78,14 +78,18 @@ const selectorSchema = z.object({
   matchLabels: z.record(z.string(), z.string()).nullish(),
   matchExpressions: listOrEmpty(requirementSchema),
 });
-const amountSchema = z.union([z.number(), z.string()]).nullish();
+const countOrPercentSchema = z.union([z.number(), z.string()]).nullish();
 /** A pod count in a PDB's status. It defaults to 0, since no pod may be evicted until the status is written. */
 const countSchema = z.int().nonnegative().default(0);
 
 const pdbSchema = z.object({
   apiVersion: z.string().optional(),
   metadata: z.object({ namespace: z.string(), name: z.string() }),
-  spec: z.object({ minAvailable: amountSchema, maxUnavailable: amountSchema, selector: selectorSchema.nullish() }),
+  spec: z.object({
+    minAvailable: countOrPercentSchema,
+    maxUnavailable: countOrPercentSchema,
+    selector: selectorSchema.nullish(),
+  }),
   status: z
     .object({
       disruptionsAllowed: countSchema,
@@ -119,14 +123,14 @@ function toPdb({ apiVersion, metadata, spec, status }: z.infer<typeof pdbSchema>
     requirements: spec.selector.matchExpressions,
   };
   const empty = selector?.labels.size === 0 && selector.requirements.length === 0;
-  const declared = (["minAvailable", "maxUnavailable"] as const).find((key) => /^\d{1,9}%?$/.test(String(spec[key])));
+  const ruleKey = (["minAvailable", "maxUnavailable"] as const).find((key) => /^\d{1,9}%?$/.test(String(spec[key])));
   return {
     ...metadata,
     allowed: status.disruptionsAllowed,
     healthy: status.currentHealthy,
     desired: status.desiredHealthy,
     expected: status.expectedPods,
-    wants: declared === undefined ? "" : `${declared} ${String(spec[declared])}`,
+    rule: ruleKey === undefined ? "" : `${ruleKey} ${String(spec[ruleKey])}`,
     empty,
     // An empty selector selects no pod in policy/v1beta1. In policy/v1, it selects all pods.
     selector: empty && apiVersion === "policy/v1beta1" ? undefined : (selector ?? undefined),

@@ -2,8 +2,8 @@
 import { z } from "zod";
 import type { Unknown } from "../../formats/facts.ts";
 import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
-import { listOrEmpty, parseJsonPart, printEmptyList, stringOrEmpty } from "./json.ts";
-import { clusterShell } from "./oc-environment.ts";
+import { listOrEmpty, parseJsonPart, emptyListCommand, stringOrEmpty } from "./json.ts";
+import { ocSetupShell } from "./oc-environment.ts";
 
 export interface HostSubnet extends HostEgress {
   /** The name of the HostSubnet, which is also the name of its Node. */
@@ -25,25 +25,25 @@ export interface EgressFacts {
 
 /** Lists HostSubnets and NetNamespaces. On an error, it checks /apis to see whether the cluster has the SDN's API. */
 export const egressProbe = (): string =>
-  withFramedOutput(`${clusterShell}
+  withFramedOutput(`${ocSetupShell}
 sdn() { answer=$(o get "$@" 2>&1); code=$?
   if [ $code != 0 ]; then
     groups=$(o get --raw /apis) || return
-    case $groups in *'"network.openshift.io"'*) ;; *'"groups"'*) ${printEmptyList}; return ;; esac
+    case $groups in *'"network.openshift.io"'*) ;; *'"groups"'*) ${emptyListCommand}; return ;; esac
   fi
   printf '%s\\n' "$answer"; return $code; }
 checked egress sdn hostsubnets,netnamespaces -o json`);
 
-const validAddresses = listOrEmpty(z.string()).transform((all) =>
-  all.filter((address) => egressAddressPattern.test(address)),
+const addressListSchema = listOrEmpty(z.string()).transform((addresses) =>
+  addresses.filter((address) => egressAddressPattern.test(address)),
 );
 
 const itemSchema = z.object({
   kind: z.enum(["HostSubnet", "NetNamespace"]),
   metadata: z.object({ name: z.string() }),
   hostIP: stringOrEmpty,
-  egressIPs: validAddresses,
-  egressCIDRs: validAddresses,
+  egressIPs: addressListSchema,
+  egressCIDRs: addressListSchema,
 });
 
 export function parseEgress(stdout: string): EgressFacts | Unknown {

@@ -4,8 +4,8 @@ import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import { parseFramedOutput } from "../host/framed-output.ts";
 import { listOrEmpty, parseJsonPart, stringOrEmpty } from "./json.ts";
 import { type Leases, parseLeases } from "./leases.ts";
-import { type NodeMarks, parseNodeMarks } from "./node-labels.ts";
-import { fieldWords, hasCondition, parsePodIdentity, parseRowsPart } from "./rows.ts";
+import { type LabelsAndTaints, parseLabelsAndTaints } from "./node-labels.ts";
+import { fieldValues, hasCondition, parsePodIdentity, parseRowsPart } from "./rows.ts";
 
 export interface PodFacts {
   readonly namespace: string;
@@ -37,7 +37,7 @@ export interface ClusterNode {
   readonly created?: number;
   /** The machine ID that the kubelet reports. */
   readonly machine?: string;
-  readonly marks?: NodeMarks;
+  readonly marks?: LabelsAndTaints;
   /** The Node's `openshift-masters/returned` annotation, which is set when a retired master is restored. */
   readonly returned?: string;
 }
@@ -55,7 +55,7 @@ export interface ClusterFacts {
 }
 
 /** Matches a master's role label. Nodes that set their own labels use `openshift.io/role` instead of `node-role`. */
-const masterLabel = /^(?:node-role\.kubernetes\.io\/(?:master|control-plane) |openshift\.io\/role master\b)/;
+const masterLabelPattern = /^(?:node-role\.kubernetes\.io\/(?:master|control-plane) |openshift\.io\/role master\b)/;
 
 const subsetSchema = z.object({
   addresses: listOrEmpty(z.object({ ip: z.string() })),
@@ -67,15 +67,16 @@ const endpointsSchema = z.object({ kind: z.literal("Endpoints"), subsets: listOr
 export function parseClusterFacts(stdout: string, required: readonly string[] = ["nodes", "endpoints"]): ClusterFacts {
   const parts = parseFramedOutput(stdout);
   const unknown: string[] = [];
-  const valueOrReport = <T extends object>(name: string, result: T | Unknown): T | undefined => {
+  const valueOrRecordError = <T extends object>(name: string, result: T | Unknown): T | undefined => {
     if (!("unknown" in result)) return result;
     if (parts.has(name)) unknown.push(`${name}: ${result.unknown}`);
     return undefined;
   };
-  const nodes = valueOrReport("nodes", parseRowsPart(parts.get("nodes"), parseClusterNode)) ?? [];
-  const subsets = valueOrReport("endpoints", parseJsonPart(parts.get("endpoints"), endpointsSchema))?.subsets ?? [];
+  const nodes = valueOrRecordError("nodes", parseRowsPart(parts.get("nodes"), parseClusterNode)) ?? [];
+  const subsets =
+    valueOrRecordError("endpoints", parseJsonPart(parts.get("endpoints"), endpointsSchema))?.subsets ?? [];
   const pods = [...parts].flatMap(([name, part]) => {
-    const list = name.startsWith("pods:") ? valueOrReport(name, parseRowsPart(part, parsePodFacts)) : undefined;
+    const list = name.startsWith("pods:") ? valueOrRecordError(name, parseRowsPart(part, parsePodFacts)) : undefined;
     return list === undefined ? [] : [[name.slice("pods:".length), list] as const];
   });
   return {
@@ -91,17 +92,17 @@ export function parseClusterFacts(stdout: string, required: readonly string[] = 
 }
 
 function parseClusterNode(row: URLSearchParams): ClusterNode {
-  const [addresses, machine, returned] = [fieldWords(row, "address"), row.get("machine"), row.get("returned")];
+  const [addresses, machine, returned] = [fieldValues(row, "address"), row.get("machine"), row.get("returned")];
   return {
     name: row.get("name") ?? "",
     unschedulable: row.get("cordoned") === "true",
     ready: hasCondition(row, "Ready True "),
     address: addresses.find(([type]) => type === "InternalIP")?.[1] ?? "",
-    master: row.getAll("label").some((label) => masterLabel.test(label)),
+    master: row.getAll("label").some((label) => masterLabelPattern.test(label)),
     created: Math.floor(Date.parse(row.get("created") ?? "") / 1000) || 0,
     addresses: addresses.flatMap((words) => words.slice(1)).filter(Boolean),
     ...(machine ? { machine } : {}),
-    marks: parseNodeMarks(row),
+    marks: parseLabelsAndTaints(row),
     ...(returned ? { returned } : {}),
   };
 }
@@ -126,7 +127,10 @@ export interface InitialClusterState {
 }
 
 /** Records the initial state of Nodes and pods from `cluster`. Values that are already recorded are kept. */
-export function withFirstSeen(before: InitialClusterState, cluster: ClusterFacts | Unreachable): InitialClusterState {
+export function withInitialState(
+  before: InitialClusterState,
+  cluster: ClusterFacts | Unreachable,
+): InitialClusterState {
   if ("unreachable" in cluster) return before;
   const readiness = Object.fromEntries(cluster.nodes.map(({ name, ready }) => [name, ready]));
   const nodes = before.nodes ?? (cluster.nodes.length === 0 ? undefined : readiness);

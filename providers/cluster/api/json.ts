@@ -9,7 +9,7 @@ export const stringOrEmpty = z.nullish(z.string()).transform((text) => text ?? "
 export const listOrEmpty = <T>(item: z.ZodType<T>) => z.nullish(z.array(item)).transform((list) => list ?? []);
 
 /** A shell command that prints an empty list as `oc` does, for a cluster that lacks the API. */
-export const printEmptyList = String.raw`printf '{\n    "items": []\n}\n'`;
+export const emptyListCommand = String.raw`printf '{\n    "items": []\n}\n'`;
 
 /** Returns undefined if the text is not JSON or does not match the schema. */
 export function parseJsonAs<T>(text: string, schema: z.ZodType<T>): T | undefined {

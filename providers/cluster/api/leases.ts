@@ -17,42 +17,42 @@ const leaseNames = ["openshift-master-controllers", "kube-controller-manager", "
 /** A lease renewed this long before the newest lease is a leftover of an upgrade. Active leases expire after 15 s. */
 const abandonedAfterSeconds = 300;
 
-export interface Renewal {
+export interface LeaseRenewal {
   readonly holder: string;
   /** When the lease was last renewed, by the clock of the host that holds it. May be empty. */
   readonly renewed: string;
 }
 
 /** The last renewal of each lease, by the lease's name. */
-export type Renewals = Readonly<Record<string, Renewal>>;
+export type LeaseRenewals = Readonly<Record<string, LeaseRenewal>>;
 
 /** The spec of a Lease object, or the JSON in a leader annotation. */
-const recordSchema = z.object({ holderIdentity: stringOrEmpty, renewTime: stringOrEmpty });
+const leaderRecordSchema = z.object({ holderIdentity: stringOrEmpty, renewTime: stringOrEmpty });
 
 export const leaseListSchema = z.object({
-  items: z.array(z.object({ metadata: z.object({ name: z.string() }), spec: recordSchema.prefault({}) })),
+  items: z.array(z.object({ metadata: z.object({ name: z.string() }), spec: leaderRecordSchema.prefault({}) })),
 });
 
 /** Parses the leases in a probe's output. Returns none if it is truncated, as a missing lease would look free. */
-export function parseRenewals(parts: ReadonlyMap<string, OutputPart>): Renewals {
-  const annotated = parseRowsPart(parts.get("leaders"), (row) => ({
+export function parseRenewals(parts: ReadonlyMap<string, OutputPart>): LeaseRenewals {
+  const fromAnnotations = parseRowsPart(parts.get("leaders"), (row) => ({
     metadata: { name: row.get("name") ?? "" },
-    spec: parseJsonAs(row.get("leader") ?? "", recordSchema),
+    spec: parseJsonAs(row.get("leader") ?? "", leaderRecordSchema),
   }));
   // 3.11 has no Lease objects, so the annotations are still used if this query fails.
   const objects =
     parts.get("leases")?.state === 0 ? parseJsonPart(parts.get("leases"), leaseListSchema) : { items: [] };
-  if ("unknown" in annotated || "unknown" in objects) return {};
-  const parsed = [...annotated, ...objects.items].map(({ metadata: { name }, spec }) => {
+  if ("unknown" in fromAnnotations || "unknown" in objects) return {};
+  const parsed = [...fromAnnotations, ...objects.items].map(({ metadata: { name }, spec }) => {
     const { holderIdentity = "", renewTime: renewed = "" } = spec ?? {};
-    return { name, holder: holderHost(holderIdentity), renewed, at: Date.parse(renewed) / 1000 || undefined };
+    return { name, holder: hostOfIdentity(holderIdentity), renewed, at: Date.parse(renewed) / 1000 || undefined };
   });
   const held = parsed.filter(({ name, holder }) => leaseNames.includes(name) && holder !== "");
   const newest = Math.max(...held.map(({ at = 0 }) => at));
-  const used = held.filter(({ at = newest }) => newest - at < abandonedAfterSeconds);
+  const active = held.filter(({ at = newest }) => newest - at < abandonedAfterSeconds);
   return Object.fromEntries(
     leaseNames.flatMap((name) => {
-      const [latest] = used.filter((lease) => lease.name === name).toSorted((a, b) => (b.at ?? 0) - (a.at ?? 0));
+      const [latest] = active.filter((lease) => lease.name === name).toSorted((a, b) => (b.at ?? 0) - (a.at ?? 0));
       return latest === undefined ? [] : [[name, { holder: latest.holder, renewed: latest.renewed }]];
     }),
   );
@@ -63,14 +63,14 @@ export const parseLeases = (parts: ReadonlyMap<string, OutputPart>): Leases =>
 
 const uuidSuffix = /[_-][0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 /** The format of a lease's `holderIdentity` in Red Hat's guide: `master-<host>-<address>-<8 characters>`. */
-const guideHolderPattern = /^master-(.+)-(?:\d+(?:\.\d+){3}|[0-9a-f]*:[0-9a-f:]+)-[0-9a-z]{8}$/;
+const guideIdentityPattern = /^master-(.+)-(?:\d+(?:\.\d+){3}|[0-9a-f]*:[0-9a-f:]+)-[0-9a-z]{8}$/;
 
 /** Extracts the host name from a lease's `holderIdentity`: a plain name, `host_uuid`, or the format in the guide. */
-const holderHost = (identity: string): string =>
-  escapeControls(identity.trim().replace(uuidSuffix, "").replace(guideHolderPattern, "$1"));
+const hostOfIdentity = (identity: string): string =>
+  escapeControls(identity.trim().replace(uuidSuffix, "").replace(guideIdentityPattern, "$1"));
 
 /** Describes the leases that `host` still holds, for a message. Undefined only if it is known to hold none. */
-export function describeRemainingLeader(leases: Leases, host: string): string | undefined {
+export function describeHeldLeases(leases: Leases, host: string): string | undefined {
   if (Object.keys(leases).length === 0) return "nobody that can be asked";
   const held = leasesHeldBy(leases, host);
   return held.length === 0 ? undefined : `${host} (${held.join(", ")})`;
@@ -83,7 +83,7 @@ export const leasesHeldBy = (leases: Leases, host: string): string[] =>
 export const leaseHolders = (leases: Leases): string[] => [...new Set(Object.values(leases))];
 
 /** The state of a lease over several queries. */
-interface WatchedLease {
+interface LeaseHistory {
   /** The host that holds the lease. Empty if the lease is no longer held. */
   readonly holder: string;
   readonly renewed: string;
@@ -93,17 +93,17 @@ interface WatchedLease {
   readonly moved: boolean;
 }
 
-export type WatchedLeases = Readonly<Record<string, WatchedLease>>;
+export type LeaseHistories = Readonly<Record<string, LeaseHistory>>;
 
 /** The leader renews its lease every 2 s, and exits if renewal has failed for this many seconds. */
 const renewDeadlineSeconds = 10;
 
 /** Updates the history of each lease. @param at when `current` was received, in seconds by the local clock */
-export function watchLeases(before: WatchedLeases, current: Renewals, at: number): WatchedLeases {
+export function updateLeaseHistory(before: LeaseHistories, current: LeaseRenewals, at: number): LeaseHistories {
   // An empty result may come from a failed query, so the previous state of the leases is kept.
   if (Object.keys(current).length === 0) return before;
   return Object.fromEntries(
-    Object.keys({ ...before, ...current }).map((name): [string, WatchedLease] => {
+    Object.keys({ ...before, ...current }).map((name): [string, LeaseHistory] => {
       const { holder = "", renewed = "" } = current[name] ?? {};
       const old = before[name];
       if (old?.holder === holder && old.renewed === renewed) return [name, old];
@@ -113,7 +113,7 @@ export function watchLeases(before: WatchedLeases, current: Renewals, at: number
 }
 
 /** Returns a message for each lease that has not been renewed recently. The list is empty if all were renewed. */
-export function unrenewedLeases(leases: WatchedLeases, at: number): string[] {
+export function describeStaleLeases(leases: LeaseHistories, at: number): string[] {
   if (Object.keys(leases).length === 0) return ["who leads the controllers cannot be asked"];
   return Object.entries(leases).flatMap(([name, { holder, since, moved }]) => {
     if (holder === "") return [`nobody holds the lease ${name}`];

@@ -1,32 +1,32 @@
 /** The labels and taints ("marks") of a Node, which are lost when the Node is deleted. */
 import { z } from "zod";
-import { fieldWords } from "./rows.ts";
+import { fieldValues } from "./rows.ts";
 
 const keyPattern = String.raw`[A-Za-z0-9][\w./-]{0,316}`;
 const valuePattern = String.raw`[\w.-]{0,63}`;
 const labelPattern = new RegExp(`^${keyPattern}=${valuePattern}$`);
 const taintPattern = new RegExp(`^${keyPattern}=${valuePattern}:(?:NoSchedule|PreferNoSchedule|NoExecute)$`);
 /** Matches the taints that Kubernetes adds and removes automatically. */
-const automaticTaint = /^node\.(?:alpha\.|cloudprovider\.)?kubernetes\.io\//;
+const systemTaintPattern = /^node\.(?:alpha\.|cloudprovider\.)?kubernetes\.io\//;
 
 /** Labels and taints in the syntax of `oc`: `key=value` and `key=value:effect`. */
-export const nodeMarksSchema = z.object({
+export const labelsAndTaintsSchema = z.object({
   labels: z.array(z.string().regex(labelPattern)).readonly(),
   taints: z.array(z.string().regex(taintPattern)).readonly(),
 });
 
-export type NodeMarks = z.infer<typeof nodeMarksSchema>;
+export type LabelsAndTaints = z.infer<typeof labelsAndTaintsSchema>;
 
 /** Set on a restored master's Node (to the retirement time), so that its labels and taints are restored only once. */
 export const returnedAnnotation = "openshift-masters/returned";
 
 /** Parses a Node's labels and taints from a line that the template `nodeBaseRow` printed. */
-export const parseNodeMarks = (row: URLSearchParams): NodeMarks => ({
-  labels: fieldWords(row, "label")
+export const parseLabelsAndTaints = (row: URLSearchParams): LabelsAndTaints => ({
+  labels: fieldValues(row, "label")
     .map((words) => words.join("="))
     .filter((label) => labelPattern.test(label))
     .toSorted(),
-  taints: fieldWords(row, "taint")
+  taints: fieldValues(row, "taint")
     .map(([key = "", value = "", effect = ""]) => `${key}=${value}:${effect}`)
-    .filter((taint) => taintPattern.test(taint) && !automaticTaint.test(taint)),
+    .filter((taint) => taintPattern.test(taint) && !systemTaintPattern.test(taint)),
 });

@@ -10,7 +10,7 @@ export const ocEnvironment = `HOME="$(${runCacheCheck} && echo ${runCachePath} |
 export const ocExports = `${ocEnvironment}; export HOME KUBECONFIG`;
 
 /** Defines the shell function `o`: `oc` with a timeout. Creates a temporary discovery cache if the run has none. */
-export const clusterShell = `${ocExports}
+export const ocSetupShell = `${ocExports}
 home=; [ "$HOME" != /proc/self ] || { home=$(mktemp -d /dev/shm/openshift-masters.XXXXXXXX 2>/dev/null) && HOME=$home; }
 ${cleanupOnExit('[ -z "$home" ] || rm -rf "$home"')}
 o() { timeout 20 oc --request-timeout=15s "$@"; }`;

@@ -1,9 +1,9 @@
 /** The scripts that query Nodes, API endpoints, controller leases and the pods of leaving hosts. */
 import { quote } from "../../formats/text/quote.ts";
 import { withFramedOutput, inParallelShell } from "../host/framed-output.ts";
-import { printEmptyList } from "./json.ts";
+import { emptyListCommand } from "./json.ts";
 import { returnedAnnotation } from "./node-labels.ts";
-import { clusterShell } from "./oc-environment.ts";
+import { ocSetupShell } from "./oc-environment.ts";
 import { rowTemplate, rowsFormat } from "./rows.ts";
 
 const { word, field, within, each, labels, annotation, objectName, owner, conditions } = rowTemplate;
@@ -15,17 +15,17 @@ const leaderRow = within(".metadata", objectName + annotation("leader", "control
  * It checks first, because an unknown kind makes `oc` discard its cache and query every API group again. Call it after
  * another `oc get` has filled that cache.
  */
-export const leasesShell = `get_leases() {
+export const getLeasesShell = `get_leases() {
   groups=$(cat "$HOME"/.kube/cache/discovery/*/servergroups.json 2>/dev/null) || groups=$(o get --raw /apis) || return
-  case $groups in *'"coordination.k8s.io"'*) o get leases "$@" ;; *) ${printEmptyList} ;; esac; }`;
+  case $groups in *'"coordination.k8s.io"'*) o get leases "$@" ;; *) ${emptyListCommand} ;; esac; }`;
 
 /** Queries the controllers' leases, both as annotations and as Lease objects. `parseRenewals` parses the output. */
-export const leaseQueriesShell = `${leasesShell}
+export const leaseQueriesShell = `${getLeasesShell}
 checked leaders o get configmaps,endpoints -n kube-system -o ${rowsFormat(leaderRow)}
 checked leases get_leases -n kube-system -o json`;
 
 /** Queries only the controllers' leases, which is cheap enough to do every second. */
-export const leasesProbe = (): string => withFramedOutput(`${clusterShell}\n${leaseQueriesShell}`);
+export const leasesProbe = (): string => withFramedOutput(`${ocSetupShell}\n${leaseQueriesShell}`);
 
 /** Up to this many Nodes are queried one by one. For more, one query lists all pods, which are then split by Node. */
 const maxSeparateNodes = 4;
@@ -36,25 +36,28 @@ export function podsOfNodesShell(
   names: Readonly<Record<string, string>>,
   row: string,
 ): string {
-  const parts = (command: (node: string) => string): string =>
+  const queryEach = (command: (node: string) => string): string =>
     hosts.map((host) => `checked ${quote(`pods:${host}`)} ${command(names[host] ?? host)}`).join("\n");
   if (hosts.length <= maxSeparateNodes)
-    return parts(
+    return queryEach(
       (node) => `o get pods --all-namespaces --field-selector ${quote(`spec.nodeName=${node}`)} -o ${rowsFormat(row)}`,
     );
   return `all=$(timeout 45 oc get pods --all-namespaces -o ${rowsFormat(within(".spec", field("node", word(".nodeName"))) + row)} 2>&1); code=$?
 pods_of() { [ $code = 0 ] || { printf '%s\\n' "$all" | tail -n 2; return $code; }
   printf '%s\\n' "$all" | START="row&node=$1&" awk 'index($0, ENVIRON["START"]) == 1 || $0 == "end"'; }
-${parts((node) => `pods_of ${quote(node)}`)}`;
+${queryEach((node) => `pods_of ${quote(node)}`)}`;
 }
 
 // An emptyDir's value is usually `{}`, which go-template's `with` treats as absent, so this tests for the key.
-const emptyDirs = each(".volumes", each("$key, $value := .", `{{if eq $key "emptyDir"}}${field("emptyDir")}{{end}}`));
+const emptyDirFields = each(
+  ".volumes",
+  each("$key, $value := .", `{{if eq $key "emptyDir"}}${field("emptyDir")}{{end}}`),
+);
 
 const podRow =
   within(".metadata", objectName + owner + field("uid", word(".uid"))) +
   within(".metadata", annotation("mirror", "kubernetes.io/config.mirror")) +
-  within(".spec", emptyDirs) +
+  within(".spec", emptyDirFields) +
   within(".status", field("phase", word(".phase")));
 
 /** The go-template for the Node fields that both `clusterProbe` and `capacityProbe` need. */
@@ -70,8 +73,8 @@ const nodeRow =
   within(".status", each(".addresses", field("address", word(".type"), word(".address")))) +
   within(".status .nodeInfo", field("machine", word(".machineID")));
 
-const nodesPart = `checked nodes o get nodes -o ${rowsFormat(nodeRow)}`;
-const endpointsPart = "checked endpoints o get endpoints kubernetes -n default -o json";
+const nodesQuery = `checked nodes o get nodes -o ${rowsFormat(nodeRow)}`;
+const endpointsQuery = "checked endpoints o get endpoints kubernetes -n default -o json";
 
 /**
  * Queries the cluster on one master as system:admin, including the pods of the `leaving` hosts.
@@ -79,11 +82,11 @@ const endpointsPart = "checked endpoints o get endpoints kubernetes -n default -
  */
 export const clusterProbe = (leaving: readonly string[], nodes: Readonly<Record<string, string>> = {}): string =>
   withFramedOutput(
-    `${clusterShell}\n${inParallelShell(`${nodesPart}\n${endpointsPart}`, `${leaseQueriesShell}\n${podsOfNodesShell(leaving, nodes, podRow)}`)}`,
+    `${ocSetupShell}\n${inParallelShell(`${nodesQuery}\n${endpointsQuery}`, `${leaseQueriesShell}\n${podsOfNodesShell(leaving, nodes, podRow)}`)}`,
   );
 
 /** This probe and the next two each run one query of `clusterProbe`, so that a step can verify its result quickly. */
-export const nodeListProbe = (): string => withFramedOutput(`${clusterShell}\n${nodesPart}`);
-export const endpointsProbe = (): string => withFramedOutput(`${clusterShell}\n${endpointsPart}`);
+export const nodeListProbe = (): string => withFramedOutput(`${ocSetupShell}\n${nodesQuery}`);
+export const endpointsProbe = (): string => withFramedOutput(`${ocSetupShell}\n${endpointsQuery}`);
 export const podsProbe = (host: string, nodeName: string): string =>
-  withFramedOutput(`${clusterShell}\n${podsOfNodesShell([host], { [host]: nodeName }, podRow)}`);
+  withFramedOutput(`${ocSetupShell}\n${podsOfNodesShell([host], { [host]: nodeName }, podRow)}`);

@@ -19,7 +19,7 @@ const within = (path: string, body: string): string =>
 
 const each = (path: string, body: string): string => `{{range ${path}}}${body}{{end}}`;
 
-const pairs = (path: string, text: (key: string, value: string) => string): string =>
+const eachPair = (path: string, text: (key: string, value: string) => string): string =>
   each(`$key, $value := ${path}`, text("{{urlquery $key}}", "{{urlquery $value}}"));
 
 /** Helpers that build the go-template for one row, which is the output line of one API object. */
@@ -28,8 +28,8 @@ export const rowTemplate = {
   field,
   within,
   each,
-  pairs,
-  labels: (name: string, path: string): string => pairs(path, (key, value) => field(name, key, value)),
+  pairs: eachPair,
+  labels: (name: string, path: string): string => eachPair(path, (key, value) => field(name, key, value)),
   annotation: (name: string, key: string): string => within(".annotations", field(name, word(`index . "${key}"`))),
   requirement: `${word(".key")}+${word(".operator")}${each(".values", "+{{urlquery .}}")}`,
   /** `objectName` and `owner` must be used inside `within(".metadata", …)`. */
@@ -82,18 +82,18 @@ export function readRows(stdout: string, required: string): RowReader | Unknown 
 }
 
 /** Returns each value of the row's field `name`, split at spaces. */
-export const fieldWords = (row: URLSearchParams, name: string): string[][] =>
+export const fieldValues = (row: URLSearchParams, name: string): string[][] =>
   row.getAll(name).map((text) => text.split(" "));
 
 export const parseLabelFields = (row: URLSearchParams, name = "label"): Map<string, string> =>
-  new Map(fieldWords(row, name).map(([key = "", value = ""]) => [key, value]));
+  new Map(fieldValues(row, name).map(([key = "", value = ""]) => [key, value]));
 
 /** Checks whether the object has a status condition that starts with this text, such as `Ready True`. */
-export const hasCondition = (row: URLSearchParams, start: string): boolean =>
-  row.getAll("is").some((condition) => condition.startsWith(start));
+export const hasCondition = (row: URLSearchParams, prefix: string): boolean =>
+  row.getAll("is").some((condition) => condition.startsWith(prefix));
 
 /** Parses a pod's namespace, name and controller, as printed by `rowTemplate.objectName` and `rowTemplate.owner`. */
 export function parsePodIdentity(row: URLSearchParams): Record<"namespace" | "name" | "owner" | "controller", string> {
-  const [owner = "", controller = ""] = fieldWords(row, "owner")[0] ?? [];
+  const [owner = "", controller = ""] = fieldValues(row, "owner")[0] ?? [];
   return { namespace: row.get("namespace") ?? "", name: row.get("name") ?? "", owner, controller };
 }

@@ -1,7 +1,7 @@
 /** OpenShift SDN: whether a cluster uses it, and the state of its `sdn` pods. */
 import type { Unknown } from "../../formats/facts.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
-import { clusterShell } from "./oc-environment.ts";
+import { ocSetupShell } from "./oc-environment.ts";
 import { readRows, rowTemplate, rowsFormat } from "./rows.ts";
 
 export const sdnNamespace = "openshift-sdn";
@@ -30,7 +30,7 @@ const podRow =
   within(".status", each(".conditions", field("condition", word(".type"), word(".status"))));
 
 export const sdnProbe = (): string =>
-  withFramedOutput(`${clusterShell}
+  withFramedOutput(`${ocSetupShell}
 checked sdn o get pods -n ${sdnNamespace} -l app=sdn -o ${rowsFormat(podRow)}`);
 
 export function parseSdnPods(stdout: string): SdnFacts | Unknown {

@@ -3,9 +3,9 @@ import { isIpLiteral } from "../../formats/addresses.ts";
 import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
-import { clusterShell } from "./oc-environment.ts";
+import { ocSetupShell } from "./oc-environment.ts";
 import { readRows, rowTemplate, rowsFormat } from "./rows.ts";
-import { type PersistentVolume, type RemoteSources, parseVolumeRow, volumeRow } from "./volumes.ts";
+import { type PersistentVolume, type StorageServers, parseVolumeRow, volumeRow } from "./volumes.ts";
 
 export interface ServerAddresses {
   /** The addresses of each Endpoints object, by `namespace/name`. Only read if a GlusterFS volume exists. */
@@ -19,7 +19,7 @@ export interface StorageFacts extends ServerAddresses {
 }
 
 export const volumeProbe = (): string =>
-  withFramedOutput(`${clusterShell}
+  withFramedOutput(`${ocSetupShell}
 checked volumes o get persistentvolumes -o ${rowsFormat(volumeRow)}`);
 
 export function parseVolumes(stdout: string): readonly PersistentVolume[] | Unknown {
@@ -37,12 +37,12 @@ const endpointsRow =
 const maxLookups = 25;
 
 /** Builds the script that finds the storage servers' IP addresses. Returns undefined if there is nothing to look up. */
-export function serverProbe(sources: readonly RemoteSources[]): string | undefined {
+export function storageServersProbe(sources: readonly StorageServers[]): string | undefined {
   const hosts = new Set(sources.flatMap(({ servers }) => servers.map(({ host }) => host)));
   const names = [...hosts].filter((host) => /^\w[\w.-]{0,253}$/.test(host) && !isIpLiteral(host)).slice(0, maxLookups);
   const hasGluster = sources.some(({ glusterEndpoints }) => glusterEndpoints.length > 0);
   if (names.length === 0 && !hasGluster) return undefined;
-  return withFramedOutput(`${clusterShell}
+  return withFramedOutput(`${ocSetupShell}
 resolve() { for name; do
     timeout 2 getent ahosts "$name" 2>/dev/null | while read -r ip _; do echo "row&name=$name&ip=$ip"; done
   done; echo end; }

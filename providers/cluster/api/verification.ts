@@ -3,9 +3,9 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
 import type { PodFacts } from "./facts.ts";
 import { parseJsonPart } from "./json.ts";
-import { type Renewals, leaseListSchema, parseRenewals } from "./leases.ts";
-import { clusterShell } from "./oc-environment.ts";
-import { leaseQueriesShell, leasesShell } from "./probe.ts";
+import { type LeaseRenewals, leaseListSchema, parseRenewals } from "./leases.ts";
+import { ocSetupShell } from "./oc-environment.ts";
+import { leaseQueriesShell, getLeasesShell } from "./probe.ts";
 import { parsePodIdentity, parseRowsPart, rowTemplate, rowsFormat } from "./rows.ts";
 
 export interface NodeHeartbeat {
@@ -19,14 +19,14 @@ export interface NodeHeartbeat {
 }
 
 export interface PendingPod extends Pick<PodFacts, "namespace" | "name" | "owner" | "controller"> {
-  readonly placed: boolean;
+  readonly isScheduled: boolean;
   /** Why the pod is Pending, according to the scheduler or its containers' status. It may be empty. */
   readonly reason: string;
 }
 
 export interface VerificationFacts {
   readonly nodes: readonly NodeHeartbeat[];
-  readonly leases: Renewals;
+  readonly leases: LeaseRenewals;
   readonly pending: readonly PendingPod[];
   /** An error message for each query that failed. */
   readonly unknown: readonly string[];
@@ -48,9 +48,9 @@ const pendingRow =
 
 /** Lists Nodes, Pending pods and leases. Releases after 3.11 store Node heartbeats in Leases, so these are read too. */
 export const verificationProbe = (): string =>
-  withFramedOutput(`${clusterShell}
+  withFramedOutput(`${ocSetupShell}
 checked nodes o get nodes -o ${rowsFormat(nodeRow)}
-${leasesShell}
+${getLeasesShell}
 checked beats get_leases -n kube-node-lease -o json
 checked pending o get pods --all-namespaces --field-selector status.phase=Pending -o ${rowsFormat(pendingRow)}
 ${leaseQueriesShell}`);
@@ -72,9 +72,9 @@ export function parseVerificationFacts(stdout: string): VerificationFacts {
     };
   });
   const pending = parseRowsPart(parts.get("pending"), (row): PendingPod => {
-    const placed = row.get("status") === "True";
-    const reason = placed ? [...new Set(row.getAll("waiting"))].join(", ") : row.get("message");
-    return { ...parsePodIdentity(row), placed, reason: asPhrase(reason) };
+    const isScheduled = row.get("status") === "True";
+    const reason = isScheduled ? [...new Set(row.getAll("waiting"))].join(", ") : row.get("message");
+    return { ...parsePodIdentity(row), isScheduled, reason: asPhrase(reason) };
   });
   return {
     nodes: "unknown" in nodes ? [] : nodes,

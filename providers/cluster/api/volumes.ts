@@ -4,10 +4,10 @@ import { stripSchemeAndPort } from "../../formats/addresses.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { type Labels, type Requirement, meetsRequirement, requirementSchema } from "./disruption-budgets.ts";
 import { parseJsonAs } from "./json.ts";
-import { fieldWords, rowTemplate } from "./rows.ts";
+import { fieldValues, rowTemplate } from "./rows.ts";
 
 /** The `nodeSelectorTerms` of a node affinity. A Node must match at least one term, unless the list is empty. */
-export type NodeTerms = readonly (readonly Requirement[])[];
+export type NodeAffinity = readonly (readonly Requirement[])[];
 
 export interface HostPath {
   readonly path: string;
@@ -16,24 +16,24 @@ export interface HostPath {
 }
 
 /** The servers that one or more volumes are mounted from. */
-export interface RemoteSources {
+export interface StorageServers {
   readonly servers: readonly { readonly protocol: string; readonly host: string }[];
   /** The Endpoints that list GlusterFS servers, as `namespace/name`. */
   readonly glusterEndpoints: readonly string[];
 }
 
-export interface PersistentVolume extends RemoteSources {
+export interface PersistentVolume extends StorageServers {
   readonly name: string;
   /** The claim as `namespace/name`, or empty if the volume is not claimed. */
   readonly claim: string;
   /** The volume's path on its host. Set only for a `local` or `hostPath` volume. */
-  readonly onHost: (HostPath & { readonly kind: "local" | "hostPath" }) | undefined;
-  readonly affinity: NodeTerms;
+  readonly hostVolume: (HostPath & { readonly kind: "local" | "hostPath" }) | undefined;
+  readonly affinity: NodeAffinity;
   /** The values of the volume's labels and annotations, where hostPath provisioners record the Node's name. */
-  readonly hints: readonly string[];
+  readonly nodeHints: readonly string[];
 }
 
-export interface PodVolumes extends RemoteSources {
+export interface PodVolumes extends StorageServers {
   /** The host's folders and files that a container may write to. */
   readonly writablePaths: readonly HostPath[];
   /** The pod's PersistentVolumeClaims, with names of the form `namespace/name`. */
@@ -44,51 +44,51 @@ export const noVolumes: PodVolumes = { writablePaths: [], claims: [], servers: [
 
 const { word, field, within, each, annotation, requirement } = rowTemplate;
 
-const server = (protocol: string, path: string): string => field("server", protocol, word(path));
+const serverField = (protocol: string, path: string): string => field("server", protocol, word(path));
 
-const remoteSources = [
-  within(".nfs", server("NFS", ".server")),
-  within(".iscsi", server("iSCSI", ".targetPortal") + each(".portals", server("iSCSI", "."))),
-  within(".cephfs", each(".monitors", server("Ceph", "."))),
-  within(".rbd", each(".monitors", server("Ceph", "."))),
+const remoteSourceFields = [
+  within(".nfs", serverField("NFS", ".server")),
+  within(".iscsi", serverField("iSCSI", ".targetPortal") + each(".portals", serverField("iSCSI", "."))),
+  within(".cephfs", each(".monitors", serverField("Ceph", "."))),
+  within(".rbd", each(".monitors", serverField("Ceph", "."))),
   within(".glusterfs", field("gluster", word(".endpointsNamespace"), word(".endpoints"))),
 ].join("");
 
 /** The go-template for a NodeSelector's terms. Kubernetes allows only `metadata.name` in `matchFields`. */
-export const nodeTermsTemplate = each(
+export const nodeAffinityTemplate = each(
   "$n, $term := .nodeSelectorTerms",
   ["$term.matchExpressions", "$term.matchFields"]
     .map((path) => each(path, field("near", "{{$n}}", requirement)))
     .join(""),
 );
 
-const writableMounts = each(
+const writableMountFields = each(
   ".volumeMounts",
   `{{if .readOnly}}{{else}}${field("mount", word(".name"), word(".subPath"))}{{end}}`,
 );
 
 /** The go-template for a pod's volumes and writable mounts. It must be used inside the pod's `.spec`. */
 export const podVolumesTemplate = [
-  each(".containers", writableMounts),
-  each(".initContainers", writableMounts),
+  each(".containers", writableMountFields),
+  each(".initContainers", writableMountFields),
   each(
     "$volume := .volumes",
     within(".hostPath", field("path", word("$volume.name"), word(".type"), word(".path"))) +
       within(".persistentVolumeClaim", field("claim", word("$volume.name"), word(".readOnly"), word(".claimName"))) +
-      remoteSources,
+      remoteSourceFields,
   ),
 ].join("");
 
 /** Prints the label or annotation values that could be a Node's name, which has at most 253 characters. */
-const hints = (path: string): string => each(path, `{{if lt (len .) 254}}${field("hint", word("."))}{{end}}`);
+const nodeHintFields = (path: string): string => each(path, `{{if lt (len .) 254}}${field("hint", word("."))}{{end}}`);
 
 export const volumeRow = [
   within(
     ".metadata",
     field("name", word(".name")) +
       annotation("alpha", "volume.alpha.kubernetes.io/node-affinity") +
-      hints(".labels") +
-      hints(".annotations"),
+      nodeHintFields(".labels") +
+      nodeHintFields(".annotations"),
   ),
   within(
     ".spec",
@@ -96,8 +96,8 @@ export const volumeRow = [
       within(".claimRef", field("claim", word(".namespace"), word(".name"))),
       within(".local", field("path", "local", "", word(".path"))),
       within(".hostPath", field("path", "hostPath", word(".type"), word(".path"))),
-      within(".nodeAffinity .required", nodeTermsTemplate),
-      remoteSources,
+      within(".nodeAffinity .required", nodeAffinityTemplate),
+      remoteSourceFields,
     ].join(""),
   ),
 ].join("");
@@ -108,12 +108,15 @@ export const parseRequirement = ([key = "", operator = "", ...values]: readonly 
   values,
 });
 
-export const parseNodeTerms = (row: URLSearchParams): NodeTerms =>
-  [...groupBy(fieldWords(row, "near"), ([n]) => n).values()].map((term) =>
+export const parseNodeAffinity = (row: URLSearchParams): NodeAffinity =>
+  [...groupBy(fieldValues(row, "near"), ([n]) => n).values()].map((term) =>
     term.map((words) => parseRequirement(words.slice(1))),
   );
 
-export const meetsNodeTerms = (terms: NodeTerms, node: { readonly name: string; readonly labels: Labels }): boolean =>
+export const matchesNodeAffinity = (
+  terms: NodeAffinity,
+  node: { readonly name: string; readonly labels: Labels },
+): boolean =>
   terms.length === 0 ||
   terms.some((term) =>
     term.every((rule) =>
@@ -122,12 +125,12 @@ export const meetsNodeTerms = (terms: NodeTerms, node: { readonly name: string; 
   );
 
 /** @param namespace the namespace of the GlusterFS Endpoints, unless the volume specifies another */
-const parseRemoteSources = (row: URLSearchParams, namespace: string): RemoteSources => ({
-  servers: fieldWords(row, "server").map(([protocol = "", host = ""]) => ({
+const parseStorageServers = (row: URLSearchParams, namespace: string): StorageServers => ({
+  servers: fieldValues(row, "server").map(([protocol = "", host = ""]) => ({
     protocol,
     host: stripSchemeAndPort(host),
   })),
-  glusterEndpoints: fieldWords(row, "gluster").map(
+  glusterEndpoints: fieldValues(row, "gluster").map(
     ([ownNamespace = "", name = ""]) => `${ownNamespace || namespace}/${name}`,
   ),
 });
@@ -142,33 +145,33 @@ const cleanPath = (path: string): string =>
 export function parsePodVolumes(row: URLSearchParams): PodVolumes {
   if (!["path", "claim", "server", "gluster"].some((name) => row.has(name))) return noVolumes;
   const namespace = row.get("namespace") ?? "";
-  const mounts = groupBy(fieldWords(row, "mount"), ([volume]) => volume);
+  const mounts = groupBy(fieldValues(row, "mount"), ([volume]) => volume);
   return {
-    writablePaths: fieldWords(row, "path").flatMap(([volume, type = "", ...path]) =>
+    writablePaths: fieldValues(row, "path").flatMap(([volume, type = "", ...path]) =>
       (mounts.get(volume) ?? []).map(([, ...subPath]) => ({
         path: cleanPath(`${path.join(" ")}/${subPath.join(" ")}`),
         type,
       })),
     ),
-    claims: fieldWords(row, "claim").map(([volume, readOnly, name = ""]) => ({
+    claims: fieldValues(row, "claim").map(([volume, readOnly, name = ""]) => ({
       name: `${namespace}/${name}`,
       isWritable: readOnly === "" && mounts.has(volume),
     })),
-    ...parseRemoteSources(row, namespace),
+    ...parseStorageServers(row, namespace),
   };
 }
 
 export function parseVolumeRow(row: URLSearchParams): PersistentVolume {
-  const [claim = []] = fieldWords(row, "claim");
-  const [kind, type = "", ...path] = fieldWords(row, "path")[0] ?? [];
-  const affinity = parseNodeTerms(row);
+  const [claim = []] = fieldValues(row, "claim");
+  const [kind, type = "", ...path] = fieldValues(row, "path")[0] ?? [];
+  const affinity = parseNodeAffinity(row);
   return {
     name: row.get("name") ?? "",
     claim: claim.join("/"),
-    onHost: kind === "local" || kind === "hostPath" ? { kind, type, path: cleanPath(path.join(" ")) } : undefined,
+    hostVolume: kind === "local" || kind === "hostPath" ? { kind, type, path: cleanPath(path.join(" ")) } : undefined,
     affinity: affinity.length > 0 ? affinity : parseAlphaAffinity(row.get("alpha") ?? ""),
-    hints: row.getAll("hint"),
-    ...parseRemoteSources(row, claim[0] ?? ""),
+    nodeHints: row.getAll("hint"),
+    ...parseStorageServers(row, claim[0] ?? ""),
   };
 }
 
@@ -179,7 +182,7 @@ const alphaAffinitySchema = z.object({
 });
 
 /** Local volumes from before OpenShift 3.10 have their affinity in an annotation. */
-function parseAlphaAffinity(json: string): NodeTerms {
+function parseAlphaAffinity(json: string): NodeAffinity {
   // A malformed annotation gives no terms, so the volume's Node is reported as unknown.
   const required = parseJsonAs(json, alphaAffinitySchema)?.requiredDuringSchedulingIgnoredDuringExecution;
   return required?.nodeSelectorTerms.map(({ matchExpressions }) => matchExpressions) ?? [];

@@ -1,6 +1,6 @@
 /** Finds the CAs in a master's archive by reading the archive's manifest. */
 import { createHash } from "node:crypto";
-import { type ArchiveEntry, serialFiles, withoutSelfLinks } from "../../formats/archive-entries.ts";
+import { type ArchiveEntry, caSerialFiles, withoutSelfLinks } from "../../formats/archive-entries.ts";
 import { sumOf } from "../../formats/collections.ts";
 import { maxCaBytes } from "../master/ca-shell.ts";
 import type { CaFacts } from "../master/facts.ts";
@@ -39,40 +39,40 @@ export function findArchivedCas(
   entries: readonly ManifestEntry[],
   serials: Readonly<Record<string, string>>,
 ): readonly ArchivedCaFiles[] {
-  const index = new Map(withoutSelfLinks(entries).map((entry) => [entry.path, entry]));
-  return serialFiles.flatMap((path) => {
-    if (!index.has(path)) return [];
+  const byPath = new Map(withoutSelfLinks(entries).map((entry) => [entry.path, entry]));
+  return caSerialFiles.flatMap((path) => {
+    if (!byPath.has(path)) return [];
     const serial = (serials[path] ?? "").replace(/\s/g, "");
-    const isOpenShift = path.endsWith("/ca.serial.txt");
+    const isOpenShiftCa = path.endsWith("/ca.serial.txt");
     const folder = parentOf(path);
-    const certificate = contentHash(index, `${folder}/ca.crt`);
-    const tree = isOpenShift
-      ? { digest: contentHash(index, path), members: [path] }
-      : digestTree(index, parentOf(folder));
-    const key = index.get(`${folder}/ca.key`);
+    const certificate = contentHash(byPath, `${folder}/ca.crt`);
+    const contents = isOpenShiftCa
+      ? { digest: contentHash(byPath, path), members: [path] }
+      : digestTree(byPath, parentOf(folder));
+    const key = byPath.get(`${folder}/ca.key`);
     const hasKey = (key?.size ?? 0) > 0 || key?.type === "link";
-    return { path: `/${path}`, serial, certificate: certificate === "" ? [] : [certificate], key: hasKey, ...tree };
+    return { path: `/${path}`, serial, certificate: certificate === "" ? [] : [certificate], key: hasKey, ...contents };
   });
 }
 
 const parentOf = (path: string): string => path.replace(/\/[^/]*$/, "");
 
-type EntryIndex = ReadonlyMap<string, ManifestEntry>;
+type EntriesByPath = ReadonlyMap<string, ManifestEntry>;
 
 /** Returns a file's hash, following hard links. Returns an empty string if the manifest has no hash for the file. */
-function contentHash(index: EntryIndex, path: string, depth = 0): string {
-  const entry = index.get(path);
+function contentHash(byPath: EntriesByPath, path: string, depth = 0): string {
+  const entry = byPath.get(path);
   if (entry === undefined || depth > 4) return "";
   const listedHash = entry.sha256 ?? "";
   if (sha256Pattern.test(listedHash) && (entry.type === "file" || entry.type === "link")) return listedHash;
-  return entry.type === "link" ? contentHash(index, entry.target ?? "", depth + 1) : "";
+  return entry.type === "link" ? contentHash(byPath, entry.target ?? "", depth + 1) : "";
 }
 
 /** Computes the same digest as the shell function `tree` in ca-shell.ts, and lists the archive entries it covers. */
-function digestTree(index: EntryIndex, root: string): { digest: string; members: string[] } {
-  const folders = ["ca", "generated_certs"].map((name) => `${root}/${name}`).filter((path) => index.has(path));
+function digestTree(byPath: EntriesByPath, root: string): { digest: string; members: string[] } {
+  const folders = ["ca", "generated_certs"].map((name) => `${root}/${name}`).filter((path) => byPath.has(path));
   const isInside = (path: string) => folders.some((folder) => path === folder || path.startsWith(`${folder}/`));
-  const entries = [...index.values()].filter((entry) => isInside(entry.path));
+  const entries = [...byPath.values()].filter((entry) => isInside(entry.path));
   const linkTargets = entries.flatMap(({ type, target = "" }) =>
     type === "link" && !isInside(target) ? [target] : [],
   );
@@ -81,7 +81,7 @@ function digestTree(index: EntryIndex, root: string): { digest: string; members:
   if (sumOf(entries, ({ size }) => size) > maxCaBytes) return { digest: "large", members };
   const files = entries
     .filter(({ type }) => type !== "folder")
-    .map(({ path }) => ({ name: Buffer.from(path.slice(root.length + 1)), hash: contentHash(index, path) }))
+    .map(({ path }) => ({ name: Buffer.from(path.slice(root.length + 1)), hash: contentHash(byPath, path) }))
     .sort((a, b) => Buffer.compare(a.name, b.name));
   // The manifest cannot store a file name that is not valid UTF-8, so the digest would differ from the host's.
   if (files.some(({ hash, name }) => hash === "" || name.includes("\uFFFD"))) return { digest: "", members };

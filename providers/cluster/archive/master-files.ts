@@ -1,5 +1,5 @@
 /** Selects the archived files to restore on a new machine, predicts its facts, and lists the services to restart. */
-import { type ArchiveEntry, serialFiles } from "../../formats/archive-entries.ts";
+import { type ArchiveEntry, caSerialFiles } from "../../formats/archive-entries.ts";
 import { mapValues } from "../../formats/collections.ts";
 import type { FileFacts } from "../../formats/facts.ts";
 import { certificateFactsOf, certificatePaths, trustedHashes } from "../master/certificates.ts";
@@ -7,7 +7,7 @@ import type { MasterFacts } from "../master/facts.ts";
 import { mountsOf, pathsOutside } from "../master/pod-mounts.ts";
 import { masterPaths, nodeServiceUnits, staticPodManifests } from "../paths.ts";
 import { findArchivedCas } from "./archived-ca.ts";
-import { installedPaths, optionalSettingPaths } from "./script.ts";
+import { ansibleInstalledPaths, optionalSettingPaths } from "./script.ts";
 /** The possible paths of the API, controllers and etcd manifests in an archive. */
 export const manifestPaths = staticPodManifests.map((name) => `${masterPaths.pods}/${name}`);
 export const hasApiManifest = (paths: readonly string[]): boolean =>
@@ -15,16 +15,16 @@ export const hasApiManifest = (paths: readonly string[]): boolean =>
 
 const unitPath = (unit: string): string => `/etc/systemd/system/${unit}.service`;
 export const packageListPath = "/packages.txt";
-const absentListPath = "/absent.txt";
+const missingFilesListPath = "/absent.txt";
 
 /** The files that are read from an archive to decide whether a master can be restored from it. */
-export const inspectedArchivePaths: readonly string[] = [
+export const pathsToInspect: readonly string[] = [
   ...[masterPaths.masterConfig, masterPaths.masterEnv, masterPaths.etcdConf, masterPaths.flanneld, packageListPath],
-  absentListPath,
+  missingFilesListPath,
   ...manifestPaths,
   ...certificatePaths,
   ...nodeServiceUnits.map(unitPath),
-  ...serialFiles.map((path) => `/${path}`),
+  ...caSerialFiles.map((path) => `/${path}`),
 ];
 
 /** The paths to restore. The rest of /etc/sysconfig is skipped, because it is specific to the old machine. */
@@ -36,7 +36,7 @@ const restoredPaths: readonly string[] = [
   "/etc/pki/ca-trust/source/anchors",
   // The kubelet's credentials for image registries.
   "/var/lib/origin/.docker",
-  ...installedPaths,
+  ...ansibleInstalledPaths,
 ];
 
 /** Paths that are specific to each machine. They are not restored, even if a static pod mounts them. */
@@ -55,17 +55,17 @@ export const manifestsIn = (texts: ArchivedTexts): string[] =>
 
 export function pathsToRestore(entries: readonly ArchiveEntry[], texts: ArchivedTexts): string[] {
   const archived = new Set(entries.map(({ path }) => `/${path}`));
-  const mounted = mountsOf(manifestsIn(texts)).saved.filter((path) => !machineSpecificPaths.includes(path));
-  return [...restoredPaths, ...pathsOutside(restoredPaths, mounted)].filter((path) => archived.has(path));
+  const mountedPaths = mountsOf(manifestsIn(texts)).saved.filter((path) => !machineSpecificPaths.includes(path));
+  return [...restoredPaths, ...pathsOutside(restoredPaths, mountedPaths)].filter((path) => archived.has(path));
 }
 
 /** Lists the optional settings files that the backup did not check for. The old machine may have had them. */
 export function unsavedSettings(entries: readonly ArchiveEntry[], texts: ArchivedTexts): string[] {
-  const known = new Set([
+  const checkedPaths = new Set([
     ...entries.map(({ path }) => `/${path}`),
-    ...(texts.get(absentListPath)?.text.split("\n") ?? []),
+    ...(texts.get(missingFilesListPath)?.text.split("\n") ?? []),
   ]);
-  return optionalSettingPaths.filter((path) => !known.has(path));
+  return optionalSettingPaths.filter((path) => !checkedPaths.has(path));
 }
 
 /** Returns the reason why a master cannot be restored from this archive, or undefined if it can. */
@@ -85,7 +85,7 @@ export function predictRestoredFacts(
   const { masterConfig, masterEnv, etcdConf, flanneld } = masterPaths;
   const files = mapValues({ masterConfig, masterEnv, etcdConf, flanneld }, (path) => texts.get(path));
   const unit = nodeServiceUnits.find((name) => texts.has(unitPath(name))) ?? nodeServiceUnits[0];
-  const serials = Object.fromEntries(serialFiles.map((path) => [path, texts.get(`/${path}`)?.text ?? ""]));
+  const serials = Object.fromEntries(caSerialFiles.map((path) => [path, texts.get(`/${path}`)?.text ?? ""]));
   const disabled = manifestPaths.filter((path) => texts.has(path)).map((path) => path.replace(/^.*\//, ""));
   return {
     ...facts,

@@ -9,7 +9,7 @@ import { beginBackupShell, resumeBackupShell, tarAttributesShell } from "./shell
 export interface ArchiveContent {
   readonly paths: readonly string[];
   /** Important paths inside `paths`. If one is missing on the host, the archive's absent.txt records that. */
-  readonly noted: readonly string[];
+  readonly notedIfMissing: readonly string[];
   /** Whether to include packages.txt, the list of installed packages. */
   readonly packages: boolean;
 }
@@ -18,7 +18,7 @@ export interface ArchiveContent {
 export const optionalSettingPaths: readonly string[] = ["/etc/firewalld", "/etc/multipath.conf", "/etc/tuned"];
 
 /** Files that openshift-ansible installs and a new master needs, but that Red Hat's backup procedure omits. */
-export const installedPaths: readonly string[] = [
+export const ansibleInstalledPaths: readonly string[] = [
   ...["master-restart", "master-exec", "master-logs", "openshift-node"].map((name) => `/usr/local/bin/${name}`),
   ...nodeServiceUnits.flatMap((unit) =>
     [".service", ".service.d"].map((suffix) => `/etc/systemd/system/${unit}${suffix}`),
@@ -42,9 +42,9 @@ export const masterArchiveContent: ArchiveContent = {
     "/etc/dnsmasq.conf",
     "/etc/dnsmasq.d",
     "/etc/pki/ca-trust/source/anchors",
-    ...installedPaths,
+    ...ansibleInstalledPaths,
   ],
-  noted: [
+  notedIfMissing: [
     "/etc/etcd/ca",
     "/etc/etcd/generated_certs",
     "/etc/sysconfig/iptables",
@@ -58,7 +58,7 @@ export const masterArchiveContent: ArchiveContent = {
 
 export const etcdConfigContent: ArchiveContent = {
   paths: [masterPaths.etcdFolder],
-  noted: ["/etc/etcd/ca", "/etc/etcd/generated_certs"],
+  notedIfMissing: ["/etc/etcd/ca", "/etc/etcd/generated_certs"],
   packages: false,
 };
 
@@ -74,15 +74,15 @@ const alwaysCompressMiB = 64;
 
 /** The first step of a backup: lists the files and packages in a temporary folder, which `streamArchiveScript` uses. */
 export function prepareArchiveScript(place: BackupLocation, content: ArchiveContent): string {
-  const relative = (paths: readonly string[]) => paths.map((path) => path.replace(/^\/+|\/+$/g, ""));
+  const toRelative = (paths: readonly string[]) => paths.map((path) => path.replace(/^\/+|\/+$/g, ""));
   return [
     beginBackupShell(place),
     sh`cd / && : >"$work/absent.txt" || die "$work cannot be written"
-for path in ${relative([...content.paths, ...content.noted])}; do
+for path in ${toRelative([...content.paths, ...content.notedIfMissing])}; do
   [ -e "$path" ] || [ -L "$path" ] || echo "/$path" >>"$work/absent.txt" || die "$work cannot be written"
 done
 set --
-for path in ${relative(content.paths)}; do`,
+for path in ${toRelative(content.paths)}; do`,
     // If a path is a symbolic link, its target is saved too.
     String.raw`  [ -e "$path" ] || [ -L "$path" ] || continue
   set -- "$@" "$path"
@@ -125,7 +125,7 @@ sort "$work/packages" >"$work/packages.txt" && packages=$(wc -l <"$work/packages
 own="packages.txt absent.txt"`;
 
 /** Defines `copy`, which works like `tee $part`. It uses Perl if available, because tee is a third slower. */
-const copyShell = String.raw`copy() {
+const teeShell = String.raw`copy() {
   if command -v perl >/dev/null 2>&1; then perl -e 'use strict; my $b; open(my $f, ">", $ARGV[0]) or die "$!\n";
     sub put { my ($h, $o) = (shift, 0); while ($o < length $b) { my $n = syswrite($h, $b, length($b) - $o, $o); die "$!\n" unless defined $n; $o += $n } }
     while (1) { my $n = sysread(STDIN, $b, 262144); die "$!\n" unless defined $n; last if $n == 0; put($f); put(\*STDOUT) } close($f) or die "$!\n"' "$part"
@@ -137,7 +137,7 @@ export function streamArchiveScript(place: BackupLocation, extension: BackupExte
   return [
     resumeBackupShell(place),
     tarAttributesShell,
-    copyShell,
+    teeShell,
     String.raw`cd / && : >"$part" && chmod 600 -- "$part" || die "$part cannot be written"
 pass() {
   tar $kept --numeric-owner --sparse ${tarExcludeVolumes} -b 128 -v --index-file="$work/list" -cf - -C "$work" $(cat "$work/own") -C / -T "$work/paths" 2>"$work/said"
@@ -168,7 +168,7 @@ export interface PreparedArchive {
 }
 
 /** @throws Refusal if a number is missing from the output */
-export function parsePrepared(stdout: string): PreparedArchive {
+export function parsePreparedArchive(stdout: string): PreparedArchive {
   const fields = groupLinesByKey(stdout);
   return {
     announced: requireNumber(fields, "announced"),

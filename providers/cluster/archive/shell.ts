@@ -7,7 +7,7 @@ import { sh } from "../../formats/text/quote.ts";
 import { cleanupOnExit, flushShell } from "../../formats/text/shell-cleanup.ts";
 
 /** Globs for files left by a killed run. No other run is writing them, because this run holds the cluster lock. */
-const unfinishedFiles = ["work", "part"].map(
+const unfinishedFileGlobs = ["work", "part"].map(
   (extension) => `"$folder"/*-[0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9]-*.${extension}`,
 );
 
@@ -20,17 +20,17 @@ landed=`;
  * Creates the private backup folder, and removes temporary files on exit. After SIGKILL, the next run removes them.
  * @param tempPaths additional paths to remove at the start and on exit
  */
-export function beginBackupShell(place: BackupLocation, scratch: readonly string[] = []): string {
+export function beginBackupShell(place: BackupLocation, tempPaths: readonly string[] = []): string {
   return [
     preamble,
     sh`folder=${place.folder}; part=${place.part}; work=${place.work}
-clean() { rm -rf -- ${scratch}; [ -n "$landed" ] || rm -rf -- "$work" "$part"; }
+clean() { rm -rf -- ${tempPaths}; [ -n "$landed" ] || rm -rf -- "$work" "$part"; }
 stamp=${place.stamp}`,
     String.raw`mkdir -p -- "$folder" || die "the folder cannot be made"
 [ -d "$folder" ] && [ ! -L "$folder" ] && [ "$(stat -c %u -- "$folder")" = "$(id -u)" ] || die "$folder is not our own folder; see who made it and move it away"
 ${cleanupOnExit("clean")}
 sweep() { for old; do case $old in *-"$stamp".*) ;; *) rm -rf -- "$old" || return ;; esac; done; }
-chmod 700 -- "$folder" && sweep ${unfinishedFiles.join(" ")} && clean && mkdir -- "$work" || die "$folder cannot be written"
+chmod 700 -- "$folder" && sweep ${unfinishedFileGlobs.join(" ")} && clean && mkdir -- "$work" || die "$folder cannot be written"
 left() { df -Pk -- "$1" | { read -r _; read -r _ _ _ k _; echo "$k"; }; }
 room() { has=$(left "$1"); [ "$has" -ge $(($2 * 2)) ] || die "$1 has $has KiB free, twice the need of $2 KiB is wanted; free some, or name another backup directory"; }`,
   ].join("\n");
@@ -66,7 +66,7 @@ pack() {
 }`;
 
 /** Flushes the backup file ($part) to disk, and prints its size and hash. The file is kept for the download. */
-export const hashShell = String.raw`${sha256Shell}
+export const flushAndHashShell = String.raw`${sha256Shell}
 ${flushShell}
 chmod 600 -- "$part" && flush "$part" || die "$part cannot be brought to disk"
 bytes=$(stat -c %s -- "$part") && hash=$(sum <"$part") && [ -n "$hash" ] || die "$part cannot be read back"
@@ -74,7 +74,7 @@ printf 'bytes %s\nsha256 %s\n' "$bytes" "$hash"
 landed=yes`;
 
 /** Prints the entry counts, and up to 40 lines of tar's warnings (skipped sockets, changed files). */
-export const countsShell = String.raw`printf 'entries %s\nfiles %s\n' "$entries" "$files"
+export const printCountsShell = String.raw`printf 'entries %s\nfiles %s\n' "$entries" "$files"
 head -n 40 "$work/said" | cut -c 1-300 | sed 's/^/note /'`;
 
 /** Flushes the unfinished backup file to the host's disk, reads it back, and prints its size and hash. */
@@ -82,7 +82,7 @@ export const verifyBackupScript = (place: BackupLocation): string =>
   [
     resumeBackupShell(place),
     sh`[ -f "$part" ] && [ ! -L "$part" ] || die "$part is not there any more"`,
-    hashShell,
+    flushAndHashShell,
   ].join("\n");
 
 /** Gives the backup file its final name. First confirm with `verifyBackupScript` that it matches the local copy. */

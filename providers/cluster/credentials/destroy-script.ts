@@ -39,12 +39,12 @@ destroy_in_home() (
  * Destroys each file if it is on a local file system and its hash is unchanged. Safe to run twice. Errors go to stderr.
  * @param machineId the expected machine id; on any other machine the script does nothing and exits with 3
  */
-export function destroyFilesScript(machine: string, files: readonly HashedFile[], root = ""): string {
+export function destroyFilesScript(machineId: string, files: readonly HashedFile[], root = ""): string {
   const systemFiles = files.filter(({ inUserHome }) => !inUserHome);
   const pathsWithHash = (hash: string) => systemFiles.filter(({ sha256 }) => sha256 === hash).map(({ path }) => path);
   return [
     localPathsShell(root),
-    sh`[ "$(head -c 64 etc/machine-id 2>/dev/null)" = ${machine} ] || { echo "this is another machine" >&2; exit 3; }`,
+    sh`[ "$(head -c 64 etc/machine-id 2>/dev/null)" = ${machineId} ] || { echo "this is another machine" >&2; exit 3; }`,
     destroyShell,
     ...files.filter(({ inUserHome }) => inUserHome).map(({ sha256, path }) => sh`destroy_in_home ${sha256} ${path}`),
     ...[...new Set(systemFiles.map(({ sha256 }) => sha256))].map((hash) => sh`destroy ${hash} ${pathsWithHash(hash)}`),
@@ -55,13 +55,13 @@ export function destroyFilesScript(machine: string, files: readonly HashedFile[]
 /** The maximum number of paths in one command, so that an administrator can still paste it. */
 const maxPathsPerCommand = 40;
 
-const chunks = (paths: readonly string[]): string[][] => inChunks(paths, maxPathsPerCommand);
+const pathBatches = (paths: readonly string[]): string[][] => inChunks(paths, maxPathsPerCommand);
 
 const findShredAction = "-exec shred -u -- {} +";
 
 /** Builds the commands that shred files. In a user's home folder, they first check that the file is not a link. */
 export const shredFileCommands = (files: readonly Pick<FoundCredential, "path" | "inUserHome">[]): string[] => [
-  ...chunks(files.filter(({ inUserHome }) => !inUserHome).map(({ path }) => path)).map(
+  ...pathBatches(files.filter(({ inUserHome }) => !inUserHome).map(({ path }) => path)).map(
     (paths) => sh`shred -u -- ${paths}`,
   ),
   ...files
@@ -94,12 +94,12 @@ const quoteGlob = (glob: string): string =>
     .join("*");
 
 /** Builds shred commands for a host that could not be probed. They skip network mounts, and shred backups last. */
-export function uncheckedShredCommands(table: readonly Credential[]): string[] {
-  const unconditional = table.filter(({ review, content }) => review === undefined && content === undefined);
-  const onLocalDisk = String.raw`\( -fstype xfs -o -fstype ext4 -o -fstype ext3 -o -fstype btrfs \)`;
-  return [unconditional.filter(({ lastUndo }) => !lastUndo), unconditional.filter(({ lastUndo }) => lastUndo)]
-    .flatMap((group) => chunks(group.flatMap(({ files = [], folders = [] }) => [...files, ...folders])))
-    .map((globs) => `find ${globs.map(quoteGlob).join(" ")} -xdev -type f ${onLocalDisk} ${findShredAction}`);
+export function unprobedShredCommands(table: readonly Credential[]): string[] {
+  const byPath = table.filter(({ review, content }) => review === undefined && content === undefined);
+  const localDiskTest = String.raw`\( -fstype xfs -o -fstype ext4 -o -fstype ext3 -o -fstype btrfs \)`;
+  return [byPath.filter(({ neededForUndo }) => !neededForUndo), byPath.filter(({ neededForUndo }) => neededForUndo)]
+    .flatMap((group) => pathBatches(group.flatMap(({ files = [], folders = [] }) => [...files, ...folders])))
+    .map((globs) => `find ${globs.map(quoteGlob).join(" ")} -xdev -type f ${localDiskTest} ${findShredAction}`);
 }
 
 const contentDescriptions = {
@@ -110,18 +110,16 @@ const contentDescriptions = {
 
 /** Returns the shred commands that are shown in the plan. They cover every file that may be destroyed. */
 export function plannedShredCommands(table: readonly Credential[]): string[] {
-  const unconditional = table.filter(({ content }) => content === undefined);
-  const conditional = table.flatMap(({ files = [], searched = [], content }) => {
+  const byPath = table.filter(({ content }) => content === undefined);
+  const byContent = table.flatMap(({ files = [], searchFolders = [], content }) => {
     if (content === undefined) return [];
-    const paths = [...files, ...searched.map((folder) => `${folder}/**`)];
-    const homes = paths.some((path) => path.startsWith("~")) ? ", in every home folder" : "";
-    return `shred -u -- ${paths.join(" ")}   # only ${contentDescriptions[content]}${homes}`;
+    const paths = [...files, ...searchFolders.map((folder) => `${folder}/**`)];
+    const homesNote = paths.some((path) => path.startsWith("~")) ? ", in every home folder" : "";
+    return `shred -u -- ${paths.join(" ")}   # only ${contentDescriptions[content]}${homesNote}`;
   });
   return [
-    `shred -u -- ${unconditional.flatMap(({ files = [] }) => files).join(" ")}`,
-    ...unconditional
-      .flatMap(({ folders = [] }) => folders)
-      .map((folder) => `find ${folder} -xdev -type f ${findShredAction}`),
-    ...conditional,
+    `shred -u -- ${byPath.flatMap(({ files = [] }) => files).join(" ")}`,
+    ...byPath.flatMap(({ folders = [] }) => folders).map((folder) => `find ${folder} -xdev -type f ${findShredAction}`),
+    ...byContent,
   ];
 }

@@ -1,7 +1,7 @@
 /** Lists the credentials on a host, and decides what may be done with each. Keys never leave the host. */
 import { escapeControls } from "../../formats/text/quote.ts";
 import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
-import { listingShell } from "./listing-shell.ts";
+import { listCredentialsShell } from "./listing-shell.ts";
 import { credentialMatcher, isStaticPodPath, isSearchedPath } from "./paths.ts";
 import type { Credential, CredentialHandling } from "./table.ts";
 
@@ -46,10 +46,10 @@ export interface HashedFile extends Pick<FoundCredential, "inUserHome"> {
 
 /** @param root a prefix for all paths, used by tests */
 export const credentialsScript = (table: readonly Credential[], root = ""): string =>
-  withFramedOutput(`${listingShell(table, { hashing: false, root })}\npart credentials list`);
+  withFramedOutput(`${listCredentialsShell(table, { hashing: false, root })}\npart credentials list`);
 
 export const hashedFilesScript = (table: readonly Credential[], root = ""): string =>
-  withFramedOutput(`${listingShell(table, { hashing: true, root })}\npart files list`);
+  withFramedOutput(`${listCredentialsShell(table, { hashing: true, root })}\npart files list`);
 
 const outputLines = (stdout: string, part: string, maxLines: number): string[] =>
   partUtf8(parseFramedOutput(stdout).get(part)).split("\n").slice(0, maxLines);
@@ -80,7 +80,7 @@ export function parseHashedFiles(stdout: string, table: readonly Credential[]): 
   return [...new Map(files.map((file) => [file.path, file])).values()];
 }
 
-function hashedFilesOf({ found, details }: ListedItem): HashedFile[] {
+function hashedFilesOf({ found, details }: ListedCredential): HashedFile[] {
   const { path, realPath = path, inUserHome } = found;
   return details.flatMap((line) => {
     const [, sha256, filePath = realPath] = /^(?:sha256|held) ([0-9a-f]{64})(?: {2}\.(\/.{1,400}))?$/.exec(line) ?? [];
@@ -94,29 +94,29 @@ function hashedFilesOf({ found, details }: ListedItem): HashedFile[] {
 const isSafePath = (path: string): boolean =>
   escapeControls(path) === path && !/[\\\ufffd]|\/\.{0,2}(?:\/|$)/.test(path);
 
-interface ListedItem {
+interface ListedCredential {
   readonly found: FoundCredential;
   readonly isLink: boolean;
   /** The output lines that follow the item's `file` or `folder` line, such as its hash or certificate subject. */
   readonly details: readonly string[];
 }
 
-const itemLine = /^(?:file (\d{1,3})|folder (\d{1,3}) (\d{1,9})) (\/.{0,400})$/s;
+const itemLinePattern = /^(?:file (\d{1,3})|folder (\d{1,3}) (\d{1,9})) (\/.{0,400})$/s;
 const isItemStart = (line: string): boolean => /^(?:file|folder) /.test(line);
-const isMalformedItem = (line: string): boolean => isItemStart(line) && !itemLine.test(line);
+const isMalformedItem = (line: string): boolean => isItemStart(line) && !itemLinePattern.test(line);
 
 /** Parses the listed files and folders. If a path is listed for several kinds of credential, the first one is used. */
-function parseItems(lines: readonly string[], table: readonly Credential[]): ListedItem[] {
+function parseItems(lines: readonly string[], table: readonly Credential[]): ListedCredential[] {
   const groups: string[][] = [];
   for (const line of lines)
     if (isItemStart(line)) groups.push([line]);
     else groups.at(-1)?.push(line);
-  const byPath = new Map<string, ListedItem>();
+  const byPath = new Map<string, ListedCredential>();
   for (const [first = "", ...details] of groups) {
-    const [, file, folder, files, path = ""] = itemLine.exec(first) ?? [];
-    const of = table[Number(file ?? folder)];
-    if (of === undefined || byPath.has(path)) continue;
-    const found = { ...parseDetails(path, of, details), ...(files !== undefined && { files: Number(files) }) };
+    const [, file, folder, files, path = ""] = itemLinePattern.exec(first) ?? [];
+    const credential = table[Number(file ?? folder)];
+    if (credential === undefined || byPath.has(path)) continue;
+    const found = { ...parseDetails(path, credential, details), ...(files !== undefined && { files: Number(files) }) };
     byPath.set(path, { found, details, isLink: details.includes("review link") });
   }
   return [...byPath.values()];
@@ -132,19 +132,21 @@ const reviewReasons: ReadonlyMap<string, string> = new Map([
   ["none", "its cluster entries could not be read"],
 ]);
 
-function parseDetails(path: string, of: Credential, details: readonly string[]): FoundCredential {
-  const valueOf = (word: string): string | undefined =>
+function parseDetails(path: string, credential: Credential, details: readonly string[]): FoundCredential {
+  const detailValue = (word: string): string | undefined =>
     details.find((line) => line.startsWith(`${word} `))?.slice(word.length + 1, 410);
-  const [code, realPath] = [valueOf("review"), valueOf("real")];
+  const [code, realPath] = [detailValue("review"), detailValue("real")];
   const reason =
     (code === undefined ? undefined : (reviewReasons.get(code) ?? "the host's answer was not understood")) ??
-    of.review ??
+    credential.review ??
     (isSafePath(path) && isSafePath(realPath ?? path) ? undefined : "its path has unusual characters") ??
     (isStaticPodPath(path) ? "a return needs the manifests of the static pods" : undefined);
   return details.reduce<FoundCredential>((found, line) => ({ ...found, ...parseCertificateLine(line) }), {
     path: escapeControls(path),
-    of,
-    ...(reason === undefined ? { handling: of.lastUndo ? "wipe" : "destroy" } : { handling: "review", reason }),
+    of: credential,
+    ...(reason === undefined
+      ? { handling: credential.neededForUndo ? "wipe" : "destroy" }
+      : { handling: "review", reason }),
     ...(realPath !== undefined && { realPath: escapeControls(realPath) }),
     ...(details.includes("user") && { inUserHome: true }),
   });

@@ -2,7 +2,7 @@
 import { quote, sh } from "../../formats/text/quote.ts";
 import { volumeFolderName } from "../paths.ts";
 import { kubeconfigShell } from "./kubeconfig-shell.ts";
-import { homesShell, localPathsShell } from "./local-paths-shell.ts";
+import { listHomesShell, localPathsShell } from "./local-paths-shell.ts";
 import { maxSearchedFileBytes, credentialPatterns } from "./paths.ts";
 import type { Credential } from "./table.ts";
 
@@ -22,7 +22,7 @@ const kubeconfigSecretPattern = `(client-key-data|token|password)["']? *: *["']?
  * `describe PATH KIND` prints the subject and expiry date of the file's certificate, and `token` if it has a token.
  * For a kubeconfig, `embedded` reads an inline client certificate, and `named` reads one that is referenced by path.
  */
-const describeShell = String.raw`certificate() { timeout 5 openssl x509 -noout -subject -enddate -nameopt RFC2253 | head -c 2000 | head -n 2; }
+const describeCertShell = String.raw`certificate() { timeout 5 openssl x509 -noout -subject -enddate -nameopt RFC2253 | head -c 2000 | head -n 2; }
 embedded() { content "$1" | grep -aoE 'client-certificate-data["'"'"']?: *["'"'"']?[A-Za-z0-9+/=]+' | head -n 1 | grep -aoE '[A-Za-z0-9+/=]+$' | base64 -d | certificate; }
 named() { n=$(content "$1" | grep -aoE 'client-certificate["'"'"']?: *[^ ,}]+' | head -n 1 | sed "s/.*: *//; s/[\"']//g")
   case $n in "") ;; /*) content "$n" | certificate ;; *) content "${"${1%/*}"}/$n" | certificate ;; esac; }
@@ -67,7 +67,7 @@ notices() { for notice in $(printf '%s\n' "$list" | grep -av '^\./' | sort -u); 
  *
  * $uid is set inside a home folder, where links are reported but not followed. $searching is set during `search`.
  */
-const itemsShell = String.raw`unchecked() { printf 'file %s %s\nreview mount\n' "$1" "$2"; }
+const printItemsShell = String.raw`unchecked() { printf 'file %s %s\nreview mount\n' "$1" "$2"; }
 reach() { resolve "$3"; case $? in 0) return 0 ;; 2) unchecked "$1" "$2" ;; esac; return 1; }
 is_listed() { case $listed in *"$nl$1$nl"*) return 0 ;; esac
   for taken in $folders; do case $1 in "$taken"/*) return 0 ;; esac; done; return 1; }
@@ -110,7 +110,7 @@ matches() { reach "$2" "$3" "$3/." || return
   done; }`;
 
 /** `in_homes N COMMAND` runs the command for each local home folder, with $home and $uid set. */
-const inHomesShell = String.raw`accounts=$(homes | awk 'NR > ${listingLimits.homes} { print "cut"; exit } 1')
+const forEachHomeShell = String.raw`accounts=$(homes | awk 'NR > ${listingLimits.homes} { print "cut"; exit } 1')
 in_homes() { visited=$nl
   for account in $accounts; do
     [ "$account" != cut ] || { echo cut; break; }
@@ -145,21 +145,21 @@ is_person() { [ "$uid" = 0 ] || { [ "$uid" -ge 1000 ] && [ "$uid" != 65534 ]; };
 function listByPathCommands({ files = [], folders = [], content }: Credential, n: number): string[] {
   const matchCommand = (action: string, glob: string): string => {
     const folder = glob.slice(0, glob.lastIndexOf("/"));
-    const where = folder.startsWith("~") ? `"$home"${quote(folder.slice(1))}` : quote(folder);
-    return `matches ${action} ${n} ${where} ${sh`${glob.slice(folder.length + 1)} ${content ?? ""}`}`;
+    const quotedFolder = folder.startsWith("~") ? `"$home"${quote(folder.slice(1))}` : quote(folder);
+    return `matches ${action} ${n} ${quotedFolder} ${sh`${glob.slice(folder.length + 1)} ${content ?? ""}`}`;
   };
-  const inHomes = files.filter((glob) => glob.startsWith("~")).map((glob) => matchCommand("credential", glob));
+  const homeCommands = files.filter((glob) => glob.startsWith("~")).map((glob) => matchCommand("credential", glob));
   return [
     ...files.filter((glob) => !glob.startsWith("~")).map((glob) => matchCommand("credential", glob)),
-    ...(inHomes.length === 0 ? [] : [`visit() { ${inHomes.join("; ")}; }; in_homes ${n} visit`]),
+    ...(homeCommands.length === 0 ? [] : [`visit() { ${homeCommands.join("; ")}; }; in_homes ${n} visit`]),
     ...folders.map((glob) => (glob.includes("*") ? matchCommand("folder", glob) : sh`folder ${n} ${glob}`)),
   ];
 }
 
-function searchCommands({ searched = [], content, review }: Credential, n: number): string[] {
+function searchCommands({ searchFolders = [], content, review }: Credential, n: number): string[] {
   if (content === undefined || content === "secret") return [];
   const args = sh`${content} ${credentialPatterns[content]} ${review === undefined ? "yes" : ""}`;
-  return searched.map((folder) =>
+  return searchFolders.map((folder) =>
     folder === "~"
       ? `visit() { ! is_person || search ${n} "$home" ${args}; }; in_homes ${n} visit`
       : `${sh`search ${n} ${folder}`} ${args}`,
@@ -171,14 +171,17 @@ function searchCommands({ searched = [], content, review }: Credential, n: numbe
  * @param options.hashing whether to print the hashes of files instead of their certificates
  * @param options.root a prefix for all paths, used by tests
  */
-export const listingShell = (table: readonly Credential[], options: { hashing: boolean; root: string }): string =>
+export const listCredentialsShell = (
+  table: readonly Credential[],
+  options: { hashing: boolean; root: string },
+): string =>
   [
     "list() { exec 2>/dev/null",
     localPathsShell(options.root),
     sh`hashing=${options.hashing ? "yes" : ""}; stop=$(($(date +%s) + ${listingLimits.seconds}))
 count=0; hits=0; listed=$nl; folders=; uid=; searching=
 content() ( resolve "$1" && [ -f ".$real" ] && timeout 5 head -c 1048576 -- ".$real" )`,
-    ...[homesShell, kubeconfigShell, describeShell, walkShell, itemsShell, inHomesShell, searchShell],
+    ...[listHomesShell, kubeconfigShell, describeCertShell, walkShell, printItemsShell, forEachHomeShell, searchShell],
     "command -v openssl >/dev/null && echo openssl",
     ...table.flatMap(listByPathCommands),
     ...table.flatMap(searchCommands),

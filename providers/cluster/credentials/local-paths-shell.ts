@@ -36,6 +36,6 @@ resolve() { real=; rest=$1/; hops=0; linked=
   done; }`;
 
 /** `homes` prints `uid:folder` for each account in /etc/passwd, except daemons whose home is /, /proc, /sys or /dev. */
-export const homesShell = String.raw`homes() { echo 0:/root
+export const listHomesShell = String.raw`homes() { echo 0:/root
   ! resolve /etc/passwd || tr -d '\r' <".$real" | awk -F: '{ sub(/[\/ \t]+$/, "", $6) }
     $1 !~ /^[ \t]*#/ && $3 ~ /^[0-9]+$/ && $6 ~ /^\// && $6 !~ /^\/(proc|sys|dev)(\/|$)/ { print $3 ":" $6 }'; }`;

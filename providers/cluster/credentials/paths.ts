@@ -41,4 +41,5 @@ export function credentialMatcher(table: readonly Credential[]): (path: string) 
 
 /** Checks whether a file is inside a folder whose files are searched for keys and kubeconfigs. */
 export const isSearchedPath = (table: readonly Credential[], path: string): boolean =>
-  !isStaticPodPath(path) && table.some(({ searched = [] }) => searched.some((folder) => path.startsWith(`${folder}/`)));
+  !isStaticPodPath(path) &&
+  table.some(({ searchFolders = [] }) => searchFolders.some((folder) => path.startsWith(`${folder}/`)));

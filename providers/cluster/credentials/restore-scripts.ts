@@ -2,7 +2,7 @@
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
-import { homesShell, localPathsShell } from "./local-paths-shell.ts";
+import { listHomesShell, localPathsShell } from "./local-paths-shell.ts";
 
 /** Reads paths from stdin, and prints the index of each file that is missing. `root` is a path prefix for tests. */
 export const missingFilesScript = (root = ""): string =>
@@ -26,7 +26,7 @@ export function parseSelectedItems<T>(stdout: string, items: readonly T[]): T[] 
  * `find_home FOLDER UID NAME` sets $home to the resolved folder, if a kubeconfig may be restored there. The folder must
  * be local and still be the home of that uid. Otherwise a different user who now has the uid would get the file.
  */
-const findHomeShell = String.raw`${homesShell}
+const findHomeShell = String.raw`${listHomesShell}
 find_home() { resolve "$1/." && [ -z "$linked" ] && [ -d ".$real" ] || return 1
   home=$real
   for account in $(homes); do
@@ -38,9 +38,9 @@ find_home() { resolve "$1/." && [ -z "$linked" ] && [ -d ".$real" ] || return 1
     resolve "$home/.kube/$3"; [ $? = 1 ] && [ -z "$linked" ]; return
   done; return 1; }`;
 
-const nameOf = ({ path }: ArchiveEntry): string => path.slice(path.lastIndexOf("/") + 1);
+const fileNameOf = ({ path }: ArchiveEntry): string => path.slice(path.lastIndexOf("/") + 1);
 const findHomeCommand = (entry: ArchiveEntry): string =>
-  sh`find_home ${`/${entry.path.split("/").slice(0, -2).join("/")}`} ${entry.uid} ${nameOf(entry)}`;
+  sh`find_home ${`/${entry.path.split("/").slice(0, -2).join("/")}`} ${entry.uid} ${fileNameOf(entry)}`;
 
 /** Prints the index of each kubeconfig that can be restored. */
 export const usableHomesScript = (entries: readonly ArchiveEntry[], root = ""): string =>
@@ -61,7 +61,7 @@ ${findHomeShell}
 die() { printf '%s\n' "$*" >&2; exit 1; }
 enter() { cd -P "./$1" && [ "$(pwd -P)" = "$root$2" ] || die "$2 cannot be entered, or is a link"; }
 ${findHomeCommand(entry)} || { cat >/dev/null; echo skipped; exit 0; }
-${sh`file=${nameOf(entry)}; owner=${`${entry.uid}:${entry.gid}`}; mode=${entry.mode}; hash=${entry.sha256 ?? ""}`}
+${sh`file=${fileNameOf(entry)}; owner=${`${entry.uid}:${entry.gid}`}; mode=${entry.mode}; hash=${entry.sha256 ?? ""}`}
 umask 077; scratch=.openshift-masters-restore; made=
 enter "$home" "$home"
 [ -d .kube ] || { mkdir .kube && made=yes; }

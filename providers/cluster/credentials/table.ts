@@ -1,8 +1,8 @@
 /** The table of credentials that remain on a retired master. A test compares it with docs/rotate.md. */
-import { masterPaths, signerFolders } from "../paths.ts";
+import { masterPaths, extraCaFolders } from "../paths.ts";
 
 /** What must be rotated to invalidate a credential. The values are the headings of docs/rotate.md. */
-export type Rotation =
+export type RotationTarget =
   | "OpenShift's CA"
   | "The masters' certificates"
   | "etcd's CA"
@@ -16,7 +16,7 @@ export type Rotation =
 export interface Credential {
   /** A short description for the user: who the credential belongs to, and what it gives access to. */
   readonly what: string;
-  readonly rotation: Rotation;
+  readonly rotation: RotationTarget;
   /**
    * File paths, either absolute or starting with `~`, which means every home folder. The file name may contain `*`,
    * which also matches a leading dot. A file belongs to the first table entry that matches it.
@@ -25,11 +25,11 @@ export interface Credential {
   /** Folders that are each reported as one item. The last path component may contain `*`. */
   readonly folders?: readonly string[];
   /** The folders in which file contents are searched for `content`. */
-  readonly searched?: readonly string[];
+  readonly searchFolders?: readonly string[];
   /** What a file must contain to be reported. A `secret` is a cloud key or a password in an environment file. */
   readonly content?: "secret" | "kubeconfig" | "key";
   /** Set for backups and etcd's data. They are needed to undo the retirement, so they are destroyed last. */
-  readonly lastUndo?: true;
+  readonly neededForUndo?: true;
   /** If set, the credential is not destroyed automatically, and this is the reason shown to the administrator. */
   readonly review?: string;
 }
@@ -38,7 +38,7 @@ export interface Credential {
 export type CredentialHandling = "destroy" | "review" | "wipe";
 
 const clusterFolders = ["/etc/origin", masterPaths.etcdFolder];
-const workFolders = ["~", "/home", "/etc/ansible", "/tmp", "/var/tmp"];
+const userAndTempFolders = ["~", "/home", "/etc/ansible", "/tmp", "/var/tmp"];
 
 /** Lists all known credentials. Kubernetes 1.11 cannot revoke client certificates, so they work until they expire. */
 export const credentialTable = (host: string, backupDirectory: string): readonly Credential[] => [
@@ -130,7 +130,7 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
   {
     what: "CAs of logging and the service catalog, sign their clients and servers",
     rotation: "Logging and the service catalog",
-    folders: signerFolders,
+    folders: extraCaFolders,
   },
   {
     what: "encryption configuration, decrypts the Secrets in etcd's data",
@@ -187,82 +187,82 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
     what: "backups: all of the above, and all of etcd",
     rotation: "All of it",
     folders: [`${backupDirectory.replace(/\/+$/, "")}/${host}`],
-    lastUndo: true,
+    neededForUndo: true,
   },
   {
     what: "etcd's data as it was, every Secret in it",
     rotation: "All of it",
     folders: [masterPaths.etcdHome],
-    lastUndo: true,
+    neededForUndo: true,
   },
   {
     what: "other kubeconfig in the cluster's folders",
     rotation: "OpenShift's CA",
-    searched: clusterFolders,
+    searchFolders: clusterFolders,
     content: "kubeconfig",
   },
   {
     what: "other private key in the cluster's folders",
     rotation: "All of it",
-    searched: clusterFolders,
+    searchFolders: clusterFolders,
     content: "key",
   },
   {
     what: "kubeconfig outside the cluster's folders",
     rotation: "OpenShift's CA",
-    searched: workFolders,
+    searchFolders: userAndTempFolders,
     content: "kubeconfig",
     review: "it is outside the folders that a backup holds",
   },
   {
     what: "unknown private key",
     rotation: "Passwords and other logins",
-    searched: workFolders,
+    searchFolders: userAndTempFolders,
     content: "key",
     review: "it is not known what the key opens",
   },
 ];
 
 /** The role that a host is retired from. `staying master` is a master that only leaves etcd, and keeps its keys. */
-export type RetiredAs = "master" | "etcd" | "node" | "staying master";
+export type RetiredRole = "master" | "etcd" | "node" | "staying master";
 
 /** Paths that exist only on a master or an etcd member. */
-const controlPlanePaths = /^\/(?:etc\/origin\/master|etc\/etcd|var\/lib\/etcd)(?:\/|$)/;
+const controlPlanePathPattern = /^\/(?:etc\/origin\/master|etc\/etcd|var\/lib\/etcd)(?:\/|$)/;
 
 /** Returns the credentials of the role that is retired. For an etcd host, these are only etcd's files and backups. */
 export function credentialsOf(
   host: string,
   backupDirectory: string,
-  role: RetiredAs = "master",
+  role: RetiredRole = "master",
 ): readonly Credential[] {
   if (role === "staying master") return [];
   const table = credentialTable(host, backupDirectory);
   if (role === "master") return table;
   const belongsToRole = (path: string): boolean =>
-    role === "node" ? !controlPlanePaths.test(path) : /^\/(?:etc|var\/lib)\/etcd(?:\/|$)/.test(path);
+    role === "node" ? !controlPlanePathPattern.test(path) : /^\/(?:etc|var\/lib)\/etcd(?:\/|$)/.test(path);
   return table
-    .filter(({ lastUndo }) => role === "etcd" || !lastUndo)
-    .map(({ files = [], folders = [], searched = [], ...credential }) => ({
+    .filter(({ neededForUndo }) => role === "etcd" || !neededForUndo)
+    .map(({ files = [], folders = [], searchFolders = [], ...credential }) => ({
       ...credential,
       files: files.filter(belongsToRole),
-      folders: credential.lastUndo ? folders : folders.filter(belongsToRole),
-      searched: searched.filter(belongsToRole),
+      folders: credential.neededForUndo ? folders : folders.filter(belongsToRole),
+      searchFolders: searchFolders.filter(belongsToRole),
     }))
-    .filter(({ files, folders, searched }) => files.length + folders.length + searched.length > 0);
+    .filter(({ files, folders, searchFolders }) => files.length + folders.length + searchFolders.length > 0);
 }
 
 /** Lists what `credentials: destroy` may destroy: everything except backups, etcd's data and items that need review. */
 export const destroyableCredentials = (
   host: string,
   backupDirectory: string,
-  role?: RetiredAs,
+  role?: RetiredRole,
 ): readonly Credential[] =>
   credentialsOf(host, backupDirectory, role).filter(
-    (credential) => credential.lastUndo !== true && credential.review === undefined,
+    (credential) => credential.neededForUndo !== true && credential.review === undefined,
   );
 
 /** Short instructions for invalidating credentials that may have been copied. docs/rotate.md has the details. */
-export const rotationAdvice: Readonly<Record<Rotation, string>> = {
+export const rotationAdvice: Readonly<Record<RotationTarget, string>> = {
   "OpenShift's CA":
     "ansible-playbook playbooks/openshift-master/redeploy-openshift-ca.yml, then ansible-playbook -e openshift_redeploy_openshift_ca=true playbooks/redeploy-certificates.yml: until the second has run, the old CA is still believed",
   "The masters' certificates": "ansible-playbook playbooks/redeploy-certificates.yml",

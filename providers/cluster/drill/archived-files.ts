@@ -7,7 +7,7 @@ export interface ArchivedFiles {
   readonly read: (path: string) => string | undefined;
 }
 
-const maxLinks = 20;
+const maxLinkDepth = 20;
 
 /** @param texts the file contents, keyed by entry path */
 export function archivedFilesOf(
@@ -23,7 +23,7 @@ export function archivedFilesOf(
   const read = (path: string): string | undefined => {
     let [resolved, linkCount]: [string[], number] = [[], 0];
     const remaining = path.split("/");
-    for (let part = remaining.shift(); part !== undefined && linkCount <= maxLinks; part = remaining.shift()) {
+    for (let part = remaining.shift(); part !== undefined && linkCount <= maxLinkDepth; part = remaining.shift()) {
       const target = links.get([...resolved, part].join("/"));
       if (target !== undefined) {
         linkCount += 1;
@@ -32,7 +32,7 @@ export function archivedFilesOf(
       } else if (part === "..") resolved.pop();
       else if (part !== "" && part !== ".") resolved.push(part);
     }
-    return linkCount > maxLinks ? undefined : texts.get(resolved.join("/"));
+    return linkCount > maxLinkDepth ? undefined : texts.get(resolved.join("/"));
   };
   return { host, read };
 }

@@ -2,7 +2,7 @@
 import { filterKeys } from "../../formats/collections.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { isInVolumeFolder, masterPaths, volumeFolderName } from "../paths.ts";
-import type { MasterBoot, MemberBoot } from "./boot-settings.ts";
+import type { ApiSettings, MemberSettings } from "./boot-settings.ts";
 import type { DrillProgram } from "./programs.ts";
 import { sandboxMountPaths } from "./sandbox-script.ts";
 
@@ -10,10 +10,10 @@ import { sandboxMountPaths } from "./sandbox-script.ts";
 const mountedFolders = sandboxMountPaths.map((path) => path.slice(1));
 
 /** Checks whether the backup drill extracts an archive entry. Pod volumes (archived before 0.13.0) are skipped. */
-export const isUnpackedForBoot = (path: string): boolean =>
+export const shouldExtract = (path: string): boolean =>
   !isInVolumeFolder(path) && !mountedFolders.some((folder) => `${path}/`.startsWith(`${folder}/`));
 
-export const withDrillPath = (script: string): string => `PATH=/programs:$PATH; export PATH\n${script}`;
+export const withProgramsInPath = (script: string): string => `PATH=/programs:$PATH; export PATH\n${script}`;
 
 const versionCommands: Readonly<Record<DrillProgram, string>> = {
   openshift: "openshift version",
@@ -23,26 +23,26 @@ const versionCommands: Readonly<Record<DrillProgram, string>> = {
 };
 
 /** Runs the program's version command, to check that the program can run on this machine. */
-export const programVersionScript = (name: DrillProgram): string => withDrillPath(versionCommands[name]);
+export const programVersionScript = (name: DrillProgram): string => withProgramsInPath(versionCommands[name]);
 
 /** Extracts the archive from file descriptor 4. @param foldersToRemove deleted before extracting */
-export const unpackScript = (bytes: number, compressed: boolean, replaces: readonly string[] = []): string =>
-  sh`rm -rf -- ${replaces}
+export const unpackScript = (bytes: number, compressed: boolean, foldersToRemove: readonly string[] = []): string =>
+  sh`rm -rf -- ${foldersToRemove}
 head -c ${bytes} <&4 | { tar ${compressed ? "-xzf" : "-xf"} - -C / --exclude=${volumeFolderName} --anchored ${mountedFolders.map((path) => `--exclude=${path}`)}; code=$?; cat >/dev/null; exit "$code"; } || exit
 # their owner is not root here
 find / -xdev -user "$(id -u)" \\( -type d ! -perm -700 -o -type f ! -perm -600 \\) -exec chmod u+rwX {} \\; 2>/dev/null; :`;
 
 /** Makes /etc/hosts the only source of host names. resolv.conf is written because the API's DNS server reads it. */
 export const writeHostsFileScript = (
-  hosts: string,
+  hostsText: string,
 ): string => sh`cd /etc && rm -f hosts nsswitch.conf passwd resolv.conf &&
-printf %s ${hosts} >hosts && echo 'hosts: files' >nsswitch.conf && echo 'nameserver 127.0.0.1' >resolv.conf &&
+printf %s ${hostsText} >hosts && echo 'hosts: files' >nsswitch.conf && echo 'nameserver 127.0.0.1' >resolv.conf &&
 echo "drill:x:$(id -u):$(id -g)::/tmp:/bin/sh" >passwd`;
 
 const dataFolder = "/drill/etcd";
 
 /** Returns an etcd member's settings, changed to start a new single-member cluster. */
-function singleMemberSettings({ settings }: MemberBoot): Record<string, string> {
+function singleMemberSettings({ settings }: MemberSettings): Record<string, string> {
   const { ETCD_NAME: name = "", ETCD_INITIAL_ADVERTISE_PEER_URLS: peers = "" } = settings;
   return {
     ...filterKeys(settings, (key) => !/^ETCD_(?:WAL_DIR|DISCOVERY.*|FORCE_NEW_CLUSTER)$/.test(key)),
@@ -55,13 +55,13 @@ function singleMemberSettings({ settings }: MemberBoot): Record<string, string> 
 }
 
 /** Restores the snapshot that is read from file descriptor 4. */
-export function snapshotRestoreScript(member: MemberBoot, bytes: number): string {
+export function snapshotRestoreScript(member: MemberSettings, bytes: number): string {
   const {
     ETCD_NAME: name = "",
     ETCD_INITIAL_CLUSTER: cluster = "",
     ETCD_INITIAL_ADVERTISE_PEER_URLS: peers = "",
   } = singleMemberSettings(member);
-  return withDrillPath(sh`head -c ${bytes} <&4 >/drill/snapshot.db &&
+  return withProgramsInPath(sh`head -c ${bytes} <&4 >/drill/snapshot.db &&
 ETCDCTL_API=3 etcdctl snapshot restore /drill/snapshot.db --data-dir ${dataFolder} ${[`--name=${name}`, `--initial-cluster=${cluster}`, `--initial-advertise-peer-urls=${peers}`]} &&
 rm /drill/snapshot.db`);
 }
@@ -74,7 +74,7 @@ export const startExitCodes = { ended: 3, late: 4 } as const;
  * end of the program's log instead, and after a timeout also the last error from `check`.
  */
 const startAndWait = (name: string, start: string, check: string, seconds: number, pause: number): string =>
-  withDrillPath(`{ ( ${start} ); echo $? >/drill/${name}.ended; } >/drill/${name}.log 2>&1 4<&- &
+  withProgramsInPath(`{ ( ${start} ); echo $? >/drill/${name}.ended; } >/drill/${name}.log 2>&1 4<&- &
 end=$(($(date +%s) + ${seconds}))
 until ${check} >/drill/answer 2>/drill/asked; do
   [ ! -e /drill/${name}.ended ] || { tail -n 20 /drill/${name}.log; exit ${startExitCodes.ended}; }
@@ -84,31 +84,31 @@ done
 cat /drill/answer`);
 
 /** Builds an etcdctl command that uses the API server's client certificate. */
-const etcdctlAsApi = ({ etcd }: MasterBoot, url: string): string =>
+const etcdctlWithApiCert = ({ etcd }: ApiSettings, url: string): string =>
   sh`ETCDCTL_API=3 etcdctl --cacert ${etcd.ca} --cert ${etcd.certFile} --key ${etcd.keyFile} --endpoints ${url} --dial-timeout 2s --command-timeout 60s`;
 
-/** Starts etcd, and prints its revision and the number of Kubernetes keys, for `parseCount`. */
-export const etcdStartScript = (master: MasterBoot, member: MemberBoot, url: string, seconds: number): string =>
+/** Starts etcd, and prints its revision and the number of Kubernetes keys, for `parseKeyCount`. */
+export const etcdStartScript = (master: ApiSettings, member: MemberSettings, url: string, seconds: number): string =>
   startAndWait(
     "etcd",
     sh`exec env ${Object.entries(singleMemberSettings(member)).map(([key, value]) => `${key}=${value}`)} etcd`,
-    `${etcdctlAsApi(master, url)} ${sh`get ${master.prefix} --prefix --keys-only --limit=1 -w json`}`,
+    `${etcdctlWithApiCert(master, url)} ${sh`get ${master.prefix} --prefix --keys-only --limit=1 -w json`}`,
     seconds,
     0.2,
   );
 
 /** Prints the ConfigMap in which the API servers publish their CAs. The API overwrites it when it starts. */
-export const publishedCasScript = (master: MasterBoot, url: string): string =>
-  withDrillPath(
-    `${etcdctlAsApi(master, url)} ${sh`get ${`${master.prefix}configmaps/kube-system/extension-apiserver-authentication`} --print-value-only`}`,
+export const publishedCasScript = (master: ApiSettings, url: string): string =>
+  withProgramsInPath(
+    `${etcdctlWithApiCert(master, url)} ${sh`get ${`${master.prefix}configmaps/kube-system/extension-apiserver-authentication`} --print-value-only`}`,
   );
 
 /** Starts the API server with the same command as its static pod, and waits until it is ready. */
-export function apiStartScript({ server }: MasterBoot, seconds: number): string {
+export function apiStartScript({ server }: ApiSettings, seconds: number): string {
   const start = `if [ -f ${masterPaths.masterEnv} ]; then set -a; . ${masterPaths.masterEnv}; fi
 exec /programs/openshift start master api --config=${masterPaths.masterConfig} --loglevel=1`;
-  const ready = sh`KUBECONFIG=${masterPaths.adminKubeconfig} oc ${`--server=${server}`} --request-timeout=5s get --raw /healthz/ready`;
-  return startAndWait("api", sh`exec bash -c ${start}`, ready, seconds, 0.5);
+  const readyCheck = sh`KUBECONFIG=${masterPaths.adminKubeconfig} oc ${`--server=${server}`} --request-timeout=5s get --raw /healthz/ready`;
+  return startAndWait("api", sh`exec bash -c ${start}`, readyCheck, seconds, 0.5);
 }
 
 /** Prints KiB values whose sum is the sandbox's memory use: peak RSS (without mapped files) plus in-memory files. */

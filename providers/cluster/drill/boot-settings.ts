@@ -11,7 +11,7 @@ import { masterPaths } from "../paths.ts";
 import type { ArchivedFiles } from "./archived-files.ts";
 
 /** The settings for starting a master's API. All paths are absolute. */
-export interface MasterBoot {
+export interface ApiSettings {
   readonly files: ArchivedFiles;
   /** The URL that the API server uses to connect to itself. */
   readonly server: string;
@@ -30,36 +30,36 @@ export interface MasterBoot {
   readonly admin: { readonly authority: string; readonly certificate: string };
 }
 
-export interface MemberBoot {
+export interface MemberSettings {
   readonly files: ArchivedFiles;
   /** The variables in the member's etcd.conf. */
   readonly settings: Readonly<Record<string, string>>;
 }
 
 const { masterFolder } = masterPaths;
-const inMasterFolder = z.string().transform((path) => (path.startsWith("/") ? path : `${masterFolder}/${path}`));
-const url = z.string().refine((text) => /^https?:\/\//.test(text) && isAddress(hostAndPort(text)?.host ?? ""));
+const masterPathSchema = z.string().transform((path) => (path.startsWith("/") ? path : `${masterFolder}/${path}`));
+const urlSchema = z.string().refine((text) => /^https?:\/\//.test(text) && isAddress(hostAndPort(text)?.host ?? ""));
 
 const masterConfigSchema = z.object({
   servingInfo: z.object({
     bindAddress: z.string().nullish(),
-    certFile: inMasterFolder,
-    keyFile: inMasterFolder,
-    clientCA: inMasterFolder,
+    certFile: masterPathSchema,
+    keyFile: masterPathSchema,
+    clientCA: masterPathSchema,
   }),
   etcdClientInfo: z.object({
-    urls: z.array(url).min(1).max(50),
-    ca: inMasterFolder,
-    certFile: inMasterFolder,
-    keyFile: inMasterFolder,
+    urls: z.array(urlSchema).min(1).max(50),
+    ca: masterPathSchema,
+    certFile: masterPathSchema,
+    keyFile: masterPathSchema,
   }),
   etcdStorageConfig: z.object({ kubernetesStoragePrefix: z.string().nullish() }).nullish(),
   kubernetesMasterConfig: z.object({ masterIP: z.string().nullish() }).nullish(),
   dnsConfig: z.object({ bindAddress: z.string().nullish() }).nullish(),
-  masterClients: z.object({ openshiftLoopbackKubeConfig: inMasterFolder }),
+  masterClients: z.object({ openshiftLoopbackKubeConfig: masterPathSchema }),
 });
 
-const pem = z
+const base64PemSchema = z
   .string()
   .default("")
   .transform((data) => Buffer.from(data, "base64").toString("latin1"));
@@ -69,9 +69,12 @@ const kubeconfigSchema = z.object({
     z.object({ name: z.string(), context: z.object({ cluster: z.string(), user: z.string() }).partial() }),
   ),
   clusters: z.array(
-    z.object({ name: z.string(), cluster: z.object({ server: z.string(), "certificate-authority-data": pem }) }),
+    z.object({
+      name: z.string(),
+      cluster: z.object({ server: z.string(), "certificate-authority-data": base64PemSchema }),
+    }),
   ),
-  users: z.array(z.object({ name: z.string(), user: z.object({ "client-certificate-data": pem }) })),
+  users: z.array(z.object({ name: z.string(), user: z.object({ "client-certificate-data": base64PemSchema }) })),
 });
 
 const unusableFileRefusal = ({ host }: ArchivedFiles, path: string, problem: string): Refusal =>
@@ -101,12 +104,12 @@ function readYaml<T>(files: ArchivedFiles, path: string, schema: z.ZodType<T>): 
   throw unusableFileRefusal(files, path, `has no usable ${error.issues[0]?.path.join(".") || "content"}`);
 }
 
-function currentContextOf(files: ArchivedFiles, path: string): { server: string } & MasterBoot["admin"] {
+function currentContextOf(files: ArchivedFiles, path: string): { server: string } & ApiSettings["admin"] {
   const config = readYaml(files, path, kubeconfigSchema);
   const { context } = config.contexts.find(({ name }) => name === config["current-context"]) ?? {};
   const { cluster } = config.clusters.find(({ name }) => name === context?.cluster) ?? {};
   const { user } = config.users.find(({ name }) => name === context?.user) ?? {};
-  if (cluster === undefined || user === undefined || !url.safeParse(cluster.server).success)
+  if (cluster === undefined || user === undefined || !urlSchema.safeParse(cluster.server).success)
     throw unusableFileRefusal(files, path, "has no server and user in its current-context");
   const ca = cluster["certificate-authority-data"];
   return { server: cluster.server, authority: ca, certificate: user["client-certificate-data"] };
@@ -119,7 +122,7 @@ const isInterfaceAddress = (host: string): boolean =>
   isIpLiteral(host) && isAddress(host) && !/^(?:0\.0\.0\.0|127\..*|(?:0:){7}[01])$/.test(host);
 
 /** @throws Refusal if an archived file is missing or lacks a required setting */
-export function readMasterBoot(files: ArchivedFiles): MasterBoot {
+export function readApiSettings(files: ArchivedFiles): ApiSettings {
   const config = readYaml(files, masterPaths.masterConfig, masterConfigSchema);
   const { server } = currentContextOf(files, config.masterClients.openshiftLoopbackKubeConfig);
   const bindHosts = [config.servingInfo.bindAddress, config.dnsConfig?.bindAddress, server].map(hostOfUrl);
@@ -136,7 +139,7 @@ export function readMasterBoot(files: ArchivedFiles): MasterBoot {
 }
 
 /** @throws Refusal if the archived etcd.conf is missing or lacks a required setting */
-export function readMemberBoot(files: ArchivedFiles, reader: ConfReader): MemberBoot {
+export function readMemberSettings(files: ArchivedFiles, reader: ConfReader): MemberSettings {
   const conf = requiredText(files, masterPaths.etcdConf);
   const settings = withRefusalContext(`${files.host}: ${masterPaths.etcdConf} in its archive`, () =>
     parseEtcdSettings(conf, reader),
@@ -148,14 +151,14 @@ export function readMemberBoot(files: ArchivedFiles, reader: ConfReader): Member
   return { files, settings };
 }
 
-const hostsInSettings = ({ settings }: MemberBoot, keys: RegExp): string[] =>
+const hostsInSettings = ({ settings }: MemberSettings, keys: RegExp): string[] =>
   Object.entries(settings).flatMap(([key, urls]) => (keys.test(key) ? urls.split(",").map(hostOfUrl) : []));
 
-const ownUrlKeys = /^ETCD_(?:LISTEN|ADVERTISE|INITIAL_ADVERTISE)_\w+_URLS$/;
+const memberUrlKeys = /^ETCD_(?:LISTEN|ADVERTISE|INITIAL_ADVERTISE)_\w+_URLS$/;
 
 /** Finds the URL in the master's list of etcd URLs that refers to this member, by its settings or its certificate. */
-export function urlOfMember(master: MasterBoot, member: MemberBoot): string | undefined {
-  const memberNames = [member.files.host, member.settings["ETCD_NAME"], ...hostsInSettings(member, ownUrlKeys)];
+export function urlOfMember(master: ApiSettings, member: MemberSettings): string | undefined {
+  const memberNames = [member.files.host, member.settings["ETCD_NAME"], ...hostsInSettings(member, memberUrlKeys)];
   const [certificate] = parsePemCertificates(member.files.read(member.settings["ETCD_CERT_FILE"] ?? "") ?? "");
   const { urls } = master.etcd;
   return (
@@ -169,11 +172,11 @@ const unroutableAddress = "240.0.0.1";
 
 /** Returns the sandbox's IP addresses and its /etc/hosts. @param memberUrl the result of `urlOfMember` */
 export function planSandboxNetwork(
-  master: MasterBoot,
-  member: MemberBoot,
+  master: ApiSettings,
+  member: MemberSettings,
   memberUrl: string,
 ): { addresses: string[]; hosts: string } {
-  const memberHosts = [hostOfUrl(memberUrl), ...hostsInSettings(member, ownUrlKeys)];
+  const memberHosts = [hostOfUrl(memberUrl), ...hostsInSettings(member, memberUrlKeys)];
   const memberAddress = [...hostsInSettings(member, /^ETCD_LISTEN_CLIENT_URLS$/), ...memberHosts].find(
     isInterfaceAddress,
   );

@@ -2,11 +2,11 @@
 import { type X509Certificate, createPrivateKey } from "node:crypto";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { maxPerBundle } from "../master/certificate-summary.ts";
+import { maxCertsPerBundle } from "../master/certificate-summary.ts";
 import { parsePemCertificates } from "../master/certificates.ts";
 import { masterPaths } from "../paths.ts";
 import type { ArchivedFiles } from "./archived-files.ts";
-import type { MasterBoot, MemberBoot } from "./boot-settings.ts";
+import type { ApiSettings, MemberSettings } from "./boot-settings.ts";
 
 /** The certificates in an archived file. `all` is undefined if the file was not read, which skips its checks. */
 interface CertificateFile {
@@ -16,7 +16,7 @@ interface CertificateFile {
 
 const toCertificateFile = (host: string, path: string, text: string | undefined): CertificateFile => ({
   place: `${escapeControls(path)} of ${host}`,
-  all: text === undefined ? undefined : parsePemCertificates(text).slice(0, maxPerBundle),
+  all: text === undefined ? undefined : parsePemCertificates(text).slice(0, maxCertsPerBundle),
 });
 const readCertificateFile = (files: ArchivedFiles, path = ""): CertificateFile =>
   toCertificateFile(files.host, path, files.read(path));
@@ -27,12 +27,12 @@ const commonName = (name: string | undefined): string => escapeControls(/^CN=(.{
 const remedy = "mend it on that host, and take a fresh backup";
 
 /** @param now milliseconds since the epoch @throws Refusal if a certificate has expired or does not match its CA */
-export function requireMatchingCas(master: MasterBoot, { files, settings }: MemberBoot, now: number): void {
+export function requireMatchingCas(master: ApiSettings, { files, settings }: MemberSettings, now: number): void {
   const own = master.files;
-  const inKubeconfig = (text: string): CertificateFile =>
+  const embeddedCerts = (text: string): CertificateFile =>
     toCertificateFile(own.host, masterPaths.adminKubeconfig, text || undefined);
-  requireSigned(inKubeconfig(master.admin.certificate), readCertificateFile(own, master.serving.clientCA), now);
-  requireSigned(readCertificateFile(own, master.serving.certFile), inKubeconfig(master.admin.authority), now);
+  requireSigned(embeddedCerts(master.admin.certificate), readCertificateFile(own, master.serving.clientCA), now);
+  requireSigned(readCertificateFile(own, master.serving.certFile), embeddedCerts(master.admin.authority), now);
   requireSigned(readCertificateFile(files, settings["ETCD_CERT_FILE"]), readCertificateFile(own, master.etcd.ca), now);
   requireSigned(
     readCertificateFile(own, master.etcd.certFile),
@@ -51,20 +51,20 @@ function requireSigned(file: CertificateFile, trusted: CertificateFile, now: num
     throw new Refusal("backup-authority", `${(empty ?? file).place} holds no certificate: ${remedy}`);
   // The certificates after the first may be intermediate CAs.
   const chain = file.all.slice(0, 10);
-  const gap = chain.findIndex((link, at) => at > 0 && chain[at - 1]?.verify(link.publicKey) !== true);
+  const chainBreak = chain.findIndex((link, at) => at > 0 && chain[at - 1]?.verify(link.publicKey) !== true);
   const signers = trusted.all.filter((ca) =>
-    chain.slice(0, gap < 0 ? undefined : gap).some((link) => link.verify(ca.publicKey)),
+    chain.slice(0, chainBreak < 0 ? undefined : chainBreak).some((link) => link.verify(ca.publicKey)),
   );
   if (signers.length === 0)
     throw new Refusal(
       "backup-authority",
       `wrong certificate authority: ${file.place} is signed by a "${commonName(leaf.issuer)}" that is not in ${trusted.place}, which holds "${commonName(trusted.all[0]?.subject)}": ${remedy}`,
     );
-  requireValid(file, [leaf], now);
-  requireValid(trusted, signers, now);
+  requireUnexpired(file, [leaf], now);
+  requireUnexpired(trusted, signers, now);
 }
 
-function requireValid({ place }: CertificateFile, certificates: readonly X509Certificate[], now: number): void {
+function requireUnexpired({ place }: CertificateFile, certificates: readonly X509Certificate[], now: number): void {
   const expiry = Math.max(...certificates.map(({ validTo }) => Date.parse(validTo)));
   if (expiry < now)
     throw new Refusal(
@@ -95,8 +95,8 @@ function isKeyOf(certificate: X509Certificate, key: string): boolean {
  * @param caConfigMap read from the restored etcd; it has no readable certificate if ConfigMaps are encrypted
  * @throws Refusal if the master's archive has none of those CAs
  */
-export function requireSameCluster(master: MasterBoot, published: string, snapshot: string): void {
-  const snapshotCas = parsePemCertificates(published);
+export function requireSameCluster(master: ApiSettings, caConfigMap: string, snapshot: string): void {
+  const snapshotCas = parsePemCertificates(caConfigMap);
   const paths = [
     master.serving.clientCA,
     ...["ca-bundle", "front-proxy-ca"].map((name) => `/etc/origin/master/${name}.crt`),

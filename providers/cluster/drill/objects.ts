@@ -1,8 +1,8 @@
 /** Counts the API objects of each kind, to compare a restored backup with the live cluster. */
 import type { Unreachable } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { clusterShell } from "../api/oc-environment.ts";
-import { partLines, partTrimmed } from "../host/facts.ts";
+import { ocSetupShell } from "../api/oc-environment.ts";
+import { partLines, trimmedText } from "../host/facts.ts";
 import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
 import { lastErrorIn } from "../master/crash-log.ts";
 
@@ -31,8 +31,8 @@ const countedKinds = {
 export const countTimeoutSeconds = 900;
 
 /** Prints only the number of objects of each kind. @param server overrides the server in admin.kubeconfig */
-export const objectsProbe = (server?: string): string =>
-  withFramedOutput(`${clusterShell}
+export const objectCountsProbe = (server?: string): string =>
+  withFramedOutput(`${ocSetupShell}
 get() { ${sh`timeout 300 oc ${server === undefined ? [] : [`--server=${server}`]}`} --request-timeout=60s get "$@"; }
 rows() { { get "$1" --all-namespaces --no-headers; echo "exit $?" >&2; } | wc -l; }
 uid=$(get namespace kube-system -o 'jsonpath={.metadata.uid}' 2>/dev/null) || { part silent get namespace kube-system; exit; }
@@ -48,11 +48,11 @@ export interface CountedObjects {
   readonly unread: Readonly<Record<string, string>>;
 }
 
-export function parseObjects(stdout: string): CountedObjects | Unreachable {
+export function parseObjectCounts(stdout: string): CountedObjects | Unreachable {
   const parts = parseFramedOutput(stdout);
-  const cluster = partTrimmed(parts.get("cluster"));
+  const cluster = trimmedText(parts.get("cluster"));
   if (!/^[0-9a-f-]{36}$/.test(cluster))
-    return { unreachable: lastErrorIn(partTrimmed(parts.get("silent"))) || "no answer" };
+    return { unreachable: lastErrorIn(trimmedText(parts.get("silent"))) || "no answer" };
   const [counts, unread]: [Record<string, number>, Record<string, string>] = [{}, {}];
   for (const [kind, resource] of Object.entries(countedKinds)) {
     const lines = partLines(parts.get(resource));
@@ -65,9 +65,9 @@ export function parseObjects(stdout: string): CountedObjects | Unreachable {
 }
 
 /** Describes each kind that the restored API failed to list, or that only the live cluster serves. */
-export const describeUnreadKinds = (booted: CountedObjects, live: CountedObjects | undefined): string[] =>
+export const describeUnreadKinds = (restored: CountedObjects, live: CountedObjects | undefined): string[] =>
   Object.keys(countedKinds).flatMap((kind) => {
-    const isMissing = !(kind in booted.counts) && live !== undefined && kind in live.counts;
-    const reason = booted.unread[kind] ?? (isMissing ? "it does not know them" : undefined);
+    const isMissing = !(kind in restored.counts) && live !== undefined && kind in live.counts;
+    const reason = restored.unread[kind] ?? (isMissing ? "it does not know them" : undefined);
     return reason === undefined ? [] : `${kind} (${reason})`;
   });

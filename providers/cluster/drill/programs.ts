@@ -4,9 +4,9 @@ import { apiPortShell } from "../host/probe.ts";
 import { etcdUnit } from "../paths.ts";
 
 /** The programs that the backup drill needs, each with the role of the hosts that it is copied from. */
-export const drillPrograms = { openshift: "master", oc: "master", etcd: "etcd", etcdctl: "etcd" } as const;
-export type DrillProgram = keyof typeof drillPrograms;
-export const drillProgramNames = Object.keys(drillPrograms) as readonly DrillProgram[];
+export const hostRoleByProgram = { openshift: "master", oc: "master", etcd: "etcd", etcdctl: "etcd" } as const;
+export type DrillProgram = keyof typeof hostRoleByProgram;
+export const drillProgramNames = Object.keys(hostRoleByProgram) as readonly DrillProgram[];
 
 /** The local cache of copied binaries, inside the `backup.archive` folder. No host name starts with `_`. */
 export const programCacheFolder = "_programs";

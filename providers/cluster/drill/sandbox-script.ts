@@ -6,12 +6,12 @@
 import { sh } from "../../formats/text/quote.ts";
 
 /** The `unshare` options that create the sandbox's namespaces. */
-export const sandboxNamespaces = ["--user", "--map-root-user", "--mount", "--net", "--ipc", "--pid", "--fork"] as const;
+export const unshareOptions = ["--user", "--map-root-user", "--mount", "--net", "--ipc", "--pid", "--fork"] as const;
 
 /** The local programs that are needed to build the sandbox, or that run inside it. */
 export const sandboxTools = ["unshare", "mount", "umount", "pivot_root", "ip", "tar", "gzip", "bash"] as const;
 
-export const sandboxPath = "/usr/sbin:/usr/bin:/sbin:/bin";
+export const sandboxSearchPath = "/usr/sbin:/usr/bin:/sbin:/bin";
 
 /** The local folders that the sandbox may read: programs and libraries. */
 export const sandboxMountPaths: readonly string[] = [

@@ -51,41 +51,43 @@ export function parseEtcdBinaries(stdout: string): EtcdBinary[] {
  */
 export function chooseEtcd(
   binaries: readonly EtcdBinary[],
-  cluster: string,
+  clusterVersion: string,
   machine: string,
 ): TestRestorePrograms | { why: string } {
-  const wanted = parseRelease(cluster);
+  const wanted = parseRelease(clusterVersion);
   if (wanted === undefined)
-    throw new Refusal("answer-not-understood", `etcd's version "${cluster.slice(0, 40)}" is not like 3.4.23`);
-  const etcds = binaries.filter(({ program, version }) => program === "etcd" && version !== "");
+    throw new Refusal("answer-not-understood", `etcd's version "${clusterVersion.slice(0, 40)}" is not like 3.4.23`);
+  const etcdBinaries = binaries.filter(({ program, version }) => program === "etcd" && version !== "");
   const remedy = `install etcd ${wanted.text} or later on ${machine}`;
-  const [first] = etcds;
+  const [first] = etcdBinaries;
   if (first === undefined) return { why: `no etcd on ${machine}: install etcd ${wanted.text} or later` };
-  const compatible = etcds
+  const compatible = etcdBinaries
     .filter(({ version }) => parseRelease(version)?.major === wanted.major && minorNumber(version) >= wanted.minor)
     .toSorted((a, b) => minorNumber(a.version) - minorNumber(b.version));
   const [best] = compatible;
   if (best === undefined) {
     const isOtherMajor = parseRelease(first.version)?.major !== wanted.major;
     return {
-      why: `etcd ${first.version} on ${machine} is ${isOtherMajor ? "of another major release" : "older"} than the cluster's ${cluster}: ${remedy}`,
+      why: `etcd ${first.version} on ${machine} is ${isOtherMajor ? "of another major release" : "older"} than the cluster's ${clusterVersion}: ${remedy}`,
     };
   }
-  const sets = compatible.flatMap((etcd) => findMatchingTools(etcd, binaries) ?? []);
+  const toolsets = compatible.flatMap((etcd) => findMatchingTools(etcd, binaries) ?? []);
   const tools = minorNumber(best.version) >= 6 ? "etcdctl and etcdutl" : "etcdctl";
   return (
-    sets[0] ?? { why: `etcd ${best.version} on ${machine} has no ${tools} of its own release: install ${tools} there` }
+    toolsets[0] ?? {
+      why: `etcd ${best.version} on ${machine} has no ${tools} of its own release: install ${tools} there`,
+    }
   );
 }
 
 function findMatchingTools(etcd: EtcdBinary, binaries: readonly EtcdBinary[]): TestRestorePrograms | undefined {
   const folder = etcd.path.slice(0, etcd.path.lastIndexOf("/"));
   const folderRank = ({ path }: EtcdBinary) => (path.startsWith(`${folder}/`) ? 0 : 1);
-  const tool = (wanted: EtcdBinary["program"]) =>
+  const findTool = (wanted: EtcdBinary["program"]) =>
     binaries
       .filter(({ program, version }) => program === wanted && version !== "" && sameMinor(version, etcd.version))
       .toSorted((a, b) => folderRank(a) - folderRank(b))[0]?.path;
-  const [etcdctl, etcdutl] = [tool("etcdctl"), tool("etcdutl")];
+  const [etcdctl, etcdutl] = [findTool("etcdctl"), findTool("etcdutl")];
   const restorer = minorNumber(etcd.version) >= 6 ? etcdutl : (etcdutl ?? etcdctl);
   return etcdctl === undefined || restorer === undefined
     ? undefined

@@ -6,7 +6,7 @@ import {
   isUnsupportedCommand,
   findJsonList,
   parseEndpointStatus,
-  parseHashes,
+  parseHashKv,
   findEtcdctlError,
 } from "../../formats/etcd/etcdctl-output.ts";
 import type { Unknown } from "../../formats/facts.ts";
@@ -40,7 +40,7 @@ export interface MemberSurvey {
   readonly members: Readonly<Record<string, SurveyedMember>>;
 }
 
-export const isSurvey = (survey: MemberSurvey | Unknown | undefined): survey is MemberSurvey =>
+export const hasSurveyResult = (survey: MemberSurvey | Unknown | undefined): survey is MemberSurvey =>
   survey !== undefined && "members" in survey;
 
 /** The timeouts in seconds. Hashing takes longer because it reads all data. */
@@ -51,7 +51,7 @@ const queryTimeouts = { status: 6, hash: 30 };
  * @param address the address of the host that runs the script
  * @param revision the revision to hash; if undefined, the script queries the status instead
  */
-export function surveyScript(address: string, urls: readonly string[], revision?: string): string {
+export function queryMembersScript(address: string, urls: readonly string[], revision?: string): string {
   const query = revision === undefined ? "status" : "hash";
   const seconds = queryTimeouts[query];
   const args = revision === undefined ? ["status"] : ["hashkv", "--rev", revision];
@@ -80,7 +80,7 @@ export function withHashes(
 ): Record<string, SurveyedMember> {
   return parseSurveyParts(members, stdout, "hash", (member, text) => {
     if (isUnsupportedCommand(text)) return { ...member, hash: "none", seen: "" };
-    const hash = requireFromMember(member, parseHashes(findJsonList(text)));
+    const hash = requireFromMember(member, parseHashKv(findJsonList(text)));
     return { ...member, hash, seen: hash === undefined ? findEtcdctlError(text) : "" };
   });
 }
@@ -136,7 +136,7 @@ const descending = (first: bigint, second: bigint): number => (first > second ? 
 
 /** Groups the members by data hash if their data differs. Returns an empty list if all have the same data. */
 export function groupsWithDifferentData({ members }: MemberSurvey): { hash: string; names: readonly string[] }[] {
-  for (const compaction of compactionsOf(members)) {
+  for (const compaction of compactRevisionsOf(members)) {
     const comparable = hashesOf(members).filter(({ hash }) => hash.compactRevision === compaction);
     const groups = [...groupBy(comparable, ({ hash }) => hash.hash)];
     if (groups.length > 1) return groups.map(([hash, group]) => ({ hash, names: group.map(({ name }) => name) }));
@@ -150,19 +150,19 @@ const hashesOf = (members: MemberSurvey["members"]): { name: string; hash: Endpo
   );
 
 /** Lists the members' distinct compaction revisions. Hashes are comparable only at the same compaction revision. */
-export const compactionsOf = (members: MemberSurvey["members"]): string[] => [
+export const compactRevisionsOf = (members: MemberSurvey["members"]): string[] => [
   ...new Set(hashesOf(members).map(({ hash }) => hash.compactRevision)),
 ];
 
 /** Checks whether the members agree. If not, the caller queries again, as members of a busy cluster differ briefly. */
-export function isSurveyConclusive(survey: MemberSurvey): boolean {
-  const all = Object.values(survey.members);
-  const revisions = revisionsOf(all).toSorted(descending);
+export function membersAgree(survey: MemberSurvey): boolean {
+  const results = Object.values(survey.members);
+  const revisions = revisionsOf(results).toSorted(descending);
   const lag = (revisions[0] ?? 0n) - (revisions.at(-1) ?? 0n);
   return (
     lag <= maxMemberLag &&
-    compactionsOf(survey.members).length <= 1 &&
+    compactRevisionsOf(survey.members).length <= 1 &&
     groupsWithDifferentData(survey).length === 0 &&
-    !all.some(({ status, seen }) => status !== undefined && /revision/.test(seen))
+    !results.some(({ status, seen }) => status !== undefined && /revision/.test(seen))
   );
 }

@@ -28,7 +28,7 @@ export interface MemberRemovalRequest {
   /** The removal order from an earlier plan. Members not listed come last. If undefined, the safest order is used. */
   readonly planned?: readonly string[] | undefined;
   /** What refusal messages call the remaining hosts. The default is "master". */
-  readonly counted?: "master" | "etcd member";
+  readonly hostNoun?: "master" | "etcd member";
 }
 
 /** The counts that determine etcd's quorum. Learners have no vote, so they are not counted. */
@@ -78,13 +78,13 @@ export const maxMemberLag = 1000n;
  * members, learners, healthy followers, and the leader last. Ties keep their listed order.
  */
 export function decideRemovals(request: MemberRemovalRequest): RemovalDecision {
-  const { members, leaving, acknowledge, planned = [], counted = "master" } = request;
+  const { members, leaving, acknowledge, planned = [], hostNoun = "master" } = request;
   const removing = members.filter((member) => leaving.includes(member.name));
   const staying = members.filter((member) => !leaving.includes(member.name));
   const tolerance = { before: quorumState(members).tolerance, after: quorumState(staying).tolerance };
   if (removing.length === 0) return { verdict: "go", removals: [], order: [], reasons: [], tolerance };
-  const best = removing.toSorted((first, second) => removalRank(first) - removalRank(second));
-  const order = best.toSorted((first, second) => plannedPosition(planned, first) - plannedPosition(planned, second));
+  const safest = removing.toSorted((first, second) => removalRank(first) - removalRank(second));
+  const order = safest.toSorted((first, second) => plannedPosition(planned, first) - plannedPosition(planned, second));
   const stateAfter = (removed: number) => quorumState(membersWithout(members, order.slice(0, removed)));
   const removals = order.map(({ name, id }, n) => ({ name, id, before: stateAfter(n), after: stateAfter(n + 1) }));
   const remaining = staying.filter((member) => !member.learner).length;
@@ -98,8 +98,8 @@ export function decideRemovals(request: MemberRemovalRequest): RemovalDecision {
     ...members.flatMap(alarmRefusals),
     ...versionRefusals(members),
     ...(remaining === 0 ? [] : quorumRefusals(removals)),
-    ...unsafeOrderRefusals(members, order, best),
-    ...memberCountRefusals(remaining, counted, acknowledge),
+    ...unsafeOrderRefusals(members, order, safest),
+    ...memberCountRefusals(remaining, hostNoun, acknowledge),
   ];
   if (reasons.length > 0) return { verdict: "refuse", removals: [], order: [], reasons, tolerance };
   return { verdict: "go", removals, order: removals.map(({ name }) => name), reasons, tolerance };
@@ -108,8 +108,8 @@ export function decideRemovals(request: MemberRemovalRequest): RemovalDecision {
 export function quorumState(members: readonly Pick<ObservedMember, "started" | "healthy" | "learner">[]): QuorumState {
   const voters = members.filter((member) => !member.learner);
   const healthy = voters.filter(isStartedAndHealthy).length;
-  const needed = quorum(voters.length);
-  return { members: voters.length, healthy, quorum: needed, tolerance: healthy - needed };
+  const quorumSize = quorum(voters.length);
+  return { members: voters.length, healthy, quorum: quorumSize, tolerance: healthy - quorumSize };
 }
 
 /** Lower ranks are removed first. Dead members come first, because they count towards the quorum but cannot vote. */
@@ -146,15 +146,15 @@ function duplicateNameRefusals(removing: readonly ObservedMember[]): Refusal[] {
 }
 
 function healthRefusals(member: ObservedMember): Refusal[] {
-  const refused = (code: RefusalCode, state: string, remedy: string) => [
+  const refusalFor = (code: RefusalCode, state: string, remedy: string) => [
     new Refusal(code, `refusing to remove a member while survivor ${memberLabel(member)} ${state}: ${remedy} first`, {
       about: member.id,
     }),
   ];
-  if (!member.started) return refused("survivor-unstarted", "has not started", "repair it");
-  if (!member.healthy && member.down !== true) return refused("survivor-ill", "is not healthy", "repair it");
+  if (!member.started) return refusalFor("survivor-unstarted", "has not started", "repair it");
+  if (!member.healthy && member.down !== true) return refusalFor("survivor-ill", "is not healthy", "repair it");
   return member.learner
-    ? refused("survivor-learner", "is a learner, which has no vote", "promote it, or remove it,")
+    ? refusalFor("survivor-learner", "is a learner, which has no vote", "promote it, or remove it,")
     : [];
 }
 
@@ -221,18 +221,18 @@ function quorumRefusals(removals: readonly MemberRemoval[]): Refusal[] {
 function unsafeOrderRefusals(
   members: readonly ObservedMember[],
   order: readonly ObservedMember[],
-  best: readonly ObservedMember[],
+  safest: readonly ObservedMember[],
 ): Refusal[] {
   for (const [n, member] of order.slice(0, -1).entries()) {
     const after = quorumState(membersWithout(members, order.slice(0, n + 1)));
-    const better = quorumState(membersWithout(members, best.slice(0, n + 1)));
-    if (after.tolerance > 0 || better.tolerance <= 0) continue;
-    const first = best.find((candidate) => !order.slice(0, n + 1).includes(candidate)) ?? member;
+    const afterSafest = quorumState(membersWithout(members, safest.slice(0, n + 1)));
+    if (after.tolerance > 0 || afterSafest.tolerance <= 0) continue;
+    const first = safest.find((candidate) => !order.slice(0, n + 1).includes(candidate)) ?? member;
     return [
       new Refusal(
         "better-order",
         `refusing to remove ${member.name} from etcd before ${first.name}: ${after.healthy} of ${after.members} members healthy would ` +
-          `tolerate no failure, and with ${first.name} first etcd tolerates ${better.tolerance}; run this again, which plans that order`,
+          `tolerate no failure, and with ${first.name} first etcd tolerates ${afterSafest.tolerance}; run this again, which plans that order`,
         { about: member.name },
       ),
     ];
@@ -241,8 +241,8 @@ function unsafeOrderRefusals(
 }
 
 /** Refuses a final member count that is even or below three, unless acknowledged. Interim counts are not checked. */
-function memberCountRefusals(count: number, counted: string, acknowledge: readonly string[]): Refusal[] {
-  const remaining = count === 1 ? `1 ${counted} is` : `${count} ${counted}s are`;
+function memberCountRefusals(count: number, hostNoun: string, acknowledge: readonly string[]): Refusal[] {
+  const remaining = count === 1 ? `1 ${hostNoun} is` : `${count} ${hostNoun}s are`;
   const unlessAccepted = (name: "below-three-masters" | "even-members", reason: string): Refusal[] => {
     const text = `\`${name}\` is not acknowledged: ${reason}; add it to acknowledge to accept that`;
     return acknowledge.includes(name) ? [] : [new Refusal(name, text, { risks: [name] })];

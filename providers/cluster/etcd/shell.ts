@@ -30,7 +30,7 @@ checked health e3 endpoint health
 checked alarms e3 alarm list`;
 
 /** Renames etcd's data folder, if it exists. Exits with 1 if etcd may be using it, or if the new name is taken. */
-export const setAsideScript = ({ from, to, manifest }: { from: string; to: string; manifest: string }): string =>
+export const renameEtcdDataScript = ({ from, to, manifest }: { from: string; to: string; manifest: string }): string =>
   sh`[ -e ${from} ] || exit 0
 if [ -e ${manifest} ]; then echo 'etcd.yaml is still among the static pods' >&2; exit 1; fi
 out=$(ss -ltn 'sport = :2379') || exit 1

@@ -1,7 +1,7 @@
 /** The scripts that back up etcd's v3 and v2 data on a member's host. They leave no files behind in /var/lib/etcd. */
 import type { BackupLocation } from "../../formats/backup-names.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { beginBackupShell, countsShell, hashShell, packShell } from "../archive/shell.ts";
+import { beginBackupShell, printCountsShell, flushAndHashShell, packShell } from "../archive/shell.ts";
 import { masterPaths } from "../paths.ts";
 import { type EtcdctlVia, etcdctlCommand } from "./command.ts";
 
@@ -27,18 +27,18 @@ room ${dataDirectory} "$need"; room "$folder" "$need"`;
  */
 export function snapshotScript(place: BackupLocation, source: SnapshotSource): string {
   const tempPath = `${dataDirectory}/openshift-masters-${source.run}.db`;
-  const save = etcdctlCommand(source.via, 3, ["snapshot", "save", tempPath], source);
+  const saveCommand = etcdctlCommand(source.via, 3, ["snapshot", "save", tempPath], source);
   const status = etcdctlCommand(source.via, 3, ["snapshot", "status", "-w", "json", tempPath], { pod: source.pod });
   return [
     beginBackupShell(place, [tempPath, `${tempPath}.part`]),
     cleanAndCheckSpace,
     sh`: >${tempPath}.part`,
-    `${save} >"$work/said" 2>&1; code=$?`,
+    `${saveCommand} >"$work/said" 2>&1; code=$?`,
     sh`grep -q 'Snapshot saved' "$work/said" && [ -f ${tempPath} ] && [ ! -L ${tempPath} ] || {
   tail -n 6 "$work/said" >&2; die "etcdctl (exit $code) did not say that the snapshot is saved, or it is not there"; }`,
     `status=$(${status} 2>"$work/said") && [ -n "$status" ] || { tail -n 6 "$work/said" >&2; die "snapshot status did not take it for a snapshot"; }`,
     sh`mv -fT -- ${tempPath} "$part" || die "the snapshot cannot be moved out of ${dataDirectory}"`,
-    hashShell,
+    flushAndHashShell,
     String.raw`printf 'status %s\n' "$(printf %s "$status" | tr -d '\r\n')"`,
   ].join("\n");
 }
@@ -60,8 +60,8 @@ export function v2BackupScript(place: BackupLocation, source: Omit<SnapshotSourc
     sh`grep -qx 'exit 0' "$work/backup" && [ -d ${tempPath}/member/snap ] && [ -n "$(find ${tempPath}/member/wal -name '*.wal' -size +0)" ] || {
   cat "$work/backup" >&2; die "etcdctl backup left no member folder with a log"; }
 pack -C ${tempPath} member`,
-    hashShell,
-    countsShell,
+    flushAndHashShell,
+    printCountsShell,
   ].join("\n");
 }
 

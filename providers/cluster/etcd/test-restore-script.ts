@@ -39,8 +39,8 @@ export function testRestoreLimits(bytes: number): TestRestoreLimits {
       "snapshot-unsafe",
       `refusing to rehearse the restore of ${bytes} bytes: no etcd holds more than 8 GiB`,
     );
-  const seconds = (minimum: number, bytesPerSecond: number) => Math.max(minimum, Math.ceil(bytes / bytesPerSecond));
-  const [receive, restore, serve] = [seconds(120, 6 * MiB), seconds(120, 10 * MiB), seconds(60, 20 * MiB)];
+  const timeoutFor = (minimum: number, bytesPerSecond: number) => Math.max(minimum, Math.ceil(bytes / bytesPerSecond));
+  const [receive, restore, serve] = [timeoutFor(120, 6 * MiB), timeoutFor(120, 10 * MiB), timeoutFor(60, 20 * MiB)];
   return {
     room: 3 * bytes + 192 * MiB,
     memory: 512 * MiB + 2 * bytes,
@@ -63,7 +63,7 @@ export const testRestoreFolderPrefix = "openshift-masters-rehearsal-";
  * as TCP addresses. They are therefore IP addresses, which need no DNS, with a port on which nothing can listen.
  */
 const [client, peer] = ["unix://127.0.0.1:0", "unix://127.0.0.2:0"];
-const socket = "work/127.0.0.1:0";
+const clientSocketPath = "work/127.0.0.1:0";
 const memberOptions = sh`--name rehearsal --initial-cluster ${`rehearsal=${peer}`} --initial-advertise-peer-urls ${peer} --data-dir data`;
 
 const checkDiskSpace = (requiredKiB: number) => sh`set -u; umask 077; LC_ALL=C; export LC_ALL
@@ -117,9 +117,9 @@ const restoreSnapshot = (options: TestRestoreScriptOptions, limit: number) => `b
 rm -f work/snapshot.db; touch .`;
 
 /** Starts the restored etcd, and counts its keys. Key leases restart with etcd, so no key expires in the meantime. */
-const serveRestored = (options: TestRestoreScriptOptions, limit: number) => `bad=${testRestoreExitCodes.serve}
+const startRestoredEtcd = (options: TestRestoreScriptOptions, limit: number) => `bad=${testRestoreExitCodes.serve}
 part ${limit} ${quote(options.etcd)} ${memberOptions} --listen-client-urls ${client} --advertise-client-urls ${client} --listen-peer-urls ${peer} >served 2>&1 </dev/null & etcd=$!
-until [ -S ${socket} ] && ( part 30 ${quote(options.etcdctl)} --endpoints ${client} --command-timeout 25s \\
+until [ -S ${clientSocketPath} ] && ( part 30 ${quote(options.etcdctl)} --endpoints ${client} --command-timeout 25s \\
   get '' --prefix --rev=${options.revision} --keys-only --limit=1 -w json ) >answer 2>asked </dev/null
 do
   ! grep -q 'required revision' asked 2>/dev/null || { tail -n 1 asked >&2; die "the restored etcd does not hold revision ${options.revision}"; }
@@ -130,7 +130,7 @@ do
 done`;
 
 /** Prints the revision and key count. sed is safe on this JSON, as keys are base64. etcd omits `count` if it is 0. */
-const printRestored = (
+const printKeyCount = (
   options: TestRestoreScriptOptions,
 ) => String.raw`revision=$(sed -n 's/.*"revision":\([0-9]\{1,20\}\).*/\1/p' answer); count=$(sed -n 's/.*"count":\([0-9]\{1,20\}\).*/\1/p' answer)
 [ -n "$revision" ] || die "etcdctl gave no revision"
@@ -155,8 +155,8 @@ export function testRestoreScript(options: TestRestoreScriptOptions): string {
     receiveSnapshot(options, limits.receive),
     dropPrivileges(limits),
     restoreSnapshot(options, limits.restore),
-    serveRestored(options, limits.serve),
-    printRestored(options),
+    startRestoredEtcd(options, limits.serve),
+    printKeyCount(options),
   ].join("\n");
 }
 

@@ -13,7 +13,7 @@ import {
   fileFromPart,
   partLines,
   partText,
-  partTrimmed,
+  trimmedText,
   parseIdentity,
   parseReadiness,
 } from "../host/facts.ts";
@@ -33,9 +33,9 @@ export interface BalancerFacts {
   readonly canReload: boolean;
   readonly version: string;
   /** Whether haproxy runs in master-worker mode, in which a reload hands over the listening sockets. */
-  readonly workers: boolean;
+  readonly isMasterWorker: boolean;
   /** Whether this program wrote a configuration file that haproxy has not loaded yet. */
-  readonly unloaded: boolean;
+  readonly needsReload: boolean;
   /** The servers' statistics. Undefined if no stats socket responds, or if its output is truncated. */
   readonly stats: readonly ServerStats[] | undefined;
   /** The path of the stats socket. Empty if there is none. */
@@ -61,22 +61,22 @@ export function parseBalancerFacts(stdout: string, path: string, api?: string): 
   const [valid, stats] = [parts.get("valid"), parts.get("stats")];
   const service = parseUnitProperties(partText(parts.get("service")));
   const args = partLines(parts.get("words"));
-  const [level = "", ...socket] = partTrimmed(parts.get("socket")).split(" ");
+  const [level = "", ...socket] = trimmedText(parts.get("socket")).split(" ");
   const { files, filesOutput } = parseConfigFiles(parts, path);
-  const standbyFor = partTrimmed(parts.get("standby"));
+  const standbyFor = trimmedText(parts.get("standby"));
   return {
     identity: parseIdentity(parts),
     config: new HaproxyConfig(files),
     filesOutput,
-    program: partTrimmed(parts.get("program")) || "haproxy",
+    program: trimmedText(parts.get("program")) || "haproxy",
     options: partLines(parts.get("options")),
     valid: valid?.state === 0,
     checkOutput: escapeControls(lastLines(partText(valid), 4).map(maskLine).join(" / ")),
     active: ["active", "reloading"].includes(service.get("ActiveState") ?? ""),
     canReload: service.get("CanReload") === "yes",
     version: escapeControls(/version (\S+)/.exec(partText(parts.get("version")))?.[1] ?? "unknown"),
-    workers: args.some((word) => word === "-W" || word === "-Ws"),
-    unloaded: hasUnloadedEdit(parts),
+    isMasterWorker: args.some((word) => word === "-W" || word === "-Ws"),
+    needsReload: hasUnloadedEdit(parts),
     stats: stats?.state === 0 ? undefinedIfRefused(() => parseServerStats(partText(stats))) : undefined,
     socket: socket.join(" "),
     admin: level === "0",
@@ -102,22 +102,23 @@ function parseConfigFiles(
   parts: ReadonlyMap<string, OutputPart>,
   path: string,
 ): { files: FileFacts[]; filesOutput: string } {
-  const listed = fileNumbers(parts).map((n) => {
+  const loadedFiles = fileNumbers(parts).map((n) => {
     const written = escapeControls(partText(parts.get(`path:${n}`)));
-    return { written, real: partTrimmed(parts.get(`real:${n}`)), part: parts.get(`config:${n}`) };
+    return { written, real: trimmedText(parts.get(`real:${n}`)), part: parts.get(`config:${n}`) };
   });
-  if (listed.length === 0) return { files: [], filesOutput: "no answer" };
-  const configured = partTrimmed(parts.get("configured"));
-  const isDeclared =
-    configured !== "" && listed.some(({ real }) => real === configured || real.startsWith(`${configured}/`));
-  const unread = listed.find(({ part }) => part?.state !== 0);
-  if (unread !== undefined) return { files: [], filesOutput: `${unread.written}: ${String(unread.part?.state)}` };
-  if (!isDeclared && path !== listed[0]?.written)
+  if (loadedFiles.length === 0) return { files: [], filesOutput: "no answer" };
+  const expectedPath = trimmedText(parts.get("configured"));
+  const readsExpectedPath =
+    expectedPath !== "" && loadedFiles.some(({ real }) => real === expectedPath || real.startsWith(`${expectedPath}/`));
+  const unreadable = loadedFiles.find(({ part }) => part?.state !== 0);
+  if (unreadable !== undefined)
+    return { files: [], filesOutput: `${unreadable.written}: ${String(unreadable.part?.state)}` };
+  if (!readsExpectedPath && path !== loadedFiles[0]?.written)
     return {
       files: [],
-      filesOutput: `haproxy there reads ${listed.map(({ written }) => written).join(" and ")} instead`,
+      filesOutput: `haproxy there reads ${loadedFiles.map(({ written }) => written).join(" and ")} instead`,
     };
-  return { files: listed.flatMap(({ part, written }) => fileFromPart(part, written) ?? []), filesOutput: "" };
+  return { files: loadedFiles.flatMap(({ part, written }) => fileFromPart(part, written) ?? []), filesOutput: "" };
 }
 
 /** A file counts as edited by this program if its `.before-*` copy was made within this many seconds of the edit. */
@@ -125,11 +126,11 @@ const editWindowSeconds = 60;
 
 /** Checks whether this program edited a file after haproxy loaded it. Other edits must not trigger a reload. */
 function hasUnloadedEdit(parts: ReadonlyMap<string, OutputPart>): boolean {
-  const startedAt = Number(partTrimmed(parts.get("born")));
+  const startedAt = Number(trimmedText(parts.get("born")));
   if (!(startedAt > 0)) return false;
   return fileNumbers(parts).some((n) => {
-    const written = Number(partTrimmed(parts.get(`written:${n}`)));
-    const copiedAt = Number(partTrimmed(parts.get(`kept:${n}`)));
+    const written = Number(trimmedText(parts.get(`written:${n}`)));
+    const copiedAt = Number(trimmedText(parts.get(`kept:${n}`)));
     // One second of tolerance is needed, because ps reports whole seconds from a different clock.
     return copiedAt > 0 && Math.abs(copiedAt - written) <= editWindowSeconds && written > startedAt + 1;
   });

@@ -22,7 +22,7 @@ while True:
  * the configuration may use environment variables. Without bash, the program gets the script's environment instead.
  * Variables that haproxy sets itself are omitted, because they would make it behave as in a reload.
  */
-export const unitShell = (service: string): string => sh`
+export const unitEnvironmentShell = (service: string): string => sh`
 main=$(systemctl show -p MainPID ${`${service}.service`} | cut -d= -f2)
 as_unit() { if command -v bash >/dev/null 2>&1 && [ "\${main:-0}" != 0 ] && [ -r "/proc/$main/environ" ]; then
   bash -c 'while IFS= read -r -d "" kv; do case \${kv%%=*} in
@@ -36,7 +36,7 @@ as_unit() { if command -v bash >/dev/null 2>&1 && [ "\${main:-0}" != 0 ] && [ -r
  * needs (as positional parameters). Folders are expanded as haproxy does it: non-hidden `*.cfg` files in byte order.
  * The wrapper of haproxy 1.5 has the same options. Source: haproxy management guide, "Starting HAProxy".
  */
-const commandLineShell = (config: string): string => sh`
+const parseCommandLineShell = (config: string): string => sh`
 set --
 program=haproxy folder= named= take= files=
 if [ "\${main:-0}" != 0 ] && [ -r "/proc/$main/cmdline" ]; then
@@ -74,7 +74,7 @@ options=$(printf '%s\\n' "$@")
 `;
 
 /** Prints each configuration file with its real path, modification time, and the time of its last `.before-*` copy. */
-const filesShell = `
+const configFilesShell = `
 at=0
 while IFS= read -r f; do
   [ -n "$f" ] || continue
@@ -95,7 +95,7 @@ export const startTimeShell = `
 born() { ps -eo pid=,ppid=,etimes= | awk -v main="$main" -v now="$(date +%s)" '{ parent[$1] = $2; age[$1] = $3 }
   END { for (i in parent) { j = i; while (j > 1 && j != main) j = parent[j]; if (j == main && main != "" && main != 0 && (y == "" || age[i] < y)) y = age[i] } print y == "" ? 0 : now - y }'; }
 `;
-const probeShell = `${startTimeShell}
+const probeHelpersShell = `${startTimeShell}
 kept() { for one in "$1".before-*; do [ ! -f "$one" ] || stat -c %Z -- "$one"; done | sort -n | tail -n 1; }
 configs() { printf '%s\\n' "$files" | while IFS= read -r f; do [ ! -f "$f" ] || [ "$(stat -Lc %s -- "$f")" -gt 4194304 ] || { cat -- "$f"; echo; }; done; }
 # 0 = admin-level: of several sockets the first such one, else the first
@@ -110,15 +110,15 @@ aliases() { { configs | tr -d '\\r' | awk '$1 == "server" || $1 == "server-templ
 
 export function balancerProbe(options: BalancerProbeOptions): string {
   const unit = `${options.service}.service`;
-  return withFramedOutput(`${identityProbe}${querySocketShell}${probeShell}
+  return withFramedOutput(`${identityProbe}${querySocketShell}${probeHelpersShell}
 part service systemctl show -p LoadState -p ActiveState -p CanReload -p MainPID ${quote(unit)}
-${unitShell(options.service)}
-${commandLineShell(`${options.config}\n`)}
+${unitEnvironmentShell(options.service)}
+${parseCommandLineShell(`${options.config}\n`)}
 part configured readlink -f -- ${quote(options.config)}
 value program "$program"
 value options "$options"
 part words tr '\\0' '\\n' <"/proc/\${main:-0}/cmdline"
-${filesShell}
+${configFilesShell}
 part aliases aliases ${options.names.map(quote).join(" ")}
 checked valid as_unit timeout 40 "$program" -c "$@"
 part version "$program" -v

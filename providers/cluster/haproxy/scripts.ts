@@ -15,7 +15,7 @@ export interface ExpectedServer {
 /** The exit codes for a rejected runtime command, a failed reload, and a failed verification. */
 export const balancerExitCodes = { refused: 87, reload: 88, unproved: 89 } as const;
 
-const serverOfBackend = ({ section, server }: PoolServer): string => `${backendOf(section)}/${server}`;
+const qualifiedServerName = ({ section, server }: PoolServer): string => `${backendOf(section)}/${server}`;
 
 /** `tell COMMAND…` sends runtime commands. haproxy prints nothing on success, so any response aborts the script. */
 const sendCommandsShell = (socket: string): string => `${querySocketShell}
@@ -44,7 +44,7 @@ export interface ServerDrain {
 }
 
 /** `sessions` prints the number of connections to the servers, or `unknown`. */
-const sessionsShell = (peers: readonly string[]): string =>
+const countSessionsShell = (peers: readonly string[]): string =>
   peers.length === 0
     ? "sessions() { echo unknown; }"
     : `sessions() { out=$(ss -tn state established ${quote(`( ${peers.map((peer) => `dst ${peer}`).join(" or ")} )`)} 2>/dev/null) && printf '%s\\n' "$out" | awk 'END { print NR - 1 }' || echo unknown; }`;
@@ -57,7 +57,7 @@ export const drainScript = (options: ServerDrain): string => `${sendCommandsShel
 undo() { for again in ${options.back.map(quote).join(" ")}; do ask "$socket" "$again" >/dev/null 2>&1; done; }
 ${options.out.length === 0 ? "" : sh`tell ${options.out}`}
 undo() { :; }
-${sessionsShell(options.peers)}
+${countSessionsShell(options.peers)}
 begun=$(date +%s)
 end=$((begun + ${options.seconds})) told=0 last= least= fell=$begun
 while :; do
@@ -127,7 +127,7 @@ const standbyCheckShell = ({ standbyFor, api }: BalancerVerification): string =>
 /** Polls until haproxy is in the expected state. On a timeout, prints what is still wrong. */
 export const verifyBalancerScript = (options: BalancerVerification): string => {
   const unit = `${options.service}.service`;
-  const wanted = options.wanted.map(({ be, server }) => `${be} ${serverOfBackend(server)}`).join(" ");
+  const wanted = options.wanted.map(({ be, server }) => `${be} ${qualifiedServerName(server)}`).join(" ");
   return `${querySocketShell}${startTimeShell}${readinessShell("through", options.api, options.address)}
 begun=$(date +%s)
 ${options.first.script}

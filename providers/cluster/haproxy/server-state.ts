@@ -33,7 +33,7 @@ const hasSeveralProcesses = (facts: BalancerFacts): boolean =>
   facts.config.files.some(({ text }) => /^\s*nbproc\s+(?:[2-9]|\d{2,})/m.test(text));
 
 /** Checks whether servers can be disabled at runtime, which needs an admin-level socket and a single process. */
-export const canSetState = (facts: BalancerFacts): boolean =>
+export const canSetServerState = (facts: BalancerFacts): boolean =>
   facts.stats !== undefined && facts.admin && !hasSeveralProcesses(facts);
 
 /** Builds the command that sets a server's state. haproxy up to 1.5-dev (RHEL 7.0) only has `enable` and `disable`. */
@@ -45,7 +45,7 @@ export function runtimeCommand(facts: BalancerFacts, entry: PoolServer, state: "
 }
 
 /** Builds the `haproxy -c` command that validates the configuration. @param replaced maps a file to its new version */
-export const checkCommand = (facts: BalancerFacts, replaced: Readonly<Record<string, string>> = {}): string => {
+export const configCheckCommand = (facts: BalancerFacts, replaced: Readonly<Record<string, string>> = {}): string => {
   const files = facts.config.files.flatMap(({ path }) => ["-f", replaced[path] ?? path]);
   return sh`${[facts.program, "-c", ...facts.options, ...files]}`;
 };
@@ -56,22 +56,25 @@ export const editsBetween = (facts: BalancerFacts, { files }: HaproxyConfig): Fi
     return after === before.text ? [] : [{ before, after }];
   });
 
-export const isRowOf = (row: ServerStats, line: PoolServer): boolean =>
+export const isStatsRowOf = (row: ServerStats, line: PoolServer): boolean =>
   row.backend === backendOf(line.section) && row.server === line.server;
 
 /** Returns `address:port` for each server line, to count connections. Empty if the host has no known IP address. */
-export const peersOf = (lines: readonly { readonly port: number | undefined }[], node: HostIdentity): string[] => {
+export const serverAddressesOf = (
+  lines: readonly { readonly port: number | undefined }[],
+  node: HostIdentity,
+): string[] => {
   const addresses = node.addresses.filter(isIpLiteral);
   const ports = new Set(lines.map(({ port }) => port ?? hostApiPort(node)));
   return addresses.flatMap((address) => [...ports].map((port) => `${bracketIpv6(address)}:${port}`));
 };
 
 export const isServerUp = (rows: readonly ServerStats[], line: PoolServer): boolean =>
-  rows.some((row) => isRowOf(row, line) && isServing(row));
+  rows.some((row) => isStatsRowOf(row, line) && isServing(row));
 
 /** Checks whether the server is in maintenance or draining at runtime, regardless of the configuration files. */
 export const isInMaintenance = (rows: readonly ServerStats[], line: PoolServer): boolean =>
-  rows.some((row) => isRowOf(row, line) && /^(?:MAINT(?! \(resolution)|DRAIN)/.test(row.status));
+  rows.some((row) => isStatsRowOf(row, line) && /^(?:MAINT(?! \(resolution)|DRAIN)/.test(row.status));
 
 /** Returns the edits that disable or enable the host's API servers. @param except the sections to leave unchanged */
 export const serverStateEdits = (
@@ -115,10 +118,10 @@ export function sectionsServedOnlyBy(
   const excluded = [...lines, ...leaving.flatMap((host) => hostServerEntries(config, host))];
   const isOtherServer = (entry: ServerFileEntry) =>
     !entry.disabled && !excluded.some(({ file, line }) => file === entry.file && line === entry.line);
-  const served = new Set(
+  const withOtherServers = new Set(
     serverEntries(config)
       .filter(isOtherServer)
       .map(({ section }) => section),
   );
-  return [...new Set(lines.map(({ section }) => section))].filter((section) => !served.has(section));
+  return [...new Set(lines.map(({ section }) => section))].filter((section) => !withOtherServers.has(section));
 }

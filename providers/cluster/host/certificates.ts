@@ -1,7 +1,7 @@
 /** Queries the certificates on a host and in the cluster, and the requests that wait for approval. */
 import type { Unknown } from "../../formats/facts.ts";
 import { escapeControls, quote, sh } from "../../formats/text/quote.ts";
-import { clusterShell } from "../api/oc-environment.ts";
+import { ocSetupShell } from "../api/oc-environment.ts";
 import { readRows, rowTemplate, rowsFormat } from "../api/rows.ts";
 import {
   type CertificateSummary,
@@ -9,7 +9,7 @@ import {
   onlyCertificatesShell,
   summarizeCertificates,
 } from "../master/certificate-summary.ts";
-import { signerFolders } from "../paths.ts";
+import { extraCaFolders } from "../paths.ts";
 import { summarizePart } from "./facts.ts";
 import { parseFramesInOrder, partUtf8, withFramedOutput } from "./framed-output.ts";
 
@@ -35,7 +35,7 @@ export interface PendingRequests {
 
 const certificateGlobs = [
   ...["master", "master/named_certificates", "node"].map((dir) => `/etc/origin/${dir}/*.crt`),
-  ...signerFolders.map((folder) => `${folder}/*.crt`),
+  ...extraCaFolders.map((folder) => `${folder}/*.crt`),
   ...Object.values(kubeletCertificatePaths),
   "/etc/etcd/*.crt",
   "/etc/etcd/ca/ca.crt",
@@ -56,7 +56,7 @@ value complete yes`);
 const certificateSecrets = { "router-certs": "tls.crt", "registry-certificates": "registry.crt" };
 
 export const secretCertificatesProbe = (): string =>
-  withFramedOutput(`${clusterShell}
+  withFramedOutput(`${ocSetupShell}
 ${onlyCertificatesShell}
 in_secret() { data=$(o get secret "$1" -n default --ignore-not-found -o "$2") || return
   printf 'default/%s\\n' "$1"; printf %s "$data" | base64 -d 2>/dev/null | only_certificates; }
@@ -69,9 +69,9 @@ value complete yes`);
 
 /** Parses the output of `hostCertificatesProbe` or `secretCertificatesProbe`. */
 export function parseCertificateList(stdout: string): CertificateList | Unknown {
-  const all = parseFramesInOrder(stdout);
-  if (!all.some(([name]) => name === "complete")) return { unknown: "the answer was cut off" };
-  const parts = all.flatMap(([name, part]) => (name === "certificates" ? part : []));
+  const sections = parseFramesInOrder(stdout);
+  if (!sections.some(([name]) => name === "complete")) return { unknown: "the answer was cut off" };
+  const parts = sections.flatMap(([name, part]) => (name === "certificates" ? part : []));
   const failed = parts.find(({ state }) => state !== 0);
   if (failed !== undefined) return { unknown: summarizePart(failed) };
   const texts = new Map(
@@ -92,7 +92,7 @@ const requestRow =
   within(".status", each(".conditions", field("condition", word(".type"))));
 
 export const pendingRequestsProbe = (): string =>
-  withFramedOutput(`${clusterShell}
+  withFramedOutput(`${ocSetupShell}
 checked requests o get certificatesigningrequests -o ${rowsFormat(requestRow)}`);
 
 /** Returns the certificate signing requests that have no condition, which means neither approved nor denied. */

@@ -3,11 +3,11 @@ import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import { type RemoteHost, queryHost, queryOrUnknown } from "../../remote/host/host.ts";
-import { readOwnMachineId } from "../../remote/machine/local-host.ts";
+import { readLocalMachineId } from "../../remote/machine/local-host.ts";
 import { readJournalScript } from "../../remote/record/journal-script.ts";
 import { parseRecordEntry } from "../../remote/record/read.ts";
 import { HostKeyMismatch } from "../../remote/ssh/connect.ts";
-import type { KeptTexts } from "../master/return-facts.ts";
+import type { CopyTexts } from "../master/return-facts.ts";
 import {
   type CertificateList,
   type PendingRequests,
@@ -21,11 +21,11 @@ import { parseIdentity } from "./facts.ts";
 import { maxFileBytes, parseFramedOutput, withFramedOutput } from "./framed-output.ts";
 import { type HostsFileFacts, hostsFileScript, parseHostsFileFacts } from "./hosts-file.ts";
 import {
-  type KeptFile,
+  type FileCopy,
   parseNewestCopies,
   newestCopiesProbe,
-  parseKeptTexts,
-  keptTextsProbe,
+  parseCopyTexts,
+  copyTextsProbe,
   runIdOfCopy,
 } from "./kept-copies.ts";
 import { identityProbe } from "./probe.ts";
@@ -59,35 +59,35 @@ export const probePendingRequests = (host: RemoteHost): Promise<PendingRequests 
   queryOrUnknown(host, pendingRequestsProbe(), listingOptions("certificate requests"), parsePendingRequests);
 
 export async function probeHostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable> {
-  const ownMachineId = await readOwnMachineId();
+  const ownMachineId = await readLocalMachineId();
   const options = { what: `reading ${hostsFilePath}`, deadline: 30, limit: 2 * maxFileBytes };
   return queryHost(host, hostsFileScript(), options, (stdout) => parseHostsFileFacts(stdout, ownMachineId));
 }
 
-export function probeKeptTexts(
+export function probeCopyTexts(
   host: RemoteHost,
   paths: readonly string[],
   pattern: string,
-): Promise<KeptTexts | Unknown> {
+): Promise<CopyTexts | Unknown> {
   const options = { what: "reading what retirements kept", deadline: 60, limit: 16 * maxFileBytes };
-  const parse = (stdout: string): KeptTexts => ({ texts: parseKeptTexts(stdout, paths) });
-  return queryOrUnknown(host, keptTextsProbe(paths, pattern), options, parse);
+  const parse = (stdout: string): CopyTexts => ({ texts: parseCopyTexts(stdout, paths) });
+  return queryOrUnknown(host, copyTextsProbe(paths, pattern), options, parse);
 }
 
-export async function probeKeptFiles(host: RemoteHost, paths: readonly string[]): Promise<KeptFile[]> {
+export async function probeNewestCopies(host: RemoteHost, paths: readonly string[]): Promise<FileCopy[]> {
   const options = { what: "reading what earlier runs kept", deadline: 60, limit: 8 * maxFileBytes };
-  const kept = await queryHost(host, newestCopiesProbe(paths), options, parseNewestCopies);
-  return "unreachable" in kept ? [] : addRetiredHosts(host, kept);
+  const fileCopies = await queryHost(host, newestCopiesProbe(paths), options, parseNewestCopies);
+  return "unreachable" in fileCopies ? [] : addRetiredHosts(host, fileCopies);
 }
 
 /** The maximum number of bytes to read from the journal that one earlier run left on a load balancer. */
 const maxJournalBytes = 2 ** 20;
 
 /** Adds to each `.before-*` file copy the names of the hosts that were retired by the run that made the copy. */
-async function addRetiredHosts(host: RemoteHost, kept: readonly KeptFile[]): Promise<KeptFile[]> {
-  const runs = [...new Set(kept.flatMap((file) => runIdOfCopy(file) ?? []))];
+async function addRetiredHosts(host: RemoteHost, fileCopies: readonly FileCopy[]): Promise<FileCopy[]> {
+  const runs = [...new Set(fileCopies.flatMap((file) => runIdOfCopy(file) ?? []))];
   const options = { what: "reading whom earlier runs retired", deadline: 60, limit: 2 * maxJournalBytes };
-  const left = new Map<string, readonly string[]>();
+  const retiredByRun = new Map<string, readonly string[]>();
   for (const run of runs) {
     const names = await queryHost(host, readJournalScript(run, maxJournalBytes), options, (stdout) =>
       stdout.split("\n").flatMap((line) => {
@@ -95,7 +95,7 @@ async function addRetiredHosts(host: RemoteHost, kept: readonly KeptFile[]): Pro
         return entry?.run === run && entry.kind === "run" && entry.state === "begin" ? entry.leaves : [];
       }),
     );
-    left.set(run, "unreachable" in names ? [] : names);
+    retiredByRun.set(run, "unreachable" in names ? [] : names);
   }
-  return kept.map((file) => ({ ...file, left: left.get(runIdOfCopy(file) ?? "") ?? [] }));
+  return fileCopies.map((file) => ({ ...file, left: retiredByRun.get(runIdOfCopy(file) ?? "") ?? [] }));
 }

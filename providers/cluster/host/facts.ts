@@ -15,7 +15,7 @@ export interface IdentityFacts {
   /** The time on the host's clock, in seconds since the epoch. */
   readonly time: number;
   /** The offset of the host's clock from the local clock. Undefined if the clocks were not compared. */
-  readonly ahead?: ClockDifference;
+  readonly clockOffset?: ClockDifference;
 }
 
 export interface ServiceFacts {
@@ -37,7 +37,7 @@ export interface Readiness {
 
 export const partText = (part: OutputPart | undefined): string => (part === undefined ? "" : decodeText(part.bytes));
 
-export const partTrimmed = (part: OutputPart | undefined): string => partText(part).trim();
+export const trimmedText = (part: OutputPart | undefined): string => partText(part).trim();
 
 export const partLines = (part: OutputPart | undefined): string[] => partText(part).split("\n").filter(Boolean);
 
@@ -51,13 +51,13 @@ export const fileFromPart = (part: OutputPart | undefined, path: string): FileFa
 const looksLikeAddress = (word: string): boolean => /^[\da-f]*[.:][\da-f.:]+$/.test(word);
 
 export const parseIdentity = (parts: ReadonlyMap<string, OutputPart>): IdentityFacts => ({
-  hostname: partTrimmed(parts.get("hostname")),
-  machineId: partTrimmed(parts.get("machine-id")),
-  ...(parts.has("full-name") && { fullName: partTrimmed(parts.get("full-name")) }),
+  hostname: trimmedText(parts.get("hostname")),
+  machineId: trimmedText(parts.get("machine-id")),
+  ...(parts.has("full-name") && { fullName: trimmedText(parts.get("full-name")) }),
   ...(parts.has("addresses") && {
-    addresses: partTrimmed(parts.get("addresses")).split(/\s+/, 256).filter(looksLikeAddress),
+    addresses: trimmedText(parts.get("addresses")).split(/\s+/, 256).filter(looksLikeAddress),
   }),
-  time: Number(partTrimmed(parts.get("time"))) || 0,
+  time: Number(trimmedText(parts.get("time"))) || 0,
 });
 
 export function parseServiceFacts(parts: ReadonlyMap<string, OutputPart>, unit: string): ServiceFacts | undefined {

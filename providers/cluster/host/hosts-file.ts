@@ -3,7 +3,7 @@ import type { FileFacts, Unreachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
 import { sh } from "../../formats/text/quote.ts";
 import type { FileMention } from "../leftovers/host-files.ts";
-import { fileFromPart, partTrimmed } from "./facts.ts";
+import { fileFromPart, trimmedText } from "./facts.ts";
 import { parseFramedOutput, withFramedOutput } from "./framed-output.ts";
 
 export interface HostsFileFacts {
@@ -80,17 +80,17 @@ export function findManagerComment(text: string): string | undefined {
 /** @param ownMachineId the id of the machine that runs this program */
 export function parseHostsFileFacts(stdout: string, ownMachineId = ""): HostsFileFacts | Unreachable {
   const parts = parseFramedOutput(stdout);
-  const [hosts, resolved] = [parts.get("hosts"), partTrimmed(parts.get("path"))];
+  const [hosts, resolved] = [parts.get("hosts"), trimmedText(parts.get("path"))];
   if (hosts === undefined || !parts.has("owner")) return { unreachable: "its answer was cut off" };
   const path = /^\/[\x21-\x7e]{1,400}$/.test(resolved) ? resolved : hostsFilePath;
   const file = fileFromPart(hosts, path) ?? { path, text: "", sha256: "" };
   const readError = hosts.state === "large" ? "it is larger than 4 MiB" : "it cannot be read";
-  const finding = partTrimmed(parts.get("owner"));
+  const reasonCode = trimmedText(parts.get("owner"));
   const readOnly =
     hosts.state !== 0 && hosts.state !== "absent"
       ? readError
-      : ((Object.hasOwn(readOnlyReasons, finding) ? readOnlyReasons[finding] : undefined) ??
+      : ((Object.hasOwn(readOnlyReasons, reasonCode) ? readOnlyReasons[reasonCode] : undefined) ??
         findManagerComment(file.text));
-  const isThisMachine = ownMachineId !== "" && partTrimmed(parts.get("machine-id")) === ownMachineId;
+  const isThisMachine = ownMachineId !== "" && trimmedText(parts.get("machine-id")) === ownMachineId;
   return { file, ...(readOnly !== undefined && { readOnly }), ...(isThisMachine && { isThisMachine }) };
 }

@@ -5,7 +5,7 @@ import { partText } from "./facts.ts";
 import { parseFramedOutput, parseFramesInOrder, partUtf8, withFramedOutput } from "./framed-output.ts";
 
 /** Extracts the run id from a copy's file name. Returns undefined if this program did not make the copy. */
-export const runIdOfCopy = ({ path }: Pick<KeptFile, "path">): string | undefined =>
+export const runIdOfCopy = ({ path }: Pick<FileCopy, "path">): string | undefined =>
   /\.before-(\d{6}-[0-9a-f]{6})(?:\.~\d+~)?$/.exec(path)?.[1];
 
 const readNewestCopy = (path: string, n: number): string =>
@@ -16,7 +16,7 @@ export const newestCopiesProbe = (paths: readonly string[]): string =>
   withFramedOutput(`newest() { for one in "$1".before-*; do [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%Z %n' -- "$one"; done | sort -rn | head -n 1; }
 ${paths.map(readNewestCopy).join("")}`);
 
-export function parseNewestCopies(stdout: string): KeptFile[] {
+export function parseNewestCopies(stdout: string): FileCopy[] {
   const parts = parseFramedOutput(stdout);
   return [...parts].flatMap(([name, part]) => {
     const [, n] = /^kept:(\d+)$/.exec(name) ?? [];
@@ -28,7 +28,7 @@ export function parseNewestCopies(stdout: string): KeptFile[] {
 export const maxCopiesPerFile = 8;
 
 /** Reads the `.before-*` copies whose content matches the regex `pattern`, most recently modified first. */
-export const keptTextsProbe = (paths: readonly string[], pattern: string): string =>
+export const copyTextsProbe = (paths: readonly string[], pattern: string): string =>
   withFramedOutput(sh`kept() { real=$(readlink -f -- "$1") || return 0; sums=; count=0
   for one in "$real".before-[0-9]*; do [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%.9Y %n' -- "$one"; done | sort -rn |
   while read -r _ one && [ $count -lt ${maxCopiesPerFile} ]; do
@@ -38,7 +38,7 @@ export const keptTextsProbe = (paths: readonly string[], pattern: string): strin
   done; }
 n=0; for path in ${paths}; do kept "$path" $n; n=$((n + 1)); done`);
 
-export function parseKeptTexts(stdout: string, paths: readonly string[]): Record<string, string[]> {
+export function parseCopyTexts(stdout: string, paths: readonly string[]): Record<string, string[]> {
   const parts = parseFramesInOrder(stdout).filter(([, { state }]) => state === 0);
   const textsOf = (at: number): string[] =>
     parts.filter(([name]) => name === String(at)).map(([, part]) => partText(part));
@@ -46,7 +46,7 @@ export function parseKeptTexts(stdout: string, paths: readonly string[]): Record
 }
 
 /** A copy of a load balancer's file, made before an earlier run edited it. */
-export interface KeptFile extends FileFacts {
+export interface FileCopy extends FileFacts {
   /** When the copy was made, in seconds since the epoch by the host's clock. */
   readonly at: number;
   /** The hosts that were retired by the run that made this copy, according to the journal on the load balancer. */

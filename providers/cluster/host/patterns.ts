@@ -32,18 +32,18 @@ export function hostPatterns(
   const printable = [...new Set([name, address].flat())].filter((word) => /^[\x21-\x7e]+$/.test(word));
   const ipv6Addresses = printable.filter((word) => word.includes(":"));
   const ipv6Forms = [...new Set(ipv6Addresses.flatMap((word) => [word, canonicalAddress(word)]))];
-  const rest = printable.filter((word) => !word.includes(":"));
+  const nonIpv6 = printable.filter((word) => !word.includes(":"));
   const short = name.split(".")[0] ?? "";
   const isUnique =
     short !== name && !/^\d*$/.test(short) && Object.keys(others).every((other) => other.split(".")[0] !== short);
   const ipv6Patterns = ipv6Forms.length === 0 ? [] : [`${ipv6Start}(${ipv6Forms.map(escapeWord).join("|")})${ipv6End}`];
   const buildPattern = (words: readonly string[]) =>
     [`${wordStart}(${words.map(escapeWord).join("|")})${wordEnd}`, ...ipv6Patterns].join("|");
-  return { whole: buildPattern(rest), short: buildPattern(isUnique ? [...rest, short] : rest) };
+  return { whole: buildPattern(nonIpv6), short: buildPattern(isUnique ? [...nonIpv6, short] : nonIpv6) };
 }
 
 /** Matches a host's name or address only if an etcd port follows. Used for a host that leaves only etcd. */
-export function memberPatterns(name: string, addresses: readonly string[]): HostPatterns {
+export function etcdUrlPatterns(name: string, addresses: readonly string[]): HostPatterns {
   const printable = [...new Set([name, ...addresses])].filter((word) => /^[\x21-\x7e]+$/.test(word));
   const url = `${wordStart}(${printable.map(escapeWord).join("|")})]?:23(79|80)($|[^0-9])`;
   return { whole: url, short: url };

@@ -13,7 +13,7 @@ export type AnsibleVerdict = (
   /** The hosts that the edit restores. Undefined if the edit only removes hosts. */
   readonly back?: readonly string[];
   /** Set if the edit also removes other hosts. `difference` then refers to the restored hosts. */
-  readonly alsoOut?: true;
+  readonly alsoRemovesHosts?: true;
 };
 
 /** The hosts that the edit is expected to change. */
@@ -28,7 +28,7 @@ export interface ExpectedHosts {
   readonly keeps?: ReadonlyMap<string, ReadonlySet<string>>;
 }
 
-export const ansibleTimeout = 60;
+export const ansibleTimeoutSeconds = 60;
 
 /** A file's content before and after the edit. Ansible selects a parser by the extension of `path`. */
 export interface FileBeforeAndAfter {
@@ -62,7 +62,7 @@ ${writeFiles("after")}
 unset ANSIBLE_INVENTORY ANSIBLE_VAULT_PASSWORD_FILE
 export HOME="$dir" LC_ALL=C.UTF-8 ANSIBLE_CONFIG="$dir/ansible.cfg" ANSIBLE_LOCAL_TEMP="$dir/tmp" ANSIBLE_INVENTORY_ENABLED=yaml,ini
 export ANSIBLE_INVENTORY_UNPARSED_FAILED=true ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=true
-ask() { n=$1; shift; timeout ${ansibleTimeout} ansible-inventory "$@" --list >"$n.out" 2>/dev/null </dev/null; echo $? >"$n.exit"; }
+ask() { n=$1; shift; timeout ${ansibleTimeoutSeconds} ansible-inventory "$@" --list >"$n.out" 2>/dev/null </dev/null; echo $? >"$n.exit"; }
 ${listCommand("before")} &
 ${listCommand("after")} &
 wait
@@ -87,7 +87,7 @@ interface AnsibleInventoryList {
 
 function parseInventoryList(part: OutputPart | undefined): AnsibleInventoryList | string {
   if (part === undefined) return "no answer";
-  if (part.state !== 0) return part.state === 124 ? `not within ${ansibleTimeout} s` : `exit ${part.state}`;
+  if (part.state !== 0) return part.state === 124 ? `not within ${ansibleTimeoutSeconds} s` : `exit ${part.state}`;
   try {
     const { _meta, ...groups } = JSON.parse(partUtf8(part)) as Record<string, ListedGroup>;
     return {
@@ -111,21 +111,21 @@ function unexpectedDifference(
   after: AnsibleInventoryList,
   { names: hosts, back, onlyEtcd, keeps }: ExpectedHosts,
 ): string | undefined {
-  if (back && countListings(after, hosts) <= countListings(before, hosts))
+  if (back && countMemberships(after, hosts) <= countMemberships(before, hosts))
     return `${[...hosts].join(", ")} would not be there`;
   for (const name of new Set([...before.groups.keys(), ...after.groups.keys()])) {
     const [previous, current] = [before.groups.get(name), after.groups.get(name)];
-    const stays = (host: string): boolean => keeps?.get(host)?.has(name) === true;
+    const staysInGroup = (host: string): boolean => keeps?.get(host)?.has(name) === true;
     const listedHost = (back ? previous : current)?.hosts.find(
-      (host) => hosts.has(host) && !stays(host) && (name === "etcd" || onlyEtcd?.has(host) !== true),
+      (host) => hosts.has(host) && !staysInGroup(host) && (name === "etcd" || onlyEtcd?.has(host) !== true),
     );
     if (listedHost !== undefined && !back) return `${listedHost} would still be in the group ${name}`;
     if (listedHost !== undefined && current?.hosts.includes(listedHost) !== true)
       return `${listedHost} would leave the group ${name}`;
-    const kept = (names: readonly string[] = []): Set<string> =>
-      new Set(names.filter((item) => (!hosts.has(item) || stays(item)) && item !== "ungrouped"));
-    for (const what of ["hosts", "children"] as const) {
-      const [oldItems, newItems] = [kept(previous?.[what]), kept(current?.[what])];
+    const unaffected = (names: readonly string[] = []): Set<string> =>
+      new Set(names.filter((item) => (!hosts.has(item) || staysInGroup(item)) && item !== "ungrouped"));
+    for (const kind of ["hosts", "children"] as const) {
+      const [oldItems, newItems] = [unaffected(previous?.[kind]), unaffected(current?.[kind])];
       const lost = [...oldItems].find((item) => !newItems.has(item));
       if (lost !== undefined) return `${lost} would leave the group ${name}`;
       const added = [...newItems].find((item) => !oldItems.has(item));
@@ -144,7 +144,7 @@ function unexpectedDifference(
 }
 
 /** Counts how often these hosts appear in all groups. */
-const countListings = ({ groups }: AnsibleInventoryList, names: ReadonlySet<string>): number =>
+const countMemberships = ({ groups }: AnsibleInventoryList, names: ReadonlySet<string>): number =>
   sumOf([...groups.values()], ({ hosts }) => hosts.filter((host) => names.has(host)).length);
 
 export interface AnsibleCheck {

@@ -42,24 +42,29 @@ const currentContext = (): AnsibleContext => ({
  * it is world-writable), the home folder and /etc/ansible. @throws Refusal unless the setting is a single path
  */
 export function defaultInventory(context: AnsibleContext = currentContext()): DefaultInventory {
-  const locate = (value: string, from: string, source: string): string => {
+  const resolvePath = (value: string, from: string, source: string): string => {
     const expanded = expandAnsiblePath(value, context);
     requireExpandedInventory(expanded, source);
     return resolve(from, expanded);
   };
   const fromEnvironment = context.environment["ANSIBLE_INVENTORY"];
   if (fromEnvironment !== undefined && fromEnvironment !== "") {
-    const path = locate(singleInventory(fromEnvironment, "ANSIBLE_INVENTORY"), context.folder, "ANSIBLE_INVENTORY");
+    const path = resolvePath(
+      singleInventory(fromEnvironment, "ANSIBLE_INVENTORY"),
+      context.folder,
+      "ANSIBLE_INVENTORY",
+    );
     return { path, through: "which ANSIBLE_INVENTORY of pulumi's environment names" };
   }
   const { config, passedOver } = findAnsibleCfg(context);
   const skipNote = passedOver === undefined ? "" : `; ${passedOver} is not read, since everybody may write its folder`;
-  const system = join(context.system, "hosts");
-  if (config === undefined) return { path: system, through: `Ansible's default: there is no ansible.cfg${skipNote}` };
+  const systemHosts = join(context.system, "hosts");
+  if (config === undefined)
+    return { path: systemHosts, through: `Ansible's default: there is no ansible.cfg${skipNote}` };
   const value = parseInventoryOption(readAnsibleCfg(config), config);
   return value === undefined
-    ? { path: system, through: `Ansible's default: ${config} names none${skipNote}` }
-    : { path: locate(value, dirname(config), config), through: `which ${config} names${skipNote}` };
+    ? { path: systemHosts, through: `Ansible's default: ${config} names none${skipNote}` }
+    : { path: resolvePath(value, dirname(config), config), through: `which ${config} names${skipNote}` };
 }
 
 /** Lists the folders from which Ansible is likely to be run for this inventory. */
@@ -74,10 +79,10 @@ export const ansibleWorkFolders = (inventory: string): string[] => [
 export function defaultLoginSettings(inventory: string): Map<string, string> {
   const context = currentContext();
   const hasConfig = (folder: string): boolean => folder !== context.system && existsSync(join(folder, "ansible.cfg"));
-  const nearInventory = { ...context, folder: ansibleWorkFolders(inventory).find(hasConfig) ?? context.folder };
-  const { config } = findAnsibleCfg(nearInventory);
+  const inventoryContext = { ...context, folder: ansibleWorkFolders(inventory).find(hasConfig) ?? context.folder };
+  const { config } = findAnsibleCfg(inventoryContext);
   const login = config === undefined ? new Map<string, string>() : loginFromAnsibleCfg(readAnsibleCfg(config), config);
-  const key = expandAnsiblePath(login.get("ansible_private_key_file") ?? "", nearInventory);
+  const key = expandAnsiblePath(login.get("ansible_private_key_file") ?? "", inventoryContext);
   if (config !== undefined && key !== "")
     login.set("ansible_private_key_file", isUnexpandedPath(key) ? key : resolve(dirname(config), key));
   return new Map([...login, ...loginFromEnvironment(context.environment)]);
@@ -89,15 +94,15 @@ function readAnsibleCfg(path: string): string {
 }
 
 function findAnsibleCfg(context: AnsibleContext): { config: string | undefined; passedOver: string | undefined } {
-  const inCheckout = join(context.folder, "ansible.cfg");
+  const projectConfig = join(context.folder, "ansible.cfg");
   const isWorldWritable = (statSync(context.folder).mode & 0o002) !== 0;
-  const passedOver = isWorldWritable && existsSync(inCheckout) ? inCheckout : undefined;
+  const passedOver = isWorldWritable && existsSync(projectConfig) ? projectConfig : undefined;
   const given = context.environment["ANSIBLE_CONFIG"];
   const candidates = [
     ...(given === undefined || given === ""
       ? []
       : [toConfigFile(resolve(context.folder, expandAnsiblePath(given, context)))]),
-    ...(isWorldWritable ? [] : [inCheckout]),
+    ...(isWorldWritable ? [] : [projectConfig]),
     join(context.home, ".ansible.cfg"),
     join(context.system, "ansible.cfg"),
   ];

@@ -4,9 +4,9 @@ import { type FileReplacement, type Unreachable, isReachable } from "../../forma
 import { type Variables, noVarsFiles } from "../../formats/inventory/model/inventory.ts";
 import { InventoryTexts } from "../../formats/inventory/texts.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
-import { encodeLike, originalBytes } from "../../remote/host/files.ts";
+import { encodeLikeOriginal, originalBytes } from "../../remote/host/files.ts";
 import { type ScriptRunner, queryHost } from "../../remote/host/host.ts";
-import { userEnvironment, thisMachine } from "../../remote/machine/local-host.ts";
+import { envWithoutSecrets, localRunner } from "../../remote/machine/local-host.ts";
 import { maxFileBytes } from "../host/framed-output.ts";
 import {
   type AnsibleVerdict,
@@ -14,7 +14,7 @@ import {
   type FileBeforeAndAfter,
   ansibleCheckInput,
   ansibleCheckScript,
-  ansibleTimeout,
+  ansibleTimeoutSeconds,
   parseAnsibleVerdict,
 } from "./ansible-check.ts";
 import {
@@ -24,9 +24,9 @@ import {
   parseInventoryFacts,
   inventoryFiles,
   inventoryProbe,
-  keptCopiesProbe,
+  inventoryCopiesProbe,
   withGitFacts,
-  withKeptCopies,
+  withInventoryCopies,
 } from "./facts.ts";
 import { gitProbe, parseGitFacts } from "./git.ts";
 import { ansibleVariablesScript, environmentAsInput, parseAnsibleVariables } from "./variables/ansible.ts";
@@ -55,10 +55,15 @@ export async function probeInventory(
 }
 
 function probeVariables(machine: ScriptRunner, path: string): Promise<Map<string, Variables> | Unreachable> {
-  const isLocal = machine.name === thisMachine.name;
-  const stdin = environmentAsInput(isLocal ? userEnvironment() : {});
+  const isLocal = machine.name === localRunner.name;
+  const stdin = environmentAsInput(isLocal ? envWithoutSecrets() : {});
   const script = ansibleVariablesScript(path, isLocal ? process.cwd() : ".");
-  const options = { what: "asking ansible-inventory", deadline: ansibleTimeout + 20, limit: 256 * 2 ** 20, stdin };
+  const options = {
+    what: "asking ansible-inventory",
+    deadline: ansibleTimeoutSeconds + 20,
+    limit: 256 * 2 ** 20,
+    stdin,
+  };
   return queryHost(machine, script, options, parseAnsibleVariables);
 }
 
@@ -66,7 +71,7 @@ function probeVariables(machine: ScriptRunner, path: string): Promise<Map<string
 export async function addGitFacts(facts: InventoryFacts, home = homedir()): Promise<InventoryFacts> {
   const paths = editableFiles(facts).map(({ path, real = path }) => real);
   const options = { what: "asking git for the inventory", deadline: 30, limit: 8 * maxFileBytes };
-  const answer = await queryHost(thisMachine, gitProbe(paths, home), options, (stdout) =>
+  const answer = await queryHost(localRunner, gitProbe(paths, home), options, (stdout) =>
     parseGitFacts(stdout, paths.length),
   );
   return "unreachable" in answer ? facts : withGitFacts(facts, answer);
@@ -75,7 +80,9 @@ export async function addGitFacts(facts: InventoryFacts, home = homedir()): Prom
 /** Adds the content of the inventory's `.before-*` copies to the facts, if they can be read. Never throws. */
 export async function readKeptCopies(machine: ScriptRunner, facts: InventoryFacts): Promise<InventoryFacts> {
   const options = { what: "reading kept copies of the inventory", deadline: 60, limit: 8 * maxFileBytes };
-  const read = await queryHost(machine, keptCopiesProbe(facts), options, (stdout) => withKeptCopies(facts, stdout));
+  const read = await queryHost(machine, inventoryCopiesProbe(facts), options, (stdout) =>
+    withInventoryCopies(facts, stdout),
+  );
   return "unreachable" in read ? facts : read;
 }
 
@@ -86,14 +93,19 @@ export async function compareInAnsible(
   machine: ScriptRunner,
   { inventory, edits, expected, known }: AnsibleCheck,
 ): Promise<AnsibleVerdict> {
-  const strays = (inventory.strays ?? []).filter(({ path }) => edits.some(({ before }) => before.path === path));
+  const strays = (inventory.ignoredFiles ?? []).filter(({ path }) => edits.some(({ before }) => before.path === path));
   const files = [...inventoryFiles(inventory), ...strays].map((file): FileBeforeAndAfter => {
     const before = originalBytes(file);
-    return { path: file.path, before, after: encodeLike(before, textAfterEdits(edits, file)) };
+    return { path: file.path, before, after: encodeLikeOriginal(before, textAfterEdits(edits, file)) };
   });
   const [script, stdin] = [ansibleCheckScript(files), ansibleCheckInput(files)];
   const cacheKey = `${sha256Hex(script)} ${sha256Hex(stdin)}`;
-  const options = { what: "asking ansible-inventory", deadline: 2 * ansibleTimeout + 20, stdin, limit: 256 * 2 ** 20 };
+  const options = {
+    what: "asking ansible-inventory",
+    deadline: 2 * ansibleTimeoutSeconds + 20,
+    stdin,
+    limit: 256 * 2 ** 20,
+  };
   const stdout = known.get(cacheKey) ?? (await machine.ask(script, options)).stdout;
   const answer = parseAnsibleVerdict(stdout, expected);
   // Failures, such as a timeout or a missing program, may be temporary, so they are not cached.

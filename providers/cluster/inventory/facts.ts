@@ -38,13 +38,13 @@ export interface InventoryFacts {
   /** The files in the folder that Ansible does not read. */
   readonly notRead?: readonly string[];
   /** The files that Ansible ignores by default, but that openshift-ansible's playbooks read. */
-  readonly strays?: readonly InventoryFileFacts[];
+  readonly ignoredFiles?: readonly InventoryFileFacts[];
   /** Files that only openshift-ansible's playbooks read, and that are too large or unreadable. */
-  readonly unseen?: readonly string[];
+  readonly unreadableFiles?: readonly string[];
   /** The full paths of the entries in `host_vars`, next to the inventory and next to the playbooks. */
   readonly hostVars?: readonly string[];
   /** The full paths of the `host_vars` entries that earlier runs moved to a `retired-*` folder, newest first. */
-  readonly varsAside?: readonly string[];
+  readonly movedHostVars?: readonly string[];
   /** The files in `host_vars` and `group_vars` that mention a retiring host, with 1-based line numbers. */
   readonly named?: readonly { readonly path: string; readonly lines: readonly number[] }[];
 }
@@ -53,7 +53,7 @@ export interface InventoryFacts {
 const maxFiles = 100;
 const maxTotalBytes = 4 * maxFileBytes;
 /** The limit for the total size of the files that only openshift-ansible's playbooks read. */
-const maxIgnoredBytes = maxFileBytes;
+const maxIgnoredFilesBytes = maxFileBytes;
 /** The maximum number of variable files to search in each location. */
 const maxVariableFiles = 500;
 
@@ -64,14 +64,14 @@ export const inventoryFiles = ({ texts }: InventoryFacts): readonly InventoryFil
 export function withGitFacts(facts: InventoryFacts, git: readonly (GitFacts | undefined)[]): InventoryFacts {
   const addGit = (file: InventoryFileFacts, state: GitFacts | undefined) => ({ ...file, ...(state && { git: state }) });
   const files = inventoryFiles(facts).map((file, at) => addGit(file, git[at]));
-  const strays = facts.strays?.map((file, at) => addGit(file, git[files.length + at]));
-  return { ...facts, texts: new InventoryTexts(files, facts.texts), ...(strays && { strays }) };
+  const ignoredFiles = facts.ignoredFiles?.map((file, at) => addGit(file, git[files.length + at]));
+  return { ...facts, texts: new InventoryTexts(files, facts.texts), ...(ignoredFiles && { ignoredFiles }) };
 }
 
 /** Returns every file that a retirement may edit. */
 export const editableFiles = (facts: InventoryFacts): readonly InventoryFileFacts[] => [
   ...inventoryFiles(facts),
-  ...(facts.strays ?? []),
+  ...(facts.ignoredFiles ?? []),
 ];
 
 /** Returns the path of the inventory as the administrator gave it, which is a file or a folder. */
@@ -98,7 +98,7 @@ one() { # path, its number
   if shebang "$1"; then frame "file:$2" script; return 0; fi
   size=$(stat -Lc %s -- "$1" 2>/dev/null || echo 0)
   case $2 in
-    s*) [ "$size" -gt ${maxIgnoredBytes} ] || strayed=$((strayed + size)); [ "$size" -le ${maxIgnoredBytes} ] && [ $strayed -le ${maxIgnoredBytes} ] ;;
+    s*) [ "$size" -gt ${maxIgnoredFilesBytes} ] || strayed=$((strayed + size)); [ "$size" -le ${maxIgnoredFilesBytes} ] && [ $strayed -le ${maxIgnoredFilesBytes} ] ;;
     *) total=$((total + size)); [ $total -le ${maxTotalBytes} ] ;;
   esac || { frame "file:$2" large; return 0; }
   file "file:$2" "$1"
@@ -150,14 +150,14 @@ export function parseInventoryFacts(
   path: string,
   previous?: InventoryTexts,
 ): InventoryFacts | Unreachable {
-  const all = parseFramesInOrder(stdout);
-  const parts = new Map(all);
+  const sections = parseFramesInOrder(stdout);
+  const parts = new Map(sections);
   const isFolder = parts.has("folder");
   const count = Number(partUtf8(parts.get("count")));
   if (!(count >= 0) || !parts.has("count")) return { unreachable: `the answer about ${path} is not understood` };
   if (count > maxFiles) return { unreachable: `${path} has more than ${maxFiles} files; name one file` };
-  const listed = (name: string): string[] => all.filter(([of]) => of === name).map(([, part]) => partUtf8(part));
-  const notRead = listed("ignored");
+  const valuesOf = (name: string): string[] => sections.filter(([of]) => of === name).map(([, part]) => partUtf8(part));
+  const notRead = valuesOf("ignored");
   const files: InventoryFileFacts[] = [];
   const scripts: string[] = [];
   for (let n = 1; n <= count; n += 1) {
@@ -173,26 +173,26 @@ export function parseInventoryFacts(
   const duplicate = files.find((file, at) => files.findIndex(({ real }) => real === file.real) < at);
   if (duplicate !== undefined)
     return { unreachable: `${duplicate.path} is ${duplicate.real ?? ""} once more; take one of the two links away` };
-  const others = parseIgnoredFiles(parts);
+  const extraFiles = parseIgnoredFiles(parts);
   if (files.length === 0 && scripts[0] !== undefined)
     return { unreachable: findFileProblem(scripts[0], { state: "script", bytes: new Uint8Array() }) ?? "" };
   if (files.length === 0)
     return {
-      unreachable: `the folder ${path} has no file that Ansible would read${describeNotRead([...notRead, ...others.strays.map((file) => file.path)])}; name a file`,
+      unreachable: `the folder ${path} has no file that Ansible would read${describeNotRead([...notRead, ...extraFiles.ignoredFiles.map((file) => file.path)])}; name a file`,
     };
   const hashes = files.map(({ sha256 }) => sha256);
   return {
-    texts: new InventoryTexts(files, previous, parseVarsFiles(all, hashes, previous?.beside)),
+    texts: new InventoryTexts(files, previous, parseVarsFiles(sections, hashes, previous?.beside)),
     ...(isFolder && {
       folder: path,
-      scripts: [...scripts, ...others.scripts],
-      notRead: [...notRead, ...others.notRead].filter((name) => !isKeptCopy(name)),
-      strays: others.strays.filter(({ real }) => files.every((file) => file.real !== real)),
-      unseen: others.unseen,
+      scripts: [...scripts, ...extraFiles.scripts],
+      notRead: [...notRead, ...extraFiles.notRead].filter((name) => !isPreEditCopy(name)),
+      ignoredFiles: extraFiles.ignoredFiles.filter(({ real }) => files.every((file) => file.real !== real)),
+      unreadableFiles: extraFiles.unreadableFiles,
     }),
-    hostVars: listed("hostvars"),
-    ...(parts.has("aside") && { varsAside: listed("aside") }),
-    named: listed("named").flatMap(parseMention),
+    hostVars: valuesOf("hostvars"),
+    ...(parts.has("aside") && { movedHostVars: valuesOf("aside") }),
+    named: valuesOf("named").flatMap(parseMatchingLines),
   };
 }
 
@@ -204,27 +204,27 @@ const parseFileFacts = (parts: ReadonlyMap<string, OutputPart>, number: string, 
 
 /** Parses the files that only openshift-ansible reads. An unreadable one is reported, but is not an error. */
 function parseIgnoredFiles(parts: ReadonlyMap<string, OutputPart>) {
-  const strays: InventoryFileFacts[] = [];
-  const [scripts, notRead, unseen]: [string[], string[], string[]] = [[], [], []];
+  const ignoredFiles: InventoryFileFacts[] = [];
+  const [scripts, notRead, unreadableFiles]: [string[], string[], string[]] = [[], [], []];
   const count = Number(partUtf8(parts.get("strays")));
   for (let n = 1; n <= Math.min(count, maxFiles); n += 1) {
     const path = partUtf8(parts.get(`path:s${n}`));
     const part = parts.get(`file:s${n}`);
     if (part?.state === "script") scripts.push(path);
-    else if (part?.state !== 0) unseen.push(path);
+    else if (part?.state !== 0) unreadableFiles.push(path);
     else if (isKeyOrBinary(part)) notRead.push(path);
-    else if (strays.every(({ real }) => real !== partUtf8(parts.get(`real:s${n}`))))
-      strays.push(parseFileFacts(parts, `s${n}`, path));
+    else if (ignoredFiles.every(({ real }) => real !== partUtf8(parts.get(`real:s${n}`))))
+      ignoredFiles.push(parseFileFacts(parts, `s${n}`, path));
   }
-  if (count > maxFiles) unseen.push(`${count - maxFiles} more`);
-  return { strays, scripts, notRead, unseen };
+  if (count > maxFiles) unreadableFiles.push(`${count - maxFiles} more`);
+  return { ignoredFiles, scripts, notRead, unreadableFiles };
 }
 
 /** Detects a key, a certificate or a binary file. Ansible warns about such a file and continues with the others. */
 const isKeyOrBinary = (part: OutputPart): boolean =>
   part.bytes.subarray(0, 8000).includes(0) || firstContentLine(partUtf8(part).slice(0, 8000)).startsWith("-----BEGIN ");
 
-function parseMention(text: string): NonNullable<InventoryFacts["named"]>[number][] {
+function parseMatchingLines(text: string): NonNullable<InventoryFacts["named"]>[number][] {
   const [, lines = "", path = ""] = /^([\d,]+) (.*)$/s.exec(text) ?? [];
   return path === "" ? [] : [{ path, lines: lines.split(",").filter(Boolean).map(Number) }];
 }
@@ -260,30 +260,30 @@ function findFileProblem(path: string, part: OutputPart | undefined): string | u
  * Matches copies such as `hosts.before-213301-a1b2c3.cfg`, or `….2.cfg` for a second copy in one run. Both Ansible and
  * openshift-ansible ignore `.cfg` files. Earlier releases used `.orig`, no extension, or a trailing number.
  */
-const keptCopySuffix = /\.before-\d{6}-[0-9a-f]{6}(?:\.\d+)?(?:\.(?:cfg|orig))?(?:\.~\d+~)?$/;
+const copySuffixPattern = /\.before-\d{6}-[0-9a-f]{6}(?:\.\d+)?(?:\.(?:cfg|orig))?(?:\.~\d+~)?$/;
 /** Checks whether a file is a `.before-*` copy that this program made before an edit. */
-export const isKeptCopy = (name: string): boolean => keptCopySuffix.test(name);
+export const isPreEditCopy = (name: string): boolean => copySuffixPattern.test(name);
 
 /** Extracts the file names of a file's `.before-*` copies from lines of the form `timestamp path`, in order. */
 const parseCopyNames = (real: string, text: string): string[] =>
   text
     .split("\n")
     .map((line) => line.replace(/^\S+ /, ""))
-    .filter((path) => path.startsWith(real) && keptCopySuffix.exec(path)?.index === real.length)
+    .filter((path) => path.startsWith(real) && copySuffixPattern.exec(path)?.index === real.length)
     .map((path) => path.slice(path.lastIndexOf("/") + 1));
 
 /** How many earlier copies of each file are read if a configured master is missing from the inventory. */
 const maxCopiesRead = 8;
 
-export const keptCopiesProbe = (facts: InventoryFacts): string =>
+export const inventoryCopiesProbe = (facts: InventoryFacts): string =>
   withFramedOutput(
     newestCopiesOf(facts)
       .map(({ path, at }) => sh`file ${at} ${path}`)
       .join("\n"),
   );
 
-/** Adds the content of the inventory's earlier copies, from the output of `keptCopiesProbe`, to the facts. */
-export function withKeptCopies(facts: InventoryFacts, stdout: string): InventoryFacts {
+/** Adds the content of the inventory's earlier copies, from the output of `inventoryCopiesProbe`, to the facts. */
+export function withInventoryCopies(facts: InventoryFacts, stdout: string): InventoryFacts {
   const parts = parseFramedOutput(stdout);
   const read = newestCopiesOf(facts).flatMap(({ path, at, of }) => {
     const part = parts.get(at);
@@ -304,7 +304,7 @@ const newestCopiesOf = (facts: InventoryFacts): { path: string; at: string; of: 
     .map((file, at) => ({ ...file, at: `former:${at}` }));
 
 /** Returns the full paths of the old copies to delete when a new copy is made, oldest last. */
-export function surplusCopies({ path, real = path, kept = [] }: InventoryFileFacts, keep: number): string[] {
+export function oldCopiesToDelete({ path, real = path, kept = [] }: InventoryFileFacts, keep: number): string[] {
   const folder = real.slice(0, real.lastIndexOf("/") + 1);
   return kept.slice(Math.max(0, keep - 1)).map((name) => folder + name);
 }

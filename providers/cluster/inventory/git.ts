@@ -10,7 +10,7 @@ export interface GitFacts {
   readonly head?: Uint8Array;
 }
 
-const git = "git --literal-pathspecs -C";
+const gitInFolder = "git --literal-pathspecs -C";
 
 /** @param home the folder that contains the user's git configuration */
 export const gitProbe = (paths: readonly string[], home: string): string =>
@@ -18,14 +18,14 @@ export const gitProbe = (paths: readonly string[], home: string): string =>
 ${sh`export HOME=${home} GIT_OPTIONAL_LOCKS=0 GIT_TERMINAL_PROMPT=0`}
 look() { # n path
   dir=$(dirname -- "$2")
-  top=$(${git} "$dir" rev-parse --show-toplevel 2>/dev/null) || return 0
+  top=$(${gitInFolder} "$dir" rev-parse --show-toplevel 2>/dev/null) || return 0
   [ -n "$top" ] || return 0
   value "top:$1" "$top"
-  if ! ${git} "$dir" ls-files --error-unmatch -- "$2" >/dev/null 2>&1; then value "state:$1" untracked
-  elif ${git} "$dir" diff --quiet HEAD -- "$2" 2>/dev/null; then value "state:$1" clean
+  if ! ${gitInFolder} "$dir" ls-files --error-unmatch -- "$2" >/dev/null 2>&1; then value "state:$1" untracked
+  elif ${gitInFolder} "$dir" diff --quiet HEAD -- "$2" 2>/dev/null; then value "state:$1" clean
   else
     value "state:$1" changed
-    checked "head:$1" ${git} "$dir" show "HEAD:./$(basename -- "$2")"
+    checked "head:$1" ${gitInFolder} "$dir" show "HEAD:./$(basename -- "$2")"
   fi
 }
 ${paths.map((path, index) => sh`look ${index} ${path}`).join("\n")}`);

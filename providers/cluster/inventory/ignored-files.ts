@@ -4,16 +4,16 @@
  */
 import type { EditedInventories, FileEdit, FirstOfGroup, LeavingIdentity } from "../../formats/inventory/edit.ts";
 import { readInventory } from "../../formats/inventory/file.ts";
-import { type NamedText, compareAnsibleOrder, namesInInventory } from "../../formats/inventory/files.ts";
+import { type FileText, compareAnsibleOrder, namesInInventory } from "../../formats/inventory/files.ts";
 import { ansibleHostIn, anyHostMatcher } from "../../formats/inventory/model/host-names.ts";
 import { type HostDeclaration, LineRefusal, detectInventoryFormat } from "../../formats/inventory/model/inventory.ts";
 import { groupsToKeep, etcdOnlyGroups } from "../../formats/inventory/model/leave-group.ts";
 import { escapeControls, truncatedList, quote } from "../../formats/text/quote.ts";
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
-import { type InventoryFacts, type InventoryFileFacts, inventoryFiles, isKeptCopy } from "./facts.ts";
+import { type InventoryFacts, type InventoryFileFacts, inventoryFiles, isPreEditCopy } from "./facts.ts";
 
 /** Backup files are never edited, because the administrator may want to restore them. */
-const isBackup = ({ path }: NamedText): boolean => /(?:\.bak|\.orig|\.swp|~)$/.test(path);
+const isBackup = ({ path }: FileText): boolean => /(?:\.bak|\.orig|\.swp|~)$/.test(path);
 
 /**
  * Removes the leaving hosts from an inventory folder, including from the files that only openshift-ansible reads.
@@ -27,31 +27,29 @@ export function editInventoryFolder(
   const files = inventoryFiles(facts);
   const defaultResult = facts.texts.edited(leaving, firstHosts);
   // The `.before-*` copies that earlier releases of this program made are not edited. They are only reported.
-  const strays = ignoredFilesListing(facts, leaving).filter(({ path }) => !isKeptCopy(path));
-  if (strays.length === 0) return defaultResult;
-  const uneditable = strays.filter((file) => isBackup(file) || !parseLikeAnsible(file).isWhole);
+  const ignoredFiles = ignoredFilesWithAny(facts, leaving).filter(({ path }) => !isPreEditCopy(path));
+  if (ignoredFiles.length === 0) return defaultResult;
+  const uneditable = ignoredFiles.filter((file) => isBackup(file) || !parseLikeAnsible(file).isWhole);
   if (uneditable.length > 0) throw ignoredFilesRefusal(uneditable, leaving);
   let edits: readonly FileEdit[];
   try {
-    edits = facts.texts.other([...files, ...strays].toSorted(compareAnsibleOrder)).edited(leaving, firstHosts).edits;
+    edits = facts.texts
+      .other([...files, ...ignoredFiles].toSorted(compareAnsibleOrder))
+      .edited(leaving, firstHosts).edits;
   } catch (error) {
     if (error instanceof Refusal)
-      throw ignoredFilesRefusal(strays, leaving, `; they cannot be edited: ${messageOf(error)}`);
+      throw ignoredFilesRefusal(ignoredFiles, leaving, `; they cannot be edited: ${messageOf(error)}`);
     throw error;
   }
-  const isSame = files.every(({ path }) => editedTextOf(defaultResult.edits, path) === editedTextOf(edits, path));
-  if (!isSame) throw ignoredFilesRefusal(strays, leaving, "; with them the groups have another order");
+  const hasSameEdits = files.every(({ path }) => editedTextOf(defaultResult.edits, path) === editedTextOf(edits, path));
+  if (!hasSameEdits) throw ignoredFilesRefusal(ignoredFiles, leaving, "; with them the groups have another order");
   return { edits, after: defaultResult.after };
 }
 
 const editedTextOf = (edits: readonly FileEdit[], path: string): string | undefined =>
   edits.find((edit) => edit.path === path)?.text;
 
-const ignoredFilesRefusal = (
-  files: readonly NamedText[],
-  leaving: readonly LeavingIdentity[],
-  detail = "",
-): Refusal => {
+const ignoredFilesRefusal = (files: readonly FileText[], leaving: readonly LeavingIdentity[], detail = ""): Refusal => {
   const paths = files.map(({ path }) => path);
   const names = leaving.map(({ name }) => name);
   const pronoun = paths.length === 1 ? "it" : "them";
@@ -72,13 +70,13 @@ export const renameCommand = (paths: readonly string[]): string => {
 };
 
 /** Finds the files that only openshift-ansible reads and that list one of these hosts, under any of its names. */
-function ignoredFilesListing(facts: InventoryFacts, hosts: readonly LeavingIdentity[]): InventoryFileFacts[] {
-  const { strays = [] } = facts;
-  if (strays.length === 0 || hosts.length === 0) return [];
-  const all = facts.texts.read();
-  const etcdGroups = etcdOnlyGroups(all.resolved);
+function ignoredFilesWithAny(facts: InventoryFacts, hosts: readonly LeavingIdentity[]): InventoryFileFacts[] {
+  const { ignoredFiles = [] } = facts;
+  if (ignoredFiles.length === 0 || hosts.length === 0) return [];
+  const parsed = facts.texts.read();
+  const etcdGroups = etcdOnlyGroups(parsed.resolved);
   const matcher = (targets: readonly LeavingIdentity[], leavesGroup: (group: string) => boolean) => {
-    const names = new Set(targets.flatMap((host) => [...namesInInventory(all, host)]));
+    const names = new Set(targets.flatMap((host) => [...namesInInventory(parsed, host)]));
     const matchesHost = anyHostMatcher(targets);
     return ({ name, variables, group }: HostDeclaration): boolean =>
       leavesGroup(group) && (names.has(name) || matchesHost(name) || matchesHost(ansibleHostIn(variables)));
@@ -93,36 +91,36 @@ function ignoredFilesListing(facts: InventoryFacts, hosts: readonly LeavingIdent
       (group) => etcdGroups.has(group),
     ),
     ...hosts.flatMap((host) => {
-      const kept = host.keeps && groupsToKeep(all.resolved, host.keeps);
-      return kept ? matcher([host], (group) => !kept.has(group)) : [];
+      const keptGroups = host.keeps && groupsToKeep(parsed.resolved, host.keeps);
+      return keptGroups ? matcher([host], (group) => !keptGroups.has(group)) : [];
     }),
   ];
-  return strays.filter((file) =>
+  return ignoredFiles.filter((file) =>
     parseLikeAnsible(file).hosts.some((entry) => matchers.some((matches) => matches(entry))),
   );
 }
 
 /** Lists the files with hosts that only openshift-ansible reads. `alone` has the hosts missing from the other files. */
 export function ignoredFilesWithHosts(facts: InventoryFacts): { path: string; alone: string[] }[] {
-  const known = new Set(facts.texts.read().resolved.hosts.keys());
-  return (facts.strays ?? []).flatMap((file) => {
+  const knownHosts = new Set(facts.texts.read().resolved.hosts.keys());
+  return (facts.ignoredFiles ?? []).flatMap((file) => {
     const names = [...new Set(parseLikeAnsible(file).hosts.map(({ name }) => name))];
-    return names.length === 0 ? [] : [{ path: file.path, alone: names.filter((name) => !known.has(name)) }];
+    return names.length === 0 ? [] : [{ path: file.path, alone: names.filter((name) => !knownHosts.has(name)) }];
   });
 }
 
 /** Parses a file as Ansible does. From a malformed INI file, it returns the hosts above the invalid line. */
-function parseLikeAnsible({ path, text }: NamedText): { hosts: readonly HostDeclaration[]; isWhole: boolean } {
-  const form = detectInventoryFormat({ path, text });
+function parseLikeAnsible({ path, text }: FileText): { hosts: readonly HostDeclaration[]; isWhole: boolean } {
+  const format = detectInventoryFormat({ path, text });
   const lines = text.split("\n");
   for (let count = lines.length; count > 0;)
     try {
-      const { hosts } = readInventory(lines.slice(0, count).join("\n"), form).inventory;
+      const { hosts } = readInventory(lines.slice(0, count).join("\n"), format).inventory;
       return { hosts, isWhole: count === lines.length };
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       const badLine = error instanceof LineRefusal ? error.line : 1;
-      count = form === "yaml" ? 0 : Math.min(badLine, count) - 1;
+      count = format === "yaml" ? 0 : Math.min(badLine, count) - 1;
     }
   return { hosts: [], isWhole: false };
 }

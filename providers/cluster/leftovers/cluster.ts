@@ -3,8 +3,8 @@
  * values, which is why this search has its own template. A missing namespace or kind is not an error.
  */
 import { escapeControls, lastLines, quote, sh } from "../../formats/text/quote.ts";
-import { clusterShell } from "../api/oc-environment.ts";
-import { leasesShell } from "../api/probe.ts";
+import { ocSetupShell } from "../api/oc-environment.ts";
+import { getLeasesShell } from "../api/probe.ts";
 import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
 import type { HostPatterns } from "../host/patterns.ts";
 
@@ -26,17 +26,17 @@ export interface ClusterLeftovers {
   readonly unknown: readonly string[];
 }
 
-const row = (key: string, value: string): string =>
+const outputLine = (key: string, value: string): string =>
   `{{$i.kind}}|{{with $i.metadata.namespace}}{{.}}{{else}}-{{end}}|{{$i.metadata.name}}|${key}|${value}{{"\\n"}}`;
-const leaderRow = `{{with $i.metadata.annotations}}{{with index . "control-plane.alpha.kubernetes.io/leader"}}${row("leader", "{{.}}")}{{end}}{{end}}`;
-const endpointAddresses = ["addresses", "notReadyAddresses"]
-  .map((list) => `{{range .${list}}}${row("addresses", "{{.ip}}")}{{end}}`)
+const leaderRow = `{{with $i.metadata.annotations}}{{with index . "control-plane.alpha.kubernetes.io/leader"}}${outputLine("leader", "{{.}}")}{{end}}{{end}}`;
+const addressRows = ["addresses", "notReadyAddresses"]
+  .map((list) => `{{range .${list}}}${outputLine("addresses", "{{.ip}}")}{{end}}`)
   .join("");
-const each = (body: string): string => `go-template={{range $i := .items}}${body}{{end}}`;
+const forEachItem = (body: string): string => `go-template={{range $i := .items}}${body}{{end}}`;
 const containerArguments = ["command", "args"].map((list) => `{{range .${list}}}{{printf "%q " .}}{{end}}`).join("");
 const containerVariables = `{{range .env}}{{with .value}}{{printf "%q " .}}{{end}}{{end}}`;
 
-const dataRows = `{{range $k, $v := $i.data}}${row("{{$k}}", '{{printf "%q" $v}}')}{{end}}`;
+const dataRows = `{{range $k, $v := $i.data}}${outputLine("{{$k}}", '{{printf "%q" $v}}')}{{end}}`;
 
 interface ObjectQuery {
   readonly what: string;
@@ -49,21 +49,21 @@ interface ObjectQuery {
 /** Builds a query for several kinds in one `oc` call, because each call takes a second on a busy master. */
 const listQuery = (kinds: string, namespace: string, template: string): ObjectQuery => ({
   what: `${kinds} -n ${namespace}`,
-  ask: [kinds, "-n", namespace, "-o", each(template)],
+  ask: [kinds, "-n", namespace, "-o", forEachItem(template)],
 });
 
 const controlPlaneQueries: readonly ObjectQuery[] = [
-  listQuery("endpoints", "default", `{{range .subsets}}${endpointAddresses}{{end}}`),
+  listQuery("endpoints", "default", `{{range .subsets}}${addressRows}{{end}}`),
   listQuery(
     "endpoints,configmaps",
     "kube-system",
-    `${leaderRow}{{range .subsets}}${endpointAddresses}{{end}}{{if eq $i.metadata.name "calico-config"}}${dataRows}{{end}}`,
+    `${leaderRow}{{range .subsets}}${addressRows}{{end}}{{if eq $i.metadata.name "calico-config"}}${dataRows}{{end}}`,
   ),
-  listQuery("leases", "kube-system", row("holderIdentity", "{{.spec.holderIdentity}}")),
+  listQuery("leases", "kube-system", outputLine("holderIdentity", "{{.spec.holderIdentity}}")),
   listQuery(
     "daemonsets,deployments",
     "kube-service-catalog",
-    `{{range .spec.template.spec.containers}}${row("args", `${containerArguments}${containerVariables}`)}{{end}}`,
+    `{{range .spec.template.spec.containers}}${outputLine("args", `${containerArguments}${containerVariables}`)}{{end}}`,
   ),
 ];
 
@@ -78,7 +78,7 @@ const consoleQueries: readonly ObjectQuery[] = [
   {
     what: `configmaps ${consoleConfigMaps.map(({ name }) => name).join(", ")}`,
     // One call of `oc` can only get objects from several namespaces if they are listed in a file.
-    ask: ["-f", "-", "--ignore-not-found", "-o", each(dataRows)],
+    ask: ["-f", "-", "--ignore-not-found", "-o", forEachItem(dataRows)],
     input: JSON.stringify({
       apiVersion: "v1",
       kind: "List",
@@ -89,7 +89,7 @@ const consoleQueries: readonly ObjectQuery[] = [
     ...listQuery(
       "deploymentconfigs,oauthclients",
       "default",
-      `{{range .redirectURIs}}${row("redirectURIs", "{{.}}")}{{end}}{{with .spec}}{{range .template.spec.containers}}{{range .env}}{{if .value}}${row("{{.name}}", '{{printf "%q" .value}}')}{{end}}{{end}}{{end}}{{end}}`,
+      `{{range .redirectURIs}}${outputLine("redirectURIs", "{{.}}")}{{end}}{{with .spec}}{{range .template.spec.containers}}{{range .env}}{{if .value}}${outputLine("{{.name}}", '{{printf "%q" .value}}')}{{end}}{{end}}{{end}}{{end}}`,
     ),
     what: "deploymentconfigs -n default, oauthclients",
   },
@@ -109,8 +109,8 @@ export function clusterLeftoversScript(leaving: readonly HostPatterns[]): string
     ({ short }, n) =>
       `  printf '%s\\n' "$answer" | sed ${quote(holderToHostSed)} | grep -aiE -e ${quote(short)} | grep -a '|.*|.*|.*|' | cut -d '|' -f 1-4 | sort -u | head -n 50 | sed 's/^/named ${n} /'`,
   );
-  return withFramedOutput(`${clusterShell}
-${leasesShell}
+  return withFramedOutput(`${ocSetupShell}
+${getLeasesShell}
 ask() { what=$1; shift
   if ! answer=$(if [ "$1" = leases ]; then shift; get_leases "$@"; else o get "$@"; fi 2>&1); then
     case $answer in *"have a resource type"*|*NotFound*) return ;; esac
@@ -131,7 +131,7 @@ part cluster leftovers`);
 export function parseClusterLeftovers(stdout: string, leaving: readonly string[]): ClusterLeftovers {
   const text = partUtf8(parseFramedOutput(stdout).get("cluster"));
   const lines = text.split("\n").slice(0, 1000);
-  const named = lines.flatMap((line): ObjectMention | [] => {
+  const mentions = lines.flatMap((line): ObjectMention | [] => {
     const [, n = "", kind = "", namespace = "", name = "", key = ""] =
       /^named (\d{1,4}) ([^|]{0,100})\|([a-z0-9.-]{1,253})\|([^|]{1,253})\|([^|]{1,253})$/.exec(line) ?? [];
     const host = leaving[Number(n)];
@@ -151,7 +151,7 @@ export function parseClusterLeftovers(stdout: string, leaving: readonly string[]
   const sorted = <T>(items: readonly T[]): T[] =>
     items.toSorted((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
   return {
-    named: sorted(named.slice(0, 200)),
+    named: sorted(mentions.slice(0, 200)),
     unknown: [...sorted(unknown), ...(lines.includes("end") ? [] : ["its answer ended early"])],
   };
 }

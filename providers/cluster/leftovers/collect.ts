@@ -9,13 +9,13 @@ import { nodeProbe } from "../master/probe.ts";
 import { type ClusterLeftovers, parseClusterLeftovers, clusterLeftoversScript } from "./cluster.ts";
 import {
   type HostLeftovers,
-  type SearchedHost,
-  type SearchedNode,
+  type SearchTarget,
+  type NodeWithLeftovers,
   parseHostLeftovers,
   hostLeftoversScript,
 } from "./host-files.ts";
 
-type Search<T> = (host: RemoteHost, retiring: readonly SearchedHost[]) => Promise<T | Unreachable>;
+type LeftoverSearch<T> = (host: RemoteHost, retiring: readonly SearchTarget[]) => Promise<T | Unreachable>;
 
 const searchOptions = (deadline: number) => ({
   what: "looking for who names the leaving hosts",
@@ -23,17 +23,17 @@ const searchOptions = (deadline: number) => ({
   limit: 2 ** 20,
 });
 
-const namesOf = (hosts: readonly SearchedHost[]): string[] => hosts.map(({ name }) => name);
-const patternsOf = (hosts: readonly SearchedHost[]): HostPatterns[] => hosts.map(({ words }) => words);
+const namesOf = (hosts: readonly SearchTarget[]): string[] => hosts.map(({ name }) => name);
+const patternsOf = (hosts: readonly SearchTarget[]): HostPatterns[] => hosts.map(({ words }) => words);
 
-export const probeHostLeftovers: Search<HostLeftovers> = (host, retiring) =>
+export const probeHostLeftovers: LeftoverSearch<HostLeftovers> = (host, retiring) =>
   queryHost(host, hostLeftoversScript(patternsOf(retiring)), searchOptions(30), (stdout) =>
     parseHostLeftovers(stdout, namesOf(retiring)),
   );
 
 const outputSeparator = "-- leftovers --";
 
-export const probeSearchedNode: Search<SearchedNode> = (host, retiring) => {
+export const probeNodeWithLeftovers: LeftoverSearch<NodeWithLeftovers> = (host, retiring) => {
   const script = [nodeProbe(), sh`echo ${outputSeparator}`, hostLeftoversScript(patternsOf(retiring))].join("\n");
   return queryHost(host, script, { ...searchOptions(90), limit: 8 * maxFileBytes }, (stdout) => {
     const [facts = "", found = ""] = stdout.split(`\n${outputSeparator}\n`);
@@ -41,7 +41,7 @@ export const probeSearchedNode: Search<SearchedNode> = (host, retiring) => {
   });
 };
 
-export const probeClusterLeftovers: Search<ClusterLeftovers> = (host, retiring) =>
+export const probeClusterLeftovers: LeftoverSearch<ClusterLeftovers> = (host, retiring) =>
   queryHost(host, clusterLeftoversScript(patternsOf(retiring)), searchOptions(90), (stdout) =>
     parseClusterLeftovers(stdout, namesOf(retiring)),
   );

@@ -45,7 +45,7 @@ export interface ApiName {
 
 const maxFindings = 200;
 /** After this time, the search stops and reports that it is incomplete. */
-const searchSeconds = 15;
+const searchTimeoutSeconds = 15;
 
 /**
  * @param leaving the patterns to search for, in the same order as the names that are passed to `parseHostLeftovers`
@@ -58,7 +58,7 @@ export function hostLeftoversScript(leaving: readonly HostPatterns[], root = "")
   );
   return withFramedOutput(`${sh`root=${root}`}
 begun=$(date +%s) found=0 large= likely=
-late() { [ $(($(date +%s) - begun)) -ge ${searchSeconds} ]; }
+late() { [ $(($(date +%s) - begun)) -ge ${searchTimeoutSeconds} ]; }
 names() {
   lines= count=-1
   for n in $({ timeout 5 grep -aniE -m ${maxFindings} -e "$3" -- "$2" 2>/dev/null; echo "=$?"; } | sed -E ${quote(`/^[0-9]+:${commentPattern.slice(1)}/d; s/:.*//`)}); do
@@ -127,43 +127,43 @@ export function parseHostLeftovers(stdout: string, leaving: readonly string[]): 
   const parts = parseFramedOutput(stdout);
   const sectionText = (name: string): string => Buffer.from(parts.get(name)?.bytes ?? []).toString("latin1");
   const lines = sectionText("leftovers").split("\n").slice(0, 2000);
-  const named = new Map<string, FileMention>();
+  const mentions = new Map<string, FileMention>();
   const unread = new Set<string>();
-  let cut = lines.includes("end") ? "" : "its answer ended early";
+  let stopReason = lines.includes("end") ? "" : "its answer ended early";
   let remaining = maxFindings;
   for (const line of lines) {
     const [, n = "", numbers = "", path = ""] = /^named (\d{1,4}) ((?:\d{1,9},)+) (\/.{0,400})$/.exec(line) ?? [];
     const name = leaving[Number(n)];
     if (path !== "" && name !== undefined) {
       const lineNumbers = [...new Set(numbers.split(",").filter(Boolean).map(Number))].slice(0, remaining);
-      if (named.has(`${n} ${path}`)) continue;
+      if (mentions.has(`${n} ${path}`)) continue;
       remaining -= lineNumbers.length;
       if (lineNumbers.length > 0)
-        named.set(`${n} ${path}`, { leaving: name, path: escapeControls(path), lines: lineNumbers });
-      if (remaining <= 0) cut = `more than ${maxFindings} places`;
+        mentions.set(`${n} ${path}`, { leaving: name, path: escapeControls(path), lines: lineNumbers });
+      if (remaining <= 0) stopReason = `more than ${maxFindings} places`;
     }
     const [, reason = "", file = ""] = /^unread ([\w-]+) (\/.{0,400}|-)$/.exec(line) ?? [];
     if (reason in unreadReasons)
       unread.add(`${file === "-" ? "a file" : escapeControls(file)} ${unreadReasons[reason] ?? ""}`);
-    if (line === "cut found") cut = `more than ${maxFindings} places`;
-    if (line === "cut late") cut = `${searchSeconds} s were over`;
+    if (line === "cut found") stopReason = `more than ${maxFindings} places`;
+    if (line === "cut late") stopReason = `${searchTimeoutSeconds} s were over`;
   }
   const api = parseApiNames(sectionText("api"));
   const kubeconfigs = parseKubeconfigFacts(sectionText("kubeconfigs"));
   return {
-    named: [...named.values()],
+    named: [...mentions.values()],
     unread: [...unread].slice(0, 50),
-    cut,
+    cut: stopReason,
     ...(api.length > 0 && { api }),
     ...(kubeconfigs.length > 0 && { kubeconfigs }),
   };
 }
 
-export interface SearchedHost {
+export interface SearchTarget {
   readonly name: string;
   readonly words: HostPatterns;
 }
 
-export interface SearchedNode extends NodeFacts {
-  readonly search: { readonly retiring: readonly SearchedHost[]; readonly found: HostLeftovers };
+export interface NodeWithLeftovers extends NodeFacts {
+  readonly search: { readonly retiring: readonly SearchTarget[]; readonly found: HostLeftovers };
 }

@@ -7,10 +7,10 @@ export interface ApiUrl {
   /** A URL such as `https://lb-0.example.com:8443`. It has the placeholder `<name of the API>` if no name is known. */
   readonly url: string;
   /** Explains how to fill in the placeholder in `url`. Empty if there is no placeholder. */
-  readonly gap: string;
+  readonly placeholderHelp: string;
 }
 
-export interface AdviceFacts {
+export interface AdviceContext {
   readonly path: string;
   readonly leaving: string;
   readonly api: ApiUrl;
@@ -24,18 +24,18 @@ interface KnownFile {
   /** Absolute paths, in which `*` matches anything but a slash. */
   readonly globs: readonly string[];
   /** Returns an instruction for the administrator. The caller adds the file's location. */
-  advice(facts: AdviceFacts): string;
+  advice(facts: AdviceContext): string;
 }
 
-const oneByOne = "one master at a time, each ready before the next";
+const oneAtATimeAdvice = "one master at a time, each ready before the next";
 
 /** Explains how to change a kubeconfig's server. It uses KUBECONFIG, as the flag for the file is different in 3.11. */
-function kubeconfigAdvice({ path, api, kubeconfig }: AdviceFacts, reload: string): string {
+function kubeconfigAdvice({ path, api, kubeconfig }: AdviceContext, reload: string): string {
   if (kubeconfig?.isCurrent === false)
     return "it is the server of another cluster in that file than the one its current context leads to, which does no harm";
-  const set = (cluster: string) => sh`KUBECONFIG=${path} oc config set-cluster ${cluster} --server=${api.url}`;
-  if (kubeconfig !== undefined) return `run \`${set(kubeconfig.cluster)}\` there${api.gap}${reload}`;
-  return `which cluster its current context leads to is not understood: \`${sh`KUBECONFIG=${path} oc config view --minify`}\` shows it. Run \`${set("<its name>")}\` there${api.gap}${reload}`;
+  const setCommand = (cluster: string) => sh`KUBECONFIG=${path} oc config set-cluster ${cluster} --server=${api.url}`;
+  if (kubeconfig !== undefined) return `run \`${setCommand(kubeconfig.cluster)}\` there${api.placeholderHelp}${reload}`;
+  return `which cluster its current context leads to is not understood: \`${sh`KUBECONFIG=${path} oc config view --minify`}\` shows it. Run \`${setCommand("<its name>")}\` there${api.placeholderHelp}${reload}`;
 }
 
 /** The files to search, each with its advice. If several entries match a path, the first is used. */
@@ -43,11 +43,11 @@ const knownFiles: readonly KnownFile[] = [
   {
     globs: ["/etc/origin/master/master-config.yaml", "/etc/origin/master/*.env"],
     advice: ({ api }) =>
-      `MasterConfig changes etcdClientInfo.urls, masterCount and NO_PROXY only: change that line by hand (a public URL becomes ${api.url}${api.gap}), then \`master-restart api\` and \`master-restart controllers\`, ${oneByOne}`,
+      `MasterConfig changes etcdClientInfo.urls, masterCount and NO_PROXY only: change that line by hand (a public URL becomes ${api.url}${api.placeholderHelp}), then \`master-restart api\` and \`master-restart controllers\`, ${oneAtATimeAdvice}`,
   },
   {
     globs: ["/etc/origin/master/*.yaml"],
-    advice: () => `change that line by hand, then \`master-restart api\`, ${oneByOne}`,
+    advice: () => `change that line by hand, then \`master-restart api\`, ${oneAtATimeAdvice}`,
   },
   {
     globs: ["/etc/origin/node/*.kubeconfig"],
@@ -60,7 +60,7 @@ const knownFiles: readonly KnownFile[] = [
   {
     globs: [masterPaths.controllersKubeconfig],
     advice: (facts) =>
-      kubeconfigAdvice(facts, `, then \`master-restart api\` and \`master-restart controllers\`, ${oneByOne}`),
+      kubeconfigAdvice(facts, `, then \`master-restart api\` and \`master-restart controllers\`, ${oneAtATimeAdvice}`),
   },
   {
     globs: ["/etc/origin/master/*.kubeconfig", "/root/.kube/config"],
@@ -69,7 +69,7 @@ const knownFiles: readonly KnownFile[] = [
   {
     globs: ["/etc/origin/node/pods/*.yaml"],
     advice: () =>
-      `edit the manifest by hand, ${oneByOne}: the node service restarts that pod as soon as the file is written`,
+      `edit the manifest by hand, ${oneAtATimeAdvice}: the node service restarts that pod as soon as the file is written`,
   },
   {
     globs: ["/etc/origin/node/*dnsmasq*", "/etc/dnsmasq.d/*"],
@@ -154,7 +154,7 @@ const knownFiles: readonly KnownFile[] = [
 export const knownGlobs: readonly string[] = [...new Set(knownFiles.flatMap((file) => file.globs))];
 
 /** Returns the instructions for manually removing a reference to a leaving host from this file. */
-export const adviceFor = (facts: AdviceFacts): string =>
+export const adviceFor = (facts: AdviceContext): string =>
   knownFiles.find((file) => file.globs.some((glob) => globToRegExp(glob).test(facts.path)))?.advice(facts) ??
   "change that line by hand";
 

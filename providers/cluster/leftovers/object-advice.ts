@@ -14,7 +14,7 @@ interface KnownObject {
   readonly advice: (mention: ObjectMention) => string;
 }
 
-const isIn =
+const inNamespace =
   (namespace: string, name?: string) =>
   (mention: ObjectMention): boolean =>
     mention.namespace === namespace && (name === undefined || mention.name === name);
@@ -27,20 +27,20 @@ const consoleAdvice = (namespace: string): string =>
 /** The objects that have specific advice. If several entries match an object, the first is used. */
 const knownObjects: readonly KnownObject[] = [
   {
-    is: isIn("kube-service-catalog"),
+    is: inNamespace("kube-service-catalog"),
     advice: () => "take its URL out of --etcd-servers; the pods are replaced by themselves",
   },
   {
-    is: isIn("kube-system", "calico-config"),
+    is: inNamespace("kube-system", "calico-config"),
     advice: ({ key, namespace }) =>
       `take its URL out of ${key}, then delete the pods of calico-node (one node after the other) and of calico-kube-controllers in ${namespace}`,
   },
   ...["openshift-web-console", "openshift-console"].map((namespace) => ({
-    is: isIn(namespace),
+    is: inNamespace(namespace),
     advice: () => consoleAdvice(namespace),
   })),
   {
-    is: isIn("openshift-monitoring"),
+    is: inNamespace("openshift-monitoring"),
     advice: () =>
       "take its address out of etcd.targets.ips: the monitoring operator does the rest (a mere label `cluster:` does no harm)",
   },
@@ -54,12 +54,12 @@ const knownObjects: readonly KnownObject[] = [
 export function objectAdvice(mention: ObjectMention): string {
   const { kind, namespace, name, key } = mention;
   if (kind === "DeploymentConfig") {
-    const set = sh`oc set env ${`deploymentconfig/${name}`} -n ${namespace} ${`${key}=<URL>`}`;
-    return `\`${set}\`, where <URL> is ${publicUrlAdvice}; its pods are replaced by themselves`;
+    const setCommand = sh`oc set env ${`deploymentconfig/${name}`} -n ${namespace} ${`${key}=<URL>`}`;
+    return `\`${setCommand}\`, where <URL> is ${publicUrlAdvice}; its pods are replaced by themselves`;
   }
-  const edit = `\`${sh`oc edit ${objectArgs(mention)}`}\``;
+  const editCommand = `\`${sh`oc edit ${objectArgs(mention)}`}\``;
   const advice = knownObjects.find(({ is }) => is(mention))?.advice(mention);
   return advice === undefined
-    ? `it follows by itself where the Service of that name has a selector; otherwise take the address out: ${edit}`
-    : `${edit}: ${advice}`;
+    ? `it follows by itself where the Service of that name has a selector; otherwise take the address out: ${editCommand}`
+    : `${editCommand}: ${advice}`;
 }

@@ -50,7 +50,7 @@ export function installEtcdCaShell(options: IncomingCaArchive & { folder: string
     sh`new=$scratch/unpacked/${options.root}
 [ "$(tree "$new")" = ${options.digest} ] || die "what arrived is not what was read: did the authority change meanwhile?"`,
     makeSigningRequest,
-    testEtcdCa,
+    etcdSigningTestShell,
     sh`flush_unpacked
 keep generated_certs
 [ ! -d "$new/generated_certs" ] || mv -T -- "$new/generated_certs" "$folder/generated_certs" || die "generated_certs cannot be put into $folder"
@@ -71,7 +71,7 @@ export function installSerialShell(options: IncomingCaArchive & { folder: string
     sh`new=$scratch/unpacked/${options.root}/ca.serial.txt
 [ -f "$new" ] && [ "$(sum "$new")" = ${options.digest} ] || die "what arrived is not what was read: did the serial change meanwhile?"`,
     makeSigningRequest,
-    testOpenShiftSerial,
+    serialSigningTestShell,
     sh`flush_unpacked
 keep ca.serial.txt
 mv -T -- "$new" "$folder/ca.serial.txt" || die "ca.serial.txt cannot be put into $folder"
@@ -149,7 +149,7 @@ prove() { openssl verify -CAfile "$folder/ca.crt" certificate >said 2>&1 </dev/n
  * Signs as openshift-ansible does, with `openssl ca` and the CA's openssl.cnf, but on copies of the index and serial.
  * The CA's section is appended a second time, which overrides all the paths in the original file.
  */
-const testEtcdCa = String.raw`[ -s "$new/ca/ca.key" ] && [ -s "$new/ca/ca.crt" ] || die "its ca.key or ca.crt is missing"
+const etcdSigningTestShell = String.raw`[ -s "$new/ca/ca.key" ] && [ -s "$new/ca/ca.crt" ] || die "its ca.key or ca.crt is missing"
 if [ -f "$new/ca/openssl.cnf" ]; then
   section=$(sed -n 's/^[[:space:]]*\[[[:space:]]*\(etcd_ca\)[[:space:]]*\].*/\1/p' "$new/ca/openssl.cnf" | head -n 1)
   [ -n "$section" ] || section=$(sed -n 's/^[[:space:]]*default_ca[[:space:]]*=[[:space:]]*\([A-Za-z0-9_.-]*\).*/\1/p' "$new/ca/openssl.cnf" | tail -n 1)
@@ -166,7 +166,7 @@ fi
 prove`;
 
 /** Signs a test certificate with the transferred serial. Every master already has the CA's certificate and key. */
-const testOpenShiftSerial = String.raw`[ -s "$folder/ca.key" ] || die "$folder/ca.key is not there"
+const serialSigningTestShell = String.raw`[ -s "$folder/ca.key" ] || die "$folder/ca.key is not there"
 serial=$(tr -d '[:space:]' <"$new")
 openssl x509 -req -sha256 -in request -CA "$folder/ca.crt" -CAkey "$folder/ca.key" -set_serial "0x$serial" -days 1 -out certificate </dev/null >said 2>&1 || said "it cannot sign (openssl x509 -req)"
 prove`;

@@ -18,10 +18,10 @@ export const kubeletCertificatePaths = {
 } as const;
 
 /** The maximum number of certificates to read from one file. A bundle of all public CAs has about 150. */
-export const maxPerBundle = 500;
+export const maxCertsPerBundle = 500;
 
 /** `only_certificates` prints the certificates from stdin. It never prints a key, even if an END line is missing. */
-export const onlyCertificatesShell = `only_certificates() { awk '/-----BEGIN / { on = /-----BEGIN CERTIFICATE-----/ && ++n <= ${maxPerBundle} }
+export const onlyCertificatesShell = `only_certificates() { awk '/-----BEGIN / { on = /-----BEGIN CERTIFICATE-----/ && ++n <= ${maxCertsPerBundle} }
   on { print substr($0, 1, 16384) } /-----END / { on = 0 }'; }`;
 
 const formatName = (name = ""): string => escapeControls(name.replaceAll("\n", ", ").slice(0, 200));
@@ -29,7 +29,7 @@ const formatName = (name = ""): string => escapeControls(name.replaceAll("\n", "
 /** Summarizes each certificate in a PEM text. Certificates that cannot be parsed are skipped. */
 export const summarizeCertificates = (pem: string): CertificateSummary[] =>
   parsePemCertificates(pem)
-    .slice(0, maxPerBundle)
+    .slice(0, maxCertsPerBundle)
     .flatMap((certificate) => {
       const { fingerprint256: fingerprint, subject, issuer } = certificate;
       const expires = expiryOf(certificate);

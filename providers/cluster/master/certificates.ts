@@ -30,7 +30,7 @@ const masterCertificatePaths = [
 
 export const certificatePaths = [...etcdCertificatePaths, ...masterCertificatePaths];
 
-const maxPerFile = 20;
+const maxCertsPerFile = 20;
 
 /**
  * `certificates` prints each file's path and first certificate, or up to `maxCertsPerFile` certificates for a CA bundle.
@@ -39,7 +39,7 @@ const maxPerFile = 20;
 export const certificatesShell = `certificates() { set --; for f in ${certificatePaths.join(" ")}; do [ ! -f "$f" ] || set -- "$@" "$f"; done
   [ $# != 0 ] || return 0
   printf '%s\\n' "$@"
-  awk 'FNR == 1 { print FILENAME; k = 0; most = FILENAME ~ /\\/ca\\.crt$/ ? ${maxPerFile} : 1 }
+  awk 'FNR == 1 { print FILENAME; k = 0; most = FILENAME ~ /\\/ca\\.crt$/ ? ${maxCertsPerFile} : 1 }
     /-----BEGIN CERTIFICATE-----/ { k++; on = k <= most } on { print substr($0, 1, 200) } /-----END CERTIFICATE-----/ { on = 0 }' "$@"; }`;
 
 /** Parses the output of the shell function `certificates`. Other lines are ignored. */
@@ -52,19 +52,23 @@ export function parseCertificateFacts(text: string): CertificateFacts[] {
   }
   return [...byPath].map(([path, lines]) => {
     const certificates = parsePemCertificates(lines.join("\n"));
-    const ends = certificates.flatMap((certificate) => expiryOf(certificate) ?? []);
+    const expiries = certificates.flatMap((certificate) => expiryOf(certificate) ?? []);
     const names = path === apiCertificatePath ? certificates.slice(0, 1).flatMap(subjectNames) : [];
-    return { path, ends: ends.length === 0 ? undefined : Math.max(...ends), ...(names.length > 0 && { names }) };
+    return {
+      path,
+      ends: expiries.length === 0 ? undefined : Math.max(...expiries),
+      ...(names.length > 0 && { names }),
+    };
   });
 }
 
 /** Like `parseCertificateFacts`, but for files whose full content is available. */
 export function certificateFactsOf(files: readonly Pick<FileFacts, "path" | "text">[]): CertificateFacts[] {
-  const printed = files.map(({ path, text }) => [
+  const pathsAndPems = files.map(({ path, text }) => [
     path,
-    ...splitPemBlocks(text).slice(0, path.endsWith("/ca.crt") ? maxPerFile : 1),
+    ...splitPemBlocks(text).slice(0, path.endsWith("/ca.crt") ? maxCertsPerFile : 1),
   ]);
-  return parseCertificateFacts(printed.flat().join("\n"));
+  return parseCertificateFacts(pathsAndPems.flat().join("\n"));
 }
 
 /** Returns the SHA-256 of a file and of each certificate in it, as the shell function `trust` prints them. */

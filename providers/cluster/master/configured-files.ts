@@ -3,7 +3,7 @@ import { mapValues } from "../../formats/collections.ts";
 import { parseMasterSettings } from "../../formats/master-config.ts";
 import { masterPaths } from "../paths.ts";
 
-export interface ItemFiles {
+export interface CertsAndSecrets {
   /** The absolute paths of certificate files. They are public, so their content is read. */
   readonly certificates: readonly string[];
   /** The absolute paths of secret files. Only their hashes leave the host. */
@@ -11,9 +11,9 @@ export interface ItemFiles {
 }
 
 export interface ConfiguredFiles {
-  readonly items: Readonly<Record<FileItemName, ItemFiles>>;
+  readonly items: Readonly<Record<FileItemName, CertsAndSecrets>>;
   /** The certificate and key that the API uses to call aggregated APIs. The front-proxy CA must have issued it. */
-  readonly proxyClient: ItemFiles;
+  readonly proxyClient: CertsAndSecrets;
 }
 
 /** Limits how many files are read from a host for one setting of master-config.yaml. */
@@ -28,18 +28,18 @@ function valuesAt(value: unknown, keys: readonly string[]): unknown[] {
   return hasKey ? valuesAt((value as Record<string, unknown>)[key], rest) : [];
 }
 
-const providerKeys = (keys: string): string[] =>
+const identityProviderKeys = (keys: string): string[] =>
   keys.split(" ").map((key) => `oauthConfig.identityProviders.provider.${key}`);
 
 /** The API resolves relative paths against the folder of its configuration. */
 const configFolder = masterPaths.masterFolder;
 
-const apiArguments = "kubernetesMasterConfig.apiServerArguments";
+const apiArgumentsKey = "kubernetesMasterConfig.apiServerArguments";
 
 /** Finds the files that master-config.yaml refers to. A missing standard setting gets its default file name. */
 export function findConfiguredFiles(masterConfig: string): ConfiguredFiles {
   const settings = parseMasterSettings(masterConfig);
-  const paths = (keys: string | readonly string[], ...defaults: readonly string[]): string[] => {
+  const pathsAt = (keys: string | readonly string[], ...defaults: readonly string[]): string[] => {
     const names = [keys]
       .flat()
       .flatMap((key) => valuesAt(settings, key.split(".")))
@@ -49,49 +49,51 @@ export function findConfiguredFiles(masterConfig: string): ConfiguredFiles {
     );
     return [...new Set(all)].slice(0, maxFilesPerSetting);
   };
-  const signer = "controllerConfig.serviceServingCert.signer";
-  const items: Record<FileItemName, Partial<ItemFiles>> = {
-    "front-proxy-ca": { certificates: paths("authConfig.requestHeader.clientCA", "front-proxy-ca.crt") },
+  const signerKey = "controllerConfig.serviceServingCert.signer";
+  const items: Record<FileItemName, Partial<CertsAndSecrets>> = {
+    "front-proxy-ca": { certificates: pathsAt("authConfig.requestHeader.clientCA", "front-proxy-ca.crt") },
     "service-signer": {
-      certificates: paths(`${signer}.certFile`, "service-signer.crt"),
-      secrets: paths(`${signer}.keyFile`, "service-signer.key"),
+      certificates: pathsAt(`${signerKey}.certFile`, "service-signer.crt"),
+      secrets: pathsAt(`${signerKey}.keyFile`, "service-signer.key"),
     },
     "ca-bundle": {
-      certificates: paths(
+      certificates: pathsAt(
         ["serviceAccountConfig.masterCA", "oauthConfig.masterCA", "kubeletClientInfo.ca"],
         "ca-bundle.crt",
       ),
     },
     "service-account-keys": {
       secrets: [
-        ...paths("serviceAccountConfig.privateKeyFile", "serviceaccounts.private.key"),
-        ...paths("serviceAccountConfig.publicKeyFiles", "serviceaccounts.public.key"),
+        ...pathsAt("serviceAccountConfig.privateKeyFile", "serviceaccounts.private.key"),
+        ...pathsAt("serviceAccountConfig.publicKeyFiles", "serviceaccounts.public.key"),
       ],
     },
-    "session-secrets": { secrets: paths("oauthConfig.sessionConfig.sessionSecretsFile") },
-    "encryption-config": { secrets: paths(`${apiArguments}.experimental-encryption-provider-config`) },
+    "session-secrets": { secrets: pathsAt("oauthConfig.sessionConfig.sessionSecretsFile") },
+    "encryption-config": { secrets: pathsAt(`${apiArgumentsKey}.experimental-encryption-provider-config`) },
     "identity-files": {
-      certificates: paths(providerKeys("ca clientCA certFile")),
-      secrets: paths(
-        providerKeys("file keyFile bindPassword.file bindPassword.keyFile clientSecret.file clientSecret.keyFile"),
+      certificates: pathsAt(identityProviderKeys("ca clientCA certFile")),
+      secrets: pathsAt(
+        identityProviderKeys(
+          "file keyFile bindPassword.file bindPassword.keyFile clientSecret.file clientSecret.keyFile",
+        ),
       ),
     },
     "named-certificates": {
-      certificates: paths("servingInfo.namedCertificates.certFile"),
-      secrets: paths("servingInfo.namedCertificates.keyFile"),
+      certificates: pathsAt("servingInfo.namedCertificates.certFile"),
+      secrets: pathsAt("servingInfo.namedCertificates.keyFile"),
     },
   };
   return {
     items: mapValues(items, (files) => ({ certificates: [], secrets: [], ...files })) as ConfiguredFiles["items"],
     proxyClient: {
-      certificates: paths("aggregatorConfig.proxyClientInfo.certFile", "aggregator-front-proxy.crt"),
-      secrets: paths("aggregatorConfig.proxyClientInfo.keyFile", "aggregator-front-proxy.key"),
+      certificates: pathsAt("aggregatorConfig.proxyClientInfo.certFile", "aggregator-front-proxy.crt"),
+      secrets: pathsAt("aggregatorConfig.proxyClientInfo.keyFile", "aggregator-front-proxy.key"),
     },
   };
 }
 
-export function allConfiguredFiles({ items, proxyClient }: ConfiguredFiles): ItemFiles {
-  const all = (kind: keyof ItemFiles): string[] => Object.values(items).flatMap((files) => files[kind]);
+export function allConfiguredFiles({ items, proxyClient }: ConfiguredFiles): CertsAndSecrets {
+  const all = (kind: keyof CertsAndSecrets): string[] => Object.values(items).flatMap((files) => files[kind]);
   return {
     certificates: [...new Set([...all("certificates"), ...proxyClient.certificates])],
     secrets: [...new Set(all("secrets"))],
@@ -117,5 +119,5 @@ export const comparedItems = {
   "node-package": { title: "the node package" },
 } as const satisfies Record<string, ComparedItem>;
 
-export type ItemName = keyof typeof comparedItems;
-export type FileItemName = Exclude<ItemName, "image" | "node-package">;
+export type ComparedItemName = keyof typeof comparedItems;
+export type FileItemName = Exclude<ComparedItemName, "image" | "node-package">;

@@ -22,11 +22,13 @@ const errorPatterns = [fatalPattern, /\b(?:fatal|invalid|error|failed|cannot|cou
 
 /** Returns the log's last error with its continuation line, or the last line if there is no error. */
 export function lastErrorIn(log: string): string {
-  const all = lastLines(log, logTailLines).filter((line) => line.trim() !== "");
-  const errorAt = errorPatterns.map((pattern) => all.findLastIndex((line) => pattern.test(line))).find((at) => at >= 0);
-  const at = errorAt ?? all.length - 1;
-  const nextLine = all[at + 1];
-  const lines = [all[at] ?? "", ...(nextLine !== undefined && /^\s/.test(nextLine) ? [nextLine] : [])];
+  const logLines = lastLines(log, logTailLines).filter((line) => line.trim() !== "");
+  const errorAt = errorPatterns
+    .map((pattern) => logLines.findLastIndex((line) => pattern.test(line)))
+    .find((at) => at >= 0);
+  const at = errorAt ?? logLines.length - 1;
+  const nextLine = logLines[at + 1];
+  const lines = [logLines[at] ?? "", ...(nextLine !== undefined && /^\s/.test(nextLine) ? [nextLine] : [])];
   return lines.map((line) => escapeControls(maskLine(line.trim()))).join(" / ");
 }
 
@@ -42,7 +44,7 @@ export interface RestartRequest {
   readonly method: "new pod" | "master-restart";
   /** When the restart was requested, in seconds since the epoch by the host's clock. */
   readonly time: number;
-  readonly remark: string;
+  readonly restartOutput: string;
 }
 
 /** Prints the restart back-offs of the API container that the kubelet has logged since the given time. */

@@ -24,7 +24,7 @@ import {
   summarizePart,
   partLines,
   partText,
-  partTrimmed,
+  trimmedText,
   parseIdentity,
   parseServiceFacts,
   parseReadiness,
@@ -36,7 +36,7 @@ import {
   etcdUnit,
   masterPaths,
   nodeServiceUnits,
-  signerFolders,
+  extraCaFolders,
   staticPodManifests,
 } from "../paths.ts";
 import { type CertificateFacts, parseCertificateFacts } from "./certificates.ts";
@@ -107,7 +107,7 @@ export interface MasterFacts {
   readonly flanneld: ServiceFacts | undefined;
   /** The free space in the backup folder, in bytes. Undefined if it could not be determined. */
   readonly freeForBackup: number | undefined;
-  readonly backupNeed: number;
+  readonly backupBytes: number;
   /** The CAs on this host. */
   readonly authority: readonly CaFacts[];
   /** The folders of other CAs on this host, such as the CA for logging. */
@@ -142,9 +142,9 @@ export const runsEtcd = (facts: MasterFacts): boolean =>
 
 /** Running controllers listen on their port even if not the leader. If `ss` is missing, only the manifest counts. */
 export function hasRunningControllers({ listeners, pods, readiness }: MasterFacts): boolean {
-  const listsPorts = listeners.length > 0 || !readiness.ready;
+  const portsAreKnown = listeners.length > 0 || !readiness.ready;
   const isListening = listeners.some(({ port }) => port === controllersPod.port);
-  return pods.includes(controllersPod.manifest) && (!listsPorts || isListening);
+  return pods.includes(controllersPod.manifest) && (!portsAreKnown || isListening);
 }
 
 export const isManifestDisabled = ({ pods, disabledPods }: MasterFacts, manifest: string): boolean =>
@@ -174,8 +174,8 @@ export function parseMasterFacts(stdout: string): MasterFacts {
   const { etcd, seen } = parseEtcdFacts(parts);
   const etcdService = parseServiceFacts(parts, etcdUnit);
   const finished = partText(parts.get("finished")).split(/\s+/).filter(Boolean);
-  const configAtStart = file("config-at-start", masterPaths.masterConfig);
-  const apiEtcdUrls = configAtStart && undefinedIfRefused(() => clientUrls(configAtStart.text));
+  const loadedConfig = file("config-at-start", masterPaths.masterConfig);
+  const apiEtcdUrls = loadedConfig && undefinedIfRefused(() => clientUrls(loadedConfig.text));
   const restartRequested = restartRequestedAt(partText(parts.get("mounts:apiserver.yaml")));
   return {
     identity: parseIdentity(parts),
@@ -188,9 +188,9 @@ export function parseMasterFacts(stdout: string): MasterFacts {
     manifests: staticPodManifests.map((name) => partText(parts.get(`mounts:${name}`))).filter(Boolean),
     pods: partLines(parts.get("pods")),
     disabledPods: partLines(parts.get("disabled")),
-    etcdData: partTrimmed(parts.get("etcd-data")) === "there",
+    etcdData: trimmedText(parts.get("etcd-data")) === "there",
     ...(finished.length > 0 && { finished }),
-    configChanged: Number(partTrimmed(parts.get("config-mtime"))) || 0,
+    configChanged: Number(trimmedText(parts.get("config-mtime"))) || 0,
     ...(apiEtcdUrls && { apiEtcdUrls }),
     ...(restartRequested > 0 && { restartRequested }),
     listeners: partLines(parts.get("started")).map((line) => ({
@@ -201,23 +201,23 @@ export function parseMasterFacts(stdout: string): MasterFacts {
     ...(etcdService && { etcdService }),
     flanneld: parseServiceFacts(parts, "flanneld"),
     freeForBackup: freeKiB === undefined ? undefined : Number(freeKiB) * 1024,
-    backupNeed: sumOf(used, (line) => (Number(line.split(/\s+/)[0]) || 0) * 1024),
+    backupBytes: sumOf(used, (line) => (Number(line.split(/\s+/)[0]) || 0) * 1024),
     authority: partLines(parts.get("authority")).flatMap(parseCaLine),
-    signers: signerFolders.filter((folder) => partLines(parts.get("signers")).includes(folder)),
+    signers: extraCaFolders.filter((folder) => partLines(parts.get("signers")).includes(folder)),
     trust: {
       openshift: parseTrustedHashes(parts.get("trust"), masterPaths.masterCa),
       etcd: parseTrustedHashes(parts.get("trust"), masterPaths.etcdCa),
     },
-    openssl: partTrimmed(parts.get("openssl")).startsWith("/"),
+    openssl: trimmedText(parts.get("openssl")).startsWith("/"),
     certificates: parseCertificateFacts(partText(parts.get("certificates"))),
     readiness: parseReadiness(parts.get("ready")),
-    apiPort: Number(partTrimmed(parts.get("api-port"))) || defaultApiPort,
+    apiPort: Number(trimmedText(parts.get("api-port"))) || defaultApiPort,
     etcd,
     etcdOutput: seen,
   };
 }
 
-const sha256 = /^[0-9a-f]{64}$/;
+const sha256Pattern = /^[0-9a-f]{64}$/;
 
 /** Parses the line `path serial sha256 sha256 key digest`, in which `-` means a missing value. */
 function parseCaLine(line: string): CaFacts[] {
@@ -227,9 +227,11 @@ function parseCaLine(line: string): CaFacts[] {
     {
       path: escapeControls(path),
       serial: serial === "-" ? "" : escapeControls(serial),
-      certificate: sha256.test(file) ? [...new Set([file, first].filter((hash) => sha256.test(hash)))] : [],
+      certificate: sha256Pattern.test(file)
+        ? [...new Set([file, first].filter((hash) => sha256Pattern.test(hash)))]
+        : [],
       key: key === "key",
-      digest: sha256.test(digest) || digest === "links" || digest === "large" ? digest : "",
+      digest: sha256Pattern.test(digest) || digest === "links" || digest === "large" ? digest : "",
     },
   ];
 }
@@ -239,12 +241,12 @@ const parseTrustedHashes = (part: OutputPart | undefined, path: string): string[
     partLines(part)
       .filter((line) => line.startsWith(`${path} `))
       .map((line) => line.slice(path.length + 1))
-      .filter((hash) => sha256.test(hash)),
+      .filter((hash) => sha256Pattern.test(hash)),
   ),
 ];
 
 function parseEtcdFacts(parts: ReadonlyMap<string, OutputPart>): { etcd: EtcdFacts | undefined; seen: string } {
-  const via = partTrimmed(parts.get("via"));
+  const via = trimmedText(parts.get("via"));
   if (via !== "host" && via !== "master-exec" && via !== "oc-exec")
     return { etcd: undefined, seen: "neither etcdctl nor master-exec nor oc is there" };
   const [list, status, health, alarms] = ["members", "status", "health", "alarms"].map((name) => parts.get(name));
@@ -286,5 +288,5 @@ export function parseNodeFacts(stdout: string): NodeFacts {
 }
 
 /** Checks whether the machine is freshly installed: it has no master-config.yaml and no control plane manifest. */
-export const isEmptyMachine = ({ files, pods, disabledPods }: MasterFacts): boolean =>
+export const isFreshInstall = ({ files, pods, disabledPods }: MasterFacts): boolean =>
   files.masterConfig === undefined && ![...pods, ...disabledPods].some((name) => staticPodManifests.includes(name));

@@ -17,7 +17,7 @@ export const formatFirstStart = ({ restartsNetworkManager, commands }: FirstStar
 ];
 
 /** Ports that may be blocked without breaking a master, each with the feature that needs the port. */
-export const secondaryPorts = [
+export const optionalPorts = [
   { port: 10250, use: "`oc logs`, `oc exec` and metrics of its pods" },
   { port: controllersPod.port, use: "metrics of its controllers" },
   { port: 8053, use: "DNS queries to its API" },

@@ -1,7 +1,7 @@
 /** Finds the images that a master's node needs by querying a remaining master, and builds the commands that pull them. */
 import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { clusterShell } from "../api/oc-environment.ts";
+import { ocSetupShell } from "../api/oc-environment.ts";
 import { readRows, rowTemplate, rowsFormat } from "../api/rows.ts";
 import { sdnNamespace } from "../api/sdn.ts";
 import { partLines } from "../host/facts.ts";
@@ -12,7 +12,7 @@ import { repositoryOfImage } from "./pod-mounts.ts";
 export type ImageTool = "docker" | "crictl";
 
 /** Sets `$runtime` to `docker` or `crictl`, whichever the host uses, and defines the function `inspect IMAGE`. */
-export const imageShell = `if command -v crictl >/dev/null && { systemctl -q is-active crio || ! command -v docker >/dev/null; }; then
+export const inspectImageShell = `if command -v crictl >/dev/null && { systemctl -q is-active crio || ! command -v docker >/dev/null; }; then
   runtime=crictl; inspect() { timeout 20 crictl inspecti "$1"; }
 else runtime=docker; inspect() { timeout 20 docker inspect --type=image "$1"; }; fi`;
 
@@ -22,7 +22,7 @@ export interface NodeImages {
   /** The kubelet's image for pod sandboxes. Undefined if the kubelet sets none. */
   readonly pod?: string;
   /** The images of the DaemonSets that openshift-ansible runs on every node. */
-  readonly daemons: readonly string[];
+  readonly daemonSetImages: readonly string[];
 }
 
 const nodeDaemonSets = ["sdn", "ovs", "sync"];
@@ -35,7 +35,7 @@ const daemonSetRow =
 
 /** Lists the images that a node needs. The pod sandbox image is read from the running kubelet's arguments. */
 export const nodeImagesProbe = (): string =>
-  withFramedOutput(`${clusterShell}
+  withFramedOutput(`${ocSetupShell}
 sandbox() { for unit in ${nodeServiceUnits.join(" ")}; do
   pid=$(systemctl show -p MainPID "$unit.service" | cut -d = -f 2)
   [ ! -r "/proc/$pid/cmdline" ] || tr '\\0' '\\n' <"/proc/$pid/cmdline" | sed -n 's/^--pod-infra-container-image=/row\\&image=/p'
@@ -51,12 +51,12 @@ export function parseNodeImages(stdout: string): NodeImages | Unknown {
   const imagesIn = (row: URLSearchParams): string[] => row.getAll("image").filter(isImageName);
   const pod = rows("sandbox", imagesIn).flat().at(-1);
   const daemons = rows("daemonsets", (row) => (nodeDaemonSets.includes(row.get("name") ?? "") ? imagesIn(row) : []));
-  return { ...(pod !== undefined && { pod }), daemons: [...new Set(daemons.flat())].slice(0, 20) };
+  return { ...(pod !== undefined && { pod }), daemonSetImages: [...new Set(daemons.flat())].slice(0, 20) };
 }
 
 /** Prints the digests of each image. They are extracted with grep, because docker and crictl use different formats. */
 export const digestsProbe = (images: readonly string[]): string =>
-  withFramedOutput(`${imageShell}
+  withFramedOutput(`${inspectImageShell}
 digests() { inspect "$1" 2>/dev/null | grep -oE '[A-Za-z0-9._:/-]+@sha256:[0-9a-f]{64}' | head -n 20; }
 ${sh`n=0; for image in ${images}; do part "$n" digests "$image"; n=$((n + 1)); done`}`);
 
@@ -67,11 +67,11 @@ export function parseDigests(stdout: string, images: readonly string[]): Map<str
     images.flatMap((image, index) => {
       const repository = repositoryOfImage(image);
       // docker prefixes a short name with the registry that the image came from.
-      const pinned = partLines(parts.get(String(index))).find(
+      const byDigest = partLines(parts.get(String(index))).find(
         (line) =>
           isImageName(line) && /@sha256:[0-9a-f]{64}$/.test(line) && `/${line}`.includes(`/${repository}@sha256:`),
       );
-      return pinned === undefined ? [] : [[image, pinned] as const];
+      return byDigest === undefined ? [] : [[image, byDigest] as const];
     }),
   );
 }
@@ -79,9 +79,9 @@ export function parseDigests(stdout: string, images: readonly string[]): Map<str
 export const isPinnedImage = (image: string): boolean => image.includes("@");
 
 /** Builds the command that pulls an image by its digest and tags it. crictl cannot tag, so skopeo is used. */
-export function pullCommand(tool: ImageTool, image: string, pinned: string | undefined): string {
-  if (pinned === undefined || isPinnedImage(image)) return sh`${tool} pull ${image}`;
+export function pullCommand(tool: ImageTool, image: string, byDigest: string | undefined): string {
+  if (byDigest === undefined || isPinnedImage(image)) return sh`${tool} pull ${image}`;
   return tool === "docker"
-    ? sh`docker pull ${pinned} && docker tag ${pinned} ${image}`
-    : sh`skopeo copy ${`docker://${pinned}`} ${`containers-storage:${image}`}`;
+    ? sh`docker pull ${byDigest} && docker tag ${byDigest} ${image}`
+    : sh`skopeo copy ${`docker://${byDigest}`} ${`containers-storage:${image}`}`;
 }

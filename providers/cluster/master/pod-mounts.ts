@@ -11,7 +11,7 @@ export interface PodMounts {
 }
 
 /** Paths that are not backed up, with the reason. The first match applies; an empty reason means "back it up". */
-const notBackedUp: readonly [prefix: RegExp, reason: string][] = [
+const skippedPathRules: readonly [prefix: RegExp, reason: string][] = [
   [/^\/var\/lib\/etcd(\/|$)/, "etcd's data: the snapshot holds it"],
   [/^\/usr\/(?:libexec\/kubernetes|local\/etc)(\/|$)/, ""],
   [/^\/(?:usr|bin|sbin|lib|lib64|opt|boot)(\/|$)/, "programs: packages bring them"],
@@ -34,7 +34,7 @@ export function mountsOf(manifests: readonly string[]): PodMounts {
 function reasonToSkip(path: string): string {
   if (!/^\/[A-Za-z0-9@%+=:,._/-]*$/.test(path) || path.split("/").includes("..")) return "no plain absolute path";
   if (isInVolumeFolder(path)) return "containers' data";
-  return notBackedUp.find(([prefix]) => prefix.test(path))?.[1] ?? "";
+  return skippedPathRules.find(([prefix]) => prefix.test(path))?.[1] ?? "";
 }
 
 function hostPaths(manifest: string): string[] {

@@ -1,9 +1,9 @@
 /** Finds the packages and images that a new machine needs before it can become a master. Nothing is installed here. */
 import { sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { partLines, partTrimmed } from "../host/facts.ts";
+import { partLines, trimmedText } from "../host/facts.ts";
 import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
-import { type ImageTool, imageShell, isImageName } from "./images.ts";
+import { type ImageTool, inspectImageShell, isImageName } from "./images.ts";
 
 export interface MissingPrerequisites {
   /** The command that installs the missing packages, if any. `images` has the commands that pull the missing images. */
@@ -12,10 +12,10 @@ export interface MissingPrerequisites {
   /** The missing images that are pulled by tag, because no remaining master knows their digest. */
   readonly withoutDigest?: readonly string[];
   /** The names of packages that the old machine had and the new one lacks, but that are not required. */
-  readonly otherPackages: readonly string[];
+  readonly optionalMissing: readonly string[];
 }
 
-interface MissingSoftware extends Pick<MissingPrerequisites, "packages" | "otherPackages"> {
+interface MissingSoftware extends Pick<MissingPrerequisites, "packages" | "optionalMissing"> {
   readonly tool: ImageTool;
   /** The names of the missing images. */
   readonly images: readonly string[];
@@ -37,7 +37,7 @@ const requiredPackages = new Set([
 export const prerequisitesProbe = (images: readonly string[], pod = ""): string =>
   withFramedOutput(`rpms=$(rpm -qa 2>/dev/null)
 if [ -n "$rpms" ]; then value packages "$rpms"; else part packages dpkg-query -W; fi
-${imageShell}
+${inspectImageShell}
 ${sh`sandbox=${pod}; set -- ${images}`}
 [ $runtime = docker ] || sandbox=$(sed -n 's/^ *pause_image *= *"\\(.*\\)".*/\\1/p' /etc/crio/crio.conf 2>/dev/null | tail -n 1)
 value runtime $runtime; value sandbox "$sandbox"
@@ -47,7 +47,7 @@ part images there "$@" "$sandbox"`);
 interface InstalledPackage {
   readonly name: string;
   /** The package name with its version, in the form that yum or apt-get accepts. */
-  readonly exact: string;
+  readonly versionedName: string;
   readonly installer: "yum" | "apt-get";
 }
 
@@ -55,10 +55,10 @@ interface InstalledPackage {
 const parsePackages = (lines: readonly string[]): InstalledPackage[] =>
   lines.flatMap((line): InstalledPackage[] => {
     const [, deb, version = ""] = /^(\w[\w+.-]{0,200})(?::\w+)?\t([\w+.:~-]{1,200})\s*$/.exec(line) ?? [];
-    if (deb !== undefined) return [{ name: deb, exact: `${deb}=${version}`, installer: "apt-get" }];
-    const [exact = ""] = /^\w[\w+.~^-]{0,400}(?=\s*$)/.exec(line) ?? [];
-    const name = exact.split("-").slice(0, -2).join("-");
-    return name === "" ? [] : [{ name, exact, installer: "yum" }];
+    if (deb !== undefined) return [{ name: deb, versionedName: `${deb}=${version}`, installer: "apt-get" }];
+    const [versionedName = ""] = /^\w[\w+.~^-]{0,400}(?=\s*$)/.exec(line) ?? [];
+    const name = versionedName.split("-").slice(0, -2).join("-");
+    return name === "" ? [] : [{ name, versionedName, installer: "yum" }];
   });
 
 /** @param packageList the text of the backup's packages.txt @throws Refusal if the probe's output is incomplete */
@@ -66,10 +66,10 @@ export function parseMissingSoftware(stdout: string, packageList: string, images
   const parts = parseFramedOutput(stdout);
   if (!parts.has("images")) throw new Refusal("answer-not-understood", "it did not list its packages and images");
   const installed = new Set(
-    parsePackages(partLines(parts.get("packages"))).flatMap(({ name, exact }) => [name, exact]),
+    parsePackages(partLines(parts.get("packages"))).flatMap(({ name, versionedName }) => [name, versionedName]),
   );
-  const installName = ({ name, exact }: InstalledPackage): string =>
-    openShiftPackagePattern.test(name) ? exact : name;
+  const installName = ({ name, versionedName }: InstalledPackage): string =>
+    openShiftPackagePattern.test(name) ? versionedName : name;
   const missing = parsePackages(packageList.split("\n")).filter((entry) => !installed.has(installName(entry)));
   const isNeeded = ({ name }: InstalledPackage): boolean =>
     openShiftPackagePattern.test(name) || requiredPackages.has(name);
@@ -77,8 +77,8 @@ export function parseMissingSoftware(stdout: string, packageList: string, images
   const sandbox = partLines(parts.get("sandbox")).filter(isImageName).slice(0, 1);
   return {
     packages: needed[0] && sh`${needed[0].installer} install ${[...new Set(needed.map(installName))]}`,
-    tool: partTrimmed(parts.get("runtime")) === "crictl" ? "crictl" : "docker",
+    tool: trimmedText(parts.get("runtime")) === "crictl" ? "crictl" : "docker",
     images: [...new Set([...images, ...sandbox])].filter((image) => !partLines(parts.get("images")).includes(image)),
-    otherPackages: [...new Set(missing.filter((entry) => !isNeeded(entry)).map(({ name }) => name))],
+    optionalMissing: [...new Set(missing.filter((entry) => !isNeeded(entry)).map(({ name }) => name))],
   };
 }

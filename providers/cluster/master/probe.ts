@@ -3,7 +3,7 @@ import { quote } from "../../formats/text/quote.ts";
 import { etcdQueries, etcdShell } from "../etcd/shell.ts";
 import { withFramedOutput } from "../host/framed-output.ts";
 import { apiPortShell, identityProbe, readinessShell } from "../host/probe.ts";
-import { etcdUnit, masterPaths, nodeServiceUnits, signerFolders, staticPodManifests } from "../paths.ts";
+import { etcdUnit, masterPaths, nodeServiceUnits, extraCaFolders, staticPodManifests } from "../paths.ts";
 import { caFactsShell } from "./ca-shell.ts";
 import { certificatesShell } from "./certificates.ts";
 
@@ -30,7 +30,7 @@ started() { now=$(date +%s); ss -ltnp 2>/dev/null | awk -v ports="$*" 'BEGIN { n
  * Prints the version of master-config.yaml that the running API loaded, if this program has since edited it without a
  * restart. That version is the first `.before-*` copy made after the API started, with the same modification time.
  */
-const configAtStartShell = `config=${masterPaths.masterConfig}
+const printLoadedConfigShell = `config=${masterPaths.masterConfig}
 since=$(printf '%s\\n' "$listening" | awk -v port="$port" '$1 == port { print $3 }')
 [ "\${since:-0}" = 0 ] || [ "$(stat -Lc %Z $config 2>/dev/null || echo 0)" -lt "$since" ] || {
   copy=$(stat -c '%.9Z %.9Y %n' "$config".before-[0-9]* 2>/dev/null | sort -n |
@@ -38,7 +38,7 @@ since=$(printf '%s\\n' "$listening" | awk -v port="$port" '$1 == port { print $3
   [ -z "$copy" ] || file config-at-start "$copy"; }`;
 
 /** The maximum number of lines in the file on a master that records the ids of finished operations. */
-export const maxFinishedLines = 1000;
+export const maxFinishedOperations = 1000;
 
 /** Reads a master's files, static pods, etcd member, API health and services. */
 export function masterProbe(options: { address: string; backupDirectory: string }): string {
@@ -64,14 +64,14 @@ port=$(api_port)
 value api-port "$port"
 listening=$(started 2379 "$port" 8444)
 value started "$listening"
-${configAtStartShell}
+${printLoadedConfigShell}
 ${[...nodeServiceUnits, etcdUnit].map((unit) => `part service:${unit} systemctl show -p LoadState -p ActiveState -p UnitFileState ${unit}.service`).join("\n")}
 free() { d=$1; while [ ! -d "$d" ]; do d=$(dirname "$d"); done; df -Pk "$d" | tail -n 1; du -sk /etc/origin /etc/etcd /etc/sysconfig 2>/dev/null; }
 part free free ${quote(options.backupDirectory)}
 ${caFactsShell}
 part authority authority
 part trust trust
-part signers ls -d ${signerFolders.join(" ")}
+part signers ls -d ${extraCaFolders.join(" ")}
 part openssl command -v openssl
 ${certificatesShell}
 part certificates certificates

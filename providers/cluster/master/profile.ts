@@ -2,13 +2,13 @@
 import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
-import { partText, partTrimmed } from "../host/facts.ts";
+import { partText, trimmedText } from "../host/facts.ts";
 import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
 import { type CertificateSummary, onlyCertificatesShell, summarizeCertificates } from "./certificate-summary.ts";
-import type { ConfiguredFiles, ItemFiles } from "./configured-files.ts";
-import { imageShell } from "./images.ts";
+import type { ConfiguredFiles, CertsAndSecrets } from "./configured-files.ts";
+import { inspectImageShell } from "./images.ts";
 
-export interface ProfileQuery extends ItemFiles {
+export interface ComparisonQuery extends CertsAndSecrets {
   readonly images: readonly string[];
   /** Paths that will be restored from an archive. They are read from that archive instead of from the host. */
   readonly restored?: { readonly archive: string; readonly paths: readonly string[] };
@@ -40,44 +40,48 @@ export function hashOfSecret(bytes: Buffer): string {
     .toString("latin1")
     .replace(/^\xEF\xBB\xBF/, "")
     .split("\n");
-  const kept = lines.filter((line) => !/^[ \t\r\v\f]*#/.test(line)).join("");
-  return sha256Hex(Buffer.from(kept.replace(/[ \t\r]/g, ""), "latin1"));
+  const withoutComments = lines.filter((line) => !/^[ \t\r\v\f]*#/.test(line)).join("");
+  return sha256Hex(Buffer.from(withoutComments.replace(/[ \t\r]/g, ""), "latin1"));
 }
 
-export function profileProbe({ certificates, secrets, images }: ProfileQuery): string {
+export function profileProbe({ certificates, secrets, images }: ComparisonQuery): string {
   return withFramedOutput(`${secretHashShell}
 ${onlyCertificatesShell}
 certificates_of() { only_certificates <"$1"; }
 each_file() { kind=$1 read=$2 n=0; shift 2; for path; do [ ! -f "$path" ] || part "$kind:$n" "$read" "$path"; n=$((n + 1)); done; }
 ${sh`each_file certificate certificates_of ${certificates}
 each_file secret hash_of ${secrets}`}
-${imageShell}
+${inspectImageShell}
 image_id() { inspect "$1" 2>/dev/null | grep -io '"id": *"[^"]*"' | head -n 1; }
 each_image() { n=0; for image; do part "image:$n" image_id "$image"; n=$((n + 1)); done; }
 ${sh`each_image ${images}`}
 part package timeout 30 rpm -q --qf '%{NAME}-%{VERSION}-%{RELEASE}\\n' atomic-openshift-node origin-node`);
 }
 
-export function parseProfile(stdout: string, query: ProfileQuery): ProfileFacts | Unknown {
+export function parseProfile(stdout: string, query: ComparisonQuery): ProfileFacts | Unknown {
   const parts = parseFramedOutput(stdout);
   if (!parts.has("package")) return { unknown: "its answer was cut off" };
-  const read = <T>(kind: string, names: readonly string[], parse: (text: string) => T | undefined): Record<string, T> =>
+  const parseEach = <T>(
+    kind: string,
+    names: readonly string[],
+    parse: (text: string) => T | undefined,
+  ): Record<string, T> =>
     Object.fromEntries(
       names.flatMap((name, index) => {
         const value = parts.has(`${kind}:${index}`) ? parse(partText(parts.get(`${kind}:${index}`))) : undefined;
         return value === undefined ? [] : [[name, value]];
       }),
     );
-  const unread = query.secrets.find(
+  const unreadable = query.secrets.find(
     (_path, index) =>
-      parts.has(`secret:${index}`) && !/^[0-9a-f]{64} +-$/.test(partTrimmed(parts.get(`secret:${index}`))),
+      parts.has(`secret:${index}`) && !/^[0-9a-f]{64} +-$/.test(trimmedText(parts.get(`secret:${index}`))),
   );
-  if (unread !== undefined) return { unknown: `${unread} could not be read` };
+  if (unreadable !== undefined) return { unknown: `${unreadable} could not be read` };
   const firstHash = (text: string): string | undefined => /[0-9a-f]{64}/.exec(text)?.[0];
   return {
-    certificates: read("certificate", query.certificates, summarizeCertificates),
-    hashes: read("secret", query.secrets, firstHash),
-    images: read("image", query.images, firstHash),
+    certificates: parseEach("certificate", query.certificates, summarizeCertificates),
+    hashes: parseEach("secret", query.secrets, firstHash),
+    images: parseEach("image", query.images, firstHash),
     nodePackage:
       /^(?:atomic-openshift|origin)-node-\d[\w.+~-]{0,100}$/m.exec(partText(parts.get("package")))?.[0] ?? "",
   };

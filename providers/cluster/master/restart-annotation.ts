@@ -12,7 +12,7 @@ export const apiManifestPath = `${masterPaths.pods}/apiserver.yaml`;
 export const restartAnnotation = "openshift-masters/restarted";
 
 /** Combines the host's time in seconds since the epoch with the run id, so that each restart has a unique value. */
-export const restartValue = (time: number, run: string): string => `${time}-${run}`;
+export const restartAnnotationValue = (time: number, run: string): string => `${time}-${run}`;
 
 /** Returns when the last restart was requested, by the host's clock, or 0 if none was. */
 export const restartRequestedAt = (manifest: string): number =>
@@ -39,9 +39,9 @@ function editMetadata(text: string, metadata: YAMLMap, quoted: string): string |
   if (!metadata.has("annotations")) return insertFirst(text, metadata, ["annotations:", `  ${line}`]);
   const annotations: unknown = metadata.get("annotations", true);
   if (!isBlockMap(annotations)) return undefined;
-  const earlier: unknown = annotations.get(restartAnnotation, true);
-  if (earlier === undefined) return insertFirst(text, annotations, [line]);
-  const [from, to] = (isScalar(earlier) && earlier.range) || [];
+  const oldValue: unknown = annotations.get(restartAnnotation, true);
+  if (oldValue === undefined) return insertFirst(text, annotations, [line]);
+  const [from, to] = (isScalar(oldValue) && oldValue.range) || [];
   return from === undefined ? undefined : text.slice(0, from) + quoted + text.slice(to);
 }
 

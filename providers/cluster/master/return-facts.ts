@@ -16,7 +16,7 @@ export interface ArchivedCredentials {
 }
 
 /** The `.before-*` copies on a host that mention a master that is being restored. */
-export interface KeptTexts {
+export interface CopyTexts {
   /** The content of the copies, newest first, keyed by the original file's path. */
   readonly texts: Readonly<Record<string, readonly string[]>>;
 }
@@ -43,7 +43,7 @@ export interface NewMachineFacts {
 
 export interface ReturnFacts {
   /** The file copies that earlier runs left on each host, keyed by host name. */
-  readonly kept: Readonly<Record<string, KeptTexts | Unknown>>;
+  readonly kept: Readonly<Record<string, CopyTexts | Unknown>>;
   /** The archived credentials of each master that lacks some, or the reason why they cannot be restored. */
   readonly credentials: Readonly<Record<string, ArchivedCredentials | Unknown>>;
   /**

@@ -22,7 +22,7 @@ import {
   type Operation,
   type Removal,
   type ReturnOperation,
-  fieldOf,
+  fieldByHost,
   isReturn,
   listOperations,
   masterRoles,
@@ -49,9 +49,10 @@ function openOperationsOf({ operations = {} }: HostRecord): HostOperations {
     operations[role]?.state === "open" ? operations[role] : undefined,
   );
   const isReturning = isReturn(master) && !master.listsOnly;
-  const member = etcd?.direction === "out" ? { ...asHost(etcd), ...(etcd.listsOnly && { roles: [] }) } : undefined;
+  const memberRemoval =
+    etcd?.direction === "out" ? { ...asHost(etcd), ...(etcd.listsOnly && { roles: [] }) } : undefined;
   return omitUndefined<HostOperations>({
-    removal: master?.direction === "out" ? asHost(master) : member,
+    removal: master?.direction === "out" ? asHost(master) : memberRemoval,
     nodeRemoval: node && asHost(node),
     return: isReturning ? returningMaster(master) : undefined,
     rejoin: etcd?.direction === "in" || undefined,
@@ -96,7 +97,7 @@ export function changeOf(
   const hosts = mapValues<unknown, ChangeHost>({ ...declared, ...controlPlane, ...ledger.hosts }, (_host, name) => {
     const record = ownValue(ledger.hosts, name) ?? {};
     const [declaredHost, operations] = [ownValue(declared, name), openOperationsOf(record)];
-    const keptRoles =
+    const stayingHost =
       declaredHost && operations.rejoin
         ? { ...declaredHost, roles: declaredHost.roles.filter((role) => role !== "etcd") }
         : declaredHost;
@@ -104,10 +105,10 @@ export function changeOf(
       (host) => host && hasAnyRole(host, ["master", "etcd"]),
     );
     const isDeclared = Object.hasOwn(masters, name) || Object.hasOwn(settings.etcd.hosts, name);
-    const ownLogIn = isDeclared || operations.removal ? hostLoginSettings(settings, name) : undefined;
-    const lastLogIn = operations.removal && !isDeclared ? record.logIn : undefined;
+    const configuredLogin = isDeclared || operations.removal ? hostLoginSettings(settings, name) : undefined;
+    const recordedLogin = operations.removal && !isDeclared ? record.logIn : undefined;
     return omitUndefined<ChangeHost>({
-      keeps: operations.return ? undefined : keptRoles,
+      keeps: operations.return ? undefined : stayingHost,
       operations,
       lost: lostRolesOf(record, Object.hasOwn(masters, name)),
       sharedBalancer: sharedBalancerState(name, ledger, settings),
@@ -117,11 +118,11 @@ export function changeOf(
       machine: operations.removal && !isDeclared ? record.identity?.machine : undefined,
       // A retired host's aliases are omitted, because they may belong to another host by now.
       names: isControlPlane || operations.return ? record.names : undefined,
-      logIn: ownLogIn ?? lastLogIn ?? (operations.nodeRemoval && record.node?.logIn),
+      logIn: configuredLogin ?? recordedLogin ?? (operations.nodeRemoval && record.node?.logIn),
     });
   });
-  const finishes = listOperations(ledger).flatMap(({ operation: { id, state } }) => (state === "open" ? [id] : []));
-  const change = { hosts, ...(finishes.length > 0 && { finishes }), settings, removals, planners };
+  const operationIds = listOperations(ledger).flatMap(({ operation: { id, state } }) => (state === "open" ? [id] : []));
+  const change = { hosts, ...(operationIds.length > 0 && { operationIds }), settings, removals, planners };
   return withNamesOfNodes(change, hostNamesOf(change));
 }
 
@@ -142,9 +143,12 @@ export const withRetirements = (ledger: Ledger, masters: HostAddresses): Ledger 
   });
 
 /** Records the aliases and SSH settings of the change's hosts in the ledger, and keeps those of retired hosts. */
-export function withNamesOf(ledger: Ledger, change: Change): Ledger {
+export function withRecordedNames(ledger: Ledger, change: Change): Ledger {
   const left = { ...retiredMasters(change), ...removedMembers(change) };
   const onlyRetired = <T>(all: Record<string, T>): Record<string, T> => filterKeys(all, (name) => name in left);
-  const withNames = withField(ledger, "names", { ...onlyRetired(fieldOf(ledger, "names")), ...hostNamesOf(change) });
-  return withField(withNames, "logIn", { ...onlyRetired(fieldOf(ledger, "logIn")), ...loginsOf(change) });
+  const withNames = withField(ledger, "names", {
+    ...onlyRetired(fieldByHost(ledger, "names")),
+    ...hostNamesOf(change),
+  });
+  return withField(withNames, "logIn", { ...onlyRetired(fieldByHost(ledger, "logIn")), ...loginsOf(change) });
 }

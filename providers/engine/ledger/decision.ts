@@ -21,7 +21,7 @@ export interface Decision {
   readonly acknowledged: readonly string[];
   readonly refusals: readonly Refusal[];
   /** Refusals about migrated operations that may be unfinished. They may explain why a change is refused. */
-  readonly unclear: readonly Refusal[];
+  readonly migrationRefusals: readonly Refusal[];
   readonly remarks: Partial<Pick<PreflightResult, "notes" | "left">>;
   /** Leaving masters that are no longer in the cluster, with the places that still list them as masters. */
   readonly named: Readonly<Record<string, readonly RemainingReference[]>>;
@@ -30,7 +30,7 @@ export interface Decision {
   /** The leaving nodes whose Node objects still exist. */
   readonly presentNodes: readonly string[];
   /** True if an earlier `up` has recorded the identities of the nodes. */
-  readonly knewNodes: boolean;
+  readonly hadNodeRecords: boolean;
   /** True if unreachable nodes, or hosts whose etcd members are down, may still need an edit. */
   readonly hasUnreachableHosts: boolean;
 }
@@ -40,12 +40,12 @@ export const noDecision: Decision = {
   stored: emptyLedger,
   acknowledged: [],
   refusals: [],
-  unclear: [],
+  migrationRefusals: [],
   remarks: {},
   named: {},
   over: {},
   presentNodes: [],
-  knewNodes: true,
+  hadNodeRecords: true,
   hasUnreachableHosts: false,
 };
 

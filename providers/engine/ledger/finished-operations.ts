@@ -17,32 +17,32 @@ declare module "../model/step.ts" {
 }
 
 /** Marks an operation as finished, except on hosts that were skipped until the next run. */
-const followUpLine = (id: string): string => `${id}+follow-up`;
+const followUpMarker = (id: string): string => `${id}+follow-up`;
 
-export const hostsCleanedLine = (id: string): string => `${id}+etc-hosts`;
+export const etcHostsMarker = (id: string): string => `${id}+etc-hosts`;
 
-export const finishedLines = (ids: readonly string[], hasFollowUp: boolean): string[] =>
-  ids.map((id) => (hasFollowUp ? followUpLine(id) : id));
+export const finishedMarkers = (ids: readonly string[], hasFollowUp: boolean): string[] =>
+  ids.map((id) => (hasFollowUp ? followUpMarker(id) : id));
 
 export function planRecordFinished(change: Change): Step[] {
   const [host] = stayingMasters(change);
-  const { finishes: ids = [] } = change;
+  const { operationIds: ids = [] } = change;
   if (host === undefined || ids.length === 0) return [];
   const title = `record the end of this change in ${masterPaths.finished} on every master`;
   return [{ do: "record-end", host, ids, title }];
 }
 
 /** Returns the lines of the file of finished operations, merged from all declared masters. */
-export const recordedLines = ({ hosts }: World, { settings }: Change): Set<string> =>
+export const recordedMarkers = ({ hosts }: World, { settings }: Change): Set<string> =>
   new Set(Object.keys(settings.masters).flatMap((name) => ifReachable(hosts[name])?.finished ?? []));
 
 /** Updates the ledger's operations that any declared master has recorded as finished. */
 export function closeFinishedOperations(ledger: Ledger, world: World, change: Change): Ledger {
-  const lines = recordedLines(world, change);
+  const markers = recordedMarkers(world, change);
   return updateOperations(ledger, ({ operation: { id, state } }) => {
     if (state === "superseded") return undefined;
-    const cleaned = lines.has(hostsCleanedLine(id)) ? ({ hostsCleaned: true } as const) : {};
-    if (lines.has(id)) return { ...cleaned, state: "ended" };
-    return lines.has(followUpLine(id)) ? { ...cleaned, followUp: true } : cleaned;
+    const cleanedField = markers.has(etcHostsMarker(id)) ? ({ hostsCleaned: true } as const) : {};
+    if (markers.has(id)) return { ...cleanedField, state: "ended" };
+    return markers.has(followUpMarker(id)) ? { ...cleanedField, followUp: true } : cleanedField;
   });
 }

@@ -1,7 +1,7 @@
 /** The ledger stores each host's declaration, identity and operations in the Pulumi state. See docs/state.md. */
 import { z } from "zod";
 import { hostEgressSchema } from "../../cluster/api/egress.ts";
-import { nodeMarksSchema } from "../../cluster/api/node-labels.ts";
+import { labelsAndTaintsSchema } from "../../cluster/api/node-labels.ts";
 import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { logInFields } from "../../formats/settings.ts";
@@ -71,7 +71,7 @@ const removalSchema = z.object({
   /** The time when a master's retirement began. The first releases did not record it. */
   left: timeSchema.optional(),
   /** The labels and taints of the master's Node when the retirement began. */
-  marks: nodeMarksSchema.optional(),
+  marks: labelsAndTaintsSchema.optional(),
   /** The egress settings of the master's HostSubnet, if it had any. */
   egress: hostEgressSchema.optional(),
   /** Descriptions of what depends on the host. They are stored because some cannot be found after the drain. */
@@ -95,17 +95,17 @@ export const returnSchema = z.object({
   /** The content of the master's /etc/machine-id. Empty if it was never read. */
   machine: z.string(),
   /** The labels and taints that the Node had before the retirement. */
-  marks: nodeMarksSchema.optional(),
+  marks: labelsAndTaintsSchema.optional(),
   /** The egress settings that the HostSubnet had before the retirement. */
   egress: hostEgressSchema.optional(),
   /** The id of the etcd member whose data was lost with the old machine, if etcd still listed that member. */
   lostMember: z.string().optional(),
 });
 
-const arrivalFields = { ...operationFields, direction: z.literal("in") };
-const masterReturnSchema = z.object({ ...arrivalFields, source: z.enum(["disk", "archive"]), ...returnSchema.shape });
-const adoptionSchema = z.object({ ...arrivalFields, source: z.literal("scale-up") });
-const rejoinSchema = z.object({ ...arrivalFields, source: z.literal("disk") });
+const joinFields = { ...operationFields, direction: z.literal("in") };
+const masterReturnSchema = z.object({ ...joinFields, source: z.enum(["disk", "archive"]), ...returnSchema.shape });
+const adoptionSchema = z.object({ ...joinFields, source: z.literal("scale-up") });
+const rejoinSchema = z.object({ ...joinFields, source: z.literal("disk") });
 
 const hostRecordSchema = z.object({
   /** The host's address in `masters` and in `etcd.hosts` at the last `up`. Nodes use `node` instead. */
@@ -157,10 +157,11 @@ export const isReturn = (operation: Operation | undefined): operation is ReturnO
   operation?.direction === "in" && "wasOut" in operation;
 
 /** True if the operation may have finished earlier. Starting a service could then undo a later change to the host. */
-export const forbidsStarts = ({ inherited, followUp }: Operation): boolean => inherited === true || followUp === true;
+export const mustNotStartServices = ({ inherited, followUp }: Operation): boolean =>
+  inherited === true || followUp === true;
 
 /** Returns one field of every host record that has it, by host name. */
-export const fieldOf = <K extends keyof HostRecord>(
+export const fieldByHost = <K extends keyof HostRecord>(
   { hosts }: Ledger,
   key: K,
 ): Record<string, NonNullable<HostRecord[K]>> => mapValues(hosts, (record) => record[key] ?? undefined);
@@ -193,7 +194,7 @@ export const listOperations = (ledger: Ledger): ListedOperation[] =>
 export const declaredHostsIn = ({ hosts }: Ledger, list: "master" | "etcd"): HostAddresses =>
   mapValues(hosts, ({ lines }) => lines?.[list]);
 
-const withoutEmpty = <T extends object>(fields: T): T =>
+const omitEmpty = <T extends object>(fields: T): T =>
   filterKeys(
     fields as Record<string, unknown>,
     (_key, value) => typeof value === "string" || Object.keys(value ?? {}).length > 0,
@@ -206,9 +207,9 @@ export function withField<K extends keyof HostRecord>(
   values: Readonly<Record<string, HostRecord[K]>>,
 ): Ledger {
   const hosts = mapValues({ ...ledger.hosts, ...values }, (_record, name): HostRecord =>
-    withoutEmpty({ ...ownValue(ledger.hosts, name), [key]: ownValue(values, name) }),
+    omitEmpty({ ...ownValue(ledger.hosts, name), [key]: ownValue(values, name) }),
   );
-  return { ...ledger, hosts: withoutEmpty(hosts) };
+  return { ...ledger, hosts: omitEmpty(hosts) };
 }
 
 /** Replaces all operations on one role. A host that is not in `operations` loses its operation. */
@@ -217,7 +218,7 @@ export const withOperations = <R extends OperationRole>(ledger: Ledger, role: R,
     ledger,
     "operations",
     mapValues({ ...ledger.hosts, ...operations }, (_record, name) =>
-      withoutEmpty({ ...ownValue(ledger.hosts, name)?.operations, [role]: ownValue(operations, name) }),
+      omitEmpty({ ...ownValue(ledger.hosts, name)?.operations, [role]: ownValue(operations, name) }),
     ),
   );
 
@@ -245,11 +246,11 @@ export function updateOperations(
 export const omitUndefined = <T extends object>(fields: { readonly [K in keyof T]: T[K] | undefined }): T =>
   filterKeys({ ...fields }, (_key, value) => value !== undefined) as T;
 
-export const withDeclaredLines = (ledger: Ledger, masters: HostAddresses, etcdHosts: HostAddresses): Ledger =>
+export const withDeclaredHosts = (ledger: Ledger, masters: HostAddresses, etcdHosts: HostAddresses): Ledger =>
   withField(
     ledger,
     "lines",
     mapValues({ ...masters, ...etcdHosts }, (_address, name) =>
-      withoutEmpty({ master: ownValue(masters, name), etcd: ownValue(etcdHosts, name) }),
+      omitEmpty({ master: ownValue(masters, name), etcd: ownValue(etcdHosts, name) }),
     ),
   );

@@ -2,7 +2,7 @@ import type { z } from "zod";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { type Ledger, type Removal, ledgerSchema, ledgerVersion, removalsOn } from "./ledger.ts";
-import { type DeclaredLines, migrateToLedger, olderKeysSchema } from "./migrate.ts";
+import { type DeclaredAddresses, migrateToLedger, legacyKeysSchema } from "./migrate.ts";
 
 const startOverAdvice = "run `pulumi destroy`, which changes no host, and then `pulumi up`";
 
@@ -10,21 +10,21 @@ function parseOrRefuse<T>(schema: z.ZodType<T>, value: unknown, pathPrefix: read
   const { data, error } = schema.safeParse(value);
   if (error === undefined) return data;
   const [{ path, message } = { path: [], message: "" }] = error.issues;
-  const where = escapeControls([...pathPrefix, ...path.map(String)].join(".")).slice(0, 200);
+  const location = escapeControls([...pathPrefix, ...path.map(String)].join(".")).slice(0, 200);
   throw new Refusal(
     "state-invalid",
-    `the stack's state is damaged at ${where} (${escapeControls(message)}). Import an earlier state with \`pulumi stack import\`, or ${startOverAdvice}`,
+    `the stack's state is damaged at ${location} (${escapeControls(message)}). Import an earlier state with \`pulumi stack import\`, or ${startOverAdvice}`,
   );
 }
 
 /**
  * @param properties a resource's stored inputs or outputs, in any state format
- * @param lines the hosts that those properties declare, which are only needed for a migration
+ * @param declared the hosts that those properties declare, which are only needed for a migration
  * @throws Refusal if an entry is invalid, or a later release wrote the state
  */
-export function parseLedger(properties: Readonly<Record<string, unknown>>, lines: DeclaredLines): Ledger {
+export function parseLedger(properties: Readonly<Record<string, unknown>>, declared: DeclaredAddresses): Ledger {
   const stored = properties["ledger"] as { readonly version?: unknown } | null | undefined;
-  if (stored === undefined) return migrateToLedger(parseOrRefuse(olderKeysSchema, properties, []), lines);
+  if (stored === undefined) return migrateToLedger(parseOrRefuse(legacyKeysSchema, properties, []), declared);
   if (typeof stored?.version === "number" && stored.version > ledgerVersion)
     throw new Refusal(
       "state-newer",

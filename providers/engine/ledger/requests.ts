@@ -7,24 +7,24 @@ import { type Settings, declaredHosts, mastersWithoutEtcd } from "../../formats/
 import { type Ledger, isUnfinished, declaredHostsIn, removalsOn } from "./ledger.ts";
 import { sharedBalancerState } from "./shared-balancers.ts";
 
-type Lists = Pick<Settings, "masters">;
+type MasterSettings = Pick<Settings, "masters">;
 
 /** Returns the masters that were deleted from the configuration since the last `up`. */
-export const deletedMasters = (ledger: Ledger, { masters }: Lists): HostAddresses =>
+export const deletedMasters = (ledger: Ledger, { masters }: MasterSettings): HostAddresses =>
   filterKeys(declaredHostsIn(ledger, "master"), (name) => !(name in masters));
 
 /** Returns the masters whose retirement an earlier run began, and may not have finished. */
-export const begunRetirements = (ledger: Ledger, { masters }: Lists): HostAddresses =>
+export const begunRetirements = (ledger: Ledger, { masters }: MasterSettings): HostAddresses =>
   addressesOf(filterKeys(removalsOn(ledger, "master"), (name, removal) => isUnfinished(removal) && !(name in masters)));
 
 /** Returns the masters that were added to the configuration since the last `up`. */
-export function addedMasters(ledger: Ledger, { masters }: Lists): string[] {
-  const before = declaredHostsIn(ledger, "master");
-  return Object.keys(masters).filter((name) => !(name in before));
+export function addedMasters(ledger: Ledger, { masters }: MasterSettings): string[] {
+  const lastDeclared = declaredHostsIn(ledger, "master");
+  return Object.keys(masters).filter((name) => !(name in lastDeclared));
 }
 
 /** Returns the masters whose `etcd: false` was deleted. Only a member that this program removed can rejoin etcd. */
-export const rejoinCandidates = (ledger: Ledger, settings: Lists): string[] =>
+export const rejoinCandidates = (ledger: Ledger, settings: MasterSettings): string[] =>
   Object.keys(settings.masters).filter((name) => {
     const { lines, operations: { etcd } = {} } = ledger.hosts[name] ?? {};
     if (lines?.master === undefined || etcd === undefined || mastersWithoutEtcd(settings).includes(name)) return false;
@@ -55,12 +55,12 @@ export function requestsOf(ledger: Ledger, settings: Settings): RequestedOperati
   const added = addedMasters(ledger, settings);
   const [retired, membersOut] = [removalsOn(ledger, "master"), removalsOn(ledger, "etcd")];
   const isReplaced = (name: string): boolean => {
-    const [ids, known] = [acknowledgedMachines(name, settings), ledger.hosts[name]?.identity?.machine ?? ""];
-    return !added.includes(name) && ids.length > 0 && !ids.some((id) => known.startsWith(id));
+    const [ids, knownMachineId] = [acknowledgedMachines(name, settings), ledger.hosts[name]?.identity?.machine ?? ""];
+    return !added.includes(name) && ids.length > 0 && !ids.some((id) => knownMachineId.startsWith(id));
   };
   const losesMember = (name: string): boolean =>
     !added.includes(name) && !(name in membersOut) && ledger.hosts[name]?.identity?.member !== undefined;
-  const names: Record<RequestedOperation["kind"], readonly string[]> = {
+  const hostsByKind: Record<RequestedOperation["kind"], readonly string[]> = {
     retire: Object.keys(deletedMasters(ledger, settings)),
     "retire node": settings.retireNodes ? withoutMovedNodes(deletedNodes(ledger, settings), ledger, settings) : [],
     "remove member": [
@@ -72,7 +72,9 @@ export function requestsOf(ledger: Ledger, settings: Settings): RequestedOperati
     replace: Object.keys(settings.masters).filter(isReplaced),
     adopt: added.filter((name) => !(name in retired)),
   };
-  return Object.entries(names).flatMap(([kind, hosts]) => hosts.map((name) => ({ name, kind }) as RequestedOperation));
+  return Object.entries(hostsByKind).flatMap(([kind, hosts]) =>
+    hosts.map((name) => ({ name, kind }) as RequestedOperation),
+  );
 }
 
 /**
@@ -80,15 +82,17 @@ export function requestsOf(ledger: Ledger, settings: Settings): RequestedOperati
  * declared as an etcd host or a load balancer does not count as moved.
  */
 function withoutMovedNodes(nodes: HostAddresses, ledger: Ledger, settings: Settings): string[] {
-  const members = declaredHostsIn(ledger, "etcd");
+  const etcdHosts = declaredHostsIn(ledger, "etcd");
   const hadOtherRole = (name: string): boolean =>
-    name in members || sharedBalancerState(name, ledger, settings) === "declared";
-  const others = filterKeys(declaredHosts(settings), (name) => !(name in nodes && hadOtherRole(name)));
-  const taken = new Set(Object.entries(others).flatMap(([name, { address }]) => [name, address].map(canonicalAddress)));
+    name in etcdHosts || sharedBalancerState(name, ledger, settings) === "declared";
+  const otherHosts = filterKeys(declaredHosts(settings), (name) => !(name in nodes && hadOtherRole(name)));
+  const namesInUse = new Set(
+    Object.entries(otherHosts).flatMap(([name, { address }]) => [name, address].map(canonicalAddress)),
+  );
   return Object.keys(
     filterKeys(
       nodes,
-      (name, address) => ![name, address].some((nameOrAddress) => taken.has(canonicalAddress(nameOrAddress))),
+      (name, address) => ![name, address].some((nameOrAddress) => namesInUse.has(canonicalAddress(nameOrAddress))),
     ),
   );
 }

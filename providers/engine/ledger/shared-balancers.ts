@@ -6,7 +6,7 @@ import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
 import { type Settings, haproxiesIn } from "../../formats/settings.ts";
 import type { ChangeHost } from "../model/change-hosts.ts";
-import { type Ledger, fieldOf, removalsOn, withField } from "./ledger.ts";
+import { type Ledger, fieldByHost, removalsOn, withField } from "./ledger.ts";
 
 /** The risk to acknowledge in order to stop managing a load balancer, whatever its pools still list. */
 export const forgottenBalancerRisk = (name: string): string => `balancer-forgotten:${name}`;
@@ -26,13 +26,13 @@ export function sharedBalancerState(name: string, ledger: Ledger, settings: Sett
  * load balancer's deletion until that is acknowledged. The first run also counts undeclared, half-retired masters.
  */
 export function withSharedBalancers(ledger: Ledger, settings: Settings, isFirstRun: boolean): Ledger {
-  const kept = filterKeys(fieldOf(ledger, "sharedBalancer"), (name) => {
+  const stillRecorded = filterKeys(fieldByHost(ledger, "sharedBalancer"), (name) => {
     const state = sharedBalancerState(name, ledger, settings);
     return state === "deleted" ? !settings.acknowledge.includes(forgottenBalancerRisk(name)) : state === "declared";
   });
-  const hosts = { ...(isFirstRun && removalsOn(ledger, "master")), ...settings.masters, ...settings.nodes };
+  const mastersAndNodes = { ...(isFirstRun && removalsOn(ledger, "master")), ...settings.masters, ...settings.nodes };
   const current = mapValues(haproxiesIn(settings), ({ address }, name) =>
-    Object.hasOwn(hosts, name) ? address : undefined,
+    Object.hasOwn(mastersAndNodes, name) ? address : undefined,
   );
-  return withField(ledger, "sharedBalancer", { ...kept, ...current });
+  return withField(ledger, "sharedBalancer", { ...stillRecorded, ...current });
 }

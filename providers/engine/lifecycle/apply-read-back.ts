@@ -1,7 +1,7 @@
 /** If a command's response is lost, checks on the hosts whether its step took effect. The step is not retried. */
 import { messageOf } from "../../formats/text/refusal.ts";
-import { unknownOutcomes } from "../../remote/host/errors.ts";
-import { requireEngine } from "../../remote/machine/engine.ts";
+import { unknownOutcomeErrors } from "../../remote/host/errors.ts";
+import { requireEngineAlive } from "../../remote/machine/engine.ts";
 import { isStillDue } from "../model/read-back.ts";
 import type { Step } from "../model/step.ts";
 import type { Change, World } from "../model/world.ts";
@@ -18,13 +18,13 @@ export interface FreshPlan {
 }
 
 /** Returns the reason why the step does not count as done, or undefined if it does. */
-export const reasonUndone = (step: Step, { world, change, due }: FreshPlan, chain: Chain): string | undefined =>
+export const reasonNotDone = (step: Step, { world, change, due }: FreshPlan, chain: Chain): string | undefined =>
   isStillDue(step, due) ? "the hosts show it undone" : actionOf(step, chain).whyUnverified?.(step, world, change);
 
 /** Returns how long to wait for a step's effect, because a command may keep running after its connection is lost. */
 function settleSecondsOf(step: Step, error: unknown, chain: Chain): number {
   // If the lost response came from a load balancer, no command is still running on the step's own host.
-  const isOnStepHost = unknownOutcomes(error).some(({ host }) => host === step.host);
+  const isOnStepHost = unknownOutcomeErrors(error).some(({ host }) => host === step.host);
   return (isOnStepHost ? actionOf(step, chain).settleSeconds : undefined) ?? 10;
 }
 
@@ -32,20 +32,21 @@ function settleSecondsOf(step: Step, error: unknown, chain: Chain): number {
  * Polls the hosts until the started but unfinished steps have taken effect, and returns the remaining steps.
  * @throws Error after the time limit, with the original failure and what the hosts show
  */
-async function readStepsBack(
-  open: readonly Step[],
+async function awaitStepEffects(
+  inFlight: readonly Step[],
   error: unknown,
   replan: () => Promise<FreshPlan>,
   { session, log }: StepContext,
 ): Promise<readonly Step[]> {
   const { clock } = session.driver;
-  const deadline = clock.now() + Math.max(...open.map((step) => settleSecondsOf(step, error, session.chain))) * 1000;
+  const deadline =
+    clock.now() + Math.max(...inFlight.map((step) => settleSecondsOf(step, error, session.chain))) * 1000;
   log(
-    `the answer was lost (${messageOf(error)}); reading back what the hosts show of: ${open.map(stepLabel).join("; ")}`,
+    `the answer was lost (${messageOf(error)}); reading back what the hosts show of: ${inFlight.map(stepLabel).join("; ")}`,
   );
   for (;;) {
-    await requireEngine();
-    const { wrong, due } = await findUndoneSteps(open, replan, session.chain);
+    await requireEngineAlive();
+    const { wrong, due } = await checkStepEffects(inFlight, replan, session.chain);
     if (wrong.length === 0) {
       log("the answer was lost; the hosts show it done");
       return due;
@@ -74,12 +75,12 @@ export async function applyPlanWithReadBack(
     await applyPlannedSteps(context, plan, progress);
     return undefined;
   } catch (error) {
-    const open = plan.steps.filter(
+    const inFlight = plan.steps.filter(
       (step) => step.apart !== true && progress.begun.has(step) && !progress.done.has(step),
     );
-    if (replan === undefined || unknownOutcomes(error).length === 0 || open.length === 0) throw error;
-    const remaining = await readStepsBack(open, error, replan, context);
-    for (const step of open) {
+    if (replan === undefined || unknownOutcomeErrors(error).length === 0 || inFlight.length === 0) throw error;
+    const remaining = await awaitStepEffects(inFlight, error, replan, context);
+    for (const step of inFlight) {
       progress.done.add(step);
       context.session.record.readBack(plan.resource, step);
       plan.note(step, "not known: its answer was lost");
@@ -88,15 +89,15 @@ export async function applyPlanWithReadBack(
   }
 }
 
-async function findUndoneSteps(
-  open: readonly Step[],
+async function checkStepEffects(
+  inFlight: readonly Step[],
   replan: () => Promise<FreshPlan>,
   chain: Chain,
 ): Promise<{ wrong: string[]; due: readonly Step[] }> {
   try {
     const fresh = await replan();
-    const wrong = open.flatMap((step) => {
-      const reason = reasonUndone(step, fresh, chain);
+    const wrong = inFlight.flatMap((step) => {
+      const reason = reasonNotDone(step, fresh, chain);
       return reason === undefined ? [] : [`${stepLabel(step)}: ${reason}`];
     });
     return { wrong, due: fresh.due };

@@ -4,7 +4,7 @@ import { runWithFaults } from "../../remote/fault-injection/inject.ts";
 import { FatalHostError } from "../../remote/host/errors.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 import { withTiming } from "../../remote/machine/timings.ts";
-import type { StepPlace } from "../../remote/record/run-record.ts";
+import type { StepPosition } from "../../remote/record/run-record.ts";
 import { mastersOutOfPools } from "../model/pools.ts";
 import { type ScheduleStage, scheduleOf } from "../model/schedule.ts";
 import type { Step } from "../model/step.ts";
@@ -53,7 +53,7 @@ export async function applyPlannedSteps(
   }
   const stages = scheduleOf(plan.steps, context.change.settings.flannel.atOnce);
   const lastWave = stages.findLast(({ chains }) => chains[0]?.[0]?.wave !== undefined);
-  const blocked = new Map<string, string>();
+  const failedDrains = new Map<string, string>();
   for (const stage of stages) {
     if (stage.chains.flat().every((step) => isSkipped(step, progress))) continue;
     if (stage.apart) await applyPerHost(context, plan, progress, stage);
@@ -65,11 +65,11 @@ export async function applyPlannedSteps(
         } catch (error) {
           if (wave === undefined) throw error;
           await throwIfFatal(context, error);
-          blocked.set(wave.node, messageOf(error));
+          failedDrains.set(wave.node, messageOf(error));
         }
       });
-    if (stage === lastWave && blocked.size > 0)
-      throw new Error(await context.session.chain.endBlockedDrains(context, plan.steps, blocked));
+    if (stage === lastWave && failedDrains.size > 0)
+      throw new Error(await context.session.chain.endBlockedDrains(context, plan.steps, failedDrains));
   }
 }
 
@@ -103,12 +103,12 @@ async function applyAndTimeStep(
 ): Promise<string> {
   context.session.interruption.require();
   const started = Date.now();
-  const point = { resource, number: steps.indexOf(step) + 1, does: step.do, host: step.host };
-  const place = { resource, number: point.number, of: steps.length };
-  const cut = () => context.session.connections.cut(step.host);
+  const faultPoint = { resource, number: steps.indexOf(step) + 1, does: step.do, host: step.host };
+  const stepPlace = { resource, number: faultPoint.number, of: steps.length };
+  const disconnect = () => context.session.connections.cut(step.host);
   progress.begun.set(step, started);
   const result = await withTiming("step", step.do, () =>
-    runWithFaults(point, () => applyStep(context, step, place), cut),
+    runWithFaults(faultPoint, () => applyStep(context, step, stepPlace), disconnect),
   );
   if (result !== undefined) progress.records.push({ step, record: result });
   const took = `${((Date.now() - started) / 1000).toFixed(1)} s`;
@@ -169,10 +169,10 @@ function startHostCounter(
 
 /**
  * Runs one step, and returns its result for the outputs: the record of a backup or snapshot, or a report.
- * @param place the step's position in the run; if given, the step is written to the audit record
+ * @param stepPlace the step's position in the run; if given, the step is written to the audit record
  * @throws Refusal if the step is not allowed; RemoteError or Error if it fails or cannot be verified
  */
-export function applyStep(context: StepContext, step: Step, place?: StepPlace): Promise<object | undefined> {
+export function applyStep(context: StepContext, step: Step, stepPlace?: StepPosition): Promise<object | undefined> {
   const action = actionOf(step, context.session.chain);
   return context.session.step(
     async () => {
@@ -181,7 +181,7 @@ export function applyStep(context: StepContext, step: Step, place?: StepPlace): 
         const result = await context.session.driver.apply(context, step);
         return typeof result === "object" && result !== null ? result : undefined;
       };
-      return place === undefined ? work() : context.session.record.step(place, step, work);
+      return stepPlace === undefined ? work() : context.session.record.step(stepPlace, step, work);
     },
     step.host,
     typeof action.changes === "function" ? action.changes(step) : action.changes,

@@ -2,29 +2,29 @@
 import { readFileSync } from "node:fs";
 import { groupBy } from "../../formats/collections.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { approvedVariable } from "../../remote/record/origin.ts";
+import { approvedPlanEnvVar } from "../../remote/record/origin.ts";
 import { inventoryHost } from "../model/inventory.ts";
 import type { Change, World } from "../model/world.ts";
 import { type PlanDocument, planSchema } from "../pages/document.ts";
 
 /** The environment variable with the path to which a preview writes its plan as JSON. */
-export const planVariable = "OPENSHIFT_MASTERS_PLAN";
+export const planFileVariable = "OPENSHIFT_MASTERS_PLAN";
 
 /** Returns undefined if the plan's hash is the approved one, or if no approval is required. */
 export function refusalUnlessApproved(plan: string): Refusal | undefined {
-  const approved = process.env[approvedVariable];
-  return approved === undefined || approved === plan
+  const approvedHash = process.env[approvedPlanEnvVar];
+  return approvedHash === undefined || approvedHash === plan
     ? undefined
     : new Refusal(
         "not-approved",
-        `the plan is ${plan} now, and ${approved} is approved: look at the new one with preview`,
+        `the plan is ${plan} now, and ${approvedHash} is approved: look at the new one with preview`,
       );
 }
 
 /** Returns a refusal for each file that the approved plan edits and that has changed since. */
 export function refusalsOfChangedFiles(world: World, change: Change): Refusal[] {
-  const path = process.env[planVariable];
-  if (process.env[approvedVariable] === undefined || path === undefined) return [];
+  const path = process.env[planFileVariable];
+  if (process.env[approvedPlanEnvVar] === undefined || path === undefined) return [];
   const plan = planSchema.parse(JSON.parse(readFileSync(path, "utf8")));
   return changedFiles(plan, world, change).map(
     (file) => new Refusal("file-changed", `${file} has changed since the approved plan was shown`, { about: file }),
@@ -32,7 +32,7 @@ export function refusalsOfChangedFiles(world: World, change: Change): Refusal[] 
 }
 
 export function changedFiles({ parts }: Pick<PlanDocument, "parts">, world: World, change: Change): string[] {
-  const current = new Map<string, ReadFile>([
+  const currentFiles = new Map<string, FileHash>([
     ...[world.hosts, world.balancers, world.nodes].flatMap((hosts) =>
       Object.entries(hosts).flatMap(([host, facts]) =>
         filesIn(facts).map((file) => [`${host}: ${file.path}`, file] as const),
@@ -40,21 +40,23 @@ export function changedFiles({ parts }: Pick<PlanDocument, "parts">, world: Worl
     ),
     ...filesIn(world.inventory).map((file) => [`${inventoryHost(change)}: ${file.path}`, file] as const),
   ]);
-  const edited = parts.flatMap(({ steps }) =>
+  const plannedEdits = parts.flatMap(({ steps }) =>
     steps.flatMap(({ host, files }) => files.map(({ path, before }) => ({ where: `${host}: ${path}`, before }))),
   );
   // Only a file's first edit is compared, because later edits start from its result.
-  const first = [...groupBy(edited, ({ where }) => where).values()].map(([edit]) => edit);
-  return first.flatMap(({ where, before }) => ((current.get(where)?.sha256 ?? before) === before ? [] : where));
+  const firstEdits = [...groupBy(plannedEdits, ({ where }) => where).values()].map(([edit]) => edit);
+  return firstEdits.flatMap(({ where, before }) =>
+    (currentFiles.get(where)?.sha256 ?? before) === before ? [] : where,
+  );
 }
 
-interface ReadFile {
+interface FileHash {
   readonly path: string;
   readonly sha256: string;
 }
 
 /** Finds every object with a `path` and a `sha256` in the collected facts, at any depth. */
-function filesIn(facts: unknown): ReadFile[] {
+function filesIn(facts: unknown): FileHash[] {
   if (typeof facts !== "object" || facts === null || ArrayBuffer.isView(facts)) return [];
   const files =
     "path" in facts && "sha256" in facts && typeof facts.path === "string" && typeof facts.sha256 === "string"

@@ -51,9 +51,9 @@ export function declaredResources<Kind extends DeclaredKind>(
 
 /** Maps each resource's label to its direct dependencies, in execution order. Includes all load balancers. */
 export function resourceDependencies(chain: StackResourceKinds, settings: Settings): Map<string, readonly string[]> {
-  const order = new Map<string, readonly string[]>();
+  const dependencies = new Map<string, readonly string[]>();
   // The dependencies of the previous resource, and the dependencies that the next resource will have.
-  let [start, ends]: [readonly string[], readonly string[]] = [[], []];
+  let [previousDeps, nextDeps]: [readonly string[], readonly string[]] = [[], []];
   for (const kind of chain.kinds(settings)) {
     const batches =
       kind.name === undefined
@@ -61,18 +61,19 @@ export function resourceDependencies(chain: StackResourceKinds, settings: Settin
             batch.map((loadBalancer) => resourceLabel(kind, { loadBalancer })),
           )
         : [[kind.type]];
-    if (kind.beside === undefined) [start, ends] = [ends, []];
-    for (const [at, batch] of batches.entries()) for (const label of batch) order.set(label, batches[at - 1] ?? start);
-    ends = [...ends, ...(batches.at(-1) ?? [])];
+    if (kind.beside === undefined) [previousDeps, nextDeps] = [nextDeps, []];
+    for (const [index, batch] of batches.entries())
+      for (const label of batch) dependencies.set(label, batches[index - 1] ?? previousDeps);
+    nextDeps = [...nextDeps, ...(batches.at(-1) ?? [])];
   }
-  return order;
+  return dependencies;
 }
 
 /** Returns the labels of all direct and indirect dependencies of a resource, in execution order. */
 export function allDependenciesOf(chain: StackResourceKinds, settings: Settings, label: string): string[] {
-  const order = resourceDependencies(chain, settings);
-  const earlier = new Set(order.get(label));
-  for (const known of earlier) for (const other of order.get(known) ?? []) earlier.add(other);
+  const dependencies = resourceDependencies(chain, settings);
+  const ancestors = new Set(dependencies.get(label));
+  for (const ancestor of ancestors) for (const other of dependencies.get(ancestor) ?? []) ancestors.add(other);
   const labels = declaredResources(chain, settings).map(({ kind, inputs }) => resourceLabel(kind, inputs));
-  return labels.filter((other) => earlier.has(other));
+  return labels.filter((other) => ancestors.has(other));
 }

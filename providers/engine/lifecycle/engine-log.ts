@@ -16,7 +16,7 @@ export class EngineLog {
 
   constructor(engine = engineAddress()) {
     this.#engine = engine;
-    this.command = engineCommand() ?? { diff: false, refreshes: false, plansDrift: false, terminal: false };
+    this.command = engineCommand() ?? { diff: false, isRefresh: false, isRefreshedPlan: false, terminal: false };
   }
 
   get hasEngine(): boolean {
@@ -34,7 +34,7 @@ export class EngineLog {
   now(urn: string | undefined, label: string, text: string): void {
     if (!this.hasEngine) printLines(label, text);
     else if (this.command.diff) void this.#log("", withLabel(label, text), false);
-    else if (urn !== undefined) void this.#log(urn, rowText(text.trim().split("\n")[0] ?? ""), true);
+    else if (urn !== undefined) void this.#log(urn, truncateForRow(text.trim().split("\n")[0] ?? ""), true);
   }
 
   /** Logs a permanent message. Pulumi shows it at the end, under the stack. */
@@ -42,8 +42,8 @@ export class EngineLog {
     if (text === "") return;
     if (!this.hasEngine) printLines("", text);
     else
-      for (let from = 0; from < text.length; from += maxMessageLength)
-        await this.#log("", text.slice(from, from + maxMessageLength), false);
+      for (let offset = 0; offset < text.length; offset += maxMessageLength)
+        await this.#log("", text.slice(offset, offset + maxMessageLength), false);
   }
 
   /** Logs each warning only once per run. Outside Pulumi, warnings go to stderr. */
@@ -68,7 +68,7 @@ export const withLabel = (label: string, text: string): string =>
     .map((line) => (label === "" ? line : `[${label}] ${line}`))
     .join("\n");
 
-const rowText = (line: string): string => (line.length > 120 ? `${line.slice(0, 119)}…` : line);
+const truncateForRow = (line: string): string => (line.length > 120 ? `${line.slice(0, 119)}…` : line);
 
 /** Prints to stdout for tests and benchmarks, which run the resources without Pulumi. */
 function printLines(label: string, text: string): void {
@@ -80,9 +80,9 @@ export interface EngineCommand {
   /** True with `--diff` or machine-readable output. Every file and command is then shown. */
   readonly diff: boolean;
   /** True for `pulumi refresh`, which makes no plan. */
-  readonly refreshes: boolean;
+  readonly isRefresh: boolean;
   /** True for a preview or `up` with a refresh. The refresh then queries no host, as planning detects the drift. */
-  readonly plansDrift: boolean;
+  readonly isRefreshedPlan: boolean;
   /** True if the output goes to a terminal. Otherwise every progress line is kept in a log. */
   readonly terminal: boolean;
 }
@@ -91,13 +91,13 @@ export interface EngineCommand {
 function engineCommand(): EngineCommand | undefined {
   if (engineAddress() === undefined) return undefined;
   try {
-    for (let pid = process.ppid; pid > 1; pid = parentOf(pid)) {
+    for (let pid = process.ppid; pid > 1; pid = parentPidOf(pid)) {
       const [program = "", ...args] = readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0");
       if (!/(?:^|\/)pulumi$/.test(program)) continue;
       return {
         diff: args.some((arg) => /^(?:--diff(?:=true)?|--json(?:=true)?|-j|--event-log(?:=.*)?)$/.test(arg)),
-        refreshes: args.includes("refresh"),
-        plansDrift: isRefreshedPlan(args, process.env, readProjectFile()),
+        isRefresh: args.includes("refresh"),
+        isRefreshedPlan: isRefreshedPlan(args, process.env, readProjectFile()),
         terminal: !args.includes("--non-interactive") && /^\/dev\/(?:pts|tty)/.test(readlinkSync(`/proc/${pid}/fd/1`)),
       };
     }
@@ -111,7 +111,7 @@ function engineCommand(): EngineCommand | undefined {
 const readProjectFile = (): string =>
   ["Pulumi.json", "Pulumi.yaml", "Pulumi.yml"].filter(existsSync).map((path) => readFileSync(path, "utf8"))[0] ?? "";
 
-const parentOf = (pid: number): number =>
+const parentPidOf = (pid: number): number =>
   Number(
     readFileSync(`/proc/${pid}/stat`, "utf8")
       .replace(/^[^]*\) /, "")

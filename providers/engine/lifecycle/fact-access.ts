@@ -26,8 +26,8 @@ export const reachableMasters = (world: World, change: Change): [name: string, a
 
 /** Returns the master through which to query the cluster, or undefined if the cluster's API is unreachable. */
 export function masterToQuery(session: FactSource, world: World, change: Change): RemoteHost | undefined {
-  const [through] = isReachable(world.cluster) ? reachableMasters(world, change) : [];
-  return through && session.host(...through);
+  const [master] = isReachable(world.cluster) ? reachableMasters(world, change) : [];
+  return master && session.host(...master);
 }
 
 /** Limits concurrency, because there may be hundreds of nodes. */
@@ -45,9 +45,12 @@ export async function probeHosts<T extends object>(
   probe: (host: RemoteHost, name: string) => Promise<T | Unreachable | undefined>,
 ): Promise<Record<string, T | Unreachable>> {
   const results = await runConcurrently(Object.entries(hosts), maxParallelProbes, async ([name, address]) => {
-    const known = factsInAnyRole(world, name);
-    const isUnreachable = known !== undefined && "unreachable" in known;
-    return [name, isUnreachable ? (known as Unreachable) : await probe(session.host(name, address), name)] as const;
+    const knownFacts = factsInAnyRole(world, name);
+    const isUnreachable = knownFacts !== undefined && "unreachable" in knownFacts;
+    return [
+      name,
+      isUnreachable ? (knownFacts as Unreachable) : await probe(session.host(name, address), name),
+    ] as const;
   });
   return mapValues(Object.fromEntries(results), (result) => result);
 }

@@ -6,7 +6,7 @@ import { clockDifference } from "../../cluster/host/facts.ts";
 import { hostPatterns } from "../../cluster/host/patterns.ts";
 import { defaultInventory } from "../../cluster/inventory/collect-default.ts";
 import type { InventoryFacts } from "../../cluster/inventory/facts.ts";
-import type { SearchedHost } from "../../cluster/leftovers/host-files.ts";
+import type { SearchTarget } from "../../cluster/leftovers/host-files.ts";
 import type { MasterFacts, NodeFacts } from "../../cluster/master/facts.ts";
 import { mapValuesAsync, filterKeys } from "../../formats/collections.ts";
 import { type HostAddresses, type Unreachable, isReachable } from "../../formats/facts.ts";
@@ -16,7 +16,7 @@ import { haproxiesIn } from "../../formats/settings.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 import { expandHome } from "../../remote/machine/home.ts";
-import { thisMachine } from "../../remote/machine/local-host.ts";
+import { localRunner } from "../../remote/machine/local-host.ts";
 import { probeBalancerApi } from "../model/api-ports.ts";
 import { withLeaving } from "../model/change-edits.ts";
 import {
@@ -30,7 +30,7 @@ import {
   returningMasters,
   stayingAs,
   stayingHosts,
-  undeclaredLeaving,
+  fullyLeavingHosts,
 } from "../model/change-hosts.ts";
 import { withDeclaredNames, withObservedNames } from "../model/host-names.ts";
 import { identityOf, nodeNameOf } from "../model/identity.ts";
@@ -61,8 +61,8 @@ interface FactOrigin {
   readonly host?: string;
 }
 
-const ofCluster: FactOrigin = { of: "cluster" };
-const ofSeveral: FactOrigin = { of: "several" };
+const clusterOrigin: FactOrigin = { of: "cluster" };
+const mixedOrigin: FactOrigin = { of: "several" };
 /** The optional facts that come only from the cluster's API. */
 const clusterExtras: readonly ExtraFacts[] = ["budgets", "storage", "egress", "sdn", "room"];
 
@@ -91,9 +91,9 @@ export class FactCache {
   readonly #entries = new Map<string, { at: number; seen: Promise<object>; source: FactOrigin }>();
   readonly #nodeEntries = new Map<string, { at: number; facts: NodeFacts | Unreachable }>();
   /** The cached results for unreachable hosts that are acknowledged as gone or down. */
-  readonly #gone = new Map<string, { at: number; facts: Unreachable }>();
+  readonly #goneHosts = new Map<string, { at: number; facts: Unreachable }>();
   /** The inventory files as last read, kept so that unchanged files are not parsed again. */
-  #texts: InventoryTexts | undefined;
+  #inventoryTexts: InventoryTexts | undefined;
   #nodeQueue: Promise<unknown> = Promise.resolve();
   #invalidations = 0;
 
@@ -121,12 +121,12 @@ export class FactCache {
 
   /**
    * Collects the facts of every host in the change. A host that cannot be queried is reported as `unreachable`.
-   * @param begun hosts whose retirement began earlier. To avoid a timeout on a machine that is off, they are queried
+   * @param halfRetired hosts whose retirement began earlier. To avoid a timeout on a machine that is off, they are queried
    * only while the cluster still refers to them. Otherwise they are removed from the change.
    */
   async at(
     change: Change,
-    begun: ReadonlySet<string> = new Set(),
+    halfRetired: ReadonlySet<string> = new Set(),
     extras: readonly ExtraFacts[] = [],
   ): Promise<{ world: World; change: Change }> {
     const key = JSON.stringify([
@@ -135,38 +135,48 @@ export class FactCache {
       rejoiningMasters(change),
       returningHosts(change),
       leavingNodes(change),
-      [...begun],
+      [...halfRetired],
     ]);
     const invalidations = this.#invalidations;
     // If a parallel step finishes meanwhile, results derived from these facts are outdated and must not be cached.
-    const derived = <T extends object>(name: string, make: () => Promise<T>, source?: FactOrigin): Promise<T> =>
-      invalidations === this.#invalidations ? this.#cached(`${name} ${key}`, make, source) : make();
-    const observed = this.#cached(key, () => this.#observe(change, begun));
+    const cacheIfFresh = <T extends object>(
+      name: string,
+      compute: () => Promise<T>,
+      source?: FactOrigin,
+    ): Promise<T> =>
+      invalidations === this.#invalidations ? this.#cached(`${name} ${key}`, compute, source) : compute();
+    const observed = this.#cached(key, () => this.#observe(change, halfRetired));
     const [observedFacts, nodes] = await Promise.all([observed, this.#nodesFor(change, extras, observed)]);
-    const first = { ...observedFacts, nodes };
-    const named = withObservedNames(first, change);
+    const initialWorld = { ...observedFacts, nodes };
+    const initialChange = withObservedNames(initialWorld, change);
     const referenced = filterKeys(
       leavingHosts(change),
-      (name, host) => begun.has(name) && isStillReferenced(first, withLeaving(named, { [name]: host })),
+      (name, host) =>
+        halfRetired.has(name) && isStillReferenced(initialWorld, withLeaving(initialChange, { [name]: host })),
     );
-    const base = {
-      ...first,
-      ...(await derived(JSON.stringify(referenced), () => this.#withEarlierLeaving(change, first, referenced))),
+    const baseWorld = {
+      ...initialWorld,
+      ...(await cacheIfFresh(JSON.stringify(referenced), () =>
+        this.#withEarlierLeaving(change, initialWorld, referenced),
+      )),
     };
-    const known = withObservedNames(base, change);
+    const known = withObservedNames(baseWorld, change);
     const collect: CollectFacts = (extra) =>
-      derived(
+      cacheIfFresh(
         extra,
-        () => this.#collectors[extra](this.#session, base, withLeavingNodes(known), collect),
-        clusterExtras.includes(extra) ? ofCluster : ofSeveral,
+        () => this.#collectors[extra](this.#session, baseWorld, withLeavingNodes(known), collect),
+        clusterExtras.includes(extra) ? clusterOrigin : mixedOrigin,
       );
-    const more = await Promise.all(extras.map(collect));
-    const world = Object.assign({ ...base }, ...more) as World;
-    const leaves = filterKeys(leavingHosts(change), (name, { roles }) => name in world.hosts || roles.length === 0);
-    return { world, change: withLeaving(known, leaves) };
+    const extraResults = await Promise.all(extras.map(collect));
+    const world = Object.assign({ ...baseWorld }, ...extraResults) as World;
+    const stillLeaving = filterKeys(
+      leavingHosts(change),
+      (name, { roles }) => name in world.hosts || roles.length === 0,
+    );
+    return { world, change: withLeaving(known, stillLeaving) };
   }
 
-  #cached<T extends object>(key: string, query: () => Promise<T>, source = ofSeveral): Promise<T> {
+  #cached<T extends object>(key: string, query: () => Promise<T>, source = mixedOrigin): Promise<T> {
     const known = this.#entries.get(key);
     if (known !== undefined && this.#now() - known.at < cacheSeconds * 1000) return known.seen as Promise<T>;
     const result = query();
@@ -180,8 +190,8 @@ export class FactCache {
     return result;
   }
 
-  async #observe(change: Change, begun: ReadonlySet<string>): Promise<Omit<World, "nodes">> {
-    const newlyLeaving = filterKeys(leavingAs(change, "master", "etcd"), (name) => !begun.has(name));
+  async #observe(change: Change, halfRetired: ReadonlySet<string>): Promise<Omit<World, "nodes">> {
+    const newlyLeaving = filterKeys(leavingAs(change, "master", "etcd"), (name) => !halfRetired.has(name));
     const withNodes = withLeavingNodes(change);
     const nodes = addressesOf(leavingNodes(change));
     const [hosts, balancers, inventory, firstCluster, local] = await Promise.all([
@@ -192,9 +202,11 @@ export class FactCache {
       this.#probes.local(this.#session),
     ]);
     const known = withObservedNames({ hosts, cluster: firstCluster }, change);
-    const isNew = Object.keys(newlyLeaving).some((name) => nodeNameOf(name, known) !== nodeNameOf(name, change));
+    const hasNewNodeName = Object.keys(newlyLeaving).some(
+      (name) => nodeNameOf(name, known) !== nodeNameOf(name, change),
+    );
     // Pods are listed by Node name, so the query is repeated if a leaving host's Node has a different name.
-    const cluster = withDeclaredNames(isNew ? await this.#cluster(known) : firstCluster, known);
+    const cluster = withDeclaredNames(hasNewNodeName ? await this.#cluster(known) : firstCluster, known);
     return { hosts, balancers, inventory, cluster, local };
   }
 
@@ -204,11 +216,11 @@ export class FactCache {
     { hosts }: World,
     referenced: ClusterHosts,
   ): Promise<Pick<World, "hosts" | "archives">> {
-    const all =
+    const allHosts =
       Object.keys(referenced).length === 0 ? hosts : { ...hosts, ...(await this.hosts(addressesOf(referenced))) };
-    const gone = filterKeys(leavingHosts(change), (name) => name in all && !isReachable(all[name]));
+    const gone = filterKeys(leavingHosts(change), (name) => name in allHosts && !isReachable(allHosts[name]));
     const archives = await mapValuesAsync(gone, (_host, name) => this.#probes.archivedCas(this.#session.archive, name));
-    return { hosts: all, archives };
+    return { hosts: allHosts, archives };
   }
 
   /** Collects the facts of masters, etcd hosts and leaving nodes. */
@@ -221,14 +233,15 @@ export class FactCache {
   async #master(name: string, address: string): Promise<MasterFacts | Unreachable> {
     const { directory } = this.#session.settings.backup;
     const queriedAt = this.#now();
-    const dead = this.#gone.get(name);
-    if (dead !== undefined && queriedAt - dead.at < goneCacheSeconds * 1000) return dead.facts;
+    const cachedFailure = this.#goneHosts.get(name);
+    if (cachedFailure !== undefined && queriedAt - cachedFailure.at < goneCacheSeconds * 1000)
+      return cachedFailure.facts;
     const facts = await this.#probes.master(this.#session.host(name, address), directory);
     const { acknowledge } = this.#session.settings;
     if (!isReachable(facts) && [`host-gone:${name}`, memberDownRisk(name)].some((risk) => acknowledge.includes(risk)))
-      this.#gone.set(name, { at: this.#now(), facts });
-    const ahead = isReachable(facts) ? clockDifference(facts.identity.time, queriedAt, this.#now()) : undefined;
-    return isReachable(facts) && ahead ? { ...facts, identity: { ...facts.identity, ahead } } : facts;
+      this.#goneHosts.set(name, { at: this.#now(), facts });
+    const clockOffset = isReachable(facts) ? clockDifference(facts.identity.time, queriedAt, this.#now()) : undefined;
+    return isReachable(facts) && clockOffset ? { ...facts, identity: { ...facts.identity, clockOffset } } : facts;
   }
 
   #balancers(change: Change): Promise<Record<string, BalancerFacts | Unreachable>> {
@@ -250,12 +263,12 @@ export class FactCache {
     extras: readonly ExtraFacts[],
     observed: Promise<Omit<World, "nodes">>,
   ): Promise<World["nodes"]> {
-    const areNeeded =
+    const needsNodes =
       extras.includes("allNodes") ||
       extras.includes("undeclared") ||
       !hasNoOperations(change) ||
       (!noHostEverLeft(change) && usesFlannel(await observed));
-    if (!areNeeded) return {};
+    if (!needsNodes) return {};
     // The nodes' probe also searches for references to the leaving hosts, so it needs the names that they report.
     const world = noHostLeaves(change) ? undefined : { ...(await observed), nodes: {} };
     const retiring = world ? leavingPatterns(world, withLeavingNodes(withObservedNames(world, change))) : [];
@@ -263,16 +276,16 @@ export class FactCache {
   }
 
   /** Probes the nodes. Calls are queued, so that each call can reuse the facts that the previous one cached. */
-  #nodes(maxAgeSeconds: number, retiring: readonly SearchedHost[]): Promise<World["nodes"]> {
+  #nodes(maxAgeSeconds: number, retiring: readonly SearchTarget[]): Promise<World["nodes"]> {
     const queued = this.#nodeQueue.then(() => this.#probeNodes(maxAgeSeconds, retiring));
     this.#nodeQueue = queued;
     return queued;
   }
 
-  async #probeNodes(maxAgeSeconds: number, retiring: readonly SearchedHost[]): Promise<World["nodes"]> {
-    const since = this.#now() - maxAgeSeconds * 1000;
+  async #probeNodes(maxAgeSeconds: number, retiring: readonly SearchTarget[]): Promise<World["nodes"]> {
+    const expiryTime = this.#now() - maxAgeSeconds * 1000;
     const hosts = Object.entries(this.#session.settings.nodes);
-    const expired = hosts.filter(([name]) => (this.#nodeEntries.get(name)?.at ?? -Infinity) <= since);
+    const expired = hosts.filter(([name]) => (this.#nodeEntries.get(name)?.at ?? -Infinity) <= expiryTime);
     await runConcurrently(expired, maxParallelProbes, async ([name, { address }]) => {
       const at = this.#now();
       const host = this.#session.host(name, address);
@@ -285,7 +298,7 @@ export class FactCache {
   }
 
   #inventory(change: Change): Promise<InventoryFacts | Unreachable> {
-    const { host = thisMachine.name } = this.#session.settings.inventory;
+    const { host = localRunner.name } = this.#session.settings.inventory;
     return this.#cached(`inventory ${hostsAsKey(change)}`, () => this.#probeInventory(change), {
       of: "inventory",
       host,
@@ -297,34 +310,34 @@ export class FactCache {
     const location = path === undefined ? orUnreachable(defaultInventory) : { path };
     if ("unreachable" in location) return location;
     const fullPath = host === undefined ? resolve(expandHome(location.path)) : location.path;
-    const machine = host === undefined ? thisMachine : this.#session.host(host, address ?? host);
-    const patterns = [...undeclaredLeaving(change), ...Object.keys(returningMasters(change))].map(
+    const machine = host === undefined ? localRunner : this.#session.host(host, address ?? host);
+    const patterns = [...fullyLeavingHosts(change), ...Object.keys(returningMasters(change))].map(
       (name) => hostPatterns(name, identityOf(name, change).addresses, allWithRole(change, "master")).whole,
     );
-    const facts = await this.#probes.inventory(machine, fullPath, patterns.join("|"), this.#texts);
+    const facts = await this.#probes.inventory(machine, fullPath, patterns.join("|"), this.#inventoryTexts);
     if ("unreachable" in facts) return facts;
-    this.#texts = facts.texts;
-    const complete =
+    this.#inventoryTexts = facts.texts;
+    const withCopies =
       missingMasters(facts, change).length > 0 ? await this.#probes.inventoryCopies(machine, facts) : facts;
-    return { ...complete, ...("through" in location && { through: location.through }) };
+    return { ...withCopies, ...("through" in location && { through: location.through }) };
   }
 
   #cluster(change: Change): Promise<ClusterFacts | Unreachable> {
-    return this.#cached(`cluster ${hostsAsKey(change)}`, () => this.#probeCluster(change), ofCluster);
+    return this.#cached(`cluster ${hostsAsKey(change)}`, () => this.#probeCluster(change), clusterOrigin);
   }
 
   /** Tries the remaining masters in order, until one returns complete facts. */
   async #probeCluster(change: Change): Promise<ClusterFacts | Unreachable> {
-    let last: ClusterFacts | Unreachable = { unreachable: "no master to ask" };
+    let lastResult: ClusterFacts | Unreachable = { unreachable: "no master to ask" };
     const leaving = Object.keys(leavingAs(withLeavingNodes(change), "node"));
     const staying = stayingAs(change, "master");
     // The only master may be marked as returning before that is decided, so fall back to the returning masters.
     const masters = Object.keys(staying).length > 0 ? staying : returningMasters(change);
     for (const [name, address] of Object.entries(masters)) {
-      last = await this.#probes.cluster(this.#session.host(name, address), leaving, change);
-      if (isReachable(last) && last.unknown.length === 0) return last;
+      lastResult = await this.#probes.cluster(this.#session.host(name, address), leaving, change);
+      if (isReachable(lastResult) && lastResult.unknown.length === 0) return lastResult;
     }
-    return last;
+    return lastResult;
   }
 }
 

@@ -7,14 +7,14 @@ import type * as pulumi from "@pulumi/pulumi";
 import { filterKeys, sortedKeysJson } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
-import { Refusal, manualLineOf, messageOf, refusalTexts, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { changeOf, withNamesOf, withoutOpenOperations } from "../ledger/change.ts";
+import { Refusal, manualLinkOf, messageOf, refusalTexts, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { changeOf, withRecordedNames, withoutOpenOperations } from "../ledger/change.ts";
 import { noDecision } from "../ledger/decision.ts";
 import {
   type Ledger,
   type ListedOperation,
-  fieldOf,
-  forbidsStarts,
+  fieldByHost,
+  mustNotStartServices,
   isReturn,
   listOperations,
   withField,
@@ -36,7 +36,7 @@ import { hasNoOperations } from "../model/planner.ts";
 import type { Step } from "../model/step.ts";
 import type { Change, ExtraFacts, World } from "../model/world.ts";
 import { pluralize } from "../pages/layout.ts";
-import { refusalPage } from "../pages/refusal-page.ts";
+import { renderRefusals } from "../pages/refusal-page.ts";
 import { describeStepDrift, renderSteps, stepLabel } from "../pages/steps.ts";
 import { applyPlanWithReadBack } from "./apply-read-back.ts";
 import { type PlannedSteps, type StepProgress, describeClusterAfterFailure, isSkipped } from "./apply-steps.ts";
@@ -47,10 +47,10 @@ import {
   type RetirementSteps,
   addToRetirements,
   describeCommandsSent,
-  failureForEngine,
+  errorForPulumi,
   hostsLeftBehind,
   hostsRetiredBy,
-  keptOutputs,
+  mergedOutputs,
   pendingSteps,
   plannedFileHashes,
   refusalOfUnshownEdit,
@@ -65,7 +65,7 @@ import type { Session } from "./session.ts";
 /** How long Preflight and the final summary wait for a temporary problem to clear. */
 const maxWaitSeconds = 60;
 
-const onlyForPlans: readonly ExtraFacts[] = ["ansible", "sdn"];
+const planOnlyFacts: readonly ExtraFacts[] = ["ansible", "sdn"];
 
 export class Lifecycle {
   readonly #kind: ResourceKind;
@@ -96,7 +96,7 @@ export class Lifecycle {
     else if (log.command.terminal) this.#showProgress(inputs, `${this.#stepPrefix}${text.trim()}`);
   }
 
-  get #isLast(): boolean {
+  get #isLastResource(): boolean {
     const { chain, settings } = this.#session();
     return this.#kind.type === chain.kinds(settings).at(-1)?.type;
   }
@@ -111,7 +111,7 @@ export class Lifecycle {
         failures: [{ property: kind.list, reason: `${kind.list} must be a map of host name to address` }],
       };
     const session = this.#session();
-    session.pages.previews = preview === true;
+    session.pages.isPreview = preview === true;
     let inputs = news;
     try {
       if (kind.list in olds) session.shareFacts(kind.sharedFacts?.(olds, session.sharedFacts) ?? {});
@@ -121,8 +121,13 @@ export class Lifecycle {
         news,
       );
       this.#pages.addPreflightResult(this.#label(news), result);
-      const changed = kind.checkChange === undefined || preview === true ? [] : refusalsOfChangedFiles(world, change);
-      const refusals = [...result.refusals, ...changed, ...(kind.refuses?.(change, olds, session.sharedFacts) ?? [])];
+      const fileRefusals =
+        kind.checkChange === undefined || preview === true ? [] : refusalsOfChangedFiles(world, change);
+      const refusals = [
+        ...result.refusals,
+        ...fileRefusals,
+        ...(kind.findRefusals?.(change, olds, session.sharedFacts) ?? []),
+      ];
       if (refusals.length > 0) return refusedCheck(inputs, refusals, session.settings.acknowledge);
       session.shareFacts({ checked: [...session.sharedFacts.checked, this.#label(news)] });
       inputs = {
@@ -131,19 +136,20 @@ export class Lifecycle {
         ...kind.storedFacts?.(world, change, news, olds),
       };
       session.shareFacts(kind.sharedFacts?.(inputs, session.sharedFacts) ?? {});
-      if (this.#isLast && hasOpenArrival(ledger) && !this.#isDue(olds, inputs)) inputs["due"] = ["record the end"];
-      const isDue = kind.always !== true || "due" in inputs || this.#isDue(olds, inputs);
+      if (this.#isLastResource && hasOpenJoin(ledger) && !this.#needsUpdate(olds, inputs))
+        inputs["due"] = ["record the end"];
+      const isDue = kind.always !== true || "due" in inputs || this.#needsUpdate(olds, inputs);
       const steps = isDue || this.#pages.log.hasEngine ? this.#plan(world, change, inputs) : [];
       this.#pages.planned(kind, this.#label(news), steps, isDue);
       if (isDue && steps.length > 0)
         this.#pages.detail(this.#label(news), `to do, in this order:\n${renderSteps(steps)}`);
       // Steps can be needed although the inputs are unchanged: after drift, or after a later resource has undone this
       // one's work. For example, a blocked drain restores the haproxy server lines.
-      const isUnchanged = kind.always !== true && !this.#isDue(olds, inputs);
-      const repairs =
-        isUnchanged && (this.#pages.log.command.plansDrift || !hasNoOperations(changeToPlan(kind, change)));
-      if (repairs && steps.length > 0) inputs["due"] = steps.map(stepLabel);
-      if (this.#isLast) {
+      const isUnchanged = kind.always !== true && !this.#needsUpdate(olds, inputs);
+      const mayRepair =
+        isUnchanged && (this.#pages.log.command.isRefreshedPlan || !hasNoOperations(changeToPlan(kind, change)));
+      if (mayRepair && steps.length > 0) inputs["due"] = steps.map(stepLabel);
+      if (this.#isLastResource) {
         const before = this.#hostsBefore(olds, inputs);
         if (preview === true) {
           const refusal = await this.#pages.showPlan(world, change, before, [
@@ -161,7 +167,7 @@ export class Lifecycle {
   }
 
   /** Shows the final summary. New faults get time to clear, as controllers and health checks lag behind a restart. */
-  async #showSummary(wanted: Change, olds: Inputs, news: Inputs): Promise<void> {
+  async #showSummary(requested: Change, olds: Inputs, news: Inputs): Promise<void> {
     if (!this.#pages.hasSummary) return;
     const session = this.#session();
     const { clock } = session.driver;
@@ -169,7 +175,7 @@ export class Lifecycle {
     for (;;) {
       // Drop all cached facts, because a step on one master may have stopped the controllers of another.
       session.forget();
-      const { world, change } = await session.collectFacts(wanted, undefined, ["sdn"]);
+      const { world, change } = await session.collectFacts(requested, undefined, ["sdn"]);
       const [fault] = this.#pages.newFaults(world, change);
       if (fault === undefined || clock.now() >= deadline) {
         const known = withoutForeignMachines(world, change, session.sharedFacts.known);
@@ -185,13 +191,13 @@ export class Lifecycle {
     const [kind, session] = [this.#kind, this.#session()];
     if (kind.decide !== undefined) {
       const decision = await kind.decide(session, olds, storedLedger(kind, olds));
-      session.shareFacts({ decision, known: fieldOf(decision.ledger, "identity") });
+      session.shareFacts({ decision, known: fieldByHost(decision.ledger, "identity") });
       return decision.ledger;
     }
     const { decision } = session.sharedFacts;
     if (decision === undefined) return ledgerWithoutDecision(kind, olds, news);
-    const { removals } = session.chain.basis(session.settings);
-    return ledgerForResource({ kind, decision, removals, isLast: this.#isLast }, olds);
+    const { removals } = session.chain.changeBasis(session.settings);
+    return ledgerForResource({ kind, decision, removals, isLast: this.#isLastResource }, olds);
   }
 
   /** Builds the `ledger` input, with the observed facts added. Preflight also shares it with later resources. */
@@ -199,16 +205,16 @@ export class Lifecycle {
     const session = this.#session();
     const { decision } = session.sharedFacts;
     const recorded = decision && this.#kind.recordObserved?.(world, change, decision);
-    const ledger = withNamesOf(recorded ?? checked, change);
-    if (recorded) session.shareFacts({ decision: { ...decision, ledger }, known: fieldOf(ledger, "identity") });
+    const ledger = withRecordedNames(recorded ?? checked, change);
+    if (recorded) session.shareFacts({ decision: { ...decision, ledger }, known: fieldByHost(ledger, "identity") });
     return Object.keys(ledger.hosts).length === 0 ? {} : { ledger };
   }
 
   #changeOf(ledger: Ledger, inputs: Inputs): Change {
     const { chain, settings, sharedFacts } = this.#session();
     // Only Preflight's ledger has the hosts' identities, so other resources take them from the shared facts.
-    const identified = withField(ledger, "identity", { ...sharedFacts.known, ...fieldOf(ledger, "identity") });
-    return changeOf(identified, chain.basis(settings), addressesOfInput(inputs[this.#kind.list]));
+    const withIdentities = withField(ledger, "identity", { ...sharedFacts.known, ...fieldByHost(ledger, "identity") });
+    return changeOf(withIdentities, chain.changeBasis(settings), addressesOfInput(inputs[this.#kind.list]));
   }
 
   #plan(world: World, change: Change, inputs: Inputs): Step[] {
@@ -216,11 +222,14 @@ export class Lifecycle {
   }
 
   /** Collects facts. If another machine has a leaving host's address, that host counts as unreachable. */
-  async #collectFacts(wanted: Change, more: readonly ExtraFacts[] = []): Promise<{ world: World; change: Change }> {
+  async #collectFacts(
+    requested: Change,
+    moreExtras: readonly ExtraFacts[] = [],
+  ): Promise<{ world: World; change: Change }> {
     const session = this.#session();
-    const { world, change } = await session.collectFacts(wanted, undefined, [
+    const { world, change } = await session.collectFacts(requested, undefined, [
       ...(this.#kind.extraFacts ?? []),
-      ...more,
+      ...moreExtras,
     ]);
     const { known, lines } = session.sharedFacts;
     return { change, world: { ...withoutForeignMachines(world, change, known), knownLines: lines } };
@@ -234,16 +243,16 @@ export class Lifecycle {
   ): Promise<{ ledger: Ledger; world: World; change: Change; result: PreflightResult }> {
     const kind = this.#kind;
     const before = kind.list in olds ? addressesOfInput(olds[kind.list]) : undefined;
-    const more = before === undefined && kind.decide !== undefined ? (["undeclared"] as const) : [];
+    const moreExtras = before === undefined && kind.decide !== undefined ? (["undeclared"] as const) : [];
     const { clock } = this.#session().driver;
     const deadline = clock.now() + maxWaitSeconds * 1000;
     for (let announced = false; ; announced = true) {
       const ledger = await getLedger();
-      const { world, change } = await this.#collectFacts(this.#changeOf(ledger, news), more);
+      const { world, change } = await this.#collectFacts(this.#changeOf(ledger, news), moreExtras);
       const result = this.#runChecks(world, change, before);
       const refusals = [...result.refusals, ...result.transient];
-      const waits = result.transient.length > 0 && result.refusals.length === 0 && clock.now() < deadline;
-      if (!waits) return { ledger, world, change, result: { ...result, refusals } };
+      const shouldRetry = result.transient.length > 0 && result.refusals.length === 0 && clock.now() < deadline;
+      if (!shouldRetry) return { ledger, world, change, result: { ...result, refusals } };
       if (!announced)
         this.#showProgress(news, `waiting up to ${maxWaitSeconds} s: ${refusalTexts(result.transient).join("; ")}`);
       await clock.sleep(2);
@@ -253,25 +262,25 @@ export class Lifecycle {
 
   #runChecks(world: World, change: Change, before: HostAddresses | undefined): PreflightResult {
     const kind = this.#kind;
-    const nothing: PreflightResult = { refusals: [], transient: [], notes: [] };
-    if (kind.checkChange === undefined) return nothing;
+    const emptyResult: PreflightResult = { refusals: [], transient: [], notes: [] };
+    if (kind.checkChange === undefined) return emptyResult;
     const decision = this.#session().sharedFacts.decision ?? noDecision;
     const { refusals, over, remarks } = decision;
     // If the decision itself was refused, skip the checks, because they could report on the wrong host.
-    if (refusals.length > 0) return { ...nothing, refusals };
+    if (refusals.length > 0) return { ...emptyResult, refusals };
     const checked = kind.checkChange(world, change, before && withoutHosts(before, over), decision);
     return mergeCheckResults([remarks, checked, { notes: Object.values(over).filter((reason) => reason !== "") }]);
   }
 
   /** Checks whether the inputs alone require an update, without considering pending steps. */
-  #isDue(olds: Inputs, news: Inputs): boolean {
-    return !(this.#kind.list in olds) || this.#changed(olds, news);
+  #needsUpdate(olds: Inputs, news: Inputs): boolean {
+    return !(this.#kind.list in olds) || this.#haveInputsChanged(olds, news);
   }
 
-  #changed(olds: Inputs, news: Inputs): boolean {
+  #haveInputsChanged(olds: Inputs, news: Inputs): boolean {
     const kind = this.#kind;
-    const isOther = (key: string): boolean => sortedKeysJson(olds[key]) !== sortedKeysJson(news[key]);
-    return [kind.list, ...(kind.updateOn ?? [])].some(isOther) || this.#unprocessed(olds, news).length > 0;
+    const hasChanged = (key: string): boolean => sortedKeysJson(olds[key]) !== sortedKeysJson(news[key]);
+    return [kind.list, ...(kind.updateOn ?? [])].some(hasChanged) || this.#unprocessed(olds, news).length > 0;
   }
 
   #unprocessed(olds: Inputs, news: Inputs): ListedOperation[] {
@@ -295,26 +304,27 @@ export class Lifecycle {
     const isReversed = openReturnsIn(current).length > 0 || hasReplacedOperation(before, current);
     if (pending.length > 0) this.#pages.isDue(this.#label(news), isReversed ? [] : pending);
     this.#showNotes(asStringList(olds["notes"]), current);
-    return this.#changed(olds, news) || pending.length > 0 || asStringList(news["due"]).length > 0;
+    return this.#haveInputsChanged(olds, news) || pending.length > 0 || asStringList(news["due"]).length > 0;
   }
 
   /** Replaces the skipped refresh: shows drift that no update repairs, and compares outputs with the facts. */
   async hasOutdatedOutputs(olds: Outputs, news: Inputs): Promise<boolean> {
     const kind = this.#kind;
-    if (!this.#pages.log.command.plansDrift || (kind.renewsOutputs ?? kind.notes) === undefined) return false;
+    if (!this.#pages.log.command.isRefreshedPlan || (kind.renewsOutputs ?? kind.notes) === undefined) return false;
     // Pulumi also calls diff during the refresh, before any check.
     if (!this.#session().sharedFacts.checked.includes(this.#label(news))) return false;
-    const isUpdated = this.differs(olds, news);
-    if (isUpdated && !this.#pages.previews) return false;
+    const willUpdate = this.differs(olds, news);
+    if (willUpdate && !this.#pages.isPreview) return false;
     const [last, current] = [storedLedger(kind, olds), storedLedger(kind, news)];
     const { world, change } = await this.#collectFacts(this.#changeOf(current, news));
     const before = hasNoOperations(change)
       ? change
       : withObservedNames(world, this.#changeOf(withoutOpenOperations(last), olds));
-    const notes = this.#pages.previews ? undefinedIfRefused(() => kind.notes?.(world, before, olds)) : [];
+    const notes = this.#pages.isPreview ? undefinedIfRefused(() => kind.notes?.(world, before, olds)) : [];
     this.#showNotes(notes ?? [], current);
-    const renews = kind.renewsOutputs === "until a return" ? openReturnsIn(last).length === 0 : kind.renewsOutputs;
-    if (!renews || isUpdated || !hasNoOperations(change) || unreachableIn(world).length > 0) return false;
+    const renewsOutputs =
+      kind.renewsOutputs === "until a return" ? openReturnsIn(last).length === 0 : kind.renewsOutputs;
+    if (!renewsOutputs || willUpdate || !hasNoOperations(change) || unreachableIn(world).length > 0) return false;
     const facts = Object.entries(await this.#liveOutputs(world, change, news, olds));
     return facts.some(([key, value]) => sortedKeysJson(value) !== sortedKeysJson(olds[key]));
   }
@@ -326,13 +336,13 @@ export class Lifecycle {
   }
 
   /** Collects facts, plans, applies and verifies. Work that is already done is not repeated. */
-  async carryOut(news: Inputs, olds: Outputs): Promise<Outputs> {
+  async applyUpdate(news: Inputs, olds: Outputs): Promise<Outputs> {
     const kind = this.#kind;
     const session = this.#session();
     // An empty ledger is omitted from the inputs, so its absence does not mean that Preflight was skipped.
     const isDecided = "ledger" in news || session.sharedFacts.decision !== undefined;
     const ledger = isDecided ? storedLedger(kind, news) : ledgerWithoutDecision(kind, olds, news);
-    const wanted = this.#changeOf(ledger, news);
+    const requested = this.#changeOf(ledger, news);
     const earlier = structuredClone((olds["record"] ?? {}) as RetirementSteps);
     // Include masters that have already returned: a killed run may not have updated this resource afterwards.
     const returned = listOperations(ledger).flatMap(({ name, operation }) => (isReturn(operation) ? [name] : []));
@@ -360,12 +370,12 @@ export class Lifecycle {
       const refused = (step: Step) => refusalOfUnshownEdit(step, news);
       this.#pages.begun();
       const note = (step: Step, took: string) => {
-        addToRetirements(record, kind, hostsRetiredBy(kind, step, wanted), step, took);
+        addToRetirements(record, kind, hostsRetiredBy(kind, step, requested), step, took);
         this.#pages.done(this.#label(news), step);
       };
       const replan = async () => {
         session.forget();
-        const current = await this.#collectFacts(wanted);
+        const current = await this.#collectFacts(requested);
         return { ...current, due: this.#plan(current.world, current.change, news) };
       };
       for (let left: readonly Step[] | undefined = steps; left !== undefined;) {
@@ -376,7 +386,7 @@ export class Lifecycle {
           ...(left ?? steps.filter((step) => !progress.done.has(step))),
         ];
       }
-      const after = await this.#collectFacts(wanted);
+      const after = await this.#collectFacts(requested);
       const due = kind.always === true ? [] : this.#plan(after.world, after.change, news);
       const undone = due.filter((step) => !isSkipped(step, progress));
       const failed = undone.filter((step) => step.apart !== true);
@@ -384,7 +394,7 @@ export class Lifecycle {
         throw new Error(
           `the steps were carried out and the hosts still show undone: ${failed.map(stepLabel).join("; ")}`,
         );
-      const isDue = !hasNoOperations(wanted) && this.#isDue(olds, news);
+      const isDue = !hasNoOperations(requested) && this.#needsUpdate(olds, news);
       const unreachable = Object.entries(kind.unreachableHosts?.(after.world) ?? {}).filter(
         ([host]) => isDue || host in asStringMap(olds["left"]),
       );
@@ -400,20 +410,20 @@ export class Lifecycle {
       for (const [host, reason] of Object.entries(left)) {
         this.#showProgress(news, `left behind, to be done by the next \`pulumi up\`: ${host}: ${reason}`);
         this.#pages.leftBehind(host, reason);
-        session.shareFacts({ hasLeftBehind: true });
+        session.shareFacts({ hasSkippedHosts: true });
         session.record.leftBehind(kind.type, host, reason);
       }
       session.record.ended(kind.type);
-      if (this.#isLast) {
-        for (const { step, record: found } of progress.records) this.#pages.reported(step, found);
-        await this.#showSummary(wanted, olds, news);
+      if (this.#isLastResource) {
+        for (const { step, record: found } of progress.records) this.#pages.recordStepResult(step, found);
+        await this.#showSummary(requested, olds, news);
       }
       const at = new Date(session.driver.clock.now()).toISOString();
       for (const retirement of Object.values(record)) retirement.at ||= at;
       return {
-        ...keptOutputs(kind, news, olds),
+        ...mergedOutputs(kind, news, olds),
         ...(await this.#liveOutputs(after.world, after.change, news, olds)),
-        ...kind.remember?.(progress.records, olds, returned),
+        ...kind.outputsFromSteps?.(progress.records, olds, returned),
         ...(kind.unreachableHosts === undefined ? {} : { left }),
         pending: pendingSteps(left, [...undone, ...notDone]),
         record,
@@ -425,14 +435,14 @@ export class Lifecycle {
       const current =
         progress.begun.size === 0 || error instanceof Interrupted
           ? ""
-          : await describeClusterAfterFailure(session, wanted);
-      const manual = error instanceof Refusal ? `\n\n${manualLineOf(error)}` : "";
-      const message = `${messageOf(error)}${describeRunningSteps(left, progress.begun)}${current}${manual}`;
+          : await describeClusterAfterFailure(session, requested);
+      const docsHint = error instanceof Refusal ? `\n\n${manualLinkOf(error)}` : "";
+      const message = `${messageOf(error)}${describeRunningSteps(left, progress.begun)}${current}${docsHint}`;
       // The report, and resources that retire nodes, must run again even if the next run finds the operation done.
-      const isNodeMissed =
+      const hasUnprocessedNode =
         kind.retiresNodes === "until done" && this.#unprocessed(olds, news).some(({ role }) => role === "node");
-      const keepsInputs = this.#isLast || isNodeMissed;
-      throw failureForEngine(kind, message, { news, olds, left, records: progress.records, record, keepsInputs });
+      const keepsInputs = this.#isLastResource || hasUnprocessedNode;
+      throw errorForPulumi(kind, message, { news, olds, left, records: progress.records, record, keepsInputs });
     } finally {
       await session.connections.flushJournals();
     }
@@ -459,25 +469,25 @@ export class Lifecycle {
     try {
       const kind = this.#kind;
       const session = this.#session();
-      const { superseded, lost } = await keptFilesOf(kind, props, session.driver.probes);
+      const { superseded, lost } = await checkBackupFiles(kind, props, session.driver.probes);
       const withPending = (undone: readonly string[]): Outputs => ({
         ...filterKeys(props, (key) => key !== "notes"),
         ...superseded,
         pending: [...new Set([...asStringList(props["pending"]), ...lost, ...undone])],
       });
-      if (this.#pages.log.command.plansDrift) return withPending([]);
+      if (this.#pages.log.command.isRefreshedPlan) return withPending([]);
       // Retired hosts stay in the ledger, but nothing is planned for them.
-      const wanted = this.#changeOf(withoutOpenOperations(storedLedger(kind, props)), props);
+      const requested = this.#changeOf(withoutOpenOperations(storedLedger(kind, props)), props);
       const extras =
-        kind.checkChange === undefined ? (kind.extraFacts ?? []).filter((extra) => !onlyForPlans.includes(extra)) : [];
-      const { world, change } = await session.collectFacts(wanted, undefined, extras);
+        kind.checkChange === undefined ? (kind.extraFacts ?? []).filter((extra) => !planOnlyFacts.includes(extra)) : [];
+      const { world, change } = await session.collectFacts(requested, undefined, extras);
       const steps = kind.always === true ? [] : this.#plan(world, change, props);
       const notes = kind.notes?.(world, change, props) ?? [];
       for (const drift of [...lost, ...steps.map(describeStepDrift), ...notes])
         this.#pages.changed(this.#label(props), `drift: ${drift}`);
       for (const [host, reason] of Object.entries(asStringMap(props["left"])))
         this.#pages.changed(this.#label(props), `left behind by an earlier run: ${host}: ${reason}`);
-      if (this.#isLast) await this.#pages.showDrift();
+      if (this.#isLastResource) await this.#pages.showDrift();
       const unreachable = unreachableIn(world);
       const facts = unreachable.length > 0 ? {} : await this.#liveOutputs(world, change, props, props);
       const storedFacts = kind.storedFacts?.(world, change, props, props) ?? {};
@@ -497,9 +507,9 @@ export class Lifecycle {
 }
 
 /** Checks for an open return, rejoin or adoption. These may start services, so they must be closed once finished. */
-const hasOpenArrival = (ledger: Ledger): boolean =>
+const hasOpenJoin = (ledger: Ledger): boolean =>
   listOperations(ledger).some(
-    ({ operation }) => operation.state === "open" && operation.direction === "in" && !forbidsStarts(operation),
+    ({ operation }) => operation.state === "open" && operation.direction === "in" && !mustNotStartServices(operation),
   );
 
 const openReturnsIn = (ledger: Ledger): string[] =>
@@ -518,7 +528,7 @@ function hasReplacedOperation(before: Ledger, current: Ledger): boolean {
 }
 
 /** Finds lost backup files, and only then looks for newer backups, because that search hashes all backups. */
-async function keptFilesOf(
+async function checkBackupFiles(
   kind: ResourceKind,
   outputs: Outputs,
   probes: LocalProbes,
@@ -535,15 +545,15 @@ const refusedCheck = (
   acknowledged: readonly string[] = [],
 ): pulumi.dynamic.CheckResult => ({
   inputs,
-  failures: [{ property: "", reason: escapeControls(refusalPage(reasons, acknowledged), true) }],
+  failures: [{ property: "", reason: escapeControls(renderRefusals(reasons, acknowledged), true) }],
 });
 
 /** On a lab cluster, this environment variable allows a run that skips some resources. */
-const partsVariable = "OPENSHIFT_MASTERS_PARTS";
+const partialRunVariable = "OPENSHIFT_MASTERS_PARTS";
 
 /** @throws Refusal if `--target` or `--exclude` skipped earlier resources, which include checks and backups */
 export function refuseSkippedResources(session: Session, label: string): void {
-  if (!session.pages.log.hasEngine || (session.settings.lab && process.env[partsVariable] !== undefined)) return;
+  if (!session.pages.log.hasEngine || (session.settings.lab && process.env[partialRunVariable] !== undefined)) return;
   const missing = allDependenciesOf(session.chain, session.settings, label).filter(
     (earlier) => !session.sharedFacts.checked.includes(earlier),
   );

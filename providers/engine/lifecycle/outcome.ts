@@ -2,7 +2,7 @@
 import { filterKeys, groupBy, mapValues, sumOf } from "../../formats/collections.ts";
 import { escapeControls, withoutQuotedOutput } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { olderKeys } from "../ledger/migrate.ts";
+import { legacyKeys } from "../ledger/migrate.ts";
 import { isLeaving, retiringHosts } from "../model/change-hosts.ts";
 import { type Inputs, type Outputs, asStringMap } from "../model/inputs.ts";
 import { isLeavingNode, leavingNodeNames } from "../model/nodes.ts";
@@ -15,16 +15,23 @@ import type { ResourceKind, StepRecord } from "./resource-definition.ts";
 const maxListedHosts = 20;
 
 /** The input keys that `check` adds, in this release or an earlier one. */
-export const checkedKeys: readonly string[] = ["ledger", "due", "files", ...olderKeys];
+export const keysAddedByCheck: readonly string[] = ["ledger", "due", "files", ...legacyKeys];
 
 /** The output keys that every update overwrites. */
-const overwrittenKeys = new Set<string>([...checkedKeys, "notes", "pending", "unreachable", "record", "__provider"]);
+const overwrittenKeys = new Set<string>([
+  ...keysAddedByCheck,
+  "notes",
+  "pending",
+  "unreachable",
+  "record",
+  "__provider",
+]);
 
 /** The time and the completed steps of each host's retirement. */
 export type RetirementSteps = Record<string, { at: string; steps: object[] }>;
 
 /** Merges the new inputs into the last outputs. Inputs that are no longer declared are dropped. */
-export const keptOutputs = (
+export const mergedOutputs = (
   { updateOn = [] }: Pick<ResourceKind, "updateOn">,
   news: Inputs,
   olds: Outputs,
@@ -39,22 +46,22 @@ export function describeCommandsSent(
   before: ReadonlyMap<string, number>,
   { stats, sentTo }: { stats: { connections: number; commands: number }; sentTo: ReadonlyMap<string, number> },
 ): string {
-  const sent = [...new Set(steps.map(({ host }) => host))].map(
+  const sentPerHost = [...new Set(steps.map(({ host }) => host))].map(
     (host) => [host, (sentTo.get(host) ?? 0) - (before.get(host) ?? 0)] as const,
   );
   const counts =
-    sent.length > maxListedHosts
-      ? `${sumOf(sent, ([, n]) => n)} on ${sent.length} hosts`
-      : sent.map(([host, n]) => `${host} ${n}`).join(", ");
+    sentPerHost.length > maxListedHosts
+      ? `${sumOf(sentPerHost, ([, n]) => n)} on ${sentPerHost.length} hosts`
+      : sentPerHost.map(([host, n]) => `${host} ${n}`).join(", ");
   return `commands: ${counts}; ssh so far: ${stats.connections} connections, ${stats.commands} commands`;
 }
 
 /** Returns the hosts whose retirement records list this step. A step about a node is listed only for that node. */
 export function hostsRetiredBy(kind: ResourceKind, step: Step, change: Change): string[] {
-  const about = "node" in step && typeof step.node === "string" ? step.node : step.host;
+  const subjectHost = "node" in step && typeof step.node === "string" ? step.node : step.host;
   if (kind.retiresNodes === undefined) return retiringHosts(change);
-  if (isLeavingNode(about, change)) return [about];
-  const nodes = isLeaving(about, change) ? [] : leavingNodeNames(change);
+  if (isLeavingNode(subjectHost, change)) return [subjectHost];
+  const nodes = isLeaving(subjectHost, change) ? [] : leavingNodeNames(change);
   return [...retiringHosts(change), ...nodes.filter((name) => step.do !== "balance" || step.takesOut?.includes(name))];
 }
 
@@ -85,7 +92,7 @@ interface FailedUpdate {
 }
 
 /** Builds the error for Pulumi. It stores the old host list and the unfinished steps for the next run's diff. */
-export function failureForEngine(
+export function errorForPulumi(
   kind: ResourceKind,
   text: string,
   { news, olds, left, records, record, keepsInputs }: FailedUpdate,
@@ -96,9 +103,9 @@ export function failureForEngine(
   // Return a plain error, because Pulumi stores the new inputs if the error has `properties`.
   if (keepsInputs) return new Error(message);
   const properties = {
-    ...keptOutputs(kind, news, olds),
+    ...mergedOutputs(kind, news, olds),
     [kind.list]: olds[kind.list],
-    ...kind.remember?.(records, olds),
+    ...kind.outputsFromSteps?.(records, olds),
     pending: left.length > 0 ? left.map(stepLabel) : [`prove ${kind.type}`],
     record,
     unreachable: [],
@@ -108,13 +115,13 @@ export function failureForEngine(
 
 /** Describes the steps that were running at the time of a failure, and for how long. */
 export function describeRunningSteps(left: readonly Step[], begun: ReadonlyMap<Step, number>): string {
-  const at = left.flatMap((step) => {
-    const since = begun.get(step);
-    return since === undefined || step.apart === true || step.wave !== undefined
+  const descriptions = left.flatMap((step) => {
+    const startedAt = begun.get(step);
+    return startedAt === undefined || step.apart === true || step.wave !== undefined
       ? []
-      : [`${stepLabel(step)}, ${((Date.now() - since) / 1000).toFixed(1)} s after it began`];
+      : [`${stepLabel(step)}, ${((Date.now() - startedAt) / 1000).toFixed(1)} s after it began`];
   });
-  return at.length === 0 ? "" : `\nin this step: ${at.join("; ")}`;
+  return descriptions.length === 0 ? "" : `\nin this step: ${descriptions.join("; ")}`;
 }
 
 /** Returns the hosts whose steps are postponed to the next run, each with a one-line reason. */
@@ -123,16 +130,19 @@ export function hostsLeftBehind(
   undone: readonly Step[],
   failed: ReadonlyMap<string, string>,
 ): Record<string, string> {
-  const shown = undone.map((step) => [step.host, `it still shows undone: ${step.title}`] as const);
-  const all = Object.fromEntries([...unreachable, ...shown, ...failed]);
+  const undoneReasons = undone.map((step) => [step.host, `it still shows undone: ${step.title}`] as const);
+  const all = Object.fromEntries([...unreachable, ...undoneReasons, ...failed]);
   return mapValues(all, (reason) => escapeControls(withoutQuotedOutput(reason).replace(/\n[^]*/, "")));
 }
 
 /** Lists the steps that the next run must do on the hosts that this run skipped. */
 export function pendingSteps(left: Readonly<Record<string, string>>, steps: readonly Step[]): string[] {
-  const known = steps.filter(({ host }) => host in left);
-  const unknown = Object.keys(left).filter((name) => !known.some(({ host }) => host === name));
-  return [...new Set(known.map(stepLabel)), ...unknown.map((host) => `${host}: ask what is left to do`)];
+  const skippedSteps = steps.filter(({ host }) => host in left);
+  const hostsWithoutSteps = Object.keys(left).filter((name) => !skippedSteps.some(({ host }) => host === name));
+  return [
+    ...new Set(skippedSteps.map(stepLabel)),
+    ...hostsWithoutSteps.map((host) => `${host}: ask what is left to do`),
+  ];
 }
 
 /** Returns the hash of each file before its edit. A file that is edited twice has both hashes. */
@@ -146,11 +156,11 @@ export function plannedFileHashes(steps: readonly Step[]): Record<string, string
 export function refusalOfUnshownEdit(step: Step, inputs: Inputs): Refusal | undefined {
   const files = asStringMap(inputs["files"]);
   for (const edit of editsOfStep(step)) {
-    const planned = files[`${step.host}:${edit.before.path}`];
-    if (planned?.split(" ").includes(edit.before.sha256) === true) continue;
+    const plannedHashes = files[`${step.host}:${edit.before.path}`];
+    if (plannedHashes?.split(" ").includes(edit.before.sha256) === true) continue;
     return new Refusal(
       "file-changed",
-      `${step.host}: ${edit.before.path} ${planned === undefined ? "is not in the plan that was shown" : "was changed after the plan was shown"}: nothing was written; run \`pulumi up\` again and look at the new plan`,
+      `${step.host}: ${edit.before.path} ${plannedHashes === undefined ? "is not in the plan that was shown" : "was changed after the plan was shown"}: nothing was written; run \`pulumi up\` again and look at the new plan`,
     );
   }
   return undefined;

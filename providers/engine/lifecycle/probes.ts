@@ -14,15 +14,15 @@ import type { BalancerProbeOptions } from "../../cluster/haproxy/probe.ts";
 import type { CertificateList, PendingRequests } from "../../cluster/host/certificates.ts";
 import type { MachineProbeResult } from "../../cluster/host/collect.ts";
 import type { HostsFileFacts } from "../../cluster/host/hosts-file.ts";
-import type { KeptFile } from "../../cluster/host/kept-copies.ts";
+import type { FileCopy } from "../../cluster/host/kept-copies.ts";
 import type { AnsibleCheck, AnsibleVerdict } from "../../cluster/inventory/ansible-check.ts";
 import type { InventoryFacts } from "../../cluster/inventory/facts.ts";
 import type { ClusterLeftovers } from "../../cluster/leftovers/cluster.ts";
-import type { HostLeftovers, SearchedHost, SearchedNode } from "../../cluster/leftovers/host-files.ts";
+import type { HostLeftovers, SearchTarget, NodeWithLeftovers } from "../../cluster/leftovers/host-files.ts";
 import type { MasterFacts, NodeFacts } from "../../cluster/master/facts.ts";
-import type { ProfileFacts, ProfileQuery } from "../../cluster/master/profile.ts";
-import type { ArchivedCredentials, KeptTexts, NewMachineFacts } from "../../cluster/master/return-facts.ts";
-import type { ArchiveState, StoredFile } from "../../formats/archive-entries.ts";
+import type { ProfileFacts, ComparisonQuery } from "../../cluster/master/profile.ts";
+import type { ArchivedCredentials, CopyTexts, NewMachineFacts } from "../../cluster/master/return-facts.ts";
+import type { ArchiveState, LocalBackup } from "../../formats/archive-entries.ts";
 import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import type { InventoryTexts } from "../../formats/inventory/texts.ts";
 import type { Settings } from "../../formats/settings.ts";
@@ -45,17 +45,17 @@ export interface HostProbes {
   master(host: RemoteHost, backupDirectory: string): Promise<MasterFacts | Unreachable>;
   node(host: RemoteHost): Promise<NodeFacts | Unreachable>;
   /** Collects a node's facts and searches its files for the retiring hosts, in one SSH command. */
-  searchedNode(host: RemoteHost, retiring: readonly SearchedHost[]): Promise<SearchedNode | Unreachable>;
+  searchedNode(host: RemoteHost, retiring: readonly SearchTarget[]): Promise<NodeWithLeftovers | Unreachable>;
   /** @param api the API's `host:port`, if an endpoint other than the configured or default one is being tried */
   balancer(host: RemoteHost, probe: BalancerProbeOptions, api?: string): Promise<BalancerFacts | Unreachable>;
   /** Reads the newest copy of each of these files that an earlier run saved before editing it. */
-  keptBalancerFiles(host: RemoteHost, paths: readonly string[]): Promise<KeptFile[]>;
+  savedBalancerFiles(host: RemoteHost, paths: readonly string[]): Promise<FileCopy[]>;
   /** Reads the copies of these files that earlier runs saved before editing them, if they match `pattern`. */
-  keptTexts(host: RemoteHost, paths: readonly string[], pattern: string): Promise<KeptTexts | Unknown>;
+  savedCopies(host: RemoteHost, paths: readonly string[], pattern: string): Promise<CopyTexts | Unknown>;
   /** Finds the files that still refer to the hosts being retired. */
-  hostLeftovers(host: RemoteHost, retiring: readonly SearchedHost[]): Promise<HostLeftovers | Unreachable>;
+  hostLeftovers(host: RemoteHost, retiring: readonly SearchTarget[]): Promise<HostLeftovers | Unreachable>;
   machine(host: RemoteHost): Promise<MachineProbeResult>;
-  credentials(host: RemoteHost, table: readonly Credential[]): Promise<CredentialFacts | Unreachable>;
+  credentials(host: RemoteHost, credentialTable: readonly Credential[]): Promise<CredentialFacts | Unreachable>;
   hostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable>;
   /** Finds the credentials that a retired master lacks, and the archive that has them. */
   missingCredentials(
@@ -71,7 +71,7 @@ export interface HostProbes {
     peers: readonly RemoteHost[],
   ): Promise<NewMachineFacts>;
   /** Collects the properties by which a master is compared with the other masters. */
-  profile(context: ProbeContext, host: RemoteHost, query: ProfileQuery): Promise<ProfileFacts | Unknown>;
+  profile(context: ProbeContext, host: RemoteHost, query: ComparisonQuery): Promise<ProfileFacts | Unknown>;
   hostCertificates(host: RemoteHost, extraPaths: readonly string[]): Promise<CertificateList | Unknown>;
 }
 
@@ -88,7 +88,7 @@ export interface ClusterProbes {
   capacity(host: RemoteHost): Promise<CapacityFacts | Unknown>;
   members(host: RemoteHost, members: Readonly<Record<string, MemberAddress>>): Promise<MemberSurvey | Unknown>;
   /** Finds the cluster objects that still refer to the hosts being retired. */
-  clusterLeftovers(host: RemoteHost, retiring: readonly SearchedHost[]): Promise<ClusterLeftovers | Unreachable>;
+  clusterLeftovers(host: RemoteHost, retiring: readonly SearchTarget[]): Promise<ClusterLeftovers | Unreachable>;
 }
 
 export interface InventoryProbes {
@@ -113,14 +113,14 @@ export interface LocalProbes {
   archivedCas(folder: string, host: string): Promise<ArchivedCa[]>;
   /** Reads the transcript of earlier runs in `folder`, to find out whether the last `up` finished. */
   wasLastRunInterrupted(folder: string): Promise<boolean>;
-  archiveState(file: StoredFile): Promise<ArchiveState>;
+  archiveState(file: LocalBackup): Promise<ArchiveState>;
   /** Returns `record` if its file is intact, and otherwise a later backup of the same host if there is one. */
-  intactOrLaterBackup(record: StoredFile, kind: "master" | "etcd-config"): Promise<StoredFile>;
+  intactOrLaterBackup(record: LocalBackup, kind: "master" | "etcd-config"): Promise<LocalBackup>;
   intactOrLaterSnapshot(record: StoredSnapshot): Promise<StoredSnapshot>;
 }
 
-export interface StoredSnapshot extends StoredFile {
-  readonly v2: StoredFile | null;
+export interface StoredSnapshot extends LocalBackup {
+  readonly v2: LocalBackup | null;
 }
 
 export type Probes = HostProbes & ClusterProbes & InventoryProbes & LocalProbes;

@@ -7,7 +7,7 @@ import { readSettings } from "../../formats/settings.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import type { Inputs, Outputs } from "../model/inputs.ts";
 import { Lifecycle } from "./lifecycle.ts";
-import { checkedKeys } from "./outcome.ts";
+import { keysAddedByCheck } from "./outcome.ts";
 import type { ResourceKind } from "./resource-definition.ts";
 import { type Chain, type Driver, Session } from "./session.ts";
 
@@ -42,16 +42,19 @@ export const hideProperties = (properties: Properties, hidden: readonly string[]
 
 export function engineProvider(kind: ResourceKind, session: () => Session): pulumi.dynamic.ResourceProvider {
   const provider = new Lifecycle(kind, session);
-  const outputs = [...(kind.outputs ?? []), "record", "left", "pending", "unreachable"];
+  const outputKeys = [...(kind.outputs ?? []), "record", "left", "pending", "unreachable"];
   const hidden = (properties: Outputs): Outputs =>
     hideProperties(
       Object.fromEntries(
-        Object.entries(properties).map(([key, value]) => [key, outputs.includes(key) ? escapeColorTags(value) : value]),
+        Object.entries(properties).map(([key, value]) => [
+          key,
+          outputKeys.includes(key) ? escapeColorTags(value) : value,
+        ]),
       ),
       hiddenKeys(kind),
     );
   const applyUpdate = (news: Inputs, olds: Outputs): Promise<Outputs> =>
-    provider.carryOut(unhideProperties(news), unhideProperties(olds)).then(hidden, (error: unknown) => {
+    provider.applyUpdate(unhideProperties(news), unhideProperties(olds)).then(hidden, (error: unknown) => {
       // Pulumi stores an error's `properties` in the state, so they need the `__` prefix too.
       if (error instanceof Error && "properties" in error) error.properties = hidden(error.properties as Outputs);
       throw error;
@@ -64,10 +67,13 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
     );
   return {
     check: async (olds: Inputs, news: Inputs) => {
-      const { inputs, failures } = (await provider.check(unhideProperties(olds), unhideProperties(news))) as Checked;
-      const changes = failures !== undefined || provider.differs(unhideProperties(olds), inputs);
+      const { inputs, failures } = (await provider.check(
+        unhideProperties(olds),
+        unhideProperties(news),
+      )) as CheckOutcome;
+      const hasChanges = failures !== undefined || provider.differs(unhideProperties(olds), inputs);
       return {
-        inputs: changes ? hideAsBefore(inputs, olds) : hidden(inputs),
+        inputs: hasChanges ? hideAsBefore(inputs, olds) : hidden(inputs),
         ...(failures === undefined ? {} : { failures }),
       };
     },
@@ -107,15 +113,15 @@ export function createProviders(
     );
     return Promise.resolve();
   };
-  const current = (): Session => {
+  const requireSession = (): Session => {
     if (session === undefined)
       throw new Refusal("settings", "the provider was not configured: is the stack's configuration complete?");
     return session;
   };
-  return Object.fromEntries(kinds.map((kind) => [kind.type, { configure, ...engineProvider(kind, current) }]));
+  return Object.fromEntries(kinds.map((kind) => [kind.type, { configure, ...engineProvider(kind, requireSession) }]));
 }
 
-interface Checked {
+interface CheckOutcome {
   readonly inputs: Inputs;
   readonly failures?: pulumi.dynamic.CheckFailure[];
 }
@@ -126,4 +132,4 @@ const hiddenKeys = (kind: ResourceKind): readonly string[] => [
   ...(kind.checkChange === undefined ? [kind.list, ...(kind.updateOn ?? [])] : []),
 ];
 
-const internalKeys = [...checkedKeys, "lines", "notes", "urn"];
+const internalKeys = [...keysAddedByCheck, "lines", "notes", "urn"];

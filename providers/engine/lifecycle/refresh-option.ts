@@ -13,7 +13,7 @@ function alwaysRefreshes(projectFile: string): boolean {
 }
 
 /** With these `pulumi` options, an update that only refreshes a resource's outputs would make the run fail. */
-const strictOption = /^--(?:expect-no-changes|plan|save-plan)(?:=|$)/;
+const noUpdateOption = /^--(?:expect-no-changes|plan|save-plan)(?:=|$)/;
 
 /** True for a preview or `up` with a refresh. False if in doubt, because that only makes the refresh slower. */
 export function isRefreshedPlan(
@@ -21,9 +21,9 @@ export function isRefreshedPlan(
   environment: Readonly<Record<string, string | undefined>>,
   projectFile: string,
 ): boolean {
-  const plans = args.some((arg) => ["up", "update", "preview", "pre"].includes(arg));
-  if (!plans || args.includes("refresh") || args.includes("destroy")) return false;
-  if (args.some((arg) => strictOption.test(arg)) || environment["PULUMI_OPTION_EXPECT_NO_CHANGES"]) return false;
+  const isPlanCommand = args.some((arg) => ["up", "update", "preview", "pre"].includes(arg));
+  if (!isPlanCommand || args.includes("refresh") || args.includes("destroy")) return false;
+  if (args.some((arg) => noUpdateOption.test(arg)) || environment["PULUMI_OPTION_EXPECT_NO_CHANGES"]) return false;
   const flag = args.findLast((arg) => /^(?:--refresh|-r)(?:=|$)/.test(arg));
   const value = flag === undefined ? environment["PULUMI_OPTION_REFRESH"] : (flag.split("=")[1] ?? "true");
   return value === undefined || value === "" ? alwaysRefreshes(projectFile) : /^(?:1|t|true)$/i.test(value);

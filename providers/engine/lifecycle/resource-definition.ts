@@ -8,7 +8,7 @@ import type { PreflightResult } from "../model/check-result.ts";
 import type { SharedFacts } from "../model/shared-facts.ts";
 import type { Step } from "../model/step.ts";
 import type { Change, ExtraFacts, RemovalPlan, World } from "../model/world.ts";
-import type { PartSummary } from "../pages/outline.ts";
+import type { RowSummary } from "../pages/outline.ts";
 import type { DeclaredKind } from "./declared-resources.ts";
 import type { LocalProbes } from "./probes.ts";
 import type { Session, StepActions } from "./session.ts";
@@ -33,7 +33,7 @@ export interface ResourceDefinition<I = object, O = object> extends DeclaredKind
   /** True if the steps run at every create and update, whatever the facts are. A backup is an example. */
   readonly always?: boolean;
   /** Summarizes the steps for the resource's row in the plan summary. */
-  readonly summarize?: (steps: readonly Step[], world: World, change: Change) => PartSummary;
+  readonly summarize?: (steps: readonly Step[], world: World, change: Change) => RowSummary;
   /** The implementations of the kinds of steps that this resource defines. Its plan may use other kinds too. */
   readonly actions?: Partial<StepActions>;
   /** The planners that remove leaving hosts. Preflight runs them, and a host is retired once none has steps left. */
@@ -43,7 +43,7 @@ export interface ResourceDefinition<I = object, O = object> extends DeclaredKind
   /** Whether an `up` without changes refreshes the outputs. Once a master returns, MasterReturn supplies them. */
   readonly renewsOutputs?: "always" | "until a return";
   /** Computes outputs from the steps' records. @param returned masters that are no longer retired */
-  remember?(records: readonly StepRecord[], before: Partial<O>, returned?: readonly string[]): Partial<O>;
+  outputsFromSteps?(records: readonly StepRecord[], before: Partial<O>, returned?: readonly string[]): Partial<O>;
   /** Describes drift that `read` reports and no update repairs. */
   notes?(world: World, change: Change, stored: I & Partial<O>): string[];
 }
@@ -74,7 +74,7 @@ export interface StoresFacts<I = object> {
 /** Implemented by FlannelNetwork, which works on all nodes. */
 export interface VisitsNodes<I = object> {
   /** Returns the refusals that depend only on this resource's own state. */
-  refuses(change: Change, olds: Partial<I>, shared: SharedFacts): Refusal[];
+  findRefusals(change: Change, olds: Partial<I>, shared: SharedFacts): Refusal[];
   /** The nodes that could not be queried and are left for the next run, with the reason. */
   unreachableHosts(world: World): Readonly<Record<string, string>>;
 }

@@ -8,17 +8,17 @@ import { type Inputs, addressesOfInput, withoutHosts } from "../model/inputs.ts"
 import type { RemovalPlan } from "../model/world.ts";
 import type { ResourceKind } from "./resource-definition.ts";
 
-type Kind = Pick<ResourceKind, "type" | "list" | "retiresNodes" | "always">;
+type LedgerOwner = Pick<ResourceKind, "type" | "list" | "retiresNodes" | "always">;
 
 /** Reads the ledger from a resource's inputs or outputs. @throws Refusal if it is invalid */
-export const storedLedger = ({ list }: Pick<Kind, "list">, properties: Inputs): Ledger =>
+export const storedLedger = ({ list }: Pick<LedgerOwner, "list">, properties: Inputs): Ledger =>
   parseLedger(properties, {
     masters: addressesOfInput(properties[list]),
     etcdHosts: addressesOfInput(properties["etcdHosts"]),
   });
 
 /** Returns the operations in this ledger that concern the resource, and that it has not processed yet. */
-export function unprocessedOperations(kind: Kind, ledger: Ledger, olds: Inputs): ListedOperation[] {
+export function unprocessedOperations(kind: LedgerOwner, ledger: Ledger, olds: Inputs): ListedOperation[] {
   if (!(kind.list in olds)) return [];
   const processed = new Set(listOperations(storedLedger(kind, olds)).map(({ operation }) => operation.id));
   return listOperations(ledger).filter(({ name, role, operation }) => {
@@ -30,13 +30,13 @@ export function unprocessedOperations(kind: Kind, ledger: Ledger, olds: Inputs):
 }
 
 interface ResourceRun {
-  readonly kind: Kind;
+  readonly kind: LedgerOwner;
   readonly decision: Decision;
   readonly removals: readonly RemovalPlan[];
   readonly isLast: boolean;
 }
 
-function worksOn({ name, role, operation }: ListedOperation, isNew: boolean, run: ResourceRun): boolean {
+function shouldProcess({ name, role, operation }: ListedOperation, isNew: boolean, run: ResourceRun): boolean {
   const { kind, decision, removals, isLast } = run;
   const { state, direction } = operation;
   if (state === "superseded") return false;
@@ -62,13 +62,13 @@ export function ledgerForResource(run: ResourceRun, olds: Inputs): Ledger {
     filterKeys(record, (key) => key !== "lines" && (key !== "node" || record.operations?.node !== undefined)),
   );
   return updateOperations(withField({ ...ledger, hosts }, "identity", {}), (listed) => {
-    if (worksOn(listed, newIds.has(listed.operation.id), run)) return { state: "open" };
+    if (shouldProcess(listed, newIds.has(listed.operation.id), run)) return { state: "open" };
     return listed.operation.state === "open" ? { state: "waiting" } : undefined;
   });
 }
 
 /** Builds the ledger if a run skips Preflight. The leaving masters are those deleted from the resource's inputs. */
-export const ledgerWithoutDecision = (kind: Kind, olds: Inputs, news: Inputs): Ledger =>
+export const ledgerWithoutDecision = (kind: LedgerOwner, olds: Inputs, news: Inputs): Ledger =>
   withRetirements(
     withField(withoutOpenOperations(storedLedger(kind, olds)), "lines", {}),
     withoutHosts(addressesOfInput(olds[kind.list]), addressesOfInput(news[kind.list])),

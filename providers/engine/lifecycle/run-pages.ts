@@ -22,7 +22,7 @@ import { planDocument } from "../pages/document.ts";
 import type { HostReport, RetirementRecord } from "../pages/follow-up.ts";
 import {
   type Plan,
-  type PlannedPart,
+  type PlannedResource,
   dependentsInChange,
   describeEarlierLeftovers,
   goneMasterWarnings,
@@ -31,15 +31,15 @@ import {
   outlineOf,
 } from "../pages/outline.ts";
 import { planHash } from "../pages/plan-hash.ts";
-import { planPage } from "../pages/plan-page.ts";
+import { renderPlan } from "../pages/plan-page.ts";
 import { stepLabel } from "../pages/steps.ts";
 import { type ClusterVerification, renderRunSummary } from "../pages/summary-page.ts";
-import { planVariable, refusalUnlessApproved } from "./approval.ts";
+import { planFileVariable, refusalUnlessApproved } from "./approval.ts";
 import { EngineLog, type RunLog, withLabel } from "./engine-log.ts";
 import { loadStepEstimator } from "./step-durations.ts";
 
 /** A resource's steps, and whether they will be run. */
-interface ShownPart extends PlannedPart {
+interface ResourcePlan extends PlannedResource {
   readonly label: string;
   due: boolean;
   open: readonly string[];
@@ -47,9 +47,9 @@ interface ShownPart extends PlannedPart {
 
 export class RunPages {
   readonly log: RunLog;
-  previews = false;
+  isPreview = false;
   readonly #archive: string;
-  readonly #parts: ShownPart[] = [];
+  readonly #resourcePlans: ResourcePlan[] = [];
   readonly #details: { label: string; text: string }[] = [];
   readonly #drift: string[] = [];
   readonly #notes = new Set<string>();
@@ -57,7 +57,7 @@ export class RunPages {
   #capacity: readonly string[] = [];
   /** The faults that Preflight found before the first step. */
   #degraded: readonly MasterFault[] = [];
-  readonly #done: { label: string; step: Step }[] = [];
+  readonly #doneSteps: { label: string; step: Step }[] = [];
   readonly #leftBehind: Record<string, string> = {};
   readonly #reports: HostReport[] = [];
   readonly #troubles: string[] = [];
@@ -92,17 +92,25 @@ export class RunPages {
 
   /** Records a resource's plan. @param due whether the steps will run; `isDue` may set this later for backups */
   planned(
-    { type, beside, summarize }: Pick<PlannedPart, "type" | "beside" | "summarize">,
+    { type, beside, summarize }: Pick<PlannedResource, "type" | "beside" | "summarize">,
     label: string,
     steps: readonly Step[],
     due: boolean,
   ): void {
-    this.#parts.push({ type, beside, label, steps, due, open: [], ...(summarize === undefined ? {} : { summarize }) });
+    this.#resourcePlans.push({
+      type,
+      beside,
+      label,
+      steps,
+      due,
+      open: [],
+      ...(summarize === undefined ? {} : { summarize }),
+    });
   }
 
   /** Marks a resource as needing an update because it has pending steps, although its inputs are unchanged. */
   isDue(label: string, open: readonly string[]): void {
-    for (const part of this.#parts) {
+    for (const part of this.#resourcePlans) {
       if (part.label !== label || part.open.length > 0) continue;
       Object.assign(part, { due: true, open });
       if (this.log.hasEngine) this.detail(label, open.map((item) => `to be done besides: ${item}`).join("\n"));
@@ -111,7 +119,7 @@ export class RunPages {
 
   /** Adds text that only `--diff` shows. A preview prints it before the plan, and other runs print it immediately. */
   detail(label: string, text: string): void {
-    if (!this.log.hasEngine || (this.log.command.diff && !this.previews)) this.log.now(undefined, label, text);
+    if (!this.log.hasEngine || (this.log.command.diff && !this.isPreview)) this.log.now(undefined, label, text);
     else if (this.log.command.diff) this.#details.push({ label, text });
   }
 
@@ -123,7 +131,7 @@ export class RunPages {
 
   /** Called after the last resource of `pulumi refresh`. */
   async showDrift(): Promise<void> {
-    if (this.log.hasEngine && this.log.command.refreshes) await this.log.page(this.#drift.splice(0).join("\n"));
+    if (this.log.hasEngine && this.log.command.isRefresh) await this.log.page(this.#drift.splice(0).join("\n"));
   }
 
   /** Prints a preview's plan, or returns a refusal if it is not the approved one. `labels` orders the resources. */
@@ -137,7 +145,7 @@ export class RunPages {
     // Pulumi checks parallel resources in any order, so their output is sorted.
     const inOrder = <T extends { readonly label: string }>(items: readonly T[]): T[] =>
       items.toSorted((a, b) => labels.indexOf(a.label) - labels.indexOf(b.label));
-    const parts = inOrder(this.#parts).filter(({ due }) => due);
+    const parts = inOrder(this.#resourcePlans).filter(({ due }) => due);
     const plan: Plan = {
       world,
       change,
@@ -149,14 +157,14 @@ export class RunPages {
       degraded: this.#degraded.map(formatFault),
       secondsOf: await loadStepEstimator(this.#archive),
     };
-    const planFile = process.env[planVariable];
+    const planFile = process.env[planFileVariable];
     if (planFile !== undefined)
       writeFileSync(planFile, JSON.stringify(planDocument(plan, new Date())), { mode: 0o600 });
     const name = planHash(outlineOf(plan));
     const refusal = refusalUnlessApproved(name);
     if (refusal !== undefined) return refusal;
-    const more = this.log.command.diff ? [] : ["every file and command: --diff"];
-    const page = planPage(plan, [`plan ${name}`, ...more].join(" · "));
+    const diffHint = this.log.command.diff ? [] : ["every file and command: --diff"];
+    const page = renderPlan(plan, [`plan ${name}`, ...diffHint].join(" · "));
     const details = inOrder(this.#details).map(({ label, text }) => withLabel(label, text));
     await this.log.page([...details, ...(details.length === 0 ? [] : [""]), page].join("\n"));
     return undefined;
@@ -178,14 +186,14 @@ export class RunPages {
       .toSorted((a, b) => b.left - a.left);
     if (longest === undefined) return;
     const { step, left } = longest;
-    const time = left > 1 ? `, about ${formatDuration(left, "estimate")} more` : "";
+    const timeHint = left > 1 ? `, about ${formatDuration(left, "estimate")} more` : "";
     await this.log.page(
-      `interrupted. First the step in hand ends: ${stepLabel(step)}${time}. No other is begun; \`pulumi up\` goes on from there.`,
+      `interrupted. First the step in hand ends: ${stepLabel(step)}${timeHint}. No other is begun; \`pulumi up\` goes on from there.`,
     );
   }
   done(label: string, step: Step): void {
     this.#running.delete(step);
-    this.#done.push({ label, step });
+    this.#doneSteps.push({ label, step });
   }
   leftBehind(host: string, reason: string): void {
     this.#leftBehind[host] = reason;
@@ -196,13 +204,13 @@ export class RunPages {
     this.#findings.add(note);
   }
   /** Records the result of a report or verification step, for the final summary. */
-  reported(step: Step, record: object): void {
+  recordStepResult(step: Step, record: object): void {
     if (step.do === "report") this.#reports.push({ findings: step.findings, record: record as RetirementRecord });
     else if (step.do === "prove-cluster") this.#troubles.push(...(record as ClusterVerification).troubles);
   }
 
   get hasSummary(): boolean {
-    return this.log.hasEngine && this.#done.length > 0;
+    return this.log.hasEngine && this.#doneSteps.length > 0;
   }
 
   /** Returns the faults that the masters did not have before the first step. */
@@ -224,11 +232,11 @@ export class RunPages {
       returned: Object.keys(returningHosts(change)),
       adopted: before === undefined ? stayingMasters(change) : [],
       added: newlyAdoptedMasters(change, before),
-      steps: this.#done.length,
+      steps: this.#doneSteps.length,
       seconds: (Date.now() - this.#startedAt) / 1000,
       standing: describeCurrentStatus(world, afterReturn(change)),
       degraded: findMasterFaults(world, afterReturn(change)).map(formatFault),
-      backups: this.#done.some(({ step }) => step.do === "backup") ? this.#archive : undefined,
+      backups: this.#doneSteps.some(({ step }) => step.do === "backup") ? this.#archive : undefined,
       troubles: this.#troubles,
       notes: [...this.#findings],
       reports: this.#reports,

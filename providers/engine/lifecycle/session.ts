@@ -1,7 +1,7 @@
 /** What all resources of a run share: the configuration, the connections, the facts, and the lock. */
 import { randomBytes } from "node:crypto";
 import { resolve } from "node:path";
-import { withFirstSeen } from "../../cluster/api/facts.ts";
+import { withInitialState } from "../../cluster/api/facts.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import type { HostAddresses, Unreachable } from "../../formats/facts.ts";
 import { type LogInSettings, type Settings, hostLoginSettings } from "../../formats/settings.ts";
@@ -9,12 +9,12 @@ import { loadFaults } from "../../remote/fault-injection/inject.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import type { Lock } from "../../remote/lock/take-lock.ts";
 import { currentMoment, elapsedSince } from "../../remote/machine/clock.ts";
-import { type Encryption, readEncryption } from "../../remote/machine/encryption.ts";
-import { isEngineAlive, requireEngine } from "../../remote/machine/engine.ts";
+import { type EncryptionKeys, loadEncryptionKeys } from "../../remote/machine/encryption.ts";
+import { isEngineAlive, requireEngineAlive } from "../../remote/machine/engine.ts";
 import { expandHome } from "../../remote/machine/home.ts";
 import { withTiming } from "../../remote/machine/timings.ts";
-import type { RunRecord, RunSubject } from "../../remote/record/run-record.ts";
-import type { Connections } from "../../remote/ssh/connections.ts";
+import type { RunRecord, AffectedHosts } from "../../remote/record/run-record.ts";
+import type { ConnectionPool } from "../../remote/ssh/connections.ts";
 import {
   type KnownHosts,
   adoptedMasters,
@@ -60,7 +60,7 @@ export interface Driver {
 export interface Chain extends StackResourceKinds {
   readonly actions: StepActions;
   readonly collectors: FactCollectors;
-  basis(settings: Settings): ChangeBasis;
+  changeBasis(settings: Settings): ChangeBasis;
   /** Cleans up after the last node drains if some failed, and returns the error text. `blocked` has each reason. */
   endBlockedDrains(context: StepContext, steps: readonly Step[], blocked: ReadonlyMap<string, string>): Promise<string>;
 }
@@ -85,7 +85,7 @@ export type StepActions = { readonly [Name in keyof Steps]: StepAction<Name> };
 export const actionOf = (step: Step, { actions }: Chain): StepAction<keyof Steps> =>
   actions[step.do] as StepAction<keyof Steps>;
 
-export type HostConnections = Omit<Connections, "shownKey">;
+export type HostConnections = Omit<ConnectionPool, "fetchHostKey">;
 export type ClusterLock = Omit<Lock, "add">;
 export type AuditRecord = Pick<RunRecord, keyof RunRecord>;
 
@@ -100,7 +100,7 @@ export interface StepContext {
 export interface SessionOptions {
   readonly pages?: RunPages;
   /** Set if the `backup` command started the run. It is written to the audit record. */
-  readonly only?: RunSubject["only"];
+  readonly only?: AffectedHosts["only"];
 }
 
 export class Session {
@@ -125,11 +125,11 @@ export class Session {
   /** The name of the backup set that this run creates. */
   readonly set: string;
   readonly #createdAt = currentMoment();
-  #shared = noSharedFacts;
+  #sharedFacts = noSharedFacts;
   readonly #factCache: FactCache;
   #lock: Promise<ClusterLock> | undefined;
-  readonly #once = new Map<string, Promise<unknown>>();
-  readonly #only: RunSubject["only"];
+  readonly #onceResults = new Map<string, Promise<unknown>>();
+  readonly #only: AffectedHosts["only"];
   /** The SSH settings of hosts that were deleted from the configuration. */
   readonly #logIns: Record<string, LogInSettings> = {};
   #runningSteps = 0;
@@ -141,9 +141,9 @@ export class Session {
     this.settings = settings;
     this.#driver = driver;
     this.#only = only;
-    const began = new Date(driver.clock.now()).toISOString().replaceAll(/[-:]/g, "");
-    this.run = `${began.slice(9, 15)}-${randomBytes(3).toString("hex")}`;
-    this.date = began.slice(0, 8);
+    const startStamp = new Date(driver.clock.now()).toISOString().replaceAll(/[-:]/g, "");
+    this.run = `${startStamp.slice(9, 15)}-${randomBytes(3).toString("hex")}`;
+    this.date = startStamp.slice(0, 8);
     this.set = `${this.date}-${this.run}`;
     this.pages = pages ?? new RunPages(this.archive);
     const warn = (text: string): void => void this.pages.log.page(text);
@@ -162,10 +162,10 @@ export class Session {
   }
 
   get sharedFacts(): SharedFacts {
-    return this.#shared;
+    return this.#sharedFacts;
   }
-  shareFacts(more: Partial<SharedFacts>): void {
-    this.#shared = { ...this.#shared, ...more };
+  shareFacts(newFacts: Partial<SharedFacts>): void {
+    this.#sharedFacts = { ...this.#sharedFacts, ...newFacts };
   }
 
   /** The local backup folder. */
@@ -192,7 +192,7 @@ export class Session {
   ): Promise<{ world: World; change: Change }> {
     Object.assign(this.#logIns, loginsOf(change));
     const result = await withTiming("look", (extras ?? []).join(), () => this.#factCache.at(change, begun, extras));
-    this.shareFacts({ before: withFirstSeen(this.#shared.before, result.world.cluster) });
+    this.shareFacts({ before: withInitialState(this.#sharedFacts.before, result.world.cluster) });
     return result;
   }
 
@@ -201,24 +201,24 @@ export class Session {
   }
 
   /** Reads the key for the local backups, if they are encrypted. @throws Refusal for an invalid key file */
-  encryption(): Promise<Encryption | undefined> {
+  encryption(): Promise<EncryptionKeys | undefined> {
     const { encrypt } = this.settings.backup;
-    return this.once("encryption", async () => (encrypt === undefined ? undefined : readEncryption(encrypt)));
+    return this.once("encryption", async () => (encrypt === undefined ? undefined : loadEncryptionKeys(encrypt)));
   }
 
   /** Runs `work` once for each `name`, and caches the result for this run. Failures are not cached. */
   once<T>(name: string, work: () => Promise<T>): Promise<T> {
-    const known = this.#once.get(name) as Promise<T> | undefined;
-    if (known !== undefined) return known;
+    const cached = this.#onceResults.get(name) as Promise<T> | undefined;
+    if (cached !== undefined) return cached;
     const begun = work();
-    this.#once.set(name, begun);
-    begun.catch(() => this.#once.delete(name));
+    this.#onceResults.set(name, begun);
+    begun.catch(() => this.#onceResults.delete(name));
     return begun;
   }
 
   /** Called before every change on a host. Checks that pulumi is alive, takes the lock and opens the audit record. */
   async requirePermission(change: KnownHosts): Promise<void> {
-    await requireEngine();
+    await requireEngineAlive();
     const masters = stayingAs(change, "master");
     if (this.#lock === undefined) this.record.prepare();
     this.#lock ??= this.driver
@@ -227,9 +227,9 @@ export class Session {
         this.run,
       )
       .then((lock) => {
-        this.connections.guardBy((decided) => lock.guard(decided));
+        this.connections.setGuard((decided) => lock.guard(decided));
         // Another run may have changed the hosts since their facts were collected.
-        if (lock.freeFor <= elapsedSince(this.#createdAt) / 1000 + 2) this.forget();
+        if (lock.freeSeconds <= elapsedSince(this.#createdAt) / 1000 + 2) this.forget();
         return lock;
       });
     const lock = await this.#lock.catch((error: unknown) => {

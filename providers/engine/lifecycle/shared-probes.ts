@@ -1,9 +1,9 @@
 /** Cached probes for `doctor`, which checks the retirement of every master but sends each query only once. */
 import type { MemberSurvey } from "../../cluster/etcd/member-survey.ts";
-import type { SearchedHost } from "../../cluster/leftovers/host-files.ts";
+import type { SearchTarget } from "../../cluster/leftovers/host-files.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
-import { nodeNames } from "../model/identity.ts";
+import { nodeNamesByHost } from "../model/identity.ts";
 import type { Probes } from "./probes.ts";
 
 /** True if a query failed fully or partly, so that another master may return a better result. */
@@ -21,9 +21,9 @@ function createQueryCache() {
   };
   /** Shares the result of the first master that is queried. If it is incomplete, each master is queried separately. */
   const fromCluster = async <T extends object>(key: string, through: string, query: () => Promise<T>): Promise<T> => {
-    const own = () => once(`${key} through ${through}`, query);
-    const first = await once(key, own);
-    return isIncomplete(first) ? own() : first;
+    const queryThisMaster = () => once(`${key} through ${through}`, query);
+    const firstResult = await once(key, queryThisMaster);
+    return isIncomplete(firstResult) ? queryThisMaster() : firstResult;
   };
   return { once, fromCluster };
 }
@@ -34,7 +34,7 @@ export function sharedFactProbes(probes: Probes, masters: readonly string[]): Pa
   return {
     cluster: async (host, nodes, known) => {
       // The Node names are in the cache key, so that the query is repeated if other names are discovered.
-      const key = `cluster ${JSON.stringify(nodeNames(masters, known))}`;
+      const key = `cluster ${JSON.stringify(nodeNamesByHost(masters, known))}`;
       const facts = await fromCluster(key, host.name, () => probes.cluster(host, masters, known));
       return isReachable(facts) ? { ...facts, pods: filterKeys(facts.pods, (name) => nodes.includes(name)) } : facts;
     },
@@ -50,23 +50,23 @@ export function sharedFactProbes(probes: Probes, masters: readonly string[]): Pa
 }
 
 /** Returns cached probes that search once for references to all `masters`, and filter the result for each caller. */
-export function sharedSearchProbes(probes: Probes, masters: readonly SearchedHost[]): Partial<Probes> {
+export function sharedSearchProbes(probes: Probes, masters: readonly SearchTarget[]): Partial<Probes> {
   const { once, fromCluster } = createQueryCache();
-  const searched = new Set(masters.map((master) => JSON.stringify(master)));
-  const isShared = (retiring: readonly SearchedHost[]): boolean =>
-    retiring.every((host) => searched.has(JSON.stringify(host)));
-  const about = (retiring: readonly SearchedHost[]) => (mention: { readonly leaving: string }) =>
+  const searchedKeys = new Set(masters.map((master) => JSON.stringify(master)));
+  const isShared = (retiring: readonly SearchTarget[]): boolean =>
+    retiring.every((host) => searchedKeys.has(JSON.stringify(host)));
+  const isAboutAnyOf = (retiring: readonly SearchTarget[]) => (mention: { readonly leaving: string }) =>
     retiring.some(({ name }) => name === mention.leaving);
   return {
     clusterLeftovers: async (host, retiring) => {
       if (!isShared(retiring)) return probes.clusterLeftovers(host, retiring);
       const found = await fromCluster("leftovers", host.name, () => probes.clusterLeftovers(host, masters));
-      return isReachable(found) ? { ...found, named: found.named.filter(about(retiring)) } : found;
+      return isReachable(found) ? { ...found, named: found.named.filter(isAboutAnyOf(retiring)) } : found;
     },
     hostLeftovers: async (host, retiring) => {
       if (!isShared(retiring)) return probes.hostLeftovers(host, retiring);
       const found = await once(`leftovers ${host.name}`, () => probes.hostLeftovers(host, masters));
-      return isReachable(found) ? { ...found, named: found.named.filter(about(retiring)) } : found;
+      return isReachable(found) ? { ...found, named: found.named.filter(isAboutAnyOf(retiring)) } : found;
     },
     searchedNode: async (host) => {
       const facts = await once(`node ${host.name}`, () => probes.searchedNode(host, masters));

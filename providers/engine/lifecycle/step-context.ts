@@ -3,10 +3,10 @@ import { type ClusterFacts, type PodFacts, parseClusterFacts } from "../../clust
 import { endpointsProbe, nodeListProbe, podsProbe } from "../../cluster/api/probe.ts";
 import { unitCommand } from "../../cluster/commands.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
-import { encodeLike, originalBytes, replaceFile } from "../../remote/host/files.ts";
+import { encodeLikeOriginal, originalBytes, replaceFile } from "../../remote/host/files.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
-import { requireEngine } from "../../remote/machine/engine.ts";
+import { requireEngineAlive } from "../../remote/machine/engine.ts";
 import { addressInChange } from "../model/change-hosts.ts";
 import { withDeclaredNames } from "../model/host-names.ts";
 import { nodeNameOf } from "../model/identity.ts";
@@ -26,19 +26,19 @@ export const requireChangeAllowed = (context: StepContext): Promise<void> =>
 
 /**
  * Polls until the result is `done`, reports `seen` every 15 s, and throws after `seconds`.
- * @param every the seconds between two polls, or a function of the number of pauses so far
+ * @param interval the seconds between two polls, or a function of the number of pauses so far
  */
 export async function pollUntilDone<T>(
   context: StepContext,
   what: string,
   seconds: number,
   poll: () => Promise<{ done: T } | { seen: string }>,
-  every: number | ((pauses: number) => number) = 1,
+  interval: number | ((pauses: number) => number) = 1,
 ): Promise<T> {
   const started = Date.now();
   let reportedAt = started;
   for (let pauses = 0; ; pauses += 1) {
-    await requireEngine();
+    await requireEngineAlive();
     const result = await poll();
     if ("done" in result) return result.done;
     const elapsed = (Date.now() - started) / 1000;
@@ -47,15 +47,15 @@ export async function pollUntilDone<T>(
       reportedAt = Date.now();
       context.log(`${what}: ${Math.round(elapsed)} s so far, at most ${seconds}; seen: ${result.seen}`);
     }
-    await waitSeconds(typeof every === "number" ? every : every(pauses));
+    await waitSeconds(typeof interval === "number" ? interval : interval(pauses));
   }
 }
 
 /** The poll interval in seconds for a cheap query that all later steps wait for. */
-export const shortPause = 0.25;
+export const fastPollSeconds = 0.25;
 
 /** Where a file is saved before an edit. The run's id keeps one run from overwriting the copy of another. */
-export const keptCopyPath = (context: StepContext, path: string): string => `${path}.before-${context.session.run}`;
+export const savedCopyPath = (context: StepContext, path: string): string => `${path}.before-${context.session.run}`;
 
 /** Lists the cluster's Nodes by running a query on `host`. Throws if the query fails. */
 export const queryNodes = async (context: StepContext, host: string): Promise<ClusterFacts["nodes"]> =>
@@ -70,9 +70,9 @@ export async function queryPods(context: StepContext, host: string, node: string
   return (await queryCluster(context, host, probe, `pods:${node}`)).pods[node] ?? [];
 }
 
-async function queryCluster(context: StepContext, host: string, probe: string, part: string): Promise<ClusterFacts> {
+async function queryCluster(context: StepContext, host: string, probe: string, section: string): Promise<ClusterFacts> {
   const stdout = await queryOutput(context, host, probe, "asking the cluster", 90);
-  const facts = withDeclaredNames(parseClusterFacts(stdout, [part]), context.change);
+  const facts = withDeclaredNames(parseClusterFacts(stdout, [section]), context.change);
   if (facts.unknown.length > 0)
     throw new Error(`the cluster could not be asked through ${host}: ${facts.unknown.join("; ")}`);
   return facts;
@@ -83,13 +83,13 @@ export async function applyEdit(
   context: StepContext,
   host: RemoteHost,
   edit: FileReplacement,
-  validate?: (temporary: string) => string,
+  validate?: (tempPath: string) => string,
 ): Promise<void> {
   await replaceFile(host, {
     path: edit.before.path,
     expected: edit.before.sha256,
-    content: encodeLike(originalBytes(edit.before), edit.after),
-    keepAs: keptCopyPath(context, edit.before.path),
+    content: encodeLikeOriginal(originalBytes(edit.before), edit.after),
+    backupPath: savedCopyPath(context, edit.before.path),
     deadline: 60,
     keepsTime: edit.keepsTime === true,
     ...(validate === undefined ? {} : { validate }),

@@ -38,14 +38,14 @@ const measuredSeconds: Partial<Record<Step["do"] | "leases", number>> = {
 };
 
 export async function loadStepEstimator(archive: string): Promise<(step: Step) => number> {
-  const times = new Map<string, number[]>();
+  const secondsByKind = new Map<string, number[]>();
   for (const line of (await readTranscriptTail(archive)).split("\n")) {
     const entry = parseDoneStep(line);
-    if (entry !== undefined) times.set(entry.kind, [...(times.get(entry.kind) ?? []), entry.seconds]);
+    if (entry !== undefined) secondsByKind.set(entry.kind, [...(secondsByKind.get(entry.kind) ?? []), entry.seconds]);
   }
   return (step) => {
     const kind = step.do === "disable-manifest" && step.lease ? "leases" : step.do;
-    return median(times.get(kind) ?? []) ?? measuredSeconds[kind] ?? 1;
+    return median(secondsByKind.get(kind) ?? []) ?? measuredSeconds[kind] ?? 1;
   };
 }
 

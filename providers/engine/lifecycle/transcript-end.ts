@@ -14,8 +14,10 @@ function isUpOfThisStack({ begin, steps, resources }: RecordedRun): boolean {
   if (begin === undefined || begin.only !== undefined) return false;
   const { stack } = runOrigin();
   if (begin.stack !== undefined && stack !== undefined && begin.stack !== stack) return false;
-  const types = [...resources, ...[...steps.values()].map((step) => step.begin)].map(({ resource }) => resource);
-  return types.some((type) => type !== "restore");
+  const resourceTypes = [...resources, ...[...steps.values()].map((step) => step.begin)].map(
+    ({ resource }) => resource,
+  );
+  return resourceTypes.some((type) => type !== "restore");
 }
 
 /** Returns true only if the transcript shows that the last `up` did not finish. */
@@ -32,8 +34,8 @@ export async function readTranscriptTail(archive: string): Promise<string> {
   if (file === undefined) return "";
   try {
     const { size } = await file.stat();
-    const from = Math.max(0, size - maxTranscriptBytes);
-    const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(size - from), position: from });
+    const offset = Math.max(0, size - maxTranscriptBytes);
+    const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(size - offset), position: offset });
     return buffer.toString("utf8", 0, bytesRead);
   } finally {
     await file.close();

@@ -28,17 +28,17 @@ export async function probeBalancerApi<T extends BalancerFacts | Unreachable>(
   const defaultEndpoint = `${bracketIpv6(address)}:${defaultApiPort}`;
   const bindsDefault = binds.some((bind) => isBoundAt(bind, defaultEndpoint));
   if (bindsDefault && isApiReady(firstTry)) return firstTry;
-  const others: (T & BalancerFacts)[] = [];
+  const otherResults: (T & BalancerFacts)[] = [];
   for (const endpoint of boundEndpoints(binds, names, address).filter((bound) => bound !== defaultEndpoint)) {
     const other = await query(endpoint);
     if (!isReachable<BalancerFacts>(other)) continue;
     if (isApiReady(other) && other.standbyFor === undefined) return other;
-    others.push(other);
+    otherResults.push(other);
   }
-  const notReady = bindsDefault ? firstTry : others.find(({ listening }) => listening);
+  const notReady = bindsDefault ? firstTry : otherResults.find(({ listening }) => listening);
   // On a master, a response at a port that haproxy does not bind comes from the master's own API.
-  const fallback = isOnMaster ? (others[0] ?? { ...firstTry, listening: false }) : firstTry;
-  return others.find(isApiReady) ?? notReady ?? fallback;
+  const fallback = isOnMaster ? (otherResults[0] ?? { ...firstTry, listening: false }) : firstTry;
+  return otherResults.find(isApiReady) ?? notReady ?? fallback;
 }
 
 const isMasterAddress = (address: string, change: KnownHosts): boolean =>

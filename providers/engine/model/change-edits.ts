@@ -12,7 +12,7 @@ import {
 } from "./change-hosts.ts";
 
 type ByName<V> = Readonly<Record<string, V>>;
-type Edit<V> = <T extends KnownHosts>(change: T, values: ByName<NonNullable<V>>) => T;
+type HostsEdit<V> = <T extends KnownHosts>(change: T, values: ByName<NonNullable<V>>) => T;
 
 /** Returns a copy with one value replaced or removed, or undefined if the copy would be empty. */
 function withValue<T extends object, K extends keyof T>(
@@ -25,27 +25,29 @@ function withValue<T extends object, K extends keyof T>(
   return Object.keys(result).length === 0 ? undefined : (result as T);
 }
 
-const edit =
-  <V>(set: (host: ChangeHost | undefined, value: V | undefined) => ChangeHost | undefined): Edit<V> =>
+const editHosts =
+  <V>(update: (host: ChangeHost | undefined, value: V | undefined) => ChangeHost | undefined): HostsEdit<V> =>
   (change, values) => ({
     ...change,
     hosts: mapValues<unknown, ChangeHost>({ ...change.hosts, ...values }, (_host, name) =>
-      set(ownValue(change.hosts, name), ownValue(values, name)),
+      update(ownValue(change.hosts, name), ownValue(values, name)),
     ),
   });
 
-const editField = <K extends keyof ChangeHost>(key: K): Edit<ChangeHost[K]> =>
-  edit<ChangeHost[K]>((host, value) => withValue(host, key, value));
+const editField = <K extends keyof ChangeHost>(key: K): HostsEdit<ChangeHost[K]> =>
+  editHosts<ChangeHost[K]>((host, value) => withValue(host, key, value));
 
-const editOperation = <K extends keyof HostOperations>(kind: K): Edit<HostOperations[K]> =>
-  edit<HostOperations[K]>((host, value) => withValue(host, "operations", withValue(host?.operations, kind, value)));
+const editOperation = <K extends keyof HostOperations>(kind: K): HostsEdit<HostOperations[K]> =>
+  editHosts<HostOperations[K]>((host, value) =>
+    withValue(host, "operations", withValue(host?.operations, kind, value)),
+  );
 
-const editLost = <K extends keyof LostRoles>(role: K): Edit<LostRoles[K]> =>
-  edit<LostRoles[K]>((host, value) => withValue(host, "lost", withValue(host?.lost, role, value)));
+const editLostRole = <K extends keyof LostRoles>(role: K): HostsEdit<LostRoles[K]> =>
+  editHosts<LostRoles[K]>((host, value) => withValue(host, "lost", withValue(host?.lost, role, value)));
 
 /** Wraps one of these edit functions so that it takes a list of host names, and sets the same value for each. */
-const byNames =
-  <V>(withValues: Edit<V>, value: NonNullable<V>) =>
+const withSameValue =
+  <V>(withValues: HostsEdit<V>, value: NonNullable<V>) =>
   <T extends KnownHosts>(change: T, names: readonly string[]): T =>
     withValues(change, Object.fromEntries(names.map((name) => [name, value])));
 
@@ -58,22 +60,22 @@ export function withStaying<T extends KnownHosts>(change: T, staying: ClusterHos
 export const withLeaving = editOperation("removal");
 export const withNodesLeaving = editOperation("nodeRemoval");
 export const withReturning = editOperation("return");
-export const withAdopted = byNames(editOperation("adoption"), { after: "scale-up" });
-export const withRetired = editLost("master");
-export const withRetiredNodes = editLost("node");
+export const withAdopted = withSameValue(editOperation("adoption"), { after: "scale-up" });
+export const withRetired = editLostRole("master");
+export const withRetiredNodes = editLostRole("node");
 export const withHostNames = editField("names");
 export const withLogIns = editField("logIn");
 
-const withoutMembers = <T extends KnownHosts>(change: T, names: readonly string[]): T =>
+const dropEtcdRole = <T extends KnownHosts>(change: T, names: readonly string[]): T =>
   names.length === 0 ? change : withStaying(change, withoutEtcdRole(stayingHosts(change), names));
 
 /** Marks masters as rejoining etcd. They lack the role `etcd` until they have joined. */
 export const withRejoining = <T extends KnownHosts>(change: T, names: readonly string[]): T =>
-  byNames(editOperation("rejoin"), true)(withoutMembers(change, names), names);
+  withSameValue(editOperation("rejoin"), true)(dropEtcdRole(change, names), names);
 
 /** Marks the etcd members of these hosts as down, and removes their role `etcd`. */
 export const withMembersMarkedDown = <T extends KnownHosts>(change: T, names: readonly string[]): T =>
-  byNames(editField("isMemberDown"), true)(withoutMembers(change, names), names);
+  withSameValue(editField("isMemberDown"), true)(dropEtcdRole(change, names), names);
 
 /** Returns a copy of the change in which only the hosts that give up this role are leaving. */
 export const onlyLeavingAs = <T extends KnownHosts>(change: T, role: Role): T =>

@@ -1,6 +1,6 @@
 /** What a Change records about each host, and the functions that planners use to read it. */
 import type { HostEgress } from "../../cluster/api/egress.ts";
-import type { NodeMarks } from "../../cluster/api/node-labels.ts";
+import type { LabelsAndTaints } from "../../cluster/api/node-labels.ts";
 import { mapValues, ownValue } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { type ClusterHost, type Role, addressesOf, hasRole, withRole } from "../../formats/roles.ts";
@@ -74,7 +74,7 @@ export interface ReturningMaster extends ClusterHost {
   readonly left: string;
   readonly wasOut: boolean;
   readonly machine: string;
-  readonly marks?: NodeMarks | undefined;
+  readonly marks?: LabelsAndTaints | undefined;
   readonly egress?: HostEgress | undefined;
   /** Set if the machine is freshly installed, so the master's files are restored from a backup. */
   readonly anew?: true | undefined;
@@ -116,11 +116,11 @@ export const loginsOf = selector(({ logIn }) => logIn);
 const operationKinds = new WeakMap<KnownHosts["hosts"], ReadonlySet<string>>();
 
 export function hasOperation({ hosts }: KnownHosts, ...kinds: readonly (keyof HostOperations)[]): boolean {
-  const present =
+  const openKinds =
     operationKinds.get(hosts) ??
     new Set(Object.values(hosts).flatMap(({ operations = {} }) => Object.keys(operations)));
-  operationKinds.set(hosts, present);
-  return kinds.some((kind) => present.has(kind));
+  operationKinds.set(hosts, openKinds);
+  return kinds.some((kind) => openKinds.has(kind));
 }
 
 /** Returns a host's address. If a new host has reused a leaving host's name, the leaving host's address wins. */
@@ -169,7 +169,7 @@ export const retiringHosts = (change: KnownHosts): string[] =>
   );
 
 /** Returns the leaving hosts that are not declared in any other role. */
-export const undeclaredLeaving = (change: KnownHosts): string[] =>
+export const fullyLeavingHosts = (change: KnownHosts): string[] =>
   Object.keys(leavingHosts(change)).filter(
     (name) => (leavesAs(name, change, "master") && !keepsBalancer(name, change)) || !(name in stayingHosts(change)),
   );

@@ -49,17 +49,17 @@ export function catchRefusals(check: () => unknown): Refusal[] {
   }
 }
 
-export const healthParts = ["host", "api", "controllers", "member", "node", "pool", "endpoints", "sdn"] as const;
-export type HealthPart = (typeof healthParts)[number];
+export const healthComponents = ["host", "api", "controllers", "member", "node", "pool", "endpoints", "sdn"] as const;
+export type HealthComponent = (typeof healthComponents)[number];
 
 export interface MasterFault {
   readonly master: string;
-  readonly part: HealthPart;
+  readonly part: HealthComponent;
   /** A sentence that describes the fault and includes the master's name. */
   readonly problem: string;
   readonly fix: string;
 }
 
-export type PartFault = Pick<MasterFault, "problem" | "fix">;
+export type ComponentFault = Pick<MasterFault, "problem" | "fix">;
 
-export const formatFault = ({ problem, fix }: PartFault): string => `${problem}: ${fix}`;
+export const formatFault = ({ problem, fix }: ComponentFault): string => `${problem}: ${fix}`;

@@ -11,7 +11,7 @@ import {
   returningHosts,
   stayingHosts,
 } from "./change-hosts.ts";
-import { hostsOfStayingMembers } from "./identity.ts";
+import { stayingEtcdHosts } from "./identity.ts";
 import { withLeavingNodes, withoutLeavingNodes } from "./nodes.ts";
 import type { Change } from "./world.ts";
 
@@ -52,10 +52,10 @@ export function successorOf(name: string, change: Change): Successor | undefined
     if (other === name && role === "loadBalancers" && keepsBalancer(name, change)) continue;
     if (other === name && role !== "etcd.hosts" && onlyLeavesEtcd(name, address, change)) continue;
     if (other === name) return { name: other, role, by: `the name ${name}` };
-    const shared = [address, sshAddress].find(
+    const sharedAddress = [address, sshAddress].find(
       (candidate) => candidate !== undefined && addresses.has(canonicalAddress(candidate)),
     );
-    if (shared !== undefined) return { name: other, role, by: `the address ${shared}` };
+    if (sharedAddress !== undefined) return { name: other, role, by: `the address ${sharedAddress}` };
   }
   return undefined;
 }
@@ -64,13 +64,15 @@ function onlyLeavesEtcd(name: string, declared: string | undefined, change: Chan
   const leaving = leavingHosts(change)[name];
   if (leaving === undefined || leaving.roles.includes("master")) return false;
   const isSameAddress = declared === undefined || canonicalAddress(declared) === canonicalAddress(leaving.address);
-  return isSameAddress && !(name in hostsOfStayingMembers(change));
+  return isSameAddress && !(name in stayingEtcdHosts(change));
 }
 
 /** Omits leaving hosts whose name or address a declared host now uses, because their steps would affect that host. */
 function withoutReplacedHosts(change: Change): Change {
-  const leaves = filterKeys(leavingHosts(change), (name) => successorOf(name, change) === undefined);
-  return Object.keys(leaves).length === leavingHostNames(change).length ? change : withLeaving(change, leaves);
+  const stillLeaving = filterKeys(leavingHosts(change), (name) => successorOf(name, change) === undefined);
+  return Object.keys(stillLeaving).length === leavingHostNames(change).length
+    ? change
+    : withLeaving(change, stillLeaving);
 }
 
 /** Returns the change that a resource plans for. It includes leaving nodes only if the resource retires nodes. */

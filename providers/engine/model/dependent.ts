@@ -18,7 +18,7 @@ export interface Loss {
   readonly remedy: string;
 }
 
-export interface Unchecked {
+export interface SkippedCheck {
   readonly text: string;
   /** Set if the change must not start until this check succeeds or the risk is acknowledged. */
   readonly loss?: Loss;
@@ -26,7 +26,7 @@ export interface Unchecked {
 
 export interface Dependents {
   readonly found: readonly Dependent[];
-  readonly unchecked: readonly Unchecked[];
+  readonly unchecked: readonly SkippedCheck[];
 }
 
 export const joinDependents = (parts: readonly Partial<Dependents>[]): Dependents => ({

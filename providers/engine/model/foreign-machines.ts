@@ -1,7 +1,7 @@
 /** Detects that a different machine has a leaving host's address, and finds that host's traces in the cluster. */
 import type { ClusterNode } from "../../cluster/api/facts.ts";
 import { type IdentityFacts, hasHostName } from "../../cluster/host/facts.ts";
-import { type MasterFacts, isEmptyMachine } from "../../cluster/master/facts.ts";
+import { type MasterFacts, isFreshInstall } from "../../cluster/master/facts.ts";
 import { apiPod } from "../../cluster/paths.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
@@ -10,24 +10,26 @@ import { leavesAs, leavingHosts, leavingNodes, retiredNodeBindings, retiringHost
 import { describeMachineChange } from "./identity.ts";
 import { hasMember, matchingMembers, stayingEtcd } from "./members.ts";
 import { isLeavingNode, leavingNodeNames } from "./nodes.ts";
-import type { Change, RememberedHosts, World } from "./world.ts";
+import type { Change, KnownIdentities, World } from "./world.ts";
 
 /** Marks a leaving host as unreachable if another machine has its address, or if it now runs something else. */
-export function withoutForeignMachines(world: World, change: Change, known: RememberedHosts): World {
-  const others = [...retiringHosts(change), ...leavingNodeNames(change)].flatMap((name) => {
-    const unreachable = foreignReason(name, world, change, known);
+export function withoutForeignMachines(world: World, change: Change, known: KnownIdentities): World {
+  const foreignHosts = [...retiringHosts(change), ...leavingNodeNames(change)].flatMap((name) => {
+    const unreachable = whyForeignMachine(name, world, change, known);
     return unreachable === undefined ? [] : [[name, { unreachable }] as const];
   });
-  return others.length === 0 ? world : { ...world, hosts: { ...world.hosts, ...Object.fromEntries(others) } };
+  return foreignHosts.length === 0
+    ? world
+    : { ...world, hosts: { ...world.hosts, ...Object.fromEntries(foreignHosts) } };
 }
 
-function foreignReason(name: string, world: World, change: Change, known: RememberedHosts): string | undefined {
+function whyForeignMachine(name: string, world: World, change: Change, known: KnownIdentities): string | undefined {
   const facts = world.hosts[name];
   if (!isReachable(facts)) return undefined;
-  if (isLeavingNode(name, change)) return foreignNodeReason(name, facts, world, change);
+  if (isLeavingNode(name, change)) return whyForeignNode(name, facts, world, change);
   const address = leavingHosts(change)[name]?.address ?? name;
-  const other = describeMachineChange(facts.identity.machineId, known[name]?.machine);
-  if (other !== undefined) return `at ${address} answers another machine: ${other}`;
+  const idChange = describeMachineChange(facts.identity.machineId, known[name]?.machine);
+  if (idChange !== undefined) return `at ${address} answers another machine: ${idChange}`;
   if (!leavesAs(name, change, "master")) {
     // A removed etcd member is never healthy, so a healthy etcd on this host may belong to another cluster.
     const isOtherCluster =
@@ -35,7 +37,7 @@ function foreignReason(name: string, world: World, change: Change, known: Rememb
     return isOtherCluster ? `the machine at ${address} runs the etcd of another cluster` : undefined;
   }
   // Clones of one image share their machine id, so an equal id does not prove that this is the same machine.
-  if (isEmptyMachine(facts) && facts.listeners.length > 0)
+  if (isFreshInstall(facts) && facts.listeners.length > 0)
     return `the machine at ${address} has no master's files, and runs other services on a master's ports`;
   return areServicesStopped(facts) || isKnownToCluster(name, world, change)
     ? undefined
@@ -57,14 +59,14 @@ function isKnownToCluster(name: string, world: World, change: Change): boolean {
 }
 
 /** The machine at a leaving node's address must have the recorded machine id, and must not match another Node. */
-function foreignNodeReason(name: string, { identity }: MasterFacts, world: World, change: Change): string | undefined {
+function whyForeignNode(name: string, { identity }: MasterFacts, world: World, change: Change): string | undefined {
   const prefix = `at ${leavingNodes(change)[name]?.address ?? name} answers another machine`;
-  const other = describeMachineChange(identity.machineId, retiredNodeBindings(change)[name]?.machine);
-  if (other !== undefined) return `${prefix}: ${other}`;
+  const idChange = describeMachineChange(identity.machineId, retiredNodeBindings(change)[name]?.machine);
+  if (idChange !== undefined) return `${prefix}: ${idChange}`;
   // Clones of one image share their machine id, so the host name is compared too.
   const matching = nodesMatchingHostName(identity, world);
-  const isAnother = matching.length > 0 && !matching.some((node) => node.name === name);
-  return isAnother && retiredNodeBindings(change)[name]?.node !== undefined
+  const isAnotherNode = matching.length > 0 && !matching.some((node) => node.name === name);
+  return isAnotherNode && retiredNodeBindings(change)[name]?.node !== undefined
     ? `${prefix}: it calls itself ${escapeControls(identity.hostname)}`
     : undefined;
 }
@@ -80,10 +82,10 @@ export interface ClusterTrace {
 
 export function clusterTraceOf(name: string, world: World, change: Change): ClusterTrace {
   const { cluster } = world;
-  const list = stayingEtcd(world, change)?.etcd.members ?? [];
+  const etcdMembers = stayingEtcd(world, change)?.etcd.members ?? [];
   const address = canonicalAddress(leavingHosts(change)[name]?.address ?? name);
   return {
-    members: matchingMembers(name, change, list).map(({ id }) => id),
+    members: matchingMembers(name, change, etcdMembers).map(({ id }) => id),
     node: isReachable(cluster) ? cluster.nodes.find((node) => node.name === name) : undefined,
     serves:
       isReachable(cluster) && cluster.endpoints.addresses.some((endpoint) => canonicalAddress(endpoint) === address),
@@ -94,8 +96,8 @@ export function clusterTraceOf(name: string, world: World, change: Change): Clus
 export const isTraceUnknown = (world: World, change: Change): boolean =>
   !isReachable(world.cluster) || world.cluster.unknown.length > 0 || stayingEtcd(world, change) === undefined;
 
-export const ownNodeName = ({ called, name }: ClusterNode): string => called ?? name;
+export const realNodeName = ({ called, name }: ClusterNode): string => called ?? name;
 
 /** Returns the Nodes whose name is one of the host names that this machine reports. */
 export const nodesMatchingHostName = (identity: IdentityFacts, { cluster }: World): ClusterNode[] =>
-  (ifReachable(cluster)?.nodes ?? []).filter((node) => hasHostName(identity, ownNodeName(node)));
+  (ifReachable(cluster)?.nodes ?? []).filter((node) => hasHostName(identity, realNodeName(node)));

@@ -1,6 +1,6 @@
 /** Matches a master's declared name with its names in the cluster, in etcd and on the host itself. */
 import type { ClusterFacts, ClusterNode } from "../../cluster/api/facts.ts";
-import { type MasterFacts, isEmptyMachine } from "../../cluster/master/facts.ts";
+import { type MasterFacts, isFreshInstall } from "../../cluster/master/facts.ts";
 import { etcdPod } from "../../cluster/paths.ts";
 import { addressMatcher, canonicalAddress, defaultApiPort } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
@@ -22,7 +22,7 @@ import {
   stayingHosts,
   staysAs,
 } from "./change-hosts.ts";
-import { describeMachineChange, hostsOfMembers, identityOf } from "./identity.ts";
+import { describeMachineChange, allEtcdHosts, identityOf } from "./identity.ts";
 import { withNamesOfNodes } from "./nodes.ts";
 import { type Change, type World, memberDownRisk } from "./world.ts";
 
@@ -34,29 +34,29 @@ type HostsAndCluster = Pick<World, "hosts" | "cluster">;
  */
 export function withObservedNames(world: HostsAndCluster, change: Change): Change {
   const { nodes, loadBalancers } = change.settings;
-  const hosts = { ...allWithRole(change, "master", "etcd"), ...hostsOfMembers(change), ...returningMasters(change) };
+  const hosts = { ...allWithRole(change, "master", "etcd"), ...allEtcdHosts(change), ...returningMasters(change) };
   const identities = Object.entries(hosts).map(([name, address]) => ({
     name,
     address,
     ...observedNamesOf(world, change, name),
   }));
-  const owners = new Map<string, Set<string>>();
-  const claim = (name: string, alias: string): void => {
+  const hostsByAlias = new Map<string, Set<string>>();
+  const addAlias = (name: string, alias: string): void => {
     const key = canonicalAddress(alias);
-    owners.set(key, (owners.get(key) ?? new Set()).add(name));
+    hostsByAlias.set(key, (hostsByAlias.get(key) ?? new Set()).add(name));
   };
   for (const [name, entry] of Object.entries<object>({ ...nodes, ...loadBalancers }))
-    for (const alias of [name, "address" in entry ? String(entry.address) : name]) claim(name, alias);
+    for (const alias of [name, "address" in entry ? String(entry.address) : name]) addAlias(name, alias);
   for (const { name, address, node, others } of identities)
-    for (const alias of [name, address, node, ...others]) claim(name, alias);
-  const isUnique = (alias: string): boolean => owners.get(canonicalAddress(alias))?.size === 1;
+    for (const alias of [name, address, node, ...others]) addAlias(name, alias);
+  const isUnique = (alias: string): boolean => hostsByAlias.get(canonicalAddress(alias))?.size === 1;
   const namesByHost = identities.flatMap(({ name, address, node, others, apiPort }): [string, HostNames][] => {
     const isKnown = addressMatcher({ name, addresses: [address, node] });
-    const extra = [...new Set(others)].filter((alias) => !isKnown(alias) && isUnique(alias));
-    const isOther = node !== name && isUnique(node);
+    const extraAliases = [...new Set(others)].filter((alias) => !isKnown(alias) && isUnique(alias));
+    const isDifferent = node !== name && isUnique(node);
     const port = apiPort === defaultApiPort ? {} : { apiPort };
-    const hasOtherNames = isOther || extra.length > 0 || apiPort !== defaultApiPort;
-    return hasOtherNames ? [[name, { ...(isOther && { node }), others: extra, ...port }]] : [];
+    const hasOtherNames = isDifferent || extraAliases.length > 0 || apiPort !== defaultApiPort;
+    return hasOtherNames ? [[name, { ...(isDifferent && { node }), others: extraAliases, ...port }]] : [];
   });
   const withRoles = withStaying(change, withEtcdRoles(world, change));
   return withMembersDown(world, withNamesOfNodes(withRoles, Object.fromEntries(namesByHost)));
@@ -64,25 +64,26 @@ export function withObservedNames(world: HostsAndCluster, change: Change): Chang
 
 /** Marks the remaining etcd members that are unhealthy and acknowledged as down. */
 function withMembersDown({ hosts }: HostsAndCluster, change: Change): Change {
-  const found = Object.keys(stayingAs(change, "etcd")).filter(
+  const downMembers = Object.keys(stayingAs(change, "etcd")).filter(
     (name) =>
       change.settings.acknowledge.includes(memberDownRisk(name)) && ifReachable(hosts[name])?.etcd?.healthy !== true,
   );
-  return found.length === 0 ? change : withMembersMarkedDown(change, [...membersDown(change), ...found]);
+  return downMembers.length === 0 ? change : withMembersMarkedDown(change, [...membersDown(change), ...downMembers]);
 }
 
 /** Removes the role `etcd` from masters that run no etcd while others do, or whose member is removed or down. */
 function withEtcdRoles(world: HostsAndCluster, change: Change): ClusterHosts {
   const masters = stayingAs(change, "master");
-  const without = Object.keys(masters).filter((name) => !canHaveEtcd(world.hosts[name]));
-  const hasOthers = Object.keys(stayingAs(change, "etcd")).some((name) => !(name in masters));
-  const runsElsewhere = hasOthers || membersDown(change).length > 0 || without.length < Object.keys(masters).length;
-  const seen = mapValues(stayingHosts(change), (host, name): ClusterHost => {
+  const withoutEtcd = Object.keys(masters).filter((name) => !canHaveEtcd(world.hosts[name]));
+  const hasEtcdHosts = Object.keys(stayingAs(change, "etcd")).some((name) => !(name in masters));
+  const runsElsewhere =
+    hasEtcdHosts || membersDown(change).length > 0 || withoutEtcd.length < Object.keys(masters).length;
+  const observedHosts = mapValues(stayingHosts(change), (host, name): ClusterHost => {
     if (!(name in masters)) return host;
     const others = host.roles.filter((role) => role !== "etcd");
-    return { ...host, roles: runsElsewhere && without.includes(name) ? others : [...others, "etcd"] };
+    return { ...host, roles: runsElsewhere && withoutEtcd.includes(name) ? others : [...others, "etcd"] };
   });
-  return withoutEtcdRole(seen, [
+  return withoutEtcdRole(observedHosts, [
     ...mastersWithoutEtcd(change.settings),
     ...rejoiningMasters(change),
     ...membersDown(change),
@@ -107,31 +108,31 @@ interface ObservedNames {
 }
 
 /** Returns a host's facts, unless its address now belongs to another machine or to a freshly installed master. */
-function ownFacts({ hosts }: HostsAndCluster, change: Change, name: string): MasterFacts | undefined {
+function factsIfSameMachine({ hosts }: HostsAndCluster, change: Change, name: string): MasterFacts | undefined {
   const facts = ifReachable(hosts[name]);
   if (facts === undefined) return undefined;
   const isMaster =
     staysAs(name, change, "master") || leavesAs(name, change, "master") || name in returningMasters(change);
-  const isOther = describeMachineChange(facts.identity.machineId, change.hosts[name]?.machine) !== undefined;
-  return isOther || (isMaster && isEmptyMachine(facts)) ? undefined : facts;
+  const isDifferent = describeMachineChange(facts.identity.machineId, change.hosts[name]?.machine) !== undefined;
+  return isDifferent || (isMaster && isFreshInstall(facts)) ? undefined : facts;
 }
 
 function observedNamesOf(world: HostsAndCluster, change: Change, name: string): ObservedNames {
-  const facts = ownFacts(world, change, name);
-  const before = hostNamesOf(change)[name];
+  const facts = factsIfSameMachine(world, change, name);
+  const recordedNames = hostNamesOf(change)[name];
   const others = otherNames(world, change, name);
   const nodes = possibleNodes(world, change, name);
   const [node] = nodes.length === 1 ? nodes : [];
   return {
-    node: (node && (node.called ?? node.name)) ?? before?.node ?? name,
+    node: (node && (node.called ?? node.name)) ?? recordedNames?.node ?? name,
     others: [...others, ...(node?.addresses ?? []).filter(isIdentifyingName)],
-    apiPort: (facts?.files.masterConfig ? facts.apiPort : before?.apiPort) ?? defaultApiPort,
+    apiPort: (facts?.files.masterConfig ? facts.apiPort : recordedNames?.apiPort) ?? defaultApiPort,
   };
 }
 
 /** Returns the host's previously recorded names, and the host names that it reports now. */
 function otherNames(world: HostsAndCluster, change: Change, name: string): string[] {
-  const { hostname = "", fullName = "" } = ownFacts(world, change, name)?.identity ?? {};
+  const { hostname = "", fullName = "" } = factsIfSameMachine(world, change, name)?.identity ?? {};
   return [...(hostNamesOf(change)[name]?.others ?? []), hostname, fullName].filter(isIdentifyingName);
 }
 
@@ -150,9 +151,9 @@ export function possibleNodes(world: HostsAndCluster, change: Change, name: stri
   );
   const { addresses } = identityOf(name, change);
   const aliases = [...addresses, ...otherNames(world, change, name)];
-  const named = unclaimed.filter((node) => aliases.includes(node.name));
+  const matchingByName = unclaimed.filter((node) => aliases.includes(node.name));
   // A leaving host is never matched by address, because another machine may have that address by now.
-  if (named.length > 0 || !staysAs(name, change, "master")) return named;
+  if (matchingByName.length > 0 || !staysAs(name, change, "master")) return matchingByName;
   const isHost = addressMatcher({ name, addresses });
   return unclaimed.filter((node) => [node.address ?? "", ...(node.addresses ?? [])].some(isHost));
 }
@@ -161,10 +162,10 @@ export function possibleNodes(world: HostsAndCluster, change: Change, name: stri
 export function withDeclaredNames<T extends ClusterFacts | Unreachable>(cluster: T, change: KnownHosts): T {
   if (!isReachable<ClusterFacts>(cluster) || Object.keys(hostNamesOf(change)).length === 0) return cluster;
   const nodes = new Map<string, string>();
-  const holders = new Map<string, string>();
+  const hostByAlias = new Map<string, string>();
   for (const [name, { node, others }] of Object.entries(hostNamesOf(change))) {
     if (node !== undefined) nodes.set(node, name);
-    for (const alias of [node ?? name, ...others]) holders.set(alias, name);
+    for (const alias of [node ?? name, ...others]) hostByAlias.set(alias, name);
   }
   return {
     ...cluster,
@@ -172,6 +173,6 @@ export function withDeclaredNames<T extends ClusterFacts | Unreachable>(cluster:
       const name = nodes.get(node.name);
       return name === undefined ? node : { ...node, name, called: node.name };
     }),
-    controllers: mapValues(cluster.controllers, (holder) => holders.get(holder) ?? holder),
+    controllers: mapValues(cluster.controllers, (holder) => hostByAlias.get(holder) ?? holder),
   };
 }

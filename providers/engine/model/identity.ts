@@ -13,21 +13,21 @@ export function identityOf(name: string, change: KnownHosts): HostIdentity {
 }
 
 /** Hosts that have or will get an etcd member, although they lack the role `etcd` for now. */
-const otherHostsOfMembers = (change: KnownHosts): HostAddresses => ({
+const inactiveEtcdHosts = (change: KnownHosts): HostAddresses => ({
   ...mapValues(change.hosts, ({ keeps, operations, isMemberDown }) =>
     (operations?.rejoin ?? isMemberDown) ? keeps?.address : undefined,
   ),
   ...withRole(returningHosts(change), "etcd"),
 });
 
-export const hostsOfMembers = (change: KnownHosts): HostAddresses => ({
+export const allEtcdHosts = (change: KnownHosts): HostAddresses => ({
   ...allWithRole(change, "etcd"),
-  ...otherHostsOfMembers(change),
+  ...inactiveEtcdHosts(change),
 });
 
-export const hostsOfStayingMembers = (change: KnownHosts): HostAddresses => ({
+export const stayingEtcdHosts = (change: KnownHosts): HostAddresses => ({
   ...stayingAs(change, "etcd"),
-  ...otherHostsOfMembers(change),
+  ...inactiveEtcdHosts(change),
 });
 
 export const nodeNameOf = (name: string, { hosts }: KnownHosts): string => ownValue(hosts, name)?.names?.node ?? name;
@@ -35,7 +35,7 @@ export const nodeNameOf = (name: string, { hosts }: KnownHosts): string => ownVa
 export const nodesBeingRemoved = (change: KnownHosts): ReadonlySet<string> =>
   new Set(Object.keys(leavingAs(change, "node")).map((name) => nodeNameOf(name, change)));
 
-export const nodeNames = (names: readonly string[], change: KnownHosts): Record<string, string> =>
+export const nodeNamesByHost = (names: readonly string[], change: KnownHosts): Record<string, string> =>
   Object.fromEntries(names.map((name) => [name, nodeNameOf(name, change)]));
 
 /** Describes a changed machine id. Returns undefined unless both ids are known and differ. */

@@ -60,11 +60,11 @@ export function missingEntries(texts: InventoryTexts, change: DeclaredHosts): Mi
   ];
 }
 
-export const missingIn = ({ texts }: InventoryFacts, change: DeclaredHosts): MissingEntry[] =>
+export const tryMissingEntries = ({ texts }: InventoryFacts, change: DeclaredHosts): MissingEntry[] =>
   undefinedIfRefused(() => missingEntries(texts, change)) ?? [];
 
 /** Returns the masters that `[masters]` or `[etcd]` lacks, or none if the inventory cannot be parsed. */
 export const missingMasters = (inventory: InventoryFacts, change: DeclaredHosts): string[] =>
-  namesOfEntries(missingIn(inventory, change));
+  namesOfEntries(tryMissingEntries(inventory, change));
 
 export const inventoryHost = ({ settings }: Change): string => settings.inventory.host ?? "this machine";

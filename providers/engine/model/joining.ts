@@ -21,7 +21,7 @@ import {
   stayingHosts,
   staysAs,
 } from "./change-hosts.ts";
-import { hostsOfStayingMembers, identityOf, nodeNameOf } from "./identity.ts";
+import { stayingEtcdHosts, identityOf, nodeNameOf } from "./identity.ts";
 import { type ListEditor, editOfHostFile, fileEditStep, requireMasterFacts } from "./planner.ts";
 import type { Step } from "./step.ts";
 import type { Change, World } from "./world.ts";
@@ -75,17 +75,17 @@ function namesByKind(name: string, change: Change) {
   const [address = name] = identityOf(name, change).addresses;
   const node = nodeNameOf(name, change);
   // A reported name is not stored in `others` if it equals the Node's name, declared name or address, so try those.
-  const reported = (isOfKind: (value: string) => boolean): string[] => {
+  const reportedNames = (isOfKind: (value: string) => boolean): string[] => {
     const others = (hostNamesOf(change)[name]?.others ?? []).filter(isOfKind);
     return others.length > 0 ? others : [node, name, address].filter(isOfKind).slice(0, 1);
   };
   return {
     declared: [name],
     node: [node],
-    fullHostName: reported((value) => !isIpLiteral(value) && value.includes(".")),
-    shortHostName: reported((value) => !isIpLiteral(value) && !value.includes(".")),
+    fullHostName: reportedNames((value) => !isIpLiteral(value) && value.includes(".")),
+    shortHostName: reportedNames((value) => !isIpLiteral(value) && !value.includes(".")),
     declaredAddress: [address],
-    nodeAddress: reported(isIpLiteral),
+    nodeAddress: reportedNames(isIpLiteral),
   };
 }
 
@@ -113,34 +113,34 @@ export const isNodeRestored = (name: string, { cluster }: World, change: Change)
  * Undoes a retirement's edit of a file, using the newest saved copy that lists the hosts. Returns that copy if nothing
  * else has changed. Otherwise patches the deleted lines into `current`, or returns `current` if the patch fails.
  * @param copies the saved copies, newest first
- * @param without applies the retirement's edit
+ * @param removeHosts applies the retirement's edit
  */
-export function restoreFromKeptCopy(
+export function restoreFromSavedCopy(
   current: string,
   copies: readonly string[],
-  without: (text: string) => string,
+  removeHosts: (text: string) => string,
 ): string {
-  if (without(current) !== current) return current;
+  if (removeHosts(current) !== current) return current;
   for (const copy of copies) {
-    const edited = undefinedIfRefused(() => without(copy)) ?? copy;
+    const edited = undefinedIfRefused(() => removeHosts(copy)) ?? copy;
     if (edited === copy) continue;
     if (edited === current) return copy;
     const patch = structuredPatch("", "", edited, copy, "", "", { context: 1 });
     const merged = applyPatch(current, patch);
-    return merged !== false && undefinedIfRefused(() => without(merged)) === current ? merged : current;
+    return merged !== false && undefinedIfRefused(() => removeHosts(merged)) === current ? merged : current;
   }
   return current;
 }
 
 /** Returns the copies of a file that earlier runs saved, newest first. @throws FactsUnavailable if unreadable */
-export function keptTextsOf(host: string, path: string, { returnFacts }: World): readonly string[] {
+export function savedCopiesOf(host: string, path: string, { returnFacts }: World): readonly string[] {
   const kept = returnFacts?.kept[host];
   if (kept === undefined || "texts" in kept) return kept?.texts[path] ?? [];
   throw new FactsUnavailable(`${host}: the copies kept of ${path} could not be read: ${kept.unknown}`, { about: host });
 }
 
 /** Adds returning masters to a list in a config file. `add` is used if no saved copy of the file has the entry. */
-export interface ListReturn extends ListEditor {
+export interface ReturnListEditor extends ListEditor {
   /** The name of the list, for the step's title. */
   readonly where: string;
   readonly role: "master" | "etcd";
@@ -149,26 +149,26 @@ export interface ListReturn extends ListEditor {
 }
 
 /** Plans the edit that adds the returning masters to another host's file. Undefined if none is needed. */
-export function listReturnStep(
+export function planListRestore(
   host: string,
   file: FileFacts | undefined,
-  { where, role, drop, add, prepare = (text) => text }: ListReturn,
+  { where, role, drop, add, prepare = (text) => text }: ReturnListEditor,
   world: World,
   change: Change,
 ): Step | undefined {
   if (file === undefined) return undefined;
   const names = Object.keys(withRole(returningHosts(change), role));
-  const without = (text: string): string => names.reduce((result, name) => drop(result, name).text, text);
-  const copies = keptTextsOf(host, file.path, world).flatMap((copy) => undefinedIfRefused(() => prepare(copy)) ?? []);
+  const removeHosts = (text: string): string => names.reduce((result, name) => drop(result, name).text, text);
+  const copies = savedCopiesOf(host, file.path, world).flatMap((copy) => undefinedIfRefused(() => prepare(copy)) ?? []);
   const edit = editOfHostFile(host, file, (text) =>
-    names.reduce((result, name) => add(result, name), restoreFromKeptCopy(prepare(text), copies, without)),
+    names.reduce((result, name) => add(result, name), restoreFromSavedCopy(prepare(text), copies, removeHosts)),
   );
   const title = `put ${Object.keys(returningMasters(change)).join(", ")} back into ${where}`;
   return edit && fileEditStep(host, edit, title, []);
 }
 
 /** The input for updating the host lists in a returning master's own config files, which are outdated by now. */
-export interface OwnLists {
+export interface OwnListsInput {
   readonly name: string;
   /** A remaining master whose config files are up to date. */
   readonly peer: string;
@@ -180,8 +180,8 @@ export interface OwnLists {
 const hostOfUrl = (url: string): string => hostAndPort(url)?.host ?? "";
 
 /** Compares a master's etcd URLs with a peer's. `lacking` has the URLs to add, and `stale` the hosts to remove. */
-export function urlDifferences(own: readonly string[], peerValues: readonly string[], { name, change }: OwnLists) {
-  const members = Object.keys(hostsOfStayingMembers(change)).map((member) => identityOf(member, change));
+export function urlDifferences(own: readonly string[], peerValues: readonly string[], { name, change }: OwnListsInput) {
+  const members = Object.keys(stayingEtcdHosts(change)).map((member) => identityOf(member, change));
   const memberAt = (url: string) => members.find((member) => isAddressOf(member, hostOfUrl(url)))?.name;
   // If a list of URLs has no etcd member, etcd is reached in another way, so the lists are not compared.
   if (![own, peerValues].every((urls) => urls.some((url) => memberAt(url) !== undefined)))

@@ -1,5 +1,5 @@
 /** Matches declared hosts with the members of etcd. */
-import { type MemberAddress, isSurvey, revisionOf } from "../../cluster/etcd/member-survey.ts";
+import { type MemberAddress, hasSurveyResult, revisionOf } from "../../cluster/etcd/member-survey.ts";
 import type { ObservedMember, MemberRemovalRequest } from "../../cluster/etcd/quorum.ts";
 import { clientUrl } from "../../cluster/etcd/shell.ts";
 import type { EtcdFacts } from "../../cluster/master/facts.ts";
@@ -11,11 +11,11 @@ import { isReachable } from "../../formats/facts.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type KnownHosts, leavingAs, leavingMembers, membersDown, stayingAs } from "./change-hosts.ts";
-import { hostsOfMembers, hostsOfStayingMembers, identityOf } from "./identity.ts";
+import { allEtcdHosts, stayingEtcdHosts, identityOf } from "./identity.ts";
 import type { Change, World } from "./world.ts";
 
 /** Returns the etcd members whose status is to be queried: the started members of staying and leaving hosts. */
-export function membersToSurvey(world: World, change: Change): Record<string, MemberAddress> {
+export function membersToQuery(world: World, change: Change): Record<string, MemberAddress> {
   const listed = stayingEtcd(world, change)?.etcd.members ?? [];
   const hosts = { ...leavingAs(change, "etcd"), ...stayingAs(change, "etcd") };
   return mapValues(hosts, (address, name) => {
@@ -60,13 +60,13 @@ export function memberOfHost(
 
 /** Checks whether etcd lists a member for the host. Returns undefined if etcd could not be queried. */
 export function hasMember(name: string, world: World, change: Change): boolean | undefined {
-  const view = stayingEtcd(world, change);
-  return view && matchingMembers(name, change, view.etcd.members).length > 0;
+  const healthyHost = stayingEtcd(world, change);
+  return healthyHost && matchingMembers(name, change, healthyHost.etcd.members).length > 0;
 }
 
 export function stayingMembers(world: World, change: Change): Record<string, { id: string; peerURL: string }> {
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
-  return mapValues(hostsOfStayingMembers(change), (_address, name) => {
+  return mapValues(stayingEtcdHosts(change), (_address, name) => {
     const member = memberOfHost(name, change, members);
     return member && { id: member.id, peerURL: member.peerURLs[0] ?? "" };
   });
@@ -74,18 +74,18 @@ export function stayingMembers(world: World, change: Change): Record<string, { i
 
 /** Returns every member with the health that its host reports, under the host's declared name if there is one. */
 export function observedMembers(world: World, change: Change, etcd: EtcdFacts): ObservedMember[] {
-  const hosts = hostsOfMembers(change);
-  const nameOf = new Map(
+  const hosts = allEtcdHosts(change);
+  const nameById = new Map(
     Object.keys(hosts).flatMap((name) => {
       const member = memberOfHost(name, change, etcd.members);
       return member === undefined ? [] : [[member.id, name] as const];
     }),
   );
   return etcd.members.map((member) => {
-    const name = nameOf.get(member.id) ?? (member.name || member.id);
+    const name = nameById.get(member.id) ?? (member.name || member.id);
     const facts = world.hosts[name];
-    const surveyed = isSurvey(world.survey) ? world.survey.members[name] : undefined;
-    const status = surveyed?.id === member.id ? surveyed.status : undefined;
+    const queried = hasSurveyResult(world.survey) ? world.survey.members[name] : undefined;
+    const status = queried?.id === member.id ? queried.status : undefined;
     return {
       name,
       id: member.id,
@@ -106,7 +106,7 @@ export const memberRemovalInput = (members: readonly ObservedMember[], change: C
   members,
   leaving: Object.keys(leavingAs(change, "etcd")),
   acknowledge: change.settings.acknowledge,
-  counted:
+  hostNoun:
     leavingMembers(change).length > 0 || mastersWithoutEtcd(change.settings).length > 0 ? "etcd member" : "master",
 });
 

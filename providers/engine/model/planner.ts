@@ -61,12 +61,12 @@ export function editedList(
   host: string,
   file: FileFacts,
   change: KnownHosts,
-  { coming, add, drop }: ListEditor & { readonly coming: readonly string[] },
+  { toAdd, add, drop }: ListEditor & { readonly toAdd: readonly string[] },
 ): EditedList | undefined {
   const [added, dropped]: [string[], string[]] = [[], []];
   const edit = editOfHostFile(host, file, (before) => {
     let text = before;
-    for (const name of coming) {
+    for (const name of toAdd) {
       const after = add(text, name);
       if (after !== text) added.push(name);
       text = after;
@@ -140,7 +140,7 @@ export const noHostEverLeft = (change: Change): boolean =>
   hasNoOperations(change) && Object.keys({ ...retiredMasters(change), ...removedMembers(change) }).length === 0;
 
 /** Returns the removal plans that do not depend on what is running on the leaving hosts. */
-export const clusterPlans = (change: Change): Planner[] =>
+export const clusterPlanners = (change: Change): Planner[] =>
   change.removals.flatMap(({ from, plan }) => (from === "the cluster" ? [plan] : []));
 
 /** True for an edit that removes no leaving host, such as one that only changes `masterCount`. */
@@ -148,7 +148,7 @@ const removesNoHost = (step: Step): boolean => step.do === "edit" && step.takesO
 
 /** Checks whether the cluster still refers to the leaving hosts, without contacting those hosts. True if unknown. */
 export const isStillReferenced = (world: World, change: Change): boolean =>
-  clusterPlans(change).some((plan) => {
+  clusterPlanners(change).some((plan) => {
     const steps = undefinedIfRefused(() =>
       plan(world, withRetiredNodes(withNodesLeaving(withAdopted(withRejoining(change, []), []), {}), {})),
     );

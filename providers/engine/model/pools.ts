@@ -33,15 +33,15 @@ import type { Change, World } from "./world.ts";
 /** Returns a host's identity, plus the aliases that this load balancer resolves only to the host's addresses. */
 export function identityAtBalancer(facts: BalancerFacts, name: string, change: KnownHosts): HostIdentity {
   const { addresses, ...known } = identityOf(name, change);
-  const ofHost = new Set(addresses.flatMap((address) => [...addressesAtBalancer(facts, address)]));
+  const hostAddresses = new Set(addresses.flatMap((address) => [...addressesAtBalancer(facts, address)]));
   const names = Object.entries(facts.aliases).flatMap(([alias, resolved]) =>
-    resolved.length > 0 && resolved.every((address) => ofHost.has(canonicalAddress(address))) ? [alias] : [],
+    resolved.length > 0 && resolved.every((address) => hostAddresses.has(canonicalAddress(address))) ? [alias] : [],
   );
-  return { ...known, addresses: [...new Set([...addresses, ...ofHost, ...names])] };
+  return { ...known, addresses: [...new Set([...addresses, ...hostAddresses, ...names])] };
 }
 
 /** Returns the haproxy sections in which the host stays enabled during a restart (`lone-server` is acknowledged). */
-export const acknowledgedSections = (
+export const loneServerSections = (
   facts: BalancerFacts,
   node: HostIdentity,
   change: KnownHosts & { readonly settings: Settings },
@@ -69,10 +69,7 @@ export const balancerProbeOptions = (
 export const serverOf = ({ section, server }: PoolServer): PoolServer => ({ section, server });
 
 /** Returns each pool in which a leaving node is UP, with the pool's remaining servers that are UP. */
-export function serversSharingNodePools(
-  facts: BalancerFacts,
-  change: Change,
-): { section: string; others: PoolServer[] }[] {
+export function poolsOfLeavingNodes(facts: BalancerFacts, change: Change): { section: string; others: PoolServer[] }[] {
   const linesOf = (names: readonly string[]): ServerFileEntry[] =>
     names.flatMap((name) => hostServerEntries(facts.config, identityAtBalancer(facts, name, change)));
   const isUp = (server: PoolServer): boolean => isServerUp(facts.stats ?? [], server);
@@ -107,12 +104,12 @@ export function isOutOfPool(world: World, change: Change, balancer: string, name
 /** Returns a message for each remaining master that is disabled in a pool, such as after a failed restart. */
 export const mastersOutOfPools = (world: World, change: Change): string[] =>
   stayingMasters(change).flatMap((host) => {
-    const out = haproxyNames(change).filter((name) =>
+    const balancers = haproxyNames(change).filter((name) =>
       undefinedIfRefused(() => isOutOfPool(world, change, name, host, hasNoOperations(change))),
     );
-    return out.length === 0
+    return balancers.length === 0
       ? []
-      : [`${host} is out of the pools of ${out.join(", ")}: \`pulumi up\` puts it back once its API is ready`];
+      : [`${host} is out of the pools of ${balancers.join(", ")}: \`pulumi up\` puts it back once its API is ready`];
   });
 
 export const haproxyNames = ({ settings }: Change): string[] => Object.keys(haproxiesIn(settings));

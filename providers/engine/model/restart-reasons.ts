@@ -7,7 +7,7 @@ import { ifReachable } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { hasOperation, stayingMasters } from "./change-hosts.ts";
-import { hostsOfStayingMembers, identityOf } from "./identity.ts";
+import { stayingEtcdHosts, identityOf } from "./identity.ts";
 import { noHostEverLeft } from "./planner.ts";
 import { afterReturn, asRejoining } from "./returns.ts";
 import type { Change, World } from "./world.ts";
@@ -20,27 +20,27 @@ export const isApiOlderThanConfig = (facts: MasterFacts): boolean =>
   (apiStartOf(facts) ?? Infinity) <= facts.configChanged;
 
 /** The start time of a process is only accurate to about a second. */
-const clockTolerance = 2;
+const toleranceSeconds = 2;
 
 /** True if an interrupted run has edited the manifest, so the kubelet may stop this API at any moment. */
 export const isRestartUnderWay = (facts: MasterFacts): boolean =>
-  (apiStartOf(facts) ?? Infinity) + clockTolerance < (facts.restartRequested ?? 0);
+  (apiStartOf(facts) ?? Infinity) + toleranceSeconds < (facts.restartRequested ?? 0);
 
 /**
  * True if the API is connected to so few etcd members that a failure which etcd survives could cut it off. A running
  * API never picks up new etcd endpoints. `isEdited` means that this run adds members to the API's configuration.
  */
 export function knowsTooFewMembers(facts: MasterFacts, change: Change, isEdited: boolean): boolean {
-  const configured = () => undefinedIfRefused(() => clientUrls(facts.files.masterConfig?.text ?? ""));
-  const hosts = (facts.apiEtcdUrls ?? (isEdited ? configured() : undefined) ?? []).map(
+  const configuredUrls = () => undefinedIfRefused(() => clientUrls(facts.files.masterConfig?.text ?? ""));
+  const hosts = (facts.apiEtcdUrls ?? (isEdited ? configuredUrls() : undefined) ?? []).map(
     (url) => hostAndPort(url)?.host ?? "",
   );
   if (hosts.length === 0) return false;
   const after = hasOperation(change, "return") ? asRejoining(change) : change;
-  const members = Object.keys(hostsOfStayingMembers(after)).map((name) => identityOf(name, after));
-  const known = members.filter((member) => hosts.some((host) => isAddressOf(member, host))).length;
+  const members = Object.keys(stayingEtcdHosts(after)).map((name) => identityOf(name, after));
+  const knownCount = members.filter((member) => hosts.some((host) => isAddressOf(member, host))).length;
   // If no URL matches a member, the API reaches etcd in another way, such as through a proxy.
-  return known > 0 && known <= faultTolerance(members.length);
+  return knownCount > 0 && knownCount <= faultTolerance(members.length);
 }
 
 /** Returns the masters whose pending API restart waits for the next run, because this run brings back a master. */

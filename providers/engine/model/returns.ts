@@ -2,7 +2,7 @@
 import type { ArchivedCredentials, MasterArchive } from "../../cluster/master/return-facts.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { type FileFacts, ifKnown, ifReachable, isReachable } from "../../formats/facts.ts";
-import { asMembers, withRole } from "../../formats/roles.ts";
+import { asEtcdMembers, withRole } from "../../formats/roles.ts";
 import { withLeaving, withRejoining, withReturning, withStaying } from "./change-edits.ts";
 import { returningHosts, returningMasters, stayingHosts } from "./change-hosts.ts";
 import { stayingEtcd } from "./members.ts";
@@ -28,16 +28,16 @@ export const pendingArchive = (name: string, { returnFacts }: World): MasterArch
 
 /** Returns the id of the old machine's etcd member, as long as etcd lists it. */
 export function lostMemberOf(name: string, world: World, change: Change): string | undefined {
-  const lost = returningHosts(change)[name]?.lostMember;
-  return stayingEtcd(world, change)?.etcd.members.find(({ id }) => id === lost)?.id;
+  const lostMemberId = returningHosts(change)[name]?.lostMember;
+  return stayingEtcd(world, change)?.etcd.members.find(({ id }) => id === lostMemberId)?.id;
 }
 
 export function withoutLostMember(name: string, world: World, change: Change): World {
-  const lost = lostMemberOf(name, world, change);
-  if (lost === undefined) return world;
+  const lostMemberId = lostMemberOf(name, world, change);
+  if (lostMemberId === undefined) return world;
   const hosts = mapValues(world.hosts, (facts) =>
     isReachable(facts) && facts.etcd !== undefined
-      ? { ...facts, etcd: { ...facts.etcd, members: facts.etcd.members.filter(({ id }) => id !== lost) } }
+      ? { ...facts, etcd: { ...facts.etcd, members: facts.etcd.members.filter(({ id }) => id !== lostMemberId) } }
       : facts,
   );
   return { ...world, hosts };
@@ -46,13 +46,13 @@ export function withoutLostMember(name: string, world: World, change: Change): W
 /** Returns the change that removes a lost machine's etcd member. The size risks are accepted, as it is replaced. */
 export function lostMemberRemoval(name: string, change: Change): Change {
   const acknowledge = [...change.settings.acknowledge, "below-three-masters", "even-members"];
-  const leaves = asMembers(filterKeys(returningMasters(change), (other) => other === name));
+  const leavingMember = asEtcdMembers(filterKeys(returningMasters(change), (other) => other === name));
   // A half-retired master that returns in the same run still has its member, which counts for the quorum.
   const halfRetired = mapValues(returningHosts(change), ({ address, roles, wasOut }) =>
     wasOut ? undefined : { address, roles },
   );
-  const others = withStaying(withReturning(change, {}), { ...stayingHosts(change), ...halfRetired });
-  return withLeaving({ ...others, settings: { ...change.settings, acknowledge } }, leaves);
+  const baseChange = withStaying(withReturning(change, {}), { ...stayingHosts(change), ...halfRetired });
+  return withLeaving({ ...baseChange, settings: { ...change.settings, acknowledge } }, leavingMember);
 }
 
 export const missingCredentials = (name: string, { returnFacts }: World): ArchivedCredentials | undefined =>

@@ -19,25 +19,25 @@ export function scheduleOf(steps: readonly Step[], atOnce: number): ScheduleStag
   const stages: { chains: Step[][]; atOnce: number; apart: boolean }[] = [];
   for (const step of steps) {
     const apart = step.apart === true;
-    const last = stages.at(-1);
+    const previous = stages.at(-1);
     const chain = step.beside
       ? undefined
-      : last?.chains.find(([first]) => first !== undefined && chainOf(first) === chainOf(step));
-    const isSameWave = step.wave !== undefined && last?.chains[0]?.[0]?.wave?.number === step.wave.number;
-    const joins =
-      last !== undefined &&
+      : previous?.chains.find(([first]) => first !== undefined && chainKeyOf(first) === chainKeyOf(step));
+    const isSameWave = step.wave !== undefined && previous?.chains[0]?.[0]?.wave?.number === step.wave.number;
+    const joinsLastStage =
+      previous !== undefined &&
       (apart
-        ? last.apart
-        : step.beside === true || isSameWave || (areBackups(last.chains) && step.do === "backup" && !chain));
-    if (!joins) stages.push({ chains: [[step]], atOnce: apart ? atOnce : 1, apart });
+        ? previous.apart
+        : step.beside === true || isSameWave || (areBackups(previous.chains) && step.do === "backup" && !chain));
+    if (!joinsLastStage) stages.push({ chains: [[step]], atOnce: apart ? atOnce : 1, apart });
     else if (chain) chain.push(step);
-    else last.chains.push([step]);
-    if (joins && !apart) last.atOnce = last.chains.length;
+    else previous.chains.push([step]);
+    if (joinsLastStage && !apart) previous.atOnce = previous.chains.length;
   }
   return stages;
 }
 
-const chainOf = ({ wave, host }: Step): string => wave?.node ?? host;
+const chainKeyOf = ({ wave, host }: Step): string => wave?.node ?? host;
 
 const areBackups = (chains: readonly (readonly Step[])[]): boolean =>
   chains.flat().every(({ do: kind }) => kind === "backup");
@@ -53,8 +53,8 @@ export function balancerBatches(names: readonly string[], { loadBalancers }: Set
   };
   const batches: string[][] = [];
   for (const name of names) {
-    const last = batches.length > 1 ? batches.at(-1) : undefined;
-    if (last !== undefined && canRunInParallel(name) && canRunInParallel(last[0])) last.push(name);
+    const previous = batches.length > 1 ? batches.at(-1) : undefined;
+    if (previous !== undefined && canRunInParallel(name) && canRunInParallel(previous[0])) previous.push(name);
     else batches.push([name]);
   }
   return batches;

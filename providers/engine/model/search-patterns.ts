@@ -1,5 +1,5 @@
 /** The patterns that find references to the leaving hosts. */
-import { type HostPatterns, hostPatterns, memberPatterns } from "../../cluster/host/patterns.ts";
+import { type HostPatterns, hostPatterns, etcdUrlPatterns } from "../../cluster/host/patterns.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { leavesAs, leavingAs, leavingHosts, stayingHosts } from "./change-hosts.ts";
@@ -15,7 +15,7 @@ export const keepsAnotherRole = (name: string, { cluster }: World, change: Chang
 /** Returns the patterns with which to search for each leaving host. Hosts that are not in `world` are omitted. */
 export function leavingPatterns(world: World, change: Change): { name: string; words: HostPatterns }[] {
   const { settings } = change;
-  const others = Object.fromEntries(
+  const otherHosts = Object.fromEntries(
     Object.keys({ ...stayingHosts(change), ...settings.loadBalancers }).map((name) => [name, ""]),
   );
   // Skip a retired node that keeps its etcd member or its load balancer, as references to it are still correct.
@@ -23,8 +23,11 @@ export function leavingPatterns(world: World, change: Change): { name: string; w
     .filter((name) => name in world.hosts && !(isLeavingNode(name, change) && name in stayingHosts(change)))
     .map((name) => {
       if (keepsAnotherRole(name, world, change))
-        return { name, words: memberPatterns(name, identityOf(name, change).addresses) };
+        return { name, words: etcdUrlPatterns(name, identityOf(name, change).addresses) };
       const otherLeaving = mapValues(leavingHosts(change), (_host, other) => (other === name ? undefined : ""));
-      return { name, words: hostPatterns(name, identityOf(name, change).addresses, { ...others, ...otherLeaving }) };
+      return {
+        name,
+        words: hostPatterns(name, identityOf(name, change).addresses, { ...otherHosts, ...otherLeaving }),
+      };
     });
 }

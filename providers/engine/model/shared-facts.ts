@@ -2,15 +2,15 @@
 import type { InitialClusterState } from "../../cluster/api/facts.ts";
 import type { RecordedLines } from "../../formats/haproxy/recorded-lines.ts";
 import type { Decision } from "../ledger/decision.ts";
-import type { RememberedHosts } from "./world.ts";
+import type { KnownIdentities } from "./world.ts";
 
 export interface SharedFacts {
   /** The operations of this run. Undefined until Preflight has decided on them. */
   readonly decision: Decision | undefined;
   /** True if a resource has postponed a host's steps to the next run. */
-  readonly hasLeftBehind: boolean;
+  readonly hasSkippedHosts: boolean;
   /** The identities of the hosts at the last `up`. */
-  readonly known: RememberedHosts;
+  readonly known: KnownIdentities;
   /** The current or former positions of the haproxy server lines, by load balancer. */
   readonly lines: Readonly<Record<string, RecordedLines>>;
   /** The cluster's state when this run first queried it. */
@@ -23,7 +23,7 @@ export interface SharedFacts {
 
 export const noSharedFacts: SharedFacts = {
   decision: undefined,
-  hasLeftBehind: false,
+  hasSkippedHosts: false,
   known: {},
   lines: {},
   before: { pods: {} },

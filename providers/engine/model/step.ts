@@ -6,7 +6,7 @@ export interface Steps {
   edit: { readonly edit: FileReplacement };
 }
 
-export interface ShownStep {
+export interface StepBase {
   /** The host that the step acts on, or `this machine` for local files. */
   readonly host: string;
   /** A one-sentence description of the step, without the host's name. */
@@ -29,5 +29,5 @@ export interface ShownStep {
 }
 
 export type Step<Name extends keyof Steps = keyof Steps> = {
-  [N in Name]: ShownStep & { readonly do: N } & Steps[N];
+  [N in Name]: StepBase & { readonly do: N } & Steps[N];
 }[Name];

@@ -9,7 +9,7 @@ import type { ArchivedCa } from "../../cluster/archive/archived-ca.ts";
 import type { MemberSurvey } from "../../cluster/etcd/member-survey.ts";
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import type { HostsCleanupFacts, RestorableHostsFile } from "../../cluster/host/hosts-file.ts";
-import type { KeptFile } from "../../cluster/host/kept-copies.ts";
+import type { FileCopy } from "../../cluster/host/kept-copies.ts";
 import type { AnsibleVerdict } from "../../cluster/inventory/ansible-check.ts";
 import type { InventoryFacts } from "../../cluster/inventory/facts.ts";
 import type { Leftovers } from "../../cluster/leftovers/host-files.ts";
@@ -66,7 +66,7 @@ export interface World {
 
 export interface LocalFacts {
   /** The free bytes in the local backup folder. Undefined if unknown. */
-  readonly freeForArchive: number | undefined;
+  readonly freeBackupBytes: number | undefined;
   /** The reason why the key in `backup.encrypt` is unusable, if it is. */
   readonly keyProblem: string | undefined;
   /** The reason why the backup drill (the test restore of `backup.drill`) cannot run on this machine. */
@@ -100,7 +100,7 @@ export type CollectFacts = (extra: ExtraFacts) => Promise<Partial<World>>;
 /** What a run does to each host. It is derived from the ledger: see `changeOf`. */
 export interface Change extends KnownHosts {
   /** The ids of the operations that this change works on. */
-  readonly finishes?: readonly string[];
+  readonly operationIds?: readonly string[];
   readonly settings: Settings;
   readonly removals: readonly RemovalPlan[];
   readonly planners: SharedPlanners;
@@ -118,7 +118,7 @@ export interface SharedPlanners {
   /** Explains why missing masters cannot be added to the inventory. */
   readonly inventoryNotes: (world: World, change: Change) => string[];
   /** The planners of the other resources, for their steps in bringing a master back. */
-  readonly returnParts: Readonly<
+  readonly returnPlanners: Readonly<
     Record<"hostsFile" | "etcdConf" | "masterConfig" | "flannel" | "pools" | "restarts", Planner>
   >;
   /** Computes the outputs that earlier resources will have once MasterReturn has brought the master back. */
@@ -155,11 +155,11 @@ export const cannotBeDrained = (name: string, world: World, change: Change): boo
 export const memberDownRisk = (name: string): string => `member-down:${name}`;
 
 /** The identities of the hosts at the last `up`. */
-export type RememberedHosts = Readonly<Record<string, Identity>>;
+export type KnownIdentities = Readonly<Record<string, Identity>>;
 
 export interface UndeclaredFacts {
   /** The facts of the masters that the cluster refers to, but that the configuration does not declare. */
   readonly hosts: Readonly<Record<string, MasterFacts | Unreachable>>;
   /** The newest copy of each haproxy configuration file that an earlier run saved, keyed by load balancer. */
-  readonly kept: Readonly<Record<string, readonly KeptFile[]>>;
+  readonly kept: Readonly<Record<string, readonly FileCopy[]>>;
 }

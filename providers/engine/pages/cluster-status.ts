@@ -40,9 +40,9 @@ export function nodesInChange(world: World, change: Change): { nodes: number; re
 }
 
 function describeControlPlane(world: World, change: Change, leaving: readonly string[]): string {
-  const joins = [...rejoiningMasters(change), ...Object.keys(withRole(returningHosts(change), "etcd"))];
+  const joiningMembers = [...rejoiningMasters(change), ...Object.keys(withRole(returningHosts(change), "etcd"))];
   const returning = Object.keys(returningHosts(change)).length;
-  if (leaving.length + joins.length + returning === 0) return describeCurrentStatus(world, change);
+  if (leaving.length + joiningMembers.length + returning === 0) return describeCurrentStatus(world, change);
   const staying = stayingMasters(change).length;
   const etcd = currentEtcdMembers(world, change);
   const retiring = leaving.filter((name) => leavesAs(name, change, "master")).length;
@@ -52,13 +52,13 @@ function describeControlPlane(world: World, change: Change, leaving: readonly st
       : `masters ${staying + retiring} → ${staying + returning}`;
   if (etcd === undefined) return masters;
   const after = [
-    ...etcd.filter(({ name }) => !isLeaving(name, change) && !joins.includes(name)),
-    ...joins.map(() => ({ started: true, healthy: true, learner: false })),
+    ...etcd.filter(({ name }) => !isLeaving(name, change) && !joiningMembers.includes(name)),
+    ...joiningMembers.map(() => ({ started: true, healthy: true, learner: false })),
   ];
   // The fault tolerance counts only healthy members, because an unhealthy member has already failed.
   const [oldTolerance, newTolerance] = [etcd, after].map((members) => Math.max(0, quorumState(members).tolerance));
-  const compared = oldTolerance === newTolerance ? "as before" : `${formatTolerance(oldTolerance)} before`;
-  return `${masters} · etcd ${formatHealthy(etcd)} healthy → ${after.length}: ${formatTolerance(newTolerance)} may fail, ${compared}`;
+  const comparison = oldTolerance === newTolerance ? "as before" : `${formatTolerance(oldTolerance)} before`;
+  return `${masters} · etcd ${formatHealthy(etcd)} healthy → ${after.length}: ${formatTolerance(newTolerance)} may fail, ${comparison}`;
 }
 
 const formatTolerance = (n = 0): string => (n === 0 ? "none" : n === 1 ? "one" : String(n));
@@ -69,9 +69,9 @@ export function describeCurrentStatus(world: World, change: Change): string {
   const degraded = new Set(findMasterFaults(world, change).map(({ master }) => master)).size;
   const cordoned = cordonedMasters(world, change);
   const unschedulable = cordoned.length === masters.length ? "all" : shortNames(cordoned, masters).join(", ");
-  const cordons = cordoned.length === 0 ? "" : ` (${unschedulable} cordoned)`;
+  const cordonSuffix = cordoned.length === 0 ? "" : ` (${unschedulable} cordoned)`;
   const nodes = ifReachable(world.cluster)?.nodes ?? [];
-  const parts = [`${masters.length - degraded} of ${pluralize(masters.length, "master")} ready${cordons}`];
+  const parts = [`${masters.length - degraded} of ${pluralize(masters.length, "master")} ready${cordonSuffix}`];
   if (etcd !== undefined) parts.push(`etcd ${formatHealthy(etcd)} healthy`);
   if (nodes.length > 0)
     parts.push(`${nodes.filter((node) => node.ready).length} of ${pluralize(nodes.length, "node")} ready`);
@@ -79,8 +79,8 @@ export function describeCurrentStatus(world: World, change: Change): string {
 }
 
 export function currentEtcdMembers(world: World, change: Change): readonly ObservedMember[] | undefined {
-  const view = stayingEtcd(world, change);
-  return view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));
+  const healthyHost = stayingEtcd(world, change);
+  return healthyHost && undefinedIfRefused(() => observedMembers(world, change, healthyHost.etcd));
 }
 
 const formatHealthy = (members: readonly ObservedMember[]): string =>

@@ -19,64 +19,64 @@ import { type Plan, dependentsInChange, newlyLeavingHosts, goneMasterWarnings, o
 import { planHash } from "./plan-hash.ts";
 import { diffInStep, editsOfStep } from "./steps.ts";
 
-const anyText = z.string();
-const anyTexts = z.array(anyText);
-const anySeconds = z.number().nonnegative();
+const textSchema = z.string();
+const textList = z.array(textSchema);
+const secondsSchema = z.number().nonnegative();
 
 const fileSchema = z.object({
-  path: anyText,
-  before: anyText.describe("SHA-256 of the file as it was seen"),
-  after: anyText.describe("SHA-256 of the file as it will be"),
-  diff: anyText.describe("Unified diff; what looks secret is masked"),
+  path: textSchema,
+  before: textSchema.describe("SHA-256 of the file as it was seen"),
+  after: textSchema.describe("SHA-256 of the file as it will be"),
+  diff: textSchema.describe("Unified diff; what looks secret is masked"),
 });
 const stepSchema = z.object({
-  host: anyText,
-  title: anyText,
-  commands: anyTexts.describe("What is run there, as far as it is known beforehand"),
-  notes: anyTexts,
+  host: textSchema,
+  title: textSchema,
+  commands: textList.describe("What is run there, as far as it is known beforehand"),
+  notes: textList,
   files: z.array(fileSchema).describe("Files that are replaced"),
 });
 const partSchema = z.object({
-  what: anyText,
-  on: anyText,
-  seconds: anySeconds,
-  open: anyTexts.describe("What is due besides the steps: a host that was left behind and could not be asked since"),
+  what: textSchema,
+  on: textSchema,
+  seconds: secondsSchema,
+  open: textList.describe("What is due besides the steps: a host that was left behind and could not be asked since"),
   steps: z.array(stepSchema),
 });
 const masterSchema = z.object({
-  name: anyText,
-  address: anyText,
+  name: textSchema,
+  address: textSchema,
   leaves: z.boolean(),
   etcd: z.enum(["leader", "member", "none"]),
 });
 export const planSchema = z
   .object({
     format: z.literal(1),
-    plan: anyText.describe("Names the plan: equal as long as every file, command and host of it is"),
-    made: anyText.describe("ISO 8601"),
-    title: anyText,
-    warnings: anyTexts.optional().describe("Signs that the change may be a mistake"),
-    standing: anyText,
-    seconds: anySeconds,
+    plan: textSchema.describe("Names the plan: equal as long as every file, command and host of it is"),
+    made: textSchema.describe("ISO 8601"),
+    title: textSchema,
+    warnings: textList.optional().describe("Signs that the change may be a mistake"),
+    standing: textSchema,
+    seconds: secondsSchema,
     restoreFrom: z
       .number()
       .int()
       .optional()
       .describe("The part that removes a member of etcd, counted from 1: from there on its data never comes back"),
-    goingBack: anyText.optional().describe("How the change is undone"),
+    goingBack: textSchema.optional().describe("How the change is undone"),
     cluster: z.object({
-      balancers: anyTexts,
+      balancers: textList,
       masters: z.array(masterSchema),
-      etcd: anyTexts.describe("Its other hosts"),
-      membersLeave: anyTexts.optional().describe("Hosts of which only the member of etcd leaves"),
-      membersJoin: anyTexts.optional().describe("Masters whose members are joined again"),
-      nodesLeave: anyTexts.optional().describe("Nodes that are retired"),
-      mastersReturn: anyTexts.optional().describe("Retired masters that come back"),
+      etcd: textList.describe("Its other hosts"),
+      membersLeave: textList.optional().describe("Hosts of which only the member of etcd leaves"),
+      membersJoin: textList.optional().describe("Masters whose members are joined again"),
+      nodesLeave: textList.optional().describe("Nodes that are retired"),
+      mastersReturn: textList.optional().describe("Retired masters that come back"),
     }),
     parts: z.array(partSchema),
-    accepted: anyTexts.describe("Names of the risks that were acknowledged"),
-    leftToYou: anyTexts.describe("What no step does"),
-    toKnow: anyTexts,
+    accepted: textList.describe("Names of the risks that were acknowledged"),
+    leftToYou: textList.describe("What no step does"),
+    toKnow: textList,
   })
   .describe("A plan of openshift-masters");
 

@@ -1,5 +1,5 @@
 /** The stored record of a retired host, and a short summary of the manual follow-up that it needs. */
-import type { CredentialHandling, RetiredAs, Rotation } from "../../cluster/credentials/table.ts";
+import type { CredentialHandling, RetiredRole, RotationTarget } from "../../cluster/credentials/table.ts";
 import type { Finding } from "../../cluster/leftovers/finding.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
@@ -11,7 +11,7 @@ export interface HostReport {
 }
 
 /** Returns the credentials that need more than a disk wipe. Records of earlier releases have no `handling`. */
-export const credentialsToHandle = ({ credentials }: RetirementRecord): KeptCredential[] =>
+export const credentialsToHandle = ({ credentials }: RetirementRecord): StoredCredential[] =>
   credentials.filter(({ handling, rotation }) =>
     handling === undefined ? rotation !== "All of it" : handling !== "wipe",
   );
@@ -25,10 +25,10 @@ export function summarizeFollowUp(reports: readonly HostReport[]): string {
     return hosts.size === 0 ? what : `${what} on ${pluralize(hosts.size, "host")}`;
   });
   const credentials = records.flatMap((record) => (record.reachable ? credentialsToHandle(record) : []));
-  const byVerb = groupBy(credentials, ({ handling }) => (handling === "review" ? "review" : "destroy"));
+  const credentialsByAction = groupBy(credentials, ({ handling }) => (handling === "review" ? "review" : "destroy"));
   const unreachable = records.filter(({ reachable }) => !reachable).length;
   const tasks = [
-    ...[...byVerb].map(([verb, group]) => `${verb} ${pluralize(group.length, "credential")}`),
+    ...[...credentialsByAction].map(([verb, group]) => `${verb} ${pluralize(group.length, "credential")}`),
     ...(unreachable === 0
       ? []
       : [`wipe the ${unreachable === 1 ? "lost disk, or rotate its" : "lost disks, or rotate their"} credentials`]),
@@ -40,7 +40,7 @@ export function summarizeFollowUp(reports: readonly HostReport[]): string {
 }
 
 /** A credential on a retired host, as stored in the state. It never includes a key or a file's content. */
-export interface KeptCredential {
+export interface StoredCredential {
   readonly path: string;
   readonly what: string;
   readonly subject?: string;
@@ -49,7 +49,7 @@ export interface KeptCredential {
   /** The number of files, if the path is a folder. */
   readonly files?: number;
   /** The heading in docs/rotate.md of the procedure that invalidates any copy of this credential. */
-  readonly rotation: Rotation;
+  readonly rotation: RotationTarget;
   /** What the administrator must do with the credential. Undefined in records that earlier releases wrote. */
   readonly handling?: CredentialHandling;
   /** The reason why a person must decide what to do with the credential. Only set if `handling` is `review`. */
@@ -69,13 +69,13 @@ export interface RetirementRecord {
   /** Places that could not be searched. */
   readonly notSwept: readonly string[];
   /** The credentials found on the host. If it is unreachable, those that must be assumed to be there. */
-  readonly credentials: readonly KeptCredential[];
+  readonly credentials: readonly StoredCredential[];
   /** The commands that destroy the credentials, to be run on the host in this order. */
   readonly destroy: readonly string[];
   /** Set if this run has destroyed all credentials that it was allowed to. `credentials` then lists the rest. */
   readonly destroyed?: true;
   /** The role in which the host was retired. Undefined for a master. */
-  readonly as?: RetiredAs;
+  readonly as?: RetiredRole;
   /** Descriptions of what depended on the host when it was retired, if anything did. */
   readonly dependents?: readonly string[];
 }

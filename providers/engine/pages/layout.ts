@@ -42,9 +42,9 @@ export function labelledItems(label: string, items: readonly string[], limit = I
 }
 
 /** Strips the domain from host names, unless that makes them ambiguous. */
-export function shortNames(names: readonly string[], among: readonly string[] = names): string[] {
+export function shortNames(names: readonly string[], allNames: readonly string[] = names): string[] {
   const first = (name: string): string => (/^[\d.]+$|:/.test(name) ? name : (name.split(".")[0] ?? name));
-  const isUnique = new Set(among.map(first)).size === new Set(among).size;
+  const isUnique = new Set(allNames.map(first)).size === new Set(allNames).size;
   return names.map((name) => (isUnique ? first(name) : name));
 }
 
@@ -63,6 +63,6 @@ export const wrapBullets = (items: readonly string[], indent: number): string[] 
     wrapText(item, pageColumns - indent - 2).map((part, at) => `${" ".repeat(indent)}${at === 0 ? "-" : " "} ${part}`),
   );
 
-/** Truncates a list, and adds a count of the omitted items. @param rest where the full list can be found */
-export const truncateItems = (items: readonly string[], limit: number, rest: string): string[] =>
-  items.length <= limit ? [...items] : [...items.slice(0, limit), `and ${items.length - limit} more: ${rest}`];
+/** Truncates a list, and adds a count of the omitted items. @param whereToFind where the full list can be found */
+export const truncateItems = (items: readonly string[], limit: number, whereToFind: string): string[] =>
+  items.length <= limit ? [...items] : [...items.slice(0, limit), `and ${items.length - limit} more: ${whereToFind}`];

@@ -28,12 +28,12 @@ import { describeStatusAfter, nodesInChange } from "./cluster-status.ts";
 import { pluralize, shortNames } from "./layout.ts";
 
 /** A resource's row in the plan summary: its action in a word or two (`what`), and the target (`on`). */
-export interface PartSummary {
+export interface RowSummary {
   readonly what: string;
   readonly on: string;
 }
 
-export interface PlannedPart {
+export interface PlannedResource {
   /** The resource's type. Resources of the same type share a row in the plan summary. */
   readonly type: string;
   /** The resource type that runs in parallel with this one. */
@@ -42,7 +42,7 @@ export interface PlannedPart {
   /** Descriptions of pending work that has no steps, such as the work on a host that is still unreachable. */
   readonly open?: readonly string[];
   /** Summarizes the steps of all resources of this type. By default, the first step's title is shown. */
-  readonly summarize?: (steps: readonly Step[], world: World, change: Change) => PartSummary;
+  readonly summarize?: (steps: readonly Step[], world: World, change: Change) => RowSummary;
 }
 
 export interface Plan {
@@ -50,7 +50,7 @@ export interface Plan {
   readonly change: Change;
   /** The masters that were declared at the last `up`. Undefined in the first run. */
   readonly before: HostAddresses | undefined;
-  readonly parts: readonly PlannedPart[];
+  readonly parts: readonly PlannedResource[];
   readonly notes: readonly string[];
   /** Manual follow-up for the administrator. */
   readonly left: readonly string[];
@@ -62,8 +62,8 @@ export interface Plan {
 }
 
 /** One row of the plan summary, with the work of all resources of one type. */
-export interface OutlinePart {
-  readonly brief: PartSummary;
+export interface OutlineRow {
+  readonly brief: RowSummary;
   readonly steps: readonly Step[];
   readonly open: readonly string[];
   readonly seconds: number;
@@ -75,7 +75,7 @@ export interface Outline {
   readonly warnings: readonly string[];
   /** The status of the masters and etcd, before and after the change. */
   readonly standing: string;
-  readonly parts: readonly OutlinePart[];
+  readonly parts: readonly OutlineRow[];
   readonly seconds: number;
   /** The number of the row that removes an etcd member, counted from 1. That member's data cannot be recovered. */
   readonly restoreFrom: number | undefined;
@@ -87,16 +87,16 @@ export interface Outline {
 
 export function outlineOf(plan: Plan): Outline {
   const { world, change, before } = plan;
-  const parts = outlineParts(plan);
+  const parts = outlineRows(plan);
   const leaving = newlyLeavingHosts(change, before);
-  const last = parts.findIndex(({ steps }) => steps.some((step) => step.do === "remove-member"));
+  const removalIndex = parts.findIndex(({ steps }) => steps.some((step) => step.do === "remove-member"));
   return {
     title: parts.length === 0 ? "Nothing to do" : headline(plan, leaving),
     warnings: parts.length === 0 ? [] : nodeWarnings(plan),
     standing: describeStatusAfter(world, change, leaving),
     parts,
-    seconds: sumOf(parts, ({ seconds }) => seconds) - secondsInParallel(plan),
-    restoreFrom: last < 0 ? undefined : last + 1,
+    seconds: sumOf(parts, ({ seconds }) => seconds) - secondsSaved(plan),
+    restoreFrom: removalIndex < 0 ? undefined : removalIndex + 1,
     goingBack: describeUndo(plan, leaving),
     accepted:
       leaving.length === 0 && !hasOperation(change, "rejoin", "return", "nodeRemoval")
@@ -109,9 +109,11 @@ export function outlineOf(plan: Plan): Outline {
 function nodeWarnings({ world, change }: Plan): string[] {
   const { nodes, retired } = nodesInChange(world, change);
   if (retired * 2 <= nodes) return [];
-  const share =
+  const retiredShare =
     nodes === 1 ? "the only Node that is not a master" : `${retired} of the ${nodes} Nodes that are not masters`;
-  return [`This change retires ${share}. If that is not intended, check the indentation in openshift-masters:nodes.`];
+  return [
+    `This change retires ${retiredShare}. If that is not intended, check the indentation in openshift-masters:nodes.`,
+  ];
 }
 
 function describeUndo({ world, change }: Plan, leaving: readonly string[]): string {
@@ -161,7 +163,7 @@ export function describeEarlierLeftovers({
 }: Pick<Plan, "change" | "before" | "parts">): string[] {
   const steps = parts.flatMap((part) => part.steps);
   const leaving = newlyLeavingHosts(change, before);
-  const earlier = new Set(
+  const retiredEarlier = new Set(
     steps
       .flatMap(({ takesOut = [] }) => takesOut)
       .filter((name) => !leaving.includes(name) && !isLeavingNode(name, change)),
@@ -171,7 +173,7 @@ export function describeEarlierLeftovers({
       steps.filter(({ takesOut = [] }) => takesOut.includes(name)).map(({ host }) => host),
       change,
     );
-  return [...groupBy(earlier, editedHosts)].map(
+  return [...groupBy(retiredEarlier, editedHosts)].map(
     ([hosts, names]) =>
       `${truncatedList(names, 5)} left earlier and ${names.length === 1 ? "is" : "are"} still named on ${hosts}: that is taken out too`,
   );
@@ -205,52 +207,54 @@ function headline({ change, before }: Plan, leaving: readonly string[]): string 
 
 /** The maximum number of nodes that a headline lists. */
 const maxNodesListed = 40;
-const maxNodeListLength = 450;
+const maxNodeListChars = 450;
 
 /** Lists the retired nodes. Those whose Node has another name come first, as they may match the wrong Node. */
 function nodesHeadline(change: Change): string[] {
   const isRenamed = (name: string): boolean => nodeNameOf(name, change) !== name;
   const names = leavingNodeNames(change).toSorted((a, b) => Number(isRenamed(b)) - Number(isRenamed(a)));
   const nodeOf = (name: string): string => `Node ${escapeControls(nodeNameOf(name, change))}`;
-  const [only] = names;
-  if (only === undefined) return [];
+  const [firstName] = names;
+  if (firstName === undefined) return [];
   if (names.length === 1) {
-    const address = leavingNodes(change)[only]?.address ?? "";
-    return [`Retire the node ${only} (${address})${isRenamed(only) ? `, which is the ${nodeOf(only)}` : ""}`];
+    const address = leavingNodes(change)[firstName]?.address ?? "";
+    return [
+      `Retire the node ${firstName} (${address})${isRenamed(firstName) ? `, which is the ${nodeOf(firstName)}` : ""}`,
+    ];
   }
-  const short = formatHosts(names, change).split(", ");
-  const items = names.map((name, at) => `${short[at] ?? name}${isRenamed(name) ? ` (${nodeOf(name)})` : ""}`);
+  const shortened = formatHosts(names, change).split(", ");
+  const items = names.map((name, at) => `${shortened[at] ?? name}${isRenamed(name) ? ` (${nodeOf(name)})` : ""}`);
   let limit = maxNodesListed;
-  while (limit > 1 && truncatedList(items, limit).length > maxNodeListLength) limit -= 1;
+  while (limit > 1 && truncatedList(items, limit).length > maxNodeListChars) limit -= 1;
   return [`Retire ${names.length} nodes: ${truncatedList(items, limit)}`];
 }
 
-function outlineParts({ world, change, parts, secondsOf }: Plan): OutlinePart[] {
-  const isDue = ({ steps, open = [] }: PlannedPart): boolean => steps.length + open.length > 0;
+function outlineRows({ world, change, parts, secondsOf }: Plan): OutlineRow[] {
+  const isDue = ({ steps, open = [] }: PlannedResource): boolean => steps.length + open.length > 0;
   const types = [...new Set(parts.filter(isDue).map(({ type }) => type))];
-  const lines = types.flatMap((type) => linesOfParts(parts.filter((part) => part.type === type)));
-  return lines.map((group): OutlinePart => {
+  const lines = types.flatMap((type) => groupIntoRows(parts.filter((part) => part.type === type)));
+  return lines.map((group): OutlineRow => {
     const [steps, open] = [group.flatMap((part) => part.steps), group.flatMap((part) => part.open ?? [])];
     const [first = ""] = [...steps.map(({ title }) => title), ...open];
     const brief = (steps.length > 0 ? group[0]?.summarize?.(steps, world, change) : undefined) ?? {
       what: "go on",
       on: first,
     };
-    const seconds = secondsForParts(group, { change, secondsOf });
+    const seconds = secondsForType(group, { change, secondsOf });
     return { brief, steps, open, seconds };
   });
 }
 
 /** Groups the resources of one type into rows of the plan summary: one row, unless their steps set `line`. */
-function linesOfParts(parts: readonly PlannedPart[]): (readonly PlannedPart[])[] {
+function groupIntoRows(parts: readonly PlannedResource[]): (readonly PlannedResource[])[] {
   const [part] = parts;
   if (part?.steps[0]?.line === undefined) return [parts];
   return [...groupBy(part.steps, ({ line }) => line).values()].map((steps) => [{ ...part, steps, open: [] }]);
 }
 
 /** Estimates the duration for all resources of one type. Only load balancers have several, which run in batches. */
-function secondsForParts(
-  parts: readonly PlannedPart[],
+function secondsForType(
+  parts: readonly PlannedResource[],
   { change, secondsOf }: Pick<Plan, "change" | "secondsOf">,
 ): number {
   const seconds = new Map(parts.map(({ steps }) => [steps[0]?.host, secondsForSteps(steps, change, secondsOf)]));
@@ -259,16 +263,16 @@ function secondsForParts(
   return sumOf(batches, (names) => Math.max(...names.map((name) => seconds.get(name) ?? 0)));
 }
 
-function secondsInParallel(plan: Plan): number {
+function secondsSaved(plan: Plan): number {
   const secondsOfType = (wanted: string): number =>
-    secondsForParts(
+    secondsForType(
       plan.parts.filter(({ type }) => type === wanted),
       plan,
     );
-  const pairs = new Map(
+  const parallelTypes = new Map(
     plan.parts.flatMap(({ type, beside }) => (beside === undefined ? [] : [[type, beside] as const])),
   );
-  return sumOf([...pairs], (types) => Math.min(...types.map(secondsOfType)));
+  return sumOf([...parallelTypes], (types) => Math.min(...types.map(secondsOfType)));
 }
 
 /** Estimates the duration of these steps. A parallel stage takes at least as long as its slowest sequence. */

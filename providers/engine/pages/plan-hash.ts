@@ -1,7 +1,7 @@
 /** Computes the hash that identifies a plan when the user approves it. */
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import type { Step } from "../model/step.ts";
-import type { Outline, OutlinePart } from "./outline.ts";
+import type { Outline, OutlineRow } from "./outline.ts";
 import { editsOfStep } from "./steps.ts";
 
 /** Returns a hash like `7f3a-91c2-0b5d` of the steps and their order. Values that vary between runs are omitted. */
@@ -10,7 +10,7 @@ export const planHash = ({ title, parts, accepted }: Pick<Outline, "title" | "pa
   return [0, 4, 8].map((at) => hash.slice(at, at + 4)).join("-");
 };
 
-function hashInputOf({ steps, open }: OutlinePart): object {
+function hashInputOf({ steps, open }: OutlineRow): object {
   const stepKeys = steps.map((step) =>
     JSON.stringify([
       step.host,

@@ -6,14 +6,14 @@ import { type Plan, dependentsInChange, goneMasterWarnings, outlineOf } from "./
 import { degradedLines } from "./summary-page.ts";
 
 const numberWidth = 4;
-const whatWidth = 14;
+const actionWidth = 14;
 const timeWidth = 8;
 
 const wrapHanging = (text: string): string[] =>
   wrapText(text, pageColumns - 1).map((line, at) => (at === 0 ? line : `  ${line}`));
 
 /** Renders the plan summary in at most 40 lines of 80 columns. */
-export function planPage(plan: Plan, footer?: string): string {
+export function renderPlan(plan: Plan, footer?: string): string {
   const { title, warnings, standing, parts, seconds, goingBack, accepted } = outlineOf(plan);
   const { notes, left, degraded = [] } = plan;
   if (parts.length === 0)
@@ -23,14 +23,14 @@ export function planPage(plan: Plan, footer?: string): string {
       ...labelledItems("left to you", left.slice(0, 4), 4),
       ...labelledItems("to know", notes.slice(0, 4), 4),
     ].join("\n");
-  const tableOf = (rows: number): string[] =>
+  const renderRows = (rows: number): string[] =>
     parts.flatMap(({ brief, seconds }, at) => {
-      const width = pageColumns - numberWidth - whatWidth - timeWidth;
-      const on = truncateLines(wrapText(brief.on, width), rows, width);
-      return on.map((text, row) =>
+      const width = pageColumns - numberWidth - actionWidth - timeWidth;
+      const targetLines = truncateLines(wrapText(brief.on, width), rows, width);
+      return targetLines.map((text, row) =>
         row === 0
-          ? `${String(at + 1).padStart(3)} ${brief.what.slice(0, whatWidth - 1).padEnd(whatWidth)}${text.padEnd(width)}${formatDuration(seconds, "estimate").padStart(timeWidth)}`
-          : `${" ".repeat(numberWidth + whatWidth)}${text}`,
+          ? `${String(at + 1).padStart(3)} ${brief.what.slice(0, actionWidth - 1).padEnd(actionWidth)}${text.padEnd(width)}${formatDuration(seconds, "estimate").padStart(timeWidth)}`
+          : `${" ".repeat(numberWidth + actionWidth)}${text}`,
       );
     });
   const optionalItems = (maxLines: number): string[] => [
@@ -44,7 +44,7 @@ export function planPage(plan: Plan, footer?: string): string {
     ...labelledItems("dependents", truncateItems(dependentsInChange(plan.change), 2, "`plan --json` has all"), 3),
     ...labelledItems("room", plan.room ?? [], 4),
   ];
-  const head = [
+  const header = [
     ...wrapHanging(title),
     ...warnings.flatMap((warning) => ["", ...wrapHanging(`Warning: ${warning}`)]),
     "",
@@ -54,15 +54,19 @@ export function planPage(plan: Plan, footer?: string): string {
     `    about ${formatDuration(seconds, "estimate")}${goingBack === "" ? "" : ` · ${goingBack}`}`,
     "",
   ];
-  const freeLinesBelow = (lines: readonly string[]): number => 35 - head.length - lines.length - requiredItems.length;
-  const table = freeLinesBelow(tableOf(2)) < -1 ? tableOf(1) : tableOf(2);
+  const freeLinesBelow = (lines: readonly string[]): number => 35 - header.length - lines.length - requiredItems.length;
+  const table = freeLinesBelow(renderRows(2)) < -1 ? renderRows(1) : renderRows(2);
   const freeLines = freeLinesBelow(table);
   // Each optional item gets as many lines as still fit on one screen.
-  const all = [Infinity, 4, 3, 2].map(optionalItems).find((lines) => lines.length <= freeLines) ?? optionalItems(1);
-  const rest = all.length > freeLines ? [...all.slice(0, Math.max(0, freeLines - 1)), "                  …"] : all;
-  const shown = [...requiredItems, ...rest];
+  const optionalLines =
+    [Infinity, 4, 3, 2].map(optionalItems).find((lines) => lines.length <= freeLines) ?? optionalItems(1);
+  const fittingLines =
+    optionalLines.length > freeLines
+      ? [...optionalLines.slice(0, Math.max(0, freeLines - 1)), "                  …"]
+      : optionalLines;
+  const shown = [...requiredItems, ...fittingLines];
   return [
-    ...head,
+    ...header,
     ...table,
     ...(shown.length === 0 ? [] : ["", ...shown]),
     ...(footer === undefined ? [] : ["", `    ${footer}`]),

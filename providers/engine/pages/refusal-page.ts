@@ -1,42 +1,46 @@
 /** Renders the message that is shown instead of the plan when a change is refused. */
-import { type Refusal, acknowledgeLine, manualLineOf, missingRisks, refusalTexts } from "../../formats/text/refusal.ts";
+import { type Refusal, acknowledgeLine, manualLinkOf, missingRisks, refusalTexts } from "../../formats/text/refusal.ts";
 import { pluralize } from "./layout.ts";
 
 /** One cause may produce hundreds of refusals. Those that can be acknowledged are shown beyond this limit too. */
 const maxReasons = 12;
 
 /** `reasons` are in the order in which to fix them. `acknowledged` has the risks that are already accepted. */
-export function refusalPage(reasons: readonly Refusal[], acknowledged: readonly string[] = []): string {
+export function renderRefusals(reasons: readonly Refusal[], acknowledged: readonly string[] = []): string {
   // Show every refusal that has a risk, because the suggested `acknowledge` line accepts all of these risks.
   const shown = reasons.filter(({ risks }, at) => at < maxReasons || risks.length > 0);
-  const hidden = reasons.length - shown.length;
-  const more = hidden > 0 ? [`  … and ${pluralize(hidden, "more reason")}`] : [];
-  const [only = ""] = refusalTexts(shown);
+  const hiddenCount = reasons.length - shown.length;
+  const overflowLine = hiddenCount > 0 ? [`  … and ${pluralize(hiddenCount, "more reason")}`] : [];
+  const [firstReason = ""] = refusalTexts(shown);
   const page =
     reasons.length === 1
-      ? [`refused, nothing was touched: ${only}`]
+      ? [`refused, nothing was touched: ${firstReason}`]
       : [
           `refused, nothing was touched: ${reasons.length} reasons, to be mended in this order`,
           ...refusalTexts(shown).map((reason, at) => `  ${at + 1}. ${reason}`),
-          ...more,
+          ...overflowLine,
         ];
-  const manual = new Set(shown.map(manualLineOf));
-  return [...page, ...acceptanceLines(missingRisks(shown), acknowledged), "", ...manual].join("\n");
+  const docsHints = new Set(shown.map(manualLinkOf));
+  return [...page, ...acceptanceLines(missingRisks(shown), acknowledged), "", ...docsHints].join("\n");
 }
 
 /** Explains how to accept the risks, with one `acknowledge` line to paste for all of them. */
-function acceptanceLines(missing: readonly string[], acknowledged: readonly string[]): string[] {
-  if (missing.length === 0) return [];
-  const gone = missing.flatMap((risk) => (risk.startsWith("host-gone:") ? [risk.slice("host-gone:".length)] : []));
+function acceptanceLines(risksToAccept: readonly string[], acknowledged: readonly string[]): string[] {
+  if (risksToAccept.length === 0) return [];
+  const goneHosts = risksToAccept.flatMap((risk) =>
+    risk.startsWith("host-gone:") ? [risk.slice("host-gone:".length)] : [],
+  );
   return [
     "",
-    ...gone.map(
+    ...goneHosts.map(
       (name) =>
         `\`host-gone:${name}\` is for a machine that is off for good: nothing is switched off there, and if a master still runs, its API goes on answering as before.`,
     ),
-    ...(missing.includes("below-three-masters") ? ["If you did not mean to go below three, put the line back."] : []),
-    `To accept ${missing.length === 1 ? "this risk" : "these risks"}, make this the only \`acknowledge\` line of Pulumi.<stack>.yaml (docs/risks.md):`,
+    ...(risksToAccept.includes("below-three-masters")
+      ? ["If you did not mean to go below three, put the line back."]
+      : []),
+    `To accept ${risksToAccept.length === 1 ? "this risk" : "these risks"}, make this the only \`acknowledge\` line of Pulumi.<stack>.yaml (docs/risks.md):`,
     "",
-    acknowledgeLine(acknowledged, missing),
+    acknowledgeLine(acknowledged, risksToAccept),
   ];
 }

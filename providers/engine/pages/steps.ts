@@ -9,17 +9,17 @@ import type { Step } from "../model/step.ts";
 /** Masks secrets in a diff. A PEM key is masked completely, even if a hunk shows only its BEGIN or END line. */
 function maskLines(lines: readonly string[]): string[] {
   const shown: string[] = [];
-  const hide = (at: number) => (shown[at] = `${lines[at]?.slice(0, 1) ?? ""}[masked]`);
+  const maskAt = (at: number) => (shown[at] = `${lines[at]?.slice(0, 1) ?? ""}[masked]`);
   let isInKey = false;
   for (const [at, line] of lines.entries()) {
     const isHeader = line.startsWith("@@");
     isInKey = !isHeader && (isInKey || line.includes("-----BEGIN"));
     shown.push(isHeader ? line : maskLine(truncateLine(line, 2000)));
-    if (isInKey) hide(at);
+    if (isInKey) maskAt(at);
     if (!line.includes("-----END")) continue;
     isInKey = false;
     for (let above = at; above === at || !/^@@|-----END/.test(lines[above] ?? "@@"); above -= 1) {
-      hide(above);
+      maskAt(above);
       if (lines[above]?.includes("-----BEGIN") === true) break;
     }
   }

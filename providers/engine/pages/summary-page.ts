@@ -1,6 +1,6 @@
 /** The summary that is shown at the end of a run. */
 import { formatDuration } from "../../formats/text/duration.ts";
-import { ownCommand } from "../../formats/text/own-command.ts";
+import { cliCommand } from "../../formats/text/own-command.ts";
 import { type HostReport, summarizeFollowUp } from "./follow-up.ts";
 import { pluralize, truncateItems, labelledItems } from "./layout.ts";
 
@@ -36,21 +36,21 @@ export interface RunSummaryInput {
 }
 
 /** The maximum number of items that each list shows. Further items are only counted. */
-const maxShown = 2;
+const maxListItems = 2;
 
 export function renderRunSummary(summary: RunSummaryInput): string {
   const { retired, adopted, steps, seconds, standing, troubles, backups, reports, leftBehind, never } = summary;
   const nodes = summary.retiredNodes ?? [];
-  const done = [
+  const achievements = [
     ...describeHosts(summary.added ?? [], "adopted"),
-    ...describeHosts([...retired, ...(nodes.length > maxShown ? [] : nodes)], "retired"),
-    ...(nodes.length > maxShown ? [`${nodes.length} nodes are retired`] : []),
+    ...describeHosts([...retired, ...(nodes.length > maxListItems ? [] : nodes)], "retired"),
+    ...(nodes.length > maxListItems ? [`${nodes.length} nodes are retired`] : []),
     ...describeHosts(summary.outOfEtcd ?? [], "out of etcd"),
     ...describeHosts(summary.joined ?? [], "in etcd again"),
     ...describeHosts(summary.returned ?? [], "back"),
   ];
   const fallback = adopted.length > 0 ? `${pluralize(adopted.length, "master")} adopted` : "mended what had changed";
-  const headline = done.join("; ") || fallback;
+  const headline = achievements.join("; ") || fallback;
   const followUp = summarizeFollowUp(reports);
   const skipped = Object.entries(leftBehind).map(([host, reason]) => `${host}: ${reason}`);
   return [
@@ -60,20 +60,20 @@ export function renderRunSummary(summary: RunSummaryInput): string {
     ...labelledItems("not well", troubles),
     ...labelledItems("notes", summary.notes ?? []),
     ...labelledItems("never", never),
-    ...labelledItems("dependents", truncateItems(summary.dependents ?? [], maxShown, `\`${reportHint}\``)),
+    ...labelledItems("dependents", truncateItems(summary.dependents ?? [], maxListItems, `\`${reportHint}\``)),
     ...labelledItems("backups", backups === undefined ? [] : [backups]),
-    ...labelledItems("left behind", truncateItems(skipped, maxShown, "the next `pulumi up` does them all")),
+    ...labelledItems("left behind", truncateItems(skipped, maxListItems, "the next `pulumi up` does them all")),
     ...labelledItems("follow-up", followUp === "" ? [] : [followUp, `details: \`${reportHint}\``], 2),
   ].join("\n");
 }
 
 export const degradedLines = (faults: readonly string[]): string[] =>
-  labelledItems("degraded", truncateItems(faults, maxShown, `\`${ownCommand("doctor")}\` lists all`));
+  labelledItems("degraded", truncateItems(faults, maxListItems, `\`${cliCommand("doctor")}\` lists all`));
 
 const describeHosts = (names: readonly string[], state: string): string[] =>
   names.length === 0 ? [] : [`${names.join(", ")} ${names.length === 1 ? "is" : "are"} ${state}`];
 
-const reportHint = ownCommand("report");
+const reportHint = cliCommand("report");
 
 export interface ClusterVerification {
   readonly troubles: readonly string[];

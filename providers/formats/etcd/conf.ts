@@ -9,12 +9,12 @@ import { systemdAssignment } from "../systemd-assignments.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 
-const KEY = "ETCD_INITIAL_CLUSTER";
+const CLUSTER_KEY = "ETCD_INITIAL_CLUSTER";
 
-const readers = { shell: effectiveAssignment, systemd: systemdAssignment } as const;
+const confReaders = { shell: effectiveAssignment, systemd: systemdAssignment } as const;
 
 /** The program that parses etcd.conf when etcd starts: a shell or systemd. Their syntax rules differ. */
-export type ConfReader = keyof typeof readers;
+export type ConfReader = keyof typeof confReaders;
 
 /** One entry of ETCD_INITIAL_CLUSTER. A member with several peer URLs has several entries with the same name. */
 export interface InitialMember {
@@ -42,7 +42,7 @@ export function hostAndPort(url: string): { host: string; port: string } | undef
  * @throws Refusal with the line number if an entry is not `name=url`
  */
 export function parseInitialCluster(conf: string, reader: ConfReader = "shell"): InitialMember[] {
-  const assignment = readers[reader](conf, KEY);
+  const assignment = confReaders[reader](conf, CLUSTER_KEY);
   return splitItems(assignment?.value ?? "").map((item) => parseInitialMember(item, assignment?.line ?? 0));
 }
 
@@ -56,7 +56,7 @@ export function dropMember(
   member: NamedMember,
   reader: ConfReader = "shell",
 ): { text: string; dropped: InitialMember[] } {
-  const assignment = readers[reader](conf, KEY);
+  const assignment = confReaders[reader](conf, CLUSTER_KEY);
   if (assignment === undefined) return { text: conf, dropped: [] };
   const { line } = assignment;
   const belongsToMember = memberMatcher(member, parseInitialCluster(conf, reader), line);
@@ -66,7 +66,7 @@ export function dropMember(
   if (dropped.length > 0 && left.length === 0) {
     throw new Refusal(
       "last-initial-member",
-      `refusing to leave ${KEY} empty: ${member.name} is the only member it names`,
+      `refusing to leave ${CLUSTER_KEY} empty: ${member.name} is the only member it names`,
     ).at(`line ${line}`);
   }
   return { text, dropped: dropped.map((item) => parseInitialMember(item, line)) };
@@ -80,30 +80,33 @@ export function parseEtcdSettings(conf: string, reader: ConfReader): Record<stri
   const keys = new Set(conf.match(/\bETCD_[A-Z0-9_]+(?=[ \t]*=)/g));
   if (keys.size > maxSettings)
     throw new Refusal("assignment-not-plain", `it names more than ${maxSettings} variables of etcd; is it etcd's?`);
-  return mapValues(Object.fromEntries([...keys].map((key) => [key, key])), (key) => readers[reader](conf, key)?.value);
+  return mapValues(
+    Object.fromEntries([...keys].map((key) => [key, key])),
+    (key) => confReaders[reader](conf, key)?.value,
+  );
 }
 
 /** Returns the member that a master's own etcd.conf describes. @throws Refusal if it lacks a name or a peer URL */
 export function parseOwnMember(conf: string): NamedMember {
-  const valueOf = (key: string): string => {
+  const requiredValue = (key: string): string => {
     const value = effectiveAssignment(conf, key)?.value ?? "";
     if (value === "") throw new Refusal("initial-member-invalid", `${key} is not set; set it as on the other members`);
     return value;
   };
-  return { name: valueOf("ETCD_NAME"), peerURLs: splitItems(valueOf("ETCD_INITIAL_ADVERTISE_PEER_URLS")) };
+  return { name: requiredValue("ETCD_NAME"), peerURLs: splitItems(requiredValue("ETCD_INITIAL_ADVERTISE_PEER_URLS")) };
 }
 
 /** Edits a master's etcd.conf so that it joins `others` as a new member. @throws Refusal as `dropMember` does */
 export const confForJoining = (conf: string, others: readonly NamedMember[]): string =>
   setValue(
-    setValue(conf, KEY, [...others, parseOwnMember(conf)].flatMap(formatEntries).join(",")),
+    setValue(conf, CLUSTER_KEY, [...others, parseOwnMember(conf)].flatMap(formatEntries).join(",")),
     "ETCD_INITIAL_CLUSTER_STATE",
     "existing",
   );
 
 /** Appends a member to ETCD_INITIAL_CLUSTER, unless that is unset or lists it. @throws Refusal as `dropMember` does */
 export function addInitialMember(conf: string, member: NamedMember, reader: ConfReader): string {
-  const assignment = readers[reader](conf, KEY);
+  const assignment = confReaders[reader](conf, CLUSTER_KEY);
   if (assignment === undefined || parseInitialCluster(conf, reader).some(({ name }) => name === member.name))
     return conf;
   return appendItem(conf, assignment, formatEntries(member).join(","));
@@ -114,7 +117,10 @@ const formatEntries = ({ name, peerURLs }: NamedMember): string[] =>
   peerURLs.map((url) => {
     if (/^[\w.-]+$/.test(name) && /^https?:\/\/[\w.:[\]-]+\/?$/.test(url)) return `${name}=${url}`;
     const entry = escapeControls(`${name}=${url}`);
-    throw new Refusal("initial-member-invalid", `"${entry}" is no plain name and URL for ${KEY}; join it by hand`);
+    throw new Refusal(
+      "initial-member-invalid",
+      `"${entry}" is no plain name and URL for ${CLUSTER_KEY}; join it by hand`,
+    );
   });
 
 function memberMatcher(
@@ -123,21 +129,21 @@ function memberMatcher(
   line: number,
 ): (entry: InitialMember) => boolean {
   if (member.peerURLs.length === 0) return (entry) => entry.name === member.name;
-  const peers = new Set(member.peerURLs.map((url) => comparableHostPort(url, `peer URL of ${member.name}`)));
+  const peerEndpoints = new Set(member.peerURLs.map((url) => comparableHostPort(url, `peer URL of ${member.name}`)));
   const belongsToMember = ({ url }: InitialMember): boolean =>
-    peers.has(comparableHostPort(url, `line ${line}: ${KEY}`));
-  const sameName = entries.find((entry) => entry.name === member.name && !belongsToMember(entry));
-  if (sameName === undefined) return belongsToMember;
+    peerEndpoints.has(comparableHostPort(url, `line ${line}: ${CLUSTER_KEY}`));
+  const conflicting = entries.find((entry) => entry.name === member.name && !belongsToMember(entry));
+  if (conflicting === undefined) return belongsToMember;
   throw new Refusal(
     "initial-member-elsewhere",
-    `${KEY} names ${member.name} at ${sameName.url}, but the cluster lists that member at ` +
+    `${CLUSTER_KEY} names ${member.name} at ${conflicting.url}, but the cluster lists that member at ` +
       `${member.peerURLs.join(", ")}: which entry is meant is not certain; correct the line by hand`,
   ).at(`line ${line}`);
 }
 
-function comparableHostPort(url: string, where: string): string {
+function comparableHostPort(url: string, location: string): string {
   const parsed = hostAndPort(url);
-  if (parsed === undefined) throw new Refusal("url-invalid", `"${url}" is not a URL; correct it by hand`).at(where);
+  if (parsed === undefined) throw new Refusal("url-invalid", `"${url}" is not a URL; correct it by hand`).at(location);
   return `${parsed.host} ${parsed.port}`;
 }
 
@@ -147,6 +153,6 @@ function parseInitialMember(item: string, line: number): InitialMember {
   if (name !== undefined && url !== undefined) return { name, url };
   throw new Refusal(
     "initial-member-invalid",
-    `${KEY} holds "${item}", which is not name=url; correct the line by hand`,
+    `${CLUSTER_KEY} holds "${item}", which is not name=url; correct the line by hand`,
   ).at(`line ${line}`);
 }

@@ -92,23 +92,23 @@ function parseV2Member(line: string): ListedMember | undefined {
   const pattern = /^([0-9a-f]{1,16}): name=(\S+) peerURLs=(\S*) clientURLs=(\S*)(?: isLeader=(?:true|false))?$/i;
   const [, id, name, peers, clients] = pattern.exec(line) ?? [];
   if (id !== undefined) return member(id, name, peers, clients, true);
-  const [, unstarted, at] = /^([0-9a-f]{1,16})\[unstarted\]: peerURLs=(\S*)$/i.exec(line) ?? [];
-  return unstarted === undefined ? undefined : member(unstarted, "", at, "", false);
+  const [, unstartedId, peerUrls] = /^([0-9a-f]{1,16})\[unstarted\]: peerURLs=(\S*)$/i.exec(line) ?? [];
+  return unstartedId === undefined ? undefined : member(unstartedId, "", peerUrls, "", false);
 }
 
 /** Parses `id, started, name, peers, clients[, isLearner]`. URLs within a field are separated by "," with no space. */
 function parseV3Member(line: string): ListedMember | undefined {
-  const [id = "", status = "", name, peers, clients, learner, ...more] = line.split(/, |,$/);
+  const [id = "", status = "", name, peers, clients, learner, ...extra] = line.split(/, |,$/);
   const isValid =
     /^[0-9a-f]{1,16}$/i.test(id) && /^(un)?started$/.test(status) && /^(true|false)?$/.test(learner ?? "");
-  if (!isValid || clients === undefined || more.length > 0 || /\s/.test(`${name}${peers}${clients}`)) return undefined;
+  if (!isValid || clients === undefined || extra.length > 0 || /\s/.test(`${name}${peers}${clients}`)) return undefined;
   if ((status === "started") === (name === "")) return undefined;
   return member(id, name, peers, clients, status === "started", learner === "true");
 }
 
 function member(id: string, name = "", peers = "", clients = "", started: boolean, learner = false): ListedMember {
-  const urls = (list: string): string[] => list.split(",").filter((url) => url !== "");
-  return { id: id.toLowerCase(), name, peerURLs: urls(peers), clientURLs: urls(clients), started, learner };
+  const splitUrls = (list: string): string[] => list.split(",").filter((url) => url !== "");
+  return { id: id.toLowerCase(), name, peerURLs: splitUrls(peers), clientURLs: splitUrls(clients), started, learner };
 }
 
 /**
@@ -117,16 +117,16 @@ function member(id: string, name = "", peers = "", clients = "", started: boolea
  * @throws Refusal if the text is not the expected JSON, or an element lacks its member id
  */
 export function parseEndpointStatus(json: string): EndpointStatus[] {
-  const printed = trimmedLines(json).find((line) => line.startsWith("[") || line === "null") ?? json;
-  const list = parseExactJson(printed, "endpoint status") ?? [];
+  const outputText = trimmedLines(json).find((line) => line.startsWith("[") || line === "null") ?? json;
+  const list = parseExactJson(outputText, "endpoint status") ?? [];
   if (!Array.isArray(list)) throw new Refusal("answer-not-understood", "endpoint status: not a list of endpoints");
   return list.map((element: unknown) => {
-    const outer = fieldsOf(element);
-    const status = fieldsOf(outer["Status"]);
+    const entry = fieldsOf(element);
+    const status = fieldsOf(entry["Status"]);
     const header = fieldsOf(status["header"]);
-    if (textOrEmpty(outer["Endpoint"]) === "") return refuseOutput("endpoint status", json.trim());
+    if (textOrEmpty(entry["Endpoint"]) === "") return refuseOutput("endpoint status", json.trim());
     return {
-      endpoint: textOrEmpty(outer["Endpoint"]),
+      endpoint: textOrEmpty(entry["Endpoint"]),
       clusterId: formatMemberId(textOrEmpty(header["cluster_id"]) || "0"),
       memberId: formatMemberId(textOrEmpty(header["member_id"])),
       leaderId: formatMemberId(textOrEmpty(status["leader"]) || "0"),
@@ -143,22 +143,22 @@ export function parseEndpointStatus(json: string): EndpointStatus[] {
  * Parses `endpoint hashkv -w json`. Endpoints that returned no hash are missing from the result.
  * @throws Refusal if the text is not the expected JSON, or an element lacks its member id or hash
  */
-export function parseHashes(json: string): EndpointHash[] {
+export function parseHashKv(json: string): EndpointHash[] {
   const list = parseExactJson(json, "endpoint hashkv") ?? [];
   if (!Array.isArray(list)) throw new Refusal("answer-not-understood", "endpoint hashkv: not a list of endpoints");
   return list.map((element: unknown) => {
-    const outer = fieldsOf(element);
-    const data = fieldsOf(outer["HashKV"]);
-    const header = fieldsOf(data["header"]);
-    const [hash, compacted] = [textOrEmpty(data["hash"]), textOrEmpty(data["compact_revision"]) || "0"];
-    if (textOrEmpty(outer["Endpoint"]) === "" || !/^\d{1,10}$/.test(hash) || !/^-?\d{1,19}$/.test(compacted))
+    const entry = fieldsOf(element);
+    const hashFields = fieldsOf(entry["HashKV"]);
+    const header = fieldsOf(hashFields["header"]);
+    const [hash, compactedAt] = [textOrEmpty(hashFields["hash"]), textOrEmpty(hashFields["compact_revision"]) || "0"];
+    if (textOrEmpty(entry["Endpoint"]) === "" || !/^\d{1,10}$/.test(hash) || !/^-?\d{1,19}$/.test(compactedAt))
       return refuseOutput("endpoint hashkv", json.trim());
     return {
-      endpoint: textOrEmpty(outer["Endpoint"]),
+      endpoint: textOrEmpty(entry["Endpoint"]),
       memberId: formatMemberId(textOrEmpty(header["member_id"])),
       revision: textOrEmpty(header["revision"]) || "0",
       hash,
-      compactRevision: compacted,
+      compactRevision: compactedAt,
     };
   });
 }
@@ -185,20 +185,20 @@ export function parseAlarms(stdout: string): { memberId: string; alarm: string }
 
 /** Parses `snapshot status` as JSON or as `hash, revision, keys, size`. @throws Refusal for any other format */
 export function parseSnapshotStatus(stdout: string): SnapshotStatus {
-  const printed = stdout.trim();
-  if (printed.startsWith("{")) return parseSnapshotJson(printed);
-  const [, hash, revision, keys, size] = /^([0-9a-f]{1,8}), (\d+), (\d+), (\S.*)$/i.exec(printed) ?? [];
+  const outputText = stdout.trim();
+  if (outputText.startsWith("{")) return parseSnapshotJson(outputText);
+  const [, hash, revision, keys, size] = /^([0-9a-f]{1,8}), (\d+), (\d+), (\S.*)$/i.exec(outputText) ?? [];
   if (hash === undefined || revision === undefined || size === undefined)
-    return refuseOutput("snapshot status", printed);
+    return refuseOutput("snapshot status", outputText);
   return { hash: hash.toLowerCase(), revision, keys: Number(keys), size };
 }
 
-function parseSnapshotJson(printed: string): SnapshotStatus {
-  const status = fieldsOf(parseExactJson(printed, "snapshot status"));
+function parseSnapshotJson(outputText: string): SnapshotStatus {
+  const status = fieldsOf(parseExactJson(outputText, "snapshot status"));
   const [hash, revision, keys, size] = ["hash", "revision", "totalKey", "totalSize"].map((name) =>
     textOrEmpty(status[name]),
   );
-  if (!hash || !revision || !keys || !size) return refuseOutput("snapshot status", printed);
+  if (!hash || !revision || !keys || !size) return refuseOutput("snapshot status", outputText);
   return { hash: formatMemberId(hash), revision, keys: Number(keys), size };
 }
 
@@ -207,11 +207,11 @@ function parseSnapshotJson(printed: string): SnapshotStatus {
  * listed, and etcd omits it when it is 0. Other lines, such as warnings of etcdctl or `master-exec`, are ignored.
  * @throws Refusal if the expected JSON is missing
  */
-export function parseCount(stdout: string): { revision: string; count: number } {
+export function parseKeyCount(stdout: string): { revision: string; count: number } {
   const json = trimmedLines(stdout).find((line) => line.startsWith("{")) ?? "";
-  const answer = fieldsOf(parseExactJson(json, "get"));
-  const revision = textOrEmpty(fieldsOf(answer["header"])["revision"]);
-  const count = textOrEmpty(answer["count"]) || "0";
+  const response = fieldsOf(parseExactJson(json, "get"));
+  const revision = textOrEmpty(fieldsOf(response["header"])["revision"]);
+  const count = textOrEmpty(response["count"]) || "0";
   if (revision === "" || !/^\d{1,15}$/.test(count)) return refuseOutput("get", "an answer without revision or count");
   return { revision, count: Number(count) };
 }
@@ -231,13 +231,13 @@ export function findEtcdctlError(output: string): string {
 }
 
 /** Parses JSON but keeps integers as strings, because `JSON.parse` would round ids and revisions above 2^53. */
-function parseExactJson(json: string, what: string): unknown {
-  const token = /"(?:\\.|[^"\\])*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
-  const quoted = json.replace(token, (match) => (/^-?\d+$/.test(match) ? `"${match}"` : match));
+function parseExactJson(json: string, command: string): unknown {
+  const jsonToken = /"(?:\\.|[^"\\])*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
+  const quotedJson = json.replace(jsonToken, (match) => (/^-?\d+$/.test(match) ? `"${match}"` : match));
   try {
-    return JSON.parse(quoted);
+    return JSON.parse(quotedJson);
   } catch {
-    return refuseOutput(what, json.trim());
+    return refuseOutput(command, json.trim());
   }
 }
 
@@ -265,9 +265,9 @@ const logLinePatterns = [
 const withoutLogLines = (output: string): string[] =>
   trimmedLines(output).filter((line) => !logLinePatterns.some((pattern) => pattern.test(line)));
 
-function refuseOutput(what: string, line: string): never {
+function refuseOutput(command: string, line: string): never {
   throw new Refusal(
     "answer-not-understood",
-    `${what}: cannot make out "${line.slice(0, 200)}"; nothing is decided on an answer that is not understood`,
+    `${command}: cannot make out "${line.slice(0, 200)}"; nothing is decided on an answer that is not understood`,
   );
 }

@@ -9,8 +9,8 @@ import { Refusal } from "../text/refusal.ts";
 export function livenessEndpoints(yaml: string): string[] {
   const command = livenessCommand(yaml);
   return command.flatMap((word, at) => {
-    const [, joined] = /^--endpoints=(.*)$/s.exec(word) ?? [];
-    const urls = joined ?? (word === "--endpoints" ? command[at + 1] : undefined) ?? "";
+    const [, inlineValue] = /^--endpoints=(.*)$/s.exec(word) ?? [];
+    const urls = inlineValue ?? (word === "--endpoints" ? command[at + 1] : undefined) ?? "";
     return urls
       .replace(/^["']|["']$/g, "")
       .split(",")
@@ -21,8 +21,8 @@ export function livenessEndpoints(yaml: string): string[] {
 /** Returns the words of the liveness probe's command. A shell command (`sh -c "etcdctl …"`) is split at whitespace. */
 const livenessCommand = memoizeRecent(16, (yaml): readonly string[] => {
   const containers = arrayOrEmpty(propertyOf(propertyOf(parseManifest(yaml), "spec"), "containers"));
-  const etcd = containers.find((container) => propertyOf(container, "name") === "etcd") ?? containers[0];
-  const command = arrayOrEmpty(propertyOf(propertyOf(propertyOf(etcd, "livenessProbe"), "exec"), "command"));
+  const etcdContainer = containers.find((container) => propertyOf(container, "name") === "etcd") ?? containers[0];
+  const command = arrayOrEmpty(propertyOf(propertyOf(propertyOf(etcdContainer, "livenessProbe"), "exec"), "command"));
   return command.flatMap((word) => (typeof word === "string" ? word.split(/\s+/) : []));
 });
 
@@ -47,19 +47,19 @@ const arrayOrEmpty = (value: unknown): unknown[] => (Array.isArray(value) ? (val
  * @throws Refusal if the text is not YAML or lists only other hosts, since the wrong etcd would then be backed up
  */
 export function findOwnEndpoint(yaml: string, host: HostIdentity): string | undefined {
-  const listed = livenessEndpoints(yaml).filter((url) => !isLoopback(url));
-  const endpoint = listed.find((url) => isAddressOf(host, parseUrlHost(url)));
-  if (endpoint !== undefined || listed.length === 0) return endpoint;
+  const endpoints = livenessEndpoints(yaml).filter((url) => !isLoopback(url));
+  const endpoint = endpoints.find((url) => isAddressOf(host, parseUrlHost(url)));
+  if (endpoint !== undefined || endpoints.length === 0) return endpoint;
   throw new Refusal(
     "manifest-names-others",
-    `the liveness probe of etcd asks ${escapeControls(listed.join(", "))}, which is not ${host.name} (${host.addresses.join(", ")}); put this host's own endpoint there, or correct its address in openshift-masters:masters`,
+    `the liveness probe of etcd asks ${escapeControls(endpoints.join(", "))}, which is not ${host.name} (${host.addresses.join(", ")}); put this host's own endpoint there, or correct its address in openshift-masters:masters`,
   );
 }
 
 /** Returns the host of `https://ip:2379` (IPv6 without brackets), or "" if the URL has another form. */
 function parseUrlHost(url: string): string {
-  const [, ipv6, other] = /^https?:\/\/(?:\[([0-9A-Fa-f:.]+)\]|([A-Za-z0-9.-]+)):\d{1,5}\/?$/.exec(url) ?? [];
-  return ipv6 ?? other ?? "";
+  const [, ipv6, nameOrIpv4] = /^https?:\/\/(?:\[([0-9A-Fa-f:.]+)\]|([A-Za-z0-9.-]+)):\d{1,5}\/?$/.exec(url) ?? [];
+  return ipv6 ?? nameOrIpv4 ?? "";
 }
 
 const isLoopback = (url: string): boolean => /^(127(\.\d+){3}|localhost|::1)$/.test(parseUrlHost(url));

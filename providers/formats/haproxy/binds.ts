@@ -32,9 +32,9 @@ export const allBinds = ({ lines }: HaproxyConfig): Bind[] => lines.flatMap(pars
 export const bindsEveryAddress = ({ address }: Bind): boolean => /^(?:\*|[0.:]*)$/.test(address);
 
 /** Checks whether a request to `host:port` arrives at this bind. Names are not resolved through DNS. */
-export const isBoundAt = (bind: Bind, api: string): boolean =>
-  bind.port === portPart(api) &&
-  (bindsEveryAddress(bind) || canonicalAddress(bind.address) === canonicalAddress(addressPart(api)));
+export const isBoundAt = (bind: Bind, endpoint: string): boolean =>
+  bind.port === portPart(endpoint) &&
+  (bindsEveryAddress(bind) || canonicalAddress(bind.address) === canonicalAddress(addressPart(endpoint)));
 
 /** Returns text such as `192.168.55.7:8443 in /etc/haproxy/haproxy.cfg line 9`. */
 export const describeBind = ({ address, port, file, line }: Bind): string =>
@@ -54,14 +54,14 @@ export function sniNamesFor(config: HaproxyConfig, hosts: readonly HostIdentity[
 
 /** Returns the lines of the frontend and listen sections through which clients reach the hosts. */
 function linesLeadingTo({ lines, servers }: HaproxyConfig, hosts: readonly HostIdentity[]): ConfigLine[] {
-  const wanted = new Set(hosts.flatMap((host) => serversOfHost(servers, host)).map(({ section }) => section));
-  const names = new Set([...wanted].map(({ name }) => name));
-  const entrySections = new Set(
+  const hostSections = new Set(hosts.flatMap((host) => serversOfHost(servers, host)).map(({ section }) => section));
+  const names = new Set([...hostSections].map(({ name }) => name));
+  const frontends = new Set(
     [...targetsBySection(lines)]
-      .filter(([section, targets]) => wanted.has(section) || targets.some((name) => names.has(name)))
+      .filter(([section, targets]) => hostSections.has(section) || targets.some((name) => names.has(name)))
       .map(([section]) => section),
   );
-  return lines.filter(({ section }) => entrySections.has(section));
+  return lines.filter(({ section }) => frontends.has(section));
 }
 
 /** Returns a function that lists the ports at which clients reach a section. Ports and backends must be literal. */
@@ -69,44 +69,47 @@ export function clientPorts(lines: readonly ConfigLine[]): (section: ConfigSecti
   let ports: Map<ConfigSection | string, Set<number | undefined>> | undefined;
   return (section) => {
     ports ??= portsBySection(lines);
-    const all = [...(ports.get(section) ?? []), ...(ports.get(section.name) ?? [])];
-    return all.includes(undefined) ? [] : all.flatMap((port) => port ?? []);
+    const sectionPorts = [...(ports.get(section) ?? []), ...(ports.get(section.name) ?? [])];
+    return sectionPorts.includes(undefined) ? [] : sectionPorts.flatMap((port) => port ?? []);
   };
 }
 
 /** Maps each section object to the ports it binds, and each backend name to the ports of the frontends that use it. */
 function portsBySection(lines: readonly ConfigLine[]): Map<ConfigSection | string, Set<number | undefined>> {
-  const bound = groupBy(
+  const bindLines = groupBy(
     lines.filter((line) => parseBinds(line).length > 0),
     ({ section }) => section,
   );
   const ports = new Map<ConfigSection | string, Set<number | undefined>>();
   for (const [section, targets] of targetsBySection(lines)) {
-    const boundPorts = new Set((bound.get(section) ?? []).flatMap((line) => parseBinds(line).map(({ port }) => port)));
-    for (const to of new Set([section, ...targets])) ports.set(to, new Set([...(ports.get(to) ?? []), ...boundPorts]));
+    const boundPorts = new Set(
+      (bindLines.get(section) ?? []).flatMap((line) => parseBinds(line).map(({ port }) => port)),
+    );
+    for (const key of new Set([section, ...targets]))
+      ports.set(key, new Set([...(ports.get(key) ?? []), ...boundPorts]));
   }
   return ports;
 }
 
 /** Maps each frontend and listen section to the names of the sections to which it sends clients. */
 function targetsBySection(lines: readonly ConfigLine[]): Map<ConfigSection, string[]> {
-  const used = new Map<ConfigSection, string[]>();
-  const fallback = new Map<ConfigSection, string>();
+  const usedBackends = new Map<ConfigSection, string[]>();
+  const defaultBackends = new Map<ConfigSection, string>();
   for (const { section, keyword, words } of lines) {
-    if (/^(?:frontend|listen)$/.test(section.kind) && !used.has(section)) used.set(section, []);
-    if (keyword === "use_backend") used.get(section)?.push(words[1] ?? "");
-    if (keyword === "default_backend") fallback.set(section, words[1] ?? "");
+    if (/^(?:frontend|listen)$/.test(section.kind) && !usedBackends.has(section)) usedBackends.set(section, []);
+    if (keyword === "use_backend") usedBackends.get(section)?.push(words[1] ?? "");
+    if (keyword === "default_backend") defaultBackends.set(section, words[1] ?? "");
   }
   const defaultBackendOf = (section: ConfigSection | undefined): string =>
-    section ? (fallback.get(section) ?? defaultBackendOf(section.defaults)) : "";
-  return new Map([...used].map(([section, names]) => [section, [...names, defaultBackendOf(section)]]));
+    section ? (defaultBackends.get(section) ?? defaultBackendOf(section.defaults)) : "";
+  return new Map([...usedBackends].map(([section, names]) => [section, [...names, defaultBackendOf(section)]]));
 }
 
 /** Returns the addresses of a `bind` line, or of a haproxy 1.5 section header such as `listen api *:8443`. */
 function parseBinds({ file, number, section, keyword, words }: ConfigLine): Bind[] {
   const [, first = "", second = ""] = words;
-  const written = keyword === "bind" ? first : keyword === section.kind && second.includes(":") ? second : "";
-  return written
+  const addressText = keyword === "bind" ? first : keyword === section.kind && second.includes(":") ? second : "";
+  return addressText
     .split(",")
     .filter(isTcp)
     .map((address) => ({
@@ -118,5 +121,7 @@ function parseBinds({ file, number, section, keyword, words }: ConfigLine): Bind
     }));
 }
 
-const isTcp = (written: string): boolean =>
-  written !== "" && !written.includes("/") && !/^(?!(?:stream\+)?(?:ipv[46]|(?:mp)?tcp[46]?)@)[^[]*@/.test(written);
+const isTcp = (addressText: string): boolean =>
+  addressText !== "" &&
+  !addressText.includes("/") &&
+  !/^(?!(?:stream\+)?(?:ipv[46]|(?:mp)?tcp[46]?)@)[^[]*@/.test(addressText);

@@ -49,13 +49,13 @@ export interface ServerFileEntry extends ServerEntry {
 export function dropHostServers(
   config: HaproxyConfig,
   host: HostIdentity,
-  accepted: readonly string[] = [],
-  dispensable?: readonly string[],
+  acknowledged: readonly string[] = [],
+  emptiable?: readonly string[],
 ): { config: HaproxyConfig; dropped: ServerFileLocation[] } {
   const { lines, servers } = config;
   const hostServers = serversOfHost(servers, host);
   refuseUneditable(hostServers, host);
-  refuseEmptyPool(servers, hostServers, host, accepted, dispensable);
+  refuseEmptyPool(servers, hostServers, host, acknowledged, emptiable);
   refuseReferences(lines, servers, hostServers, host);
   refuseOtherRoutes(lines, hostServers, host);
   const edits = new Map(hostServers.map(({ line }) => [line, undefined]));
@@ -64,12 +64,12 @@ export function dropHostServers(
 
 /** Returns the servers of all backend and listen sections, in file order. @throws Refusal for an invalid line */
 export function serverEntries({ lines, servers }: HaproxyConfig): ServerFileEntry[] {
-  return servers.map(entryReader(lines));
+  return servers.map(entryBuilder(lines));
 }
 
 /** Returns one host's servers, in file order. @throws Refusal as `serversOfHost` does */
 export function hostServerEntries({ lines, servers }: HaproxyConfig, host: HostIdentity): ServerFileEntry[] {
-  return serversOfHost(servers, host).map(entryReader(lines));
+  return serversOfHost(servers, host).map(entryBuilder(lines));
 }
 
 /** The text added to a server line to disable it. The `#` comment shows that no administrator disabled the server. */
@@ -89,13 +89,13 @@ export function disableHostServers(
   config: HaproxyConfig,
   host: HostIdentity,
   disabled: boolean,
-  only: (entry: ServerFileEntry) => boolean = () => true,
+  isSelected: (entry: ServerFileEntry) => boolean = () => true,
 ): { config: HaproxyConfig; changed: ServerFileLocation[] } {
   const { lines, servers } = config;
   const hostServers = serversOfHost(servers, host);
-  const entryOf = entryReader(lines);
+  const entryOf = entryBuilder(lines);
   const selected = hostServers.filter(
-    (server) => only(entryOf(server)) && (disabled ? !server.disabled : isDisabledByUs(server)),
+    (server) => isSelected(entryOf(server)) && (disabled ? !server.disabled : isDisabledByUs(server)),
   );
   refuseUneditable(selected, host);
   if (disabled) refuseAllDisabled(servers, selected, host);
@@ -112,7 +112,7 @@ export const serverLocationOf = ({ line, name }: ServerLine): ServerFileLocation
   line: line.number,
 });
 
-function entryReader(lines: readonly ConfigLine[]): (server: ServerLine) => ServerFileEntry {
+function entryBuilder(lines: readonly ConfigLine[]): (server: ServerLine) => ServerFileEntry {
   const clientPortsOf = clientPorts(lines);
   return (server) => {
     const port = portPart(server.address);
@@ -130,9 +130,9 @@ function entryReader(lines: readonly ConfigLine[]): (server: ServerLine) => Serv
 
 /** Replaces the text of the given lines. A line that is mapped to undefined is deleted. */
 function withEditedLines(config: HaproxyConfig, edits: ReadonlyMap<ConfigLine, string | undefined>): HaproxyConfig {
-  const edited = new Set([...edits.keys()].map((line) => line.file));
+  const editedFiles = new Set([...edits.keys()].map((line) => line.file));
   const linesIn = (file: ConfigFile): ConfigLine[] => config.lines.filter((line) => line.file === file);
-  return config.withTexts((file) => (edited.has(file) ? editedText(file, linesIn(file), edits) : file.text));
+  return config.withTexts((file) => (editedFiles.has(file) ? editedText(file, linesIn(file), edits) : file.text));
 }
 
 /** Returns the file's text with the edits applied. Unedited lines are copied from the original text. */
@@ -143,13 +143,13 @@ function editedText(
 ): string {
   let [result, from, to] = ["", 0, 0];
   for (const line of lines) {
-    const next = to + line.body.length + line.eol.length;
+    const lineEnd = to + line.body.length + line.eol.length;
     if (edits.has(line)) {
       const body = edits.get(line);
       result += text.slice(from, to) + (body === undefined ? "" : body + line.eol);
-      from = next;
+      from = lineEnd;
     }
-    to = next;
+    to = lineEnd;
   }
   return result + text.slice(from);
 }

@@ -30,7 +30,7 @@ export interface MissingServer extends ServerLine {
 export interface RestoredLine {
   readonly server: ServerLine;
   readonly put: ConfigLine;
-  readonly behind: ConfigLine;
+  readonly anchor: ConfigLine;
 }
 
 /** Returns a key for comparing lines. A server line is identified by its name, because its options may change. */
@@ -48,21 +48,21 @@ export function lineIdentity(line: ConfigLine): string {
 export function placeMissingServers(
   section: RecordedSection,
   missing: readonly MissingServer[],
-  text: readonly ConfigLine[],
+  fileLines: readonly ConfigLine[],
   host: HostIdentity,
   keyOf: (line: ConfigLine) => string,
 ): RestoredLine[] {
   const { lines, present } = section;
   const currentLines = matchCurrentLines(section, missing, keyOf);
-  const indexes = new Map(lines.map((line, at) => [line, at]));
+  const lineIndexes = new Map(lines.map((line, at) => [line, at]));
   return missing.flatMap((server) => {
-    const at = indexes.get(server.line) ?? 0;
-    const behind = insertionAnchor(at, currentLines, present);
-    if (!behind) return [];
-    refuseConditional(behind, text[behind.number], server, host);
-    currentLines[at] = behind;
-    const eol = behind.eol || text[behind.number]?.eol || eolOf(text);
-    return { server, behind, put: configLineAt({ body: server.body, eol }, behind) };
+    const at = lineIndexes.get(server.line) ?? 0;
+    const anchor = insertionAnchor(at, currentLines, present);
+    if (!anchor) return [];
+    refuseConditional(anchor, fileLines[anchor.number], server, host);
+    currentLines[at] = anchor;
+    const eol = anchor.eol || fileLines[anchor.number]?.eol || eolOf(fileLines);
+    return { server, anchor, put: configLineAt({ body: server.body, eol }, anchor) };
   });
 }
 
@@ -75,27 +75,27 @@ function matchCurrentLines(
   missing: readonly ServerLine[],
   keyOf: (line: ConfigLine) => string,
 ): (ConfigLine | undefined)[] {
-  const lost = new Set(missing.map(({ line }) => line));
-  const kept = lines.filter((line) => !lost.has(line));
+  const missingLines = new Set(missing.map(({ line }) => line));
+  const keptLines = lines.filter((line) => !missingLines.has(line));
   const gapIndexes = new Set<number>();
   let at = -1;
   for (const line of lines) {
-    if (!lost.has(line)) at++;
+    if (!missingLines.has(line)) at++;
     if (gaps.has(line)) gapIndexes.add(at);
   }
-  const keys = present.map(keyByAddress(kept, keyOf));
-  const aligned = alignLines([...kept.map(lineIdentity), SECTION_END], [...keys, SECTION_END], gapIndexes);
-  const positions = new Map(kept.map((line, at) => [line, aligned[at]]));
+  const keys = present.map(keyByAddress(keptLines, keyOf));
+  const alignment = alignLines([...keptLines.map(lineIdentity), SECTION_END], [...keys, SECTION_END], gapIndexes);
+  const positions = new Map(keptLines.map((line, at) => [line, alignment[at]]));
   return lines.map((line) => (positions.get(line) ? present[positions.get(line) ?? 0] : undefined));
 }
 
 /** Returns a key function that identifies servers by address, because the Ansible playbooks renumber server names. */
 function keyByAddress(
-  remembered: readonly ConfigLine[],
+  recorded: readonly ConfigLine[],
   keyOf: (line: ConfigLine) => string,
 ): (line: ConfigLine) => string {
   const servers = groupBy(
-    remembered.filter(({ keyword }) => keyword === "server"),
+    recorded.filter(({ keyword }) => keyword === "server"),
     ({ words }) => words[2],
   );
   return (line) => {
@@ -119,16 +119,16 @@ function lastServer(section: readonly ConfigLine[]): ConfigLine | undefined {
   return section.findLast((line) => line.keyword === "server") ?? section.findLast((line) => line.keyword !== "");
 }
 
-export function mergeRestoredLines(text: readonly ConfigLine[], added: readonly RestoredLine[]): ConfigLine[] {
-  const behind = groupBy(added, (restored) => restored.behind);
-  return text.flatMap((line) => [line, ...(behind.get(line) ?? []).map(({ put }) => put)]);
+export function mergeRestoredLines(fileLines: readonly ConfigLine[], added: readonly RestoredLine[]): ConfigLine[] {
+  const anchor = groupBy(added, (restored) => restored.anchor);
+  return fileLines.flatMap((line) => [line, ...(anchor.get(line) ?? []).map(({ put }) => put)]);
 }
 
 /** Adds a line ending to every line that lacks one, except the last line. This is needed after appending a line. */
-export function withLineEnds(text: readonly TextLine[]): readonly TextLine[] {
-  const last = text.length - 1;
-  return text.map((line, at) =>
-    line.eol === "" && at < last ? { body: line.body, eol: text[at + 1]?.eol || eolOf(text) } : line,
+export function withLineEnds(fileLines: readonly TextLine[]): readonly TextLine[] {
+  const lastIndex = fileLines.length - 1;
+  return fileLines.map((line, at) =>
+    line.eol === "" && at < lastIndex ? { body: line.body, eol: fileLines[at + 1]?.eol || eolOf(fileLines) } : line,
   );
 }
 
@@ -138,8 +138,8 @@ function refuseConditional(
   { line }: ServerLine,
   host: HostIdentity,
 ): void {
-  const isInside = below ? below.conditional : above.keyword !== ".endif";
-  if (!above.conditional || !isInside) return;
+  const isInsideIf = below ? below.conditional : above.keyword !== ".endif";
+  if (!above.conditional || !isInsideIf) return;
   throw new Refusal(
     "no-way-back",
     `${lineLocation(above)} stands between .if and .endif, and "${maskLine(line.body.trim())}" of ${host.name} has its place ` +

@@ -18,7 +18,7 @@ export interface ConfigLine extends TextLine {
   /** The words with quotes and escapes removed. Use `haproxyWords` to get their positions. */
   readonly words: readonly string[];
   /** Whether the line has an unclosed quote. haproxy rejects such a file, and `words` is unreliable. */
-  readonly unbalanced: boolean;
+  readonly hasOpenQuote: boolean;
 }
 
 /** A section of the configuration. For the title `backend mgmt8443`, `kind` is `backend` and `name` is `mgmt8443`. */
@@ -50,14 +50,14 @@ export function parseConfigLines(files: readonly ConfigFile[]): ConfigLine[] {
   const parseSection = sectionParser();
   return files.flatMap((file) => {
     let section = NO_SECTION;
-    let depth = 0;
+    let ifDepth = 0;
     let number = 0;
     return mapLines(file.text, (body, eol) => {
       const keyword = keywordOf(body);
       if (SECTION_KEYWORDS.has(keyword)) section = parseSection(haproxyWords(body).words.map((word) => word.value));
-      if (keyword === ".if") depth++;
-      const conditional = depth > 0;
-      if (keyword === ".endif") depth = Math.max(0, depth - 1);
+      if (keyword === ".if") ifDepth++;
+      const conditional = ifDepth > 0;
+      if (keyword === ".endif") ifDepth = Math.max(0, ifDepth - 1);
       return new ParsedLine(body, eol, { file, number: ++number, section }, keyword, conditional);
     });
   });
@@ -95,30 +95,39 @@ class ParsedLine implements ConfigLine {
     return haproxyWordValues(this.body);
   }
 
-  get unbalanced(): boolean {
-    return /["']/.test(this.body) && haproxyWords(this.body).unbalanced;
+  get hasOpenQuote(): boolean {
+    return /["']/.test(this.body) && haproxyWords(this.body).hasOpenQuote;
   }
 }
 
 /** Parses a single line as if it were at the given position. */
-export const configLineAt = (line: TextLine, place: LinePosition): ConfigLine =>
-  new ParsedLine(line.body, line.eol, place, keywordOf(line.body), false);
+export const configLineAt = (line: TextLine, position: LinePosition): ConfigLine =>
+  new ParsedLine(line.body, line.eol, position, keywordOf(line.body), false);
 
 /** Returns a parser for section headers. A section inherits the `defaults` named after `from`, or else the latest. */
 function sectionParser(): (words: readonly string[]) => ConfigSection {
-  const counts = new Map<string, number>();
-  const named = new Map<string, ConfigSection>();
-  let last: ConfigSection | undefined;
-  return ([kind = "", name = "", ...more]) => {
+  const titleCounts = new Map<string, number>();
+  const namedDefaults = new Map<string, ConfigSection>();
+  let lastDefaults: ConfigSection | undefined;
+  return ([kind = "", name = "", ...extraWords]) => {
     const title = name === "" ? kind : `${kind} ${name}`;
-    const occurrence = counts.get(title) ?? 0;
-    counts.set(title, occurrence + 1);
-    const parent = kind === "defaults" && name === "from" ? more[0] : more[more.indexOf("from") + 1 || more.length];
-    const base = parent === undefined ? undefined : named.get(parent);
-    const section = { kind, name, title, occurrence, defaults: base ?? (kind === "defaults" ? undefined : last) };
+    const occurrence = titleCounts.get(title) ?? 0;
+    titleCounts.set(title, occurrence + 1);
+    const parentName =
+      kind === "defaults" && name === "from"
+        ? extraWords[0]
+        : extraWords[extraWords.indexOf("from") + 1 || extraWords.length];
+    const inherited = parentName === undefined ? undefined : namedDefaults.get(parentName);
+    const section = {
+      kind,
+      name,
+      title,
+      occurrence,
+      defaults: inherited ?? (kind === "defaults" ? undefined : lastDefaults),
+    };
     if (kind === "defaults") {
-      last = section;
-      named.set(name, section);
+      lastDefaults = section;
+      namedDefaults.set(name, section);
     }
     return section;
   };

@@ -53,9 +53,9 @@ function serversInCalls(text: string): string[] {
 }
 
 /** Returns the values that a haproxy ACL compares a fetch with, as in `acl x srv_name m1 m2` or `{ srv_id 3 }`. */
-function comparedValues(words: readonly string[], fetch: string): string[] {
+function comparedValues(words: readonly string[], fetchName: string): string[] {
   return words.flatMap((word, at) => {
-    if (word !== fetch && !word.startsWith(`${fetch},`)) return [];
+    if (word !== fetchName && !word.startsWith(`${fetchName},`)) return [];
     const end = words.indexOf("}", at);
     return words.slice(at + 1, end < 0 ? undefined : end);
   });
@@ -64,11 +64,11 @@ function comparedValues(words: readonly string[], fetch: string): string[] {
 /** Returns the server ids that a line tests, as in `acl x srv_id 3`. A range or `gt 2` gives `[undefined]`. */
 export function testedServerIds(line: ConfigLine): (number | undefined)[] {
   if (!line.body.includes("srv_id")) return [];
-  const patterns = comparedValues(line.words, "srv_id");
-  const numbers = patterns.map((pattern) => (/^\d+$/.test(pattern) ? Number(pattern) : undefined));
-  return patterns.some((pattern) => /^(?:[gl][et]|\d*:\d*)$/.test(pattern))
+  const operands = comparedValues(line.words, "srv_id");
+  const ids = operands.map((pattern) => (/^\d+$/.test(pattern) ? Number(pattern) : undefined));
+  return operands.some((pattern) => /^(?:[gl][et]|\d*:\d*)$/.test(pattern))
     ? [undefined]
-    : numbers.filter((number) => number !== undefined);
+    : ids.filter((number) => number !== undefined);
 }
 
 /** Returns the server ids that will refer to another server, or to none, once the leaving servers are removed. */
@@ -80,17 +80,17 @@ export function staleServerIds(servers: readonly ServerLine[], leaving: Readonly
 
 /** Numbers servers as haproxy does: each server without an `id` option gets the next unused id, starting at 1. */
 function assignServerIds(servers: readonly ServerLine[]): Map<number, ServerLine> {
-  const numbers = new Map<number, ServerLine>();
+  const ids = new Map<number, ServerLine>();
   for (const server of servers) {
     const id = wordsAfter(optionsOf(server), "id")[0];
-    if (id !== undefined) numbers.set(Number(id), server);
+    if (id !== undefined) ids.set(Number(id), server);
   }
-  const fixed = new Set(numbers.values());
-  let next = 1;
+  const withExplicitId = new Set(ids.values());
+  let nextId = 1;
   for (const server of servers) {
-    if (fixed.has(server)) continue;
-    while (numbers.has(next)) next++;
-    numbers.set(next++, server);
+    if (withExplicitId.has(server)) continue;
+    while (ids.has(nextId)) nextId++;
+    ids.set(nextId++, server);
   }
-  return numbers;
+  return ids;
 }

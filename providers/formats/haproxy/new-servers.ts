@@ -23,32 +23,32 @@ export function addHostServers(
 ): HaproxyConfig {
   const sections = bySection(config.servers);
   const models = others.flatMap((other) => apiServersOf(config, other).map((server) => ({ server, of: other })));
-  const added = new Map(
+  const newLines = new Map(
     [...groupBy(models, ({ server }) => sectionKey(server.section))]
       .filter(([, poolModels]) => new Set(poolModels.map(({ of }) => of)).size === others.length)
       .map(([key, poolModels]) => {
-        const last = poolModels.reduce((a, b) => (b.server.line.number > a.server.line.number ? b : a));
-        requireUsableModel(poolModels, last, host);
-        return [last.server.line, lineFromModel(last, host, sections.get(key) ?? [])];
+        const lastModel = poolModels.reduce((a, b) => (b.server.line.number > a.server.line.number ? b : a));
+        requireUsableModel(poolModels, lastModel, host);
+        return [lastModel.server.line, lineFromModel(lastModel, host, sections.get(key) ?? [])];
       }),
   );
-  if (added.size === 0)
+  if (newLines.size === 0)
     throw new Refusal(
       "server-line-missing",
-      `no pool of the API has all other masters, so none is known for ${host.name}: ${manualFix}`,
+      `no pool of the API has all other masters, so none is known for ${host.name}: ${manualFixHint}`,
     );
   return config.withTexts((file) => {
     const lines = config.lines.filter((line) => line.file === file);
-    if (!lines.some((line) => added.has(line))) return file.text;
+    if (!lines.some((line) => newLines.has(line))) return file.text;
     const after = lines.flatMap((line) => {
-      const body = added.get(line);
+      const body = newLines.get(line);
       return body === undefined ? [line] : [line, { body, eol: line.eol }];
     });
     return joinLines(withLineEnds(after));
   });
 }
 
-const manualFix = "add its server line by hand, and reload haproxy";
+const manualFixHint = "add its server line by hand, and reload haproxy";
 
 /** Another master's server line, which is copied to create the new line. `of` is the master that it points to. */
 interface ModelLine {
@@ -65,11 +65,11 @@ function apiServersOf(config: HaproxyConfig, host: HostIdentity): ServerLine[] {
 
 const optionsIn = ({ line }: ServerLine): string[] => haproxyWordValues(withoutDisabledMark(line.body)).slice(3);
 
-function requireUsableModel(all: readonly ModelLine[], { server, of }: ModelLine, host: HostIdentity): void {
+function requireUsableModel(poolModels: readonly ModelLine[], { server, of }: ModelLine, host: HostIdentity): void {
   const refusal = (reason: string): Refusal =>
-    lineRefusal("server-line-missing", server.line, `${reason}, so it is no model for ${host.name}: ${manualFix}`);
+    lineRefusal("server-line-missing", server.line, `${reason}, so it is no model for ${host.name}: ${manualFixHint}`);
   const options = optionsIn(server);
-  const other = all.find((model) => optionsIn(model.server).join("\n") !== options.join("\n"));
+  const other = poolModels.find((model) => optionsIn(model.server).join("\n") !== options.join("\n"));
   if (other !== undefined) throw refusal(`has other options than line ${other.server.line.number}`);
   if (
     options.some(
@@ -103,15 +103,15 @@ export function freeServerName(
   model: string,
   of: HostIdentity,
   host: HostIdentity,
-  taken: ReadonlySet<string>,
+  usedNames: ReadonlySet<string>,
 ): string {
-  const short = ({ name }: HostIdentity): string => name.split(".")[0] ?? name;
+  const shortName = ({ name }: HostIdentity): string => name.split(".")[0] ?? name;
   const [, stem = "", digits = ""] = /^([\w.-]{0,99}?)(\d{1,6})$/.exec(model) ?? [];
-  const own = model === of.name ? host.name : short(host);
-  const isNumbered = digits !== "" && model !== of.name && model !== short(of);
-  if (!isNumbered && !taken.has(own)) return own;
+  const hostLabel = model === of.name ? host.name : shortName(host);
+  const isNumbered = digits !== "" && model !== of.name && model !== shortName(of);
+  if (!isNumbered && !usedNames.has(hostLabel)) return hostLabel;
   for (let n = Number(digits) + 1; ; n += 1) {
-    const name = isNumbered ? stem + String(n).padStart(digits.length, "0") : `${own}-${n}`;
-    if (!taken.has(name)) return name;
+    const name = isNumbered ? stem + String(n).padStart(digits.length, "0") : `${hostLabel}-${n}`;
+    if (!usedNames.has(name)) return name;
   }
 }

@@ -48,13 +48,13 @@ function routeOf(line: ConfigLine): Route | undefined {
     case "default-server":
     case "tcp-check":
     case "http-check":
-      return body.includes("addr") ? healthRoute(line.words) : undefined;
+      return body.includes("addr") ? healthCheckRoute(line.words) : undefined;
     default:
       return undefined;
   }
 }
 
-function healthRoute(words: readonly string[]): Route {
+function healthCheckRoute(words: readonly string[]): Route {
   const at = words.findIndex((word, index) => index > 0 && /^(?:agent-)?addr$/.test(word));
   return { to: words[at + 1] ?? "", does: (name) => `has the health of another server asked of ${name}` };
 }

@@ -37,15 +37,15 @@ import { haproxyWords } from "./tokens.ts";
 export type RecordedLines = Readonly<Record<string, string>>;
 
 /** The number of lines that are recorded above and below each server line. */
-const LINES_AROUND = 3;
+const CONTEXT_LINES = 3;
 
 /** Records the hosts' server lines and nearby lines, deterministically. @throws Refusal as `serversOfHost` does */
 export function recordServerLines({ lines, servers }: HaproxyConfig, hosts: readonly HostIdentity[]): RecordedLines {
-  const wanted = new Set(hosts.flatMap((host) => serversOfHost(servers, host)).map(({ section }) => section));
+  const hostSections = new Set(hosts.flatMap((host) => serversOfHost(servers, host)).map(({ section }) => section));
   const hashLine = lineHasher();
   return Object.fromEntries(
     [...sectionsByTitle(lines)]
-      .filter(([, [header]]) => header && wanted.has(header.section))
+      .filter(([, [header]]) => header && hostSections.has(header.section))
       .map(([of, section]) => [of, recordSection(section, hashLine).join("\n")]),
   );
 }
@@ -59,15 +59,17 @@ export function recordServerLines({ lines, servers }: HaproxyConfig, hosts: read
  */
 export function restoreHostServers(
   config: HaproxyConfig,
-  knownLines: RecordedLines,
+  recording: RecordedLines,
   host: HostIdentity,
 ): { config: HaproxyConfig; restored: ServerFileLocation[] } {
   const present = sectionsByTitle(config.lines);
-  const recorded = Object.entries(knownLines).map(([of, text], at) => parseRecordedSection(of, text, at));
+  const recorded = Object.entries(recording).map(([of, text], at) => parseRecordedSection(of, text, at));
   const servers = bySection(serversOfHost(serverLines(recorded.flatMap(({ lines }) => lines)), host));
   const sections = recorded.flatMap(({ of, path, lines }): RecordedSection[] => {
-    const ofHost = lines[0] && servers.get(sectionKey(lines[0].section));
-    return ofHost ? [{ path, lines, gaps: findGaps(lines), servers: ofHost, present: present.get(of) ?? [] }] : [];
+    const hostServers = lines[0] && servers.get(sectionKey(lines[0].section));
+    return hostServers
+      ? [{ path, lines, gaps: findGaps(lines), servers: hostServers, present: present.get(of) ?? [] }]
+      : [];
   });
   return insertMissingLines(config, sections, host);
 }
@@ -80,31 +82,31 @@ function insertMissingLines(
   const hashLine = lineHasher();
   const keyOf = (line: ConfigLine): string => (isStoredAsText(line) ? lineIdentity(line) : hashLine(line.body));
   const servers = bySection(config.servers);
-  const incomplete = sections
+  const toRestore = sections
     .map((section) => ({ ...section, missing: findMissingServers(section, servers, host) }))
     .filter(({ missing }) => missing.length > 0);
-  for (const { missing } of incomplete) refuseUneditable(missing, host);
-  const texts = groupBy(incomplete.length > 0 ? config.lines : [], (line) => line.file);
-  const added = incomplete.flatMap((section) => {
+  for (const { missing } of toRestore) refuseUneditable(missing, host);
+  const linesByFile = groupBy(toRestore.length > 0 ? config.lines : [], (line) => line.file);
+  const added = toRestore.flatMap((section) => {
     const [header] = section.present;
     if (!header) return refuseMissingSection(section, host);
-    return placeMissingServers(section, section.missing, texts.get(header.file) ?? [], host, keyOf);
+    return placeMissingServers(section, section.missing, linesByFile.get(header.file) ?? [], host, keyOf);
   });
-  const merged = new Map(
+  const mergedFiles = new Map(
     [...groupBy(added, ({ put }) => put.file)].map(([file, restoredLines]) => [
       file,
-      mergeRestoredLines(texts.get(file) ?? [], restoredLines),
+      mergeRestoredLines(linesByFile.get(file) ?? [], restoredLines),
     ]),
   );
-  const numbers = new Map([...merged.values()].flatMap((lines) => lines.map((line, at) => [line, at + 1])));
+  const lineNumbers = new Map([...mergedFiles.values()].flatMap((lines) => lines.map((line, at) => [line, at + 1])));
   return {
     config: config.withTexts((file) => {
-      const lines = merged.get(file);
+      const lines = mergedFiles.get(file);
       return lines ? joinLines(withLineEnds(lines)) : file.text;
     }),
     restored: added.map(({ server, put }) => ({
       ...serverLocationOf({ ...server, line: put }),
-      line: numbers.get(put) ?? 0,
+      line: lineNumbers.get(put) ?? 0,
     })),
   };
 }
@@ -117,10 +119,10 @@ function findMissingServers(
   const current = (header && servers.get(sectionKey(header.section))) ?? [];
   const present = serversOfHost(current, host);
   if (present.length >= recorded.length) return [];
-  const ofHost = new Set(present);
-  const others = current.filter((entry) => !ofHost.has(entry));
+  const hostServers = new Set(present);
+  const others = current.filter((entry) => !hostServers.has(entry));
   const namesOfOthers = new Set(others.map(({ name }) => name));
-  const taken = new Set([...current, ...recorded].map(({ name }) => name));
+  const usedNames = new Set([...current, ...recorded].map(({ name }) => name));
   return recorded
     .filter((server) => !present.some((entry) => entry.name === server.name || entry.address === server.address))
     .map((server) => {
@@ -129,10 +131,10 @@ function findMissingServers(
       refuseSharedOptions(server, others, isRenamed ? ["id", "cookie"] : ["id"], host);
       const { body } = server.line;
       if (!isRenamed) return { ...server, body };
-      const name = freeServerName(server.name, host, host, taken);
-      taken.add(name);
-      const [, old] = haproxyWords(body).words;
-      return { ...server, name, body: body.slice(0, old?.start) + name + body.slice(old?.end) };
+      const name = freeServerName(server.name, host, host, usedNames);
+      usedNames.add(name);
+      const [, oldName] = haproxyWords(body).words;
+      return { ...server, name, body: body.slice(0, oldName?.start) + name + body.slice(oldName?.end) };
     });
 }
 
@@ -169,26 +171,26 @@ function refuseMissingSection({ path, servers: [first] }: RecordedSection, host:
 
 /** Groups the lines by section. The keys have the form `<path> <section title>`, as in `RecordedLines`. */
 function sectionsByTitle(lines: readonly ConfigLine[]): Map<string, ConfigLine[]> {
-  const counts = new Map<string, number>();
+  const titleCounts = new Map<string, number>();
   const sections = [...groupBy(lines, (line) => line.section).values()];
   return new Map(
     sections.map((section) => {
       const of = `${section[0].file.path} ${section[0].section.title}`;
-      const nth = (counts.get(of) ?? 0) + 1;
-      counts.set(of, nth);
-      return [nth > 1 ? `${of} #${nth}` : of, section];
+      const ordinal = (titleCounts.get(of) ?? 0) + 1;
+      titleCounts.set(of, ordinal);
+      return [ordinal > 1 ? `${of} #${ordinal}` : of, section];
     }),
   );
 }
 
 /** Returns a section's lines in recorded form. A server that this program disabled is recorded as enabled. */
 function recordSection(section: readonly ConfigLine[], hashLine: (body: string) => string): string[] {
-  const isNear = new Uint8Array(section.length);
+  const isNearServer = new Uint8Array(section.length);
   section.forEach((line, at) => {
-    if (isServer(line)) isNear.fill(1, Math.max(0, at - LINES_AROUND), at + LINES_AROUND + 1);
+    if (isServer(line)) isNearServer.fill(1, Math.max(0, at - CONTEXT_LINES), at + CONTEXT_LINES + 1);
   });
   return section
-    .filter((_, at) => isNear[at] === 1)
+    .filter((_, at) => isNearServer[at] === 1)
     .map((line) => (isStoredAsText(line) ? withoutDisabledMark(line.body) : hashLine(line.body)));
 }
 
@@ -199,9 +201,9 @@ const isStoredAsText = (line: ConfigLine): boolean => isServer(line) && maskLine
 function lineHasher(): (body: string) => string {
   const cache = new Map<string, string>();
   return (body) => {
-    const short = cache.get(body) ?? `~${hash("sha256", body).slice(0, 4)}`;
-    cache.set(body, short);
-    return short;
+    const shortHash = cache.get(body) ?? `~${hash("sha256", body).slice(0, 4)}`;
+    cache.set(body, shortHash);
+    return shortHash;
   };
 }
 
@@ -227,8 +229,8 @@ function findGaps(lines: readonly ConfigLine[]): Set<ConfigLine> {
   let linesSinceServer = 0;
   lines.forEach((line, at) => {
     linesSinceServer = isServer(line) ? 0 : linesSinceServer + 1;
-    const nextServer = lines.slice(at + 1, at + 1 + LINES_AROUND).findIndex(isServer);
-    if (linesSinceServer >= LINES_AROUND && nextServer < 0) gaps.add(line);
+    const nextServer = lines.slice(at + 1, at + 1 + CONTEXT_LINES).findIndex(isServer);
+    if (linesSinceServer >= CONTEXT_LINES && nextServer < 0) gaps.add(line);
   });
   return gaps;
 }

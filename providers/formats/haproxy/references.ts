@@ -19,7 +19,7 @@ export function refuseReferences(
   const removed = new Set(leaving.map(({ line }) => line));
   const staying = lines.filter((line) => !removed.has(line));
   const mentions = firstMentions(staying);
-  const unbalancedLines = staying.filter((line) => line.unbalanced);
+  const unbalancedLines = staying.filter((line) => line.hasOpenQuote);
   for (const server of leaving) {
     const { section, name } = server;
     const referrer =
@@ -49,19 +49,19 @@ function refuseShiftedIds(
   leaving: readonly ServerLine[],
   host: HostIdentity,
 ): void {
-  const tests = staying
+  const idRules = staying
     .map((line) => ({ line, tested: testedServerIds(line) }))
     .filter(({ tested }) => tested.length > 0);
-  if (tests.length === 0) return;
+  if (idRules.length === 0) return;
   const removed = new Set(leaving);
-  const all = bySection(servers);
+  const sectionServers = bySection(servers);
   for (const [key, [first]] of bySection(leaving)) {
     if (!first) continue;
-    const stale = staleServerIds(all.get(key) ?? [], removed);
-    const referrer = tests.find(
+    const staleIds = staleServerIds(sectionServers.get(key) ?? [], removed);
+    const referrer = idRules.find(
       ({ line, tested }) =>
         (line.section === first.section || /^(?:frontend|defaults)$/.test(line.section.kind)) &&
-        tested.some((number) => (number === undefined ? stale.size > 0 : stale.has(number))),
+        tested.some((number) => (number === undefined ? staleIds.size > 0 : staleIds.has(number))),
     );
     if (!referrer) continue;
     throw new Refusal(

@@ -27,18 +27,18 @@ export function refuseEmptyPool(
   leaving: readonly ServerLine[],
   host: HostIdentity,
   accepted: readonly string[],
-  dispensable?: readonly string[],
+  emptiable?: readonly string[],
 ): void {
-  for (const { section, line, staying } of remainingServers(servers, leaving)) {
+  for (const { section, line, staying } of affectedSections(servers, leaving)) {
     if (staying.some((server) => takesTraffic(server) && !optionsOf(server).includes("backup"))) continue;
-    const isDispensable = dispensable?.includes(section.title) ?? staying.length === 0;
-    const risks = isDispensable ? [loneServerRisk(section.name)] : [];
+    const mayBeEmptied = emptiable?.includes(section.title) ?? staying.length === 0;
+    const risks = mayBeEmptied ? [loneServerRisk(section.name)] : [];
     if (risks.some((risk) => accepted.includes(risk))) continue;
-    const rest = staying.map((server) => `${server.name} (${server.disabled ? "disabled" : "backup or weight 0"})`);
+    const inactive = staying.map((server) => `${server.name} (${server.disabled ? "disabled" : "backup or weight 0"})`);
     throw new Refusal(
       "pool-emptied",
       `${lineLocation(line)} is ${host.name}, and without it ${section.title} would have no server that takes traffic` +
-        `${rest.length > 0 ? `, only ${rest.join(", ")}` : ""}; add or enable another server there first` +
+        `${inactive.length > 0 ? `, only ${inactive.join(", ")}` : ""}; add or enable another server there first` +
         risks.map((risk) => `, or acknowledge \`${risk}\` if nobody needs it any more`).join(""),
       { about: lineLocation(line), risks },
     );
@@ -51,7 +51,7 @@ export function refuseAllDisabled(
   leaving: readonly ServerLine[],
   host: HostIdentity,
 ): void {
-  for (const { section, line, staying } of remainingServers(servers, leaving)) {
+  for (const { section, line, staying } of affectedSections(servers, leaving)) {
     if (staying.some(takesTraffic)) continue;
     const text = `is ${host.name}, the last enabled server of ${section.title}; enable another master there first`;
     throw lineRefusal("pool-disabled", line, text);
@@ -59,14 +59,14 @@ export function refuseAllDisabled(
 }
 
 /** Returns the first leaving server of each section, together with that section's remaining servers. */
-function remainingServers(
+function affectedSections(
   servers: readonly ServerLine[],
   leaving: readonly ServerLine[],
 ): (ServerLine & { readonly staying: readonly ServerLine[] })[] {
   const removed = new Set(leaving);
   const staying = bySection(servers.filter((server) => !removed.has(server)));
-  const firsts = [...bySection(leaving).values()].flatMap((group) => group.slice(0, 1));
-  return firsts.map((first) => ({ ...first, staying: staying.get(sectionKey(first.section)) ?? [] }));
+  const firstLeaving = [...bySection(leaving).values()].flatMap((group) => group.slice(0, 1));
+  return firstLeaving.map((first) => ({ ...first, staying: staying.get(sectionKey(first.section)) ?? [] }));
 }
 
 const takesTraffic = (server: ServerLine): boolean => !server.disabled && !isWeightless(server);
@@ -74,6 +74,6 @@ const takesTraffic = (server: ServerLine): boolean => !server.disabled && !isWei
 /** A server with `weight 0` takes no new traffic. */
 export function isWeightless(server: ServerLine): boolean {
   const options = optionsOf(server);
-  const weight = options.indexOf("weight");
-  return weight >= 0 && options[weight + 1] === "0";
+  const weightIndex = options.indexOf("weight");
+  return weightIndex >= 0 && options[weightIndex + 1] === "0";
 }

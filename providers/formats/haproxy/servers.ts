@@ -17,9 +17,9 @@ export interface ServerLine {
   readonly disabled: boolean;
 }
 
-const FAMILY = /^(?:stream\+|dgram\+)?(?:ipv[46]|(?:mp)?tcp[46]?|udp[46]?|quic[46])@/;
+const FAMILY_PREFIX = /^(?:stream\+|dgram\+)?(?:ipv[46]|(?:mp)?tcp[46]?|udp[46]?|quic[46])@/;
 /** Server options that take the next word as their value. In `cookie disabled`, `disabled` is only a cookie value. */
-const TAKES_VALUE =
+const OPTION_WITH_VALUE =
   /^(?:cookie|track|redir|name|sni|id|observe|on-error|on-marked-down|on-marked-up|agent-send|namespace)$/;
 /** The server names that openshift-ansible (roles/openshift_loadbalancer) generates. They give a position, not a host. */
 const DEFAULT_SERVER_NAME = /^master\d+$/;
@@ -43,7 +43,7 @@ export const hasServers = ({ kind }: ConfigSection): boolean => kind === "backen
 function parseServerLine(line: ConfigLine, inherited: boolean): ServerLine {
   const { words } = line;
   const [, name, address] = words;
-  if (line.unbalanced)
+  if (line.hasOpenQuote)
     throw lineRefusal("quote-open", line, "has a quote that is never closed; close it, then try again");
   if (!name || !address)
     throw lineRefusal("server-line-incomplete", line, "is a server line without a name and an address; mend it first");
@@ -86,23 +86,24 @@ export const optionsOf = ({ line }: ServerLine): string[] => line.words.slice(3)
 function isDisabled(words: readonly string[], inherited: boolean, from: number): boolean {
   for (let at = words.length - 1; at >= from; at--) {
     if (words[at] === "enabled") return false;
-    if (words[at] === "disabled" && !TAKES_VALUE.test(words[at - 1] ?? "")) return true;
+    if (words[at] === "disabled" && !OPTION_WITH_VALUE.test(words[at - 1] ?? "")) return true;
   }
   return inherited;
 }
 
 /** Strips the family prefix, brackets and port from `address[:port]`. Returns "" for a socket path. */
-export function addressPart(written: string): string {
-  const bare = written.replace(FAMILY, "");
-  if (bare.includes("/") || bare.includes("@")) return "";
-  const bracketed = /^\[([^\]]*)\](?::[^:]*)?$/.exec(bare);
-  return bracketed?.[1] ?? bare.replace(/:[^:]*$/, "");
+export function addressPart(addressText: string): string {
+  const unprefixed = addressText.replace(FAMILY_PREFIX, "");
+  if (unprefixed.includes("/") || unprefixed.includes("@")) return "";
+  const bracketed = /^\[([^\]]*)\](?::[^:]*)?$/.exec(unprefixed);
+  return bracketed?.[1] ?? unprefixed.replace(/:[^:]*$/, "");
 }
 
 /** Returns the port of `address:port`, or the first port of a range. Undefined unless it is written as a number. */
-export function portPart(written: string): number | undefined {
-  const bare = written.replace(FAMILY, "");
-  const port = bare.includes("/") || bare.includes("@") ? undefined : /:(\d+)(?:-\d+)?$/.exec(bare)?.[1];
+export function portPart(addressText: string): number | undefined {
+  const unprefixed = addressText.replace(FAMILY_PREFIX, "");
+  const port =
+    unprefixed.includes("/") || unprefixed.includes("@") ? undefined : /:(\d+)(?:-\d+)?$/.exec(unprefixed)?.[1];
   return port === undefined ? undefined : Number(port);
 }
 
@@ -114,26 +115,28 @@ export function serversOfHost(servers: readonly ServerLine[], host: HostIdentity
   const isHost = addressMatcher(host);
   const byAddress = servers.filter(({ machine }) => isHost(machine));
   const byName = servers.filter((server) => server.name === host.name && !isHost(server.machine));
-  const foreign = new Set(byName.filter(({ machine }) => isIpLiteral(machine) && host.addresses.some(isIpLiteral)));
-  refuseContradictions([...foreign], byAddress, host);
-  const named = byName.filter((server) => !foreign.has(server));
-  const matching = new Set([...byAddress, ...named]);
+  const misnamedServers = new Set(
+    byName.filter(({ machine }) => isIpLiteral(machine) && host.addresses.some(isIpLiteral)),
+  );
+  refuseContradictions([...misnamedServers], byAddress, host);
+  const onlyByName = byName.filter((server) => !misnamedServers.has(server));
+  const matching = new Set([...byAddress, ...onlyByName]);
   refuseEnvAddresses(servers, matching, host);
   return servers.filter((server) => matching.has(server));
 }
 
 function refuseContradictions(
-  foreign: readonly ServerLine[],
+  misnamedServers: readonly ServerLine[],
   byAddress: readonly ServerLine[],
   host: HostIdentity,
 ): void {
-  if (foreign.length === 0 || DEFAULT_SERVER_NAME.test(host.name)) return;
+  if (misnamedServers.length === 0 || DEFAULT_SERVER_NAME.test(host.name)) return;
   const sections = bySection(byAddress);
-  for (const { line, section, address } of foreign) {
+  for (const { line, section, address } of misnamedServers) {
     const other = sections.get(sectionKey(section))?.find((each) => each.name !== host.name);
-    const misnamed = `calls ${address} by the name ${host.name}`;
+    const problem = `calls ${address} by the name ${host.name}`;
     const refusal = (code: RefusalCode, reason: string): Refusal =>
-      lineRefusal(code, line, `${misnamed}, ${reason}; correct the one that is wrong, then try again`);
+      lineRefusal(code, line, `${problem}, ${reason}; correct the one that is wrong, then try again`);
     if (!other && portPart(address) === hostApiPort(host) && !sections.has(sectionKey(section)))
       throw refusal("server-misnamed", `whose address is ${host.addresses.join(", ")}`);
     if (!other) continue;
@@ -148,17 +151,17 @@ function refuseEnvAddresses(
   matching: ReadonlySet<ServerLine>,
   host: HostIdentity,
 ): void {
-  const unknown = servers.filter(
+  const envServers = servers.filter(
     ({ machine, address }) => machine.includes("$") && (portPart(address) ?? hostApiPort(host)) === hostApiPort(host),
   );
-  if (unknown.length === 0) return;
-  const known = new Set([...matching].map((server) => sectionKey(server.section)));
-  const first = unknown.find((server) => !known.has(sectionKey(server.section)));
-  if (!first) return;
+  if (envServers.length === 0) return;
+  const hostSections = new Set([...matching].map((server) => sectionKey(server.section)));
+  const ambiguous = envServers.find((server) => !hostSections.has(sectionKey(server.section)));
+  if (!ambiguous) return;
   throw new Refusal(
     "server-address-hidden",
-    `${lineLocation(first.line)} takes the address ${first.address} from haproxy's environment, so it cannot be told ` +
+    `${lineLocation(ambiguous.line)} takes the address ${ambiguous.address} from haproxy's environment, so it cannot be told ` +
       `whether it is ${host.name}; write the address out, then try again`,
-    { about: `${lineLocation(first.line)} ${host.name}` },
+    { about: `${lineLocation(ambiguous.line)} ${host.name}` },
   );
 }

@@ -15,8 +15,8 @@ export interface ServerStats {
 export const isServing = ({ status, check }: ServerStats): boolean =>
   status === "no check" || (/^UP(?: \(via .*)?$/.test(status) && !check.endsWith("INI"));
 
-const NOT_SERVERS = new Set(["FRONTEND", "BACKEND"]);
-const SERVER_TYPE = "2";
+const SUMMARY_ROWS = new Set(["FRONTEND", "BACKEND"]);
+const SERVER_ROW_TYPE = "2";
 
 /**
  * Parses the CSV of `show stat` (haproxy 1.5 to 2.x). Columns are found by name, since every release adds some. Source:
@@ -40,7 +40,7 @@ export function parseServerStats(csv: string): ServerStats[] {
 }
 
 function isServer(row: ReadonlyMap<string, string>): boolean {
-  return !NOT_SERVERS.has(row.get("svname") ?? "") && (row.get("type") ?? SERVER_TYPE) === SERVER_TYPE;
+  return !SUMMARY_ROWS.has(row.get("svname") ?? "") && (row.get("type") ?? SERVER_ROW_TYPE) === SERVER_ROW_TYPE;
 }
 
 function parseStatsRow(row: ReadonlyMap<string, string>, line: number): ServerStats {

@@ -7,7 +7,7 @@ export interface Word {
   readonly end: number;
 }
 
-const ESCAPED: Record<string, string> = {
+const ESCAPE_SEQUENCES: Record<string, string> = {
   " ": " ",
   "#": "#",
   "\\": "\\",
@@ -33,15 +33,15 @@ export function keywordOf(body: string): string {
 const isSpecial = (code: number): boolean => code === 34 || code === 39 || code === 92 || code === 35;
 
 /** Splits a line as haproxy does. A `#` outside quotes starts a comment, even in the middle of a word. */
-export function haproxyWords(body: string): { words: Word[]; unbalanced: boolean } {
-  return SPECIAL.test(body) ? quotedWords(body) : { words: plainWords(body), unbalanced: false };
+export function haproxyWords(body: string): { words: Word[]; hasOpenQuote: boolean } {
+  return SPECIAL_CHAR.test(body) ? quotedWords(body) : { words: plainWords(body), hasOpenQuote: false };
 }
 
-const SPECIAL = /["'\\#]/;
+const SPECIAL_CHAR = /["'\\#]/;
 
 /** Like `haproxyWords`, but returns the words without their offsets. */
 export function haproxyWordValues(body: string): string[] {
-  return SPECIAL.test(body)
+  return SPECIAL_CHAR.test(body)
     ? quotedWords(body).words.map((word) => word.value)
     : body.split(SPACES).filter((word) => word !== "");
 }
@@ -58,31 +58,31 @@ function plainWords(body: string): Word[] {
   }));
 }
 
-function quotedWords(body: string): { words: Word[]; unbalanced: boolean } {
+function quotedWords(body: string): { words: Word[]; hasOpenQuote: boolean } {
   const words: Word[] = [];
-  let open: { value: string; start: number } | undefined;
-  let quote = "";
+  let currentWord: { value: string; start: number } | undefined;
+  let openQuote = "";
   let at = 0;
-  const close = (): void => {
-    if (open) words.push({ ...open, end: at });
-    open = undefined;
+  const endWord = (): void => {
+    if (currentWord) words.push({ ...currentWord, end: at });
+    currentWord = undefined;
   };
   for (; at < body.length; at++) {
     const char = body.charAt(at);
-    if (quote === "" && char === "#") break;
-    if (quote === "" && isSpace(body.charCodeAt(at))) {
-      close();
+    if (openQuote === "" && char === "#") break;
+    if (openQuote === "" && isSpace(body.charCodeAt(at))) {
+      endWord();
       continue;
     }
-    open ??= { value: "", start: at };
-    const escaped = char === "\\" && quote !== "'" ? ESCAPED[body.charAt(at + 1)] : undefined;
+    currentWord ??= { value: "", start: at };
+    const escaped = char === "\\" && openQuote !== "'" ? ESCAPE_SEQUENCES[body.charAt(at + 1)] : undefined;
     if (escaped !== undefined) {
-      open.value += escaped;
+      currentWord.value += escaped;
       at++;
-    } else if (char === quote) quote = "";
-    else if (quote === "" && (char === '"' || char === "'")) quote = char;
-    else open.value += char;
+    } else if (char === openQuote) openQuote = "";
+    else if (openQuote === "" && (char === '"' || char === "'")) openQuote = char;
+    else currentWord.value += char;
   }
-  close();
-  return { words, unbalanced: quote !== "" };
+  endWord();
+  return { words, hasOpenQuote: openQuote !== "" };
 }

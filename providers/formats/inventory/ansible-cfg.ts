@@ -5,29 +5,29 @@
 import { ownValue } from "../collections.ts";
 import { Refusal } from "../text/refusal.ts";
 
-const remedy = "name a file or folder in openshift-masters:inventory.path";
+const inventoryPathHint = "name a file or folder in openshift-masters:inventory.path";
 
 /** Returns `inventory` in `[defaults]`, if set. @throws Refusal if the file is invalid or has no single inventory */
 export function parseInventoryOption(text: string, path: string): string | undefined {
   const inventoryOptions = parseCfgOptions(text, path).filter(({ key }) => key === "inventory");
   const inDefaults = inventoryOptions.filter(({ section }) => section === "defaults");
   // Options in [DEFAULT] apply to every section that exists in the file.
-  const fallbacks = /^\s*\[defaults\]/m.test(text)
+  const inheritedOptions = /^\s*\[defaults\]/m.test(text)
     ? inventoryOptions.filter(({ section }) => section === "DEFAULT")
     : [];
-  const values = (inDefaults.length > 0 ? inDefaults : fallbacks).map(({ value }) => value.join("\n").trim());
+  const values = (inDefaults.length > 0 ? inDefaults : inheritedOptions).map(({ value }) => value.join("\n").trim());
   if (new Set(values).size > 1)
     throw new Refusal(
       "ansible-cfg",
-      `${path} names the inventory ${values.length} times (${values.join("; ")}): ${remedy}`,
+      `${path} names the inventory ${values.length} times (${values.join("; ")}): ${inventoryPathHint}`,
     );
   const [value] = values;
-  if (value === "") throw new Refusal("ansible-cfg", `${path} says \`inventory\` without a path: ${remedy}`);
+  if (value === "") throw new Refusal("ansible-cfg", `${path} says \`inventory\` without a path: ${inventoryPathHint}`);
   return value === undefined ? undefined : singleInventory(value, path);
 }
 
 /** Each login variable, with the ansible.cfg option and the environment variable that provide its default. */
-const logInSettings = [
+const loginSources = [
   ["ansible_user", "defaults remote_user", "ANSIBLE_REMOTE_USER"],
   ["ansible_port", "defaults remote_port", "ANSIBLE_REMOTE_PORT"],
   ["ansible_private_key_file", "defaults private_key_file", "ANSIBLE_PRIVATE_KEY_FILE"],
@@ -38,14 +38,14 @@ const logInSettings = [
   ["ansible_ssh_extra_args", "ssh_connection ssh_extra_args", "ANSIBLE_SSH_EXTRA_ARGS"],
 ] as const;
 
-const variableOfOption = new Map<string, string>(logInSettings.map(([variable, option]) => [option, variable]));
+const variableOfOption = new Map<string, string>(loginSources.map(([variable, option]) => [option, variable]));
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Like `loginFromAnsibleCfg`, but reads the environment, which overrides the file. */
 export const loginFromEnvironment = (environment: Environment): Map<string, string> =>
   new Map(
-    logInSettings.flatMap(([variable, , name]): [string, string][] => {
+    loginSources.flatMap(([variable, , name]): [string, string][] => {
       const value = ownValue(environment, name);
       return value === undefined ? [] : [[variable, value]];
     }),
@@ -82,32 +82,32 @@ interface CfgOption {
 
 function parseCfgOptions(text: string, path: string): CfgOption[] {
   const syntaxRefusal = (line: number, reason: string) =>
-    new Refusal("ansible-cfg", `Ansible cannot read ${path}: line ${line} ${reason}; mend it, or ${remedy}`);
+    new Refusal("ansible-cfg", `Ansible cannot read ${path}: line ${line} ${reason}; mend it, or ${inventoryPathHint}`);
   if (text.startsWith("\ufeff")) throw syntaxRefusal(1, "begins with a byte order mark");
   const options: CfgOption[] = [];
   let section: string | undefined;
-  let last: CfgOption | undefined;
-  let indent = 0;
+  let lastOption: CfgOption | undefined;
+  let keyIndent = 0;
   for (const [at, line] of text.split("\n").entries()) {
     const content = withoutComment(line);
     if (content === "") continue;
-    const depth = line.search(/\S/);
-    if (last !== undefined && depth > indent) {
-      last.value.push(content);
+    const lineIndent = line.search(/\S/);
+    if (lastOption !== undefined && lineIndent > keyIndent) {
+      lastOption.value.push(content);
       continue;
     }
-    indent = depth;
+    keyIndent = lineIndent;
     const header = /^\[(.+)\]/.exec(content)?.[1];
     if (header !== undefined) {
       section = header;
-      last = undefined;
+      lastOption = undefined;
       continue;
     }
     if (section === undefined) throw syntaxRefusal(at + 1, "stands in front of the first section, such as [defaults]");
     const [, key, value = ""] = /^([^=:]+)[=:](.*)$/s.exec(content) ?? [];
     if (key === undefined) throw syntaxRefusal(at + 1, "is neither a section nor `key = value`");
-    last = { section, key: key.trim().toLowerCase(), value: [value.trim()] };
-    options.push(last);
+    lastOption = { section, key: key.trim().toLowerCase(), value: [value.trim()] };
+    options.push(lastOption);
   }
   return options;
 }
@@ -122,7 +122,7 @@ export function singleInventory(value: string, source: string): string {
   if (parts.length > 1)
     throw new Refusal(
       "ansible-cfg",
-      `${source} names ${parts.filter((part) => part.trim() !== "").length === 1 ? "a list of hosts" : "several inventories"} (${value}), and one is edited: ${remedy}`,
+      `${source} names ${parts.filter((part) => part.trim() !== "").length === 1 ? "a list of hosts" : "several inventories"} (${value}), and one is edited: ${inventoryPathHint}`,
     );
   if (/["'\n]/.test(value))
     throw new Refusal(
@@ -137,6 +137,6 @@ export function requireExpandedInventory(expanded: string, source: string): void
   if (/[{}]/.test(expanded) || isUnexpandedPath(expanded))
     throw new Refusal(
       "ansible-cfg",
-      `${source} names the inventory ${expanded}, which has a template, an unset variable or another user's home: ${remedy}`,
+      `${source} names the inventory ${expanded}, which has a template, an unset variable or another user's home: ${inventoryPathHint}`,
     );
 }

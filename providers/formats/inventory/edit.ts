@@ -4,7 +4,7 @@ import { Refusal } from "../text/refusal.ts";
 import { type InventoryFile, readInventory } from "./file.ts";
 import {
   type Inventories,
-  type NamedText,
+  type FileText,
   joinInventories,
   namesInInventory,
   readInventories,
@@ -75,12 +75,12 @@ export interface EditedInventories {
  */
 export function editInventory(
   text: string,
-  form: InventoryFormat,
+  format: InventoryFormat,
   leaving: readonly LeavingIdentity[],
-  firsts: readonly FirstOfGroup[] = [],
+  firstHosts: readonly FirstOfGroup[] = [],
 ): InventoryEdit {
-  const before = readInventories([{ path: form === "yaml" ? ".yml" : ".ini", text }]);
-  return editInventories(before, leaving, firsts).edits[0] ?? { text, dropped: false, moved: [] };
+  const before = readInventories([{ path: format === "yaml" ? ".yml" : ".ini", text }]);
+  return editInventories(before, leaving, firstHosts).edits[0] ?? { text, dropped: false, moved: [] };
 }
 
 /**
@@ -90,21 +90,21 @@ export function editInventory(
 export function editInventories(
   before: Inventories,
   leaving: readonly LeavingIdentity[],
-  firsts: readonly FirstOfGroup[] = [],
+  firstHosts: readonly FirstOfGroup[] = [],
 ): EditedInventories {
   const { wholly: names, onlyEtcd, keeps } = leavingNamesIn(before, leaving);
-  const partialNames = new Set([...onlyEtcd, ...keeps.keys()]);
+  const partlyLeaving = new Set([...onlyEtcd, ...keeps.keys()]);
   let after = removeFromEtcd(withoutNames(before, names), onlyEtcd);
   for (const [name, kept] of keeps) after = keepOnlyInGroups(after, name, kept);
-  const dropped = after.files.map(({ text }) => text);
+  const textsAfterDrop = after.files.map(({ text }) => text);
   const moved: (FirstOfGroup & { path: string })[] = [];
-  for (const first of firsts) {
+  for (const first of firstHosts) {
     const move = findMoveToFront(after.inventory, after.resolved, first.group, first.host);
     if (move === undefined) continue;
-    const declares = ({ inventory }: Inventories["files"][number], name?: string) =>
+    const listsInGroup = ({ inventory }: Inventories["files"][number], name?: string) =>
       inventory.hosts.some((entry) => entry.group === move.owner && (name === undefined || entry.name === name));
-    const file = after.files.find((part) => declares(part));
-    if (file === undefined || !declares(file, move.name))
+    const file = after.files.find((part) => listsInGroup(part));
+    if (file === undefined || !listsInGroup(file, move.name))
       throw new Refusal(
         "first-in-other-file",
         `${move.name} is to be the first of [${first.group}] in the inventory, which begins in ${file?.path ?? "no file"}, and ${move.name} is in another file of the folder; move its line there by hand`,
@@ -117,7 +117,7 @@ export function editInventories(
   const movedNames = moved.flatMap(({ host }) => [...namesInInventory(before, host)]);
   verifyInventoryEdit(before.resolved, after.resolved, {
     leaving: names,
-    partly: partialNames,
+    partlyLeaving,
     moved: new Set(movedNames),
   });
   for (const { group, host } of moved) {
@@ -130,20 +130,20 @@ export function editInventories(
       );
   }
   const isLeavingAddress = anyHostMatcher(leaving);
-  const identifiesHost = ({ path }: NamedText): boolean =>
+  const identifiesHost = ({ path }: FileText): boolean =>
     before.files.some(
       (file) =>
         file.path === path &&
         file.inventory.hosts.some(
           ({ name, variables }) =>
-            (names.has(name) || partialNames.has(name)) && (hasAddress(variables) || isLeavingAddress(name)),
+            (names.has(name) || partlyLeaving.has(name)) && (hasAddress(variables) || isLeavingAddress(name)),
         ),
     );
   const edits = after.files
     .map(({ path, text }, at): FileEdit => ({
       path,
       text,
-      dropped: dropped[at] !== before.files[at]?.text,
+      dropped: textsAfterDrop[at] !== before.files[at]?.text,
       moved: moved.filter((entry) => entry.path === path).map(({ group, host }) => ({ group, host })),
     }))
     .filter(({ text }, at) => text !== before.files[at]?.text)
@@ -162,8 +162,8 @@ function removeFromEtcd(before: Inventories, names: ReadonlySet<string>): Invent
 /** Removes a host from all groups except `groups`. @throws Refusal as `verifyKeptGroups` does */
 function keepOnlyInGroups(before: Inventories, name: string, groups: readonly KeptGroup[]): Inventories {
   const kept = groupsToKeep(before.resolved, groups);
-  const left = new Set([...before.resolved.groups.keys()].filter((group) => !kept.has(group)));
-  const after = withoutNames(before, new Set([name]), left);
+  const groupsToLeave = new Set([...before.resolved.groups.keys()].filter((group) => !kept.has(group)));
+  const after = withoutNames(before, new Set([name]), groupsToLeave);
   verifyKeptGroups(before.resolved, after.resolved, name, groups);
   return after;
 }
@@ -203,26 +203,26 @@ export function restoreNames(
   inventory: string,
   previous: string,
   names: ReadonlySet<string>,
-  form: InventoryFormat,
+  format: InventoryFormat,
   isWanted: (group: string) => boolean = () => true,
 ): RestoredText {
-  if (form === "ini") return restoreToIni(inventory, previous, names, isWanted);
+  if (format === "ini") return restoreToIni(inventory, previous, names, isWanted);
   try {
-    return restoreToYaml(inventory, withoutUnwanted(inventory, previous, names, isWanted), names);
+    return restoreToYaml(inventory, withoutUnwantedGroups(inventory, previous, names, isWanted), names);
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
-    const places = readInventory(previous, form)
+    const formerPlaces = readInventory(previous, format)
       .inventory.hosts.filter(({ name, group }) => names.has(name) && isWanted(group))
       .map(({ group, line }) => `${group} (line ${line})`);
     throw new Refusal(
       "no-way-back",
-      `${error.message}; put it back by hand, where the former file has it: ${places.join(", ")}`,
+      `${error.message}; put it back by hand, where the former file has it: ${formerPlaces.join(", ")}`,
     );
   }
 }
 
 /** Returns the `previous` YAML inventory with the host removed from the groups to which it must not be restored. */
-function withoutUnwanted(
+function withoutUnwantedGroups(
   inventory: string,
   previous: string,
   names: ReadonlySet<string>,

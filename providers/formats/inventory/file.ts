@@ -23,8 +23,8 @@ export interface InventoryFile {
 }
 
 /** @throws Refusal with the number of the line that cannot be parsed */
-export function readInventory(text: string, form: InventoryFormat): InventoryFile {
-  if (form === "ini") {
+export function readInventory(text: string, format: InventoryFormat): InventoryFile {
+  if (format === "ini") {
     const lines = readIni(text);
     return createInventoryFile(
       text,

@@ -7,13 +7,13 @@ import { type HostDeclaration, type VarsFiles, detectInventoryFormat, noVarsFile
 import { type ResolvedInventory, resolveInventory } from "./model/resolve.ts";
 
 /** A file's path and text. The file extension helps to decide how it is parsed. */
-export interface NamedText {
+export interface FileText {
   readonly path: string;
   readonly text: string;
 }
 
 /** Sorts paths as Ansible does: bytewise, one path component at a time. */
-export function compareAnsibleOrder(a: Pick<NamedText, "path">, b: Pick<NamedText, "path">): number {
+export function compareAnsibleOrder(a: Pick<FileText, "path">, b: Pick<FileText, "path">): number {
   const [first, second] = [a, b].map(({ path }) => Buffer.from(path.replaceAll("/", "\0")));
   return first && second ? Buffer.compare(first, second) : 0;
 }
@@ -31,13 +31,13 @@ export interface Inventories {
 }
 
 /** @throws Refusal with the line number, and with the path if there are several files */
-export const readInventories = (texts: readonly NamedText[], varsFiles: VarsFiles = noVarsFiles): Inventories =>
+export const readInventories = (texts: readonly FileText[], varsFiles: VarsFiles = noVarsFiles): Inventories =>
   joinInventories(
     texts.map((text) => readInventoryPart(text, texts.length > 1)),
     varsFiles,
   );
 
-export function readInventoryPart({ path, text }: NamedText, isOneOfSeveral: boolean): InventoryPart {
+export function readInventoryPart({ path, text }: FileText, isOneOfSeveral: boolean): InventoryPart {
   const read = () => readInventory(text, detectInventoryFormat({ path, text }));
   const file = isOneOfSeveral ? withRefusalContext(path, read) : read();
   return {
@@ -50,10 +50,10 @@ export function readInventoryPart({ path, text }: NamedText, isOneOfSeveral: boo
 }
 
 export function joinInventories(files: Inventories["files"], varsFiles: VarsFiles): Inventories {
-  const [only] = files;
+  const [onlyFile] = files;
   const hosts =
-    files.length === 1 && only
-      ? only.inventory.hosts
+    files.length === 1 && onlyFile
+      ? onlyFile.inventory.hosts
       : files.flatMap(({ path, inventory }) => inventory.hosts.map((host) => ({ ...host, file: path })));
   return {
     files,
@@ -75,10 +75,10 @@ export const namesInInventory = ({ inventory, resolved }: Inventories, host: Hos
  * @throws Refusal as `namesOfHost` does
  */
 export function hostsInGroupOrder(all: Inventories, group: string, hosts: readonly HostIdentity[]): string[] {
-  const listed = all.resolved.groups.get(group)?.hosts ?? [];
+  const groupHosts = all.resolved.groups.get(group)?.hosts ?? [];
   return hosts
     .map((host) => ({ host: host.name, names: namesInInventory(all, host) }))
-    .map(({ host, names }) => ({ host, at: listed.findIndex((name) => names.has(name)) }))
+    .map(({ host, names }) => ({ host, at: groupHosts.findIndex((name) => names.has(name)) }))
     .filter(({ at }) => at >= 0)
     .sort((a, b) => a.at - b.at)
     .map(({ host }) => host);
@@ -86,11 +86,11 @@ export function hostsInGroupOrder(all: Inventories, group: string, hosts: readon
 
 /** Returns advice for a master that was left in `[new_masters]` after its scale-up, and undefined for other hosts. */
 export function scaleUpRemedy(all: Inventories, host: HostIdentity): string | undefined {
-  const isIn = (group: string): boolean => hostsInGroupOrder(all, group, [host]).length > 0;
-  if (!isIn("new_masters")) return undefined;
+  const isInGroup = (group: string): boolean => hostsInGroupOrder(all, group, [host]).length > 0;
+  if (!isInGroup("new_masters")) return undefined;
   const names = namesInInventory(all, host);
   const moves = ["masters", "nodes", "etcd"]
-    .filter((group) => isIn(`new_${group}`) && !isIn(group))
+    .filter((group) => isInGroup(`new_${group}`) && !isInGroup(group))
     .map((group) => {
       const entry = all.inventory.hosts.find((each) => each.group === `new_${group}` && names.has(each.name));
       const line = entry && ` (line ${entry.line}${entry.file === undefined ? "" : ` of ${entry.file}`})`;
@@ -101,6 +101,6 @@ export function scaleUpRemedy(all: Inventories, host: HostIdentity): string | un
 
 /** Returns the sorted hosts of every group, including those of child groups. `ungrouped` is left out if empty. */
 export function inventoryGroups({ resolved }: Inventories): Record<string, string[]> {
-  const shown = [...resolved.groups].filter(([name, { hosts }]) => name !== "ungrouped" || hosts.length > 0);
-  return Object.fromEntries(shown.map(([name, { hosts }]) => [name, hosts.toSorted()]));
+  const shownGroups = [...resolved.groups].filter(([name, { hosts }]) => name !== "ungrouped" || hosts.length > 0);
+  return Object.fromEntries(shownGroups.map(([name, { hosts }]) => [name, hosts.toSorted()]));
 }

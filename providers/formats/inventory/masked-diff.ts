@@ -14,13 +14,13 @@ export function formatInventoryDiff({ before, after }: FileReplacement): string 
   const lines = hunks.flatMap(({ oldStart, oldLines, newStart, newLines, lines: changed }) => {
     const group = oldLines > 0 ? old[oldStart - 1]?.group : current[newStart - 1]?.group;
     // As in a unified diff, a range of zero lines starts at the number of the preceding line.
-    const at = (start: number, count: number): string => `${count === 0 ? start - 1 : start},${count}`;
-    const shown = (side: readonly MaskedLine[], start: number, count: number, sign: string): string[] =>
-      side.slice(start - 1, start - 1 + count).map((line) => sign + line.text);
+    const hunkRange = (start: number, count: number): string => `${count === 0 ? start - 1 : start},${count}`;
+    const shown = (version: readonly MaskedLine[], start: number, count: number, sign: string): string[] =>
+      version.slice(start - 1, start - 1 + count).map((line) => sign + line.text);
     return changed.length === 0
       ? []
       : [
-          `@@ -${at(oldStart, oldLines)} +${at(newStart, newLines)} @@${group === undefined ? "" : ` ${group}`}`,
+          `@@ -${hunkRange(oldStart, oldLines)} +${hunkRange(newStart, newLines)} @@${group === undefined ? "" : ` ${group}`}`,
           ...shown(old, oldStart, oldLines, "-"),
           ...shown(current, newStart, newLines, "+"),
         ];

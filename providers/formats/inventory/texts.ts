@@ -1,6 +1,6 @@
 /** The files of an inventory. The parsed result and the last edit are cached, since parsing can take seconds. */
 import { type EditedInventories, type FirstOfGroup, type LeavingIdentity, editInventories } from "./edit.ts";
-import { type Inventories, type NamedText, readInventories } from "./files.ts";
+import { type Inventories, type FileText, readInventories } from "./files.ts";
 import { type VarsFiles, noVarsFiles } from "./model/inventory.ts";
 
 interface InventoryCache {
@@ -9,7 +9,7 @@ interface InventoryCache {
   other?: InventoryTexts;
 }
 
-export class InventoryTexts<File extends NamedText = NamedText> {
+export class InventoryTexts<File extends FileText = FileText> {
   /** The files in the order in which Ansible reads them. */
   readonly files: readonly File[];
   /** The variables from the `group_vars` and `host_vars` folders next to the inventory. */
@@ -20,11 +20,11 @@ export class InventoryTexts<File extends NamedText = NamedText> {
   constructor(files: readonly File[], previous?: InventoryTexts, varsFiles = previous?.beside ?? noVarsFiles) {
     this.beside = varsFiles;
     this.files = files;
-    const isSame =
+    const hasSameFiles =
       previous?.beside === varsFiles &&
       previous.files.length === files.length &&
       files.every(({ path, text }, at) => path === previous.files[at]?.path && text === previous.files[at].text);
-    this.#cache = isSame ? previous.#cache : {};
+    this.#cache = hasSameFiles ? previous.#cache : {};
   }
 
   /** @throws Refusal as `readInventories` does */
@@ -44,7 +44,7 @@ export class InventoryTexts<File extends NamedText = NamedText> {
   }
 
   /** Returns an instance for other files, e.g. the inventory as committed in git. The last such instance is cached. */
-  other<Other extends NamedText>(files: readonly Other[]): InventoryTexts<Other> {
+  other<Other extends FileText>(files: readonly Other[]): InventoryTexts<Other> {
     const other = new InventoryTexts(files, this.#cache.other, this.beside);
     this.#cache.other = other;
     return other;

@@ -44,12 +44,12 @@ export const usedVariables = (all: Iterable<readonly [string, VariableValue]>): 
 /** Returns a value without its quotes and escapes. Null gives "", and an encrypted value gives undefined. */
 export function valueAsText({ form, text }: VariableValue): string | undefined {
   if (form === "ini") {
-    const inner = unquotePython(text);
+    const unquoted = unquotePython(text);
     // Strip a trailing comment, which Python allows after a literal such as `22` or `True`.
-    return inner === text ? text.replace(/^(\d+|True|False)\s*#.*$/, "$1") : inner.replace(/\\(["'\\])/g, "$1");
+    return unquoted === text ? text.replace(/^(\d+|True|False)\s*#.*$/, "$1") : unquoted.replace(/\\(["'\\])/g, "$1");
   }
   if (text.startsWith("!vault")) return undefined;
-  const bare = text.replace(/^!\S* /, "");
-  if (bare.startsWith('"')) return String(JSON.parse(bare));
-  return /^(?:null|~)$/i.test(bare) ? "" : bare;
+  const untagged = text.replace(/^!\S* /, "");
+  if (untagged.startsWith('"')) return String(JSON.parse(untagged));
+  return /^(?:null|~)$/i.test(untagged) ? "" : untagged;
 }

@@ -17,16 +17,20 @@ export function alignLines(
   gaps: ReadonlySet<number> = new Set(),
 ): Alignment {
   if (before.length * after.length <= MAX_TABLE_SIZE) return alignByTable(before, after, gaps);
-  const shorter = Math.min(before.length, after.length);
-  let head = 0;
-  while (head < shorter && before[head] === after[head]) head++;
-  let tail = 0;
-  while (tail < shorter - head && before.at(-1 - tail) === after.at(-1 - tail)) tail++;
-  const middle = alignMiddle(before.slice(head, before.length - tail), after.slice(head, after.length - tail));
+  const minLength = Math.min(before.length, after.length);
+  let prefixLength = 0;
+  while (prefixLength < minLength && before[prefixLength] === after[prefixLength]) prefixLength++;
+  let suffixLength = 0;
+  while (suffixLength < minLength - prefixLength && before.at(-1 - suffixLength) === after.at(-1 - suffixLength))
+    suffixLength++;
+  const middle = alignMiddle(
+    before.slice(prefixLength, before.length - suffixLength),
+    after.slice(prefixLength, after.length - suffixLength),
+  );
   return [
-    ...before.slice(0, head).keys(),
-    ...shifted(middle, head),
-    ...before.slice(before.length - tail).map((_, at) => after.length - tail + at),
+    ...before.slice(0, prefixLength).keys(),
+    ...shifted(middle, prefixLength),
+    ...before.slice(before.length - suffixLength).map((_, at) => after.length - suffixLength + at),
   ];
 }
 
@@ -38,21 +42,21 @@ function alignMiddle(before: readonly string[], after: readonly string[]): Align
   if (before.length * after.length <= MAX_TABLE_SIZE) return alignByTable(before, after, new Set());
   const anchors = longestIncreasing(uniqueCommonLines(before, after));
   if (anchors.length === 0) return before.map(() => undefined);
-  const ends = [...anchors, { i: before.length, j: after.length }];
+  const partEnds = [...anchors, { i: before.length, j: after.length }];
   let from = { i: 0, j: 0 };
-  return ends.flatMap(({ i, j }) => {
+  return partEnds.flatMap(({ i, j }) => {
     const between = shifted(alignMiddle(before.slice(from.i, i), after.slice(from.j, j)), from.j);
     from = { i: i + 1, j: j + 1 };
     return i < before.length ? [...between, j] : between;
   });
 }
 
-interface Pair {
+interface LineMatch {
   readonly i: number;
   readonly j: number;
 }
 
-function uniqueCommonLines(before: readonly string[], after: readonly string[]): Pair[] {
+function uniqueCommonLines(before: readonly string[], after: readonly string[]): LineMatch[] {
   const afterIndexes = uniqueLineIndexes(after);
   return [...uniqueLineIndexes(before)].flatMap(([key, i]) => {
     const j = afterIndexes.get(key);
@@ -61,28 +65,28 @@ function uniqueCommonLines(before: readonly string[], after: readonly string[]):
 }
 
 function uniqueLineIndexes(keys: readonly string[]): Map<string, number | undefined> {
-  const places = new Map<string, number | undefined>();
-  keys.forEach((key, at) => places.set(key, places.has(key) ? undefined : at));
-  return places;
+  const indexes = new Map<string, number | undefined>();
+  keys.forEach((key, at) => indexes.set(key, indexes.has(key) ? undefined : at));
+  return indexes;
 }
 
 /** Finds the longest subsequence of the pairs (sorted by `i`) in which `j` increases, using patience sorting. */
-function longestIncreasing(pairs: readonly Pair[]): Pair[] {
-  const piles: { pair: Pair; under: number }[][] = [];
+function longestIncreasing(pairs: readonly LineMatch[]): LineMatch[] {
+  const piles: { pair: LineMatch; under: number }[][] = [];
   for (const pair of pairs) {
     let low = 0;
     for (let high = piles.length; low < high;) {
-      const half = (low + high) >> 1;
-      if ((piles[half]?.at(-1)?.pair.j ?? 0) < pair.j) low = half + 1;
-      else high = half;
+      const midpoint = (low + high) >> 1;
+      if ((piles[midpoint]?.at(-1)?.pair.j ?? 0) < pair.j) low = midpoint + 1;
+      else high = midpoint;
     }
     (piles[low] ??= []).push({ pair, under: (piles[low - 1]?.length ?? 0) - 1 });
   }
-  const sequence: Pair[] = [];
+  const sequence: LineMatch[] = [];
   for (let pile = piles.length - 1, at = (piles[pile]?.length ?? 0) - 1; pile >= 0; pile--) {
-    const top = piles[pile]?.[at];
-    if (top) sequence.push(top.pair);
-    at = top?.under ?? 0;
+    const entry = piles[pile]?.[at];
+    if (entry) sequence.push(entry.pair);
+    at = entry?.under ?? 0;
   }
   return sequence.reverse();
 }
@@ -95,25 +99,29 @@ function alignByTable(before: readonly string[], after: readonly string[], gaps:
   const width = after.length + 1;
   const matchScore = Math.min(before.length, after.length) + 1;
   const best = new Uint32Array((before.length + 1) * width);
-  const ifMatched = new Uint32Array((before.length + 1) * width);
+  const scoreIfMatched = new Uint32Array((before.length + 1) * width);
   for (let i = before.length - 1; i >= 0; i--) {
     const bonus = gaps.has(i) ? 0 : 1;
     for (let j = after.length - 1; j >= 0; j--) {
       const cell = i * width + j;
-      const next = cell + width + 1;
+      const diagonalCell = cell + width + 1;
       if (before[i] === after[j]) {
-        ifMatched[cell] =
-          matchScore + Math.max(best[next] ?? 0, (ifMatched[next] ?? 0) > 0 ? (ifMatched[next] ?? 0) + bonus : 0);
+        scoreIfMatched[cell] =
+          matchScore +
+          Math.max(
+            best[diagonalCell] ?? 0,
+            (scoreIfMatched[diagonalCell] ?? 0) > 0 ? (scoreIfMatched[diagonalCell] ?? 0) + bonus : 0,
+          );
       }
-      best[cell] = Math.max(ifMatched[cell] ?? 0, best[cell + 1] ?? 0, best[cell + width] ?? 0);
+      best[cell] = Math.max(scoreIfMatched[cell] ?? 0, best[cell + 1] ?? 0, best[cell + width] ?? 0);
     }
   }
-  return traceAlignment(best, ifMatched, before.length, width, gaps);
+  return traceAlignment(best, scoreIfMatched, before.length, width, gaps);
 }
 
 function traceAlignment(
   best: Uint32Array,
-  ifMatched: Uint32Array,
+  scoreIfMatched: Uint32Array,
   height: number,
   width: number,
   gaps: ReadonlySet<number>,
@@ -122,7 +130,7 @@ function traceAlignment(
   let bonus = 0;
   for (let i = 0, j = 0; i < height && j < width - 1;) {
     const cell = i * width + j;
-    const [bestScore = 0, matchedScore = 0] = [best[cell], ifMatched[cell]];
+    const [bestScore = 0, matchedScore = 0] = [best[cell], scoreIfMatched[cell]];
     if (matchedScore > 0 && matchedScore + bonus >= bestScore) {
       bonus = gaps.has(i) ? 0 : 1;
       aligned[i++] = j++;

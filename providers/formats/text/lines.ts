@@ -10,13 +10,13 @@ export function splitLines(text: string): TextLine[] {
 }
 
 /** Like `splitLines`, but converts each line immediately, so that a large file is not held in memory twice. */
-export function mapLines<T>(text: string, to: (body: string, eol: string) => T): T[] {
+export function mapLines<T>(text: string, convert: (body: string, eol: string) => T): T[] {
   const mapped: T[] = [];
   for (let start = 0; start < text.length;) {
     const newline = text.indexOf("\n", start);
     const end = newline < 0 ? text.length : newline;
     const eol = newline < 0 ? "" : newline > start && text.charAt(newline - 1) === "\r" ? "\r\n" : "\n";
-    mapped.push(to(text.slice(start, eol === "\r\n" ? end - 1 : end), eol));
+    mapped.push(convert(text.slice(start, eol === "\r\n" ? end - 1 : end), eol));
     start = end + 1;
   }
   return mapped;
@@ -50,6 +50,6 @@ export const withInsertions = (lines: readonly TextLine[], insertions: readonly 
   insertions.toSorted((a, b) => a.at - b.at).reduceRight(applyInsertion, lines);
 
 function applyInsertion(lines: readonly TextLine[], { at, replaced, lines: added }: Insertion): readonly TextLine[] {
-  const cleared = [...lines.slice(0, at), ...lines.slice(at + replaced)];
-  return added.reduceRight<readonly TextLine[]>((result, line) => insertLine(result, at, line), cleared);
+  const remaining = [...lines.slice(0, at), ...lines.slice(at + replaced)];
+  return added.reduceRight<readonly TextLine[]>((result, line) => insertLine(result, at, line), remaining);
 }

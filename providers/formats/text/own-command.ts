@@ -9,8 +9,8 @@ export const codeFolder = import.meta.filename.split("/").slice(0, -4).join("/")
 /** The root of the checkout or of the installed package. The package keeps its compiled files in a subfolder. */
 export const programRoot = isCheckout ? codeFolder : codeFolder.slice(0, codeFolder.lastIndexOf("/"));
 
-/** `ownCommand("lock", "show")` gives `npm run lock -- show` or `npx openshift-masters lock show`. */
-export const ownCommand = (verb: string, ...words: readonly string[]): string =>
+/** `cliCommand("lock", "show")` gives `npm run lock -- show` or `npx openshift-masters lock show`. */
+export const cliCommand = (verb: string, ...words: readonly string[]): string =>
   isCheckout
     ? ["npm", "run", verb, ...(words.length === 0 ? [] : ["--", ...words])].join(" ")
     : ["npx", "openshift-masters", ...(verb === "pulumi" ? [] : [verb]), ...words].join(" ");
@@ -23,5 +23,5 @@ export interface ManualLocation {
 }
 
 /** Formats the pointer to the manual that ends a refusal or help text. The path comes last, so it is easy to copy. */
-export const manualLine = ({ page, section }: ManualLocation): string =>
+export const manualLink = ({ page, section }: ManualLocation): string =>
   `More ${section === undefined ? "" : `under "${section}" `}in ${programRoot}/${page}`;

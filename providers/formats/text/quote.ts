@@ -1,7 +1,7 @@
 import { Refusal } from "./refusal.ts";
 
 /** Words that need no quoting. `=` is excluded on purpose, because `a=b` before a command is an assignment. */
-const plainWord = /^[A-Za-z0-9_@%+:,./-]+$/;
+const safeWord = /^[A-Za-z0-9_@%+:,./-]+$/;
 
 /** Quotes a word for a POSIX shell. @throws Refusal for NUL or a lone surrogate, which no argument can contain */
 export function quote(word: string): string {
@@ -9,7 +9,7 @@ export function quote(word: string): string {
     throw new Refusal("command-unsafe", `refusing to quote ${escapeControls(word)}: a shell word cannot hold NUL`);
   if (/\p{Surrogate}/u.test(word))
     throw new Refusal("command-unsafe", "refusing to quote a word that is not well-formed Unicode");
-  return plainWord.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+  return safeWord.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }
 
 /** A value that can be interpolated into an sh`…` template. An array becomes several shell words. */
@@ -25,7 +25,7 @@ function shellWords(value: ShellValue): string {
 }
 
 /** The C0, DEL and C1 control characters, line and paragraph separators, and bidirectional text controls. */
-const controls = /[\0-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
+const controlChars = /[\0-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 
 /**
  * Makes text from a host safe for a terminal: control characters become `\xNN`, and bidi overrides `\uNNNN`. `<{%` gets
@@ -33,7 +33,7 @@ const controls = /[\0-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]
  * @param keepLayout whether to leave newlines and tabs unescaped
  */
 export function escapeControls(text: string, keepLayout = false): string {
-  return text.replaceAll("<{%", "<{ %").replace(controls, (c) => {
+  return text.replaceAll("<{%", "<{ %").replace(controlChars, (c) => {
     if (keepLayout && (c === "\n" || c === "\t")) return c;
     const code = c.charCodeAt(0);
     return code < 0x100 ? `\\x${code.toString(16).padStart(2, "0")}` : `\\u${code.toString(16).padStart(4, "0")}`;
@@ -45,7 +45,7 @@ export const truncatedList = (all: readonly string[], maxItems: number): string 
   all.length <= maxItems ? all.join(", ") : `${all.slice(0, maxItems).join(", ")} and ${all.length - maxItems} more`;
 
 /** Longer lines of output are truncated, so that a JSON document on one line does not fill the screen. */
-const lineLimit = 400;
+const maxLineChars = 400;
 
 /** Returns the last `n` lines, ignoring trailing blank lines. Each line is truncated to 400 characters. */
 export function lastLines(text: string, n: number): string[] {
@@ -53,7 +53,7 @@ export function lastLines(text: string, n: number): string[] {
   if (lines.length === 1 && lines[0] === "") return [];
   return lines
     .slice(Math.max(0, lines.length - n))
-    .map((l) => (l.length > lineLimit ? `${l.slice(0, lineLimit)}…` : l));
+    .map((l) => (l.length > maxLineChars ? `${l.slice(0, maxLineChars)}…` : l));
 }
 
 /** Removes the quoted command output from the message of a RemoteError. */

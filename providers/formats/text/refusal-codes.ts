@@ -233,26 +233,26 @@ const codesBySection = {
   ],
 } as const;
 
-const drillFailure = { page: "docs/drill.md", section: "It does not boot" } as const;
-const refusedState = { page: "docs/state.md", section: "The state is refused" } as const;
-const anyRefusal = { page: "docs/refusals.md" } as const;
+const drillFailureDocs = { page: "docs/drill.md", section: "It does not boot" } as const;
+const refusedStateDocs = { page: "docs/state.md", section: "The state is refused" } as const;
+const refusalDocs = { page: "docs/refusals.md" } as const;
 
 /** The manual's location for each refusal code about the run itself, its configuration or the CLI commands. */
 const otherCodeLocations = {
   settings: { page: "docs/configure.md" },
   usage: { page: "README.md" },
-  "change-refused": anyRefusal,
-  "run-partial": anyRefusal,
-  "command-unsafe": anyRefusal,
-  "state-invalid": refusedState,
-  "state-newer": refusedState,
+  "change-refused": refusalDocs,
+  "run-partial": refusalDocs,
+  "command-unsafe": refusalDocs,
+  "state-invalid": refusedStateDocs,
+  "state-newer": refusedStateDocs,
   "operation-unclear": { page: "docs/state.md", section: "Operations from an older state" },
   "not-approved": { page: "docs/approval.md", section: "How is exactly that done?" },
   "lock-held": { page: "docs/team.md", section: "Who holds the lock?" },
   "credentials-kept": { page: "docs/retired-host.md", section: "How do I destroy its credentials?" },
-  "backup-foreign": drillFailure,
-  "backup-authority": drillFailure,
-  "drill-failed": drillFailure,
+  "backup-foreign": drillFailureDocs,
+  "backup-authority": drillFailureDocs,
+  "drill-failed": drillFailureDocs,
   "drill-impossible": { page: "docs/drill.md", section: "What does it need?" },
   "restore-unsafe": { page: "docs/restore.md", section: "A master's files" },
   "fault-injection": { page: "CONTRIBUTING.md", section: "Faults on purpose" },
@@ -265,7 +265,7 @@ export type RefusalCode =
 export const manualLocationByCode = {
   ...Object.fromEntries(
     Object.entries(codesBySection).flatMap(([section, codes]) =>
-      codes.map((code) => [code, { ...anyRefusal, section }]),
+      codes.map((code) => [code, { ...refusalDocs, section }]),
     ),
   ),
   ...otherCodeLocations,

@@ -1,4 +1,4 @@
-import { manualLine } from "./own-command.ts";
+import { manualLink } from "./own-command.ts";
 import { type RefusalCode, manualLocationByCode } from "./refusal-codes.ts";
 
 export interface RefusalOptions {
@@ -33,9 +33,9 @@ export class Refusal extends Error {
   }
 
   /** Returns a copy with a location, such as a host or a file, prefixed to both the message and `about`. */
-  at(place: string): Refusal {
-    const about = this.about === "" ? place : `${place}: ${this.about}`;
-    return new Refusal(this.code, `${place}: ${this.message}`, { about, risks: this.risks });
+  at(location: string): Refusal {
+    const about = this.about === "" ? location : `${location}: ${this.about}`;
+    return new Refusal(this.code, `${location}: ${this.message}`, { about, risks: this.risks });
   }
 
   /** Checks whether two refusals have the same `code` and `about`. The wording of the message does not matter. */
@@ -52,7 +52,7 @@ export class FactsUnavailable extends Refusal {
 }
 
 /** Returns the link to the manual that is printed as the last line of a refusal. */
-export const manualLineOf = ({ code }: Refusal): string => manualLine(manualLocationByCode[code]);
+export const manualLinkOf = ({ code }: Refusal): string => manualLink(manualLocationByCode[code]);
 
 export const refusalTexts = (refusals: readonly Refusal[]): string[] => refusals.map(({ message }) => message);
 
@@ -70,11 +70,11 @@ export function undefinedIfRefused<T>(work: () => T): T | undefined {
 }
 
 /** Runs `work`, and prefixes the location to any Refusal that it throws. */
-export function withRefusalContext<T>(place: string, work: () => T): T {
+export function withRefusalContext<T>(location: string, work: () => T): T {
   try {
     return work();
   } catch (error) {
-    if (error instanceof Refusal) throw error.at(place);
+    if (error instanceof Refusal) throw error.at(location);
     throw error;
   }
 }

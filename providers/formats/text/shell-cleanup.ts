@@ -3,12 +3,14 @@
 /** After this command, the script and its child processes ignore these signals. */
 const ignoreSignals = 'trap "" HUP INT PIPE TERM';
 
-const codes = { HUP: 129, INT: 130, PIPE: 141, TERM: 143 } as const;
-const signals = Object.entries(codes).map(([signal, code]) => `trap '${ignoreSignals}; exit ${code}' ${signal}`);
+const signalExitCodes = { HUP: 129, INT: 130, PIPE: 141, TERM: 143 } as const;
+const signalTraps = Object.entries(signalExitCodes).map(
+  ([signal, code]) => `trap '${ignoreSignals}; exit ${code}' ${signal}`,
+);
 
 /** Returns traps that run `cleanup` (no single quotes) on exit, with signals ignored and the exit code in $code. */
-export const cleanupOnExit = (work: string): string =>
-  [`trap 'code=$?; ${ignoreSignals}; ${work}' EXIT`, ...signals].join("; ");
+export const cleanupOnExit = (cleanup: string): string =>
+  [`trap 'code=$?; ${ignoreSignals}; ${cleanup}' EXIT`, ...signalTraps].join("; ");
 
 /**
  * `flush PATH…` writes only these files and folders to disk. On RHEL 7, `sync PATH` flushes every file system, which

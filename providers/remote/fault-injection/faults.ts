@@ -4,13 +4,13 @@
  */
 import { Refusal } from "../../formats/text/refusal.ts";
 
-const phases = ["before", "in", "after"] as const;
+const faultPhases = ["before", "in", "after"] as const;
 
 /** When a fault occurs: `before` the step, `in` its first command that changes a host, or `after` it was verified. */
-export type FaultPhase = (typeof phases)[number];
+export type FaultPhase = (typeof faultPhases)[number];
 
-const anyPhase = { phases, why: "" };
-const needsCommand = (why: string) => ({ phases: ["in"] as readonly FaultPhase[], why });
+const anyPhase = { phases: faultPhases, why: "" };
+const duringCommandOnly = (why: string) => ({ phases: ["in"] as readonly FaultPhase[], why });
 
 /** For each kind of fault: the phases in which it can occur, and why it cannot occur in the other phases. */
 const faultRules = {
@@ -21,13 +21,13 @@ const faultRules = {
   /** The TCP connection to the step's host is destroyed. */
   "drop-link": anyPhase,
   /** The host runs the command, but its response never arrives. */
-  "lose-answer": needsCommand("no command was sent whose answer could get lost"),
+  "lose-answer": duringCommandOnly("no command was sent whose answer could get lost"),
   /** In the phase `in`, the command exits with 1 before it does anything. In other phases, the step throws. */
   fail: anyPhase,
   /** The command does nothing on the host, and hangs until its deadline. */
-  hang: needsCommand("no command was sent that could hang"),
+  hang: duringCommandOnly("no command was sent that could hang"),
   /** Every further write of this step to a file on its host fails. */
-  "disk-full": needsCommand("nothing is written"),
+  "disk-full": duringCommandOnly("nothing is written"),
 } as const satisfies Readonly<Record<string, { readonly phases: readonly FaultPhase[]; readonly why: string }>>;
 
 export type FaultKind = keyof typeof faultRules;
@@ -43,7 +43,7 @@ export interface Fault {
 }
 
 /** Identifies a running step, so that the configured faults can be matched against it. */
-export interface FaultPoint {
+export interface FaultSite {
   readonly resource: string;
   /** The step's position, starting at 1, among the steps that were pending when its resource began to run. */
   readonly number: number;
@@ -59,12 +59,12 @@ export const parseFaults = (text: string): Fault[] =>
 
 function parseFault(text: string): Fault {
   const [resource = "", step = "", phaseWord, kindWord, ...extra] = text.split(":");
-  const phase = phases.find((word) => word === phaseWord);
+  const phase = faultPhases.find((word) => word === phaseWord);
   const kind = faultKinds.find((word) => word === kindWord);
   if (phase === undefined || kind === undefined || resource === "" || step === "" || extra.length > 0)
     throw new Refusal(
       "fault-injection",
-      `OPENSHIFT_MASTERS_FAULT: "${text}" is not <resource>:<step>:<${phases.join("|")}>:<${faultKinds.join("|")}>`,
+      `OPENSHIFT_MASTERS_FAULT: "${text}" is not <resource>:<step>:<${faultPhases.join("|")}>:<${faultKinds.join("|")}>`,
     );
   if (!phasesOf(kind).includes(phase))
     throw new Refusal(
@@ -75,12 +75,12 @@ function parseFault(text: string): Fault {
 }
 
 /** Finds the fault that is configured for this step and phase. The resource `*` matches every resource. */
-export const findFault = <F extends Fault>(faults: readonly F[], at: FaultPoint, phase: FaultPhase): F | undefined =>
+export const findFault = <F extends Fault>(faults: readonly F[], point: FaultSite, phase: FaultPhase): F | undefined =>
   faults.find(
     (fault) =>
       fault.phase === phase &&
-      (fault.resource === "*" || fault.resource === at.resource) &&
-      (fault.step === String(at.number) || fault.step === at.does),
+      (fault.resource === "*" || fault.resource === point.resource) &&
+      (fault.step === String(point.number) || fault.step === point.does),
   );
 
 /** An injected hang is stopped after this many seconds, even if the command's own deadline is longer. */
@@ -94,7 +94,7 @@ export interface TimedScript {
 /** The faults that are injected by modifying the command before it is sent. */
 export const commandFaults = ["fail", "hang", "disk-full"] as const satisfies readonly FaultKind[];
 
-export function faultyCommand(kind: (typeof commandFaults)[number], { script, deadline }: TimedScript): TimedScript {
+export function commandWithFault(kind: (typeof commandFaults)[number], { script, deadline }: TimedScript): TimedScript {
   switch (kind) {
     case "fail":
       return { script: "echo 'fault: the command ends before it does anything' >&2; exit 1", deadline };

@@ -5,27 +5,27 @@ import {
   type Fault,
   type FaultKind,
   type FaultPhase,
-  type FaultPoint,
+  type FaultSite,
   findFault,
   faultKinds,
   parseFaults,
   commandFaults,
-  faultyCommand,
+  commandWithFault,
 } from "./faults.ts";
 
-let faults: Fault[] = [];
+let pendingFaults: Fault[] = [];
 
 /** A step and its host. Faults affect only that host, not a load balancer that the step also uses. */
-interface HostFaultPoint extends FaultPoint {
+interface HostFaultSite extends FaultSite {
   readonly host: string;
 }
 
-interface RunningStepFaults {
-  readonly point: HostFaultPoint;
+interface StepFaultState {
+  readonly point: HostFaultSite;
   /** True after a `disk-full` fault, which also affects all later commands of the step. */
   full: boolean;
 }
-const currentStep = new AsyncLocalStorage<RunningStepFaults>();
+const currentStep = new AsyncLocalStorage<StepFaultState>();
 
 /** The faults that need no SSH connection, and so also apply to local commands. */
 export const localFaultKinds = ["kill-engine", "kill-provider"] as const satisfies readonly FaultKind[];
@@ -33,12 +33,12 @@ const faultsAfterSend: readonly FaultKind[] = [...localFaultKinds, "drop-link", 
 
 /** Loads the faults from the environment, but only in the test lab. @throws Refusal if a fault is invalid */
 export function loadFaults(isLab: boolean): void {
-  faults = isLab ? parseFaults(process.env["OPENSHIFT_MASTERS_FAULT"] ?? "") : [];
+  pendingFaults = isLab ? parseFaults(process.env["OPENSHIFT_MASTERS_FAULT"] ?? "") : [];
 }
 
 /** Runs a step and injects its faults. `disconnect` must break the connection to the step's host. */
 export async function runWithFaults<T>(
-  point: HostFaultPoint,
+  point: HostFaultSite,
   work: () => Promise<T>,
   disconnect: () => Promise<void>,
 ): Promise<T> {
@@ -48,14 +48,14 @@ export async function runWithFaults<T>(
   return result;
 }
 
-async function injectAt(point: FaultPoint, phase: "before" | "after", disconnect: () => Promise<void>): Promise<void> {
+async function injectAt(point: FaultSite, phase: "before" | "after", disconnect: () => Promise<void>): Promise<void> {
   const kind = triggerFault(point, phase, faultKinds);
   if (kind === "drop-link") await disconnect();
   if (kind === "fail") throw new Error(`fault: the step failed on purpose, ${phase} it was done`);
 }
 
 /** Returns the fault state of the running step, or undefined if that step does not work on `host`. */
-function currentStepOn(host: string): RunningStepFaults | undefined {
+function faultStateOn(host: string): StepFaultState | undefined {
   const running = currentStep.getStore();
   return running?.point.host === host ? running : undefined;
 }
@@ -66,26 +66,28 @@ export function withCommandFault<O extends { deadline: number }>(
   script: string,
   options: O,
 ): [string, O] {
-  const running = currentStepOn(host);
+  const running = faultStateOn(host);
   if (running === undefined) return [script, options];
   const kind = running.full ? "disk-full" : triggerFault(running.point, "in", commandFaults);
   if (kind === undefined) return [script, options];
   running.full = kind === "disk-full";
-  const sent = faultyCommand(kind, { script, deadline: options.deadline });
-  return [sent.script, { ...options, deadline: sent.deadline }];
+  const faulty = commandWithFault(kind, { script, deadline: options.deadline });
+  return [faulty.script, { ...options, deadline: faulty.deadline }];
 }
 
 /** Triggers the fault, if any, that is due after a change was sent to `host`. The caller simulates a network fault. */
 export function faultAfterSend(host: string, kinds: readonly FaultKind[] = faultsAfterSend): FaultKind | undefined {
-  const running = currentStepOn(host);
+  const running = faultStateOn(host);
   return running && triggerFault(running.point, "in", kinds);
 }
 
-function triggerFault<K extends FaultKind>(point: FaultPoint, phase: FaultPhase, kinds: readonly K[]): K | undefined {
-  const matching = faults.filter((each): each is Fault & { kind: K } => kinds.some((kind) => kind === each.kind));
+function triggerFault<K extends FaultKind>(point: FaultSite, phase: FaultPhase, kinds: readonly K[]): K | undefined {
+  const matching = pendingFaults.filter((each): each is Fault & { kind: K } =>
+    kinds.some((kind) => kind === each.kind),
+  );
   const fault = findFault(matching, point, phase);
   if (fault === undefined) return undefined;
-  faults = faults.filter((each) => each !== fault);
+  pendingFaults = pendingFaults.filter((each) => each !== fault);
   console.log(`fault: ${fault.kind} ${phase} ${point.resource} ${point.number} (${point.does})`);
   if (fault.kind === "kill-engine") {
     // Give pulumi time to print the `fault: …` log line before it is killed, because tests wait for that line.
@@ -116,7 +118,7 @@ function killEngine(): void {
     if (name === "pulumi") {
       process.kill(pid, "SIGKILL");
       // Pulumi's port stays open until its last thread exits. Until then it seems alive, and another step could start.
-      for (let pauses = 0; pauses < 500 && countThreads(pid) > 1; pauses += 1) blockFor(10);
+      for (let polls = 0; polls < 500 && countThreads(pid) > 1; polls += 1) blockFor(10);
       return;
     }
     pid = Number(parent);

@@ -43,23 +43,23 @@ export class RemoteError extends Error {
   /** How long the command ran, in milliseconds. Undefined if it was never sent. */
   readonly took: number | undefined;
 
-  constructor(f: RemoteFailure) {
-    const clean = (text: string) => redact(text, f.secrets ?? []);
-    const shown = lastLines(clean(f.output ?? ""), 8).map((line) => escapeControls(line));
-    super(formatMessage(f, clean, shown), f.cause === undefined ? {} : { cause: f.cause });
-    this.host = f.host;
-    this.what = clean(f.what);
-    this.outcome = f.outcome;
-    this.command = f.command === undefined ? undefined : clean(f.command);
-    this.exit = f.exit ?? null;
-    this.lastLines = shown;
-    this.took = f.took;
+  constructor(failure: RemoteFailure) {
+    const clean = (text: string) => redact(text, failure.secrets ?? []);
+    const outputTail = lastLines(clean(failure.output ?? ""), 8).map((line) => escapeControls(line));
+    super(formatMessage(failure, clean, outputTail), failure.cause === undefined ? {} : { cause: failure.cause });
+    this.host = failure.host;
+    this.what = clean(failure.what);
+    this.outcome = failure.outcome;
+    this.command = failure.command === undefined ? undefined : clean(failure.command);
+    this.exit = failure.exit ?? null;
+    this.lastLines = outputTail;
+    this.took = failure.took;
   }
 }
 
 /** Returns the errors with the outcome `unknown`, including those inside an AggregateError. */
-export function unknownOutcomes(error: unknown): readonly RemoteError[] {
-  if (error instanceof AggregateError) return error.errors.flatMap(unknownOutcomes);
+export function unknownOutcomeErrors(error: unknown): readonly RemoteError[] {
+  if (error instanceof AggregateError) return error.errors.flatMap(unknownOutcomeErrors);
   return error instanceof RemoteError && error.outcome === "unknown" ? [error] : [];
 }
 
@@ -69,11 +69,15 @@ const outcomeMessages: Record<FailureOutcome, string> = {
   unknown: "how much of it was done is unknown",
 };
 
-function formatMessage(f: RemoteFailure, clean: (text: string) => string, shown: readonly string[]): string {
-  const elapsed = f.took === undefined ? "" : ` after ${formatSeconds(f.took)}`;
-  const parts = [`${f.seen}${elapsed}`, outcomeMessages[f.outcome], f.remedy ?? ""].filter((part) => part !== "");
-  const head = escapeControls(clean(`${f.what} on ${f.host} failed: ${parts.join("; ")}`));
-  return shown.length === 0 ? head : `${head}; last lines:\n${shown.map((line) => `  | ${line}`).join("\n")}`;
+function formatMessage(failure: RemoteFailure, clean: (text: string) => string, outputTail: readonly string[]): string {
+  const elapsed = failure.took === undefined ? "" : ` after ${formatSeconds(failure.took)}`;
+  const parts = [`${failure.seen}${elapsed}`, outcomeMessages[failure.outcome], failure.remedy ?? ""].filter(
+    (part) => part !== "",
+  );
+  const summary = escapeControls(clean(`${failure.what} on ${failure.host} failed: ${parts.join("; ")}`));
+  return outputTail.length === 0
+    ? summary
+    : `${summary}; last lines:\n${outputTail.map((line) => `  | ${line}`).join("\n")}`;
 }
 
 /** Formats milliseconds as seconds: `0.3 s`, `42 s`. */

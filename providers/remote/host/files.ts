@@ -10,7 +10,7 @@ import { RemoteError } from "./errors.ts";
 import { type RemoteHost, type ScriptRunner, defaultOutputLimit } from "./host.ts";
 import { replaceScript, replaceFailures } from "./replace-script.ts";
 
-const bytesOf = (text: string): Buffer => {
+const encodeText = (text: string): Buffer => {
   const utf8 = Buffer.from(text, "utf8");
   return utf8.toString("utf8") === text ? utf8 : Buffer.from(text, "latin1");
 };
@@ -21,7 +21,7 @@ export function originalBytes({ text, sha256 }: FileFacts): Buffer {
     const bytes = Buffer.from(text, encoding);
     if (sha256Hex(bytes) === sha256) return bytes;
   }
-  return bytesOf(text);
+  return encodeText(text);
 }
 
 /** A file read from a host. Symbolic links in its path are resolved. */
@@ -29,7 +29,7 @@ export interface RemoteFile extends FileFacts {
   readonly bytes: Buffer;
 }
 
-const notFoundExit = 94;
+const notFoundExitCode = 94;
 
 /**
  * Reads a file. Returns undefined if it does not exist or is a dangling link.
@@ -44,9 +44,9 @@ export async function readFile(
   const limit = options.limit ?? defaultOutputLimit;
   const what = `reading ${path}`;
   // The extra 16 KiB are for the resolved path and the hash, which precede the content.
-  const run = { what, deadline: 60, limit: limit + 16_384, ok: [0, notFoundExit] };
-  const { code, bytes: reply } = await host.ask(readScript(path, limit), run);
-  if (code === notFoundExit) return undefined;
+  const readOptions = { what, deadline: 60, limit: limit + 16_384, ok: [0, notFoundExitCode] };
+  const { code, bytes: reply } = await host.ask(readFileScript(path, limit), readOptions);
+  if (code === notFoundExitCode) return undefined;
   const endOfPath = reply.indexOf(0);
   const endOfHash = reply.indexOf(0, endOfPath + 1);
   const bytes = Buffer.from(reply.subarray(endOfHash + 1));
@@ -63,11 +63,11 @@ export async function readFile(
 }
 
 /** Prints a file's real path, hash and content. It uses `stat`, as `test -e` treats an inaccessible file as missing. */
-function readScript(path: string, limit: number): string {
+function readFileScript(path: string, limit: number): string {
   return sh`set -eu
 if ! seen=$(stat -L -c %F -- ${path} 2>&1); then
   case $seen in
-    *": No such file or directory" | *": Not a directory") exit ${notFoundExit} ;;
+    *": No such file or directory" | *": Not a directory") exit ${notFoundExitCode} ;;
   esac
   printf '%s\\n' "$seen" >&2; exit 1
 fi
@@ -84,7 +84,7 @@ cat -- ${path}`;
  * Encodes an edited text in the encoding of `original`, so that the unedited parts keep their exact bytes.
  * @throws Refusal if the edit added a character that the encoding cannot represent
  */
-export function encodeLike(original: Buffer, text: string): Buffer {
+export function encodeLikeOriginal(original: Buffer, text: string): Buffer {
   const encoding = original.equals(Buffer.from(original.toString("utf8"), "utf8")) ? "utf8" : "latin1";
   const bytes = Buffer.from(text, encoding);
   if (bytes.toString(encoding) !== text)
@@ -95,7 +95,7 @@ export function encodeLike(original: Buffer, text: string): Buffer {
   return bytes;
 }
 
-export interface Replacement {
+export interface ReplaceFileOptions {
   /** The file to replace. Symbolic links are followed, and are not replaced themselves. */
   readonly path: string;
   /** The SHA-256 (hexadecimal) that the file must still have. */
@@ -107,7 +107,7 @@ export interface Replacement {
    * The full path for a backup of the old file (mode 0600). Missing folders are created. An existing backup at that
    * path gets the suffix `.~1~`, `.~2~`, and so on.
    */
-  readonly keepAs: string;
+  readonly backupPath: string;
   /** The folder for the temporary file, by default that of the old file. It must be on the same file system. */
   readonly temporaryFolder?: string;
   /** Full paths of files to delete once the new content is verified. Links and folders are not deleted. */
@@ -124,7 +124,7 @@ export interface Replacement {
  * @throws RemoteError with the outcome `not-done` if the file was not replaced (for example, it had changed or
  * validation failed), or `unknown` after a lost connection or a timeout, in which case read the file again
  */
-export async function replaceFile(host: ScriptRunner, options: Replacement): Promise<void> {
+export async function replaceFile(host: ScriptRunner, options: ReplaceFileOptions): Promise<void> {
   const what = `replacing ${options.path}`;
   const resolved = await host.ask(sh`readlink -zf -- ${options.path}`, {
     what: `looking for ${options.path}`,
@@ -136,23 +136,23 @@ export async function replaceFile(host: ScriptRunner, options: Replacement): Pro
   const script = replaceScript({
     path,
     temporary,
-    keepAs: options.keepAs,
+    backupPath: options.backupPath,
     expected: options.expected,
-    arrives: sha256Hex(options.content),
+    newSha256: sha256Hex(options.content),
     validation: options.validate?.(temporary),
     remove: options.remove ?? [],
     keepsTime: options.keepsTime === true,
   });
-  const expectedCodes = [0, ...Object.values(replaceFailures).map((a) => a.exit)];
+  const expectedCodes = [0, ...Object.values(replaceFailures).map((each) => each.exit)];
   const { code, stderr, took } = await host.run(script, {
     what,
     deadline: options.deadline,
     stdin: options.content,
     ok: expectedCodes,
   });
-  const failed = Object.values(replaceFailures).find((a) => a.exit === code);
-  if (!failed) return;
-  const { seen, remedy } = failed;
+  const failure = Object.values(replaceFailures).find((each) => each.exit === code);
+  if (!failure) return;
+  const { seen, remedy } = failure;
   throw new RemoteError({
     host: host.name,
     what,
@@ -162,7 +162,7 @@ export async function replaceFile(host: ScriptRunner, options: Replacement): Pro
     command: script,
     exit: code,
     // The validator's output is masked, because it may quote a rejected line that contains a secret.
-    output: failed === replaceFailures.validation ? stderr.split("\n").map(maskLine).join("\n") : stderr,
+    output: failure === replaceFailures.validation ? stderr.split("\n").map(maskLine).join("\n") : stderr,
     took,
   });
 }

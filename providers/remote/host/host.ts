@@ -49,7 +49,7 @@ export interface HoldOptions {
 }
 
 /** A command that keeps running on the host in order to hold a lock. */
-export interface HeldCommand {
+export interface LockHoldingCommand {
   /** The first line that the command printed. */
   readonly line: string;
   /** Resolves if the command exits, or the connection is lost, before `release` is called. Never rejects. */
@@ -85,7 +85,7 @@ export interface RemoteHost {
    * stdin closes. Stdin closes when `release` is called, or when this process dies.
    * @throws RemoteError if the script exits or times out before its first line
    */
-  hold(script: string, options: HoldOptions): Promise<HeldCommand>;
+  hold(script: string, options: HoldOptions): Promise<LockHoldingCommand>;
 }
 
 /** Something that can run scripts: a remote host or the local machine. */

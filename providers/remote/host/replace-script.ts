@@ -31,10 +31,10 @@ export interface ReplaceScriptOptions {
   readonly path: string;
   /** Where the new content is written first. It must be on the file system of `path`, so the rename is atomic. */
   readonly temporary: string;
-  readonly keepAs: string;
+  readonly backupPath: string;
   /** The SHA-256 that the old file must still have. */
   readonly expected: string;
-  readonly arrives: string;
+  readonly newSha256: string;
   readonly validation: string | undefined;
   /** Full paths of other files to delete after the file has been replaced. */
   readonly remove: readonly string[];
@@ -46,7 +46,7 @@ export interface ReplaceScriptOptions {
  * as validation can be slow. A trap deletes the temporary file after a timeout (SIGTERM) or a lost connection (EOF).
  */
 export function replaceScript(options: ReplaceScriptOptions): string {
-  const { path, temporary, keepAs } = options;
+  const { path, temporary, backupPath } = options;
   return [
     sh`set -Cu
 umask 077
@@ -58,18 +58,18 @@ as_read || exit ${replaceFailures.changed.exit}
 cat > ${temporary} || exit ${replaceFailures.arrival.exit}`,
     copyAttributes(path, temporary),
     options.keepsTime === true ? sh`touch -r ${path} -- ${temporary} || exit ${replaceFailures.attributes.exit}` : "",
-    sh`[ "$(hash ${temporary})" = ${options.arrives} ] || exit ${replaceFailures.arrival.exit}`,
+    sh`[ "$(hash ${temporary})" = ${options.newSha256} ] || exit ${replaceFailures.arrival.exit}`,
     options.validation === undefined
       ? ""
       : sh`/bin/sh -c ${options.validation} </dev/null >&2 || exit ${replaceFailures.validation.exit}`,
-    backUpOldFile(path, keepAs),
+    backUpOldFile(path, backupPath),
     flushShell,
-    sh`flush ${temporary} ${keepAs} ${parentFolder(keepAs)}
-[ "$(hash ${temporary})" = ${options.arrives} ] || exit ${replaceFailures.arrival.exit}
+    sh`flush ${temporary} ${backupPath} ${parentFolder(backupPath)}
+[ "$(hash ${temporary})" = ${options.newSha256} ] || exit ${replaceFailures.arrival.exit}
 as_read || exit ${replaceFailures.changed.exit}
 mv -fT -- ${temporary} ${path} || exit 1
 flush ${parentFolder(path)} || :`,
-    options.remove.length === 0 ? "" : removeScript(path, options),
+    options.remove.length === 0 ? "" : removeFilesScript(path, options),
   ].join("\n");
 }
 
@@ -90,15 +90,15 @@ touch -- ${temporary} || exit ${exit}`;
 const parentFolder = (path: string): string => path.replace(/\/[^/]*$/, "") || "/";
 
 /** Copies the old file to its backup path. A different backup at that path is kept under a numbered name. */
-function backUpOldFile(path: string, keepAs: string): string {
+function backUpOldFile(path: string, backupPath: string): string {
   const { exit } = replaceFailures.keeping;
-  return sh`mkdir -p -- ${parentFolder(keepAs)} || exit ${exit}
-cmp -s -- ${path} ${keepAs} || cp -pT --backup=numbered -- ${path} ${keepAs} || exit ${exit}
-chmod 600 -- ${keepAs} && cmp -s -- ${path} ${keepAs} || exit ${exit}`;
+  return sh`mkdir -p -- ${parentFolder(backupPath)} || exit ${exit}
+cmp -s -- ${path} ${backupPath} || cp -pT --backup=numbered -- ${path} ${backupPath} || exit ${exit}
+chmod 600 -- ${backupPath} && cmp -s -- ${path} ${backupPath} || exit ${exit}`;
 }
 
 /** Deletes the regular files among `remove`. The replacement still succeeds if one of them cannot be deleted. */
-const removeScript = (path: string, { arrives, remove }: ReplaceScriptOptions): string =>
+const removeFilesScript = (path: string, { newSha256: arrives, remove }: ReplaceScriptOptions): string =>
   sh`[ "$(hash ${path})" = ${arrives} ] || exit 0
 for one in ${remove}; do [ ! -f "$one" ] || [ -L "$one" ] || rm -f -- "$one" || :; done
 :`;

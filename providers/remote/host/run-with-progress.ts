@@ -16,27 +16,27 @@ export async function runWithProgress(
 ): Promise<{ code: number; lines: readonly string[]; stderr: string }> {
   const { stdout, done } = await host.stream(script, options);
   const lines: string[] = [];
-  let received = 0;
-  let partial = "";
+  let receivedBytes = 0;
+  let partialLine = "";
   stdout.setEncoding("utf8");
-  stdout.on("data", (part: string) => {
-    received += part.length;
-    if (received > maxOutputBytes) {
+  stdout.on("data", (chunk: string) => {
+    receivedBytes += chunk.length;
+    if (receivedBytes > maxOutputBytes) {
       stdout.destroy();
       return;
     }
-    const [first = "", ...more] = part.split("\n");
-    const complete = [partial + first, ...more];
-    partial = complete.pop() ?? "";
-    for (const line of complete) onLine(line);
-    lines.push(...complete);
+    const [first = "", ...more] = chunk.split("\n");
+    const completeLines = [partialLine + first, ...more];
+    partialLine = completeLines.pop() ?? "";
+    for (const line of completeLines) onLine(line);
+    lines.push(...completeLines);
   });
-  const ended = new Promise((resolve) => stdout.once("close", resolve));
+  const stdoutClosed = new Promise((resolve) => stdout.once("close", resolve));
   const { code, stderr } = await done.catch((error: unknown) => {
-    if (received <= maxOutputBytes) throw error;
+    if (receivedBytes <= maxOutputBytes) throw error;
     const seen = `more than ${maxOutputBytes} bytes of output, so it was ended`;
     throw new RemoteError({ host: host.name, what: options.what, outcome: "unknown", seen, cause: error });
   });
-  await ended;
-  return { code, lines: partial === "" ? lines : [...lines, partial], stderr };
+  await stdoutClosed;
+  return { code, lines: partialLine === "" ? lines : [...lines, partialLine], stderr };
 }

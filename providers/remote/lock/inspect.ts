@@ -1,7 +1,7 @@
 /** Inspects the lock on a master, and clears it if its owner is certainly gone. */
 import type { RemoteHost } from "../host/host.ts";
 import { waitSeconds } from "../machine/clock.ts";
-import type { LocalMachine, OwnerVerdict } from "./owner.ts";
+import type { LocalMachine, OwnerGoneVerdict } from "./owner.ts";
 import { clearLockScript, inspectLockScript } from "./script.ts";
 import { type LockFacts, checkLockClearable, parseLockFacts } from "./status.ts";
 
@@ -12,7 +12,7 @@ export async function probeHostLock(host: RemoteHost): Promise<LockFacts> {
   );
 }
 
-export type ClearingResult =
+export type ClearLockResult =
   | { readonly did: "free" }
   | { readonly did: "cleared"; readonly proof: string }
   | { readonly did: "kept"; readonly why: string };
@@ -23,32 +23,35 @@ export type ClearingResult =
  * before the kill, the host checks that the lock file and the processes are unchanged.
  * @throws RemoteError
  */
-export async function clearHostLock(host: RemoteHost, here: () => LocalMachine): Promise<ClearingResult> {
-  const first = await probeHostLock(host);
-  if (first.state === "free") return { did: "free" };
-  const verdict = checkLockClearable(first, here());
+export async function clearHostLock(host: RemoteHost, here: () => LocalMachine): Promise<ClearLockResult> {
+  const firstProbe = await probeHostLock(host);
+  if (firstProbe.state === "free") return { did: "free" };
+  const verdict = checkLockClearable(firstProbe, here());
   if (!verdict.gone) return { did: "kept", why: verdict.why };
   await waitSeconds(1.5);
-  const second = await probeHostLock(host);
-  if (second.state === "free") return { did: "free" };
-  return killHolders(host, first, second, checkLockClearable(second, here()));
+  const secondProbe = await probeHostLock(host);
+  if (secondProbe.state === "free") return { did: "free" };
+  return killLockHolders(host, firstProbe, secondProbe, checkLockClearable(secondProbe, here()));
 }
 
 type HeldLockFacts = Extract<LockFacts, { state: "held" }>;
 
-async function killHolders(
+async function killLockHolders(
   host: RemoteHost,
-  first: HeldLockFacts,
-  second: HeldLockFacts,
-  verdict: OwnerVerdict,
-): Promise<ClearingResult> {
-  const holders = second.holders.filter(({ pid, start }) =>
-    first.holders.some((holder) => holder.pid === pid && holder.start === start),
+  firstProbe: HeldLockFacts,
+  secondProbe: HeldLockFacts,
+  verdict: OwnerGoneVerdict,
+): Promise<ClearLockResult> {
+  const holders = secondProbe.holders.filter(({ pid, start }) =>
+    firstProbe.holders.some((holder) => holder.pid === pid && holder.start === start),
   );
-  if (first.line !== second.line || holders.length === 0)
+  if (firstProbe.line !== secondProbe.line || holders.length === 0)
     return { did: "kept", why: "another run has taken it meanwhile: look once more" };
   if (!verdict.gone) return { did: "kept", why: verdict.why };
-  const { stdout } = await host.run(clearLockScript(second.line, holders), { what: "clearing the lock", deadline: 40 });
+  const { stdout } = await host.run(clearLockScript(secondProbe.line, holders), {
+    what: "clearing the lock",
+    deadline: 40,
+  });
   switch (stdout.trim()) {
     case "free":
       return { did: "free" };

@@ -40,7 +40,7 @@ export const describeOwner = ({ run, user, host, pid, since }: Omit<LockOwner, "
   `run ${run} of ${user}@${host}, process ${pid}, since ${since}`;
 
 /** Formats the lock's owner for the lock file. The host's script appends the PID and start time of its own shell. */
-export function ownerLine(owner: LockOwner): string {
+export function formatOwnerLine(owner: LockOwner): string {
   const { origin } = owner;
   if (origin === undefined) return describeOwner(owner);
   const { machine, boot, pidns, start, engine } = origin;
@@ -54,14 +54,20 @@ const ownerLinePattern =
 export function parseLockLine(line: string): { owner: LockOwner; holder: LockHolder | undefined } | undefined {
   const fields = ownerLinePattern.exec(line)?.groups;
   if (fields === undefined) return undefined;
-  const of = (key: string): string => fields[key] ?? "";
+  const field = (key: string): string => fields[key] ?? "";
   const { machine, boot, pidns, start, engine } = fields;
   const origin =
     machine === undefined || boot === undefined || pidns === undefined || start === undefined
       ? undefined
       : { machine, boot, pidns, start, engine: engine === "none" ? undefined : engine };
-  const owner = { run: of("run"), user: of("user"), host: of("host"), pid: Number(of("pid")), since: of("since") };
-  const holder = fields["holder"] === undefined ? undefined : { pid: Number(fields["holder"]), start: of("begun") };
+  const owner = {
+    run: field("run"),
+    user: field("user"),
+    host: field("host"),
+    pid: Number(field("pid")),
+    since: field("since"),
+  };
+  const holder = fields["holder"] === undefined ? undefined : { pid: Number(fields["holder"]), start: field("begun") };
   return { owner: { ...owner, origin }, holder };
 }
 
@@ -73,7 +79,7 @@ export interface LocalMachine extends MachineIds {
   /** The IP addresses of this machine. */
   readonly addresses: readonly string[];
   /** Returns a local process's start time: undefined if the PID does not exist, or "" if /proc hides the process. */
-  readonly startOf: (pid: number) => string | undefined;
+  readonly startTimeOf: (pid: number) => string | undefined;
 }
 
 /** The SSH connection that started the process that holds the lock, as seen by the master's kernel. */
@@ -86,7 +92,7 @@ export interface HolderConnection {
   readonly timer: string;
 }
 
-export type OwnerVerdict =
+export type OwnerGoneVerdict =
   { readonly gone: true; readonly proof: string } | { readonly gone: false; readonly why: string };
 
 /**
@@ -99,45 +105,50 @@ export type OwnerVerdict =
  */
 export function checkOwnerGone(
   owner: LockOwner | undefined,
-  here: LocalMachine,
-  link: HolderConnection | undefined,
-): OwnerVerdict {
+  local: LocalMachine,
+  sshConnection: HolderConnection | undefined,
+): OwnerGoneVerdict {
   if (owner === undefined)
-    return uncertain("the line in the file is not one of this program's: see on the host who holds it");
-  if (link?.state === "CLOSE-WAIT") return ownerGone(`${link.peer} has closed the connection it came by`);
+    return ownerUncertain("the line in the file is not one of this program's: see on the host who holds it");
+  if (sshConnection?.state === "CLOSE-WAIT")
+    return ownerGone(`${sshConnection.peer} has closed the connection it came by`);
   const { origin } = owner;
-  if (origin === undefined) return uncertain("an earlier version wrote its line, which holds nothing to prove it by");
-  const elsewhere = uncertain(
+  if (origin === undefined)
+    return ownerUncertain("an earlier version wrote its line, which holds nothing to prove it by");
+  const onOtherMachine = ownerUncertain(
     `only on ${owner.host} it can be seen whether its process ${owner.pid} is still there: run this there`,
   );
-  if (origin.boot !== here.boot && (origin.machine !== here.machine || owner.host !== here.host)) return elsewhere;
-  if (link === undefined) return uncertain("the connection it came by is not found on the master");
-  if (!here.addresses.includes(peerAddress(link.peer)))
-    return uncertain(
-      `it came from ${link.peer}, which is no address of this machine: where there is a bastion or NAT between, nothing can be proved from here`,
+  if (origin.boot !== local.boot && (origin.machine !== local.machine || owner.host !== local.host))
+    return onOtherMachine;
+  if (sshConnection === undefined) return ownerUncertain("the connection it came by is not found on the master");
+  if (!local.addresses.includes(peerAddress(sshConnection.peer)))
+    return ownerUncertain(
+      `it came from ${sshConnection.peer}, which is no address of this machine: where there is a bastion or NAT between, nothing can be proved from here`,
     );
-  return origin.boot === here.boot ? checkSameBoot(owner, origin, here) : checkEarlierBoot(owner, here);
+  return origin.boot === local.boot ? checkOwnerProcess(owner, origin, local) : checkRebootedSince(owner, local);
 }
 
-const ownerGone = (proof: string): OwnerVerdict => ({ gone: true, proof });
-const uncertain = (why: string): OwnerVerdict => ({ gone: false, why });
+const ownerGone = (proof: string): OwnerGoneVerdict => ({ gone: true, proof });
+const ownerUncertain = (why: string): OwnerGoneVerdict => ({ gone: false, why });
 
-function checkSameBoot({ pid }: LockOwner, origin: OwnerProcess, here: LocalMachine): OwnerVerdict {
-  if (origin.pidns !== here.pidns)
-    return uncertain("it runs on this machine in another PID namespace (a container): run this in there");
-  const start = here.startOf(pid);
+function checkOwnerProcess({ pid }: LockOwner, origin: OwnerProcess, local: LocalMachine): OwnerGoneVerdict {
+  if (origin.pidns !== local.pidns)
+    return ownerUncertain("it runs on this machine in another PID namespace (a container): run this in there");
+  const start = local.startTimeOf(pid);
   if (start === undefined) return ownerGone(`process ${pid} is no longer on this machine`);
   if (start === "")
-    return uncertain(`a process ${pid} is here, and this user may not see which one: run this as its user, or as root`);
+    return ownerUncertain(
+      `a process ${pid} is here, and this user may not see which one: run this as its user, or as root`,
+    );
   if (start !== origin.start) return ownerGone(`process ${pid} on this machine is another one, begun at another time`);
-  return uncertain(`its process ${pid} is on this machine and runs: wait until it has ended, or end it`);
+  return ownerUncertain(`its process ${pid} is on this machine and runs: wait until it has ended, or end it`);
 }
 
-function checkEarlierBoot(owner: LockOwner, here: LocalMachine): OwnerVerdict {
-  const at = new Date(here.bootedAt).toISOString();
-  if (here.bootedAt > Date.parse(owner.since))
-    return ownerGone(`it came from this machine, which was started since, at ${at}`);
-  return uncertain(`this machine was started before it, at ${at}: it was another machine of the same ids`);
+function checkRebootedSince(owner: LockOwner, local: LocalMachine): OwnerGoneVerdict {
+  const bootTime = new Date(local.bootedAt).toISOString();
+  if (local.bootedAt > Date.parse(owner.since))
+    return ownerGone(`it came from this machine, which was started since, at ${bootTime}`);
+  return ownerUncertain(`this machine was started before it, at ${bootTime}: it was another machine of the same ids`);
 }
 
 /** Extracts the address from `10.0.0.1:5`, `[::1]:5` or `[::ffff:10.0.0.1]:5`. */

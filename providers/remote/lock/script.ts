@@ -9,9 +9,9 @@ export const lockPath = "/run/lock/openshift-masters.lock";
 export const lockTimeoutSeconds = 60;
 
 /** Defines `begun <pid>`, which prints a process's start time (stat field 22, even if its name contains spaces). */
-const startFunction = `begun() { sed 's/.*) //' "/proc/$1/stat" 2>/dev/null | cut -d' ' -f20; }`;
+const processStartShell = `begun() { sed 's/.*) //' "/proc/$1/stat" 2>/dev/null | cut -d' ' -f20; }`;
 /** Defines `opens <pid>` (true if the process has the lock file open) and `is_free` (briefly takes the lock). */
-const lockFunctions = sh`opens() { find -L "/proc/$1/fd" -maxdepth 1 -samefile ${lockPath} 2>/dev/null | grep -q .; }
+const lockHelpersShell = sh`opens() { find -L "/proc/$1/fd" -maxdepth 1 -samefile ${lockPath} 2>/dev/null | grep -q .; }
 is_free() { [ ! -e ${lockPath} ] || ( flock -n 8 ) 8<${lockPath}; }
 line() { head -c 1000 ${lockPath} | tr '\n' ' '; }`;
 
@@ -21,7 +21,7 @@ line() { head -c 1000 ${lockPath} | tr '\n' ' '; }`;
  * another run has the lock, it prints `held` and the lock file's content. Child processes do not inherit the lock, so
  * it is freed when this shell exits. Only root may open the file, because any user who can open it can lock it.
  */
-export const takeLockScript = (owner: string, seconds = lockTimeoutSeconds): string => `umask 077; ${startFunction}
+export const takeLockScript = (owner: string, seconds = lockTimeoutSeconds): string => `umask 077; ${processStartShell}
 ${runCacheShell}
 ${sh`last=; [ -e ${lockPath} ] || last=0
 exec 9>>${lockPath} || exit 1
@@ -33,8 +33,8 @@ if flock -n 9; then free=0; [ -s ${lockPath} ] || free=$(($(date +%s) - \${last:
 else echo "held $(head -c 1000 ${lockPath} | tr '\n' ' ')"; fi`}`;
 
 /** Prints the lock file, the processes that have it open, their ancestors and sshd's sockets, for `parseLockFacts`. */
-export const inspectLockScript = `${startFunction}
-${lockFunctions}
+export const inspectLockScript = `${processStartShell}
+${lockHelpersShell}
 if is_free; then echo 'state free'; exit 0; fi
 printf 'state held\\nline %s\\n' "$(line)"
 ${sh`inode=$(stat -Lc %i ${lockPath})
@@ -53,14 +53,15 @@ exit 0`;
  * file is not deleted, because the next run could then lock a new file while the old one is still locked.
  */
 export const clearLockScript = (line: string, holders: readonly LockHolder[]): string => {
-  const all = (join: string, forHolder: (holder: LockHolder) => string) => holders.map(forHolder).join(join);
-  return `${startFunction}
-${lockFunctions}
+  const perHolder = (separator: string, forHolder: (holder: LockHolder) => string) =>
+    holders.map(forHolder).join(separator);
+  return `${processStartShell}
+${lockHelpersShell}
 if is_free; then echo free; exit 0; fi
 is() { [ "$(begun "$1")" = "$2" ] && opens "$1"; }
-end() { ${all(" ; ", ({ pid, start }) => sh`if is ${pid} ${start}; then kill "$1" ${pid}; fi`)}; }
-left() { ${all(" || ", ({ pid, start }) => sh`is ${pid} ${start}`)}; }
-if [ "$(line)" != ${quote(line)} ] || ! { ${all(" && ", ({ pid, start }) => sh`is ${pid} ${start}`)}; }; then echo changed; exit 0; fi
+end() { ${perHolder(" ; ", ({ pid, start }) => sh`if is ${pid} ${start}; then kill "$1" ${pid}; fi`)}; }
+left() { ${perHolder(" || ", ({ pid, start }) => sh`is ${pid} ${start}`)}; }
+if [ "$(line)" != ${quote(line)} ] || ! { ${perHolder(" && ", ({ pid, start }) => sh`is ${pid} ${start}`)}; }; then echo changed; exit 0; fi
 end -TERM; n=0
 while left; do n=$((n + 1)); [ $n -le 60 ] || { echo stuck; exit 0; }
   [ $n -le 20 ] || end -KILL

@@ -5,7 +5,7 @@ import {
   type LocalMachine,
   type LockHolder,
   type LockOwner,
-  type OwnerVerdict,
+  type OwnerGoneVerdict,
   checkOwnerGone,
   describeOwner,
   parseLockLine,
@@ -42,15 +42,15 @@ export function parseLockFacts(stdout: string): LockFacts {
  * Finds the processes that hold the lock, among all that have the lock file open. Kernels from 4.1 on report which one
  * holds it. On RHEL 7 only the PID in the lock file shows that, and earlier versions of this program did not write it.
  */
-function parseHolders(stdout: string, recorded: LockHolder | undefined): (LockHolder & { name: string })[] {
-  const open = linesWithKey(stdout, "open").flatMap((words) => {
+function parseHolders(stdout: string, inLockFile: LockHolder | undefined): (LockHolder & { name: string })[] {
+  const openers = linesWithKey(stdout, "open").flatMap((words) => {
     const [, pid = "", start = "", has, name = ""] = /^(\d+) (\d+) (yes|no) ?(.*)$/.exec(words) ?? [];
     return pid === "" ? [] : [{ pid: Number(pid), start, has: has === "yes", name }];
   });
-  const certain = open.filter(({ has }) => has);
-  const known = certain.length > 0 ? certain : open;
-  const matching = known.filter(({ pid, start }) => pid === recorded?.pid && start === recorded.start);
-  return (recorded === undefined ? known : matching).map(({ pid, start, name }) => ({ pid, start, name }));
+  const confirmed = openers.filter(({ has }) => has);
+  const candidates = confirmed.length > 0 ? confirmed : openers;
+  const matching = candidates.filter(({ pid, start }) => pid === inLockFile?.pid && start === inLockFile.start);
+  return (inLockFile === undefined ? candidates : matching).map(({ pid, start, name }) => ({ pid, start, name }));
 }
 
 /**
@@ -60,8 +60,8 @@ function parseHolders(stdout: string, recorded: LockHolder | undefined): (LockHo
 function parseConnection(stdout: string, holders: readonly LockHolder[]): HolderConnection | undefined {
   const ancestors = new Set(
     linesWithKey(stdout, "kin").flatMap((words) => {
-      const [of, up] = words.split(" ").map(Number);
-      return up !== undefined && holders.some(({ pid }) => pid === of) ? [up] : [];
+      const [childPid, ancestor] = words.split(" ").map(Number);
+      return ancestor !== undefined && holders.some(({ pid }) => pid === childPid) ? [ancestor] : [];
     }),
   );
   for (const socket of linesWithKey(stdout, "sock")) {
@@ -74,23 +74,26 @@ function parseConnection(stdout: string, holders: readonly LockHolder[]): Holder
 }
 
 /** Formats the lock's state for the user: who holds it, over which connection, and whether it can be cleared. */
-export function formatLock(facts: LockFacts, here: LocalMachine): string[] {
+export function formatLock(facts: LockFacts, local: LocalMachine): string[] {
   if (facts.state === "free") return ["free"];
   const { owner, holders, link, line } = facts;
-  const verdict = checkLockClearable(facts, here);
-  const who =
+  const verdict = checkLockClearable(facts, local);
+  const ownerText =
     owner === undefined ? `somebody unknown; the file says: ${line.trim() || "nothing"}` : describeOwner(owner);
   const processes = holders.map(({ pid, name }) => `${pid} (${name})`).join(", ");
   return [
-    `held by ${who}`,
-    `  on the master by process ${processes || "none that can be named"}${link === undefined ? "" : `, through SSH from ${link.peer} (${describeLink(link)})`}`,
+    `held by ${ownerText}`,
+    `  on the master by process ${processes || "none that can be named"}${link === undefined ? "" : `, through SSH from ${link.peer} (${describeTcpState(link)})`}`,
     verdict.gone ? `  its owner is gone: ${verdict.proof}` : `  not to be cleared: ${verdict.why}`,
   ].map((text) => escapeControls(text));
 }
 
 /** A lock can be cleared only if the run that owns it is gone and the process that holds it has been identified. */
-export function checkLockClearable(facts: Extract<LockFacts, { state: "held" }>, here: LocalMachine): OwnerVerdict {
-  const verdict = checkOwnerGone(facts.owner, here, facts.link);
+export function checkLockClearable(
+  facts: Extract<LockFacts, { state: "held" }>,
+  local: LocalMachine,
+): OwnerGoneVerdict {
+  const verdict = checkOwnerGone(facts.owner, local, facts.link);
   if (!verdict.gone || facts.holders.length > 0) return verdict;
   return {
     gone: false,
@@ -98,7 +101,7 @@ export function checkLockClearable(facts: Extract<LockFacts, { state: "held" }>,
   };
 }
 
-function describeLink({ state, timer }: HolderConnection): string {
+function describeTcpState({ state, timer }: HolderConnection): string {
   const [kind, time = "", probes = "0"] = timer.split(",");
   if (state !== "ESTAB") return state;
   if (kind === "on") return `does not acknowledge what is sent: ${probes} times so far, next in ${time}`;

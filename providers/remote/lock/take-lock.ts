@@ -3,34 +3,39 @@
  * channel. A host frees the lock when the channel closes, or 60 s after our last heartbeat. We change nothing unless
  * every host has just confirmed the lock.
  */
-import { ownCommand } from "../../formats/text/own-command.ts";
+import { cliCommand } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import type { HeldCommand, RemoteHost } from "../host/host.ts";
+import type { LockHoldingCommand, RemoteHost } from "../host/host.ts";
 import { type Moment, currentMoment, elapsedSince, waitAtMost, waitSeconds } from "../machine/clock.ts";
 import { isPortOpen } from "../machine/engine.ts";
-import { localMachine, thisLockOwner } from "../machine/process.ts";
-import { type LockOwner, describeOwner, ownerLine, parseLockLine } from "./owner.ts";
+import { localMachineFacts, ownLockIdentity } from "../machine/process.ts";
+import { type LockOwner, describeOwner, formatOwnerLine, parseLockLine } from "./owner.ts";
 import { lockTimeoutSeconds, lockPath, takeLockScript } from "./script.ts";
 
 /** The timeouts and intervals of the lock, all in seconds. */
-export interface LockTimes {
+export interface LockTimeouts {
   /** How long after the last heartbeat a host frees the lock. */
-  readonly freed: number;
+  readonly freedAfter: number;
   /** The interval between heartbeats. */
-  readonly beat: number;
+  readonly heartbeatInterval: number;
   /** How long to wait for another run's lock. That run may have just finished without the host noticing yet. */
   readonly ending: number;
   /** How long to wait for the lock of a killed local run, whose provider process may still be finishing a step. */
-  readonly orphan: number;
+  readonly orphanWait: number;
 }
-const defaults: LockTimes = { freed: lockTimeoutSeconds, beat: 10, ending: 3, orphan: lockTimeoutSeconds + 15 };
+const defaultTimes: LockTimeouts = {
+  freedAfter: lockTimeoutSeconds,
+  heartbeatInterval: 10,
+  ending: 3,
+  orphanWait: lockTimeoutSeconds + 15,
+};
 
 interface HostLock {
   readonly host: string;
-  readonly held: HeldCommand;
+  readonly held: LockHoldingCommand;
   /** For how many seconds the lock had been free before we took it. */
-  readonly freeFor: number;
+  readonly freeSeconds: number;
   /** The latest time at which the lock is known to have been ours. */
   proved: Moment;
 }
@@ -39,13 +44,17 @@ interface HostLock {
  * Takes the lock on all hosts or on none. Hosts are locked in address order, so that two runs cannot deadlock.
  * @throws Refusal that shows who holds the lock, from which machine and since when
  */
-export async function lockAll(hosts: readonly RemoteHost[], run: string, times: LockTimes = defaults): Promise<Lock> {
-  const owner = thisLockOwner(run);
+export async function lockAllHosts(
+  hosts: readonly RemoteHost[],
+  run: string,
+  times: LockTimeouts = defaultTimes,
+): Promise<Lock> {
+  const owner = ownLockIdentity(run);
   const lock = new Lock(times);
-  const key = ({ address, name }: RemoteHost) => `${address} ${name}`;
+  const sortKey = ({ address, name }: RemoteHost) => `${address} ${name}`;
   try {
-    for (const host of hosts.toSorted((a, b) => (key(a) < key(b) ? -1 : 1)))
-      lock.add(await lockOne(host, owner, times));
+    for (const host of hosts.toSorted((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1)))
+      lock.add(await lockHost(host, owner, times));
     return lock;
   } catch (error) {
     lock.release();
@@ -54,7 +63,7 @@ export async function lockAll(hosts: readonly RemoteHost[], run: string, times: 
 }
 
 export class Lock {
-  readonly #times: LockTimes;
+  readonly #times: LockTimeouts;
   readonly #locks: HostLock[] = [];
   readonly #heartbeat: NodeJS.Timeout;
   #lost: Error | undefined;
@@ -63,18 +72,18 @@ export class Lock {
   /** Set when this process was paused so long that a host may have freed the lock. `verify` resets it. */
   #mayBeLost = false;
 
-  constructor(times: LockTimes) {
+  constructor(times: LockTimeouts) {
     this.#times = times;
     let ticks = 0;
     this.#heartbeat = setInterval(() => {
       this.#detectPause();
       if ((ticks += 1) % 10 === 0) for (const hostLock of this.#locks) void heartbeat(hostLock);
-    }, times.beat * 100).unref();
+    }, times.heartbeatInterval * 100).unref();
   }
 
   /** For how many seconds the lock had been free on all hosts before we took it. */
-  get freeFor(): number {
-    return Math.min(...this.#locks.map(({ freeFor }) => freeFor));
+  get freeSeconds(): number {
+    return Math.min(...this.#locks.map(({ freeSeconds }) => freeSeconds));
   }
 
   add(hostLock: HostLock): void {
@@ -88,8 +97,11 @@ export class Lock {
    * @throws Error if a host does not confirm the lock, after which nothing may be changed
    */
   async verify(maxAge = 2): Promise<void> {
-    const limit = this.#mayBeLost ? 0 : maxAge;
-    await Promise.race([Promise.all(this.#locks.map((hostLock) => this.#confirm(hostLock, limit))), this.#anyLost()]);
+    const allowedAge = this.#mayBeLost ? 0 : maxAge;
+    await Promise.race([
+      Promise.all(this.#locks.map((hostLock) => this.#confirm(hostLock, allowedAge))),
+      this.#anyLost(),
+    ]);
     if (this.#lost !== undefined)
       throw new Error(`the lock on the masters was lost, nothing more is done: ${this.#lost.message}`);
     this.#mayBeLost = false;
@@ -112,7 +124,7 @@ export class Lock {
 
   /** The longest pause of this process, in ms, after which the lock is still trusted: a third of its timeout. */
   get #maxPause(): number {
-    return (this.#times.freed * 1000) / 3;
+    return (this.#times.freedAfter * 1000) / 3;
   }
 
   #detectPause(): void {
@@ -132,14 +144,14 @@ export class Lock {
       elapsedSince(hostLock.proved) <= Math.min(Math.max(maxAge * 1000, elapsedSince(askedAt)), this.#maxPause);
     const timeout = Math.max(2 * this.#maxPause - elapsedSince(hostLock.proved), this.#maxPause / 2);
     while (!isRecent()) {
-      const remaining = timeout - elapsedSince(askedAt);
-      if (remaining <= 0) {
+      const remainingMs = timeout - elapsedSince(askedAt);
+      if (remainingMs <= 0) {
         this.#markLost(
           new Error(`${hostLock.host} did not answer for ${Math.round(timeout / 1000)} s whether it is still held`),
         );
         return;
       }
-      await waitAtMost(remaining / 1000, heartbeat(hostLock));
+      await waitAtMost(remainingMs / 1000, heartbeat(hostLock));
     }
   }
 
@@ -151,47 +163,52 @@ export class Lock {
 
 /** Sends a one-byte heartbeat. The reply confirms that the lock was ours at the time of sending. */
 async function heartbeat(hostLock: HostLock): Promise<void> {
-  const at = currentMoment();
+  const sentAt = currentMoment();
   await hostLock.held.ask(".");
-  if (elapsedSince(at) < elapsedSince(hostLock.proved)) hostLock.proved = at;
+  if (elapsedSince(sentAt) < elapsedSince(hostLock.proved)) hostLock.proved = sentAt;
 }
 
-async function lockOne(host: RemoteHost, owner: LockOwner, times: LockTimes): Promise<HostLock> {
+async function lockHost(host: RemoteHost, owner: LockOwner, times: LockTimeouts): Promise<HostLock> {
   const started = currentMoment();
   for (;;) {
     const proved = currentMoment();
-    const held = await host.hold(takeLockScript(ownerLine(owner), times.freed), {
+    const held = await host.hold(takeLockScript(formatOwnerLine(owner), times.freedAfter), {
       what: `taking the lock ${lockPath}`,
       deadline: 20,
     });
-    const [locked, free = "0"] = /^locked(?: (-?\d+))?$/.exec(held.line) ?? [];
-    if (locked !== undefined) return { host: host.name, held, freeFor: Number(free), proved };
+    const [locked, freeSeconds = "0"] = /^locked(?: (-?\d+))?$/.exec(held.line) ?? [];
+    if (locked !== undefined) return { host: host.name, held, freeSeconds: Number(freeSeconds), proved };
     held.release();
     const line = held.line.replace(/^held ?/, "");
-    const other = parseLockLine(line)?.owner;
+    const otherOwner = parseLockLine(line)?.owner;
     // An empty lock file means that another run is taking or releasing the lock right now, so wait longer.
-    const timeout = (await isOrphan(other)) ? times.orphan : line.trim() === "" ? 10 * times.ending : times.ending;
-    if (elapsedSince(started) > timeout * 1000) throw new Refusal("lock-held", lockHeldMessage(host.name, line, other));
+    const timeout = (await isKilledLocalRun(otherOwner))
+      ? times.orphanWait
+      : line.trim() === ""
+        ? 10 * times.ending
+        : times.ending;
+    if (elapsedSince(started) > timeout * 1000)
+      throw new Refusal("lock-held", lockHeldMessage(host.name, line, otherOwner));
     await waitSeconds(Math.min(2, timeout / 5));
   }
 }
 
 /** Checks whether the lock's owner is a run on this machine whose provider process or Pulumi engine has exited. */
-async function isOrphan(owner: LockOwner | undefined): Promise<boolean> {
-  const { boot, pidns, startOf } = localMachine();
+async function isKilledLocalRun(owner: LockOwner | undefined): Promise<boolean> {
+  const { boot, pidns, startTimeOf } = localMachineFacts();
   const origin = owner?.origin;
   if (owner === undefined || origin?.boot !== boot || origin.pidns !== pidns) return false;
-  if (startOf(owner.pid) !== origin.start) return true;
+  if (startTimeOf(owner.pid) !== origin.start) return true;
   const port = /^127\.0\.0\.1:(\d{1,5})$/.exec(origin.engine ?? "")?.[1];
   return port !== undefined && !(await isPortOpen("127.0.0.1", Number(port)));
 }
 
 function lockHeldMessage(host: string, line: string, owner: LockOwner | undefined): string {
-  const who =
+  const ownerText =
     owner !== undefined
       ? describeOwner(owner)
       : line.trim() === ""
         ? "a run that is just beginning or ending"
         : line.trim();
-  return `another run works on this cluster: the lock ${lockPath} on ${host} is held by ${escapeControls(who)}; wait until it has ended (a run whose machine is gone or asleep loses the lock within ${lockTimeoutSeconds} s; \`${ownCommand("lock", "show")}\` tells more)`;
+  return `another run works on this cluster: the lock ${lockPath} on ${host} is held by ${escapeControls(ownerText)}; wait until it has ended (a run whose machine is gone or asleep loses the lock within ${lockTimeoutSeconds} s; \`${cliCommand("lock", "show")}\` tells more)`;
 }

@@ -14,10 +14,10 @@ import { codeFolder, isCheckout } from "../../formats/text/own-command.ts";
  * @param entry the module's source file, relative to the root of the checkout
  */
 export function loadBundled(entry: string, root = codeFolder): unknown {
-  const load = createRequire(join(root, "package.json"));
-  if (!isCheckout) return load(join(root, entry.replace(/\.ts$/, ".js")));
-  const forRequire = join(root, entry.replace(/\.ts$/, ".mjs"));
-  return load(cachedBundle(entry, root) ?? (existsSync(forRequire) ? forRequire : join(root, entry)));
+  const requireFromRoot = createRequire(join(root, "package.json"));
+  if (!isCheckout) return requireFromRoot(join(root, entry.replace(/\.ts$/, ".js")));
+  const mjsWrapper = join(root, entry.replace(/\.ts$/, ".mjs"));
+  return requireFromRoot(cachedBundle(entry, root) ?? (existsSync(mjsWrapper) ? mjsWrapper : join(root, entry)));
 }
 
 function cachedBundle(entry: string, root: string): string | undefined {
@@ -29,8 +29,9 @@ function cachedBundle(entry: string, root: string): string | undefined {
     mkdirSync(dirname(path), { recursive: true });
     const text = buildBundle(entry, root);
     if (hashOfSources(root, entry) !== hash) return undefined;
-    for (const old of readdirSync(dirname(path)))
-      if (old.startsWith(`${stem}.`) && !old.includes(hash)) rmSync(join(dirname(path), old), { force: true });
+    for (const cachedFile of readdirSync(dirname(path)))
+      if (cachedFile.startsWith(`${stem}.`) && !cachedFile.includes(hash))
+        rmSync(join(dirname(path), cachedFile), { force: true });
     writeFileSync(`${path}.${process.pid}`, text, { flush: true });
     renameSync(`${path}.${process.pid}`, path);
     return path;

@@ -16,11 +16,12 @@ export async function waitAtMost(seconds: number, work: Promise<unknown>): Promi
  * time spent suspended, but stops while a virtual machine is paused.
  */
 export interface Moment {
-  readonly wall: number;
+  readonly wallClockMs: number;
   readonly up: number;
 }
 
-export const currentMoment = (): Moment => ({ wall: Date.now(), up: uptime() * 1000 });
+export const currentMoment = (): Moment => ({ wallClockMs: Date.now(), up: uptime() * 1000 });
 
 /** Returns the milliseconds since `then`, by the wall clock or by the uptime, whichever has advanced more. */
-export const elapsedSince = (then: Moment): number => Math.max(Date.now() - then.wall, uptime() * 1000 - then.up);
+export const elapsedSince = (then: Moment): number =>
+  Math.max(Date.now() - then.wallClockMs, uptime() * 1000 - then.up);

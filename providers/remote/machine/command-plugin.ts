@@ -4,7 +4,7 @@ import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { getVersion } from "@pulumi/command/utilities.js";
 import type { Settings } from "../../formats/settings.ts";
-import { ownCommand } from "../../formats/text/own-command.ts";
+import { cliCommand } from "../../formats/text/own-command.ts";
 
 type EngineEnvironment = Readonly<Record<string, string | undefined>>;
 
@@ -21,20 +21,20 @@ export function missingCommandPlugin(
   environment: EngineEnvironment,
 ): MissingPlugin | undefined {
   const names = Object.keys(loadBalancers).filter((name) => loadBalancers[name]?.kind === "command");
-  if (names.length === 0 || commandPlugin(environment) !== undefined) return undefined;
-  const install = ownCommand("pulumi", "plugin", "install", "resource", "command", getVersion());
+  if (names.length === 0 || findCommandPlugin(environment) !== undefined) return undefined;
+  const installCommand = cliCommand("pulumi", "plugin", "install", "resource", "command", getVersion());
   const file = `pulumi-resource-command-v${getVersion()}-linux-${process.arch === "x64" ? "amd64" : process.arch}.tar.gz`;
   return {
     cannotDownload: isTrue(environment["PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION"]),
     told:
       `${names.map((name) => `openshift-masters:loadBalancers.${name}`).join(" and ")} (kind: command) needs pulumi's plugin "command" ${getVersion()}, ` +
-      `which is neither in ${pluginFolder(environment)} nor on PATH. To get it: \`${install}\`; where there is no internet, bring ${file} ` +
-      `(a release of pulumi/pulumi-command on GitHub) and \`${install} --file <that file>\``,
+      `which is neither in ${pluginFolder(environment)} nor on PATH. To get it: \`${installCommand}\`; where there is no internet, bring ${file} ` +
+      `(a release of pulumi/pulumi-command on GitHub) and \`${installCommand} --file <that file>\``,
   };
 }
 
 /** Finds the plugin's executable as Pulumi's `GetPluginPath` does: first on PATH, then in Pulumi's plugin folder. */
-export function commandPlugin(environment: EngineEnvironment): string | undefined {
+export function findCommandPlugin(environment: EngineEnvironment): string | undefined {
   const path = isTrue(environment["PULUMI_IGNORE_AMBIENT_PLUGINS"]) ? "" : (environment["PATH"] ?? "");
   return [...path.split(delimiter).filter((folder) => folder !== ""), pluginFolder(environment)]
     .map((folder) => join(folder, "pulumi-resource-command"))

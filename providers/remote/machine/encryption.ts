@@ -11,16 +11,16 @@ import { Encrypter, generateX25519Identity, identityToRecipient } from "age-encr
 import { Refusal } from "../../formats/text/refusal.ts";
 import { expandHome } from "./home.ts";
 
-export interface Encryption {
+export interface EncryptionKeys {
   /** The administrator's public key, `age1…`. */
   readonly recipient: string;
   /** This run's temporary secret key. It is never written anywhere. */
-  readonly ownIdentity: string;
-  readonly ownRecipient: string;
+  readonly runSecretKey: string;
+  readonly runPublicKey: string;
 }
 
 /** Reads the public key file set in `backup.encrypt`. @throws Refusal unless it has exactly one age public key */
-export async function readEncryption(file: string): Promise<Encryption> {
+export async function loadEncryptionKeys(file: string): Promise<EncryptionKeys> {
   const path = resolve(expandHome(file));
   const text = await readFile(path, "utf8").catch((cause: unknown) => {
     throw new Refusal(
@@ -41,8 +41,8 @@ export async function readEncryption(file: string): Promise<Encryption> {
       "backup-encrypt",
       `backup.encrypt: ${path} must hold one age public key (age1…, as \`age-keygen\` prints it), and has ${recipients.length}`,
     );
-  const ownIdentity = await generateX25519Identity();
-  const encryption = { recipient, ownIdentity, ownRecipient: await identityToRecipient(ownIdentity) };
+  const runSecretKey = await generateX25519Identity();
+  const encryption = { recipient, runSecretKey, runPublicKey: await identityToRecipient(runSecretKey) };
   try {
     new Encrypter().addRecipient(recipient);
   } catch (cause) {
@@ -55,10 +55,13 @@ export async function readEncryption(file: string): Promise<Encryption> {
   return encryption;
 }
 
-export async function* encryptBytes(source: AsyncIterable<Uint8Array>, to: Encryption): AsyncIterable<Uint8Array> {
+export async function* encryptBytes(
+  source: AsyncIterable<Uint8Array>,
+  keys: EncryptionKeys,
+): AsyncIterable<Uint8Array> {
   const encrypter = new Encrypter();
-  encrypter.addRecipient(to.recipient);
-  encrypter.addRecipient(to.ownRecipient);
+  encrypter.addRecipient(keys.recipient);
+  encrypter.addRecipient(keys.runPublicKey);
   const stream = await encrypter.encrypt(toWebStream(Readable.from(source)));
   yield* Readable.fromWeb(stream as ReadableStream) as AsyncIterable<Uint8Array>;
 }

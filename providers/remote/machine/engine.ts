@@ -2,7 +2,7 @@
 import { connect } from "node:net";
 
 /** The engine's address is the provider's first argument, `127.0.0.1:port`. In tests there is no such argument. */
-const address = /^([\d.]+):(\d+)$/.exec(process.argv[2] ?? "");
+const addressMatch = /^([\d.]+):(\d+)$/.exec(process.argv[2] ?? "");
 
 /**
  * After the engine dies, output goes to a broken pipe. If that error were not handled here, Pulumi's own handler would
@@ -11,10 +11,10 @@ const address = /^([\d.]+):(\d+)$/.exec(process.argv[2] ?? "");
 for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
 
 /** Returns the engine's `address:port`, or undefined if there is no engine. */
-export const engineAddress = (): string | undefined => address?.[0];
+export const engineAddress = (): string | undefined => addressMatch?.[0];
 
 export const isEngineAlive = (): Promise<boolean> =>
-  address === null ? Promise.resolve(true) : isPortOpen(address[1] ?? "", Number(address[2]));
+  addressMatch === null ? Promise.resolve(true) : isPortOpen(addressMatch[1] ?? "", Number(addressMatch[2]));
 
 /** Checks whether the port accepts a connection within 3 s. */
 export function isPortOpen(host: string, port: number): Promise<boolean> {
@@ -31,7 +31,7 @@ export function isPortOpen(host: string, port: number): Promise<boolean> {
   });
 }
 
-export async function requireEngine(): Promise<void> {
+export async function requireEngineAlive(): Promise<void> {
   if (await isEngineAlive()) return;
   throw new Error(
     "pulumi is gone (its port no longer answers): nothing more is done; run `pulumi cancel` and `pulumi up` to go on",

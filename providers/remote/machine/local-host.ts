@@ -14,23 +14,23 @@ import {
 import { recordCommand } from "../record/open-step.ts";
 
 /** Milliseconds that a script gets to clean up after SIGTERM. */
-const graceMs = 10_000;
+const killGraceMs = 10_000;
 
 /** The environment for the user's own ssh or Ansible commands, without variables that may hold stack secrets. */
-export const userEnvironment = (): Record<string, string | undefined> =>
+export const envWithoutSecrets = (): Record<string, string | undefined> =>
   filterKeys(process.env, (name) => !/^(?:PULUMI|OPENSHIFT_MASTERS)_/.test(name));
 
 /** Reads the local /etc/machine-id. Returns an empty string if it cannot be read. */
-export const readOwnMachineId = async (): Promise<string> =>
+export const readLocalMachineId = async (): Promise<string> =>
   (await readFile("/etc/machine-id", "utf8").catch(() => "")).trim();
 
-export const thisMachine: ScriptRunner = {
+export const localRunner: ScriptRunner = {
   name: "this machine",
   ask: (script, options) => runLocally(script, options, () => undefined),
   run: (script, options) =>
     recordCommand({ ...options, host: "this machine", script }, () =>
-      runLocally(...withCommandFault(thisMachine.name, script, options), () =>
-        faultAfterSend(thisMachine.name, localFaultKinds),
+      runLocally(...withCommandFault(localRunner.name, script, options), () =>
+        faultAfterSend(localRunner.name, localFaultKinds),
       ),
     ),
 };
@@ -43,11 +43,11 @@ async function runLocally(script: string, options: CommandOptions, onStart: () =
   const env = { PATH, LC_ALL: "C", ...(TMPDIR === undefined ? {} : { TMPDIR }) };
   const child = spawn("/bin/sh", ["-c", script], { env, detached: true, cwd: "/" });
   onStart();
-  const { code, bytes, stderr, cut } = await watch(child, options);
+  const { code, bytes, stderr, cut } = await waitForScript(child, options);
   const took = performance.now() - started;
   const fail = (outcome: "failed" | "unknown", seen: string, cause?: unknown) =>
     new RemoteError({
-      host: thisMachine.name,
+      host: localRunner.name,
       what: options.what,
       outcome,
       seen,
@@ -71,15 +71,15 @@ interface ScriptResult {
   cut: Error | undefined;
 }
 
-function watch(child: ChildProcessWithoutNullStreams, options: CommandOptions): Promise<ScriptResult> {
+function waitForScript(child: ChildProcessWithoutNullStreams, options: CommandOptions): Promise<ScriptResult> {
   const output: { stdout: Buffer[]; stderr: Buffer[] } = { stdout: [], stderr: [] };
   let [size, cut]: [number, Error | undefined] = [0, undefined];
-  let killer: NodeJS.Timeout | undefined;
+  let killTimer: NodeJS.Timeout | undefined;
   const stop = (why: Error) => {
     if (cut !== undefined) return;
     cut = why;
-    signalGroup(child, "SIGTERM");
-    killer = setTimeout(() => signalGroup(child, "SIGKILL"), graceMs);
+    signalProcessGroup(child, "SIGTERM");
+    killTimer = setTimeout(() => signalProcessGroup(child, "SIGKILL"), killGraceMs);
   };
   const timer = setTimeout(() => stop(new Error(`not finished within ${options.deadline} s`)), options.deadline * 1000);
   for (const name of ["stdout", "stderr"] as const)
@@ -88,12 +88,12 @@ function watch(child: ChildProcessWithoutNullStreams, options: CommandOptions): 
       if (size > (options.limit ?? defaultOutputLimit)) stop(new Error("too much output"));
       else output[name].push(chunk);
     });
-  feed(child, options.stdin, stop);
+  writeStdin(child, options.stdin, stop);
   return new Promise((resolve, reject) => {
     child.once("error", reject);
     child.once("close", (code) => {
       clearTimeout(timer);
-      clearTimeout(killer);
+      clearTimeout(killTimer);
       const stderr = Buffer.concat(output.stderr).toString("utf8");
       resolve({ code, bytes: Buffer.concat(output.stdout), stderr, cut });
     });
@@ -101,7 +101,11 @@ function watch(child: ChildProcessWithoutNullStreams, options: CommandOptions): 
 }
 
 /** Writes the script's stdin. A broken pipe is ignored, because a script need not read all of its input. */
-function feed(child: ChildProcessWithoutNullStreams, stdin: CommandOptions["stdin"], stop: (why: Error) => void): void {
+function writeStdin(
+  child: ChildProcessWithoutNullStreams,
+  stdin: CommandOptions["stdin"],
+  stop: (why: Error) => void,
+): void {
   child.stdin.on("error", () => undefined);
   if (typeof stdin !== "function") {
     child.stdin.end(stdin);
@@ -116,7 +120,7 @@ function feed(child: ChildProcessWithoutNullStreams, stdin: CommandOptions["stdi
 }
 
 /** Sends a signal to the child's whole process group, which includes the processes that it started. */
-export function signalGroup({ pid }: ChildProcessWithoutNullStreams, name: NodeJS.Signals): void {
+export function signalProcessGroup({ pid }: ChildProcessWithoutNullStreams, name: NodeJS.Signals): void {
   try {
     if (pid !== undefined) process.kill(-pid, name);
   } catch {

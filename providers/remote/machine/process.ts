@@ -8,11 +8,11 @@ import { engineAddress } from "./engine.ts";
 
 /** Hashes the id in a file, because systemd recommends keeping machine ids private. Hashes can still be compared. */
 const hashIdFile = (path: string): string | undefined => {
-  const text = orUndefined(() => readFileSync(path, "utf8").trim()) ?? "";
+  const text = tryOrUndefined(() => readFileSync(path, "utf8").trim()) ?? "";
   return text === "" ? undefined : sha256Hex(`openshift-masters ${text}`).slice(0, 16);
 };
 
-function orUndefined<T>(read: () => T): T | undefined {
+function tryOrUndefined<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch {
@@ -24,13 +24,13 @@ function orUndefined<T>(read: () => T): T | undefined {
 function machineIds(): MachineIds | undefined {
   const machine = hashIdFile("/etc/machine-id") ?? "0";
   const boot = hashIdFile("/proc/sys/kernel/random/boot_id");
-  const pidns = /\d+/.exec(orUndefined(() => readlinkSync("/proc/self/ns/pid")) ?? "")?.[0];
+  const pidns = /\d+/.exec(tryOrUndefined(() => readlinkSync("/proc/self/ns/pid")) ?? "")?.[0];
   return boot === undefined || pidns === undefined ? undefined : { machine, boot, pidns };
 }
 
 /** Returns a process's start time in clock ticks since boot, undefined if it has exited, or "" if /proc hides it. */
-function startOf(pid: number): string | undefined {
-  const [state, ...fields] = (orUndefined(() => readFileSync(`/proc/${pid}/stat`, "utf8")) ?? "")
+function startTimeOf(pid: number): string | undefined {
+  const [state, ...fields] = (tryOrUndefined(() => readFileSync(`/proc/${pid}/stat`, "utf8")) ?? "")
     .replace(/^[^]*\) /, "")
     .split(" ");
   if (state === "Z" || state === "X") return undefined;
@@ -48,9 +48,9 @@ function processExists(pid: number): boolean {
 
 const sanitizeName = (text: string): string => text.replaceAll(/[^\w.@+-]/g, "_");
 
-export function thisLockOwner(run: string): LockOwner {
+export function ownLockIdentity(run: string): LockOwner {
   const machine = machineIds();
-  const start = startOf(process.pid);
+  const start = startTimeOf(process.pid);
   const origin: OwnerProcess | undefined =
     machine === undefined || start === undefined ? undefined : { ...machine, start, engine: engineAddress() };
   const names = { user: sanitizeName(userName()), host: sanitizeName(hostname()) };
@@ -58,10 +58,12 @@ export function thisLockOwner(run: string): LockOwner {
 }
 
 /** Returns the current user's name, or the numeric user id if the user has no passwd entry. */
-const userName = (): string => orUndefined(() => userInfo().username) ?? String(process.getuid?.() ?? "unknown");
+const userName = (): string => tryOrUndefined(() => userInfo().username) ?? String(process.getuid?.() ?? "unknown");
 
-export function localMachine(): LocalMachine {
-  const known = machineIds() ?? { machine: "", boot: "", pidns: "" };
-  const addresses = Object.values(networkInterfaces()).flatMap((all) => (all ?? []).map(({ address }) => address));
-  return { ...known, host: sanitizeName(hostname()), bootedAt: Date.now() - uptime() * 1000, addresses, startOf };
+export function localMachineFacts(): LocalMachine {
+  const ids = machineIds() ?? { machine: "", boot: "", pidns: "" };
+  const addresses = Object.values(networkInterfaces()).flatMap((entries) =>
+    (entries ?? []).map(({ address }) => address),
+  );
+  return { ...ids, host: sanitizeName(hostname()), bootedAt: Date.now() - uptime() * 1000, addresses, startTimeOf };
 }

@@ -2,7 +2,7 @@
 import { appendFileSync } from "node:fs";
 
 /** The environment variable that holds the path of the file to append the timings to. */
-export const timingsVariable = "OPENSHIFT_MASTERS_TIMINGS";
+export const timingsEnvVar = "OPENSHIFT_MASTERS_TIMINGS";
 
 export interface Timing {
   readonly of: "look" | "step" | "command";
@@ -14,7 +14,7 @@ export interface Timing {
 
 /** Runs `work` and logs its duration, if profiling is enabled. */
 export async function withTiming<T>(of: Timing["of"], what: string, work: () => Promise<T>): Promise<T> {
-  const path = process.env[timingsVariable];
+  const path = process.env[timingsEnvVar];
   if (path === undefined) return work();
   const from = Date.now();
   try {

@@ -1,9 +1,9 @@
 /** Detects edits to the audit record, from each line's seal (the previous line's hash) and the hosts' journals. */
 import { escapeControls } from "../../formats/text/quote.ts";
-import { type RecordEntry, type RunBegins, truncateMiddle, formatJournalLine, sealOf } from "./entries.ts";
-import { type EntryLine, parseRecordLines } from "./read.ts";
+import { type RecordEntry, type RunBeginEntry, truncateMiddle, formatJournalLine, sealOf } from "./entries.ts";
+import { type ParsedRecordLine, parseRecordLines } from "./read.ts";
 
-function* entriesIn(lines: Iterable<string>): Iterable<EntryLine> {
+function* entriesIn(lines: Iterable<string>): Iterable<ParsedRecordLine> {
   for (const line of parseRecordLines(lines)) if ("entry" in line) yield line;
 }
 
@@ -17,7 +17,7 @@ export interface SealCheck {
 }
 
 export function checkSeals(lines: Iterable<string>): SealCheck {
-  const runs = new Map<string, { readonly first: RecordEntry; last: EntryLine; hasSeals: boolean }>();
+  const runs = new Map<string, { readonly first: RecordEntry; last: ParsedRecordLine; hasSeals: boolean }>();
   const broken: string[] = [];
   for (const line of entriesIn(lines)) {
     const { entry } = line;
@@ -25,35 +25,39 @@ export function checkSeals(lines: Iterable<string>): SealCheck {
     if (run === undefined) {
       runs.set(line.dated, { first: entry, last: line, hasSeals: entry.after !== undefined });
       if (entry.kind !== "run" || entry.state !== "begin" || entry.after !== undefined)
-        broken.push(`${escapeControls(entry.run)}: its beginning is missing, before ${positionOf(entry)}`);
+        broken.push(`${escapeControls(entry.run)}: its beginning is missing, before ${describePosition(entry)}`);
       continue;
     }
     const isSealed = entry.after !== undefined || run.last.entry.after !== undefined;
     if (isSealed && entry.after !== sealOf(run.last.text))
-      broken.push(`${escapeControls(entry.run)}, between ${positionOf(run.last.entry)} and ${positionOf(entry)}`);
+      broken.push(
+        `${escapeControls(entry.run)}, between ${describePosition(run.last.entry)} and ${describePosition(entry)}`,
+      );
     run.hasSeals ||= isSealed;
     run.last = line;
   }
-  const all = [...runs.values()];
+  const allRuns = [...runs.values()];
   // A run with only one line is skipped, because a first line has no previous line whose hash it could hold.
-  const noSeal = all.filter(({ first, last, hasSeals }) => !hasSeals && last.entry !== first).map(({ first }) => first);
-  for (const { run } of noSeal.filter(writesSeals))
+  const unsealedStarts = allRuns
+    .filter(({ first, last, hasSeals }) => !hasSeals && last.entry !== first)
+    .map(({ first }) => first);
+  for (const { run } of unsealedStarts.filter(writesSeals))
     broken.push(`${escapeControls(run)} has no seals, although its version writes them`);
   return {
     broken,
-    unsealed: noSeal.filter((first) => !writesSeals(first)).map(({ run }) => escapeControls(run)),
-    sealed: all.filter(({ hasSeals }) => hasSeals).length,
+    unsealed: unsealedStarts.filter((first) => !writesSeals(first)).map(({ run }) => escapeControls(run)),
+    sealed: allRuns.filter(({ hasSeals }) => hasSeals).length,
   };
 }
 
 /** The commits of releases 0.2.0 and 0.12.0, which write seals but record no version when run from a checkout. */
-const sealingCommits = ["ede7d90", "b761816e"];
+const commitsWritingSeals = ["ede7d90", "b761816e"];
 
 /** Checks whether the run's version is known to be 0.2.0 or later, from which on each line has a seal (hash). */
 function writesSeals(first: RecordEntry): boolean {
-  const { program = "", version } = first as Partial<RunBegins>;
+  const { program = "", version } = first as Partial<RunBeginEntry>;
   const [, major, minor] = /^(?:version )?(\d+)\.(\d+)\./.exec(version ?? program) ?? [];
-  return Number(major) > 0 || Number(minor) >= 2 || sealingCommits.some((commit) => program.startsWith(commit));
+  return Number(major) > 0 || Number(minor) >= 2 || commitsWritingSeals.some((commit) => program.startsWith(commit));
 }
 
 /** The result of comparing the hosts' journals with the local audit record. */
@@ -69,36 +73,36 @@ export function compareWithJournals(
   lines: Iterable<string>,
   journals: Readonly<Record<string, readonly string[]>>,
 ): RecordComparison {
-  const expected = new Set<string>();
+  const expectedLines = new Set<string>();
   const commands = new Map<string, string>();
-  const complete = new Set<string>();
-  const inJournals = new Set([...entriesIn(Object.values(journals).flat())].map(({ entry }) => entry.run));
+  const completeRuns = new Set<string>();
+  const runsInJournals = new Set([...entriesIn(Object.values(journals).flat())].map(({ entry }) => entry.run));
   for (const { entry } of entriesIn(lines)) {
-    if (!inJournals.has(entry.run)) continue;
-    if (entry.kind === "run" && entry.state === "begin") complete.add(entry.run);
-    if (entry.kind === "gap") complete.delete(entry.run);
+    if (!runsInJournals.has(entry.run)) continue;
+    if (entry.kind === "run" && entry.state === "begin") completeRuns.add(entry.run);
+    if (entry.kind === "gap") completeRuns.delete(entry.run);
     // Journals have no `begin` line for a command, so the expected `end` line must include the command's text.
     const isEnd = entry.kind === "command" && entry.state === "end";
     if (entry.kind === "command" && entry.state === "begin") commands.set(`${entry.run} ${entry.id}`, entry.command);
     const command = isEnd ? { command: commands.get(`${entry.run} ${entry.id}`) ?? "" } : {};
-    expected.add(formatJournalLine({ ...entry, ...command }));
+    expectedLines.add(formatJournalLine({ ...entry, ...command }));
   }
   let same = 0;
   const others: string[] = [];
   for (const [host, journal] of Object.entries(journals))
     for (const { text, entry } of entriesIn(journal))
-      if (expected.has(text)) same += 1;
-      else if (complete.has(entry.run))
-        others.push(`${host}, ${escapeControls(entry.run)}, ${time(entry)}: ${describeEntry(entry)}`);
+      if (expectedLines.has(text)) same += 1;
+      else if (completeRuns.has(entry.run))
+        others.push(`${host}, ${escapeControls(entry.run)}, ${timeOfDay(entry)}: ${describeEntry(entry)}`);
   return { same, others };
 }
 
-const time = ({ at }: RecordEntry): string => escapeControls(at.slice(11, 19));
+const timeOfDay = ({ at }: RecordEntry): string => escapeControls(at.slice(11, 19));
 
-const positionOf = (entry: RecordEntry): string => `${time(entry)} (${describeEntry(entry)})`;
+const describePosition = (entry: RecordEntry): string => `${timeOfDay(entry)} (${describeEntry(entry)})`;
 
 function describeEntry(entry: RecordEntry): string {
-  const about = "title" in entry ? entry.title : "what" in entry ? entry.what : entry.kind;
-  const end = "result" in entry ? entry.result : "outcome" in entry ? entry.outcome : "begun";
-  return escapeControls(`${truncateMiddle(about, 80, " … ")}: ${end}`);
+  const subject = "title" in entry ? entry.title : "what" in entry ? entry.what : entry.kind;
+  const outcome = "result" in entry ? entry.result : "outcome" in entry ? entry.outcome : "begun";
+  return escapeControls(`${truncateMiddle(subject, 80, " … ")}: ${outcome}`);
 }

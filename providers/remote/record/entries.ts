@@ -12,7 +12,7 @@ export type RunResult = "done" | "failed" | "interrupted" | "pulumi is gone";
 /** `not-done`: the command never ran. `unknown`: it was interrupted, and may have done any part of its work. */
 type CommandOutcome = "done" | "failed" | "not-done" | "unknown";
 
-export interface RunBegins {
+export interface RunBeginEntry {
   readonly kind: "run";
   readonly state: "begin";
   /** The user who started the run. `sudo` (SUDO_USER) and `from` (the SSH client's address) are added if known. */
@@ -46,14 +46,14 @@ export interface RunBegins {
   readonly only?: "backup";
 }
 
-export interface RunEnds {
+export interface RunEndEntry {
   readonly kind: "run";
   readonly state: "end";
   readonly result: RunResult;
   readonly seconds: number;
 }
 
-export interface ResourceEnds {
+export interface ResourceEndEntry {
   readonly kind: "resource";
   readonly state: "end";
   readonly resource: string;
@@ -61,7 +61,7 @@ export interface ResourceEnds {
   readonly reason?: string;
 }
 
-export interface StepBegins {
+export interface StepBeginEntry {
   readonly kind: "step";
   readonly state: "begin";
   /** The step's sequence number within the whole run. */
@@ -75,14 +75,14 @@ export interface StepBegins {
   readonly title: string;
 }
 
-export interface StepEnds extends Omit<StepBegins, "state"> {
+export interface StepEndEntry extends Omit<StepBeginEntry, "state"> {
   readonly state: "end";
   readonly result: StepResult;
   readonly reason?: string;
   readonly seconds: number;
 }
 
-export interface CommandBegins {
+export interface CommandBeginEntry {
   readonly kind: "command";
   readonly state: "begin";
   /** The command's sequence number within the run. Steps and commands share one counter. */
@@ -94,7 +94,7 @@ export interface CommandBegins {
   readonly command: string;
 }
 
-export interface CommandEnds extends Omit<CommandBegins, "state" | "command"> {
+export interface CommandEndEntry extends Omit<CommandBeginEntry, "state" | "command"> {
   readonly state: "end";
   /** The command's text. Present only in the hosts' journals, which have no `begin` line for a command. */
   readonly command?: string;
@@ -104,7 +104,7 @@ export interface CommandEnds extends Omit<CommandBegins, "state" | "command"> {
 }
 
 /** An event on a host: it was skipped, its step succeeded despite a lost response, or it ran a backup drill. */
-export interface HostNote {
+export interface HostEventEntry {
   readonly kind: "host";
   readonly state: "left behind" | "read back" | "booted";
   readonly resource: string;
@@ -113,14 +113,22 @@ export interface HostNote {
 }
 
 /** Marks a place in the audit record where lines are missing because they could not be written. */
-interface Gap {
+interface GapEntry {
   readonly kind: "gap";
   readonly state: "end";
   readonly missed: number;
 }
 
 export type EntryContent =
-  RunBegins | RunEnds | ResourceEnds | StepBegins | StepEnds | CommandBegins | CommandEnds | HostNote | Gap;
+  | RunBeginEntry
+  | RunEndEntry
+  | ResourceEndEntry
+  | StepBeginEntry
+  | StepEndEntry
+  | CommandBeginEntry
+  | CommandEndEntry
+  | HostEventEntry
+  | GapEntry;
 
 /**
  * One line of the audit record. `after` is the seal (hash) of the run's previous line, so that an edit to a single line
@@ -153,11 +161,13 @@ function shortenLongestField(fields: Readonly<Record<string, unknown>>): Record<
     ([key, value]) => [key, Array.isArray(value) ? truncatedList(value.map(String), 3) : value] as const,
   );
   const isLonger = (a: unknown, b: unknown) => typeof a === "string" && a.length > String(b).length;
-  const [longest] = texts.reduce((max, field) => (isLonger(field[1], max[1]) ? field : max), ["", ""]);
+  const [longestKey] = texts.reduce((max, field) => (isLonger(field[1], max[1]) ? field : max), ["", ""]);
   return Object.fromEntries(
     texts.map(([key, value]) => [
       key,
-      key === longest && typeof value === "string" ? truncateMiddle(value, Math.floor(value.length / 2), "...") : value,
+      key === longestKey && typeof value === "string"
+        ? truncateMiddle(value, Math.floor(value.length / 2), "...")
+        : value,
     ]),
   );
 }
@@ -185,9 +195,9 @@ export function maskedReason(text: string): string {
 }
 
 /** Shortens a text that exceeds `max` characters by omitting its middle. */
-export function truncateMiddle(text: string, max: number, between?: string): string {
+export function truncateMiddle(text: string, max: number, ellipsis?: string): string {
   if (text.length <= max) return text;
-  const mark = between ?? `\n… ${text.length - max} characters left out …\n`;
-  const head = Math.ceil(max * 0.4);
-  return `${text.slice(0, head)}${mark}${text.slice(text.length - (max - head))}`;
+  const mark = ellipsis ?? `\n… ${text.length - max} characters left out …\n`;
+  const headLength = Math.ceil(max * 0.4);
+  return `${text.slice(0, headLength)}${mark}${text.slice(text.length - (max - headLength))}`;
 }

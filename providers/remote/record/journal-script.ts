@@ -4,7 +4,7 @@ import { sh } from "../../formats/text/quote.ts";
 /** The syslog tag, as in `journalctl -t openshift-masters`. */
 const journalTag = "openshift-masters";
 
-const maxSeconds = 5;
+const timeoutSeconds = 5;
 
 /**
  * Builds shell code that logs the lines to the journal, and can be prepended to any script: it sets no variables, reads
@@ -12,20 +12,20 @@ const maxSeconds = 5;
  * @param lines at most `maxJournalLineBytes` bytes each
  */
 export const journalScript = (lines: readonly string[], marker: string): string =>
-  sh`(j=$(printf '%s\n' ${lines} | { t=; if command -v timeout >/dev/null 2>&1; then t='timeout -k 1 ${maxSeconds}'; fi
+  sh`(j=$(printf '%s\n' ${lines} | { t=; if command -v timeout >/dev/null 2>&1; then t='timeout -k 1 ${timeoutSeconds}'; fi
 $t logger -t ${journalTag}; } 2>&1 >/dev/null) || printf '%s %s\n' ${marker} "$(printf '%.200s' "$j" | tr '\n' ' ')" >&2) </dev/null >/dev/null
 `;
 
 /** Splits stderr into the failure that `journalScript` reported, if any, and the remaining text. */
 export function splitJournalError(stderr: string, marker: string): { problem: string | undefined; rest: string } {
-  const at = stderr.indexOf(`${marker} `);
-  if (at < 0) return { problem: undefined, rest: stderr };
-  const end = stderr.indexOf("\n", at);
-  const after = end < 0 ? stderr.length : end + 1;
-  const problem = stderr.slice(at + marker.length + 1, end < 0 ? undefined : end).trim();
+  const markerAt = stderr.indexOf(`${marker} `);
+  if (markerAt < 0) return { problem: undefined, rest: stderr };
+  const lineEnd = stderr.indexOf("\n", markerAt);
+  const nextLineAt = lineEnd < 0 ? stderr.length : lineEnd + 1;
+  const problem = stderr.slice(markerAt + marker.length + 1, lineEnd < 0 ? undefined : lineEnd).trim();
   return {
     problem: problem === "" ? "logger did not end in time" : problem,
-    rest: stderr.slice(0, at) + stderr.slice(after),
+    rest: stderr.slice(0, markerAt) + stderr.slice(nextLineAt),
   };
 }
 

@@ -4,61 +4,65 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import { splitJournalError, journalScript } from "./journal-script.ts";
 
 /** Marks a journal error in a command's stderr. It is random, so that a host cannot predict it. */
-const marker = `openshift-masters-journal-${randomBytes(6).toString("hex")}`;
+const errorMarker = `openshift-masters-journal-${randomBytes(6).toString("hex")}`;
 
 /** Limits the journal lines sent with one command, because the command must fit in one argument of 128 KiB. */
 const maxLinesPerCommand = 20;
 
 /** Audit lines for a host's journal that are sent together with another command. */
-export interface CarriedLines {
+export interface JournalBatch {
   /** The shell code to prepend to the command's script. */
   readonly script: string;
   /** Handles any journal error in the command's stderr, and returns stderr without that error. */
-  readonly takeStderr: (stderr: string) => string;
+  readonly stripJournalError: (stderr: string) => string;
   /** Puts the lines back in the queue. Call it if the command was not sent. */
   readonly requeue: () => void;
 }
 
-export const noLines: CarriedLines = { script: "", takeStderr: (stderr) => stderr, requeue: () => undefined };
+export const emptyJournalBatch: JournalBatch = {
+  script: "",
+  stripJournalError: (stderr) => stderr,
+  requeue: () => undefined,
+};
 
 export class Journal {
   readonly #onFailure: (reason: string) => void;
   #queue: string[] = [];
-  #broken = false;
+  #hasFailed = false;
 
   /** @param onFailure called once if the journal cannot be written, after which new lines are dropped */
   constructor(onFailure: (reason: string) => void) {
     this.#onFailure = onFailure;
   }
 
-  get isWaiting(): boolean {
+  get hasQueuedLines(): boolean {
     return this.#queue.length > 0;
   }
 
   add(line: string): void {
-    if (!this.#broken) this.#queue.push(line);
+    if (!this.#hasFailed) this.#queue.push(line);
   }
 
-  take(): CarriedLines {
-    if (this.#queue.length === 0) return noLines;
+  take(): JournalBatch {
+    if (this.#queue.length === 0) return emptyJournalBatch;
     const lines = this.#queue.splice(0, maxLinesPerCommand);
     return {
-      script: journalScript(lines, marker),
-      takeStderr: (stderr) => this.#checkStderr(stderr),
-      requeue: () => this.#queue.unshift(...(this.#broken ? [] : lines)),
+      script: journalScript(lines, errorMarker),
+      stripJournalError: (stderr) => this.#checkStderr(stderr),
+      requeue: () => this.#queue.unshift(...(this.#hasFailed ? [] : lines)),
     };
   }
 
   /** Reports that this journal cannot be written, and drops all queued and future lines. */
   fail(reason: string): void {
-    if (this.#broken) return;
-    this.#broken = true;
+    if (this.#hasFailed) return;
+    this.#hasFailed = true;
     this.#queue = [];
     this.#onFailure(escapeControls(reason));
   }
 
   #checkStderr(stderr: string): string {
-    const { problem, rest } = splitJournalError(stderr, marker);
+    const { problem, rest } = splitJournalError(stderr, errorMarker);
     if (problem !== undefined) this.fail(problem);
     return rest;
   }

@@ -2,7 +2,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { redact, RemoteError } from "../host/errors.ts";
-import { maskedCommand, type CommandEnds } from "./entries.ts";
+import { maskedCommand, type CommandEndEntry } from "./entries.ts";
 import type { Journal } from "./journal.ts";
 
 /** A command that is about to be sent, and belongs in the audit record because it may change something. */
@@ -15,23 +15,23 @@ export interface RecordableCommand {
   readonly secrets?: readonly string[] | undefined;
 }
 
-export type RecordedOutcome = Pick<CommandEnds, "outcome" | "exit">;
+export type RecordedOutcome = Pick<CommandEndEntry, "outcome" | "exit">;
 
 /** A running step, which writes its commands to the audit record. */
-export interface OpenStep {
+export interface StepRecorder {
   /** Records that a command is about to be sent. Returns a function to call when the command has finished. */
-  command(sent: RecordableCommand): (ended: RecordedOutcome) => void;
+  command(recordable: RecordableCommand): (finish: RecordedOutcome) => void;
 }
 
-const openStep = new AsyncLocalStorage<OpenStep>();
+const currentStep = new AsyncLocalStorage<StepRecorder>();
 
-export const runInStep = <T>(step: OpenStep, work: () => Promise<T>): Promise<T> => openStep.run(step, work);
+export const runInStep = <T>(step: StepRecorder, work: () => Promise<T>): Promise<T> => currentStep.run(step, work);
 
 /** Records the start of a command, if it belongs to a step. Returns a function to call when it has finished. */
-export function recordBeginning(sent: RecordableCommand): (ended: RecordedOutcome) => void {
-  const step = openStep.getStore();
+export function recordCommandStart(recordable: RecordableCommand): (finish: RecordedOutcome) => void {
+  const step = currentStep.getStore();
   if (step === undefined) return () => undefined;
-  return step.command({ ...sent, script: maskedCommand(redact(sent.script, sent.secrets ?? [])) });
+  return step.command({ ...recordable, script: maskedCommand(redact(recordable.script, recordable.secrets ?? [])) });
 }
 
 export function outcomeOfError(error: unknown): RecordedOutcome {
@@ -42,16 +42,16 @@ export function outcomeOfError(error: unknown): RecordedOutcome {
 
 /** Sends a command, and records its start and its result. */
 export async function recordCommand<T extends { readonly code: number }>(
-  sent: RecordableCommand,
+  recordable: RecordableCommand,
   send: () => Promise<T>,
 ): Promise<T> {
-  const ended = recordBeginning(sent);
+  const finish = recordCommandStart(recordable);
   try {
     const result = await send();
-    ended({ outcome: "done", exit: result.code });
+    finish({ outcome: "done", exit: result.code });
     return result;
   } catch (error) {
-    ended(outcomeOfError(error));
+    finish(outcomeOfError(error));
     throw error;
   }
 }

@@ -4,12 +4,15 @@ import { readFileSync } from "node:fs";
 import { hostname, userInfo } from "node:os";
 import { join } from "node:path";
 import { programRoot } from "../../formats/text/own-command.ts";
-import type { RunBegins } from "./entries.ts";
+import type { RunBeginEntry } from "./entries.ts";
 
-export type RunOrigin = Pick<RunBegins, "user" | "sudo" | "from" | "machine" | "pid" | "project" | "stack" | "plan">;
+export type RunOrigin = Pick<
+  RunBeginEntry,
+  "user" | "sudo" | "from" | "machine" | "pid" | "project" | "stack" | "plan"
+>;
 
 /** The environment variable that holds the name of the approved plan, which the run must follow. */
-export const approvedVariable = "OPENSHIFT_MASTERS_APPROVED";
+export const approvedPlanEnvVar = "OPENSHIFT_MASTERS_APPROVED";
 
 export function runOrigin(env: Readonly<Record<string, string | undefined>> = process.env): RunOrigin {
   const fromEnv = (key: string, name: string) => {
@@ -24,26 +27,26 @@ export function runOrigin(env: Readonly<Record<string, string | undefined>> = pr
     pid: process.pid,
     ...fromEnv("project", "PULUMI_NODEJS_PROJECT"),
     ...fromEnv("stack", "PULUMI_STACK"),
-    ...fromEnv("plan", approvedVariable),
+    ...fromEnv("plan", approvedPlanEnvVar),
   };
 }
 
 /** Stack configuration files do not count as changes to the program, because users edit them for every run. */
-const programFiles = [".", ":(exclude,glob)Pulumi.*.yaml"];
+const programPathspec = [".", ":(exclude,glob)Pulumi.*.yaml"];
 
 /** Returns the git commit (with `+changes` if files were modified), or the package version if git cannot be used. */
 export async function programVersion(folder: string = programRoot): Promise<string> {
-  const [top, commit] = (await git(folder, ["rev-parse", "--show-prefix", "HEAD"]))?.split("\n") ?? [];
-  if (top !== "" || commit === undefined || commit === "") return versionOf(folder);
-  const changed = await git(folder, ["status", "--porcelain", "--untracked-files=no", "--", ...programFiles]);
-  return `${commit}${changed === undefined ? ", perhaps with changes" : changed === "" ? "" : "+changes"}`;
+  const [pathInRepo, commit] = (await git(folder, ["rev-parse", "--show-prefix", "HEAD"]))?.split("\n") ?? [];
+  if (pathInRepo !== "" || commit === undefined || commit === "") return describeVersion(folder);
+  const gitStatus = await git(folder, ["status", "--porcelain", "--untracked-files=no", "--", ...programPathspec]);
+  return `${commit}${gitStatus === undefined ? ", perhaps with changes" : gitStatus === "" ? "" : "+changes"}`;
 }
 
 /** Reads the version from package.json. @throws if that file cannot be read */
 export const packageVersion = (folder: string = programRoot): string =>
   (JSON.parse(readFileSync(join(folder, "package.json"), "utf8")) as { version: string }).version;
 
-function versionOf(folder: string): string {
+function describeVersion(folder: string): string {
   try {
     return `version ${packageVersion(folder)}`;
   } catch {

@@ -1,22 +1,22 @@
 /** Parses the lines of the audit record into runs and their results. */
 import type {
-  CommandBegins,
-  CommandEnds,
-  HostNote,
+  CommandBeginEntry,
+  CommandEndEntry,
+  HostEventEntry,
   RecordEntry,
-  ResourceEnds,
-  RunBegins,
-  RunEnds,
-  StepBegins,
-  StepEnds,
+  ResourceEndEntry,
+  RunBeginEntry,
+  RunEndEntry,
+  StepBeginEntry,
+  StepEndEntry,
 } from "./entries.ts";
 
-type Stamped<S> = S & Pick<RecordEntry, "at" | "run">;
+type WithTimeAndRun<S> = S & Pick<RecordEntry, "at" | "run">;
 
 /** The audit entries for the start and end of a step or command. Without `end`, it was interrupted or still runs. */
 interface BeginAndEnd<B, E> {
-  readonly begin: Stamped<B>;
-  end?: Stamped<E>;
+  readonly begin: WithTimeAndRun<B>;
+  end?: WithTimeAndRun<E>;
 }
 
 /** A summary of one run in the audit record. Its size does not grow with the number of lines. */
@@ -25,12 +25,12 @@ export interface RunSummary {
   /** The run's id prefixed with its date, because the id alone could repeat over years of nightly backups. */
   readonly dated: string;
   /** The run's first audit entry. Undefined if that line is missing. */
-  begin?: Stamped<RunBegins>;
-  end?: Stamped<RunEnds>;
+  begin?: WithTimeAndRun<RunBeginEntry>;
+  end?: WithTimeAndRun<RunEndEntry>;
   stepCount: number;
   commandCount: number;
   /** The steps that have no `end` entry, by step number. */
-  readonly openSteps: Map<number, StepBegins>;
+  readonly openSteps: Map<number, StepBeginEntry>;
   /** The number of lines that the run failed to write. */
   missed: number;
   /** The timestamp of the run's last line. */
@@ -41,10 +41,10 @@ export interface RunSummary {
 
 export interface RecordedRun extends RunSummary {
   /** The steps by number, in the order in which they started. */
-  readonly steps: Map<number, BeginAndEnd<StepBegins, StepEnds>>;
-  readonly commands: Map<number, BeginAndEnd<CommandBegins, CommandEnds>>;
-  readonly resources: Stamped<ResourceEnds>[];
-  readonly hosts: Stamped<HostNote>[];
+  readonly steps: Map<number, BeginAndEnd<StepBeginEntry, StepEndEntry>>;
+  readonly commands: Map<number, BeginAndEnd<CommandBeginEntry, CommandEndEntry>>;
+  readonly resources: WithTimeAndRun<ResourceEndEntry>[];
+  readonly hosts: WithTimeAndRun<HostEventEntry>[];
 }
 
 export interface RecordedRuns<Run = RecordedRun> {
@@ -55,7 +55,7 @@ export interface RecordedRuns<Run = RecordedRun> {
 }
 
 /** A line of the audit record that was parsed successfully. */
-export interface EntryLine {
+export interface ParsedRecordLine {
   readonly text: string;
   readonly entry: RecordEntry;
   /** The id of the line's run, prefixed with the run's date to make it unique. */
@@ -63,13 +63,15 @@ export interface EntryLine {
 }
 
 /** Parses all non-empty lines. For a line that is not a valid entry, only its text is returned. */
-export function* parseRecordLines(lines: Iterable<string>): Iterable<EntryLine | Pick<EntryLine, "text">> {
+export function* parseRecordLines(
+  lines: Iterable<string>,
+): Iterable<ParsedRecordLine | Pick<ParsedRecordLine, "text">> {
   const datedIds = new Map<string, string>();
   for (const text of lines) {
     const entry = parseRecordEntry(text);
     if (entry !== undefined) {
-      const known = entry.kind === "run" && entry.state === "begin" ? undefined : datedIds.get(entry.run);
-      const dated = known ?? `${entry.at.slice(0, 10).replaceAll("-", "")}-${entry.run}`;
+      const knownId = entry.kind === "run" && entry.state === "begin" ? undefined : datedIds.get(entry.run);
+      const dated = knownId ?? `${entry.at.slice(0, 10).replaceAll("-", "")}-${entry.run}`;
       datedIds.set(entry.run, dated);
       yield { text, entry, dated };
     } else if (text !== "") yield { text };
@@ -85,7 +87,7 @@ export const parseRecord = (lines: Iterable<string>): RecordedRuns => collectRun
 
 function collectRuns<Run>(
   lines: Iterable<string>,
-  create: (line: EntryLine) => Run,
+  create: (line: ParsedRecordLine) => Run,
   add: (run: Run, entry: RecordEntry) => void,
 ): RecordedRuns<Run> {
   const runs = new Map<string, Run>();
@@ -111,8 +113,9 @@ export function parseRecordEntry(line: string): RecordEntry | undefined {
   const fields = value as Record<string, unknown>;
   // Shortening a line for a journal turns each list into one string (empty for an empty list). Make it a list again.
   for (const key of listFields) if (isText(fields[key])) fields[key] = fields[key] === "" ? [] : [fields[key]];
-  const isOurs = ["at", "run", "kind"].every((key) => isText(fields[key])) && Object.entries(fields).every(isWellTyped);
-  return isOurs && hasRequiredFields(fields) ? (value as RecordEntry) : undefined;
+  const isValidEntry =
+    ["at", "run", "kind"].every((key) => isText(fields[key])) && Object.entries(fields).every(isWellTyped);
+  return isValidEntry && hasRequiredFields(fields) ? (value as RecordEntry) : undefined;
 }
 
 /** The fields that an audit entry needs in order to be displayed, keyed by its `kind`, or by `kind` and `state`. */
@@ -123,8 +126,8 @@ const requiredFields = new Map([
 ]);
 
 const hasRequiredFields = (fields: Readonly<Record<string, unknown>>): boolean =>
-  [fields["kind"] as string, [fields["kind"], fields["state"]].join(" ")].every((sort) =>
-    (requiredFields.get(sort) ?? []).every((key) => key in fields),
+  [fields["kind"] as string, [fields["kind"], fields["state"]].join(" ")].every((entryType) =>
+    (requiredFields.get(entryType) ?? []).every((key) => key in fields),
   );
 
 const numberFields = new Set(["step", "number", "of", "id", "pid", "exit", "seconds", "missed"]);
@@ -142,7 +145,7 @@ function isWellTyped([key, value]: [string, unknown]): boolean {
   return isText(value) || (typeof value === "object" && !textFields.has(key));
 }
 
-const emptySummary = ({ entry, dated }: EntryLine): RunSummary => ({
+const emptySummary = ({ entry, dated }: ParsedRecordLine): RunSummary => ({
   run: entry.run,
   dated,
   stepCount: 0,
@@ -152,7 +155,7 @@ const emptySummary = ({ entry, dated }: EntryLine): RunSummary => ({
   last: "",
 });
 
-const emptyRun = (line: EntryLine): RecordedRun => ({
+const emptyRun = (line: ParsedRecordLine): RecordedRun => ({
   ...emptySummary(line),
   steps: new Map(),
   commands: new Map(),
@@ -184,27 +187,29 @@ function addToRun(run: RecordedRun, entry: RecordEntry): void {
 
 /** Stores a `begin` or `end` entry. If the `begin` line was lost, it is reconstructed from the `end` entry. */
 function addBeginOrEnd<B extends { state: "begin" }, E extends { state: "end" }>(
-  all: Map<number, BeginAndEnd<B, E>>,
+  byNumber: Map<number, BeginAndEnd<B, E>>,
   number: number,
-  entry: Stamped<B> | Stamped<E>,
+  entry: WithTimeAndRun<B> | WithTimeAndRun<E>,
 ): void {
-  if (entry.state === "begin") all.set(number, { begin: entry });
+  if (entry.state === "begin") byNumber.set(number, { begin: entry });
   else {
-    const recorded = all.get(number) ?? { begin: { command: "", ...entry, state: "begin" } as unknown as Stamped<B> };
+    const recorded = byNumber.get(number) ?? {
+      begin: { command: "", ...entry, state: "begin" } as unknown as WithTimeAndRun<B>,
+    };
     recorded.end = entry;
-    all.set(number, recorded);
+    byNumber.set(number, recorded);
   }
 }
 
 /** Describes how a run finished, or which step it reached. `isAlive` is whether its process is still running. */
 export function describeRunEnd(run: RunSummary, isAlive: boolean): string {
-  const gap = run.missed > 0 ? `, ${run.missed} lines missing` : "";
-  if (run.end !== undefined) return `${run.end.result}${gap}`;
+  const missingNote = run.missed > 0 ? `, ${run.missed} lines missing` : "";
+  if (run.end !== undefined) return `${run.end.result}${missingNote}`;
   if (run.fromJournals === true) return "unknown: it is in the hosts' journals alone";
   const [first, ...more] = [...run.openSteps.values()].map(
     (begin) => `${begin.resource} ${begin.number}/${begin.of} on ${begin.host}`,
   );
-  const where = first === undefined ? "" : ` in ${first}${more.length === 0 ? "" : ` and ${more.length} more`}`;
-  if (isAlive) return `under way${where}${gap}`;
-  return `${first === undefined ? "killed between two steps" : `killed${where}`}${gap}`;
+  const inStep = first === undefined ? "" : ` in ${first}${more.length === 0 ? "" : ` and ${more.length} more`}`;
+  if (isAlive) return `under way${inStep}${missingNote}`;
+  return `${first === undefined ? "killed between two steps" : `killed${inStep}`}${missingNote}`;
 }

@@ -6,20 +6,20 @@
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, messageOf } from "../../formats/text/refusal.ts";
 import {
-  type HostNote,
-  type RunBegins,
+  type HostEventEntry,
+  type RunBeginEntry,
   type RunResult,
-  type StepBegins,
+  type StepBeginEntry,
   type StepResult,
   truncateMiddle,
   maskedReason,
 } from "./entries.ts";
 import type { Journal } from "./journal.ts";
-import { type OpenStep, type RecordableCommand, type RecordedOutcome, runInStep } from "./open-step.ts";
+import { type StepRecorder, type RecordableCommand, type RecordedOutcome, runInStep } from "./open-step.ts";
 import { packageVersion, programVersion, runOrigin } from "./origin.ts";
 import { RecordWriter } from "./writer.ts";
 
-export type StepPlace = Pick<StepBegins, "resource" | "number" | "of">;
+export type StepPosition = Pick<StepBeginEntry, "resource" | "number" | "of">;
 
 /** The fields of a step that the audit record needs. */
 export interface StepToRecord {
@@ -30,25 +30,25 @@ export interface StepToRecord {
 }
 
 /** The hosts that a run affects, by name. */
-export type RunSubject = Pick<
-  RunBegins,
+export type AffectedHosts = Pick<
+  RunBeginEntry,
   "leaves" | "stays" | "members" | "nodes" | "returns" | "joins" | "adopts" | "only"
 >;
 
-const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+const stopSignals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 export class RunRecord {
   readonly #writer: RecordWriter;
-  #since = 0;
-  #begun: Promise<void> | undefined;
+  #startedAt = 0;
+  #beginning: Promise<void> | undefined;
   #isOpen = false;
   #runningSteps = 0;
   #failed = false;
   #isInterrupted = false;
 
   /** `backupFolder` is where the audit record is written. `log` prints warnings about failed writes. */
-  constructor(archive: string, run: string, log: (text: string) => void = console.log) {
-    this.#writer = new RecordWriter(archive, run, (text) => log(`[record] ${escapeControls(text)}`));
+  constructor(backupFolder: string, run: string, log: (text: string) => void = console.log) {
+    this.#writer = new RecordWriter(backupFolder, run, (text) => log(`[record] ${escapeControls(text)}`));
   }
 
   /** Creates the audit file. Call this before anything is changed. @throws Refusal if it cannot be written */
@@ -61,20 +61,20 @@ export class RunRecord {
   }
 
   /** Writes the run's first audit line, unless that was done already. @throws Refusal if it cannot be written */
-  begin(subject: RunSubject): Promise<void> {
-    this.#begun ??= this.#begin(subject).catch((error: unknown) => {
-      this.#begun = undefined;
+  begin(subject: AffectedHosts): Promise<void> {
+    this.#beginning ??= this.#begin(subject).catch((error: unknown) => {
+      this.#beginning = undefined;
       throw this.#refusal(error);
     });
-    return this.#begun;
+    return this.#beginning;
   }
 
-  async #begin(subject: RunSubject): Promise<void> {
+  async #begin(subject: AffectedHosts): Promise<void> {
     const program = await programVersion();
-    this.#since = performance.now();
+    this.#startedAt = performance.now();
     this.#writer.open({ kind: "run", state: "begin", ...runOrigin(), program, version: packageVersion(), ...subject });
     this.#isOpen = true;
-    for (const signal of signals) process.once(signal, this.#onSignal);
+    for (const signal of stopSignals) process.once(signal, this.#onSignal);
   }
 
   /** Writes the run's last line before the process dies. SIGINT is also how Pulumi normally stops a provider. */
@@ -99,16 +99,16 @@ export class RunRecord {
    * Runs a step, and records its start, its commands and its result.
    * @throws the error from `work`; Error if the start cannot be recorded, in which case the step is not run
    */
-  async step<T>(place: StepPlace, step: StepToRecord, work: () => Promise<T>): Promise<T> {
+  async step<T>(position: StepPosition, step: StepToRecord, work: () => Promise<T>): Promise<T> {
     const { do: does, host, title } = step;
-    const about = { step: this.#writer.next(), ...place, does, host, title: recordedText(title) };
-    const written = new RecordedStep(this.#writer, about);
+    const details = { step: this.#writer.next(), ...position, does, host, title: textForRecord(title) };
+    const written = new RecordedStep(this.#writer, details);
     this.require();
     this.#runningSteps += 1;
     try {
-      const done = await runInStep(written, work);
+      const workResult = await runInStep(written, work);
       written.end("done");
-      return done;
+      return workResult;
     } catch (error) {
       written.end(step.apart === true ? "left behind" : "failed", error);
       throw error;
@@ -121,26 +121,26 @@ export class RunRecord {
   ended(resource: string, error?: unknown): void {
     if (!this.#isOpen) return;
     this.#failed ||= error !== undefined;
-    const failed =
-      error === undefined ? { result: "done" as const } : { result: "failed" as const, reason: recordedReason(error) };
-    this.#writer.write({ kind: "resource", state: "end", resource, ...failed });
+    const outcome =
+      error === undefined ? { result: "done" as const } : { result: "failed" as const, reason: reasonForRecord(error) };
+    this.#writer.write({ kind: "resource", state: "end", resource, ...outcome });
   }
 
   leftBehind(resource: string, host: string, why: string): void {
-    this.#writeHostNote("left behind", resource, host, recordedReason(why));
+    this.#writeHostNote("left behind", resource, host, reasonForRecord(why));
   }
 
   /** Records that a step did succeed, although it was first recorded as failed because the host's response was lost. */
   readBack(resource: string, { host, title }: { readonly host: string; readonly title: string }): void {
-    this.#writeHostNote("read back", resource, host, `it shows done: ${recordedText(title)}`);
+    this.#writeHostNote("read back", resource, host, `it shows done: ${textForRecord(title)}`);
   }
 
   /** Records the result of the backup drill, which boots a control plane from this run's backups. */
   booted(host: string, result: string): void {
-    this.#writeHostNote("booted", "EtcdSnapshot", host, recordedText(result));
+    this.#writeHostNote("booted", "EtcdSnapshot", host, textForRecord(result));
   }
 
-  #writeHostNote(state: HostNote["state"], resource: string, host: string, reason: string): void {
+  #writeHostNote(state: HostEventEntry["state"], resource: string, host: string, reason: string): void {
     if (this.#isOpen) this.#writer.write({ kind: "host", state, resource, host, reason });
   }
 
@@ -152,9 +152,9 @@ export class RunRecord {
   /** Writes the run's last audit line, unless the run never started or has already finished. */
   end(result: RunResult = this.#result()): void {
     if (!this.#isOpen) return;
-    this.#writer.write({ kind: "run", state: "end", result, seconds: secondsSince(this.#since) }, true);
+    this.#writer.write({ kind: "run", state: "end", result, seconds: secondsSince(this.#startedAt) }, true);
     this.#isOpen = false;
-    for (const signal of signals) process.removeListener(signal, this.#onSignal);
+    for (const signal of stopSignals) process.removeListener(signal, this.#onSignal);
   }
 
   #result(): RunResult {
@@ -164,46 +164,46 @@ export class RunRecord {
 }
 
 /** Formats an error as a single line for the audit record, with secrets masked. */
-const recordedReason = (error: unknown): string => escapeControls(maskedReason(messageOf(error)));
+const reasonForRecord = (error: unknown): string => escapeControls(maskedReason(messageOf(error)));
 
-const recordedText = (text: string): string => truncateMiddle(escapeControls(text), 400, " … ");
+const textForRecord = (text: string): string => truncateMiddle(escapeControls(text), 400, " … ");
 
 /** Returns the seconds since `then`, which is an earlier value of `performance.now()`. */
 const secondsSince = (then: number): number => Math.round(performance.now() - then) / 1000;
 
-export type StepDescription = Omit<StepBegins, "kind" | "state">;
+export type StepDescription = Omit<StepBeginEntry, "kind" | "state">;
 
-class RecordedStep implements OpenStep {
+class RecordedStep implements StepRecorder {
   readonly #writer: RecordWriter;
-  readonly #about: StepDescription;
-  readonly #since = performance.now();
-  readonly #begins;
+  readonly #details: StepDescription;
+  readonly #startedAt = performance.now();
+  readonly #beginEntry;
   readonly #journals = new Set<Journal>();
 
   /** Writes the step's `begin` entry. */
-  constructor(writer: RecordWriter, about: StepDescription) {
+  constructor(writer: RecordWriter, details: StepDescription) {
     this.#writer = writer;
-    this.#about = about;
-    this.#begins = writer.write({ kind: "step", state: "begin", ...about });
+    this.#details = details;
+    this.#beginEntry = writer.write({ kind: "step", state: "begin", ...details });
   }
 
-  command({ host, journal, what, script: command }: RecordableCommand): (ended: RecordedOutcome) => void {
-    const about = { id: this.#writer.next(), step: this.#about.step, host, what: recordedText(what) } as const;
-    const since = performance.now();
-    this.#writer.write({ kind: "command", state: "begin", ...about, command });
-    if (journal !== undefined && !this.#journals.has(journal)) this.#writer.tell(journal, this.#begins);
+  command({ host, journal, what, script: command }: RecordableCommand): (outcome: RecordedOutcome) => void {
+    const details = { id: this.#writer.next(), step: this.#details.step, host, what: textForRecord(what) } as const;
+    const startedAt = performance.now();
+    this.#writer.write({ kind: "command", state: "begin", ...details, command });
+    if (journal !== undefined && !this.#journals.has(journal)) this.#writer.queueForJournal(journal, this.#beginEntry);
     if (journal !== undefined) this.#journals.add(journal);
-    return (ended) => {
-      const end = { kind: "command", state: "end", ...about, ...ended, seconds: secondsSince(since) } as const;
+    return (outcome) => {
+      const end = { kind: "command", state: "end", ...details, ...outcome, seconds: secondsSince(startedAt) } as const;
       const written = this.#writer.write(end);
-      if (journal !== undefined) this.#writer.tell(journal, { ...written, ...end, command });
+      if (journal !== undefined) this.#writer.queueForJournal(journal, { ...written, ...end, command });
     };
   }
 
   end(result: StepResult, error?: unknown): void {
-    const reason = error === undefined ? {} : { reason: recordedReason(error) };
-    const seconds = secondsSince(this.#since);
-    const end = this.#writer.write({ kind: "step", state: "end", ...this.#about, result, ...reason, seconds });
-    for (const journal of this.#journals) this.#writer.tell(journal, end);
+    const reason = error === undefined ? {} : { reason: reasonForRecord(error) };
+    const seconds = secondsSince(this.#startedAt);
+    const end = this.#writer.write({ kind: "step", state: "end", ...this.#details, result, ...reason, seconds });
+    for (const journal of this.#journals) this.#writer.queueForJournal(journal, end);
   }
 }

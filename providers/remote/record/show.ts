@@ -1,11 +1,11 @@
 /** Formats the audit record for a terminal, truncated and escaped: a table of runs, or the details of one run. */
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
-import type { CommandBegins, CommandEnds } from "./entries.ts";
+import type { CommandBeginEntry, CommandEndEntry } from "./entries.ts";
 import { type RecordedRun, type RunSummary, describeRunEnd } from "./read.ts";
 
 const maxLineWidth = 300;
 
-const escaped = (text: string): string => {
+const sanitize = (text: string): string => {
   const safe = escapeControls(text);
   return safe.length > maxLineWidth ? `${safe.slice(0, maxLineWidth)}…` : safe;
 };
@@ -17,10 +17,10 @@ export function alignedColumns(rows: readonly (readonly string[])[]): string[] {
   );
 }
 
-const time = (at: string): string => at.slice(0, 19).replace("T", " ");
-const took = (seconds: number | undefined): string => (seconds === undefined ? "" : `${seconds.toFixed(1)} s`);
-const commit = (program: string): string => program.replace(/^([0-9a-f]{12})[0-9a-f]{28}/, "$1");
-const hostList = (all: readonly string[] = []): string => (all.length > 0 ? truncatedList(all, 3) : "–");
+const formatTime = (at: string): string => at.slice(0, 19).replace("T", " ");
+const formatElapsed = (seconds: number | undefined): string => (seconds === undefined ? "" : `${seconds.toFixed(1)} s`);
+const shortenCommit = (program: string): string => program.replace(/^([0-9a-f]{12})[0-9a-f]{28}/, "$1");
+const hostList = (names: readonly string[] = []): string => (names.length > 0 ? truncatedList(names, 3) : "–");
 
 export function describeRunUser({ begin }: RunSummary): string {
   if (begin === undefined) return "unknown";
@@ -47,57 +47,66 @@ function summarizeChanges(run: RunSummary): string {
 }
 
 /** Formats one line per run. @param isAlive checks whether a run's process is still running */
-export function runTable(runs: readonly RunSummary[], isAlive: (run: RunSummary) => boolean): string[] {
+export function formatRunTable(runs: readonly RunSummary[], isAlive: (run: RunSummary) => boolean): string[] {
   const headers = ["run", "began (UTC)", "who", "program", "change", "steps", "commands", "end"];
   const rows = runs.map((run) => [
     run.run,
-    time(run.begin?.at ?? run.last),
+    formatTime(run.begin?.at ?? run.last),
     describeRunUser(run),
-    commit(run.begin?.program ?? "unknown"),
+    shortenCommit(run.begin?.program ?? "unknown"),
     summarizeChanges(run),
     String(run.stepCount),
     String(run.commandCount),
     describeRunEnd(run, isAlive(run)),
   ]);
-  return alignedColumns([headers, ...rows].map((row) => row.map(escaped)));
+  return alignedColumns([headers, ...rows].map((row) => row.map(sanitize)));
 }
 
 /** Formats the details of one run: a header, then each step with its commands and, optionally, their scripts. */
-export function* formatRunDetails(run: RecordedRun, isAlive: boolean, full: boolean): Iterable<string> {
+export function* formatRunDetails(run: RecordedRun, isAlive: boolean, withScripts: boolean): Iterable<string> {
   const { begin, end } = run;
   yield* alignedColumns([
-    ["run", escaped(run.run)],
-    ["began", escaped(`${time(begin?.at ?? run.last)} UTC`)],
-    ["who", escaped(`${describeRunUser(run)}, process ${begin?.pid ?? "unknown"}`)],
-    ["program", escaped(begin?.program ?? "unknown")],
-    ...(begin?.stack === undefined ? [] : [["stack", escaped(`${begin.project ?? ""}/${begin.stack}`)]]),
-    ...(begin?.plan === undefined ? [] : [["approved plan", escaped(begin.plan)]]),
-    ...changesOfRun(run).map(({ what, hosts }) => [what, escaped(hostList(hosts))]),
-    ...(begin?.nodes === undefined ? [] : [["as nodes", escaped(truncatedList(begin.nodes, 10))]]),
-    ["stays", escaped(hostList(begin?.stays))],
+    ["run", sanitize(run.run)],
+    ["began", sanitize(`${formatTime(begin?.at ?? run.last)} UTC`)],
+    ["who", sanitize(`${describeRunUser(run)}, process ${begin?.pid ?? "unknown"}`)],
+    ["program", sanitize(begin?.program ?? "unknown")],
+    ...(begin?.stack === undefined ? [] : [["stack", sanitize(`${begin.project ?? ""}/${begin.stack}`)]]),
+    ...(begin?.plan === undefined ? [] : [["approved plan", sanitize(begin.plan)]]),
+    ...changesOfRun(run).map(({ what, hosts }) => [what, sanitize(hostList(hosts))]),
+    ...(begin?.nodes === undefined ? [] : [["as nodes", sanitize(truncatedList(begin.nodes, 10))]]),
+    ["stays", sanitize(hostList(begin?.stays))],
     [
       "end",
-      escaped(
-        `${describeRunEnd(run, isAlive)}, ${time(end?.at ?? run.last)} UTC${end === undefined ? " (its last line)" : `, ${took(end.seconds)}`}`,
+      sanitize(
+        `${describeRunEnd(run, isAlive)}, ${formatTime(end?.at ?? run.last)} UTC${end === undefined ? " (its last line)" : `, ${formatElapsed(end.seconds)}`}`,
       ),
     ],
   ]);
   yield "";
   for (const [number, step] of run.steps) {
     const { resource, number: n, of, host, title, at } = step.begin;
-    const how = step.end?.result ?? (isAlive ? "under way" : "no end");
-    yield escaped(`${at.slice(11, 19)}  ${how}  ${took(step.end?.seconds)}  ${resource} ${n}/${of}  ${host}: ${title}`);
-    if (step.end?.reason !== undefined) yield escaped(`            ${step.end.reason}`);
-    for (const command of run.commands.values()) if (command.begin.step === number) yield* commandLines(command, full);
+    const status = step.end?.result ?? (isAlive ? "under way" : "no end");
+    yield sanitize(
+      `${at.slice(11, 19)}  ${status}  ${formatElapsed(step.end?.seconds)}  ${resource} ${n}/${of}  ${host}: ${title}`,
+    );
+    if (step.end?.reason !== undefined) yield sanitize(`            ${step.end.reason}`);
+    for (const command of run.commands.values())
+      if (command.begin.step === number) yield* commandLines(command, withScripts);
   }
-  for (const { state, resource, host, reason } of run.hosts) yield escaped(`${state}  ${resource}  ${host}: ${reason}`);
+  for (const { state, resource, host, reason } of run.hosts)
+    yield sanitize(`${state}  ${resource}  ${host}: ${reason}`);
   for (const { resource, result, reason } of run.resources)
-    if (result === "failed") yield escaped(`failed  ${resource}: ${reason ?? ""}`);
+    if (result === "failed") yield sanitize(`failed  ${resource}: ${reason ?? ""}`);
 }
 
-function* commandLines({ begin, end }: { begin: CommandBegins; end?: CommandEnds }, full: boolean): Iterable<string> {
+function* commandLines(
+  { begin, end }: { begin: CommandBeginEntry; end?: CommandEndEntry },
+  withScripts: boolean,
+): Iterable<string> {
   const exit = end?.exit === undefined ? "" : ` (exit ${end.exit})`;
-  yield escaped(`            ${end?.outcome ?? "no end"}${exit}  ${took(end?.seconds)}  ${begin.host}: ${begin.what}`);
-  if (!full) return;
-  for (const line of begin.command.split("\n")) yield escaped(`              $ ${line}`);
+  yield sanitize(
+    `            ${end?.outcome ?? "no end"}${exit}  ${formatElapsed(end?.seconds)}  ${begin.host}: ${begin.what}`,
+  );
+  if (!withScripts) return;
+  for (const line of begin.command.split("\n")) yield sanitize(`              $ ${line}`);
 }

@@ -13,7 +13,7 @@ import {
 import { dirname, join } from "node:path";
 
 /** Returns the path of the transcript (the audit record's local file) in the backup folder. */
-export const transcriptPathIn = (archive: string): string => join(archive, "transcript.jsonl");
+export const transcriptPathIn = (backupFolder: string): string => join(backupFolder, "transcript.jsonl");
 
 const { O_APPEND, O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_RDWR } = constants;
 
@@ -65,6 +65,6 @@ export class Transcript {
 
 function endsWithNewline(file: number): boolean {
   const { size } = fstatSync(file);
-  const last = Buffer.alloc(1);
-  return size === 0 || (readSync(file, last, 0, 1, size - 1) === 1 && last[0] === 10);
+  const lastByte = Buffer.alloc(1);
+  return size === 0 || (readSync(file, lastByte, 0, 1, size - 1) === 1 && lastByte[0] === 10);
 }

@@ -9,17 +9,17 @@ export class RecordWriter {
   readonly #transcript: Transcript;
   readonly #log: (text: string) => void;
   /** The run's first audit line, which is sent to each host's journal before any other line. */
-  #first: RecordEntry | undefined;
-  readonly #hasFirstLine = new WeakSet<Journal>();
+  #firstEntry: RecordEntry | undefined;
+  readonly #startedJournals = new WeakSet<Journal>();
   /** The hash of the last line written, which is stored in the next line. */
   #lastSeal: string | undefined;
   #counter = 0;
-  #missed = 0;
+  #failedWrites = 0;
   #lastError = "";
 
-  constructor(archive: string, run: string, log: (text: string) => void) {
+  constructor(backupFolder: string, run: string, log: (text: string) => void) {
     this.#run = run;
-    this.#transcript = new Transcript(transcriptPathIn(archive));
+    this.#transcript = new Transcript(transcriptPathIn(backupFolder));
     this.#log = log;
   }
 
@@ -39,20 +39,21 @@ export class RecordWriter {
 
   /** Writes the run's first line and syncs it to disk. @throws a file system error */
   open(content: EntryContent): void {
-    const first = this.#entry(content);
+    const first = this.#createEntry(content);
     this.#append(first, true);
-    this.#first = first;
+    this.#firstEntry = first;
   }
 
   /** Appends an entry and never throws. Failed writes are counted, and a later `gap` entry records how many. */
   write(content: EntryContent, durable = false): RecordEntry {
     try {
-      if (this.#missed > 0) this.#append(this.#entry({ kind: "gap", state: "end", missed: this.#missed }));
-      this.#missed = 0;
-      return this.#append(this.#entry(content), durable);
+      if (this.#failedWrites > 0)
+        this.#append(this.#createEntry({ kind: "gap", state: "end", missed: this.#failedWrites }));
+      this.#failedWrites = 0;
+      return this.#append(this.#createEntry(content), durable);
     } catch (error) {
       this.#noteFailedWrite(error);
-      return this.#entry(content);
+      return this.#createEntry(content);
     }
   }
 
@@ -64,9 +65,9 @@ export class RecordWriter {
   }
 
   #noteFailedWrite(error: unknown): void {
-    this.#missed += 1;
+    this.#failedWrites += 1;
     this.#lastError = messageOf(error);
-    if (this.#missed > 1) return;
+    if (this.#failedWrites > 1) return;
     this.#log(
       `THE RECORD OF THIS RUN HAS A GAP: ${this.path} cannot be written (${this.#lastError}); the step in hand goes on, and no other is begun`,
     );
@@ -74,20 +75,21 @@ export class RecordWriter {
 
   /** Throws if any audit lines could not be written. */
   require(): void {
-    if (this.#missed === 0) return;
+    if (this.#failedWrites === 0) return;
     throw new Error(
       `the record of this run cannot be written to ${this.path} (${this.#lastError}): no further step is begun; make it writable, and run \`pulumi up\` again`,
     );
   }
 
   /** Queues a line for a host's journal. The first time, it also queues the run's first line, to identify the run. */
-  tell(journal: Journal, entry: RecordEntry): void {
-    if (this.#first !== undefined && !this.#hasFirstLine.has(journal)) journal.add(formatJournalLine(this.#first));
-    this.#hasFirstLine.add(journal);
+  queueForJournal(journal: Journal, entry: RecordEntry): void {
+    if (this.#firstEntry !== undefined && !this.#startedJournals.has(journal))
+      journal.add(formatJournalLine(this.#firstEntry));
+    this.#startedJournals.add(journal);
     journal.add(formatJournalLine(entry));
   }
 
-  #entry(content: EntryContent): RecordEntry {
+  #createEntry(content: EntryContent): RecordEntry {
     const after = this.#lastSeal === undefined ? {} : { after: this.#lastSeal };
     return { at: new Date().toISOString(), run: this.#run, ...after, ...content };
   }

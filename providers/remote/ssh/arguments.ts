@@ -39,7 +39,7 @@ const harmlessOption =
   /^(?:-[46AaCqTtvXx]|control\w+|serveralive\w+|connecti?\w+|forward\w+|compression|loglevel|batchmode|tcpkeepalive|identitiesonly|\w+authentications?|stricthostkeychecking|checkhostip)$/;
 
 /** Returns the options, other than those in `handled`, that can affect the destination or the login. */
-export const otherSshOptions = ({ options }: SshArguments, handled: readonly string[]): string[] =>
+export const unhandledSshOptions = ({ options }: SshArguments, handled: readonly string[]): string[] =>
   [...options]
     .filter(([name, value]) => !handled.includes(name) && !harmlessOption.test(name) && value !== "/dev/null")
     .map(([name]) => name);
@@ -58,11 +58,11 @@ export function parseJumpHost(text: string): Bastion | undefined {
 
 /** Extracts the bastion from `ssh -W %h:%p bastion`. Returns undefined for any other command. */
 export function parseProxyBastion(command: string): Bastion | undefined {
-  const rest = /^\s*(?:exec\s+)?(?:\/usr\/bin\/|\/bin\/)?ssh\s([^$`;&|<>()]*)$/.exec(command)?.[1];
-  const parsed = rest === undefined ? undefined : parseSshArguments(rest);
+  const argumentText = /^\s*(?:exec\s+)?(?:\/usr\/bin\/|\/bin\/)?ssh\s([^$`;&|<>()]*)$/.exec(command)?.[1];
+  const parsed = argumentText === undefined ? undefined : parseSshArguments(argumentText);
   if (parsed?.operands.length !== 1 || !/^(?:%h|\[%h\]):%p$/.test(parsed.options.get("-W") ?? "")) return undefined;
   const bastion = parseJumpHost(parsed.operands.join());
-  if (bastion === undefined || otherSshOptions(parsed, ["-W", "user", "port", "identityfile"]).length > 0)
+  if (bastion === undefined || unhandledSshOptions(parsed, ["-W", "user", "port", "identityfile"]).length > 0)
     return undefined;
   const [user, port, privateKeyPath] = ["user", "port", "identityfile"].map((name) => parsed.options.get(name));
   if ([user, privateKeyPath].join().includes("%") || !isPortNumber(port ?? "22")) return undefined;

@@ -8,20 +8,20 @@ import { groupBy } from "../../formats/collections.ts";
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { expandHome } from "../machine/home.ts";
-import { userEnvironment } from "../machine/local-host.ts";
+import { envWithoutSecrets } from "../machine/local-host.ts";
 
 /** Maps the lowercase name of an ssh_config option to its values. */
-export type ClientOptions = ReadonlyMap<string, readonly string[]>;
+export type SshConfigOptions = ReadonlyMap<string, readonly string[]>;
 
 /** Timeout for `ssh -G` in seconds. It is needed because `Match exec` can run any command. */
 const timeoutSeconds = 20;
 const placeholderUser = "openshift-masters-no-user";
 
 /** Queries the OpenSSH configuration. Results are cached, so a host is reached in the same way throughout a run. */
-export class ClientConfig {
+export class OpenSshConfig {
   /** The file to pass to `ssh -F`. Undefined if ssh should read its default configuration files. */
   readonly #file: string | undefined;
-  readonly #cache = new Map<string, Promise<ClientOptions>>();
+  readonly #cache = new Map<string, Promise<SshConfigOptions>>();
 
   /** @param config the setting `ssh.config`: the path of a configuration file, or true for the default files */
   constructor(config: true | string) {
@@ -32,7 +32,7 @@ export class ClientConfig {
   }
 
   /** Returns ssh's built-in default options. @throws Refusal if ssh cannot be run */
-  defaults(): Promise<ClientOptions> {
+  defaults(): Promise<SshConfigOptions> {
     return this.#cached("", () => querySsh("/dev/null", "localhost", []));
   }
 
@@ -41,16 +41,17 @@ export class ClientConfig {
    * @param user the login user, if already known, because `Match user` depends on it
    * @throws Refusal if ssh is not installed or rejects the configuration
    */
-  about(host: string, user?: string): Promise<ClientOptions> {
+  about(host: string, user?: string): Promise<SshConfigOptions> {
     return this.#cached(JSON.stringify([host, user]), async () => {
       const defaults = await this.defaults();
-      const all = await querySsh(this.#file, host, user === undefined ? [] : ["-l", user]);
+      const effective = await querySsh(this.#file, host, user === undefined ? [] : ["-l", user]);
       const isDefault = (name: string, values: readonly string[]): boolean =>
         values.join() === (name === "hostname" ? host.toLowerCase() : defaults.get(name)?.join());
-      const set = new Map([...all].filter(([name, values]) => !isDefault(name, values)));
-      if (user !== undefined) set.delete("user");
-      else if (!set.has("user") && (await this.#hasExplicitUser(host))) set.set("user", all.get("user") ?? []);
-      return set;
+      const configured = new Map([...effective].filter(([name, values]) => !isDefault(name, values)));
+      if (user !== undefined) configured.delete("user");
+      else if (!configured.has("user") && (await this.#hasExplicitUser(host)))
+        configured.set("user", effective.get("user") ?? []);
+      return configured;
     });
   }
 
@@ -67,7 +68,7 @@ export class ClientConfig {
     }
   }
 
-  #cached(key: string, load: () => Promise<ClientOptions>): Promise<ClientOptions> {
+  #cached(key: string, load: () => Promise<SshConfigOptions>): Promise<SshConfigOptions> {
     const result = this.#cache.get(key) ?? load();
     this.#cache.set(key, result);
     result.catch(() => this.#cache.delete(key));
@@ -75,13 +76,13 @@ export class ClientConfig {
   }
 }
 
-function querySsh(file: string | undefined, host: string, extra: readonly string[]): Promise<ClientOptions> {
+function querySsh(file: string | undefined, host: string, extraArgs: readonly string[]): Promise<SshConfigOptions> {
   const refusal = (text: string): Refusal => new Refusal("ssh-config", `ssh.config: ${escapeControls(text)}`);
   // Refuse unusual host names, because ssh inserts the name into shell commands without quoting it.
   if (!/^[\w:][\w.:-]*$/.test(host)) return Promise.reject(refusal(`${host} is no name that ssh can be asked about`));
-  const args = ["-G", "-T", ...(file === undefined ? [] : ["-F", file]), ...extra, "--", host];
+  const args = ["-G", "-T", ...(file === undefined ? [] : ["-F", file]), ...extraArgs, "--", host];
   return new Promise((resolve, reject) => {
-    execFile("ssh", args, { env: userEnvironment(), timeout: timeoutSeconds * 1000 }, (error, stdout, stderr) => {
+    execFile("ssh", args, { env: envWithoutSecrets(), timeout: timeoutSeconds * 1000 }, (error, stdout, stderr) => {
       if (error === null) resolve(parseOptions(stdout));
       else if (error.code === "ENOENT") reject(refusal("there is no ssh on the PATH: install OpenSSH's client"));
       else if (error.killed === true) reject(refusal(`\`ssh -G ${host}\` gave no answer within ${timeoutSeconds} s`));
@@ -90,27 +91,28 @@ function querySsh(file: string | undefined, host: string, extra: readonly string
   });
 }
 
-function parseOptions(stdout: string): ClientOptions {
+function parseOptions(stdout: string): SshConfigOptions {
   const byName = groupBy(stdout.matchAll(/^(\w+) (.*)$/gm), ([, name = ""]) => name);
   return new Map([...byName].map(([name, lines]) => [name, lines.map(([, , value = ""]) => value)]));
 }
 
 /** The ssh options that this program applies when it connects to a host. */
-const supported = [
+const supportedOptions = [
   ...["hostname", "user", "port", "proxyjump", "proxycommand"],
   ...["identityfile", "identityagent", "hostkeyalias", "userknownhostsfile", "globalknownhostsfile"],
 ];
 
-export const hasSupportedOption = (options: ClientOptions): boolean => supported.some((name) => options.has(name));
+export const hasSupportedOption = (options: SshConfigOptions): boolean =>
+  supportedOptions.some((name) => options.has(name));
 
-const unsupported = [
+const unsupportedOptions = [
   ...["CertificateFile", "PKCS11Provider", "HostbasedAuthentication", "BindAddress", "BindInterface"],
   ...["KnownHostsCommand", "RevokedHostKeys", "VerifyHostKeyDNS", "StrictHostKeyChecking", "ProxyUseFdpass"],
 ];
 
 /** Returns the configured options that can affect an OpenSSH login, but that this program does not support. */
-export const ignoredOptions = (options: ClientOptions): string[] =>
-  unsupported.filter((name) => {
+export const ignoredOptions = (options: SshConfigOptions): string[] =>
+  unsupportedOptions.filter((name) => {
     const [value] = options.get(name.toLowerCase()) ?? [];
     return value !== undefined && !(name === "StrictHostKeyChecking" && /^(?:true|yes)$/.test(value));
   });

@@ -1,6 +1,6 @@
 /** Encodes a script as the single command string of an SSH exec request. */
 
-export interface WrapOptions {
+export interface CommandLineOptions {
   /** Whether to run the script as root with `sudo -n`. */
   readonly become: boolean;
   /** Seconds after which the host stops the command (SIGTERM, then SIGKILL 5 s later). Undefined means no limit. */
@@ -35,11 +35,11 @@ const commandEnvironment = `unset ${variablesToUnset.join(" ")}; PATH=$PATH:/usr
  * interprets `!` and newlines inside quotes, and fish interprets backslashes. The script is therefore sent with octal
  * escapes, and decoded by `printf %b`.
  */
-export function sshCommandLine(script: string, wrapping: WrapOptions): string {
-  const wrapper = `${commandEnvironment}s=$(printf %b "$1"); ${wrapping.deadline === undefined ? "" : hostTimeoutShell}exec /bin/sh -c "$s"`;
-  const sudo = wrapping.become ? "sudo -n -- " : "";
-  const input = wrapping.stdin ? "" : " </dev/null";
-  return `exec ${sudo}/bin/sh -c '${wrapper}' ${String(wrapping.deadline ?? "sh")} '${escapeOctal(script)}'${input}`;
+export function sshCommandLine(script: string, options: CommandLineOptions): string {
+  const wrapper = `${commandEnvironment}s=$(printf %b "$1"); ${options.deadline === undefined ? "" : hostTimeoutShell}exec /bin/sh -c "$s"`;
+  const sudo = options.become ? "sudo -n -- " : "";
+  const stdinRedirect = options.stdin ? "" : " </dev/null";
+  return `exec ${sudo}/bin/sh -c '${wrapper}' ${String(options.deadline ?? "sh")} '${escapeOctal(script)}'${stdinRedirect}`;
 }
 
 /** Escapes as `\0ooo` every UTF-8 byte that some shell could interpret inside single quotes. */
@@ -53,13 +53,13 @@ function escapeOctal(script: string): string {
 
 /** Recognizes the errors that sudo prints when it refuses to run a command. Returns undefined for other output. */
 export function parseSudoError(stderr: string, user: string): { seen: string; remedy: string } | undefined {
-  const allow = `allow it in /etc/sudoers.d: "${user} ALL=(root) NOPASSWD: ALL", or connect as root with become: false`;
+  const sudoersHint = `allow it in /etc/sudoers.d: "${user} ALL=(root) NOPASSWD: ALL", or connect as root with become: false`;
   if (/^sudo: .*password is required/m.test(stderr))
-    return { seen: `sudo wants a password for ${user}`, remedy: allow };
+    return { seen: `sudo wants a password for ${user}`, remedy: sudoersHint };
   if (/^sudo: .*must have a tty/m.test(stderr))
     return { seen: "sudo wants a terminal", remedy: `add "Defaults:${user} !requiretty" to /etc/sudoers.d` };
   if (/^(sorry, user|.+ is not (in the sudoers file|allowed to))/im.test(stderr) && /sudo/.test(stderr))
-    return { seen: `sudo does not let ${user} run commands as root`, remedy: allow };
+    return { seen: `sudo does not let ${user} run commands as root`, remedy: sudoersHint };
   if (/sudo: (command )?not found/.test(stderr))
     return { seen: "there is no sudo", remedy: "install it, or connect as root with become: false" };
   return undefined;

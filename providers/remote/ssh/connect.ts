@@ -38,7 +38,7 @@ export class NoConnection extends Error {
 export class HostKeyMismatch extends NoConnection {}
 
 /** The host offers only Diffie-Hellman group exchange, which is slow. */
-export class OnlyGroupExchange extends NoConnection {}
+export class NeedsGroupExchange extends NoConnection {}
 
 /**
  * Connects and logs in, with a timeout of 10 s (60 s with Diffie-Hellman group exchange).
@@ -85,20 +85,20 @@ export async function openConnection(endpoint: Endpoint, slowKex = false): Promi
 export function openTunnel(bastion: SshConnection, address: string, port: number): Promise<Duplex> {
   return new Promise((resolve, reject) => {
     let gaveUp = false;
-    const refuse = (cause: Error) => {
+    const failTunnel = (cause: Error) => {
       gaveUp = true;
       clearTimeout(timer);
       reject(
         new NoConnection(`the bastion could not reach ${address}:${String(port)} (${cause.message})`, undefined, cause),
       );
     };
-    const timer = setTimeout(() => refuse(new Error("no answer within 10 s")), connectTimeoutMs);
-    const unsubscribe = bastion.onLost(refuse);
+    const timer = setTimeout(() => failTunnel(new Error("no answer within 10 s")), connectTimeoutMs);
+    const unsubscribe = bastion.onLost(failTunnel);
     bastion.client.forwardOut("127.0.0.1", 0, address, port, (error, channel) => {
       unsubscribe();
       clearTimeout(timer);
       if (error) {
-        refuse(error);
+        failTunnel(error);
         return;
       }
       channel.on("error", () => undefined);
@@ -108,7 +108,7 @@ export function openTunnel(bastion: SshConnection, address: string, port: number
   });
 }
 
-const groupExchange = "diffie-hellman-group-exchange-sha256";
+const groupExchangeKex = "diffie-hellman-group-exchange-sha256";
 
 function clientOptions(endpoint: Endpoint, check: HostKeyCheck, logIn: LogInAttempt, slowKex: boolean): ConnectConfig {
   return {
@@ -123,8 +123,8 @@ function clientOptions(endpoint: Endpoint, check: HostKeyCheck, logIn: LogInAtte
       ...(check.algorithms.length > 0 && { serverHostKey: check.algorithms }),
       // Group exchange uses only 128-bit ciphers: for longer keys ssh2 requests a prime that takes a minute to check.
       ...(slowKex
-        ? { kex: [groupExchange], cipher: ["aes128-gcm@openssh.com", "aes128-gcm", "aes128-ctr"] }
-        : { kex: { append: [], prepend: [], remove: [groupExchange] } }),
+        ? { kex: [groupExchangeKex], cipher: ["aes128-gcm@openssh.com", "aes128-gcm", "aes128-ctr"] }
+        : { kex: { append: [], prepend: [], remove: [groupExchangeKex] } }),
     },
     // The connection is dropped at the fourth keepalive without a reply, 28 s after the last response.
     keepaliveInterval: 7_000,
@@ -134,26 +134,27 @@ function clientOptions(endpoint: Endpoint, check: HostKeyCheck, logIn: LogInAtte
 
 function connectionFailure(endpoint: Endpoint, logIn: LogInAttempt, cause: Error, slowKex: boolean): NoConnection {
   const { check } = endpoint;
-  const at = failurePrefix(endpoint);
-  if (!slowKex && /no matching key exchange/.test(cause.message)) return new OnlyGroupExchange(at, undefined, cause);
+  const prefix = failurePrefix(endpoint);
+  if (!slowKex && /no matching key exchange/.test(cause.message))
+    return new NeedsGroupExchange(prefix, undefined, cause);
   if (slowKex && /no matching .*(key exchange|cipher)/.test(cause.message))
     return new NoConnection(
-      `${at}: the ways to agree on a key that it offers are unknown here, or would take minutes (group exchange with a cipher of 256 bits)`,
+      `${prefix}: the ways to agree on a key that it offers are unknown here, or would take minutes (group exchange with a cipher of 256 bits)`,
       "allow one of curve25519-sha256, ecdh-sha2-nistp256 and diffie-hellman-group14-sha256 in KexAlgorithms of its sshd_config",
       cause,
     );
-  const refused = check.refused();
-  const Failure = refused?.verdict === "unknown" ? NoConnection : HostKeyMismatch;
-  if (refused) return new Failure(`${at}: ${refused.seen}`, refused.remedy, cause);
+  const keyRejection = check.refused();
+  const ErrorClass = keyRejection?.verdict === "unknown" ? NoConnection : HostKeyMismatch;
+  if (keyRejection) return new ErrorClass(`${prefix}: ${keyRejection.seen}`, keyRejection.remedy, cause);
   if (/no matching host key/.test(cause.message))
     return new HostKeyMismatch(
-      `${at}: it has no host key of the types ${check.file} knows it by (${check.types.join(", ")})`,
+      `${prefix}: it has no host key of the types ${check.file} knows it by (${check.types.join(", ")})`,
       "this may be another machine; compare its keys on the host's own console before changing the file",
       cause,
     );
   const authFailure = logIn.explain(cause);
-  if (authFailure) return new NoConnection(`${at}: ${authFailure.seen}`, authFailure.remedy, cause);
-  return new NoConnection(`${at}: ${cause.message === "" ? errorCode(cause) : cause.message}`, undefined, cause);
+  if (authFailure) return new NoConnection(`${prefix}: ${authFailure.seen}`, authFailure.remedy, cause);
+  return new NoConnection(`${prefix}: ${cause.message === "" ? errorCode(cause) : cause.message}`, undefined, cause);
 }
 
 const failurePrefix = ({ user, address, port }: Endpoint): string => `no SSH connection to ${user}@${address}:${port}`;
@@ -186,11 +187,11 @@ class LogInAttempt {
 
   /** Explains an authentication failure. Returns undefined if the login failed for another reason. */
   explain(cause: Error): { seen: string; remedy: string } | undefined {
-    const { keys, agentKeys = 0, certificate, passedOver = [] } = this.#identity;
+    const { keys, agentKeyCount = 0, certificate, passedOver = [] } = this.#identity;
     const user = this.#user;
     if (/too many authentication failures/i.test(cause.message))
       return {
-        seen: `it ended the log-in after too many keys (MaxAuthTries): the agent offers ${agentKeys}, one after the other`,
+        seen: `it ended the log-in after too many keys (MaxAuthTries): the agent offers ${agentKeyCount}, one after the other`,
         remedy:
           "name the right one in ssh.privateKeyPath, or leave only that in the agent (ssh-add -D, then ssh-add it)",
       };

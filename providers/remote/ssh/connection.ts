@@ -15,10 +15,10 @@ export class SshConnection {
   isLoginQuiet = false;
   /** The `performance.now()` at which a command last started or finished. */
   #lastUsed = performance.now();
-  #limit = maxChannels;
-  #busy = 0;
-  readonly #queue: (() => void)[] = [];
-  readonly #listeners = new Set<(cause: Error) => void>();
+  #channelLimit = maxChannels;
+  #busyChannels = 0;
+  readonly #waiters: (() => void)[] = [];
+  readonly #lossListeners = new Set<(cause: Error) => void>();
 
   constructor(client: Client, user: string) {
     this.user = user;
@@ -31,40 +31,42 @@ export class SshConnection {
   #markLost(cause: Error): void {
     if (this.lost !== undefined) return;
     this.lost = cause;
-    for (const listener of [...this.#listeners]) listener(cause);
-    this.#listeners.clear();
-    for (const next of this.#queue.splice(0)) next();
+    for (const listener of [...this.#lossListeners]) listener(cause);
+    this.#lossListeners.clear();
+    for (const next of this.#waiters.splice(0)) next();
   }
 
   /** Waits for a free channel. The connection can be lost during the wait, so check `lost` afterwards. */
-  async enter(): Promise<void> {
-    while (this.#busy >= this.#limit && this.lost === undefined) await new Promise<void>((go) => this.#queue.push(go));
-    this.#busy += 1;
+  async acquireChannel(): Promise<void> {
+    while (this.#busyChannels >= this.#channelLimit && this.lost === undefined)
+      await new Promise<void>((wake) => this.#waiters.push(wake));
+    this.#busyChannels += 1;
     this.#lastUsed = performance.now();
   }
 
-  leave(): void {
-    this.#busy -= 1;
+  releaseChannel(): void {
+    this.#busyChannels -= 1;
     this.#lastUsed = performance.now();
-    this.#queue.shift()?.();
+    this.#waiters.shift()?.();
   }
 
   /** Lowers the channel limit after sshd refused a session. Returns true if another command will free a channel. */
-  narrow(): boolean {
-    this.#limit = Math.max(1, this.#busy - 1);
-    return this.#busy > 1;
+  lowerChannelLimit(): boolean {
+    this.#channelLimit = Math.max(1, this.#busyChannels - 1);
+    return this.#busyChannels > 1;
   }
 
   /** Calls `listener` once when the connection is lost, or now if it already is. Returns an unsubscribe function. */
   onLost(listener: (cause: Error) => void): () => void {
     if (this.lost !== undefined) listener(this.lost);
-    else this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+    else this.#lossListeners.add(listener);
+    return () => this.#lossListeners.delete(listener);
   }
 
   /** Closes the connection if it has been idle for at least `seconds`. The next command opens a new one. */
   rest(seconds: number): void {
-    if (this.#busy > 0 || this.lost !== undefined || performance.now() - this.#lastUsed < seconds * 1000) return;
+    if (this.#busyChannels > 0 || this.lost !== undefined || performance.now() - this.#lastUsed < seconds * 1000)
+      return;
     this.#markLost(new Error("nobody used it, so it was closed"));
     this.client.end();
     setTimeout(() => destroySshSocket(this.client), 2000).unref();

@@ -8,9 +8,9 @@ import { faultAfterSend } from "../fault-injection/inject.ts";
 import type { RemoteHost } from "../host/host.ts";
 import { runConcurrently, createLimiter } from "../machine/concurrently.ts";
 import { Journal } from "../record/journal.ts";
-import { NoConnection, OnlyGroupExchange, HostKeyMismatch, openConnection, openTunnel } from "./connect.ts";
+import { NoConnection, NeedsGroupExchange, HostKeyMismatch, openConnection, openTunnel } from "./connect.ts";
 import type { SshConnection } from "./connection.ts";
-import { type HostKeyCheck, hostKeyCheck } from "./host-key.ts";
+import { type HostKeyCheck, loadHostKeyCheck } from "./host-key.ts";
 import { type SshIdentity, loadIdentity } from "./private-key.ts";
 import { startProxyCommand } from "./proxy-command.ts";
 import { type BastionRoute, type SshRoute, SshRoutes } from "./route.ts";
@@ -18,7 +18,7 @@ import type { HostContext } from "./send-command.ts";
 import { type SshSettings, type SshTarget, sshSettingsFor } from "./settings.ts";
 import { SshHost } from "./ssh-host.ts";
 
-export class Connections {
+export class ConnectionPool {
   /** The number of connections opened (including those to bastions) and of commands sent so far. */
   readonly stats = { connections: 0, commands: 0 };
   /** The number of commands sent so far, by host name. */
@@ -47,7 +47,7 @@ export class Connections {
   }
 
   /** Sets the check that runs before each command is sent, and blocks the command if the lock was lost. */
-  guardBy(guard: HostContext["guard"]): void {
+  setGuard(guard: HostContext["guard"]): void {
     this.#guard = guard;
   }
 
@@ -55,14 +55,14 @@ export class Connections {
   host(target: SshTarget): RemoteHost {
     const settings = sshSettingsFor(this.#settings, target.logIn);
     const key = `${target.name} ${target.address} ${JSON.stringify(target.logIn ?? {})}`;
-    const known = this.#hosts.get(key);
-    if (known) return known;
+    const cached = this.#hosts.get(key);
+    if (cached) return cached;
     const journal = new Journal((reason) => this.#warnJournal(target.name, reason));
     const logIn = async () => this.#logIn(await this.#routes.to(target));
     const host = new SshHost(target, {
       name: target.name,
       open: () => this.#connection(key, logIn),
-      openAside: () => this.#connection(`${key} aside`, logIn),
+      openForLock: () => this.#connection(`${key} aside`, logIn),
       guard: (issuedAt) => this.#guard?.(issuedAt),
       settings,
       sent: (changes) => {
@@ -78,33 +78,33 @@ export class Connections {
   }
 
   /** Fetches a host's key without logging in. `check` selects the key type. @throws NoConnection or Refusal */
-  async shownKey(route: SshRoute, check: HostKeyCheck): Promise<Buffer> {
-    const presented: Buffer[] = [];
+  async fetchHostKey(route: SshRoute, check: HostKeyCheck): Promise<Buffer> {
+    const presentedKeys: Buffer[] = [];
     const accepts = (key: Buffer): boolean => {
-      presented.push(key);
+      presentedKeys.push(key);
       return false;
     };
     const failure: unknown = await this.#open(route, { ...check, accepts }, { keys: [] }).catch(
       (error: unknown) => error,
     );
-    if (presented[0] === undefined) throw failure;
-    return presented[0];
+    if (presentedKeys[0] === undefined) throw failure;
+    return presentedKeys[0];
   }
 
   #warnJournal(host: string, reason: string): void {
     this.#journalErrors += 1;
-    const others = this.#journalErrors === maxJournalWarnings ? "; that of other hosts is told no more" : "";
+    const lastWarningNote = this.#journalErrors === maxJournalWarnings ? "; that of other hosts is told no more" : "";
     if (this.#journalErrors <= maxJournalWarnings)
       this.#log(
-        `[record] the journal of ${host} cannot be written (${reason}): it has no further line of this run; the transcript on this machine has them all${others}`,
+        `[record] the journal of ${host} cannot be written (${reason}): it has no further line of this run; the transcript on this machine has them all${lastWarningNote}`,
       );
   }
 
   /** Flushes the audit lines that are still queued for the hosts' journals. Never throws. */
   async flushJournals(): Promise<void> {
-    const waiting = [...this.#journals].filter(([, journal]) => journal.isWaiting);
-    await runConcurrently(waiting, journalConcurrency, async ([host, journal]) => {
-      while (journal.isWaiting)
+    const unflushed = [...this.#journals].filter(([, journal]) => journal.hasQueuedLines);
+    await runConcurrently(unflushed, journalConcurrency, async ([host, journal]) => {
+      while (journal.hasQueuedLines)
         await host
           .ask(":", { what: "writing into its journal", deadline: 20 })
           .catch((error: unknown) => journal.fail(messageOf(error)));
@@ -132,8 +132,10 @@ export class Connections {
     this.#closed = true;
     const all = [...this.#connections];
     // Bastions are closed last, because the other connections go through them.
-    for (const last of [false, true])
-      await Promise.all(all.filter(([key]) => isBastion(key) === last).map(([, connection]) => disconnect(connection)));
+    for (const bastionsOnly of [false, true])
+      await Promise.all(
+        all.filter(([key]) => isBastion(key) === bastionsOnly).map(([, connection]) => disconnect(connection)),
+      );
   }
 
   #connection(key: string, open: () => Promise<SshConnection>): Promise<SshConnection> {
@@ -153,29 +155,29 @@ export class Connections {
   }
 
   async #logIn(route: SshRoute): Promise<SshConnection> {
-    const choice = JSON.stringify(route.keys);
-    const loading = this.#identities.get(choice) ?? loadIdentity(route.keys, this.#settings.sshPassphrase);
-    this.#identities.set(choice, loading);
+    const cacheKey = JSON.stringify(route.keys);
+    const loading = this.#identities.get(cacheKey) ?? loadIdentity(route.keys, this.#settings.sshPassphrase);
+    this.#identities.set(cacheKey, loading);
     const identity = await loading;
-    return this.#open(route, await hostKeyCheck(route.hostKey), identity).catch((error: unknown) => {
+    return this.#open(route, await loadHostKeyCheck(route.hostKey), identity).catch((error: unknown) => {
       if (!(error instanceof NoConnection) || route.ignored.length === 0) throw error;
       const ignored = `not taken over from ssh's configuration: ${route.ignored.join(", ")}`;
-      const Failure = error instanceof HostKeyMismatch ? HostKeyMismatch : NoConnection;
-      throw new Failure(`${error.message} (${ignored})`, error.remedy, error);
+      const ErrorClass = error instanceof HostKeyMismatch ? HostKeyMismatch : NoConnection;
+      throw new ErrorClass(`${error.message} (${ignored})`, error.remedy, error);
     });
   }
 
   #open(route: SshRoute, check: HostKeyCheck, identity: SshIdentity): Promise<SshConnection> {
-    const attempt = async (slowly: boolean): Promise<SshConnection> => {
+    const attempt = async (slowKex: boolean): Promise<SshConnection> => {
       const sock = await this.#socketFor(route);
-      return openConnection({ ...route, check, identity, ...(sock && { sock }) }, slowly).catch((error: unknown) => {
+      return openConnection({ ...route, check, identity, ...(sock && { sock }) }, slowKex).catch((error: unknown) => {
         sock?.destroy();
         throw error;
       });
     };
-    const first = route.proxyCommand === undefined ? attempt(false) : this.#proxyQueue(() => attempt(false));
-    return first.catch((error: unknown) => {
-      if (!(error instanceof OnlyGroupExchange)) throw error;
+    const firstAttempt = route.proxyCommand === undefined ? attempt(false) : this.#proxyQueue(() => attempt(false));
+    return firstAttempt.catch((error: unknown) => {
+      if (!(error instanceof NeedsGroupExchange)) throw error;
       return this.#slowKexQueue(() => attempt(true));
     });
   }

@@ -3,7 +3,7 @@ import type { ClientChannel } from "ssh2";
 import type { SshConnection } from "./connection.ts";
 
 /** How a command finished. The exit code is null after a signal or a lost connection. */
-export interface CommandEnding {
+export interface CommandExit {
   readonly code: number | null;
   readonly signal?: string;
   readonly lost?: Error;
@@ -13,7 +13,7 @@ export interface CommandEnding {
 export interface RunningCommand {
   readonly channel: ClientChannel;
   /** Resolves when all output has arrived or the connection is lost. Never rejects. */
-  readonly ended: Promise<CommandEnding>;
+  readonly ended: Promise<CommandExit>;
 }
 
 export class StartTimeout extends Error {
@@ -21,7 +21,7 @@ export class StartTimeout extends Error {
 }
 
 /** Milliseconds that a command gets to clean up after SIGTERM, before its channel is closed. */
-const graceMs = 1000;
+const killGraceMs = 1000;
 
 /** Starts a command. @throws StartTimeout, or ssh2's error (with a numeric `reason` if the channel was refused) */
 export function startCommand(connection: SshConnection, command: string, timeoutMs: number): Promise<RunningCommand> {
@@ -68,7 +68,7 @@ export function stopCommand({ channel, ended }: RunningCommand): Promise<void> {
       channel.signal("KILL");
       channel.close();
       resolve();
-    }, graceMs);
+    }, killGraceMs);
     void ended.then(() => {
       clearTimeout(timer);
       resolve();
@@ -81,17 +81,17 @@ export function isChannelRefused(error: unknown): boolean {
   return error instanceof Error && "reason" in error && typeof error.reason === "number";
 }
 
-function waitForEnd(connection: SshConnection, channel: ClientChannel): Promise<CommandEnding> {
+function waitForEnd(connection: SshConnection, channel: ClientChannel): Promise<CommandExit> {
   return new Promise((resolve) => {
-    let ending: CommandEnding = { code: null };
+    let exit: CommandExit = { code: null };
     channel.once("exit", (code: number | null, signal?: string) => {
-      ending = signal === undefined ? { code } : { code, signal };
+      exit = signal === undefined ? { code } : { code, signal };
     });
     const unsubscribe = connection.onLost((lost) => resolve({ code: null, lost }));
     channel.once("close", () => {
       unsubscribe();
       // ssh2 closes every channel when the connection breaks. The output may then be incomplete despite an exit code.
-      resolve(connection.lost === undefined ? ending : { code: null, lost: connection.lost });
+      resolve(connection.lost === undefined ? exit : { code: null, lost: connection.lost });
     });
   });
 }

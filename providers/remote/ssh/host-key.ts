@@ -15,7 +15,7 @@ export interface HostKeyLookup {
   readonly names: readonly string[];
   readonly port: number;
   /** Whether to accept a known_hosts entry for plain `host` if there is none for `[host]:port`, as OpenSSH does. */
-  readonly orWithoutPort?: boolean;
+  readonly triesWithoutPort?: boolean;
 }
 
 export interface HostKeyCheck {
@@ -42,8 +42,8 @@ const algorithmsByType: Readonly<Record<string, readonly ServerHostKeyAlgorithm[
 };
 
 /** Builds a host key verifier. known_hosts is reread on every call. @throws Refusal if no file can be read */
-export async function hostKeyCheck(lookup: HostKeyLookup): Promise<HostKeyCheck> {
-  const { files, names, port, orWithoutPort = false } = lookup;
+export async function loadHostKeyCheck(lookup: HostKeyLookup): Promise<HostKeyCheck> {
+  const { files, names, port, triesWithoutPort = false } = lookup;
   const contents: { file: string; text: string }[] = [];
   const errors: string[] = [];
   for (const file of files.map(expandHome))
@@ -51,10 +51,10 @@ export async function hostKeyCheck(lookup: HostKeyLookup): Promise<HostKeyCheck>
       (text) => contents.push({ file, text }),
       (cause: unknown) => errors.push(`${file} cannot be read (${errorCode(cause)})`),
     );
-  const all = (orWithoutPort && port !== 22 ? [port, 22] : [port]).flatMap((at) =>
-    contents.map(({ file, text }) => ({ file, known: findKnownKeys(text, names, at) })),
+  const lookups = (triesWithoutPort && port !== 22 ? [port, 22] : [port]).flatMap((lookupPort) =>
+    contents.map(({ file, text }) => ({ file, known: findKnownKeys(text, names, lookupPort) })),
   );
-  const selected = all.find(({ known }) => known.types.length > 0) ?? all[0];
+  const selected = lookups.find(({ known }) => known.types.length > 0) ?? lookups[0];
   if (selected === undefined)
     throw new Refusal("known-hosts", `ssh.knownHosts: ${errors[0] ?? ""}; host keys are always verified`);
   let refused: ReturnType<HostKeyCheck["refused"]>;
@@ -64,7 +64,7 @@ export async function hostKeyCheck(lookup: HostKeyLookup): Promise<HostKeyCheck>
     algorithms: selected.known.types.flatMap((type) => algorithmsByType[type] ?? []),
     types: selected.known.types,
     accepts(key) {
-      const { file, known } = all.find((each) => each.known.accepts(key) === "revoked") ?? selected;
+      const { file, known } = lookups.find((each) => each.known.accepts(key) === "revoked") ?? selected;
       const verdict = known.accepts(key);
       refused =
         verdict === "match" ? undefined : { verdict, ...hostKeyRefusal(verdict, { file, known, key, names, port }) };
@@ -86,31 +86,31 @@ function hostKeyRefusal(
   verdict: "unknown" | "mismatch" | "revoked",
   { file, known, key, names, port }: PresentedHostKey,
 ): { seen: string; remedy: string } {
-  const shown = `it showed ${keyType(key) ?? "a key"} ${keyFingerprint(key)}`;
-  const entry = port === 22 ? (names[0] ?? "") : `[${names[0] ?? ""}]:${String(port)}`;
-  const owner = known.ownerOf(key);
-  const compare = "compare this with ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub on the host's own console";
+  const presented = `it showed ${keyType(key) ?? "a key"} ${keyFingerprint(key)}`;
+  const entryName = port === 22 ? (names[0] ?? "") : `[${names[0] ?? ""}]:${String(port)}`;
+  const otherHost = known.ownerOf(key);
+  const compareHint = "compare this with ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub on the host's own console";
   switch (verdict) {
     case "revoked":
       return {
-        seen: `its host key is marked @revoked in ${file} (${shown})`,
+        seen: `its host key is marked @revoked in ${file} (${presented})`,
         remedy: "do not log in to it; give the host new keys",
       };
     case "mismatch":
-      if (owner !== undefined)
+      if (otherHost !== undefined)
         return {
-          seen: `its host key is that of another host in ${file}, ${escapeControls(owner)} (${shown})`,
+          seen: `its host key is that of another host in ${file}, ${escapeControls(otherHost)} (${presented})`,
           remedy: `the address that is declared for ${names[0] ?? "it"} is probably that host's: correct the address, and leave the file as it is`,
         };
       return {
-        seen: `its host key is not the one in ${file} line ${known.lines.join(", ")} (${shown})`,
-        remedy: `this may be another machine; ${compare}; only then replace the entry of ${entry}`,
+        seen: `its host key is not the one in ${file} line ${known.lines.join(", ")} (${presented})`,
+        remedy: `this may be another machine; ${compareHint}; only then replace the entry of ${entryName}`,
       };
     case "unknown": {
-      const caNote = known.onlyAuthority ? " (only an @cert-authority, which is not supported)" : "";
+      const caNote = known.hasOnlyCaEntry ? " (only an @cert-authority, which is not supported)" : "";
       return {
-        seen: `${file} has no key for ${names.join(" or ")} at port ${String(port)}${caNote} (${shown})${owner === undefined ? "" : `, but the same key in ${escapeControls(owner)}`}`,
-        remedy: `${owner === undefined ? "" : "if that is another host, correct the address; else "}${compare}, then add it to the file under the name ${entry}`,
+        seen: `${file} has no key for ${names.join(" or ")} at port ${String(port)}${caNote} (${presented})${otherHost === undefined ? "" : `, but the same key in ${escapeControls(otherHost)}`}`,
+        remedy: `${otherHost === undefined ? "" : "if that is another host, correct the address; else "}${compareHint}, then add it to the file under the name ${entryName}`,
       };
     }
   }

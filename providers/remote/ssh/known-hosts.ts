@@ -23,7 +23,7 @@ export interface KnownKeys {
   /** The line numbers of the host's keys in known_hosts, starting at 1. */
   readonly lines: number[];
   /** True if the host matches only an `@cert-authority` line, which is not supported. */
-  readonly onlyAuthority: boolean;
+  readonly hasOnlyCaEntry: boolean;
   /** Compares the raw key that the host presented with the host's known_hosts entries. */
   accepts(key: Buffer): HostKeyVerdict;
   /** Finds another host's entry with this key, and describes it as `line 3 (master-2.example.com)`. */
@@ -36,24 +36,25 @@ export interface KnownKeys {
  * @param port for any port other than 22, the names are looked up only as `[name]:port`
  */
 export function findKnownKeys(text: string, names: readonly string[], port: number): KnownKeys {
-  const { entries, authorities } = parseCached(text);
-  const wanted = [...new Set(names.map((n) => lookupName(n, port)))];
-  const byName = wanted.map((name) => entries.filter((entry) => matchesHost(entry.hosts, name)));
+  const { entries, authorities: caPatterns } = parseCached(text);
+  const lookupNames = [...new Set(names.map((n) => knownHostsName(n, port)))];
+  const byName = lookupNames.map((name) => entries.filter((entry) => matchesHost(entry.hosts, name)));
   const keys = byName.map((entries) => entries.filter((entry) => !entry.revoked));
   const revoked = byName.flat().filter((entry) => entry.revoked);
-  const all = keys.flat();
+  const validEntries = keys.flat();
   return {
-    types: [...new Set(all.map((entry) => entry.type))],
-    keys: [...new Set(all)].map((entry) => entry.key),
-    lines: [...new Set(all.map((entry) => entry.line))].sort((a, b) => a - b),
-    onlyAuthority: all.length === 0 && wanted.some((name) => authorities.some((hosts) => matchesHost(hosts, name))),
+    types: [...new Set(validEntries.map((entry) => entry.type))],
+    keys: [...new Set(validEntries)].map((entry) => entry.key),
+    lines: [...new Set(validEntries.map((entry) => entry.line))].sort((a, b) => a - b),
+    hasOnlyCaEntry:
+      validEntries.length === 0 && lookupNames.some((name) => caPatterns.some((hosts) => matchesHost(hosts, name))),
     ownerOf(key) {
-      const other = entries.find((entry) => entry.key.equals(key) && !entry.revoked && !all.includes(entry));
+      const other = entries.find((entry) => entry.key.equals(key) && !entry.revoked && !validEntries.includes(entry));
       return other && `line ${other.line}${other.hosts.startsWith("|") ? "" : ` (${other.hosts})`}`;
     },
     accepts(key) {
       if (revoked.some((entry) => entry.key.equals(key))) return "revoked";
-      if (all.length === 0) return "unknown";
+      if (validEntries.length === 0) return "unknown";
       const type = keyType(key);
       const selected = keys.find((entries) => entries.some((entry) => entry.type === type)) ?? [];
       return selected.some((entry) => entry.key.equals(key)) ? "match" : "mismatch";
@@ -68,30 +69,30 @@ export function keyType(key: Buffer): string | undefined {
   return length > 0 && length <= 64 && key.length >= 4 + length ? key.toString("latin1", 4, 4 + length) : undefined;
 }
 
-export function lookupName(name: string, port: number): string {
+export function knownHostsName(name: string, port: number): string {
   const lower = name.toLowerCase();
   return port === 22 ? lower : `[${lower}]:${String(port)}`;
 }
 
 /** Parses a known_hosts file and caches the result, because every host is looked up in the same few files. */
-const parseCached = memoizeRecent(4, parse);
+const parseCached = memoizeRecent(4, parseKnownHosts);
 
-function parse(text: string): { entries: KnownHostsLine[]; authorities: string[] } {
+function parseKnownHosts(text: string): { entries: KnownHostsLine[]; authorities: string[] } {
   const entries: KnownHostsLine[] = [];
-  const authorities: string[] = [];
+  const caPatterns: string[] = [];
   for (const [index, raw] of text.split("\n").entries()) {
     const fields = raw.trim().split(/[ \t]+/);
     const marker = fields[0]?.startsWith("@") ? fields.shift() : undefined;
     const [hosts = "", type = "", base64 = ""] = fields;
     if (hosts === "" || hosts.startsWith("#")) continue;
-    if (marker === "@cert-authority") authorities.push(hosts);
+    if (marker === "@cert-authority") caPatterns.push(hosts);
     if (marker !== undefined && marker !== "@revoked") continue;
     const key = Buffer.from(base64, "base64");
     // If the type inside the key differs from the type on its line, the entry is corrupt and is ignored.
     if (keyType(key) !== type) continue;
     entries.push({ line: index + 1, revoked: marker === "@revoked", hosts, type, key });
   }
-  return { entries, authorities };
+  return { entries, authorities: caPatterns };
 }
 
 /** A known_hosts line applies to a host if at least one of its patterns matches, and no negated pattern does. */

@@ -12,10 +12,10 @@ import { type CollectOptions, type CollectedOutput, collectOutput } from "./outp
 /** Marks where a command's own output starts. It is the ASCII record separator, which no login banner starts with. */
 const marker = "\x1e";
 
-export const printMarkShell = "printf '\\036'; ";
+export const printMarkerShell = "printf '\\036'; ";
 
 /**
- * Like `collectOutput`, for a command that starts with `printMarkShell`. Empty output means that the command failed
+ * Like `collectOutput`, for a command that starts with `printMarkerShell`. Empty output means that the command failed
  * before it printed the marker, which the caller reports.
  * @throws NoConnection if other text precedes the marker
  */
@@ -37,18 +37,18 @@ export async function collectMarkedOutput(
   );
 }
 
-const deadline = 15_000;
+const timeoutMs = 15_000;
 /** The output limit in bytes. It is larger than one SSH packet, so the first text of a noisy shell is always kept. */
-const limit = 65_536;
+const maxBytes = 65_536;
 
 /**
  * Checks, with a separate command, that the login shell prints nothing. Other failures are left to the next command.
  * @throws NoConnection if the shell prints something; ssh2's error if the host has no free session
  */
 export async function requireQuietLogin(connection: SshConnection): Promise<void> {
-  const line = sshCommandLine(printMarkShell, { become: false, stdin: false });
-  const running = await startCommand(connection, line, deadline).catch((error: unknown) => {
+  const line = sshCommandLine(printMarkerShell, { become: false, stdin: false });
+  const running = await startCommand(connection, line, timeoutMs).catch((error: unknown) => {
     if (isChannelRefused(error)) throw error;
   });
-  if (running) await collectMarkedOutput(connection, running, { deadline, limit });
+  if (running) await collectMarkedOutput(connection, running, { deadline: timeoutMs, limit: maxBytes });
 }

@@ -1,9 +1,9 @@
 /** The three ways to read a command's output: all of it, as a stream, or its first line. */
 import { PassThrough, type Readable } from "node:stream";
 import { deferred } from "./deferred.ts";
-import { stopCommand, type CommandEnding, type RunningCommand } from "./exec.ts";
+import { stopCommand, type CommandExit, type RunningCommand } from "./exec.ts";
 
-export type CollectedOutput = CommandEnding & {
+export type CollectedOutput = CommandExit & {
   readonly stdout: Buffer;
   readonly stderr: Buffer;
   readonly cut?: "deadline" | "limit";
@@ -24,19 +24,19 @@ export async function collectOutput(running: RunningCommand, options: CollectOpt
   const stderr: Buffer[] = [];
   let size = 0;
   let cut: "deadline" | "limit" | undefined;
-  const stopped = deferred<CommandEnding>();
+  const stopped = deferred<CommandExit>();
   const abort = (reason: "deadline" | "limit") => {
     cut ??= reason;
     void stopCommand(running).then(() => stopped.resolve({ code: null }));
   };
-  const keep = (into: Buffer[]) => (chunk: Buffer) => {
+  const appendTo = (chunks: Buffer[]) => (chunk: Buffer) => {
     if (cut === "limit") return;
     size += chunk.length;
     if (size > options.limit) abort("limit");
-    else into.push(chunk);
+    else chunks.push(chunk);
   };
-  channel.on("data", keep(stdout));
-  channel.stderr.on("data", keep(stderr));
+  channel.on("data", appendTo(stdout));
+  channel.stderr.on("data", appendTo(stderr));
   let stdinError: Error | undefined;
   if (typeof options.stdin === "function") {
     const source = options.stdin();
@@ -62,25 +62,25 @@ export async function collectOutput(running: RunningCommand, options: CollectOpt
 }
 
 /** Why a stream was aborted: the overall timeout, no output for too long, or the reader closed the stream. */
-export type StallReason = "deadline" | "idle" | "reader";
+export type AbortReason = "deadline" | "idle" | "reader";
 
 /**
  * Streams a command's output with back-pressure. If the `deadline` or `idle` timeout (in milliseconds) expires, or the
  * reader closes the stream, the command is stopped and `onAbort` is called once.
  */
-export function watchOutput(
+export function streamOutput(
   running: RunningCommand,
   options: { deadline: number; idle: number },
-  onStall: (reason: StallReason) => void,
+  onAbort: (reason: AbortReason) => void,
 ): { stdout: PassThrough; stderr: () => string } {
   const { channel, ended } = running;
   const stdout = new PassThrough();
   let finished = false;
-  const abort = (reason: StallReason) => {
+  const abort = (reason: AbortReason) => {
     if (finished) return;
     finished = true;
     void stopCommand(running);
-    onStall(reason);
+    onAbort(reason);
   };
   let idleMs = 0;
   // Idle time is counted in ticks, so that time spent waiting for a slow reader does not count against the host.
@@ -106,12 +106,12 @@ export function watchOutput(
 
 /** Keeps the last 64 KiB of a stream, and returns a function that reads them as text. */
 export function keepTail(stream: Readable, onData: () => void = () => undefined): () => string {
-  let kept = Buffer.alloc(0);
+  let tail = Buffer.alloc(0);
   stream.on("data", (chunk: Buffer) => {
     onData();
-    kept = Buffer.concat([kept, chunk]).subarray(-65_536);
+    tail = Buffer.concat([tail, chunk]).subarray(-65_536);
   });
-  return () => kept.toString("utf8");
+  return () => tail.toString("utf8");
 }
 
 /** Reads a stream's first line, and discards the rest. Returns undefined if the first 64 KiB contain no newline. */

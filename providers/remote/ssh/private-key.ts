@@ -9,11 +9,11 @@ import { errorCode } from "../host/errors.ts";
 import { expandHome } from "../machine/home.ts";
 
 /** The keys to offer to a host. */
-export interface KeyChoice {
+export interface SshKeySettings {
   readonly privateKeyPath: string | undefined;
   readonly agent: boolean | undefined;
   /** The additional keys that OpenSSH would try. Only present if the setting `ssh.config` is enabled. */
-  readonly ofSsh?: OpenSshKeys | undefined;
+  readonly openSshKeys?: OpenSshKeys | undefined;
 }
 
 interface OpenSshKeys {
@@ -21,7 +21,7 @@ interface OpenSshKeys {
   /** The path of the ssh-agent's socket. */
   readonly socket: string | undefined;
   /** The option `IdentitiesOnly`: an agent key is used only if it matches one of `files`. */
-  readonly onlyFiles: boolean;
+  readonly identitiesOnly: boolean;
 }
 
 /** The credentials that are passed to ssh2. */
@@ -32,24 +32,24 @@ export interface SshIdentity {
   /** One message for each key file that was skipped because it could not be loaded. */
   readonly passedOver?: readonly string[];
   /** The number of keys that the agent offers. */
-  readonly agentKeys?: number;
+  readonly agentKeyCount?: number;
   /** The path of a certificate next to the private key. ssh2 cannot present certificates to a host. */
   readonly certificate?: string;
 }
 
 /** Loads and validates the SSH keys before any connection is opened. @throws Refusal if no key can be used */
-export async function loadIdentity(settings: KeyChoice, passphrase: string | undefined): Promise<SshIdentity> {
-  if (settings.ofSsh !== undefined) return loadKeys(settings, settings.ofSsh, passphrase);
+export async function loadIdentity(settings: SshKeySettings, passphrase: string | undefined): Promise<SshIdentity> {
+  if (settings.openSshKeys !== undefined) return loadKeys(settings, settings.openSshKeys, passphrase);
   const socket = process.env["SSH_AUTH_SOCK"] ?? "";
   if (settings.agent === true && socket === "")
     throw new Refusal(
       "private-key",
       "ssh.agent is true, but no agent is running here (SSH_AUTH_SOCK is not set); start one and ssh-add the key",
     );
-  const agent = settings.agent === true ? { agent: socket, agentKeys: await countAgentKeys(socket) } : {};
+  const agent = settings.agent === true ? { agent: socket, agentKeyCount: await countAgentKeys(socket) } : {};
   if (settings.privateKeyPath !== undefined)
     return { ...agent, ...(await loadKey(settings.privateKeyPath, passphrase)) };
-  if (agent.agentKeys === 0)
+  if (agent.agentKeyCount === 0)
     throw new Refusal(
       "private-key",
       "ssh.agent is true, but the agent holds no key that can be used here: ssh-add the private key (certificates and security keys do not count)",
@@ -62,29 +62,33 @@ export async function loadIdentity(settings: KeyChoice, passphrase: string | und
 }
 
 /** Loads keys as OpenSSH does: a key file that cannot be loaded is skipped, because the agent may hold that key. */
-async function loadKeys(choice: KeyChoice, ofSsh: OpenSshKeys, passphrase: string | undefined): Promise<SshIdentity> {
-  const own = choice.privateKeyPath === undefined ? [] : [resolve(expandHome(choice.privateKeyPath))];
-  const files = [...new Set([...own, ...ofSsh.files.filter((file) => existsSync(file))])];
+async function loadKeys(
+  choice: SshKeySettings,
+  ofSsh: OpenSshKeys,
+  passphrase: string | undefined,
+): Promise<SshIdentity> {
+  const explicitFiles = choice.privateKeyPath === undefined ? [] : [resolve(expandHome(choice.privateKeyPath))];
+  const files = [...new Set([...explicitFiles, ...ofSsh.files.filter((file) => existsSync(file))])];
   const loaded: SshIdentity[] = [];
   const passedOver: string[] = [];
   for (const file of files)
-    await loadKey(file, passphrase, own.includes(file) ? undefined : "IdentityFile").then(
+    await loadKey(file, passphrase, explicitFiles.includes(file) ? undefined : "IdentityFile").then(
       (identity) => loaded.push(identity),
       (error: unknown) => passedOver.push(messageOf(error)),
     );
   const socket = choice.agent === false ? "" : expandHome(ofSsh.socket ?? "");
-  const agentKeys = socket === "" ? 0 : await countAgentKeys(socket).catch(() => 0);
-  if (loaded.length + agentKeys === 0) {
-    const why =
+  const agentKeyCount = socket === "" ? 0 : await countAgentKeys(socket).catch(() => 0);
+  if (loaded.length + agentKeyCount === 0) {
+    const reason =
       passedOver.join("; ") ||
       `there is no ${truncatedList(ofSsh.files, 2)}; name one as IdentityFile or in ssh.privateKeyPath`;
-    throw new Refusal("private-key", `no key to log in with, and none in an agent: ${why}`);
+    throw new Refusal("private-key", `no key to log in with, and none in an agent: ${reason}`);
   }
   const identity = { ...loaded[0], keys: loaded.flatMap(({ keys }) => keys), passedOver };
-  if (agentKeys === 0 || (ofSsh.onlyFiles && passedOver.length === 0)) return identity;
-  const wanted = await Promise.all(files.map(publicKeyOf));
-  const only = ofSsh.onlyFiles && !wanted.includes(undefined);
-  return { ...identity, agentKeys, agent: new FilteringAgent(socket, wanted, only) };
+  if (agentKeyCount === 0 || (ofSsh.identitiesOnly && passedOver.length === 0)) return identity;
+  const preferred = await Promise.all(files.map(publicKeyOf));
+  const onlyPreferred = ofSsh.identitiesOnly && !preferred.includes(undefined);
+  return { ...identity, agentKeyCount, agent: new FilteringAgent(socket, preferred, onlyPreferred) };
 }
 
 async function publicKeyOf(file: string): Promise<ParsedKey | undefined> {
@@ -95,21 +99,22 @@ async function publicKeyOf(file: string): Promise<ParsedKey | undefined> {
 /** An ssh-agent client that offers the preferred keys first, or only those, because sshd allows only six attempts. */
 class FilteringAgent extends ssh2.OpenSSHAgent {
   readonly #preferred: readonly (ParsedKey | undefined)[];
-  readonly #only: boolean;
+  readonly #onlyPreferred: boolean;
 
-  constructor(socket: string, wanted: readonly (ParsedKey | undefined)[], only: boolean) {
+  constructor(socket: string, preferred: readonly (ParsedKey | undefined)[], onlyPreferred: boolean) {
     super(socket);
-    this.#preferred = wanted;
-    this.#only = only;
+    this.#preferred = preferred;
+    this.#onlyPreferred = onlyPreferred;
   }
 
   override getIdentities(callback: IdentityCallback<ParsedKey>): void {
     super.getIdentities((error, all = []) => {
-      const first = all.filter(
+      const matching = all.filter(
         (key) =>
-          "getPublicSSH" in key && this.#preferred.some((wanted) => wanted?.getPublicSSH().equals(key.getPublicSSH())),
+          "getPublicSSH" in key &&
+          this.#preferred.some((preferred) => preferred?.getPublicSSH().equals(key.getPublicSSH())),
       );
-      callback(error, this.#only ? first : [...new Set([...first, ...all])]);
+      callback(error, this.#onlyPreferred ? matching : [...new Set([...matching, ...all])]);
     });
   }
 }
@@ -133,16 +138,18 @@ function countAgentKeys(socket: string): Promise<number> {
 
 /** Loads a private key file. `setting` is the name of the setting that holds its path, for error messages. */
 async function loadKey(
-  configured: string,
+  configuredPath: string,
   passphrase: string | undefined,
   setting = "ssh.privateKeyPath",
 ): Promise<SshIdentity> {
-  const path = expandHome(configured);
+  const path = expandHome(configuredPath);
   const privateKey = await readKeyFile(path, setting);
   const key = ssh2.utils.parseKey(privateKey, passphrase);
   if (key instanceof Error) {
-    const why = pkcs8.test(privateKey.toString("latin1")) ? "PKCS#8" : key.message;
-    throw new Refusal("private-key", `${setting}: ${keyProblem(path, why, passphrase !== undefined)}`, { cause: key });
+    const reason = pkcs8Header.test(privateKey.toString("latin1")) ? "PKCS#8" : key.message;
+    throw new Refusal("private-key", `${setting}: ${keyProblem(path, reason, passphrase !== undefined)}`, {
+      cause: key,
+    });
   }
   if (!key.isPrivateKey())
     throw new Refusal("private-key", `${setting}: ${path} holds a public key; name the private one (without .pub)`);
@@ -165,7 +172,7 @@ async function readKeyFile(path: string, setting: string): Promise<Buffer> {
   }
 }
 
-const pkcs8 = /-----BEGIN (ENCRYPTED )?PRIVATE KEY-----/;
+const pkcs8Header = /-----BEGIN (ENCRYPTED )?PRIVATE KEY-----/;
 
 function keyProblem(path: string, message: string, hasPassphrase: boolean): string {
   if (message === "PKCS#8")

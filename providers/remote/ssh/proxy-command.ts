@@ -2,21 +2,21 @@
 import { spawn } from "node:child_process";
 import { Duplex } from "node:stream";
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";
-import { userEnvironment, signalGroup } from "../machine/local-host.ts";
+import { envWithoutSecrets, signalProcessGroup } from "../machine/local-host.ts";
 
 /** Starts a ProxyCommand, which runs until the stream is closed. Errors omit the command, as it may hold a password. */
 export function startProxyCommand(command: string): Duplex {
   const { SHELL = "" } = process.env;
   const shell = /sh$/.test(SHELL) ? SHELL : "/bin/sh";
   // The command gets its own process group, so that Ctrl-C does not cut the connection while a step is finishing.
-  const child = spawn(shell, ["-c", `exec ${command}`], { env: userEnvironment(), detached: true });
+  const child = spawn(shell, ["-c", `exec ${command}`], { env: envWithoutSecrets(), detached: true });
   const stream = new Duplex({
     read: () => child.stdout.resume(),
     // A broken pipe is ignored here, because it is reported when the command exits.
     write: (chunk: Buffer, _encoding, done) => child.stdin.write(chunk, () => done()),
     final: (done) => child.stdin.end(() => done()),
     destroy(error, done) {
-      signalGroup(child, "SIGHUP");
+      signalProcessGroup(child, "SIGHUP");
       for (const pipe of [child.stdin, child.stdout, child.stderr]) pipe.destroy();
       child.unref();
       done(error);

@@ -8,23 +8,23 @@ import { escapeControls, quote } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { expandHome } from "../machine/home.ts";
 import { parseProxyBastion, parseJumpHost } from "./arguments.ts";
-import { ClientConfig, type ClientOptions, ignoredOptions, hasSupportedOption } from "./client-config.ts";
+import { OpenSshConfig, type SshConfigOptions, ignoredOptions, hasSupportedOption } from "./client-config.ts";
 import type { HostKeyLookup } from "./host-key.ts";
-import type { KeyChoice } from "./private-key.ts";
+import type { SshKeySettings } from "./private-key.ts";
 import { type Bastion, type SshSettings, type SshTarget, sshSettingsFor } from "./settings.ts";
 
 export interface SshRoute {
   readonly user: string;
   readonly address: string;
   readonly port: number;
-  readonly keys: KeyChoice;
+  readonly keys: SshKeySettings;
   readonly hostKey: HostKeyLookup;
   /** The last bastion before this host. */
   readonly through?: BastionRoute;
   /** A shell command whose stdin and stdout carry the connection. */
   readonly proxyCommand?: string;
   /** True if the OpenSSH configuration sets a supported option for this host. */
-  readonly isConfigured: boolean;
+  readonly usesSshConfig: boolean;
   /** The options that the OpenSSH configuration sets for this host, but that this program does not support. */
   readonly ignored: readonly string[];
 }
@@ -39,7 +39,7 @@ export const hopsOf = (route: SshRoute): SshRoute[] => [...(route.through ? hops
 
 /** A chain of more bastions than this is treated as a loop in the configuration. */
 const maxBastions = 8;
-const noOptions: ClientOptions = new Map();
+const noOptions: SshConfigOptions = new Map();
 
 /** The input for resolving one hop of a route, which is either a bastion or the target host. */
 interface HopInput {
@@ -49,7 +49,7 @@ interface HopInput {
   readonly word: string;
   readonly address: string;
   readonly settings: SshSettings;
-  readonly options: ClientOptions;
+  readonly options: SshConfigOptions;
   /** The bastions to go through. If undefined, they are taken from the OpenSSH `options`. */
   readonly bastions: readonly Bastion[] | undefined;
   /** The number of hops from this host to the target, which is 0 for the target itself. */
@@ -58,12 +58,12 @@ interface HopInput {
 
 export class SshRoutes {
   readonly #settings: SshSettings;
-  readonly #config: ClientConfig | undefined;
+  readonly #config: OpenSshConfig | undefined;
 
   constructor(settings: SshSettings) {
     const { config = false } = settings;
     this.#settings = settings;
-    this.#config = config === false ? undefined : new ClientConfig(config);
+    this.#config = config === false ? undefined : new OpenSshConfig(config);
   }
 
   /** Determines the route to a host. @throws Refusal if the OpenSSH configuration cannot be read or applied */
@@ -78,7 +78,7 @@ export class SshRoutes {
     return this.#resolveHop({ name, word, address: sshAddress ?? address, settings, options, bastions, depth: 0 });
   }
 
-  async #optionsFor(host: string, user: string | undefined): Promise<ClientOptions> {
+  async #optionsFor(host: string, user: string | undefined): Promise<SshConfigOptions> {
     return (await this.#config?.about(host, user)) ?? noOptions;
   }
 
@@ -86,15 +86,16 @@ export class SshRoutes {
    * Merges the OpenSSH options for a host's name and for its address. Options set specifically for the name win. If the
    * name has a HostName or a proxy, the options for the address are ignored.
    */
-  async #mergedOptions(name: string, address: string, user: string | undefined): Promise<ClientOptions> {
-    const ofName = await this.#optionsFor(name, user);
-    if (["hostname", "proxyjump", "proxycommand"].some((option) => ofName.has(option))) return ofName;
-    const ofAddress = await this.#optionsFor(address, user);
-    const ofAnyHost = await this.#optionsFor("any-host.invalid", user).catch(() => noOptions);
-    const isSpecific = (option: string): boolean => ofName.get(option)?.join() !== ofAnyHost.get(option)?.join();
+  async #mergedOptions(name: string, address: string, user: string | undefined): Promise<SshConfigOptions> {
+    const nameOptions = await this.#optionsFor(name, user);
+    if (["hostname", "proxyjump", "proxycommand"].some((option) => nameOptions.has(option))) return nameOptions;
+    const addressOptions = await this.#optionsFor(address, user);
+    const wildcardOptions = await this.#optionsFor("any-host.invalid", user).catch(() => noOptions);
+    const isSpecific = (option: string): boolean =>
+      nameOptions.get(option)?.join() !== wildcardOptions.get(option)?.join();
     return new Map([
-      ...[...ofName].filter(([option]) => isSpecific(option)),
-      ...[...ofAddress].filter(([option]) => !isSpecific(option)),
+      ...[...nameOptions].filter(([option]) => isSpecific(option)),
+      ...[...addressOptions].filter(([option]) => !isSpecific(option)),
     ]);
   }
 
@@ -116,23 +117,31 @@ export class SshRoutes {
       user,
       address,
       port,
-      keys: { privateKeyPath, agent, ...(defaults && { ofSsh: keysInOptions(options, defaults, tokens, settings) }) },
+      keys: {
+        privateKeyPath,
+        agent,
+        ...(defaults && { openSshKeys: keysInOptions(options, defaults, tokens, settings) }),
+      },
       hostKey: {
         files: knownHosts === undefined ? knownHostsInOptions(options, defaults) : [knownHosts],
-        ...(defaults && { orWithoutPort: true }),
+        ...(defaults && { triesWithoutPort: true }),
         // ssh looks up a HostKeyAlias without the port.
         ...(alias === undefined ? { names: [...new Set([name, address])], port } : { names: [alias], port: 22 }),
       },
       ...(through && { through }),
       ...(command !== undefined && { proxyCommand: expandTokens(command, tokens, quote) }),
-      isConfigured: hasSupportedOption(options),
+      usesSshConfig: hasSupportedOption(options),
       ignored: ignoredOptions(options),
     };
   }
 
   /** Returns the route to the last bastion, which by default gets the same private key as the next hop. */
-  async #bastionRoute(all: readonly Bastion[], nextHop: SshSettings, depth: number): Promise<BastionRoute | undefined> {
-    const last = all.at(-1);
+  async #bastionRoute(
+    chain: readonly Bastion[],
+    nextHop: SshSettings,
+    depth: number,
+  ): Promise<BastionRoute | undefined> {
+    const last = chain.at(-1);
     if (last === undefined) return undefined;
     const { host, user, port, privateKeyPath } = last;
     if (depth > maxBastions)
@@ -142,7 +151,7 @@ export class SshRoutes {
       );
     const settings = { ...sshSettingsFor(nextHop, { privateKeyPath }), user, port };
     const options = await this.#optionsFor(host, user);
-    const bastions = all.length > 1 ? all.slice(0, -1) : undefined;
+    const bastions = chain.length > 1 ? chain.slice(0, -1) : undefined;
     const route = await this.#resolveHop({ name: host, word: host, address: host, settings, options, bastions, depth });
     return { ...route, id: `${route.through?.id ?? ""}${JSON.stringify(last)}` };
   }
@@ -158,7 +167,7 @@ const expandPathTokens = (text: string, tokens: PercentTokens): string =>
   expandTokens(text, tokens).replace(/\$\{(\w+)\}/g, (match, name: string) => process.env[name] ?? match);
 
 /** Returns the bastions in ProxyJump or in a plain `ssh -W` ProxyCommand, or undefined if there are none. */
-function bastionsInOptions(options: ClientOptions, tokens: PercentTokens): Bastion[] | undefined {
+function bastionsInOptions(options: SshConfigOptions, tokens: PercentTokens): Bastion[] | undefined {
   const [jumps] = options.get("proxyjump") ?? [];
   if (jumps === undefined) {
     const bastion = parseProxyBastion(options.get("proxycommand")?.[0] ?? "");
@@ -177,14 +186,14 @@ function bastionsInOptions(options: ClientOptions, tokens: PercentTokens): Basti
 }
 
 function keysInOptions(
-  options: ClientOptions,
-  defaults: ClientOptions,
+  options: SshConfigOptions,
+  defaults: SshConfigOptions,
   tokens: PercentTokens,
   { config }: SshSettings,
-): KeyChoice["ofSsh"] {
+): SshKeySettings["openSshKeys"] {
   const [agent = "SSH_AUTH_SOCK"] = options.get("identityagent") ?? [];
-  const variable = /^(?:\$\w+|SSH_AUTH_SOCK)$/.test(agent) ? agent.replace("$", "") : undefined;
-  const socket = variable === undefined ? expandPathTokens(agent, tokens) : process.env[variable];
+  const envVar = /^(?:\$\w+|SSH_AUTH_SOCK)$/.test(agent) ? agent.replace("$", "") : undefined;
+  const socket = envVar === undefined ? expandPathTokens(agent, tokens) : process.env[envVar];
   const files = options.get("identityfile") ?? defaults.get("identityfile") ?? [];
   // Relative key paths are also tried in the config file's folder, because `ssh -F` is usually run from there.
   const folders = typeof config === "string" ? [".", dirname(expandHome(config))] : ["."];
@@ -192,15 +201,15 @@ function keysInOptions(
   return {
     files: [...new Set(paths.flatMap((path) => folders.map((folder) => resolve(folder, path))))],
     socket: socket === "none" || socket === "" ? undefined : socket,
-    onlyFiles: options.has("identitiesonly"),
+    identitiesOnly: options.has("identitiesonly"),
   };
 }
 
 /** Lists the known_hosts files to use. `/dev/null` is skipped, because host key checking may not be disabled. */
-function knownHostsInOptions(options: ClientOptions, defaults = noOptions): string[] {
+function knownHostsInOptions(options: SshConfigOptions, defaults = noOptions): string[] {
   const filesOf = (lines: readonly string[] = []): string[] =>
     lines.flatMap((line) => line.split(/ (?=[/~.])/)).filter((file) => file !== "/dev/null" && file !== "none");
-  const ofUser = filesOf(options.get("userknownhostsfile"));
-  const ofSystem = filesOf(options.get("globalknownhostsfile") ?? defaults.get("globalknownhostsfile"));
-  return [...(ofUser.length === 0 ? ["~/.ssh/known_hosts"] : ofUser), ...ofSystem];
+  const userFiles = filesOf(options.get("userknownhostsfile"));
+  const systemFiles = filesOf(options.get("globalknownhostsfile") ?? defaults.get("globalknownhostsfile"));
+  return [...(userFiles.length === 0 ? ["~/.ssh/known_hosts"] : userFiles), ...systemFiles];
 }

@@ -8,8 +8,8 @@ import type { Journal } from "../record/journal.ts";
 import { parseSudoError } from "./command-line.ts";
 import { NoConnection } from "./connect.ts";
 import type { SshConnection } from "./connection.ts";
-import { type CommandEnding, type RunningCommand, StartTimeout, isChannelRefused, startCommand } from "./exec.ts";
-import { collectMarkedOutput, printMarkShell, requireQuietLogin } from "./login-noise.ts";
+import { type CommandExit, type RunningCommand, StartTimeout, isChannelRefused, startCommand } from "./exec.ts";
+import { collectMarkedOutput, printMarkerShell, requireQuietLogin } from "./login-noise.ts";
 import { type CollectOptions, type CollectedOutput, collectOutput } from "./output.ts";
 import type { SshSettings } from "./settings.ts";
 
@@ -19,7 +19,7 @@ export interface HostContext {
   /** Returns the host's shared connection, and opens it if necessary. */
   readonly open: () => Promise<SshConnection>;
   /** Returns a second connection to the host, which is reserved for the command that holds the lock. */
-  readonly openAside: () => Promise<SshConnection>;
+  readonly openForLock: () => Promise<SshConnection>;
   /** Checks the lock before a command is sent. Returns undefined to allow it, or a promise that rejects to block it. */
   readonly guard: (issuedAt: Moment) => Promise<void> | undefined;
   /** Called after a command was sent. In the test lab, it can return a fault to simulate. */
@@ -29,8 +29,8 @@ export interface HostContext {
 }
 
 /** Returns the values to redact from messages: the command's secrets and the SSH key's passphrase. */
-export const secretsOf = ({ sshPassphrase }: SshSettings, ofCommand: readonly string[] = []): string[] => [
-  ...ofCommand,
+export const secretsOf = ({ sshPassphrase }: SshSettings, extra: readonly string[] = []): string[] => [
+  ...extra,
   ...(sshPassphrase === undefined ? [] : [sshPassphrase]),
 ];
 
@@ -55,11 +55,11 @@ export interface SentCommand {
   readonly running: RunningCommand;
   /** The `performance.now()` at which the command was sent. */
   readonly since: number;
-  readonly fail: (f: FailureDetails) => RemoteError;
+  readonly fail: (details: FailureDetails) => RemoteError;
   /** Reads the whole output. @throws RemoteError if the login shell prints something */
   readonly collect: (options: CollectOptions) => Promise<CollectedOutput>;
   /** Builds the error for a command that exited unexpectedly, with or without an exit code. */
-  readonly failEnded: (end: CommandEnding, output: string) => RemoteError;
+  readonly exitError: (end: CommandExit, output: string) => RemoteError;
 }
 
 /** How often to retry when sshd refuses our only session, which can happen while it still closes the previous one. */
@@ -70,24 +70,24 @@ const secondsBetweenRetries = 0.2;
  * Waits for a free channel and sends a command. Reconnects if needed before sending, but never sends a command twice.
  * @throws RemoteError with the outcome `not-done` or `unknown`; Refusal
  */
-export async function sendCommand(context: HostContext, intent: CommandToSend): Promise<SentCommand> {
+export async function sendCommand(context: HostContext, request: CommandToSend): Promise<SentCommand> {
   const { settings } = context;
-  const secrets = secretsOf(settings, intent.secrets);
+  const secrets = secretsOf(settings, request.secrets);
   const issuedAt = currentMoment();
-  const base = { host: context.name, what: intent.what, command: intent.script, secrets };
-  const notConnected = (cause: unknown): never => {
+  const errorFields = { host: context.name, what: request.what, command: request.script, secrets };
+  const throwNotConnected = (cause: unknown): never => {
     if (!(cause instanceof NoConnection)) throw cause;
-    throw new RemoteError({ ...base, outcome: "not-done", seen: cause.message, remedy: cause.remedy, cause });
+    throw new RemoteError({ ...errorFields, outcome: "not-done", seen: cause.message, remedy: cause.remedy, cause });
   };
   for (let refusals = 0; ;) {
-    const connection = await context.open().catch(notConnected);
-    await connection.enter();
+    const connection = await context.open().catch(throwNotConnected);
+    await connection.acquireChannel();
     let since = performance.now();
-    const took = () => performance.now() - since;
+    const elapsedMs = () => performance.now() - since;
     try {
       // A read-only command can safely test for login shell output itself. Other commands need a separate test first.
-      const isMarked = intent.kind === "query" && !connection.isLoginQuiet;
-      if (intent.kind !== "query" && !connection.isLoginQuiet && !isLost(connection)) {
+      const printsMarker = request.kind === "query" && !connection.isLoginQuiet;
+      if (request.kind !== "query" && !connection.isLoginQuiet && !isLost(connection)) {
         await requireQuietLogin(connection);
         since = performance.now();
       }
@@ -95,37 +95,41 @@ export async function sendCommand(context: HostContext, intent: CommandToSend): 
         throw new BlockedByGuard(messageOf(cause), { cause });
       });
       if (isLost(connection)) throw new LostBeforeSend();
-      const sent = await startCommand(connection, intent.line(isMarked ? printMarkShell : ""), intent.deadline * 1000);
-      const fault = context.sent(intent.kind === "change");
+      const started = await startCommand(
+        connection,
+        request.line(printsMarker ? printMarkerShell : ""),
+        request.deadline * 1000,
+      );
+      const fault = context.sent(request.kind === "change");
       if (fault === "drop-link") void connection.break();
-      const running = fault === "lose-answer" || fault === "drop-link" ? withLostAnswer(sent) : sent;
-      void running.ended.then(() => connection.leave());
-      const fail: SentCommand["fail"] = (f) => new RemoteError({ ...base, ...f, took: took() });
+      const running = fault === "lose-answer" || fault === "drop-link" ? withLostAnswer(started) : started;
+      void running.ended.then(() => connection.releaseChannel());
+      const fail: SentCommand["fail"] = (details) => new RemoteError({ ...errorFields, ...details, took: elapsedMs() });
       return {
         running,
         since,
         fail,
         collect: (options) =>
-          isMarked
-            ? collectMarkedOutput(connection, running, options).catch(notConnected)
+          printsMarker
+            ? collectMarkedOutput(connection, running, options).catch(throwNotConnected)
             : collectOutput(running, options),
-        failEnded: (end, output) => fail(describeEnding(end, output, settings, connection.user)),
+        exitError: (end, output) => fail(describeExit(end, output, settings, connection.user)),
       };
     } catch (cause) {
       const refused = isChannelRefused(cause) && !isLost(connection);
-      const retry = cause instanceof LostBeforeSend || (refused && connection.narrow());
-      connection.leave();
+      const retry = cause instanceof LostBeforeSend || (refused && connection.lowerChannelLimit());
+      connection.releaseChannel();
       if (retry) continue;
-      if (cause instanceof NoConnection) notConnected(cause);
+      if (cause instanceof NoConnection) throwNotConnected(cause);
       if (refused && (refusals += 1) <= maxRetries) {
         await waitSeconds(secondsBetweenRetries);
         continue;
       }
       throw new RemoteError({
-        ...base,
+        ...errorFields,
         outcome: refused || cause instanceof BlockedByGuard ? "not-done" : "unknown",
         seen: describeStartFailure(cause),
-        took: took(),
+        took: elapsedMs(),
         cause,
       });
     }
@@ -149,7 +153,7 @@ function isLost(connection: SshConnection): boolean {
   return connection.lost !== undefined;
 }
 
-function describeEnding(end: CommandEnding, output: string, settings: SshSettings, user: string): FailureDetails {
+function describeExit(end: CommandExit, output: string, settings: SshSettings, user: string): FailureDetails {
   if (end.lost)
     return { outcome: "unknown", seen: `the connection was lost (${end.lost.message})`, output, cause: end.lost };
   const sudo = settings.become && end.code !== 0 ? parseSudoError(output, user) : undefined;

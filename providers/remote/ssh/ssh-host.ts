@@ -4,7 +4,7 @@ import type { ClientChannel } from "ssh2";
 import { withCommandFault } from "../fault-injection/inject.ts";
 import { RemoteError } from "../host/errors.ts";
 import {
-  type HeldCommand,
+  type LockHoldingCommand,
   type HoldOptions,
   type RemoteHost,
   type CommandResult,
@@ -14,12 +14,12 @@ import {
   isAcceptedExit,
 } from "../host/host.ts";
 import { withTiming } from "../machine/timings.ts";
-import { type CarriedLines, noLines } from "../record/journal.ts";
-import { recordBeginning, outcomeOfError, recordCommand, type RecordableCommand } from "../record/open-step.ts";
-import { sshCommandLine, parseSudoError, type WrapOptions } from "./command-line.ts";
+import { type JournalBatch, emptyJournalBatch } from "../record/journal.ts";
+import { recordCommandStart, outcomeOfError, recordCommand, type RecordableCommand } from "../record/open-step.ts";
+import { sshCommandLine, parseSudoError, type CommandLineOptions } from "./command-line.ts";
 import { deferred } from "./deferred.ts";
 import { stopCommand } from "./exec.ts";
-import { readFirstLine, keepTail, watchOutput, type StallReason } from "./output.ts";
+import { readFirstLine, keepTail, streamOutput, type AbortReason } from "./output.ts";
 import { sendCommand, type CommandKind, type SentCommand, type HostContext, secretsOf } from "./send-command.ts";
 import type { SshTarget } from "./settings.ts";
 
@@ -47,37 +47,37 @@ export class SshHost implements RemoteHost {
   }
 
   async #send(script: string, options: CommandOptions, kind: "query" | "change"): Promise<CommandResult> {
-    const wrapping = { deadline: options.deadline, stdin: options.stdin !== undefined };
-    const call = await this.#begin(kind, script, options, wrapping);
+    const lineOptions = { deadline: options.deadline, stdin: options.stdin !== undefined };
+    const started = await this.#begin(kind, script, options, lineOptions);
     const limit = options.limit ?? defaultOutputLimit;
-    const remaining = call.since + options.deadline * 1000 - performance.now();
-    const result = await call.collect({ stdin: options.stdin, deadline: remaining, limit });
-    const took = performance.now() - call.since;
-    const stderr = call.carried.takeStderr(result.stderr.toString("utf8"));
+    const remainingMs = started.since + options.deadline * 1000 - performance.now();
+    const result = await started.collect({ stdin: options.stdin, deadline: remainingMs, limit });
+    const took = performance.now() - started.since;
+    const stderr = started.carried.stripJournalError(result.stderr.toString("utf8"));
     const output = failureOutput(result.stdout, stderr);
     if (result.cut === "limit")
-      throw call.fail({ outcome: "unknown", seen: `more than ${limit} bytes of output, so it was ended`, output });
+      throw started.fail({ outcome: "unknown", seen: `more than ${limit} bytes of output, so it was ended`, output });
     // The host's `timeout` can fire just before our timer, so a failure after the deadline also counts as a timeout.
     if (result.cut === "deadline" || (result.code !== 0 && !result.lost && took >= options.deadline * 1000))
-      throw call.fail({
+      throw started.fail({
         outcome: "unknown",
         seen: `not finished within ${options.deadline} s, so it was ended`,
         output,
       });
     if (result.stdinError !== undefined)
-      throw call.fail({
+      throw started.fail({
         outcome: "unknown",
         seen: `what was to be sent to it could not be read here (${result.stdinError.message}), so it was ended`,
         output,
         cause: result.stdinError,
       });
     if (result.code === null || this.#refusedBySudo(result.code, stderr) || !isAcceptedExit(result.code, options.ok))
-      throw call.failEnded(result, output);
+      throw started.exitError(result, output);
     return { code: result.code, stdout: result.stdout.toString("utf8"), bytes: result.stdout, stderr, took };
   }
 
   async stream(script: string, options: StreamOptions): ReturnType<RemoteHost["stream"]> {
-    const ended = recordBeginning(this.#recordable(script, options));
+    const ended = recordCommandStart(this.#recordable(script, options));
     try {
       const streaming = await this.#stream(script, options);
       streaming.done.then(
@@ -91,28 +91,28 @@ export class SshHost implements RemoteHost {
     }
   }
 
-  async #stream(original: string, wanted: StreamOptions): ReturnType<RemoteHost["stream"]> {
-    const [script, options] = withCommandFault(this.name, original, wanted);
-    const call = await this.#begin("change", script, options, { deadline: options.deadline, stdin: false });
-    const seen: Record<StallReason, string> = {
+  async #stream(originalScript: string, originalOptions: StreamOptions): ReturnType<RemoteHost["stream"]> {
+    const [script, options] = withCommandFault(this.name, originalScript, originalOptions);
+    const started = await this.#begin("change", script, options, { deadline: options.deadline, stdin: false });
+    const seen: Record<AbortReason, string> = {
       deadline: `not finished within ${options.deadline} s, so it was ended`,
       idle: `no byte for ${options.idle} s, so it was ended`,
       reader: "nobody read on, so it was ended",
     };
-    const stalled = deferred<never>();
+    const aborted = deferred<never>();
     const limits = { deadline: options.deadline * 1000, idle: options.idle * 1000 };
-    const { stdout, stderr: rawStderr } = watchOutput(call.running, limits, (reason) =>
-      stalled.reject(call.fail({ outcome: "unknown", seen: seen[reason], output: stderr() })),
+    const { stdout, stderr: rawStderr } = streamOutput(started.running, limits, (reason) =>
+      aborted.reject(started.fail({ outcome: "unknown", seen: seen[reason], output: stderr() })),
     );
-    const stderr = () => call.carried.takeStderr(rawStderr());
-    const finished = call.running.ended.then((end) => {
-      if (end.code === null || this.#refusedBySudo(end.code, stderr())) throw call.failEnded(end, stderr());
+    const stderr = () => started.carried.stripJournalError(rawStderr());
+    const finished = started.running.ended.then((end) => {
+      if (end.code === null || this.#refusedBySudo(end.code, stderr())) throw started.exitError(end, stderr());
       // A failure after the deadline counts as a timeout, because the host's `timeout` can fire before our timer.
-      if (end.code !== 0 && performance.now() - call.since >= options.deadline * 1000)
-        throw call.fail({ outcome: "unknown", seen: seen.deadline, output: stderr() });
+      if (end.code !== 0 && performance.now() - started.since >= options.deadline * 1000)
+        throw started.fail({ outcome: "unknown", seen: seen.deadline, output: stderr() });
       return { code: end.code, stderr: stderr() };
     });
-    const done = Promise.race([finished, stalled.promise]);
+    const done = Promise.race([finished, aborted.promise]);
     done.then(
       () => stdout.end(),
       (error: unknown) => stdout.destroy(error instanceof Error ? error : new Error(String(error))),
@@ -120,25 +120,25 @@ export class SshHost implements RemoteHost {
     return { stdout, done };
   }
 
-  async hold(script: string, options: HoldOptions): Promise<HeldCommand> {
+  async hold(script: string, options: HoldOptions): Promise<LockHoldingCommand> {
     // Use a separate connection. With `MaxSessions 1`, this command would otherwise block all other commands.
-    const dedicated = { ...this.#context, open: this.#context.openAside };
-    const call = await this.#begin("hold", script, options, { stdin: true }, noLines, dedicated);
-    const { channel, ended } = call.running;
+    const lockContext = { ...this.#context, open: this.#context.openForLock };
+    const started = await this.#begin("hold", script, options, { stdin: true }, emptyJournalBatch, lockContext);
+    const { channel, ended } = started.running;
     const stderr = keepTail(channel.stderr);
     const timeout = deferred<"late">();
     const timer = setTimeout(() => timeout.resolve("late"), options.deadline * 1000);
     const line = await Promise.race([readFirstLine(channel), timeout.promise, ended.then((end) => ({ end }))]);
     clearTimeout(timer);
-    if (typeof line === "object" && "end" in line) throw call.failEnded(line.end, stderr());
+    if (typeof line === "object" && "end" in line) throw started.exitError(line.end, stderr());
     if (line === "late" || line === undefined) {
-      void stopCommand(call.running);
+      void stopCommand(started.running);
       channel.end();
       const seen =
         line === "late" ? `no answer within ${options.deadline} s, so it was ended` : "64 KiB without an end of line";
-      throw call.fail({ outcome: "unknown", seen, output: stderr() });
+      throw started.fail({ outcome: "unknown", seen, output: stderr() });
     }
-    return { line: line.text, ask: askOverChannel(channel), ...releaseAndLoss(call, stderr) };
+    return { line: line.text, ask: askOverChannel(channel), ...lockLifecycle(started, stderr) };
   }
 
   /** Sends a script. The same command first writes any audit lines that are queued for the host's journal. */
@@ -146,19 +146,20 @@ export class SshHost implements RemoteHost {
     kind: CommandKind,
     script: string,
     options: { what: string; deadline: number; secrets?: readonly string[] },
-    wrapping: Omit<WrapOptions, "become">,
+    lineOptions: Omit<CommandLineOptions, "become">,
     carried = this.#context.journal.take(),
     context = this.#context,
-  ): Promise<SentCommand & { carried: CarriedLines }> {
+  ): Promise<SentCommand & { carried: JournalBatch }> {
     const { become } = this.#context.settings;
-    const line = (prefix: string): string => sshCommandLine(prefix + carried.script + script, { become, ...wrapping });
+    const line = (prefix: string): string =>
+      sshCommandLine(prefix + carried.script + script, { become, ...lineOptions });
     const { what, deadline, secrets } = options;
-    const intent = { kind, what, script, line, deadline, secrets };
-    const call = await sendCommand(context, intent).catch((error: unknown) => {
+    const request = { kind, what, script, line, deadline, secrets };
+    const started = await sendCommand(context, request).catch((error: unknown) => {
       if (error instanceof RemoteError && error.outcome === "not-done") carried.requeue();
       throw error;
     });
-    return { ...call, carried };
+    return { ...started, carried };
   }
 
   #recordable(script: string, options: Omit<RecordableCommand, "host" | "journal" | "script">): RecordableCommand {
@@ -179,7 +180,7 @@ function failureOutput(stdout: Buffer, stderr: string): string {
 }
 
 /** Pairs requests with responses: each line of output answers the oldest pending request. */
-function askOverChannel(channel: ClientChannel): HeldCommand["ask"] {
+function askOverChannel(channel: ClientChannel): LockHoldingCommand["ask"] {
   const pending: (() => void)[] = [];
   channel.on("data", (chunk: Buffer) => {
     for (const byte of chunk) if (byte === 10) pending.shift()?.();
@@ -191,12 +192,12 @@ function askOverChannel(channel: ClientChannel): HeldCommand["ask"] {
     });
 }
 
-function releaseAndLoss(call: SentCommand, stderr: () => string): Pick<HeldCommand, "lost" | "release"> {
-  const { channel, ended } = call.running;
+function lockLifecycle(started: SentCommand, stderr: () => string): Pick<LockHoldingCommand, "lost" | "release"> {
+  const { channel, ended } = started.running;
   let released = false;
   const lost = deferred<RemoteError>();
   void ended.then((end) => {
-    if (!released) lost.resolve(call.failEnded(end, stderr()));
+    if (!released) lost.resolve(started.exitError(end, stderr()));
   });
   const release = () => {
     if (released) return;

@@ -4,12 +4,12 @@ import { posix } from "node:path";
 import { originalHostVarsPath } from "../../cluster/inventory/facts.ts";
 import { commitScript } from "../../cluster/inventory/git.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { remoteHostOf, keptCopyPath } from "../../engine/lifecycle/step-context.ts";
+import { remoteHostOf, savedCopyPath } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { encodeLike, originalBytes, replaceFile } from "../../remote/host/files.ts";
+import { encodeLikeOriginal, originalBytes, replaceFile } from "../../remote/host/files.ts";
 import type { ScriptRunner } from "../../remote/host/host.ts";
-import { thisMachine } from "../../remote/machine/local-host.ts";
+import { localRunner } from "../../remote/machine/local-host.ts";
 
 /**
  * Replaces an inventory file unless it changed after it was read. The old file is kept under a name that Ansible
@@ -18,12 +18,12 @@ import { thisMachine } from "../../remote/machine/local-host.ts";
 export async function replaceInventoryFile(context: StepContext, step: Step<"edit-inventory">): Promise<void> {
   const { edit, real, surplus } = step;
   const machine = inventoryMachine(context, step);
-  const keepAs = await findFreeName(machine, keptCopyPath(context, real));
+  const backupPath = await findUnusedCopyPath(machine, savedCopyPath(context, real));
   await replaceFile(machine, {
     path: real,
     expected: edit.before.sha256,
-    content: encodeLike(originalBytes(edit.before), edit.after),
-    keepAs,
+    content: encodeLikeOriginal(originalBytes(edit.before), edit.after),
+    backupPath,
     remove: surplus.filter((path) => posix.dirname(path) === posix.dirname(real)),
     deadline: 60,
   });
@@ -33,7 +33,7 @@ export async function replaceInventoryFile(context: StepContext, step: Step<"edi
  * Finds an unused name for the old file's copy. It ends in `.cfg`, so that openshift-ansible does not read it. In an
  * inventory folder, a copy named `hosts.cfg.~1~` would be read.
  */
-async function findFreeName(machine: ScriptRunner, path: string): Promise<string> {
+async function findUnusedCopyPath(machine: ScriptRunner, path: string): Promise<string> {
   const script = sh`n=1; to=${path}.cfg
 while [ -e "$to" ] || [ -L "$to" ]; do n=$((n + 1)); to=${path}.$n.cfg; done
 printf %s "$to"`;
@@ -41,17 +41,17 @@ printf %s "$to"`;
 }
 
 const inventoryMachine = (context: StepContext, { local, host }: { local: boolean; host: string }): ScriptRunner =>
-  local ? thisMachine : remoteHostOf(context, host);
+  local ? localRunner : remoteHostOf(context, host);
 
 /** Moves retired hosts' `host_vars` files into a subfolder. A missing file was already moved by an earlier run. */
 export async function moveHostVars(context: StepContext, step: Step<"move-host-vars">): Promise<void> {
   for (const path of step.paths) {
     const folder = posix.join(posix.dirname(path), `retired-${context.session.run}`);
-    const to = posix.join(folder, posix.basename(path));
+    const destination = posix.join(folder, posix.basename(path));
     const script = sh`[ -e ${path} ] || [ -L ${path} ] || exit 0
 [ -d ${folder} ] || mkdir -m 700 -- ${folder} || exit 1
-if [ -e ${to} ] || [ -L ${to} ]; then echo ${to} is there already >&2; exit 1; fi
-mv -T -- ${path} ${to} && [ ! -e ${path} ] && { [ -e ${to} ] || [ -L ${to} ]; }`;
+if [ -e ${destination} ] || [ -L ${destination} ]; then echo ${destination} is there already >&2; exit 1; fi
+mv -T -- ${path} ${destination} && [ ! -e ${path} ] && { [ -e ${destination} ] || [ -L ${destination} ]; }`;
     await inventoryMachine(context, step).run(script, { what: `moving ${path} aside`, deadline: 30 });
   }
 }
@@ -59,14 +59,14 @@ mv -T -- ${path} ${to} && [ ! -e ${path} ] && { [ -e ${to} ] || [ -L ${to} ]; }`
 /** Moves a returning host's variable files back into `host_vars`, without overwriting any existing file. */
 export async function restoreHostVars(context: StepContext, step: Step<"restore-host-vars">): Promise<void> {
   for (const path of step.paths) {
-    const to = originalHostVarsPath(path);
-    const script = sh`if [ -e ${to} ] || [ -L ${to} ]; then echo ${to} is there already >&2; exit 1; fi
-mv -T -- ${path} ${to} && { rmdir -- ${posix.dirname(path)} 2>/dev/null || :; }`;
+    const destination = originalHostVarsPath(path);
+    const script = sh`if [ -e ${destination} ] || [ -L ${destination} ]; then echo ${destination} is there already >&2; exit 1; fi
+mv -T -- ${path} ${destination} && { rmdir -- ${posix.dirname(path)} 2>/dev/null || :; }`;
     await inventoryMachine(context, step).run(script, { what: `moving ${path} back`, deadline: 30 });
   }
 }
 
 /** @throws RemoteError if git does not commit, for example because a hook rejects it or no author is configured */
 export async function commitInventory(_context: StepContext, step: Step<"commit-inventory">): Promise<void> {
-  await thisMachine.run(commitScript(step.commit, homedir()), { what: "committing the inventory", deadline: 120 });
+  await localRunner.run(commitScript(step.commit, homedir()), { what: "committing the inventory", deadline: 120 });
 }

@@ -13,12 +13,12 @@ import { namesInInventory } from "../../formats/inventory/files.ts";
 import { groupsToKeep } from "../../formats/inventory/model/leave-group.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import type { ScriptRunner } from "../../remote/host/host.ts";
-import { thisMachine } from "../../remote/machine/local-host.ts";
+import { localRunner } from "../../remote/machine/local-host.ts";
 import type { PlannedEdit } from "./plan-commit.ts";
-import { planReturnAfter } from "./plan-return.ts";
+import { planRestoreAfterRemovals } from "./plan-return.ts";
 import { planRemoval } from "./plan.ts";
-import { withTexts } from "./restore-masters.ts";
-import { findOwnChanges, hasUncommittedFiles } from "./uncommitted-edits.ts";
+import { withEditedFiles } from "./restore-masters.ts";
+import { findUncommittedEdits, hasUncommittedFiles } from "./uncommitted-edits.ts";
 
 /** Caches Ansible's output for each run, by the hash of its input, because Ansible takes seconds to start. */
 const outputCacheByRun = new WeakMap<FactSource, Map<string, string>>();
@@ -26,7 +26,7 @@ const outputCacheByRun = new WeakMap<FactSource, Map<string, string>>();
 /** Collects `World.ansible` if the inventory is going to be edited. Never throws. */
 export async function collectAnsibleCheck(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const { host, address } = change.settings.inventory;
-  const machine = host === undefined ? thisMachine : session.host(host, address ?? host);
+  const machine = host === undefined ? localRunner : session.host(host, address ?? host);
   const known = outputCacheByRun.get(session) ?? new Map<string, string>();
   outputCacheByRun.set(session, known);
   return checkEditsWithAnsible(machine, world, change, known, session.driver.probes);
@@ -41,28 +41,30 @@ export async function checkEditsWithAnsible(
 ): Promise<Partial<World>> {
   const { inventory } = world;
   if (!isReachable(inventory)) return {};
-  const compare = (facts: InventoryFacts, planned: readonly PlannedEdit[], expected: ExpectedHosts) => {
+  const checkWithAnsible = (facts: InventoryFacts, planned: readonly PlannedEdit[], expected: ExpectedHosts) => {
     const edits = planned.flatMap(({ path, text }) =>
       editableFiles(facts).flatMap((before) => (before.path === path ? [{ before, after: text }] : [])),
     );
     return probes.ansible(machine, { inventory: facts, edits, expected, known });
   };
   try {
-    const ownChanges = findOwnChanges(inventory, world, change);
-    const removals = planRemoval(inventory, world, change, ownChanges).edits;
+    const uncommitted = findUncommittedEdits(inventory, world, change);
+    const removals = planRemoval(inventory, world, change, uncommitted).edits;
     const removalResult =
-      removals.length === 0 ? undefined : await compare(inventory, removals, expectedRemovals(inventory, change));
+      removals.length === 0
+        ? undefined
+        : await checkWithAnsible(inventory, removals, expectedRemovals(inventory, change));
     if (removalResult !== undefined && "difference" in removalResult) return { ansible: removalResult };
-    const { edits } = planReturnAfter(removals, { inventory, world, change }, ownChanges);
+    const { edits } = planRestoreAfterRemovals(removals, { inventory, world, change }, uncommitted);
     if (edits[0] === undefined) return removalResult === undefined ? {} : { ansible: removalResult };
     // Restored masters are checked separately from removed hosts, so it is clear which edit caused a difference.
     const { back } = edits[0];
-    const afterRemoval = { ...inventory, texts: withTexts(inventory.texts, removals) };
-    const restored = withTexts(afterRemoval.texts, edits).read();
+    const afterRemoval = { ...inventory, texts: withEditedFiles(inventory.texts, removals) };
+    const restored = withEditedFiles(afterRemoval.texts, edits).read();
     const names = new Set(back.flatMap((name) => [...namesInInventory(restored, identityOf(name, change))]));
-    const answer = await compare(afterRemoval, edits, { names, back: true });
-    const result = "agrees" in answer ? (removalResult ?? answer) : answer;
-    return { ansible: { ...result, back, ...(removalResult && { alsoOut: true }) } };
+    const returnResult = await checkWithAnsible(afterRemoval, edits, { names, back: true });
+    const result = "agrees" in returnResult ? (removalResult ?? returnResult) : returnResult;
+    return { ansible: { ...result, back, ...(removalResult && { alsoRemovesHosts: true }) } };
   } catch (error) {
     return { ansible: { unanswered: messageOf(error) } };
   }
@@ -72,11 +74,11 @@ function expectedRemovals(inventory: InventoryFacts, change: Change): ExpectedHo
   const hosts = leavingIdentities(change);
   const leavingOnlyEtcd = hosts.filter((host) => host.onlyEtcd);
   const onlyEtcd = allInventoryNames(inventory, leavingOnlyEtcd);
-  const all = inventory.texts.read();
-  const keeps = new Map(
-    [...leavingNamesIn(all, hosts).keeps].map(([name, kept]) => [name, groupsToKeep(all.resolved, kept)]),
+  const parsed = inventory.texts.read();
+  const keptGroups = new Map(
+    [...leavingNamesIn(parsed, hosts).keeps].map(([name, kept]) => [name, groupsToKeep(parsed.resolved, kept)]),
   );
-  return { names: allInventoryNames(inventory, hosts), onlyEtcd, keeps, back: false };
+  return { names: allInventoryNames(inventory, hosts), onlyEtcd, keeps: keptGroups, back: false };
 }
 
 /** Adds the git status to a local inventory. If it has uncommitted changes, its backup copies are read too. */
@@ -89,5 +91,5 @@ export async function collectGitStatus(
   const known = await probes.git(inventory);
   const needsNoCopies =
     inventoryFiles(known).some(({ former }) => former !== undefined) || !hasUncommittedFiles(known, change);
-  return { inventory: needsNoCopies ? known : await probes.inventoryCopies(thisMachine, known) };
+  return { inventory: needsNoCopies ? known : await probes.inventoryCopies(localRunner, known) };
 }

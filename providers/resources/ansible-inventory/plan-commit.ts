@@ -5,70 +5,70 @@ import { staysAs } from "../../engine/model/change-hosts.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
-import type { NamedText } from "../../formats/inventory/files.ts";
+import type { FileText } from "../../formats/inventory/files.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { describeRestore } from "./restore-masters.ts";
-import { type EditedHosts, type OwnChanges, withPastDepartures } from "./uncommitted-edits.ts";
+import { type EditedHosts, type UncommittedEdits, withRetiredAsLeaving } from "./uncommitted-edits.ts";
 
-export interface PlannedEdit extends NamedText, EditedHosts {
+export interface PlannedEdit extends FileText, EditedHosts {
   /** A description of the edit, for the step's title and the commit message. */
-  readonly doing: string;
+  readonly description: string;
 }
 
 /** Returns a refusal if a file that must be edited has uncommitted changes that this program did not make. */
 export function uncommittedRefusal(
   inventory: InventoryFacts,
   edits: readonly PlannedEdit[],
-  ownChanges: OwnChanges,
+  uncommitted: UncommittedEdits,
   change: Change,
 ): Refusal | undefined {
   if (!change.settings.inventory.commit) return undefined;
-  const dirty = editableFiles(inventory).find(
-    ({ path, git }) => git?.state === "changed" && !ownChanges.has(path) && edits.some((edit) => edit.path === path),
+  const dirtyFile = editableFiles(inventory).find(
+    ({ path, git }) => git?.state === "changed" && !uncommitted.has(path) && edits.some((edit) => edit.path === path),
   );
-  if (dirty === undefined) return undefined;
-  const text = `${dirty.path} has changes that are not committed, and inventory.commit would commit them too: commit or stash them first`;
-  return new Refusal("inventory-uncommitted", text, { about: dirty.path });
+  if (dirtyFile === undefined) return undefined;
+  const text = `${dirtyFile.path} has changes that are not committed, and inventory.commit would commit them too: commit or stash them first`;
+  return new Refusal("inventory-uncommitted", text, { about: dirtyFile.path });
 }
 
-function describeEarlierEdit({ out, back }: EditedHosts, change: Change): string {
-  const leaving = leavingIdentities(withPastDepartures(change)).filter(({ name }) => out.includes(name));
+function describeEarlierEdit({ out: removed, back: restored }: EditedHosts, change: Change): string {
+  const leaving = leavingIdentities(withRetiredAsLeaving(change)).filter(({ name }) => removed.includes(name));
   return [
-    ...(out.length === 0 ? [] : [describeGroupRemoval(leaving)]),
-    ...(back.length === 0 ? [] : [describeRestore(back)]),
+    ...(removed.length === 0 ? [] : [describeGroupRemoval(leaving)]),
+    ...(restored.length === 0 ? [] : [describeRestore(restored)]),
   ].join("; ");
 }
 
 function commitSubject(edits: readonly EditedHosts[], change: Change): string {
-  const out = [...new Set(edits.flatMap((edit) => edit.out))];
-  const back = [...new Set(edits.flatMap((edit) => edit.back))];
-  const part = (names: readonly string[], what: string): string[] =>
+  const removed = [...new Set(edits.flatMap((edit) => edit.out))];
+  const restored = [...new Set(edits.flatMap((edit) => edit.back))];
+  const clause = (names: readonly string[], what: string): string[] =>
     names.length === 0 ? [] : [`${truncatedList(names, maxNamesInTitle)} ${what}`];
-  const outcome = out.every((name) => staysAs(name, change, "master")) ? "out of etcd" : "retired";
-  return [...part(out, outcome), ...part(back, "put back")].join("; ");
+  const outcome = removed.every((name) => staysAs(name, change, "master")) ? "out of etcd" : "retired";
+  return [...clause(removed, outcome), ...clause(restored, "put back")].join("; ");
 }
 
 /** Plans one commit for each git work tree. */
 export function commitSteps(
   inventory: InventoryFacts,
   edits: readonly PlannedEdit[],
-  ownChanges: OwnChanges,
+  uncommitted: UncommittedEdits,
   change: Change,
 ): Step[] {
   if (!change.settings.inventory.commit) return [];
-  const earlier = [...ownChanges].map(([path, hosts]) => ({
+  const earlierEdits = [...uncommitted].map(([path, hosts]) => ({
     ...hosts,
     path,
-    doing: describeEarlierEdit(hosts, change),
+    description: describeEarlierEdit(hosts, change),
   }));
-  const all = [...earlier, ...edits];
+  const allEdits = [...earlierEdits, ...edits];
   const tracked = editableFiles(inventory).filter(
-    ({ path, git }) => all.some((edit) => edit.path === path) && git !== undefined && git.state !== "untracked",
+    ({ path, git }) => allEdits.some((edit) => edit.path === path) && git !== undefined && git.state !== "untracked",
   );
   return [...groupBy(tracked, ({ git }) => git?.top ?? "")].map(([top, files]): Step => {
-    const committed = files.flatMap(({ path }) => all.filter((edit) => edit.path === path));
-    const body = committed.map(({ path, doing }) => `- ${path}: ${doing}`).join("\n");
+    const committed = files.flatMap(({ path }) => allEdits.filter((edit) => edit.path === path));
+    const body = committed.map(({ path, description }) => `- ${path}: ${description}`).join("\n");
     const paths = files.map(({ path, real = path }) => real);
     // If git refuses (because of a hook, or a missing author), the edit is kept and the next run retries the commit.
     return {

@@ -1,9 +1,9 @@
 /** Plans to add healthy masters that are missing from the inventory, using their lines in its backup copies. */
-import { holdersAfterReturn } from "../../actions/inventory/leaving.ts";
+import { caHostsAfterReturn } from "../../actions/inventory/leaving.ts";
 import { type InventoryFacts, hostVarsOf, originalHostVarsPath } from "../../cluster/inventory/facts.ts";
 import { returningMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
-import { type MissingEntry, missingIn, namesOfEntries } from "../../engine/model/inventory.ts";
+import { type MissingEntry, tryMissingEntries, namesOfEntries } from "../../engine/model/inventory.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
@@ -12,13 +12,13 @@ import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type PlannedEdit, uncommittedRefusal } from "./plan-commit.ts";
 import { type InventoryPlan, inventorySteps, planInventory, planRemoval } from "./plan.ts";
 import {
-  type FileWithMasters,
+  type EditedInventoryFile,
   describeRestore,
   presentAndFormerNames,
   restoreMasters,
-  withTexts,
+  withEditedFiles,
 } from "./restore-masters.ts";
-import { type OwnChanges, findOwnChanges } from "./uncommitted-edits.ts";
+import { type UncommittedEdits, findUncommittedEdits } from "./uncommitted-edits.ts";
 
 function isWorkingMaster(world: World, name: string, change: Change): boolean {
   const facts = world.hosts[name];
@@ -27,37 +27,37 @@ function isWorkingMaster(world: World, name: string, change: Change): boolean {
   );
 }
 
-const describeReturn = ({ copies, added }: FileWithMasters, hosts: readonly string[]): string =>
+const describeReturn = ({ copies, added }: EditedInventoryFile, hosts: readonly string[]): string =>
   [
     ...(copies.length === 0 ? [] : [`${describeRestore(hosts)} of ${copies.join(", ")}`]),
     ...(added.length === 0 ? [] : [`add ${added.join(", ")} to [etcd]`]),
   ].join("; ");
 
 /** Plans to restore missing masters in the inventory as it will be once the edits in `removals` are applied. */
-export function planReturnAfter(
+export function planRestoreAfterRemovals(
   removals: readonly PlannedEdit[],
   { inventory, world, change }: { inventory: InventoryFacts; world: World; change: Change },
-  ownChanges: OwnChanges,
+  uncommitted: UncommittedEdits,
 ): InventoryPlan & { readonly notes: readonly string[] } {
-  const missing = missingIn(inventory, change).filter(
+  const missing = tryMissingEntries(inventory, change).filter(
     ({ name }) => name in returningMasters(change) || isWorkingMaster(world, name, change),
   );
   if (missing.length === 0) return { first: [], edits: [], last: [], notes: [] };
-  const texts = withTexts(inventory.texts, removals);
-  const { entries, files, notes } = restoreMasters(texts, missing, change, holdersAfterReturn(world, change));
+  const texts = withEditedFiles(inventory.texts, removals);
+  const { entries, files, notes } = restoreMasters(texts, missing, change, caHostsAfterReturn(world, change));
   const back = namesOfEntries(entries);
   const edits = files.map((file): PlannedEdit => ({
     path: file.path,
     text: file.text,
     out: [],
     back,
-    doing: describeReturn(file, back),
+    description: describeReturn(file, back),
   }));
   const { ansible } = world;
   const problem =
     ansible?.back !== undefined && "difference" in ansible
       ? `ansible-inventory does not agree with putting it back: ${ansible.difference}; put it there by hand`
-      : uncommittedRefusal(inventory, edits, ownChanges, change)?.message;
+      : uncommittedRefusal(inventory, edits, uncommitted, change)?.message;
   if (problem === undefined || entries[0] === undefined)
     return { first: planHostVarsRestore(inventory, missing, change), edits, last: [], notes };
   const note = `${back.join(", ")}, not in [${entries[0].group}] of the inventory: ${problem}`;
@@ -66,13 +66,13 @@ export function planReturnAfter(
 
 /** Plans to move a returning master's newest saved variables back into `host_vars`, unless it has new ones there. */
 function planHostVarsRestore(inventory: InventoryFacts, missing: readonly MissingEntry[], change: Change): Step[] {
-  const { varsAside = [] } = inventory;
-  const unlisted = missing.filter(({ name, group }) => group === "masters" && name in returningMasters(change));
-  const paths = (varsAside.length === 0 ? [] : unlisted).flatMap(({ name }) => {
+  const { movedHostVars = [] } = inventory;
+  const unlistedMasters = missing.filter(({ name, group }) => group === "masters" && name in returningMasters(change));
+  const paths = (movedHostVars.length === 0 ? [] : unlistedMasters).flatMap(({ name }) => {
     const names = presentAndFormerNames(inventory.texts, identityOf(name, change));
     const existing = hostVarsOf(inventory, names);
-    const movedAside = groupBy(hostVarsOf({ ...inventory, hostVars: varsAside }, names), originalHostVarsPath);
-    return [...movedAside].flatMap(([place, [newest]]) => (existing.includes(place) ? [] : newest));
+    const savedVars = groupBy(hostVarsOf({ ...inventory, hostVars: movedHostVars }, names), originalHostVarsPath);
+    return [...savedVars].flatMap(([place, [newest]]) => (existing.includes(place) ? [] : newest));
   });
   if (paths.length === 0) return [];
   const { host } = change.settings.inventory;
@@ -84,38 +84,44 @@ function planHostVarsRestore(inventory: InventoryFacts, missing: readonly Missin
 export function planInventoryReturn(world: World, change: Change): Step[] {
   const { inventory } = world;
   if (!isReachable(inventory)) return [];
-  const ownChanges = findOwnChanges(inventory, world, change);
-  const plan = planReturnAfter([], { inventory, world, change }, ownChanges);
-  const earlier = [...ownChanges].filter(([, { back }]) => back.length > 0);
-  return inventorySteps(inventory, plan, new Map(earlier), change);
+  const uncommitted = findUncommittedEdits(inventory, world, change);
+  const plan = planRestoreAfterRemovals([], { inventory, world, change }, uncommitted);
+  const earlierEdits = [...uncommitted].filter(([, { back }]) => back.length > 0);
+  return inventorySteps(inventory, plan, new Map(earlierEdits), change);
 }
 
 /** Returns the World with the returning masters in the inventory, whose order decides which host holds the CAs. */
-export function withInventoryReturned(world: World, change: Change): World {
+export function withMastersInInventory(world: World, change: Change): World {
   const { inventory } = world;
   if (!isReachable(inventory)) return world;
-  const plan = () => planReturnAfter([], { inventory, world, change }, findOwnChanges(inventory, world, change));
-  const texts = withTexts(inventory.texts, undefinedIfRefused(plan)?.edits ?? []);
+  const plan = () =>
+    planRestoreAfterRemovals([], { inventory, world, change }, findUncommittedEdits(inventory, world, change));
+  const texts = withEditedFiles(inventory.texts, undefinedIfRefused(plan)?.edits ?? []);
   return { ...world, inventory: { ...inventory, texts } };
 }
 
 /** Returns the reasons why missing masters cannot be restored in the inventory. A Pulumi refresh reports them. */
 export function inventoryReturnNotes(world: World, change: Change): string[] {
   const { inventory } = world;
-  if (!isReachable(inventory) || missingIn(inventory, change).length === 0) return [];
-  const ownChanges = findOwnChanges(inventory, world, change);
-  const removals = undefinedIfRefused(() => planRemoval(inventory, world, change, ownChanges).edits) ?? [];
-  return [...planReturnAfter(removals, { inventory, world, change }, ownChanges).notes];
+  if (!isReachable(inventory) || tryMissingEntries(inventory, change).length === 0) return [];
+  const uncommitted = findUncommittedEdits(inventory, world, change);
+  const removals = undefinedIfRefused(() => planRemoval(inventory, world, change, uncommitted).edits) ?? [];
+  return [...planRestoreAfterRemovals(removals, { inventory, world, change }, uncommitted).notes];
 }
 
 export const planRemovalAndReturn: Planner = (world, change) => {
   const { inventory } = world;
   if (!isReachable(inventory)) return planInventory(world, change);
-  const ownChanges = findOwnChanges(inventory, world, change);
-  const out = planRemoval(inventory, world, change, ownChanges);
-  const back = planReturnAfter(out.edits, { inventory, world, change }, ownChanges);
+  const uncommitted = findUncommittedEdits(inventory, world, change);
+  const out = planRemoval(inventory, world, change, uncommitted);
+  const back = planRestoreAfterRemovals(out.edits, { inventory, world, change }, uncommitted);
   const edits = mergeEdits(out.edits, back.edits);
-  return inventorySteps(inventory, { first: [...out.first, ...back.first], edits, last: out.last }, ownChanges, change);
+  return inventorySteps(
+    inventory,
+    { first: [...out.first, ...back.first], edits, last: out.last },
+    uncommitted,
+    change,
+  );
 };
 
 /**
@@ -123,12 +129,15 @@ export const planRemovalAndReturn: Planner = (world, change) => {
  * that the next run can finish an interrupted one. If the two orders conflict, a file is edited twice.
  */
 function mergeEdits(removals: readonly PlannedEdit[], returns: readonly PlannedEdit[]): PlannedEdit[] {
-  const waiting = [...removals];
+  const pendingRemovals = [...removals];
   const merged = returns.flatMap((edit) => {
-    const due = waiting.splice(0, waiting.findIndex(({ path }) => path === edit.path) + 1);
-    const sameFile = due.pop();
-    if (sameFile === undefined) return [edit];
-    return [...due, { ...edit, out: sameFile.out, doing: `${sameFile.doing}; ${edit.doing}` }];
+    const dueRemovals = pendingRemovals.splice(0, pendingRemovals.findIndex(({ path }) => path === edit.path) + 1);
+    const sameFileRemoval = dueRemovals.pop();
+    if (sameFileRemoval === undefined) return [edit];
+    return [
+      ...dueRemovals,
+      { ...edit, out: sameFileRemoval.out, description: `${sameFileRemoval.description}; ${edit.description}` },
+    ];
   });
-  return [...merged, ...waiting];
+  return [...merged, ...pendingRemovals];
 }

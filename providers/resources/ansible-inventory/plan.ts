@@ -13,7 +13,7 @@ import {
   editableFiles,
   hostVarsOf,
   inventoryPathOf,
-  surplusCopies,
+  oldCopiesToDelete,
 } from "../../cluster/inventory/facts.ts";
 import type { InventoryCommit } from "../../cluster/inventory/git.ts";
 import { leavingHostNames } from "../../engine/model/change-hosts.ts";
@@ -26,7 +26,7 @@ import type { FileEdit } from "../../formats/inventory/edit.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { FactsUnavailable, Refusal, withRefusalContext } from "../../formats/text/refusal.ts";
 import { type PlannedEdit, commitSteps, uncommittedRefusal } from "./plan-commit.ts";
-import { type OwnChanges, findOwnChanges } from "./uncommitted-edits.ts";
+import { type UncommittedEdits, findUncommittedEdits } from "./uncommitted-edits.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -59,9 +59,9 @@ export const planInventory: Planner = (world, change) => {
     if (noHostLeaves(change)) return [];
     throw new FactsUnavailable(`the inventory could not be read: ${inventory.unreachable}`);
   }
-  const ownChanges = findOwnChanges(inventory, world, change);
-  const earlier = [...ownChanges].filter(([, { out }]) => out.length > 0);
-  return inventorySteps(inventory, planRemoval(inventory, world, change, ownChanges), new Map(earlier), change);
+  const uncommitted = findUncommittedEdits(inventory, world, change);
+  const earlierEdits = [...uncommitted].filter(([, { out: removedHosts }]) => removedHosts.length > 0);
+  return inventorySteps(inventory, planRemoval(inventory, world, change, uncommitted), new Map(earlierEdits), change);
 };
 
 /** Plans to remove leaving hosts from their inventory groups, and to move each CA holder to the top of its group. */
@@ -69,55 +69,57 @@ export function planRemoval(
   inventory: InventoryFacts,
   world: World,
   change: Change,
-  ownChanges: OwnChanges,
+  uncommitted: UncommittedEdits,
 ): InventoryPlan {
   if (noHostLeaves(change)) return { first: [], edits: [], last: [] };
   return withRefusalContext(`${inventoryHost(change)}: ${inventoryPathOf(inventory)}`, () => {
-    const out = leavingHostNames(change);
+    const removedHosts = leavingHostNames(change);
     const edits = editedInventory(inventory, world, change).edits.map((edit): PlannedEdit => ({
       path: edit.path,
       text: edit.text,
-      out,
+      out: removedHosts,
       back: [],
-      doing: describeEdit(edit, change),
+      description: describeEdit(edit, change),
     }));
     // Some aliases can be matched to a leaving host only by the address in their `host_vars` file. Those files are
     // moved last, so that the next run still recognizes the aliases if this run is killed.
     const moved = change.settings.inventory.moveHostVars ? leavingHostVars(inventory, change) : [];
-    const last = moved.length === 0 ? [] : hostVarsOf(inventory, aliasesByHostVars(inventory, change));
-    const first = moved.filter((path) => !last.includes(path));
+    const movedLast = moved.length === 0 ? [] : hostVarsOf(inventory, aliasesByHostVars(inventory, change));
+    const movedFirst = moved.filter((path) => !movedLast.includes(path));
     const { ansible } = world;
     if (edits.length > 0 && ansible !== undefined && ansible.back === undefined && "difference" in ansible) {
       const text = `ansible-inventory does not agree with the edit: ${ansible.difference}; take the host out by hand`;
       throw new Refusal("ansible-disagrees", text);
     }
-    const refusal = uncommittedRefusal(inventory, edits, ownChanges, change);
+    const refusal = uncommittedRefusal(inventory, edits, uncommitted, change);
     if (refusal !== undefined) throw refusal;
-    return { first: moveSteps(first, change), edits, last: moveSteps(last, change) };
+    return { first: moveHostVarsSteps(movedFirst, change), edits, last: moveHostVarsSteps(movedLast, change) };
   });
 }
 
 export const inventorySteps = (
   inventory: InventoryFacts,
-  { first, edits, last }: InventoryPlan,
-  ownChanges: OwnChanges,
+  { first: movedFirst, edits, last: movedLast }: InventoryPlan,
+  uncommitted: UncommittedEdits,
   change: Change,
 ): Step[] => [
-  ...first,
+  ...movedFirst,
   ...editSteps(inventory, edits, change),
-  ...commitSteps(inventory, edits, ownChanges, change),
-  ...last,
+  ...commitSteps(inventory, edits, uncommitted, change),
+  ...movedLast,
 ];
 
-const isLocal = ({ settings }: Change): boolean => settings.inventory.host === undefined;
+const isInventoryLocal = ({ settings }: Change): boolean => settings.inventory.host === undefined;
 
-function moveSteps(paths: readonly string[], change: Change): Step[] {
+function moveHostVarsSteps(paths: readonly string[], change: Change): Step[] {
   if (paths.length === 0) return [];
   const title = `${truncatedList(paths, maxNamesInTitle)}: move aside, into the folder retired-<run> there, which Ansible takes for no host's`;
   const extraNotes = paths.length > maxNamesInTitle && {
     notes: [`the others: ${paths.slice(maxNamesInTitle).join(", ")}`],
   };
-  return [{ do: "move-host-vars", host: inventoryHost(change), local: isLocal(change), paths, title, ...extraNotes }];
+  return [
+    { do: "move-host-vars", host: inventoryHost(change), local: isInventoryLocal(change), paths, title, ...extraNotes },
+  ];
 }
 
 function editSteps(inventory: InventoryFacts, edits: readonly PlannedEdit[], change: Change): Step[] {
@@ -127,9 +129,9 @@ function editSteps(inventory: InventoryFacts, edits: readonly PlannedEdit[], cha
     const isSameFile = ({ path }: PlannedEdit): boolean => path === file.path;
     const before = fileWithText(file, edits.slice(0, index).findLast(isSameFile)?.text ?? file.text);
     // A later edit may need lines from the file's backup copies, so only the file's last edit deletes old copies.
-    const kept = edits.findLastIndex(isSameFile) > index && { kept: [] };
-    const step = inventoryEditStep({ ...file, ...before, ...kept }, edit.text, edit.doing, change);
-    if (inventory.strays?.includes(file) !== true) return [step];
+    const noPruning = edits.findLastIndex(isSameFile) > index && { kept: [] };
+    const step = inventoryEditStep({ ...file, ...before, ...noPruning }, edit.text, edit.description, change);
+    if (inventory.ignoredFiles?.includes(file) !== true) return [step];
     const reason = "openshift-ansible's playbooks read this file, though a bare ansible does not";
     return [{ ...step, notes: [reason, ...(step.notes ?? [])] }];
   });
@@ -151,19 +153,19 @@ function gitNotes({ git }: InventoryFileFacts, change: Change): string[] {
     : [`${where}: commit the change, or have it committed by inventory.commit`];
 }
 
-function inventoryEditStep(file: InventoryFileFacts, after: string, doing: string, change: Change): Step {
+function inventoryEditStep(file: InventoryFileFacts, after: string, description: string, change: Change): Step {
   const { keep } = change.settings.backup;
-  const surplus = surplusCopies(file, keep);
+  const copiesToDelete = oldCopiesToDelete(file, keep);
   return {
     do: "edit-inventory",
     host: inventoryHost(change),
     edit: { before: { path: file.path, text: file.text, sha256: file.sha256 }, after },
-    local: isLocal(change),
+    local: isInventoryLocal(change),
     real: file.real ?? file.path,
-    surplus,
-    title: `${file.path}: ${doing}`,
+    surplus: copiesToDelete,
+    title: `${file.path}: ${description}`,
     notes: [
-      `the file as it was is kept beside it; ${keep} such copies are, the newest${surplus.length === 0 ? "" : `, so once the new file is proved these go: ${surplus.join(", ")}`}`,
+      `the file as it was is kept beside it; ${keep} such copies are, the newest${copiesToDelete.length === 0 ? "" : `, so once the new file is proved these go: ${copiesToDelete.join(", ")}`}`,
       ...gitNotes(file, change),
     ],
   };

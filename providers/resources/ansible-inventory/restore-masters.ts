@@ -10,7 +10,7 @@ import { type FirstOfGroup, restoreNames } from "../../formats/inventory/edit.ts
 import {
   type Inventories,
   type InventoryPart,
-  type NamedText,
+  type FileText,
   hostsInGroupOrder,
   namesInInventory,
   readInventories,
@@ -28,12 +28,12 @@ export type InventoryFileTexts = InventoryTexts<InventoryFileFacts>;
 const isListedIn = (texts: InventoryTexts, group: string, host: HostIdentity): boolean =>
   hostsInGroupOrder(texts.read(), group, [host]).length > 0;
 
-interface RestoredFile extends NamedText {
+interface RestoredFile extends FileText {
   /** The path of the backup copy that the restored lines come from. Undefined if the line was newly written. */
   readonly copy?: string;
 }
 
-export const withTexts = (texts: InventoryFileTexts, edited: readonly NamedText[]): InventoryFileTexts =>
+export const withEditedFiles = (texts: InventoryFileTexts, edited: readonly FileText[]): InventoryFileTexts =>
   edited.length === 0
     ? texts
     : texts.other(
@@ -64,41 +64,41 @@ function restoreGroups(texts: InventoryFileTexts, host: HostIdentity, change: Ch
   if (!isWithoutMember(host.name, change)) return restoreFromCopies(texts, host);
   const etcdGroups = etcdOnlyGroups(texts.read().resolved);
   const edited = restoreFromCopies(texts, host, (group) => group !== "etcd" && !etcdGroups.has(group));
-  const candidate = withTexts(texts, edited);
+  const candidate = withEditedFiles(texts, edited);
   if (isListedIn(candidate, "etcd", host) && !isListedIn(texts, "etcd", host))
     throw new Refusal(
       "group-shared",
       "it has no etcd member, and its former lines would put it into [etcd] too: list the hosts of [etcd] separately",
     );
-  const full = undefinedIfRefused(() => withTexts(texts, restoreFromCopies(texts, host)).read());
-  const key = full && findLostVariable(full, candidate.read(), host);
-  if (key !== undefined)
+  const withEtcdLine = undefinedIfRefused(() => withEditedFiles(texts, restoreFromCopies(texts, host)).read());
+  const variable = withEtcdLine && findLostVariable(withEtcdLine, candidate.read(), host);
+  if (variable !== undefined)
     throw new Refusal(
       "no-way-back",
-      `it has no etcd member, and only its former line in [etcd] sets ${key}: put it back manually`,
+      `it has no etcd member, and only its former line in [etcd] sets ${variable}: put it back manually`,
     );
   return edited;
 }
 
 /** Finds a variable that the host needs as a master, and that it would lose without its line in `[etcd]`. */
-function findLostVariable(full: Inventories, without: Inventories, host: HostIdentity): string | undefined {
+function findLostVariable(withEtcdLine: Inventories, without: Inventories, host: HostIdentity): string | undefined {
   const variablesIn = ({ resolved }: Inventories, name: string) =>
-    new Map([...(resolved.hosts.get(name)?.own ?? [])].filter(([key]) => !key.startsWith("etcd_")));
-  return [...namesInInventory(full, host)]
+    new Map([...(resolved.hosts.get(name)?.own ?? [])].filter(([variable]) => !variable.startsWith("etcd_")));
+  return [...namesInInventory(withEtcdLine, host)]
     .filter((name) => without.resolved.hosts.has(name))
-    .map((name) => findDifferingKey(variablesIn(full, name), variablesIn(without, name)))
-    .find((key) => key !== undefined);
+    .map((name) => findDifferingKey(variablesIn(withEtcdLine, name), variablesIn(without, name)))
+    .find((variable) => variable !== undefined);
 }
 
 /** Restores the host's `[etcd]` line, which may be in an older backup than its other lines, or writes a new line. */
 function restoreEtcdLine(texts: InventoryFileTexts, host: HostIdentity): RestoredFile[] {
-  const all = texts.read();
-  const etcdGroups = etcdOnlyGroups(all.resolved);
+  const parsed = texts.read();
+  const etcdGroups = etcdOnlyGroups(parsed.resolved);
   const edited = restoreFromCopies(texts, host, (group) => group === "etcd" || etcdGroups.has(group));
   if (edited.length > 0) return edited;
-  const names = namesInInventory(all, host);
-  const name = all.resolved.groups.get("masters")?.hosts.find((listed) => names.has(listed));
-  const file = all.files.findLast(({ inventory }) => inventory.hosts.some(({ group }) => group === "etcd"));
+  const names = namesInInventory(parsed, host);
+  const name = parsed.resolved.groups.get("masters")?.hosts.find((listed) => names.has(listed));
+  const file = parsed.files.findLast(({ inventory }) => inventory.hosts.some(({ group }) => group === "etcd"));
   if (name === undefined || file === undefined || detectInventoryFormat(file) !== "ini") return [];
   return [{ path: file.path, text: appendToIniGroup(file.text, "etcd", name) }];
 }
@@ -113,11 +113,11 @@ function restoreEntry(texts: InventoryFileTexts, { name, group }: MissingEntry, 
   if (remedy !== undefined) throw new Refusal("master-not-listed", remedy);
   const edited = group === "etcd" ? restoreEtcdLine(texts, host) : restoreGroups(texts, host, change);
   if (edited.length === 0) return [];
-  const candidate = withTexts(texts, edited).read();
+  const candidate = withEditedFiles(texts, edited).read();
   const names = namesInInventory(candidate, host);
   // Some of the host's lines may exist already, so the two inventories are compared with the host removed from both.
-  const without = ({ files: parts }: Inventories): Inventories =>
-    readInventories(parts.map((part) => ({ path: part.path, text: part.drop(names).text })));
+  const without = ({ files: parsedFiles }: Inventories): Inventories =>
+    readInventories(parsedFiles.map((part) => ({ path: part.path, text: part.drop(names).text })));
   const difference = inventoryDifference(without(texts.read()).resolved, without(candidate).resolved, {
     leaving: new Set(),
   });
@@ -139,10 +139,10 @@ export function presentAndFormerNames(texts: InventoryFileTexts, host: HostIdent
   const names = [texts, ...candidate.map((version) => new InventoryTexts(version, texts))].map(
     (version) => undefinedIfRefused(() => namesInInventory(version.read(), host)) ?? [],
   );
-  return new Set([host.name, ...host.addresses, ...names.flatMap((subset) => [...subset])]);
+  return new Set([host.name, ...host.addresses, ...names.flatMap((matching) => [...matching])]);
 }
 
-export interface FileWithMasters extends NamedText {
+export interface EditedInventoryFile extends FileText {
   /** The paths of the backup copies that the restored lines come from. */
   readonly copies: readonly string[];
   /** The masters that get a new line in `[etcd]`, because no backup copy has a line for them. */
@@ -152,7 +152,7 @@ export interface FileWithMasters extends NamedText {
 export interface RestoredInventory {
   readonly entries: readonly MissingEntry[];
   /** The changed files, in the order in which they are written. */
-  readonly files: readonly FileWithMasters[];
+  readonly files: readonly EditedInventoryFile[];
   /** The reasons why some masters cannot be restored. */
   readonly notes: readonly string[];
 }
@@ -162,43 +162,45 @@ export function restoreMasters(
   texts: InventoryFileTexts,
   missing: readonly MissingEntry[],
   change: Change,
-  order: readonly FirstOfGroup[],
+  caHolders: readonly FirstOfGroup[],
 ): RestoredInventory {
   const [entries, notes]: [MissingEntry[], string[]] = [[], []];
-  const sources: (RestoredFile & MissingEntry)[] = [];
+  const restorations: (RestoredFile & MissingEntry)[] = [];
   let current = texts;
   for (const name of namesOfEntries(missing))
     for (const group of ["masters", "etcd"] as const) {
       const problem = `${name} works and is not in [${group}] of the inventory`;
       try {
-        if (!needsEntry({ name, group }, missing, current, change)) continue;
+        if (!needsGroupEntry({ name, group }, missing, current, change)) continue;
         const edited = restoreEntry(current, { name, group }, change);
         if (edited.length === 0) {
           notes.push(`${problem}, and no kept copy has it: put it there by hand`);
           break;
         }
-        sources.push(...edited.map((file) => ({ ...file, name, group })));
+        restorations.push(...edited.map((file) => ({ ...file, name, group })));
         entries.push({ name, group });
-        current = withTexts(current, edited);
+        current = withEditedFiles(current, edited);
       } catch (error) {
         if (!(error instanceof Refusal)) throw error;
         notes.push(`${problem}: ${error.message}`);
         break;
       }
     }
-  const parts =
-    entries.length === 0 ? [] : sortMastersFileLast(current.edited([], order).after, namesOfEntries(entries), change);
-  const files = parts.flatMap(({ path, text }) => {
-    const subset = sources.filter((source) => source.path === path);
-    const copies = [...new Set(subset.flatMap(({ copy }) => copy ?? []))];
-    const added = namesOfEntries(subset.filter(({ copy }) => copy === undefined));
-    return subset.length === 0 ? [] : [{ path, text, copies, added }];
+  const parsedFiles =
+    entries.length === 0
+      ? []
+      : sortMastersFileLast(current.edited([], caHolders).after, namesOfEntries(entries), change);
+  const files = parsedFiles.flatMap(({ path, text }) => {
+    const matching = restorations.filter((source) => source.path === path);
+    const copies = [...new Set(matching.flatMap(({ copy }) => copy ?? []))];
+    const added = namesOfEntries(matching.filter(({ copy }) => copy === undefined));
+    return matching.length === 0 ? [] : [{ path, text, copies, added }];
   });
   return { entries, files, notes };
 }
 
 /** A restored master that runs an etcd member must also be added to `[etcd]`, if the inventory has that group. */
-function needsEntry(
+function needsGroupEntry(
   { name, group }: MissingEntry,
   missing: readonly MissingEntry[],
   current: InventoryFileTexts,
@@ -212,11 +214,11 @@ function needsEntry(
 }
 
 /** Puts the file with `[masters]` last, so that if this run is killed, the next run still finds the master missing. */
-function sortMastersFileLast(all: Inventories, hosts: readonly string[], change: Change): InventoryPart[] {
-  const names = new Set(hosts.flatMap((name) => [...namesInInventory(all, identityOf(name, change))]));
-  const isLast = ({ inventory }: InventoryPart): boolean =>
+function sortMastersFileLast(parsed: Inventories, hosts: readonly string[], change: Change): InventoryPart[] {
+  const names = new Set(hosts.flatMap((name) => [...namesInInventory(parsed, identityOf(name, change))]));
+  const listsMaster = ({ inventory }: InventoryPart): boolean =>
     inventory.hosts.some((entry) => entry.group === "masters" && names.has(entry.name));
-  return all.files.toSorted((a, b) => Number(isLast(a)) - Number(isLast(b)));
+  return parsed.files.toSorted((a, b) => Number(listsMaster(a)) - Number(listsMaster(b)));
 }
 
 export const describeRestore = (hosts: readonly string[]): string =>

@@ -1,8 +1,8 @@
 /** Finds the edits that an earlier run made and did not commit, by replaying them on the committed files. */
 import {
   caHoldersByGroup,
-  holdersToPutFirst,
-  holdersAfterReturn,
+  caHostsToPutFirst,
+  caHostsAfterReturn,
   leavingIdentities,
 } from "../../actions/inventory/leaving.ts";
 import { type InventoryFacts, type InventoryFileFacts, inventoryFiles } from "../../cluster/inventory/facts.ts";
@@ -20,17 +20,12 @@ import { withNamesOfNodes } from "../../engine/model/nodes.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { fileFromBytes } from "../../formats/facts.ts";
 import type { LeavingIdentity } from "../../formats/inventory/edit.ts";
-import {
-  type Inventories,
-  type NamedText,
-  hostsInGroupOrder,
-  namesInInventory,
-} from "../../formats/inventory/files.ts";
+import { type Inventories, type FileText, hostsInGroupOrder, namesInInventory } from "../../formats/inventory/files.ts";
 import { declarationsOfName } from "../../formats/inventory/model/host-names.ts";
 import { groupsToKeep } from "../../formats/inventory/model/leave-group.ts";
 import { addressesOf, asMasters, asNodes } from "../../formats/roles.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { type InventoryFileTexts, restoreMasters, withTexts } from "./restore-masters.ts";
+import { type InventoryFileTexts, restoreMasters, withEditedFiles } from "./restore-masters.ts";
 
 /** The hosts that an edit removes from the inventory (`out`), and the hosts that it restores (`back`). */
 export interface EditedHosts {
@@ -39,7 +34,7 @@ export interface EditedHosts {
 }
 
 /** The uncommitted edits that this program made, by file path. */
-export type OwnChanges = ReadonlyMap<string, EditedHosts>;
+export type UncommittedEdits = ReadonlyMap<string, EditedHosts>;
 
 const committedTexts = ({ texts }: InventoryFacts): InventoryFileTexts =>
   texts.other(
@@ -54,7 +49,7 @@ export const hasUncommittedFiles = (inventory: InventoryFacts, change: Change): 
   change.settings.inventory.commit && inventoryFiles(inventory).some(isUncommitted);
 
 /** Returns the Change with all hosts that were retired earlier added to its leaving hosts. */
-export function withPastDepartures(change: Change): Change {
+export function withRetiredAsLeaving(change: Change): Change {
   const nodes = asNodes(addressesOf(retiredNodeBindings(change)));
   const leaving = {
     ...removedMembers(change),
@@ -67,11 +62,11 @@ export function withPastDepartures(change: Change): Change {
 }
 
 /** Checks whether the host is still listed in a group that it has to leave. */
-function isListed(all: Inventories, host: LeavingIdentity): boolean {
+function isStillListed(all: Inventories, host: LeavingIdentity): boolean {
   if (host.onlyEtcd) return hostsInGroupOrder(all, "etcd", [host]).length > 0;
-  const kept = groupsToKeep(all.resolved, host.keeps ?? []);
+  const keptGroups = groupsToKeep(all.resolved, host.keeps ?? []);
   return [...namesInInventory(all, host)].some((name) =>
-    declarationsOfName(all.inventory, name).some(({ group }) => !kept.has(group)),
+    declarationsOfName(all.inventory, name).some(({ group }) => !keptGroups.has(group)),
   );
 }
 
@@ -79,52 +74,59 @@ function isListed(all: Inventories, host: LeavingIdentity): boolean {
  * Returns the lists of items that an earlier run may have edited: only those that it finished, or all of them. Both are
  * possible, because the run may have been killed after it wrote only some of the files.
  */
-function finishedOrAll<T>(all: readonly T[], isFinished: (item: T) => boolean): (readonly T[])[] {
+function possiblyEditedSubsets<T>(all: readonly T[], isFinished: (item: T) => boolean): (readonly T[])[] {
   const finished = all.filter(isFinished);
   return finished.length === all.length ? [all] : [finished, all];
 }
 
 /** The inventory that results from replaying this program's edits on the committed files. */
-interface Replay {
+interface ReplayedInventory {
   readonly texts: InventoryFileTexts;
-  readonly changes: OwnChanges;
+  readonly changes: UncommittedEdits;
 }
 
-const changesOf = (files: readonly NamedText[], hosts: (path: string) => EditedHosts): OwnChanges =>
+const editsByPath = (files: readonly FileText[], hosts: (path: string) => EditedHosts): UncommittedEdits =>
   new Map(files.map(({ path }) => [path, hosts(path)]));
 
-function replayRemovals(inventory: InventoryFacts, world: World, change: Change): Replay[] {
-  const before = committedTexts(inventory);
-  const withPast = withPastDepartures(change);
-  const isGone = (host: LeavingIdentity): boolean => !isListed(inventory.texts.read(), host);
-  const listed = leavingIdentities(withPast).filter(
-    (host) => isListed(before.read(), host) && (isLeaving(host.name, change) || isGone(host)),
+function replayRemovals(inventory: InventoryFacts, world: World, change: Change): ReplayedInventory[] {
+  const committed = committedTexts(inventory);
+  const changeWithRetired = withRetiredAsLeaving(change);
+  const isGone = (host: LeavingIdentity): boolean => !isStillListed(inventory.texts.read(), host);
+  const listed = leavingIdentities(changeWithRetired).filter(
+    (host) => isStillListed(committed.read(), host) && (isLeaving(host.name, change) || isGone(host)),
   );
-  return finishedOrAll(listed, isGone).flatMap((hosts) => {
-    const out = hosts.map(({ name }) => name);
-    const firsts = holdersToPutFirst(out, withPast, caHoldersByGroup(world, change));
-    const edits = out.length === 0 ? [] : undefinedIfRefused(() => before.edited(hosts, firsts).edits);
-    return edits ? [{ texts: withTexts(before, edits), changes: changesOf(edits, () => ({ out, back: [] })) }] : [];
+  return possiblyEditedSubsets(listed, isGone).flatMap((hosts) => {
+    const removed = hosts.map(({ name }) => name);
+    const firstHosts = caHostsToPutFirst(removed, changeWithRetired, caHoldersByGroup(world, change));
+    const edits = removed.length === 0 ? [] : undefinedIfRefused(() => committed.edited(hosts, firstHosts).edits);
+    return edits
+      ? [{ texts: withEditedFiles(committed, edits), changes: editsByPath(edits, () => ({ out: removed, back: [] })) }]
+      : [];
   });
 }
 
-function replayReturns({ texts, changes }: Replay, inventory: InventoryFacts, world: World, change: Change): Replay[] {
+function replayReturns(
+  { texts, changes }: ReplayedInventory,
+  inventory: InventoryFacts,
+  world: World,
+  change: Change,
+): ReplayedInventory[] {
   const stillMissing = missingEntries(inventory.texts, change);
-  const entries = finishedOrAll(
+  const entries = possiblyEditedSubsets(
     missingEntries(texts, change),
     ({ name, group }) => !stillMissing.some((entry) => entry.name === name && entry.group === group),
   );
   return entries
     .filter((subset) => subset.length > 0)
     .map((subset) => {
-      const { files, entries: done } = restoreMasters(texts, subset, change, holdersAfterReturn(world, change));
+      const { files, entries: done } = restoreMasters(texts, subset, change, caHostsAfterReturn(world, change));
       const hosts = (path: string): EditedHosts => ({ out: changes.get(path)?.out ?? [], back: namesOfEntries(done) });
-      return { texts: withTexts(texts, files), changes: changesOf(files, hosts) };
+      return { texts: withEditedFiles(texts, files), changes: editsByPath(files, hosts) };
     });
 }
 
 /** Finds the files whose only difference from the last commit is that this program removed or restored hosts. */
-export function findOwnChanges(inventory: InventoryFacts, world: World, change: Change): OwnChanges {
+export function findUncommittedEdits(inventory: InventoryFacts, world: World, change: Change): UncommittedEdits {
   if (!hasUncommittedFiles(inventory, change)) return new Map();
   const replays = (undefinedIfRefused(() => replayRemovals(inventory, world, change)) ?? []).flatMap((replay) => [
     replay,

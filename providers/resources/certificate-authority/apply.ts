@@ -39,7 +39,7 @@ interface CaStream extends Omit<IncomingCaArchive, "digest" | "run"> {
  * Installs the CA only after it has matched the planned digest and has signed a certificate that the cluster trusts.
  * @throws RemoteError (the target is unchanged); Error if the archive was altered; Refusal if it cannot be opened
  */
-export async function handOver(
+export async function handOverCa(
   context: StepContext,
   step: HandOverStep,
   folders: Readonly<Record<HandOverStep["authority"], string>> = caFolders,
@@ -47,11 +47,11 @@ export async function handOver(
   const target = remoteHostOf(context, step.host);
   const what = `taking over ${caDetails[step.authority].what}`;
   const { stdin, bytes, ...source } = await streamFromSource(context, step);
-  const delivered = { ...source, digest: step.digest, run: context.session.run };
+  const installOptions = { ...source, digest: step.digest, run: context.session.run };
   const script =
     step.authority === "etcd"
-      ? installEtcdCaShell({ ...delivered, folder: folders.etcd })
-      : installSerialShell({ ...delivered, folder: folders.openshift });
+      ? installEtcdCaShell({ ...installOptions, folder: folders.etcd })
+      : installSerialShell({ ...installOptions, folder: folders.openshift });
   const { stdout } = await target.run(script, { what, deadline: transferSeconds(bytes), stdin });
   const digest = /^digest ([0-9a-f]{64})$/m.exec(stdout)?.[1];
   if (digest !== step.digest)
@@ -69,20 +69,23 @@ export async function handOver(
 
 function streamFromSource(context: StepContext, step: HandOverStep): Promise<CaStream> {
   const { from, place, authority } = step;
-  const isTree = authority === "etcd";
-  if ("made" in from) return streamOfFile(posix.basename(place), `${from.made}\n`);
+  const isEtcdCa = authority === "etcd";
+  if ("made" in from) return packSingleFile(posix.basename(place), `${from.made}\n`);
   if ("archive" in from) {
-    const members = from.archive.places.find(({ path }) => path === place)?.members;
+    const tarPaths = from.archive.places.find(({ path }) => path === place)?.members;
     const folder = posix.dirname(place.slice(1));
-    return streamFromArchive(context, step.host, from.archive, members, isTree ? posix.dirname(folder) : folder);
+    return streamFromArchive(context, step.host, from.archive, tarPaths, isEtcdCa ? posix.dirname(folder) : folder);
   }
-  const folder = isTree ? posix.dirname(posix.dirname(place)) : posix.dirname(place);
-  const members = isTree ? ["ca", "generated_certs"] : ["ca.serial.txt"];
-  return streamFromHost(context, from.host, folder, members);
+  const folder = isEtcdCa ? posix.dirname(posix.dirname(place)) : posix.dirname(place);
+  const tarPaths = isEtcdCa ? ["ca", "generated_certs"] : ["ca.serial.txt"];
+  return streamFromHost(context, from.host, folder, tarPaths);
 }
 
 /** Copies the folder of an additional CA (logging or service catalog) to a remaining master, unchanged. */
-export async function copySigner(context: StepContext, { host, folder, from }: Step<"take-signer">): Promise<void> {
+export async function copyAdditionalCa(
+  context: StepContext,
+  { host, folder, from }: Step<"take-signer">,
+): Promise<void> {
   const parent = posix.dirname(folder);
   const name = posix.basename(folder);
   const { stdin, bytes, ...source } =
@@ -94,7 +97,7 @@ export async function copySigner(context: StepContext, { host, folder, from }: S
   await remoteHostOf(context, host).run(script, options);
 }
 
-async function streamOfFile(name: string, text: string): Promise<CaStream> {
+async function packSingleFile(name: string, text: string): Promise<CaStream> {
   const archive = pack();
   archive.entry({ name, mode: 0o644, uid: 0, gid: 0 }, text);
   archive.finalize();
@@ -107,10 +110,10 @@ async function streamFromHost(
   context: StepContext,
   name: string,
   folder: string,
-  members: readonly string[],
+  tarPaths: readonly string[],
 ): Promise<CaStream> {
-  const { bytes: stdin } = await remoteHostOf(context, name).run(packCaShell(folder, members), {
-    what: `packing ${members.join(" and ")} of ${folder}`,
+  const { bytes: stdin } = await remoteHostOf(context, name).run(packCaShell(folder, tarPaths), {
+    what: `packing ${tarPaths.join(" and ")} of ${folder}`,
     deadline: 120,
     limit: maxCaBytes + 8 * 1024 * 1024,
   });
@@ -122,16 +125,16 @@ async function streamFromArchive(
   context: StepContext,
   target: string,
   from: ArchivedCa,
-  members: readonly string[] | undefined,
+  tarPaths: readonly string[] | undefined,
   root: string,
 ): Promise<CaStream> {
   const { archive, bytes } = from;
-  if (members === undefined || !(await isUnaltered(from, false)))
+  if (tarPaths === undefined || !(await isUnaltered(from, false)))
     throw new Error(`${archive} is no longer what its manifest says: run this again, for an older one to be found`);
   context.log(`${archive} is what its manifest says; sending it to ${target}, which takes what it needs out of it`);
   const { identity } = context.change.settings.backup;
-  const plain = await openArchive(archive, decryptionOptionsFor(identity));
+  const decrypted = await openArchive(archive, decryptionOptionsFor(identity));
   // Errors reach whatever reads the stream later. Until then, this handler keeps an error from crashing the process.
-  plain.on("error", () => undefined);
-  return { stdin: () => plain, bytes, members, root, gzip: isGzipped(archive) };
+  decrypted.on("error", () => undefined);
+  return { stdin: () => decrypted, bytes, members: tarPaths, root, gzip: isGzipped(archive) };
 }

@@ -4,7 +4,7 @@ import type { FactSource } from "../../engine/lifecycle/fact-access.ts";
 import { stayingHosts } from "../../engine/model/change-hosts.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { mapValuesAsync, filterKeys } from "../../formats/collections.ts";
-import { newHoldersOf } from "./plan-backup.ts";
+import { newCaHoldersOf } from "./plan-backup.ts";
 
 /**
  * Adds the new CA holders' archives to `World.archives`. Never throws. A host that this run backed up after it received
@@ -16,9 +16,9 @@ export async function collectCaHolderArchives(
   world: World,
   change: Change,
 ): Promise<Partial<World>> {
-  const holders = newHoldersOf(world, change).filter((host) => !isBackedUpAfterHandOver(session, host));
+  const caHolders = newCaHoldersOf(world, change).filter((host) => !isBackedUpAfterHandOver(session, host));
   const archives = await mapValuesAsync(
-    filterKeys(stayingHosts(change), (name) => holders.includes(name)),
+    filterKeys(stayingHosts(change), (name) => caHolders.includes(name)),
     (_host, name) => session.driver.probes.archivedCas(session.archive, name),
   );
   return { archives: { ...world.archives, ...archives } };

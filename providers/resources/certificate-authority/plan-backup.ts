@@ -10,7 +10,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { ifReachable } from "../../formats/facts.ts";
 
 /** Returns the remaining hosts that take over any CA from a leaving host, even if the CA has already been copied. */
-export function newHoldersOf(world: World, change: Change): string[] {
+export function newCaHoldersOf(world: World, change: Change): string[] {
   if (noHostLeaves(change)) return [];
   const [openshift, etcd] = [findCaHolders(world, change, "openshift"), findCaHolders(world, change, "etcd")];
   const hasSigners = leavingMasters(change).some(
@@ -20,8 +20,8 @@ export function newHoldersOf(world: World, change: Change): string[] {
   return [...new Set([openshift.newHolder, etcd.newHolder, signerHolder])].filter((host) => host !== undefined);
 }
 
-export const planHolderBackups = (world: World, change: Change, handOvers: readonly Step[]): Step<"backup">[] =>
-  newHoldersOf(world, change)
+export const planCaHolderBackups = (world: World, change: Change, handOvers: readonly Step[]): Step<"backup">[] =>
+  newCaHoldersOf(world, change)
     .filter((host) => handOvers.some((step) => step.host === host) || isArchiveOutdated(host, world, change))
     .map((host) => {
       const isMaster = staysAs(host, change, "master");
@@ -37,8 +37,10 @@ function isArchiveOutdated(host: string, world: World, change: Change): boolean 
   const isMaster = staysAs(host, change, "master");
   const newest = archives.find((archive) => !isMaster || isMasterArchive(host, archive));
   const lacksCa = facts.authority.some(
-    (live) =>
-      !newest?.places.some((saved) => saved.path === live.path && serialNumberOf(saved) === serialNumberOf(live)),
+    (liveCa) =>
+      !newest?.places.some(
+        (savedCa) => savedCa.path === liveCa.path && serialNumberOf(savedCa) === serialNumberOf(liveCa),
+      ),
   );
   return lacksCa || (isMaster && facts.signers.some((folder) => newest?.signers?.includes(folder) !== true));
 }

@@ -3,7 +3,7 @@ import { type CaHolders, type CaHandover, findCaHolders, isReadableArchive } fro
 import { refuseCaHandover } from "../../actions/ca-refusals.ts";
 import type { ArchivedCa, CaName } from "../../cluster/archive/archived-ca.ts";
 import { caDetails, caTransferCommands } from "../../cluster/master/ca-transfer.ts";
-import { signerFolders } from "../../cluster/paths.ts";
+import { extraCaFolders } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
 import { isLeaving, leavingHostNames, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
 import { leavingMasterFacts, noHostLeaves, requireMasterFacts } from "../../engine/model/planner.ts";
@@ -38,12 +38,12 @@ export const planCaHandOvers: Planner = (world, change) => {
   for (const name of Object.keys(stayingAs(change, "master", "etcd"))) requireMasterFacts(world, name);
   return [
     ...caNames.flatMap((name) => planHandOvers(world, change, findCaHolders(world, change, name))),
-    ...signerFolders.flatMap((folder) => planSigner(world, onlyLeavingAs(change, "master"), folder)),
+    ...extraCaFolders.flatMap((folder) => planAdditionalCa(world, onlyLeavingAs(change, "master"), folder)),
   ];
 };
 
 /** Plans to copy the additional CA in `folder` to the first remaining master, unless a remaining master has it. */
-function planSigner(world: World, change: Change, folder: string): Step[] {
+function planAdditionalCa(world: World, change: Change, folder: string): Step[] {
   const hasSigner = (host: string) => ifReachable(world.hosts[host])?.signers.includes(folder) === true;
   const { order } = findCaHolders(world, change, "openshift");
   const staying = order.filter((host) => staysAs(host, change, "master"));
@@ -67,10 +67,10 @@ function planSigner(world: World, change: Change, folder: string): Step[] {
   ];
 }
 
-function planHandOvers(world: World, change: Change, holders: CaHolders): Step[] {
-  const reasons = refuseCaHandover(world, change, holders);
+function planHandOvers(world: World, change: Change, caHolders: CaHolders): Step[] {
+  const reasons = refuseCaHandover(world, change, caHolders);
   if (reasons.length > 0) throw Refusal.ofAll("authority-kept", reasons);
-  return holders.handOvers.map((transfer) => handOverStep(holders.name, transfer));
+  return caHolders.handOvers.map((transfer) => handOverStep(caHolders.name, transfer));
 }
 
 function handOverStep(authority: CaName, { source, target, replaces }: CaHandover): Step {
@@ -80,19 +80,19 @@ function handOverStep(authority: CaName, { source, target, replaces }: CaHandove
     archive === undefined
       ? `from ${host} (${path.replace(/\/serial$/, "")})`
       : `from the archive ${archive.archive} of ${host}, taken ${archive.takenAt}, sha256 ${archive.sha256.slice(0, 12)}`;
-  const old = replaces === undefined ? "" : `, in place of serial ${replaces.serial}, which is kept`;
-  const common = { do: "hand-over", host: target, authority, place: path, serial, digest } as const;
+  const replacedText = replaces === undefined ? "" : `, in place of serial ${replaces.serial}, which is kept`;
+  const commonFields = { do: "hand-over", host: target, authority, place: path, serial, digest } as const;
   if (made)
     return {
-      ...common,
+      ...commonFields,
       from: { made: serial },
       title: `begin ${what} anew at serial ${serial}, above every certificate that it has signed; proved by a throw-away certificate`,
       commands: [`echo ${serial} >${path}`],
     };
   return {
-    ...common,
+    ...commonFields,
     from: archive === undefined ? { host } : { archive },
-    title: `take over ${what}, serial ${serial}, ${from}${old}; proved by a throw-away certificate`,
+    title: `take over ${what}, serial ${serial}, ${from}${replacedText}; proved by a throw-away certificate`,
     commands: caTransferCommands(authority, source.archive?.archive ?? `tar on ${host}`),
   };
 }

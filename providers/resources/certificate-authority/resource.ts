@@ -9,8 +9,8 @@ import type { ResourceDefinition } from "../../engine/lifecycle/resource-definit
 import { membersDown } from "../../engine/model/change-hosts.ts";
 import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
 import { formatStepHosts } from "../../engine/pages/outline.ts";
-import { handOver, copySigner } from "./apply.ts";
-import { planHolderBackups } from "./plan-backup.ts";
+import { handOverCa, copyAdditionalCa } from "./apply.ts";
+import { planCaHolderBackups } from "./plan-backup.ts";
 import { planCaHandOvers } from "./plan.ts";
 
 export const certificateAuthority = {
@@ -21,20 +21,24 @@ export const certificateAuthority = {
   extraFacts: ["holderArchives"],
   plan: (world, change) => {
     const handOvers = planCaHandOvers(world, change);
-    return [...handOvers, ...planHolderBackups(world, change, handOvers)];
+    return [...handOvers, ...planCaHolderBackups(world, change, handOvers)];
   },
   summarize: (steps, _world, change) => {
     const backups = steps.filter((step) => step.do === "backup");
-    const holders = formatStepHosts(backups, change);
-    if (backups.length === steps.length) return { what: "back up", on: `${holders}, with the CAs that it took over` };
-    const backup = backups.length === 0 ? "" : `; then back up ${holders}`;
-    return { what: "hand over", on: `the certificate authorities, to ${formatStepHosts(steps, change)}${backup}` };
+    const caHolders = formatStepHosts(backups, change);
+    if (backups.length === steps.length) return { what: "back up", on: `${caHolders}, with the CAs that it took over` };
+    const backupText = backups.length === 0 ? "" : `; then back up ${caHolders}`;
+    return { what: "hand over", on: `the certificate authorities, to ${formatStepHosts(steps, change)}${backupText}` };
   },
-  actions: { "hand-over": { apply: handOver, changes: "host" }, "take-signer": { apply: copySigner, changes: "host" } },
+  actions: {
+    "hand-over": { apply: handOverCa, changes: "host" },
+    "take-signer": { apply: copyAdditionalCa, changes: "host" },
+  },
   renewsOutputs: "until a return",
   liveOutputs: (world, change, _inputs, before) => {
-    const last = before.certificateAuthorities?.etcd ?? "";
-    const etcd = currentCaHolder(world, change, "etcd") || (membersDown(change).includes(last) ? last : "");
+    const lastEtcdHolder = before.certificateAuthorities?.etcd ?? "";
+    const etcd =
+      currentCaHolder(world, change, "etcd") || (membersDown(change).includes(lastEtcdHolder) ? lastEtcdHolder : "");
     return { certificateAuthorities: { openshift: currentCaHolder(world, change, "openshift"), etcd } };
   },
   notes: (world, change, outputs) => caDriftNotes(world, change, outputs.certificateAuthorities),

@@ -28,7 +28,7 @@ const memberAddedText = " added to cluster ";
 export async function joinMember(context: StepContext, step: JoinStep): Promise<void> {
   const deadline = Date.now() + etcdRetrySeconds * 1000;
   // Polling ends with the etcd revision that the new member must reach, or with the reasons not to add it.
-  const added = await pollUntilDone<string | Refusal[]>(
+  const revisionOrRefusals = await pollUntilDone<string | Refusal[]>(
     context,
     `${step.host} is a member of etcd`,
     etcdRetrySeconds,
@@ -36,25 +36,29 @@ export async function joinMember(context: StepContext, step: JoinStep): Promise<
       context.session.forget();
       const { world, change } = await context.session.collectFacts(context.change);
       const etcd = stayingEtcd(world, change)?.etcd;
-      const done = { done: revisionOf(etcd?.status) };
-      if (etcd && memberOfHost(step.host, change, etcd.members)) return done;
+      const success = { done: revisionOf(etcd?.status) };
+      if (etcd && memberOfHost(step.host, change, etcd.members)) return success;
       const refusals = memberJoinRefusals(step.host, world, change);
       if (refusals.length > 0)
         return Date.now() >= deadline ? { done: refusals } : { seen: refusalTexts(refusals).join("; ") };
-      const output = await startAndAdd(context, step);
+      const output = await enablePodAndAddMember(context, step);
       // Trust this output: a two-member etcd cluster answers no more requests until the new member is running.
-      return output.includes(memberAddedText) ? done : { seen: output };
+      return output.includes(memberAddedText) ? success : { seen: output };
     },
     backoffSeconds,
   );
-  if (Array.isArray(added))
-    throw Refusal.ofAll("join-unsafe", added, `refused, ${step.host} was not added to etcd; seen just before: `);
+  if (Array.isArray(revisionOrRefusals))
+    throw Refusal.ofAll(
+      "join-unsafe",
+      revisionOrRefusals,
+      `refused, ${step.host} was not added to etcd; seen just before: `,
+    );
   await enableEtcdPod(context, step.host);
-  await waitUntilSettled(context, await waitUntilCaughtUp(context, step.host, added));
+  await waitUntilSettled(context, await waitUntilCaughtUp(context, step.host, revisionOrRefusals));
 }
 
 /** Returns the output of `etcdctl member add`. Unless that confirms the addition, the member list must be checked. */
-async function startAndAdd(context: StepContext, { host, joining, through }: JoinStep): Promise<string> {
+async function enablePodAndAddMember(context: StepContext, { host, joining, through }: JoinStep): Promise<string> {
   await enableEtcdPod(context, host);
   const args = ["add", joining.name, `--peer-urls=${joining.peerURLs.join()}`];
   const output = await requestMemberChange(context, through, args, `adding the etcd member of ${host}`);

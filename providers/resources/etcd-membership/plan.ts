@@ -1,5 +1,5 @@
 /** Plans the removal of etcd members, one at a time, and the edits of etcd.conf on the remaining hosts. */
-import { etcdConfOf, disableEtcdSteps, disableEtcdCommands, setAsideStep } from "../../actions/etcd/plan.ts";
+import { etcdConfOf, disableEtcdSteps, disableEtcdCommands, setAsideDataStep } from "../../actions/etcd/plan.ts";
 import { disableManifestCommands } from "../../actions/static-pods/plan.ts";
 import { removeMemberCommand } from "../../cluster/commands.ts";
 import { type MemberRemoval, type ObservedMember, decideRemovals, quorumState } from "../../cluster/etcd/quorum.ts";
@@ -7,7 +7,7 @@ import { type MasterFacts, hasEtcdService, runsEtcd } from "../../cluster/master
 import { etcdPod } from "../../cluster/paths.ts";
 import { leavingAs, rejoiningMasters, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
-import { type ListReturn, incomingMembers, joiningMember, listReturnStep } from "../../engine/model/joining.ts";
+import { type ReturnListEditor, incomingMembers, joiningMember, planListRestore } from "../../engine/model/joining.ts";
 import { hasMember, observedMembers, memberRemovalInput, stayingEtcd } from "../../engine/model/members.ts";
 import {
   type ListEditor,
@@ -69,44 +69,46 @@ export function findRemovalProblem(
  */
 export const planMembership: Planner = (world, change) => {
   if (noHostLeaves(change)) return [];
-  const view = stayingEtcd(world, change);
-  if (view === undefined) throw new FactsUnavailable("no healthy etcd member that stays could be asked");
-  const observed = observedMembers(world, change, view.etcd);
-  const { verdict, reasons, removals } = decideRemovals(memberRemovalInput(observed, change));
+  const etcdView = stayingEtcd(world, change);
+  if (etcdView === undefined) throw new FactsUnavailable("no healthy etcd member that stays could be asked");
+  const allMembers = observedMembers(world, change, etcdView.etcd);
+  const { verdict, reasons, removals } = decideRemovals(memberRemovalInput(allMembers, change));
   if (verdict === "refuse") throw Refusal.ofAll("removal-unsafe", reasons);
-  const done = Object.keys(leavingAs(change, "etcd")).filter((host) => !removals.some(({ name }) => name === host));
+  const alreadyRemoved = Object.keys(leavingAs(change, "etcd")).filter(
+    (host) => !removals.some(({ name }) => name === host),
+  );
   const removalSteps = removals.flatMap((removal, n): Step[] => {
     const removedIds = removals.slice(0, n).map(({ id }) => id);
-    const present = observed.filter(({ id }) => !removedIds.includes(id));
-    const member = view.etcd.members.find(({ id }) => id === removal.id);
-    const handover = planLeaderHandover(world, change, removal.name, present);
+    const currentMembers = allMembers.filter(({ id }) => !removedIds.includes(id));
+    const member = etcdView.etcd.members.find(({ id }) => id === removal.id);
+    const handover = planLeaderHandover(world, change, removal.name, currentMembers);
     return [
       ...handover.steps,
-      removalStep(view.host, removal, member, present.length - 1, handover.note),
+      removalStep(etcdView.host, removal, member, currentMembers.length - 1, handover.note),
       ...planEtcdStop(world, change, removal.name, handover.stopped),
     ];
   });
   return [
-    ...done.flatMap((name) => planEtcdStop(world, change, name, false)),
+    ...alreadyRemoved.flatMap((name) => planEtcdStop(world, change, name, false)),
     ...removalSteps,
-    ...planConfEdits(world, change),
+    ...planEtcdConfEdits(world, change),
   ];
 };
 
 function removalStep(
-  through: string,
+  viaHost: string,
   { name: of, id }: MemberRemoval,
   member: ListedMember | undefined,
   remainingCount: number,
-  note: string,
+  titleNote: string,
 ): Step {
   const memberName = member === undefined || member.name === "" ? "unstarted" : member.name;
   return {
     do: "remove-member",
-    host: through,
+    host: viaHost,
     member: id,
     of,
-    title: `remove etcd member ${id} (${memberName}, ${member?.peerURLs.join(" ") ?? ""})${note}; judged anew right before, then prove ${remainingCount} healthy member${remainingCount === 1 ? "" : "s"}`,
+    title: `remove etcd member ${id} (${memberName}, ${member?.peerURLs.join(" ") ?? ""})${titleNote}; judged anew right before, then prove ${remainingCount} healthy member${remainingCount === 1 ? "" : "s"}`,
     commands: [removeMemberCommand(id)],
   };
 }
@@ -124,22 +126,23 @@ function planLeaderHandover(
   world: World,
   change: Change,
   name: string,
-  present: readonly ObservedMember[],
+  currentMembers: readonly ObservedMember[],
 ): LeaderHandover {
   const noHandover = { steps: [], stopped: false, note: "" };
-  const member = present.find((candidate) => candidate.name === name);
+  const member = currentMembers.find((candidate) => candidate.name === name);
   const facts = leavingMasterFacts(world, change, name);
   // A stopped member cannot hand over leadership. Its removal waits until another member is the leader.
   if (member?.leader !== true || facts === undefined || !runsEtcd(facts)) return noHandover;
-  const to = present.find((candidate) => candidate.healthy && staysAs(candidate.name, change, "etcd"));
+  const newLeader = currentMembers.find((candidate) => candidate.healthy && staysAs(candidate.name, change, "etcd"));
   const { etcdctl = "", status } = facts.etcd ?? {};
-  const tooOld = Object.entries({ etcd: status?.version ?? "", etcdctl }).find(
+  const oldVersion = Object.entries({ etcd: status?.version ?? "", etcdctl }).find(
     ([, version]) => !hasMoveLeader(version),
   );
-  if (tooOld === undefined && to !== undefined) return { ...noHandover, steps: [moveLeaderStep(name, member.id, to)] };
-  const others = quorumState(present.filter((candidate) => candidate !== member)).healthy;
-  if (others < quorumState(present).quorum) return { ...noHandover, note: ", which ends its leadership" };
-  const stop = stopLeaderStep(name, facts, member.id, (tooOld ?? ["etcd", "there"]).join(" "));
+  if (oldVersion === undefined && newLeader !== undefined)
+    return { ...noHandover, steps: [moveLeaderStep(name, member.id, newLeader)] };
+  const healthyOthers = quorumState(currentMembers.filter((candidate) => candidate !== member)).healthy;
+  if (healthyOthers < quorumState(currentMembers).quorum) return { ...noHandover, note: ", which ends its leadership" };
+  const stop = stopLeaderStep(name, facts, member.id, (oldVersion ?? ["etcd", "there"]).join(" "));
   return { steps: [stop], stopped: true, note: "" };
 }
 
@@ -149,29 +152,29 @@ export const hasMoveLeader = (version: string): boolean => {
   return major === "" || Number(major) > 3 || (Number(major) === 3 && Number(minor) >= 3);
 };
 
-const moveLeaderStep = (host: string, member: string, to: ObservedMember): Step => ({
+const moveLeaderStep = (host: string, member: string, newLeader: ObservedMember): Step => ({
   do: "move-leader",
   host,
   member,
-  to: to.id,
-  title: `move etcd's leadership from ${host} to member ${to.id} (${to.name})`,
-  commands: [sh`etcdctl move-leader ${to.id}`],
+  to: newLeader.id,
+  title: `move etcd's leadership from ${host} to member ${newLeader.id} (${newLeader.name})`,
+  commands: [sh`etcdctl move-leader ${newLeader.id}`],
 });
 
-function stopLeaderStep(host: string, facts: MasterFacts, member: string, tooOld: string): Step {
+function stopLeaderStep(host: string, facts: MasterFacts, member: string, oldVersion: string): Step {
   const [what, how, commands] = hasEtcdService(facts)
     ? ["service", "stopped and disabled", disableEtcdCommands]
     : ["pod", "etcd.yaml to disabled/", disableManifestCommands(etcdPod.manifest)];
-  const title = `etcd ${what} off before its member is removed, since it leads and ${tooOld} has no move-leader: ${how}, until port 2379 is closed and another member leads; the API may answer up to 10 s late meanwhile`;
+  const title = `etcd ${what} off before its member is removed, since it leads and ${oldVersion} has no move-leader: ${how}, until port 2379 is closed and another member leads; the API may answer up to 10 s late meanwhile`;
   return { do: "stop-leader", host, member, title, commands };
 }
 
-function planEtcdStop(world: World, change: Change, host: string, stopped: boolean): Step[] {
+function planEtcdStop(world: World, change: Change, host: string, isStopped: boolean): Step[] {
   const facts = leavingMasterFacts(world, change, host);
   if (facts === undefined) return [];
   return [
-    ...(stopped ? [] : disableEtcdSteps(facts, host)),
-    ...(change.settings.etcd.purge && facts.etcdData ? [setAsideStep(host)] : []),
+    ...(isStopped ? [] : disableEtcdSteps(facts, host)),
+    ...(change.settings.etcd.purge && facts.etcdData ? [setAsideDataStep(host)] : []),
   ];
 }
 
@@ -181,18 +184,18 @@ const initialClusterEditor = (reader: ConfReader, world: World, change: Change):
 });
 
 /** Returns the masters that an interrupted run already added to etcd, if several members join in this run. */
-const joinedEarlier = (world: World, change: Change): string[] =>
+const alreadyJoinedMasters = (world: World, change: Change): string[] =>
   incomingMembers(change).length < 2
     ? []
     : rejoiningMasters(change).filter((host) => hasMember(host, world, change) === true);
 
 /** Plans the edits of ETCD_INITIAL_CLUSTER on the hosts that remain etcd members. */
-export const planConfEdits: Planner = (world, change) =>
-  [...Object.keys(stayingAs(change, "etcd")), ...joinedEarlier(world, change)].flatMap((host): Step[] => {
+export const planEtcdConfEdits: Planner = (world, change) =>
+  [...Object.keys(stayingAs(change, "etcd")), ...alreadyJoinedMasters(world, change)].flatMap((host): Step[] => {
     const { file, reader } = etcdConfOf(world, host);
     const list = editedList(host, file, change, {
       ...initialClusterEditor(reader, world, change),
-      coming: incomingMembers(change).filter((name) => name !== host),
+      toAdd: incomingMembers(change).filter((name) => name !== host),
     });
     if (list === undefined) return [];
     const title = `${describeListEdit(list, "ETCD_INITIAL_CLUSTER")} (etcd is not restarted)`;
@@ -214,10 +217,10 @@ function dropFromInitialCluster(
 export const planEtcdConfReturn: Planner = (world, change) =>
   Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
     const { file, reader } = etcdConfOf(world, host);
-    const list: ListReturn = {
+    const list: ReturnListEditor = {
       ...initialClusterEditor(reader, world, asRejoining(change)),
       where: "ETCD_INITIAL_CLUSTER (etcd is not restarted)",
       role: "etcd",
     };
-    return listReturnStep(host, file, list, world, change) ?? [];
+    return planListRestore(host, file, list, world, change) ?? [];
   });

@@ -21,11 +21,11 @@ import { bracketIpv6 } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { joinMember } from "./apply-join.ts";
-import { findRemovalProblem, planConfEdits, planMembership } from "./plan.ts";
+import { findRemovalProblem, planEtcdConfEdits, planMembership } from "./plan.ts";
 
-const planMembers: Planner = (world, change) =>
+const planRemovalsOrJoins: Planner = (world, change) =>
   noHostLeaves(change) && incomingMembers(change).length > 0
-    ? [...planJoiningHosts(world, change), ...planConfEdits(world, change)]
+    ? [...planJoiningHosts(world, change), ...planEtcdConfEdits(world, change)]
     : planMembership(world, change);
 
 export const etcdMembership = {
@@ -37,7 +37,7 @@ export const etcdMembership = {
   }),
   outputs: ["etcd"],
   list: "members",
-  plan: planMembers,
+  plan: planRemovalsOrJoins,
   summarize: (steps, _world, change) => {
     const removed = steps.flatMap((step) =>
       step.do === "remove-member" ? [`${step.member} (${formatHosts([step.of], change)})`] : [],
@@ -47,7 +47,7 @@ export const etcdMembership = {
       return { what: "etcd", on: `join ${formatStepHosts(joining, change)}, wait until it is as far as the others` };
     return { what: "etcd", on: removed.length > 0 ? `remove member ${removed.join(", ")}` : (steps[0]?.title ?? "") };
   },
-  removals: () => [{ from: "the cluster", plan: planMembers }],
+  removals: () => [{ from: "the cluster", plan: planRemovalsOrJoins }],
   actions: {
     "move-leader": { apply: moveLeader, changes: "members" },
     "stop-leader": { apply: stopLeader },
@@ -59,13 +59,14 @@ export const etcdMembership = {
   renewsOutputs: "until a return",
   liveOutputs: (world, change) => {
     const members = stayingMembers(world, change);
-    const view = stayingEtcd(world, change);
-    const leader = Object.entries(members).find(([, member]) => member.id === view?.etcd.status?.leaderId)?.[0] ?? "";
+    const etcdView = stayingEtcd(world, change);
+    const leader =
+      Object.entries(members).find(([, member]) => member.id === etcdView?.etcd.status?.leaderId)?.[0] ?? "";
 
     const healthy = Object.keys(members).every(
       (name) => membersDown(change).includes(name) || ifReachable(world.hosts[name])?.etcd?.healthy,
     );
-    const tolerance = Math.max(0, faultTolerance(view?.etcd.members.length ?? 0) - membersDown(change).length);
+    const tolerance = Math.max(0, faultTolerance(etcdView?.etcd.members.length ?? 0) - membersDown(change).length);
     return healthy ? { etcd: { members, leader, faultTolerance: tolerance } } : {};
   },
 } satisfies ResourceDefinition<{ members: HostAddresses }, Pick<OutputsAfterReturn, "etcd">>;

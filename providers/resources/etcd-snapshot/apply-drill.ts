@@ -11,18 +11,18 @@ import type { RemoteHost } from "../../remote/host/host.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 
 /** Runs the backup drill, decrypting any encrypted backups with this run's key. @throws Refusal if it does not pass */
-export async function applyDrill(context: StepContext, step: Step<"drill">): Promise<DrillSummary> {
+export async function applyBackupDrill(context: StepContext, step: Step<"drill">): Promise<DrillSummary> {
   const { session, change, log } = context;
   await runConcurrently(step.after, step.after.length, (backup) => backUp(context, backup));
-  const hosts = (role: "master" | "etcd"): RemoteHost[] =>
+  const hostsWithRole = (role: "master" | "etcd"): RemoteHost[] =>
     Object.keys(stayingAs(change, role)).map((name) => remoteHostOf(context, name));
   const { report, code = "drill-failed" } = await drillBackups({
     archive: session.archive,
     set: session.set,
     master: step.master,
     programs: change.settings.backup.programs,
-    opening: { identity: (await session.encryption())?.ownIdentity },
-    hosts: { master: hosts("master"), etcd: hosts("etcd") },
+    decryption: { identity: (await session.encryption())?.runSecretKey },
+    hosts: { master: hostsWithRole("master"), etcd: hostsWithRole("etcd") },
     log,
     warn: (text) => session.pages.log.warn(text),
   });

@@ -24,22 +24,22 @@ const v2RestoreCommands = [
 
 /** Call this before the v3 snapshot, whose database must not be older than the v2 backup. `deadline` is in seconds. */
 export async function takeV2Backup(host: RemoteHost, options: V2BackupOptions, deadline: number): Promise<StoredCopy> {
-  const place = backupLocation("etcd-v2", host.name, options);
+  const location = backupLocation("etcd-v2", host.name, options);
   options.log(`${host.name}: backing up etcd's v2 store`);
-  const what = `backing up etcd's v2 store as ${place.path}`;
-  return discardOnFailure(host, place, async () => {
-    const { stdout } = await host.run(v2BackupScript(place, options), { what, deadline });
-    const saved = parseHostOutput(host, what, () => parseSizeAndHash(stdout));
-    const counted = parseHostOutput(host, what, () => parseArchiveCounts(stdout));
-    return fetchBackup(host, options, "etcd-v2", place, saved, async (arrival) => {
+  const what = `backing up etcd's v2 store as ${location.path}`;
+  return discardOnFailure(host, location, async () => {
+    const { stdout } = await host.run(v2BackupScript(location, options), { what, deadline });
+    const sizeAndHash = parseHostOutput(host, what, () => parseSizeAndHash(stdout));
+    const hostCounts = parseHostOutput(host, what, () => parseArchiveCounts(stdout));
+    return fetchBackup(host, options, "etcd-v2", location, sizeAndHash, async (received) => {
       const localCounts = { entries: 0, files: 0 };
-      await readEntries(gunzipped(await arrival.open()), {
+      await readEntries(gunzipped(await received.open()), {
         each: ({ type }) => {
           localCounts.entries += 1;
           if (type !== "folder") localCounts.files += 1;
         },
       });
-      checkCounts(host, place, localCounts, counted);
+      checkCounts(host, location, localCounts, hostCounts);
       return { entries: localCounts.entries, restore: v2RestoreCommands };
     });
   });

@@ -16,7 +16,7 @@ import {
 import { Refusal } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { CommandResult, ScriptRunner } from "../../remote/host/host.ts";
-import { thisMachine } from "../../remote/machine/local-host.ts";
+import { localRunner } from "../../remote/machine/local-host.ts";
 
 export interface TestRestoreOptions {
   /** Where the test restore runs. `nowhere` means that it is disabled in the configuration. */
@@ -40,20 +40,20 @@ export interface TestRestoreOptions {
  */
 export async function testRestore(options: TestRestoreOptions): Promise<TestRestore> {
   if (options.on === "nowhere") return { rehearsed: false, why: "backup.rehearsal is false" };
-  const runner = options.on === "this machine" ? thisMachine : options.on;
+  const runner = options.on === "this machine" ? localRunner : options.on;
   const binaries = await runner.ask(etcdBinariesScript, { what: "looking for an etcd", deadline: 120 });
   const etcd = chooseEtcd(parseEtcdBinaries(binaries.stdout), options.clusterVersion, runner.name);
   if ("why" in etcd) return handleMissingEtcd(runner, etcd.why);
   options.log(`restoring the snapshot into a scratch etcd ${etcd.version} on ${runner.name}`);
   const result = await runTestRestore(runner, etcd, options);
   const restored = { ...readRestoreResult(runner, result), where: runner.name };
-  requireMatchesLive(runner, options, restored);
+  requireMatchesCluster(runner, options, restored);
   return { rehearsed: true, ...restored, seconds: Math.round(result.took / 100) / 10 };
 }
 
 /** A missing etcd is an error only on a host that the user configured for the test restore. */
 function handleMissingEtcd(runner: ScriptRunner, reason: string): TestRestore {
-  if (runner === thisMachine)
+  if (runner === localRunner)
     return { rehearsed: false, why: `${reason}, or set backup.rehearsal.host to a machine that has it` };
   const remedy = "or take backup.rehearsal out, to rehearse on this machine, or set it to false";
   throw testRestoreError(runner, reason, remedy);
@@ -63,11 +63,18 @@ const testRestoreTask = "rehearsing the restore of the snapshot";
 
 function testRestoreError(
   runner: ScriptRunner,
-  seen: string,
+  problem: string,
   remedy: string,
-  more: { output?: string; exit?: number } = {},
+  details: { output?: string; exit?: number } = {},
 ): RemoteError {
-  return new RemoteError({ host: runner.name, what: testRestoreTask, outcome: "failed", seen, remedy, ...more });
+  return new RemoteError({
+    host: runner.name,
+    what: testRestoreTask,
+    outcome: "failed",
+    seen: problem,
+    remedy,
+    ...details,
+  });
 }
 
 async function runTestRestore(
@@ -84,13 +91,13 @@ async function runTestRestore(
   throw testRestoreError(runner, `exit ${result.code}`, remedy, { output: result.stderr, exit: result.code });
 }
 
-function testRestoreRemedy(code: number, version: string, cluster: string): string {
+function testRestoreRemedy(code: number, version: string, liveVersion: string): string {
   if (code !== testRestoreExitCodes.restore && code !== testRestoreExitCodes.serve)
     return "mend what the last line says, or set backup.rehearsal to false";
-  const isOtherVersion = version.split(".")[1] !== cluster.split(".")[1];
+  const isOtherVersion = version.split(".")[1] !== liveVersion.split(".")[1];
   return isOtherVersion
-    ? `etcd ${version} did not restore the snapshot of an etcd ${cluster}: put an etcd ${cluster.split(".").slice(0, 2).join(".")} there, or set backup.rehearsal to false`
-    : `etcd ${version} did not restore the snapshot of an etcd ${cluster}: take the snapshot again; if it happens again, look at the member's disk`;
+    ? `etcd ${version} did not restore the snapshot of an etcd ${liveVersion}: put an etcd ${liveVersion.split(".").slice(0, 2).join(".")} there, or set backup.rehearsal to false`
+    : `etcd ${version} did not restore the snapshot of an etcd ${liveVersion}: take the snapshot again; if it happens again, look at the member's disk`;
 }
 
 function readRestoreResult(runner: ScriptRunner, { stdout }: CommandResult): ReturnType<typeof parseTestRestoreOutput> {
@@ -102,18 +109,18 @@ function readRestoreResult(runner: ScriptRunner, { stdout }: CommandResult): Ret
   }
 }
 
-function requireMatchesLive(
+function requireMatchesCluster(
   runner: ScriptRunner,
   options: TestRestoreOptions,
   restored: { revision: string; keys: number },
 ): void {
   const remedy =
     "this snapshot would not bring the cluster back; take it again, from another member if it happens again";
-  const differs = (text: string): RemoteError => testRestoreError(runner, text, remedy);
+  const mismatchError = (text: string): RemoteError => testRestoreError(runner, text, remedy);
   if (restored.revision !== options.revision)
-    throw differs(`the restored etcd is at revision ${restored.revision}, the snapshot at ${options.revision}`);
+    throw mismatchError(`the restored etcd is at revision ${restored.revision}, the snapshot at ${options.revision}`);
   if (restored.keys !== options.keys)
-    throw differs(
+    throw mismatchError(
       `the restored etcd has ${restored.keys} keys at revision ${options.revision}, the live cluster had ${options.keys}`,
     );
 }

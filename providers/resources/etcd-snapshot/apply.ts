@@ -8,7 +8,7 @@ import { pipeline } from "node:stream/promises";
 import { type BackupOptions, backupOptions } from "../../backup/apply-archive.ts";
 import type { TestRestore, SnapshotRecord } from "../../backup/snapshot-record.ts";
 import { fetchBackup } from "../../backup/store/fetch.ts";
-import { type ReceivedFile, megabytes } from "../../backup/store/receive.ts";
+import { type ReceivedFile, formatMB } from "../../backup/store/receive.ts";
 import { discardOnFailure, parseHostOutput } from "../../backup/store/verify-copy.ts";
 import { groupLinesByKey, parseSizeAndHash } from "../../cluster/archive/script.ts";
 import { type EtcdctlVia, etcdctlCommand } from "../../cluster/etcd/command.ts";
@@ -19,7 +19,7 @@ import type { Step } from "../../engine/model/step.ts";
 import { type BackupLocation, backupLocation } from "../../formats/backup-names.ts";
 import {
   type EndpointStatus,
-  parseCount,
+  parseKeyCount,
   parseEndpointStatus,
   parseMembers,
   parseSnapshotStatus,
@@ -47,37 +47,40 @@ export interface SnapshotOptions extends BackupOptions {
 }
 
 /** Seconds to save, move and hash the snapshot. This assumes at most 8 GB of data and at least 5 MB/s. */
-const savingDeadline = 1800;
+const saveTimeoutSeconds = 1800;
 
 /**
  * Takes and verifies the snapshot, and copies it to this machine. A failure leaves no file under a final name, and
  * nothing in /var/lib/etcd. @throws RemoteError on failure; Refusal for invalid options
  */
 export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): Promise<SnapshotRecord> {
-  const unsafe = (reason: string): Refusal => new Refusal("snapshot-unsafe", `refusing to take a snapshot: ${reason}`);
+  const unsafeRefusal = (reason: string): Refusal =>
+    new Refusal("snapshot-unsafe", `refusing to take a snapshot: ${reason}`);
   if (!/^https?:\/\/[^\s,/]+$/.test(options.endpoint))
-    throw unsafe(`"${options.endpoint}" is not exactly one endpoint like https://192.0.2.1:2379`);
-  if (!/^\d+$/.test(options.liveRevision)) throw unsafe(`"${options.liveRevision}" is no revision to compare it with`);
-  const place = backupLocation("etcd-snapshot", host.name, options);
+    throw unsafeRefusal(`"${options.endpoint}" is not exactly one endpoint like https://192.0.2.1:2379`);
+  if (!/^\d+$/.test(options.liveRevision))
+    throw unsafeRefusal(`"${options.liveRevision}" is no revision to compare it with`);
+  const location = backupLocation("etcd-snapshot", host.name, options);
   const member = await queryEndpointStatus(host, options);
-  const v2 = options.v2 ? await takeV2Backup(host, options, savingDeadline) : null;
+  const v2 = options.v2 ? await takeV2Backup(host, options, saveTimeoutSeconds) : null;
   const takenAt = new Date().toISOString();
-  const record = await discardOnFailure(host, place, async (): Promise<SnapshotRecord> => {
+  const record = await discardOnFailure(host, location, async (): Promise<SnapshotRecord> => {
     options.log(`${host.name}: saving etcd's snapshot from ${options.endpoint} (${options.via})`);
-    const taken = (await saveSnapshot(host, options, place)) ?? (await saveSnapshotAgain(host, options, place));
-    const { revision, keys, liveKeys } = taken;
+    const snapshot =
+      (await saveSnapshot(host, options, location)) ?? (await saveSnapshotAgain(host, options, location));
+    const { revision, keys, liveKeys } = snapshot;
     requireNoLag(host, options, revision, await queryEndpointStatus(host, options));
     const members = await listSnapshotMembers(host, options);
-    options.log(`${host.name}: revision ${revision} saved, ${megabytes(taken.bytes)}; copying it here`);
+    options.log(`${host.name}: revision ${revision} saved, ${formatMB(snapshot.bytes)}; copying it here`);
     let rehearsal: TestRestore = { rehearsed: false, why: "not yet" };
-    const copy = await fetchBackup(host, options, "etcd-snapshot", place, taken, async (arrival) => {
-      await verifySnapshotCopy(host, place.path, arrival);
+    const copy = await fetchBackup(host, options, "etcd-snapshot", location, snapshot, async (received) => {
+      await verifySnapshotCopy(host, location.path, received);
       const { clusterId, memberId, version } = member;
       const log = (text: string) => options.log(`${host.name}: ${text}`);
       rehearsal = await testRestore({
-        open: () => streamFromAsync(arrival.open),
-        bytes: arrival.bytes,
-        sha256: taken.sha256,
+        open: () => streamFromAsync(received.open),
+        bytes: received.bytes,
+        sha256: snapshot.sha256,
         revision,
         on: options.rehearsal,
         keys: liveKeys,
@@ -85,8 +88,8 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
         log,
       });
       log(describeTestRestore(rehearsal));
-      const from = { endpoint: options.endpoint, via: options.via, clusterId, memberId, version, members };
-      return { ...from, revision, keys, liveKeys, rehearsal, v2, restore: snapshotRestoreCommands(taken.sha256) };
+      const origin = { endpoint: options.endpoint, via: options.via, clusterId, memberId, version, members };
+      return { ...origin, revision, keys, liveKeys, rehearsal, v2, restore: snapshotRestoreCommands(snapshot.sha256) };
     });
     return { ...copy, revision, keys, liveKeys, rehearsal, member: host.name, takenAt, v2 };
   });
@@ -96,11 +99,11 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
 
 /** Wraps a stream that opens asynchronously, so that the caller gets a `Readable` immediately. */
 function streamFromAsync(open: () => Promise<Readable>): Readable {
-  const through = new PassThrough();
+  const passThrough = new PassThrough();
   open()
-    .then((source) => pipeline(source, through))
-    .catch((error: unknown) => through.destroy(error instanceof Error ? error : new Error(String(error))));
-  return through;
+    .then((source) => pipeline(source, passThrough))
+    .catch((error: unknown) => passThrough.destroy(error instanceof Error ? error : new Error(String(error))));
+  return passThrough;
 }
 
 interface SavedSnapshot {
@@ -115,23 +118,23 @@ interface SavedSnapshot {
 async function saveSnapshot(
   host: RemoteHost,
   options: SnapshotOptions,
-  place: BackupLocation,
+  location: BackupLocation,
 ): Promise<SavedSnapshot | undefined> {
-  const what = `saving etcd's snapshot as ${place.path}`;
-  const { stdout } = await host.run(snapshotScript(place, options), { what, deadline: savingDeadline });
-  const taken = parseHostOutput(host, what, () => parseSavedSnapshot(stdout));
-  const liveKeys = await countLiveKeys(host, options, taken.revision);
-  return liveKeys === undefined ? undefined : { ...taken, liveKeys };
+  const what = `saving etcd's snapshot as ${location.path}`;
+  const { stdout } = await host.run(snapshotScript(location, options), { what, deadline: saveTimeoutSeconds });
+  const snapshot = parseHostOutput(host, what, () => parseSavedSnapshot(stdout));
+  const liveKeys = await countLiveKeys(host, options, snapshot.revision);
+  return liveKeys === undefined ? undefined : { ...snapshot, liveKeys };
 }
 
 async function saveSnapshotAgain(
   host: RemoteHost,
   options: SnapshotOptions,
-  place: BackupLocation,
+  location: BackupLocation,
 ): Promise<SavedSnapshot> {
   options.log(`${host.name}: etcd has compacted the snapshot's revision before its keys were counted; taking it again`);
-  const again = await saveSnapshot(host, options, place);
-  if (again !== undefined) return again;
+  const retried = await saveSnapshot(host, options, location);
+  if (retried !== undefined) return retried;
   const seen = "the snapshot's revision was compacted before it could be done, twice";
   const remedy = "see what compacts etcd all the time, or has written nothing since, and take it again later";
   throw new RemoteError({ host: host.name, what: "counting etcd's keys", outcome: "failed", seen, remedy });
@@ -148,7 +151,7 @@ async function countLiveKeys(
   const command = etcdctlCommand(options.via, 3, args, options);
   const { code, stdout, stderr } = await host.ask(command, { what, deadline: 60, ok: "any" });
   if (/revision has been compacted/.test(`${stdout}${stderr}`)) return undefined;
-  if (code === 0) return parseHostOutput(host, what, () => parseCount(stdout)).count;
+  if (code === 0) return parseHostOutput(host, what, () => parseKeyCount(stdout)).count;
   throw new RemoteError({ host: host.name, what, outcome: "failed", seen: `exit ${code}`, exit: code, output: stderr });
 }
 
@@ -225,21 +228,23 @@ function testRestoreTarget({ session, change }: StepContext): TestRestoreOptions
 export async function findSnapshotProblem(bytes: AsyncIterable<Buffer>): Promise<string | undefined> {
   const hash = createHash("sha256");
   let size = 0;
-  let end = Buffer.alloc(0);
+  let trailer = Buffer.alloc(0);
   for await (const chunk of bytes) {
     size += chunk.length;
-    const known = Buffer.concat([end, chunk]);
-    end = known.subarray(Math.max(0, known.length - 32));
-    hash.update(known.subarray(0, known.length - end.length));
+    const unhashed = Buffer.concat([trailer, chunk]);
+    trailer = unhashed.subarray(Math.max(0, unhashed.length - 32));
+    hash.update(unhashed.subarray(0, unhashed.length - trailer.length));
   }
   if (size < 1024 || size % 512 !== 32) return `${size} bytes are not whole pages and a 32-byte sha256`;
-  const [stated, counted] = [end.toString("hex"), hash.digest("hex")];
-  return stated === counted ? undefined : `its last 32 bytes say sha256 ${stated}, its content has ${counted}`;
+  const [storedHash, computedHash] = [trailer.toString("hex"), hash.digest("hex")];
+  return storedHash === computedHash
+    ? undefined
+    : `its last 32 bytes say sha256 ${storedHash}, its content has ${computedHash}`;
 }
 
 /** @throws RemoteError if the local copy is not a complete snapshot */
-async function verifySnapshotCopy(host: RemoteHost, path: string, arrival: ReceivedFile): Promise<void> {
-  const problem = await findSnapshotProblem((await arrival.open()) as AsyncIterable<Buffer>);
+async function verifySnapshotCopy(host: RemoteHost, path: string, received: ReceivedFile): Promise<void> {
+  const problem = await findSnapshotProblem((await received.open()) as AsyncIterable<Buffer>);
   if (problem === undefined) return;
   const remedy = "take it again; if it happens again, look at that host's disk";
   const what = `verifying the copy of ${path}`;

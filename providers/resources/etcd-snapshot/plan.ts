@@ -1,6 +1,6 @@
 /** Plans the etcd snapshot, the backups of /etc/etcd, and the backup drill, which starts etcd and an API from them. */
 import { etcdManifest, snapshotEndpoint } from "../../actions/etcd/plan.ts";
-import { isEmptiedMaster } from "../../backup/in-service.ts";
+import { lacksMasterFiles } from "../../backup/in-service.ts";
 import { etcdConfigBackupStep, planBackups } from "../../backup/plan.ts";
 import { drillProgramNames, programCacheFolder } from "../../cluster/drill/programs.ts";
 import { type EtcdctlVia, etcdPodName } from "../../cluster/etcd/command.ts";
@@ -43,41 +43,42 @@ export const planSnapshot: Planner = (world, change) => {
     const { etcd } = requireMasterFacts(world, host);
     return etcd?.healthy === true && etcd.status !== undefined ? [{ host, etcd, status: etcd.status }] : [];
   });
-  const [best] = candidates.toSorted((a, b) => Number(BigInt(b.status.revision) - BigInt(a.status.revision)));
-  if (best === undefined) throw new FactsUnavailable("no healthy surviving etcd member to take a snapshot of");
-  const { endpoint, named } = snapshotEndpoint(best.host, world, change);
+  const [newestMember] = candidates.toSorted((a, b) => Number(BigInt(b.status.revision) - BigInt(a.status.revision)));
+  if (newestMember === undefined) throw new FactsUnavailable("no healthy surviving etcd member to take a snapshot of");
+  const { endpoint, named } = snapshotEndpoint(newestMember.host, world, change);
   const v2 =
-    best.etcd.v2 || stayingMasters(change).some((host) => requireMasterFacts(world, host).flanneld !== undefined);
+    newestMember.etcd.v2 ||
+    stayingMasters(change).some((host) => requireMasterFacts(world, host).flanneld !== undefined);
   const leaving = Object.keys(leavingAs(change, "etcd")).filter((host) => {
     const facts = leavingMasterFacts(world, change, host);
-    if (facts === undefined || (leavesAs(host, change, "master") && isEmptiedMaster(facts))) return false;
+    if (facts === undefined || (leavesAs(host, change, "master") && lacksMasterFiles(facts))) return false;
     return facts.files.etcdConf !== undefined || !hasSeparateEtcd(stayingHosts(change));
   });
-  const configs = [...leaving, ...Object.keys(stayingAs(change, "etcd"))].map(etcdConfigBackupStep);
-  const { via } = best.etcd;
-  const pod = etcdPodName(requireMasterFacts(world, best.host).identity.hostname);
-  const scope = `snapshot of etcd at revision ${best.status.revision} or later${v2 ? ", and of the v2 store" : ""}, verified off the host`;
+  const configBackups = [...leaving, ...Object.keys(stayingAs(change, "etcd"))].map(etcdConfigBackupStep);
+  const { via } = newestMember.etcd;
+  const pod = etcdPodName(requireMasterFacts(world, newestMember.host).identity.hostname);
+  const description = `snapshot of etcd at revision ${newestMember.status.revision} or later${v2 ? ", and of the v2 store" : ""}, verified off the host`;
   return [
-    ...configs,
+    ...configBackups,
     {
       do: "snapshot",
-      host: best.host,
+      host: newestMember.host,
       beside: true,
       v2,
-      revision: best.status.revision,
+      revision: newestMember.status.revision,
       endpoint,
       via,
       ...(via === "oc-exec" ? { pod } : {}),
-      title: `${scope}; ${describePlannedTestRestore(change)}${named || !staysAs(best.host, change, "master") ? "" : `; ${etcdManifest} names no endpoint, so the declared address is asked`}`,
+      title: `${description}; ${describePlannedTestRestore(change)}${named || !staysAs(newestMember.host, change, "master") ? "" : `; ${etcdManifest} names no endpoint, so the declared address is asked`}`,
       commands: [
-        `etcdctl --endpoints ${endpoint} snapshot save ${masterPaths.etcdHome}/… (${describeEtcdctlPlace(via, pod)})`,
+        `etcdctl --endpoints ${endpoint} snapshot save ${masterPaths.etcdHome}/… (${describeWhereEtcdctlRuns(via, pod)})`,
       ],
     },
-    ...planDrill(world, change),
+    ...planBackupDrill(world, change),
   ];
 };
 
-function describeEtcdctlPlace(via: EtcdctlVia, pod: string): string {
+function describeWhereEtcdctlRuns(via: EtcdctlVia, pod: string): string {
   if (via === "host") return "etcdctl of the host";
   return via === "master-exec" ? "in the etcd pod, by master-exec" : `in the pod ${pod}, by oc exec`;
 }
@@ -90,11 +91,11 @@ function describePlannedTestRestore({ settings }: Change): string {
 }
 
 /** Plans the backup drill. It uses a remaining master's backup, because a leaving master may be broken. */
-function planDrill(world: World, change: Change): Step[] {
+function planBackupDrill(world: World, change: Change): Step[] {
   const { drill, programs, archive } = change.settings.backup;
   const [master] = stayingMasters(change);
   if (!drill || master === undefined) return [];
-  const from =
+  const programSource =
     programs === undefined
       ? `copied from the hosts to ${archive}/${programCacheFolder}/ unless they are there`
       : `from ${programs}`;
@@ -106,7 +107,7 @@ function planDrill(world: World, change: Change): Step[] {
       after: planBackups(world, change),
       title: `boot the snapshot and the API of ${master} from their backups, closed off; back the masters up first, if this run has not`,
       commands: [
-        `# ${drillProgramNames.join(", ")}: ${from}`,
+        `# ${drillProgramNames.join(", ")}: ${programSource}`,
         "etcdctl snapshot restore …; etcd; openshift start master api; oc get …",
       ],
     },

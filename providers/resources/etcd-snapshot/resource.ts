@@ -7,12 +7,12 @@
 import { applyPrune } from "../../backup/apply-prune.ts";
 import { leavingOutOfService } from "../../backup/in-service.ts";
 import { pruneStep } from "../../backup/retention.ts";
-import { lostBackups } from "../../backup/store/local-archive.ts";
+import { describeLostBackups } from "../../backup/store/local-archive.ts";
 import {
   type ArchiveRecords,
   archiveRecordsOf,
   findLostArchives,
-  notesOfLoss,
+  lostArchiveNotes,
   withLaterArchives,
   withoutLostRecords,
 } from "../../backup/store/lost-records.ts";
@@ -22,7 +22,7 @@ import type { LocalProbes, StoredSnapshot } from "../../engine/lifecycle/probes.
 import type { KeepsFiles, ResourceDefinition, StepRecord } from "../../engine/lifecycle/resource-definition.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
 import type { Settings } from "../../formats/settings.ts";
-import { applyDrill } from "./apply-drill.ts";
+import { applyBackupDrill } from "./apply-drill.ts";
 import { applySnapshot } from "./apply.ts";
 import { planSnapshot } from "./plan.ts";
 
@@ -34,7 +34,7 @@ interface SnapshotOutputs {
 
 const remedy = "`up` takes a fresh snapshot";
 
-const findLostConfigs = (outputs: Partial<SnapshotOutputs>, probes: LocalProbes) =>
+const findLostConfigBackups = (outputs: Partial<SnapshotOutputs>, probes: LocalProbes) =>
   findLostArchives(outputs.configs ?? {}, removedHostsIn(outputs), remedy, probes);
 
 export const etcdSnapshot = {
@@ -51,22 +51,22 @@ export const etcdSnapshot = {
     pruneStep(change.settings.backup, leavingOutOfService(world, change)),
   ],
   summarize: (steps, _world, change) => {
-    const from = steps.flatMap(({ do: what, host }) => (what === "snapshot" ? [host] : []));
-    const booted = steps.flatMap((step) =>
+    const sourceHosts = steps.flatMap(({ do: what, host }) => (what === "snapshot" ? [host] : []));
+    const drillNotes = steps.flatMap((step) =>
       step.do === "drill" ? `; then booted here, as ${formatHosts([step.master], change)}` : [],
     );
     return {
       what: "snapshot",
-      on: `etcd, from ${formatHosts(from, change)}; ${masterPaths.etcdFolder} of each member${booted.join("")}`,
+      on: `etcd, from ${formatHosts(sourceHosts, change)}; ${masterPaths.etcdFolder} of each member${drillNotes.join("")}`,
     };
   },
   always: true,
   actions: {
     snapshot: { apply: applySnapshot, changes: "nothing" },
-    drill: { apply: applyDrill, changes: "nothing" },
+    drill: { apply: applyBackupDrill, changes: "nothing" },
     prune: { apply: applyPrune, changes: "nothing" },
   },
-  remember: (records, { snapshot, configs = {}, pending }) => ({
+  outputsFromSteps: (records, { snapshot, configs = {}, pending }) => ({
     snapshot: findSnapshotRecord(records) ?? snapshot,
     configs: { ...withoutLostRecords(configs, pending), ...archiveRecordsOf(records) },
   }),
@@ -76,15 +76,15 @@ export const etcdSnapshot = {
     return {
       ...(snapshot !== undefined && { snapshot: await probes.intactOrLaterSnapshot(snapshot) }),
       configs,
-      ...notesOfLoss(await findLostConfigs({ ...outputs, configs }, probes)),
+      ...lostArchiveNotes(await findLostConfigBackups({ ...outputs, configs }, probes)),
     };
   },
   lost: async (outputs, probes) => {
     const { snapshot } = outputs;
     if (snapshot === undefined) return ["no snapshot is recorded: `up` takes one"];
-    const { renewable, final } = await findLostConfigs(outputs, probes);
-    const data = await lostBackups([snapshot, ...(snapshot.v2 ? [snapshot.v2] : [])], remedy, probes);
-    return [...data, ...renewable, ...final];
+    const { renewable, final } = await findLostConfigBackups(outputs, probes);
+    const lostSnapshots = await describeLostBackups([snapshot, ...(snapshot.v2 ? [snapshot.v2] : [])], remedy, probes);
+    return [...lostSnapshots, ...renewable, ...final];
   },
 } satisfies ResourceDefinition<Partial<Pick<Settings["backup"], "stamp" | "drill">>, SnapshotOutputs> &
   KeepsFiles<SnapshotOutputs>;

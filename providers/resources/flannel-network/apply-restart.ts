@@ -1,7 +1,7 @@
 /** Restarts flanneld without restarting docker. A master must be healthy again before the next host is changed. */
 import { unitCommand } from "../../cluster/commands.ts";
 import { etcdQueries, etcdShell } from "../../cluster/etcd/shell.ts";
-import { evaluateFlannelRestart, flannelRestartScript, flannelRestartSeconds } from "../../cluster/flannel-restart.ts";
+import { evaluateFlannelRestart, flannelRestartScript, flannelRestartTimeout } from "../../cluster/flannel-restart.ts";
 import { withFramedOutput } from "../../cluster/host/framed-output.ts";
 import { apiPortShell, readinessShell } from "../../cluster/host/probe.ts";
 import { parseMasterFacts } from "../../cluster/master/facts.ts";
@@ -17,7 +17,7 @@ export async function restartFlannel(context: StepContext, step: Step<"restart-f
   const { host: name, spares = [] } = step;
   if (spares.length === 0) await restartWithSystemctl(context, name);
   else {
-    const options = { what: "restarting flanneld", deadline: flannelRestartSeconds };
+    const options = { what: "restarting flanneld", deadline: flannelRestartTimeout };
     const { stdout } = await remoteHostOf(context, name).run(flannelRestartScript(spares), options);
     const { harm, failed } = evaluateFlannelRestart(stdout, spares);
     if (harm !== undefined) throw new FatalHostError(`${name}: ${harm}`);

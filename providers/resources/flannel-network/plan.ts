@@ -3,7 +3,7 @@ import { flannelSteps } from "../../actions/plan-flannel.ts";
 import type { NodeFacts } from "../../cluster/master/facts.ts";
 import { hasOperation, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
-import { type ListReturn, clientUrlToAdd, incomingMembers, listReturnStep } from "../../engine/model/joining.ts";
+import { type ReturnListEditor, clientUrlToAdd, incomingMembers, planListRestore } from "../../engine/model/joining.ts";
 import {
   type ListEditor,
   editedList,
@@ -52,15 +52,15 @@ export const planFlannel: Planner = (world, change) => {
 function planOnEveryHost(
   world: World,
   change: Change,
-  editOf: (host: string, file: FileFacts) => Step | undefined,
+  planEdit: (host: string, file: FileFacts) => Step | undefined,
 ): Step[] {
   const masters = stayingMasters(change).flatMap((host) => {
     const { files, flanneld } = requireMasterFacts(world, host);
-    return flannelSteps(host, files.flanneld && editOf(host, files.flanneld), flanneld);
+    return flannelSteps(host, files.flanneld && planEdit(host, files.flanneld), flanneld);
   });
   const nodes = Object.entries(world.nodes).flatMap(([host, facts]) =>
     isReachable<NodeFacts>(facts)
-      ? flannelSteps(host, facts.flanneldFile && editOf(host, facts.flanneldFile), facts.flanneld)
+      ? flannelSteps(host, facts.flanneldFile && planEdit(host, facts.flanneldFile), facts.flanneld)
       : [],
   );
   return [...masters, ...nodes.map((step): Step => ({ ...step, apart: true }))];
@@ -75,26 +75,26 @@ const endpointsEditor = (world: World, change: Change): ListEditor => ({
 });
 
 function endpointsStep(host: string, file: FileFacts, world: World, change: Change): Step | undefined {
-  const list = editedList(host, file, change, { ...endpointsEditor(world, change), coming: incomingMembers(change) });
+  const list = editedList(host, file, change, { ...endpointsEditor(world, change), toAdd: incomingMembers(change) });
   return list && fileEditStep(host, list.edit, describeListEdit(list, "the etcd endpoints"), list.dropped);
 }
 
 export const planFlannelReturn: Planner = (world, change) => {
-  const list: ListReturn = {
+  const list: ReturnListEditor = {
     ...endpointsEditor(world, asRejoining(change)),
     where: "the etcd endpoints",
     role: "etcd",
   };
   const nodes = filterKeys(world.nodes, (host) => !staysAs(host, change, "master"));
-  return planOnEveryHost({ ...world, nodes }, change, (host, file) => listReturnStep(host, file, list, world, change));
+  return planOnEveryHost({ ...world, nodes }, change, (host, file) => planListRestore(host, file, list, world, change));
 };
 
 /** Refuses to retire a node before `pulumi up` has recorded its identity. @param storedNodes the nodes in the state */
-export function refuseUnrecordedNodes(listed: HostAddresses, settings: Settings): Refusal[] {
+export function refuseUnrecordedNodes(storedNodes: HostAddresses, settings: Settings): Refusal[] {
   const declared = Object.entries(declaredHosts(settings)).flatMap(([name, { address }]) => [name, address]);
-  const declaredKeys = new Set(declared.map(canonicalAddress));
-  const missing = Object.entries(listed).flatMap(([name, address]) =>
-    [name, address].some((key) => declaredKeys.has(canonicalAddress(key))) ? [] : [name],
+  const namesAndAddresses = new Set(declared.map(canonicalAddress));
+  const missing = Object.entries(storedNodes).flatMap(([name, address]) =>
+    [name, address].some((key) => namesAndAddresses.has(canonicalAddress(key))) ? [] : [name],
   );
   if (!settings.retireNodes || missing.length === 0) return [];
   const text = `${truncatedList(missing, 5)} cannot be retired yet, since this state does not know which Node and machine that is: put the line back and run \`pulumi up\`, which learns it; then delete the line again`;

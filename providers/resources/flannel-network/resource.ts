@@ -19,8 +19,8 @@ export const flannelNetwork = {
   updateOn: ["nodes"],
   extraFacts: ["nodes"],
   plan: planFlannel,
-  refuses: ({ settings }, olds, { decision }) =>
-    decision?.knewNodes === false ? refuseUnrecordedNodes(olds.nodes ?? {}, settings) : [],
+  findRefusals: ({ settings }, olds, { decision }) =>
+    decision?.hadNodeRecords === false ? refuseUnrecordedNodes(olds.nodes ?? {}, settings) : [],
   summarize: (steps) => ({
     what: "flannel",
     on: `${pluralize(new Set(steps.map(({ host }) => host)).size, "host")}: its etcd endpoints, restart without docker`,

@@ -1,7 +1,7 @@
 /** Plans to delete the entries of retired hosts from /etc/hosts, and to restore the entries of a returning master. */
 import { findRestorations, classifyHostsEntries } from "../../checks/hosts-file/verdicts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
-import { hostsCleanedLine } from "../../engine/ledger/finished-operations.ts";
+import { etcHostsMarker } from "../../engine/ledger/finished-operations.ts";
 import { returningHosts, stayingMasters, staysAs, uncleanedHosts } from "../../engine/model/change-hosts.ts";
 import { fileEditStep } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
@@ -23,9 +23,9 @@ export const planHostsCleanup: Planner = (world, change) => {
     if (deleted.length === 0) return [];
     const names = deleted.map(({ retired }) => retired);
     const entries = deleted.flatMap((verdict) => verdict.entries);
-    const after = withoutEntries(file.text, entries);
+    const editedText = withoutEntries(file.text, entries);
     const title = `delete the entries of ${truncatedList(names, 5)}`;
-    return [{ ...fileEditStep(host, { before: file, after }, title, names), apart: true }];
+    return [{ ...fileEditStep(host, { before: file, after: editedText }, title, names), apart: true }];
   });
   return [...edits, ...planCleanupRecord(world, change)];
 };
@@ -35,7 +35,7 @@ function planCleanupRecord({ hostsCleanup }: World, change: Change): Step[] {
   const { ready = [], files = {} } = hostsCleanup ?? {};
   const [host] = stayingMasters(change);
   if (host === undefined || ready.length === 0 || !Object.values(files).every((facts) => isReachable(facts))) return [];
-  const lines = ready.flatMap((name) => uncleanedHosts(change)[name]?.id ?? []).map(hostsCleanedLine);
+  const lines = ready.flatMap((name) => uncleanedHosts(change)[name]?.id ?? []).map(etcHostsMarker);
   const title = `record in ${masterPaths.finished} on every master that /etc/hosts was cleaned up for ${truncatedList(ready, 5)}`;
   return [{ do: "record-cleanup", host, lines, title, needsAllHosts: true }];
 }

@@ -3,7 +3,7 @@
  * fails, the next `pulumi up` retries it. The resource only exists with `etcHosts: clean`, so the entries of a
  * returning master are restored by MasterReturn instead.
  */
-import { recordOnMasters, writeLinesOn } from "../../actions/apply-record-end.ts";
+import { recordOnMasters, sshRecordWriter } from "../../actions/apply-record-end.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
@@ -23,13 +23,13 @@ export const hostsFile = {
   summarize: (steps, _world, change) => {
     const edits = steps.filter((step) => step.do === "edit");
     const names = [...new Set(edits.flatMap(({ takesOut = [] }) => takesOut))];
-    const whose = names.length > 2 ? `${names.length} retired hosts` : formatHosts(names, change);
-    const on = `${pluralize(edits.length, "host")}: delete the entries of ${whose}`;
-    return { what: "/etc/hosts", on: edits.length === 0 ? "no entry to delete" : on };
+    const retiredText = names.length > 2 ? `${names.length} retired hosts` : formatHosts(names, change);
+    const summary = `${pluralize(edits.length, "host")}: delete the entries of ${retiredText}`;
+    return { what: "/etc/hosts", on: edits.length === 0 ? "no entry to delete" : summary };
   },
   actions: {
     "record-cleanup": {
-      apply: (context, { lines }) => recordOnMasters(context, lines, writeLinesOn(context)),
+      apply: (context, { lines }) => recordOnMasters(context, lines, sshRecordWriter(context)),
       changes: "members",
     },
   },

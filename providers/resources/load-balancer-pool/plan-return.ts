@@ -2,7 +2,7 @@
 import { poolsToLeave, putBackStep } from "../../actions/pools/plan-out-of-service.ts";
 import { planBalancerReturn } from "../../actions/pools/plan-put-back.ts";
 import { returningMasters } from "../../engine/model/change-hosts.ts";
-import { isNodeRestored, keptTextsOf } from "../../engine/model/joining.ts";
+import { isNodeRestored, savedCopiesOf } from "../../engine/model/joining.ts";
 import { requireBalancerFacts } from "../../engine/model/planner.ts";
 import { identityAtBalancer, isOutOfPool } from "../../engine/model/pools.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
@@ -19,15 +19,15 @@ import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 /** @throws Refusal if a master's haproxy server lines cannot be restored, unless its Node is already restored */
 export const planPoolsReturn: Planner = (world, change) => {
   const names = Object.keys(returningMasters(change));
-  const after = afterReturn(change);
+  const changeAfterReturn = afterReturn(change);
   // Plan as if the returning masters' APIs were ready, because the earlier steps start them.
   const hosts = mapValues(
     filterKeys(world.hosts, (name) => names.includes(name)),
     (facts) => (isReachable(facts) ? { ...facts, readiness: { ...facts.readiness, ready: true } } : facts),
   );
   return Object.keys(haproxiesIn(change.settings)).flatMap((balancer): Step[] => {
-    const lines = formerLines(balancer, world, change);
-    const { step, missing } = planBalancerReturn({ ...world, hosts }, after, balancer, lines, names);
+    const haproxyLines = formerServerLines(balancer, world, change);
+    const { step, missing } = planBalancerReturn({ ...world, hosts }, changeAfterReturn, balancer, haproxyLines, names);
     for (const [name, reason] of Object.entries(missing))
       if (!isNodeRestored(name, world, change))
         throw new Refusal(
@@ -35,15 +35,15 @@ export const planPoolsReturn: Planner = (world, change) => {
           `${name} cannot be put back into the pools of ${balancer}: ${reason}; add its server lines there first, with \`check\`, which keeps them DOWN until its API runs`,
           { about: `${name} ${balancer}` },
         );
-    const putBack = (name: string): Step => putBackStep(name, balancer, change);
+    const reenableStep = (name: string): Step => putBackStep(name, balancer, change);
     // An earlier step disables the server lines of a freshly installed master. They are enabled again first, because
     // the edit was planned against the original text of haproxy.cfg.
     const disabledByThisRun = names.filter((name) => poolsToLeave(name, world, change).includes(balancer));
     // A killed run may have left a master's server lines disabled in haproxy.cfg.
     const disabledEarlier = names.filter(
-      (name) => !disabledByThisRun.includes(name) && isOutOfPool(world, after, balancer, name),
+      (name) => !disabledByThisRun.includes(name) && isOutOfPool(world, changeAfterReturn, balancer, name),
     );
-    return [...disabledByThisRun.map(putBack), ...(step ? [step] : []), ...disabledEarlier.map(putBack)];
+    return [...disabledByThisRun.map(reenableStep), ...(step ? [step] : []), ...disabledEarlier.map(reenableStep)];
   });
 };
 
@@ -51,10 +51,10 @@ export const planPoolsReturn: Planner = (world, change) => {
  * Finds the returning masters' former haproxy server lines. For each file, it searches the current text and the backup
  * copies, and uses the newest of those that list the most returning masters.
  */
-function formerLines(balancer: string, world: World, change: Change): RecordedLines {
+function formerServerLines(balancer: string, world: World, change: Change): RecordedLines {
   const facts = requireBalancerFacts(world, change, balancer);
   const identities = Object.keys(returningMasters(change)).map((name) => identityAtBalancer(facts, name, change));
-  const former = facts.config.withTexts(({ path, text }) => {
+  const formerConfig = facts.config.withTexts(({ path, text }) => {
     const countMasters = (copy: string): number => {
       const config = facts.config.withTexts((file) => (file.path === path ? copy : file.text));
       const isListed = (host: HostIdentity): boolean =>
@@ -62,9 +62,9 @@ function formerLines(balancer: string, world: World, change: Change): RecordedLi
       return undefinedIfRefused(() => identities.filter(isListed).length) ?? 0;
     };
     if (countMasters(text) === identities.length) return text;
-    const texts = [text, ...keptTextsOf(balancer, path, world)];
+    const texts = [text, ...savedCopiesOf(balancer, path, world)];
     const counts = texts.map(countMasters);
     return texts[counts.indexOf(Math.max(...counts))] ?? text;
   });
-  return recordServerLines(former, identities);
+  return recordServerLines(formerConfig, identities);
 }

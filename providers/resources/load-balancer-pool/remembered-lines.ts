@@ -1,5 +1,5 @@
 /** Records haproxy's server lines in the stack's state, so that they can be restored if they go missing. */
-import { withLostLines } from "../../actions/pools/plan.ts";
+import { restoreLostLines } from "../../actions/pools/plan.ts";
 import { withStaying } from "../../engine/model/change-edits.ts";
 import {
   keepsBalancer,
@@ -18,7 +18,12 @@ import { withRole } from "../../formats/roles.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 /** Returns one message for each remaining master whose missing haproxy server lines cannot be restored. */
-export function unrestorableLines(world: World, change: Change, balancer: string, knownLines: RecordedLines): string[] {
+export function describeLostServerLines(
+  world: World,
+  change: Change,
+  balancer: string,
+  knownLines: RecordedLines,
+): string[] {
   const facts = world.balancers[balancer];
   if (!isReachable(facts) || facts.config.files.length === 0) return [];
   return stayingMasters(change).flatMap((name) => {
@@ -28,8 +33,8 @@ export function unrestorableLines(world: World, change: Change, balancer: string
       return [];
     } catch (error) {
       // This is not a problem if someone has rewritten haproxy.cfg and listed the master in other sections.
-      const isElsewhere = undefinedIfRefused(() => hostServerEntries(facts.config, identity).length > 0) === true;
-      return error instanceof Refusal && !isElsewhere ? [error.at(balancer).message] : [];
+      const isInOtherSection = undefinedIfRefused(() => hostServerEntries(facts.config, identity).length > 0) === true;
+      return error instanceof Refusal && !isInOtherSection ? [error.at(balancer).message] : [];
     }
   });
 }
@@ -38,20 +43,25 @@ export function unrestorableLines(world: World, change: Change, balancer: string
  * Returns the haproxy server lines to store in the state, or the stored ones if haproxy.cfg cannot be parsed. A leaving
  * host's lines are kept until it is fully retired, because they may be restored after a blocked drain.
  */
-export function rememberedLines(world: World, change: Change, balancer: string, before: RecordedLines): RecordedLines {
+export function serverLinesToStore(
+  world: World,
+  change: Change,
+  balancer: string,
+  stored: RecordedLines,
+): RecordedLines {
   const facts = world.balancers[balancer];
-  if (!isReachable(facts) || facts.config.files.length === 0) return before;
+  if (!isReachable(facts) || facts.config.files.length === 0) return stored;
   // A leaving master that remains a load balancer still counts as a master here.
-  const others = filterKeys(
+  const remaining = filterKeys(
     stayingHosts(change),
     (name) => !(leavesAs(name, change, "master") && keepsBalancer(name, change)),
   );
-  const hosts = { ...leavingHosts(change), ...others };
+  const hosts = { ...leavingHosts(change), ...remaining };
   const names = Object.keys(withRole(hosts, "master"));
   const identities = names.map((name) => identityAtBalancer(facts, name, change));
   // While a server line is missing from haproxy.cfg, keep the stored lines, so that its position is not forgotten.
-  const isComplete = names.every(
-    (name) => withLostLines(facts.config, facts, before, name, withStaying(change, hosts)) === facts.config,
+  const hasAllLines = names.every(
+    (name) => restoreLostLines(facts.config, facts, stored, name, withStaying(change, hosts)) === facts.config,
   );
-  return isComplete ? (undefinedIfRefused(() => recordServerLines(facts.config, identities)) ?? before) : before;
+  return hasAllLines ? (undefinedIfRefused(() => recordServerLines(facts.config, identities)) ?? stored) : stored;
 }

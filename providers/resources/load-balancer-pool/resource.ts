@@ -19,7 +19,7 @@ import { serverEntries } from "../../formats/haproxy/edit.ts";
 import type { RecordedLines } from "../../formats/haproxy/recorded-lines.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
-import { rememberedLines, unrestorableLines } from "./remembered-lines.ts";
+import { serverLinesToStore, describeLostServerLines } from "./remembered-lines.ts";
 
 interface PoolInputs {
   /** The `address:port` of each master's API, by host name. */
@@ -46,16 +46,18 @@ export const loadBalancerPool = {
   plan: (world, change, { loadBalancer, lines }) => planBalancer(loadBalancer, lines)(world, change),
   summarize: (steps, _world, change) => {
     const balancers = steps.map(({ host }) => host);
-    const gone = steps.flatMap(({ takesOut = [] }) => takesOut);
+    const removed = steps.flatMap(({ takesOut = [] }) => takesOut);
     const added = steps.flatMap((step) => (step.do === "balance" ? (step.added ?? []) : []));
     const sections = steps.flatMap((step) => (step.do === "balance" ? step.gone.map(({ section }) => section) : []));
-    const isNodes = gone.every((name) => isLeavingNode(name, change));
-    const pools = isNodes ? escapeControls(truncatedList([...new Set(sections.map(backendOf))], 4)) : "the pools";
-    const done = [
+    const removesOnlyNodes = removed.every((name) => isLeavingNode(name, change));
+    const pools = removesOnlyNodes
+      ? escapeControls(truncatedList([...new Set(sections.map(backendOf))], 4))
+      : "the pools";
+    const clauses = [
       ...(added.length > 0 ? [`${formatHosts(added, change)} into the pools`] : []),
-      ...(gone.length > 0 ? [`${formatHosts(gone, change)} out${added.length > 0 ? "" : ` of ${pools}`}`] : []),
+      ...(removed.length > 0 ? [`${formatHosts(removed, change)} out${added.length > 0 ? "" : ` of ${pools}`}`] : []),
     ];
-    const summary = done.join(", ") || "lost server lines back";
+    const summary = clauses.join(", ") || "lost server lines back";
     return { what: "balancers", on: `${formatHosts(balancers, change)}: ${summary}, reload` };
   },
   removals: ({ loadBalancers }) =>
@@ -69,12 +71,12 @@ export const loadBalancerPool = {
     "put-back": { apply: (context, { balancer, node }) => putBackInPools(context, balancer, node), changes: "host" },
   },
   storedFacts: (world, change, { loadBalancer }, { lines = {} }) => ({
-    lines: rememberedLines(world, change, loadBalancer, lines),
+    lines: serverLinesToStore(world, change, loadBalancer, lines),
   }),
   sharedFacts: ({ loadBalancer, lines = {} }, sharedFacts) => ({
     lines: { ...sharedFacts.lines, [loadBalancer]: lines },
   }),
-  notes: (world, change, { loadBalancer, lines = {} }) => unrestorableLines(world, change, loadBalancer, lines),
+  notes: (world, change, { loadBalancer, lines = {} }) => describeLostServerLines(world, change, loadBalancer, lines),
   renewsOutputs: "until a return",
   liveOutputs: (world, _change, { loadBalancer }) => {
     const pools = poolsOutputOf(world, loadBalancer);

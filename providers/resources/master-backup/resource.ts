@@ -11,7 +11,7 @@ import {
   type ArchiveRecords,
   archiveRecordsOf,
   findLostArchives,
-  notesOfLoss,
+  lostArchiveNotes,
   withLaterArchives,
   withoutLostRecords,
 } from "../../backup/store/lost-records.ts";
@@ -26,7 +26,7 @@ interface BackupOutputs {
   readonly pending: readonly string[];
 }
 
-const findLost = (outputs: Partial<BackupOutputs>, probes: LocalProbes) =>
+const findLostMasterBackups = (outputs: Partial<BackupOutputs>, probes: LocalProbes) =>
   findLostArchives(
     outputs.backups ?? {},
     filterKeys(removedHostsIn(outputs), (_name, { roles }) => roles.includes("master")),
@@ -59,15 +59,15 @@ export const masterBackup = {
       whyUnverified: () => "a backup counts only once both copies are verified",
     },
   },
-  remember: (records, { backups = {}, pending }) => ({
+  outputsFromSteps: (records, { backups = {}, pending }) => ({
     backups: { ...withoutLostRecords(backups, pending), ...archiveRecordsOf(records) },
   }),
   superseded: async (outputs, probes) => {
     const backups = await withLaterArchives(outputs.backups ?? {}, "master", probes);
-    return { backups, ...notesOfLoss(await findLost({ ...outputs, backups }, probes)) };
+    return { backups, ...lostArchiveNotes(await findLostMasterBackups({ ...outputs, backups }, probes)) };
   },
   lost: async (outputs, probes) => {
-    const { renewable, final } = await findLost(outputs, probes);
+    const { renewable, final } = await findLostMasterBackups(outputs, probes);
     return [...renewable, ...final];
   },
 } satisfies ResourceDefinition<Pick<Settings["backup"], "stamp">, BackupOutputs> & KeepsFiles<BackupOutputs>;

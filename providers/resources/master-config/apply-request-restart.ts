@@ -2,14 +2,18 @@
 import { posix } from "node:path";
 import { restartApiCommand } from "../../cluster/commands.ts";
 import type { RestartRequest } from "../../cluster/master/crash-log.ts";
-import { apiManifestPath, restartValue, withRestartAnnotation } from "../../cluster/master/restart-annotation.ts";
+import {
+  apiManifestPath,
+  restartAnnotationValue,
+  withRestartAnnotation,
+} from "../../cluster/master/restart-annotation.ts";
 import { apiPod, masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
-import { type RemoteFile, encodeLike, readFile, replaceFile } from "../../remote/host/files.ts";
+import { type RemoteFile, encodeLikeOriginal, readFile, replaceFile } from "../../remote/host/files.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 
 /** The data that an API restart needs. It is read in advance, while the API is still serving. */
@@ -36,10 +40,10 @@ export async function requestRestart(
 ): Promise<RestartRequest> {
   const host = remoteHostOf(context, name);
   context.log(`${name}: restarting the API`);
-  const obstacle = manifest === undefined ? "it is missing" : await annotateManifest(context, host, manifest, time);
-  if (obstacle === undefined) return { method: "new pod", time, remark: "" };
+  const editFailure = manifest === undefined ? "it is missing" : await annotateManifest(context, host, manifest, time);
+  if (editFailure === undefined) return { method: "new pod", time, restartOutput: "" };
   context.session.pages.found(
-    `${name}: ${apiManifestPath} could not be edited (${obstacle}), so its API was restarted with master-restart`,
+    `${name}: ${apiManifestPath} could not be edited (${editFailure}), so its API was restarted with master-restart`,
   );
   const { code, stderr } = await host.run(restartApiCommand, {
     what: "restarting api",
@@ -49,7 +53,7 @@ export async function requestRestart(
   });
   const timeoutAdvice =
     "master-restart gave up waiting for its container: stop that with crictl or docker, and run this again";
-  return { method: "master-restart", time, remark: code === timeoutExitCode ? timeoutAdvice : stderr.trim() };
+  return { method: "master-restart", time, restartOutput: code === timeoutExitCode ? timeoutAdvice : stderr.trim() };
 }
 
 /**
@@ -64,16 +68,16 @@ async function annotateManifest(
   manifest: RemoteFile,
   time: number,
 ): Promise<string | undefined> {
-  const text = withRestartAnnotation(manifest.text, restartValue(time, session.run));
+  const text = withRestartAnnotation(manifest.text, restartAnnotationValue(time, session.run));
   if (text === undefined) return "it is not block-style YAML";
   try {
     await replaceFile(host, {
       path: manifest.path,
       expected: manifest.sha256,
-      content: encodeLike(manifest.bytes, text),
+      content: encodeLikeOriginal(manifest.bytes, text),
       temporaryFolder: posix.dirname(masterPaths.pods),
       validate: (temporary) => sh`[ "$(stat -c %d -- ${temporary})" = "$(stat -c %d -- ${manifest.path})" ]`,
-      keepAs: `${posix.dirname(masterPaths.finished)}/${apiPod.manifest}.before-${session.run}`,
+      backupPath: `${posix.dirname(masterPaths.finished)}/${apiPod.manifest}.before-${session.run}`,
       deadline: 60,
     });
     return undefined;

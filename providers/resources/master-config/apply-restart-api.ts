@@ -1,8 +1,13 @@
 /** Restarts the API of a remaining master, which is taken out of every load balancer during the restart. */
 import { withdrawEndpoint } from "../../actions/apply-withdraw-endpoint.ts";
 import { putBackInAllPools, takeOutOfPools } from "../../actions/pools/apply-out-of-service.ts";
-import { queryReadiness, findListeningPid, restartSeconds } from "../../actions/static-pods/collect-api.ts";
-import { type WatchedLeases, parseRenewals, unrenewedLeases, watchLeases } from "../../cluster/api/leases.ts";
+import { queryReadiness, findListeningPid, apiRestartSeconds } from "../../actions/static-pods/collect-api.ts";
+import {
+  type LeaseHistories,
+  parseRenewals,
+  describeStaleLeases,
+  updateLeaseHistory,
+} from "../../cluster/api/leases.ts";
 import { leasesProbe } from "../../cluster/api/probe.ts";
 import { parseFramedOutput } from "../../cluster/host/framed-output.ts";
 import {
@@ -20,7 +25,7 @@ import {
   queryOutput,
   remoteHostOf,
   requireChangeAllowed,
-  shortPause,
+  fastPollSeconds,
   pollUntilDone,
 } from "../../engine/lifecycle/step-context.ts";
 import { stayingMasters } from "../../engine/model/change-hosts.ts";
@@ -31,16 +36,16 @@ import { messageOf } from "../../formats/text/refusal.ts";
 import { redact } from "../../remote/host/errors.ts";
 import { type PreparedRestart, prepareRestart, requestRestart } from "./apply-request-restart.ts";
 
-export async function restartMaster(original: StepContext, step: Step<"restart-master">): Promise<void> {
+export async function restartMaster(stepContext: StepContext, step: Step<"restart-master">): Promise<void> {
   // A returning master is already serving when this step runs, so it is counted among the remaining masters.
-  const context = { ...original, change: afterReturn(original.change) };
+  const context = { ...stepContext, change: afterReturn(stepContext.change) };
   await awaitOtherMasters(context, step.node);
   const prepared = await prepareRestart(remoteHostOf(context, step.host));
   await takeOutOfPools(context, step.balancers, step.node, () => awaitControllerLeaders(context, step.host));
-  const before = await findListeningPid(context, step.host, step.port);
+  const oldPid = await findListeningPid(context, step.host, step.port);
   await requireChangeAllowed(context);
   await withdrawEndpoint(context, step.host);
-  await restartApi(context, step, before, prepared);
+  await restartApi(context, step, oldPid, prepared);
   await putBackInAllPools(context, step.balancers, step.node);
 }
 
@@ -48,7 +53,7 @@ export async function restartMaster(original: StepContext, step: Step<"restart-m
 async function awaitOtherMasters(context: StepContext, node: HostIdentity): Promise<void> {
   const others = stayingMasters(context.change).filter((name) => name !== node.name);
   if (others.length === 0) return;
-  await pollUntilDone(context, "another master's API is ready", restartSeconds, async () => {
+  await pollUntilDone(context, "another master's API is ready", apiRestartSeconds, async () => {
     const answers = await Promise.all(others.map((name) => queryReadiness(context, name, "api")));
     return answers.every((answer) => answer.ready)
       ? { done: true }
@@ -63,16 +68,22 @@ const stopSeconds = 120;
 async function restartApi(
   context: StepContext,
   { host: name, port }: Step<"restart-master">,
-  before: string,
+  oldPid: string,
   prepared: PreparedRestart,
 ): Promise<void> {
   const request = await requestRestart(context, name, prepared);
-  const { remark: requestRemark } = request;
-  if (request.method === "new pod" && before !== "") {
+  const { restartOutput: requestRemark } = request;
+  if (request.method === "new pod" && oldPid !== "") {
     const seen = `the old process still listens on port ${port}; check that the node service runs there`;
     const isStopped = async () =>
-      (await findListeningPid(context, name, port)) === before ? { seen } : { done: true };
-    await pollUntilDone(context, `${name}: the kubelet replaces the API's pod`, stopSeconds, isStopped, shortPause);
+      (await findListeningPid(context, name, port)) === oldPid ? { seen } : { done: true };
+    await pollUntilDone(
+      context,
+      `${name}: the kubelet replaces the API's pod`,
+      stopSeconds,
+      isStopped,
+      fastPollSeconds,
+    );
   }
   await withdrawEndpoint(context, name);
   const readLastLog = watchSlowStart(context, name, port, request);
@@ -81,21 +92,21 @@ async function restartApi(
   const readiness = await pollUntilDone(
     context,
     `${name}: api ready again`,
-    restartSeconds,
+    apiRestartSeconds,
     async () => {
       if (!isAnswering) pid = await findListeningPid(context, name, port);
-      if (pid === before && pid !== "")
+      if (pid === oldPid && pid !== "")
         return { seen: joinClauses(`still the old process on port ${port}`, requestRemark) };
       if (pid === "") {
         const logLines = await readLastLog();
-        const quoted = logLines === "" ? "" : `its API said last: ${logLines}`;
-        return { seen: joinClauses(`nothing listens on port ${port}`, requestRemark, quoted) };
+        const logText = logLines === "" ? "" : `its API said last: ${logLines}`;
+        return { seen: joinClauses(`nothing listens on port ${port}`, requestRemark, logText) };
       }
       const answer = await queryReadiness(context, name, port);
       isAnswering = !answer.seen.endsWith("000");
       return answer.ready ? { done: answer.seen } : { seen: answer.seen };
     },
-    (pauses) => (pauses < 120 ? shortPause : 1),
+    (pollCount) => (pollCount < 120 ? fastPollSeconds : 1),
   );
   context.log(`${name}: api ready (${readiness})`);
 }
@@ -103,7 +114,7 @@ async function restartApi(
 const joinClauses = (...parts: readonly string[]): string => parts.filter((part) => part !== "").join("; ");
 
 /** The maximum wait for the controllers to elect a leader. A lease expires after 15 s. */
-const takeoverSeconds = 120;
+const leaderElectionSeconds = 120;
 
 /**
  * Waits until every controller lease has been renewed. The previous restart may have stopped the leading controllers,
@@ -111,14 +122,14 @@ const takeoverSeconds = 120;
  */
 export async function awaitControllerLeaders(context: StepContext, name: string): Promise<void> {
   const [through = ""] = stayingMasters(context.change);
-  let leases: WatchedLeases = {};
+  let leases: LeaseHistories = {};
   const what = `the controllers are led before the API of ${name} restarts`;
-  await pollUntilDone(context, what, takeoverSeconds, async () => {
+  await pollUntilDone(context, what, leaderElectionSeconds, async () => {
     const stdout = await queryOutput(context, through, leasesProbe(), "asking who leads the controllers", 60);
     const now = Date.now() / 1000;
-    leases = watchLeases(leases, parseRenewals(parseFramedOutput(stdout)), now);
-    const unrenewed = unrenewedLeases(leases, now);
-    return unrenewed.length === 0 ? { done: true } : { seen: unrenewed.join("; ") };
+    leases = updateLeaseHistory(leases, parseRenewals(parseFramedOutput(stdout)), now);
+    const staleLeases = describeStaleLeases(leases, now);
+    return staleLeases.length === 0 ? { done: true } : { seen: staleLeases.join("; ") };
   });
 }
 
@@ -126,7 +137,7 @@ export async function awaitControllerLeaders(context: StepContext, name: string)
 const logDelaySeconds = 25;
 const logPollSeconds = 10;
 
-const maxReports = 5;
+const maxCrashReports = 5;
 
 /**
  * Reports a kubelet back-off and the last log lines of a crashing API, so that the user can fix it during the wait.
@@ -136,34 +147,34 @@ function watchSlowStart(context: StepContext, name: string, port: number, reques
   const { log } = context.session.pages;
   const started = Date.now();
   const reported: string[] = [];
-  let [queriedAt, last, isBackOffReported] = [0, "", false];
+  let [queriedAt, lastLog, isBackOffReported] = [0, "", false];
   return async (): Promise<string> => {
     const now = Date.now();
-    const quietSeconds = request.method === "master-restart" ? logPollSeconds / 2 : logDelaySeconds;
-    if (now - started < quietSeconds * 1000 || now - queriedAt < logPollSeconds * 1000) return last;
+    const delaySeconds = request.method === "master-restart" ? logPollSeconds / 2 : logDelaySeconds;
+    if (now - started < delaySeconds * 1000 || now - queriedAt < logPollSeconds * 1000) return lastLog;
     queriedAt = now;
     const [logLines, backOffs] = await Promise.all([
       queryLastLogLines(context, name),
       queryBackOffs(context, name, request),
     ]);
-    last = logLines || last;
+    lastLog = logLines || lastLog;
     const [backOff] = backOffs.slice(-1);
-    const isFaulty = hasCrashed(request, backOffs) || isFatal(last);
-    if (!isFaulty && backOff !== undefined && !isBackOffReported) {
+    const isCrashing = hasCrashed(request, backOffs) || isFatal(lastLog);
+    if (!isCrashing && backOff !== undefined && !isBackOffReported) {
       isBackOffReported = true;
       await log.page(
         `${name}: the kubelet counts master-restart as a crash, and waits ${backOff} s before it starts the API. No action is needed.`,
       );
     }
-    if (isFaulty && reported.length < maxReports && isNewLogMessage(last, reported.at(-1) ?? "")) {
-      reported.push(last);
-      const after = Math.round((now - started) / 1000);
-      const retry = backOff === undefined ? "" : ` The kubelet starts it again within ${backOff} s.`;
+    if (isCrashing && reported.length < maxCrashReports && isNewLogMessage(lastLog, reported.at(-1) ?? "")) {
+      reported.push(lastLog);
+      const elapsedSeconds = Math.round((now - started) / 1000);
+      const retryText = backOff === undefined ? "" : ` The kubelet starts it again within ${backOff} s.`;
       await log.page(
-        `${name}: its API was restarted ${after} s ago and does not listen on port ${port}; it said last: ${last}\n  Fix that on the host.${retry} This run waits for ${restartSeconds} s in all, and continues by itself.`,
+        `${name}: its API was restarted ${elapsedSeconds} s ago and does not listen on port ${port}; it said last: ${lastLog}\n  Fix that on the host.${retryText} This run waits for ${apiRestartSeconds} s in all, and continues by itself.`,
       );
     }
-    return last;
+    return lastLog;
   };
 }
 

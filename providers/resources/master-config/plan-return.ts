@@ -2,7 +2,7 @@
 import { masterPaths } from "../../cluster/paths.ts";
 import { stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
-import { type ListReturn, listReturnStep, noProxyItems } from "../../engine/model/joining.ts";
+import { type ReturnListEditor, planListRestore, noProxyItems } from "../../engine/model/joining.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
 import { knowsTooFewMembers } from "../../engine/model/restart-reasons.ts";
 import { afterReturn, asRejoining } from "../../engine/model/returns.ts";
@@ -13,16 +13,16 @@ import { clientUrlsEditor, withFileTimeKept, mastersInRestartOrder, noProxyEdito
 
 /** No restart is planned here, because a running API works without the added etcd endpoint. */
 export const planMasterConfigReturn: Planner = (world, change) => {
-  const joining = asRejoining(change);
-  const { add, drop } = clientUrlsEditor(world, joining, () => Object.keys(stayingHosts(change)));
-  const config: ListReturn = {
+  const rejoinChange = asRejoining(change);
+  const { add, drop } = clientUrlsEditor(world, rejoinChange, () => Object.keys(stayingHosts(change)));
+  const configEditor: ReturnListEditor = {
     where: "etcdClientInfo.urls and masterCount (the API is not restarted)",
     role: "etcd",
-    prepare: (text) => withMasterCount(text, stayingMasters(joining).length),
+    prepare: (text) => withMasterCount(text, stayingMasters(rejoinChange).length),
     drop,
     add: (text, name) => (drop(text, name).text === text ? add(text, name) : text),
   };
-  const env: ListReturn = {
+  const envEditor: ReturnListEditor = {
     where: "NO_PROXY (the API is not restarted)",
     role: "master",
     drop: noProxyEditor(change).drop,
@@ -35,8 +35,8 @@ export const planMasterConfigReturn: Planner = (world, change) => {
   return stayingMasters(change).flatMap((host) => {
     const { masterConfig, masterEnv } = requireMasterFacts(world, host).files;
     const edits = [
-      listReturnStep(host, masterConfig, config, world, change),
-      listReturnStep(host, masterEnv, env, world, change),
+      planListRestore(host, masterConfig, configEditor, world, change),
+      planListRestore(host, masterEnv, envEditor, world, change),
     ];
     return edits.filter((step) => step !== undefined).map(withFileTimeKept);
   });

@@ -1,7 +1,7 @@
 /** Plans the edits of master-config.yaml and master.env on the remaining masters, and the restarts of their APIs. */
 import { withAdoptedServers } from "../../actions/pools/changed-pools.ts";
-import { describeTakeOut, putBackStep } from "../../actions/pools/plan-out-of-service.ts";
-import { withdrawCommands } from "../../cluster/api/change-scripts.ts";
+import { describePoolRemoval, putBackStep } from "../../actions/pools/plan-out-of-service.ts";
+import { endpointRemovalCommands } from "../../cluster/api/change-scripts.ts";
 import { leasesHeldBy } from "../../cluster/api/leases.ts";
 import { apiManifestPath, restartAnnotation } from "../../cluster/master/restart-annotation.ts";
 import { masterPaths } from "../../cluster/paths.ts";
@@ -64,7 +64,7 @@ export const findApiProblem = (step: Step<"restart-master">, world: World): stri
  * Plans to re-enable a master in each haproxy.cfg where this program's marker shows that an earlier run disabled it.
  * This works even if that run's state is lost.
  */
-const reenableMarkedSteps = (host: string, world: World, change: Change): Step[] =>
+const reenableInPoolsSteps = (host: string, world: World, change: Change): Step[] =>
   haproxyNames(change)
     .filter((balancer) => undefinedIfRefused(() => isOutOfPool(world, change, balancer, host, true)))
     .map((balancer) => putBackStep(host, balancer, change));
@@ -74,12 +74,12 @@ const reenableMarkedSteps = (host: string, world: World, change: Change): Step[]
  * because the leading controllers exit when their own API is down for 10 s.
  */
 export function mastersInRestartOrder(world: World, change: Change): string[] {
-  const rank = (host: string): number => {
+  const restartRank = (host: string): number => {
     const facts = ifReachable(world.hosts[host]);
     if (facts && isRestartUnderWay(facts)) return -1;
     return leasesHeldBy(ifReachable(world.cluster)?.controllers ?? {}, host).length;
   };
-  return stayingMasters(change).toSorted((first, second) => rank(first) - rank(second));
+  return stayingMasters(change).toSorted((first, second) => restartRank(first) - restartRank(second));
 }
 
 /** Keeps the edited file's modification time, because a file newer than the API process causes an API restart. */
@@ -88,15 +88,15 @@ export const withFileTimeKept = (step: Step): Step =>
 
 export const planMasterConfig: Planner = (world, change) => {
   // An API that has not loaded its edited file is still restarted, no matter how long ago the host left.
-  if (noHostEverLeft(change) && !stayingMasters(change).some((host) => needsRestartAnyway(host, world, change)))
-    return stayingMasters(change).flatMap((host) => reenableMarkedSteps(host, world, change));
+  if (noHostEverLeft(change) && !stayingMasters(change).some((host) => hasPendingRestart(host, world, change)))
+    return stayingMasters(change).flatMap((host) => reenableInPoolsSteps(host, world, change));
   const plans = mastersInRestartOrder(world, change).map((host) => planOnMaster(host, world, change));
   // Masters that a killed run left out of a pool are re-enabled first, as they must serve while the others restart.
   return [...plans.flatMap(({ back }) => back), ...plans.flatMap(({ steps }) => steps)];
 };
 
 /** Checks the host itself for a due API restart, as the ledger shows no retirement after a return or an etcd rejoin. */
-function needsRestartAnyway(host: string, world: World, change: Change): boolean {
+function hasPendingRestart(host: string, world: World, change: Change): boolean {
   const facts = ifReachable(world.hosts[host]);
   return facts !== undefined && (isRestartUnderWay(facts) || knowsTooFewMembers(facts, change, false));
 }
@@ -116,14 +116,15 @@ function planOnMaster(host: string, world: World, change: Change): { back: Step[
     (edits.length > 0 && !onlyAddsMember) ||
     (isApiOlderThanConfig(facts) && !noHostEverLeft(change)) ||
     knowsTooFewMembers(facts, change, config !== undefined);
-  const restarts =
+  const needsRestart =
     isRestartUnderWay(facts) || (isOutdated && change.settings.restart === "now" && !hasOperation(change, "return"));
-  const restart = restarts ? restartStep(host, world, change) : undefined;
+  const restart = needsRestart ? restartStep(host, world, change) : undefined;
   // A killed run may have left the master out of a pool. A restart re-enables it, so only otherwise is a step added.
-  const isOut = (name: string): boolean => isOutOfPool(world, change, name, host, hasNoOperations(change));
-  const out = restart !== undefined && restart.balancers.length > 0 ? [] : haproxyNames(change).filter(isOut);
+  const isDisabledIn = (name: string): boolean => isOutOfPool(world, change, name, host, hasNoOperations(change));
+  const toReenable =
+    restart !== undefined && restart.balancers.length > 0 ? [] : haproxyNames(change).filter(isDisabledIn);
   return {
-    back: out.map((balancer) => putBackStep(host, balancer, change)),
+    back: toReenable.map((balancer) => putBackStep(host, balancer, change)),
     steps: [...(onlyAddsMember ? edits.map(withFileTimeKept) : edits), ...(restart ? [restart] : [])],
   };
 }
@@ -132,9 +133,9 @@ function planOnMaster(host: string, world: World, change: Change): { back: Step[
 const annotateCommand = `set the annotation ${restartAnnotation} in ${apiManifestPath}   # if that file cannot be edited: master-restart api`;
 
 export function restartStep(host: string, world: World, change: Change): Step<"restart-master"> {
-  const hasOthers = stayingMasters(change).length > 1;
+  const hasOtherMasters = stayingMasters(change).length > 1;
   // A sole master cannot be taken out of its pools. Preflight warns that its API is down during the restart.
-  const poolHosts = hasOthers ? haproxyNames(change) : [];
+  const balancerNames = hasOtherMasters ? haproxyNames(change) : [];
   const pools = withAdoptedServers(world, change);
   const heldLeases = leasesHeldBy(ifReachable(world.cluster)?.controllers ?? {}, host);
   return {
@@ -142,27 +143,31 @@ export function restartStep(host: string, world: World, change: Change): Step<"r
     host,
     node: identityOf(host, change),
     port: requireMasterFacts(world, host).apiPort,
-    balancers: poolHosts,
-    title: `restart api, ${poolHosts.length === 0 ? "" : `out of ${poolHosts.join(", ")} meanwhile, `}and wait until ready`,
+    balancers: balancerNames,
+    title: `restart api, ${balancerNames.length === 0 ? "" : `out of ${balancerNames.join(", ")} meanwhile, `}and wait until ready`,
     commands: [
-      ...poolHosts.map((name) => `${name}: ${describeTakeOut(pools, name, host, change)}`),
-      ...(hasOthers ? [withdrawCommands(stayingHosts(change)[host]?.address ?? host)] : []),
+      ...balancerNames.map((name) => `${name}: ${describePoolRemoval(pools, name, host, change)}`),
+      ...(hasOtherMasters ? [endpointRemovalCommands(stayingHosts(change)[host]?.address ?? host)] : []),
       annotateCommand,
-      ...poolHosts.map((name) => `${name}: put back, proved UP`),
+      ...balancerNames.map((name) => `${name}: put back, proved UP`),
     ],
     ...(heldLeases.length > 0 &&
-      hasOthers && { notes: [`after the others, since its controllers lead: ${heldLeases.join(", ")}`] }),
+      hasOtherMasters && { notes: [`after the others, since its controllers lead: ${heldLeases.join(", ")}`] }),
   };
 }
 
 /** Edits etcdClientInfo.urls, and masterCount if a host is removed. @param hostsToKeep lists hosts whose URLs stay */
-export const clientUrlsEditor = (world: World, change: Change, othersThan: (name: string) => string[]): ListEditor => ({
+export const clientUrlsEditor = (
+  world: World,
+  change: Change,
+  hostsToKeep: (name: string) => string[],
+): ListEditor => ({
   add: (text, name) => {
     const url = clientUrlToAdd(clientUrls(text), name, world, change);
     return url === undefined ? text : addClientUrl(text, url);
   },
   drop: (text, name) => {
-    const after = dropMaster(text, identityOf(name, change), stayingMasters(change).length, othersThan(name));
+    const after = dropMaster(text, identityOf(name, change), stayingMasters(change).length, hostsToKeep(name));
     return { text: after.text, dropped: after.dropped.filter(isEtcdUrl) };
   },
 });
@@ -173,20 +178,20 @@ export const noProxyEditor = (change: Change): ListEditor => ({
 });
 
 function configStep(host: string, file: FileFacts, world: World, change: Change): Step | undefined {
-  const editor = clientUrlsEditor(world, change, (name) => otherHostsThan(name, change));
-  const list = editedList(host, file, change, { ...editor, coming: incomingMembers(change) });
+  const editor = clientUrlsEditor(world, change, (name) => controlPlaneHostsExcept(name, change));
+  const list = editedList(host, file, change, { ...editor, toAdd: incomingMembers(change) });
   return list && fileEditStep(host, list.edit, describeConfigEdit(list), list.dropped);
 }
 
 function envStep(host: string, file: FileFacts, change: Change): Step | undefined {
   const list = editedList(host, file, onlyLeavingAs(change, "master"), {
     ...noProxyEditor(change),
-    coming: adoptedMasters(change),
+    toAdd: adoptedMasters(change),
   });
   return list && fileEditStep(host, list.edit, describeListEdit(list, "NO_PROXY"), list.dropped);
 }
 
-const otherHostsThan = (leaving: string, change: Change): string[] =>
+const controlPlaneHostsExcept = (leaving: string, change: Change): string[] =>
   Object.keys(allWithRole(change, "master", "etcd")).filter((name) => name !== leaving);
 
 function describeConfigEdit(list: EditedList): string {

@@ -23,12 +23,12 @@ export const masterConfig = {
   plan: planMasterConfig,
   summarize: (steps, world, change) => {
     const restarts = steps.flatMap((step) => (step.do === "restart-master" ? [step] : []));
-    const out = [...new Set(restarts.flatMap(({ balancers }) => balancers))];
-    const on = formatStepHosts(steps, change);
-    const turns = restarts.length > 1 ? `, one by one${leaderNote(world, change)}` : "";
+    const balancerNames = [...new Set(restarts.flatMap(({ balancers }) => balancers))];
+    const hostList = formatStepHosts(steps, change);
+    const orderText = restarts.length > 1 ? `, one by one${restartOrderNote(world, change)}` : "";
     return {
       what: restarts.length > 0 ? "restart API" : "masters",
-      on: `${on}${turns}${out.length === 0 ? "" : `, out of ${formatHosts(out, change)} meanwhile`}`,
+      on: `${hostList}${orderText}${balancerNames.length === 0 ? "" : `, out of ${formatHosts(balancerNames, change)} meanwhile`}`,
     };
   },
   removals: () => [{ from: "the cluster", plan: planMasterConfig }],
@@ -46,7 +46,7 @@ export const masterConfig = {
  * Returns a remark on the restart order for the plan summary. While a leaving master holds a controller lease, the next
  * leader is unknown, so the exact order cannot be shown.
  */
-function leaderNote({ cluster }: World, change: Change): string {
+function restartOrderNote({ cluster }: World, change: Change): string {
   const leases = isReachable(cluster) ? cluster.controllers : {};
   return leavingMasters(change).some((name) => leasesHeldBy(leases, name).length > 0) ? ", their leader last" : "";
 }

@@ -23,14 +23,14 @@ export async function restoreCredentials(
   const host = remoteHostOf(context, step.host);
   const backup = await readBackup(step.archive, decryptionOptionsFor(change.settings.backup.identity));
   const archived = await readVerifiedFiles(backup, step.paths, change.settings, maxCredentialBytes);
-  const own = archived.filter((file) => !belongsInHome(file));
-  const { machineId, files, differences } = await locateOnHost(host, own, root);
+  const systemFiles = archived.filter((file) => !belongsInHome(file));
+  const { machineId, files, differences } = await locateOnHost(host, systemFiles, root);
   if (machineId !== backup.machineId)
     throw new Refusal("return-other-machine", `${step.archive} is not of the machine that answers for ${step.host}`);
   await restoreFiles(host, {
     backup,
-    opening: {},
-    packed: await packAsTar(files),
+    decryption: {},
+    tarBuffer: await packAsTar(files),
     differences: differences.filter(({ state }) => state === "new"),
     folder: root + posix.join(change.settings.backup.directory, step.host),
     run: session.set,

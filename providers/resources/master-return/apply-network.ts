@@ -10,7 +10,7 @@ import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { queryHost } from "../../remote/host/host.ts";
 import type { SdnHost } from "./plan-host.ts";
 
-const networkSeconds = 300;
+const networkTimeoutSeconds = 300;
 
 /** Like `pollUntilDone`, but polls every 2 s. */
 export const pollCluster = <T>(
@@ -37,9 +37,9 @@ export async function removeStaleCniFile(context: StepContext, { name, through }
 /** Waits until the host's `sdn` pod is ready. That pod has no readiness probe, so the CNI file must exist too. */
 export async function awaitNetwork(context: StepContext, sdn: SdnHost): Promise<void> {
   const hint = `\`oc -n ${sdnNamespace} get pods -o wide\` lists its sdn and ovs pods`;
-  await pollCluster(context, `the pod network of ${sdn.name} works (${hint})`, networkSeconds, async () => {
-    const seen = await findNetworkFault(context, sdn);
-    return seen === undefined ? { done: true } : { seen };
+  await pollCluster(context, `the pod network of ${sdn.name} works (${hint})`, networkTimeoutSeconds, async () => {
+    const problem = await findNetworkFault(context, sdn);
+    return problem === undefined ? { done: true } : { seen: problem };
   });
 }
 
@@ -51,7 +51,7 @@ async function findNetworkFault(context: StepContext, { name, through }: SdnHost
   const pod = facts.pods.find(({ node }) => node === nodeNameOf(name, context.change));
   if (pod === undefined) return "its Node has no sdn pod";
   if (!pod.ready) return `the pod ${escapeControls(pod.name)} is not ready`;
-  const hasFile = await succeeds(context, name, sh`[ -s ${sdnCniFile} ]`, "checking the CNI file");
+  const hasFile = await commandSucceeds(context, name, sh`[ -s ${sdnCniFile} ]`, "checking the CNI file");
   return hasFile ? undefined : `the pod ${escapeControls(pod.name)} has not written ${sdnCniFile}`;
 }
 
@@ -62,12 +62,12 @@ async function findNetworkFault(context: StepContext, { name, through }: SdnHost
  */
 export async function awaitNetworkBeforeApi(context: StepContext, sdn: SdnHost): Promise<void> {
   const query = kubeletQueryCommand;
-  if (await succeeds(context, sdn.name, `${query} || ${query}`, "querying the API as the kubelet does"))
+  if (await commandSucceeds(context, sdn.name, `${query} || ${query}`, "querying the API as the kubelet does"))
     await awaitNetwork(context, sdn);
   else context.log(`the kubelet of ${sdn.name} reaches no API yet, so its pod network is checked after its API starts`);
 }
 
-async function succeeds(context: StepContext, host: string, command: string, what: string): Promise<boolean> {
+async function commandSucceeds(context: StepContext, host: string, command: string, what: string): Promise<boolean> {
   const script = `{ ${command}; } >/dev/null 2>&1 && echo yes`;
   const isYes = (stdout: string): boolean => stdout.split("\n").includes("yes");
   return (await queryHost(remoteHostOf(context, host), script, { what, deadline: 60 }, isYes)) === true;

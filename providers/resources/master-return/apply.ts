@@ -1,7 +1,7 @@
 /** Starts a retired master's node service and static pods again, and restores its Node. */
 import { formatTakenIp, planEgressRestore } from "../../actions/remembered-egress.ts";
 import { moveManifestBack } from "../../actions/static-pods/apply.ts";
-import { queryReadiness, findListeningPid, restartSeconds } from "../../actions/static-pods/collect-api.ts";
+import { queryReadiness, findListeningPid, apiRestartSeconds } from "../../actions/static-pods/collect-api.ts";
 import { probeEgress } from "../../cluster/api/collect.ts";
 import { type EgressFacts, patchSubnetArgs } from "../../cluster/api/egress.ts";
 import type { ClusterNode } from "../../cluster/api/facts.ts";
@@ -16,7 +16,7 @@ import { awaitNetwork, awaitNetworkBeforeApi, pollCluster, removeStaleCniFile } 
 import { checkPortsAndDns, prepareFirstStart } from "./new-machine/apply-first-start.ts";
 
 /** The maximum wait for a kubelet to register and for its network to come up. */
-const nodeSeconds = 300;
+const nodeReadySeconds = 300;
 
 /** Returns only when the kubelet is running, so that no etcd member is added whose pod would never be started. */
 export async function startNodeService(
@@ -26,7 +26,7 @@ export async function startNodeService(
   if (first !== undefined) await prepareFirstStart(context, host, first);
   if (sdn !== undefined) await removeStaleCniFile(context, sdn);
   const script = `${unitCommand("enable", unit)} 2>&1 && ${unitCommand("start", unit)} 2>&1`;
-  await remoteHostOf(context, host).run(script, { what: `starting ${unit}`, deadline: nodeSeconds + 30 });
+  await remoteHostOf(context, host).run(script, { what: `starting ${unit}`, deadline: nodeReadySeconds + 30 });
 }
 
 /** Moves a static pod's manifest back from disabled/, and waits until the pod listens and, for the API, is ready. */
@@ -38,11 +38,11 @@ export async function enableManifest(context: StepContext, step: Step<"enable-ma
   }
   await moveManifestBack(context, host, manifest);
   const isApi = manifest === apiPod.manifest;
-  const logs = `\`${masterLogsCommand(isApi ? "api" : "controllers")}\` there tells why not`;
+  const logHint = `\`${masterLogsCommand(isApi ? "api" : "controllers")}\` there tells why not`;
   await pollUntilDone(
     context,
-    `${host}: ${isApi ? "API ready" : "controllers running"} (${logs})`,
-    restartSeconds,
+    `${host}: ${isApi ? "API ready" : "controllers running"} (${logHint})`,
+    apiRestartSeconds,
     async () => {
       if ((await findListeningPid(context, host, port)) === "") return { seen: `nothing listens on port ${port}` };
       const answer = isApi ? await queryReadiness(context, host, port) : { ready: true, seen: "" };
@@ -53,23 +53,23 @@ export async function enableManifest(context: StepContext, step: Step<"enable-ma
 
 /** Restores a Node's taints (first, to keep pods off it), labels and egress IPs, then annotates it as restored. */
 export async function restoreNode(context: StepContext, step: Step<"restore-node">): Promise<void> {
-  const run = async (args: readonly string[]): Promise<void> => {
+  const runOc = async (args: readonly string[]): Promise<void> => {
     await requireChangeAllowed(context);
     const options = { what: `putting the Node ${step.node} back`, deadline: 60 };
     await remoteHostOf(context, step.host).run(ocAsAdmin(args), options);
   };
   await awaitNode(context, step, "is registered (`oc get csr` shows a kubelet that waits for approval)", () => true);
-  for (const args of step.first) await run(args);
+  for (const args of step.first) await runOc(args);
   if (step.sdn !== undefined) await awaitNetwork(context, step.sdn);
   await awaitNode(context, step, "is Ready (`oc describe node` tells why not)", ({ ready }) => ready);
   if (step.egress !== undefined) {
     const nodeName = nodeNameOf(step.node, context.change);
     const { patch, taken } = planEgressRestore(nodeName, step.egress, await awaitSubnet(context, step.host, nodeName));
     for (const ip of taken) context.log(formatTakenIp(ip));
-    if (patch !== undefined) await run(patchSubnetArgs(nodeName, patch));
+    if (patch !== undefined) await runOc(patchSubnetArgs(nodeName, patch));
   }
   if (step.isNewMachine) await checkPortsAndDns(context, step.node, step.host);
-  await run(step.last);
+  await runOc(step.last);
 }
 
 const awaitNode = (
@@ -78,7 +78,7 @@ const awaitNode = (
   what: string,
   condition: (node: ClusterNode) => boolean,
 ): Promise<boolean> =>
-  pollCluster(context, `the Node ${step.node} ${what}`, nodeSeconds, async () => {
+  pollCluster(context, `the Node ${step.node} ${what}`, nodeReadySeconds, async () => {
     const nodes = await queryNodes(context, step.host).catch(messageOf);
     if (typeof nodes === "string") return { seen: nodes };
     const node = nodes.find(({ name }) => name === step.node);
@@ -87,7 +87,7 @@ const awaitNode = (
 
 /** Waits until the Node has a HostSubnet, unless the cluster has none at all and so no longer uses the SDN. */
 const awaitSubnet = (context: StepContext, host: string, node: string): Promise<EgressFacts> =>
-  pollCluster(context, `the Node ${node} has a HostSubnet`, nodeSeconds, async () => {
+  pollCluster(context, `the Node ${node} has a HostSubnet`, nodeReadySeconds, async () => {
     const facts = await probeEgress(remoteHostOf(context, host));
     if ("unknown" in facts) return { seen: facts.unknown };
     return facts.subnets.length === 0 || facts.subnets.some(({ name }) => name === node)

@@ -1,7 +1,7 @@
 /** Collects the facts for a master's return: the backup copies of edited files, and the files that the master lacks. */
 import { hasApiManifest } from "../../cluster/archive/master-files.ts";
 import { hostPatterns } from "../../cluster/host/patterns.ts";
-import { type MasterFacts, isEmptyMachine } from "../../cluster/master/facts.ts";
+import { type MasterFacts, isFreshInstall } from "../../cluster/master/facts.ts";
 import type { ReturnFacts } from "../../cluster/master/return-facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { type FactSource, reachableMasters, maxParallelProbes } from "../../engine/lifecycle/fact-access.ts";
@@ -21,23 +21,24 @@ import { runConcurrently } from "../../remote/machine/concurrently.ts";
  */
 export async function collectReturnFacts(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   if (!hasOperation(change, "return")) return {};
-  const isDue = (name: string): boolean => !isNodeRestored(name, world, change);
-  const empty = mapValues(returningHosts(change), ({ address, anew }, name) => {
+  const isStillReturning = (name: string): boolean => !isNodeRestored(name, world, change);
+  const newMachines = mapValues(returningHosts(change), ({ address, anew }, name) => {
     const facts = ifReachable<MasterFacts>(world.hosts[name]);
     if (facts === undefined) return undefined;
-    const isPartlyRestored = anew === true && isDue(name) && !hasApiManifest([...facts.pods, ...facts.disabledPods]);
-    return isEmptyMachine(facts) || isPartlyRestored ? { host: session.host(name, address), facts } : undefined;
+    const isPartlyRestored =
+      anew === true && isStillReturning(name) && !hasApiManifest([...facts.pods, ...facts.disabledPods]);
+    return isFreshInstall(facts) || isPartlyRestored ? { host: session.host(name, address), facts } : undefined;
   });
   const fullyRetired = filterKeys(
     returningHosts(change),
-    (name, { wasOut }) => wasOut && isReachable(world.hosts[name]) && isDue(name) && !(name in empty),
+    (name, { wasOut }) => wasOut && isReachable(world.hosts[name]) && isStillReturning(name) && !(name in newMachines),
   );
   const { probes } = session.driver;
   const peers = reachableMasters(world, change).map((master) => session.host(...master));
   const [kept, credentials, machines] = await Promise.all([
-    collectKeptTexts(session, world, change),
+    collectBackupTexts(session, world, change),
     mapValuesAsync(fullyRetired, (master, name) => probes.missingCredentials(session, name, master)),
-    mapValuesAsync(empty, ({ host, facts }) => probes.newMachine(session, host, facts, peers)),
+    mapValuesAsync(newMachines, ({ host, facts }) => probes.newMachine(session, host, facts, peers)),
   ]);
   return {
     hosts: { ...world.hosts, ...mapValues(machines, ({ facts }) => facts) },
@@ -49,7 +50,7 @@ export async function collectReturnFacts(session: FactSource, world: World, chan
   };
 }
 
-async function collectKeptTexts(session: FactSource, world: World, change: Change): Promise<ReturnFacts["kept"]> {
+async function collectBackupTexts(session: FactSource, world: World, change: Change): Promise<ReturnFacts["kept"]> {
   const { settings } = change;
   const pattern = Object.keys(returningHosts(change))
     .map((name) => hostPatterns(name, identityOf(name, change).addresses).short)
@@ -59,7 +60,7 @@ async function collectKeptTexts(session: FactSource, world: World, change: Chang
   await runConcurrently(Object.entries(hosts), maxParallelProbes, async ([name, address]) => {
     const paths = editedPaths(name, world);
     if (paths.length > 0)
-      kept[name] = await session.driver.probes.keptTexts(session.host(name, address), paths, pattern);
+      kept[name] = await session.driver.probes.savedCopies(session.host(name, address), paths, pattern);
   });
   return kept;
 }

@@ -2,7 +2,7 @@
 import { masterPaths } from "../../cluster/paths.ts";
 import { retiredMasters, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
-import { type OwnLists, keptTextsOf, urlDifferences } from "../../engine/model/joining.ts";
+import { type OwnListsInput, savedCopiesOf, urlDifferences } from "../../engine/model/joining.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
 import { type HostIdentity, canonicalAddress, isAddressOf } from "../../formats/addresses.ts";
 import { addEndpoint, dropEndpoint, parseFlannelEndpoints } from "../../formats/flanneld.ts";
@@ -17,44 +17,44 @@ import {
 } from "../../formats/master-config.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
-export function withCurrentEndpoints(text: string, lists: OwnLists): string {
-  const onPeer = parseFlannelEndpoints(requireMasterFacts(lists.world, lists.peer).files.flanneld?.text ?? text);
-  const { lacking, stale } = urlDifferences(parseFlannelEndpoints(text), onPeer, lists);
-  const added = lacking.reduce((current, url) => addEndpoint(current, () => url), text);
-  return stale.reduce((current, host) => dropEndpoint(current, host).text, added);
+export function withCurrentEndpoints(text: string, lists: OwnListsInput): string {
+  const peerValue = parseFlannelEndpoints(requireMasterFacts(lists.world, lists.peer).files.flanneld?.text ?? text);
+  const { lacking, stale } = urlDifferences(parseFlannelEndpoints(text), peerValue, lists);
+  const withAdditions = lacking.reduce((current, url) => addEndpoint(current, () => url), text);
+  return stale.reduce((current, host) => dropEndpoint(current, host).text, withAdditions);
 }
 
-export function withCurrentClientUrls(text: string, lists: OwnLists): string {
-  const onPeer = clientUrls(requireMasterFacts(lists.world, lists.peer).files.masterConfig?.text ?? text);
-  const { lacking, stale } = urlDifferences(clientUrls(text), onPeer, lists);
+export function withCurrentClientUrls(text: string, lists: OwnListsInput): string {
+  const peerValue = clientUrls(requireMasterFacts(lists.world, lists.peer).files.masterConfig?.text ?? text);
+  const { lacking, stale } = urlDifferences(clientUrls(text), peerValue, lists);
   const count = stayingMasters(lists.change).length;
-  const added = lacking.reduce((current, url) => addClientUrl(current, url), withMasterCount(text, count));
-  return stale.reduce((current, host) => dropMaster(current, host, count).text, added);
+  const withAdditions = lacking.reduce((current, url) => addClientUrl(current, url), withMasterCount(text, count));
+  return stale.reduce((current, host) => dropMaster(current, host, count).text, withAdditions);
 }
 
-export function withCurrentNoProxy(text: string, lists: OwnLists): string {
+export function withCurrentNoProxy(text: string, lists: OwnListsInput): string {
   const { peer, world, change } = lists;
-  const onPeer = requireMasterFacts(world, peer).files.masterEnv?.text ?? "";
+  const peerValue = requireMasterFacts(world, peer).files.masterEnv?.text ?? "";
   const masters = stayingMasters(change).map((master) => identityOf(master, change));
-  const added = addNoProxy(text, (items, key) => {
+  const withAdditions = addNoProxy(text, (items, key) => {
     const masterItems = masters
       .filter((master) => !items.some((item) => isAddressOf(master, item)))
-      .flatMap((master) => noProxyList(onPeer, key).filter((item) => isAddressOf(master, item)));
+      .flatMap((master) => noProxyList(peerValue, key).filter((item) => isAddressOf(master, item)));
     const listed = new Set(items.map(canonicalAddress));
-    const wanted = new Set([...masterItems, ...gainedNoProxyItems(key, lists)]);
+    const wanted = new Set([...masterItems, ...newNoProxyItems(key, lists)]);
     return [...wanted].filter((item) => !listed.has(canonicalAddress(item)));
   });
-  const isInUse = (host: HostIdentity): boolean => dropNoProxy(onPeer, host).dropped.length > 0;
+  const isListedOnPeer = (host: HostIdentity): boolean => dropNoProxy(peerValue, host).dropped.length > 0;
   return Object.entries(retiredMasters(change))
     .map(([retired, address]): HostIdentity => ({ name: retired, addresses: [address] }))
-    .reduce((current, host) => (isInUse(host) ? current : dropNoProxy(current, host).text), added);
+    .reduce((current, host) => (isListedOnPeer(host) ? current : dropNoProxy(current, host).text), withAdditions);
 }
 
 /** Matches a NO_PROXY item that a shell reads the same way whether or not it is quoted. */
 const shellSafeItem = /^[\w.*:/[\]-]+$/;
 
 /** Returns the NO_PROXY items that all remaining masters have gained since the returning master was retired. */
-function gainedNoProxyItems(key: string, { name, peer, world, change }: OwnLists): string[] {
+function newNoProxyItems(key: string, { name, peer, world, change }: OwnListsInput): string[] {
   // Only remaining masters have an entry in `returnFacts.kept`, so this filter excludes other returning masters.
   const remaining = stayingMasters(change).filter((master) => master === peer || world.returnFacts?.kept[master]);
   const [first = [], ...others] = remaining.map((master) =>
@@ -62,11 +62,11 @@ function gainedNoProxyItems(key: string, { name, peer, world, change }: OwnLists
   );
   const identity = identityOf(name, change);
   // A master.env restored from an archive may be older than all backup copies on the peer, so they are not used then.
-  const copies = world.returnFacts?.archives?.[name] ? [] : keptTextsOf(peer, masterPaths.masterEnv, world);
-  const atRetirement = copies
+  const copies = world.returnFacts?.archives?.[name] ? [] : savedCopiesOf(peer, masterPaths.masterEnv, world);
+  const itemsAtRetirement = copies
     .map((copy) => undefinedIfRefused(() => noProxyList(copy, key)) ?? [])
     .find((items) => items.some((item) => isAddressOf(identity, item)));
   return [...new Set(first)]
-    .filter((item) => others.every((items) => items.includes(item)) && atRetirement?.includes(item) !== true)
+    .filter((item) => others.every((items) => items.includes(item)) && itemsAtRetirement?.includes(item) !== true)
     .filter((item) => shellSafeItem.test(item) && !isAddressOf(identity, item));
 }

@@ -9,7 +9,7 @@ import { returnedAnnotation } from "../../cluster/api/node-labels.ts";
 import { usesOpenShiftSdn } from "../../cluster/api/sdn.ts";
 import { enableManifestCommand, ocCommand, unitCommand } from "../../cluster/commands.ts";
 import { type MasterFacts, runsEtcd } from "../../cluster/master/facts.ts";
-import { type FirstStart, clusterDnsName, formatFirstStart, secondaryPorts } from "../../cluster/master/first-start.ts";
+import { type FirstStart, clusterDnsName, formatFirstStart, optionalPorts } from "../../cluster/master/first-start.ts";
 import type { ArchivedCredentials } from "../../cluster/master/return-facts.ts";
 import { apiPod, controllersPod, etcdPod, sdnCniFile } from "../../cluster/paths.ts";
 import { withRejoining } from "../../engine/model/change-edits.ts";
@@ -31,7 +31,7 @@ import { hostApiPort } from "../../formats/addresses.ts";
 import { type FileFacts, ifKnown, ifReachable } from "../../formats/facts.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
 import { escapeControls, sh, truncatedList } from "../../formats/text/quote.ts";
-import { firstStartOf, lostMemberSteps, restoreSteps, takeOutSteps } from "./new-machine/plan.ts";
+import { planFirstStart, removeLostMemberSteps, restoreSteps, disableInPoolsSteps } from "./new-machine/plan.ts";
 import { withCurrentClientUrls, withCurrentEndpoints, withCurrentNoProxy } from "./own-lists.ts";
 
 declare module "../../engine/model/step.ts" {
@@ -56,46 +56,49 @@ declare module "../../engine/model/step.ts" {
   }
 }
 
-export const withPlanLine = (line: string, steps: readonly Step[]): Step[] => steps.map((step) => ({ ...step, line }));
+export const withSummaryLabel = (line: string, steps: readonly Step[]): Step[] =>
+  steps.map((step) => ({ ...step, line }));
 
 export function planReturningHost(name: string, master: ReturningMaster, world: World, change: Change): Step[] {
   if (isNodeRestored(name, world, change)) return [];
   const facts = requireMasterFacts(world, name);
-  const first = firstStartOf(name, facts, world, change);
+  const first = planFirstStart(name, facts, world, change);
   const sdn = sdnHostOf(name, world, change);
-  const start = serviceSteps(name, facts, first, sdn);
-  const isFirstStartDue = first !== undefined && start.length > 0;
-  const files = master.wasOut ? ownFileSteps(name, world, change, isFirstStartDue) : [];
+  const startSteps = startServiceSteps(name, facts, first, sdn);
+  const isFirstStartDue = first !== undefined && startSteps.length > 0;
+  const fileChanges = master.wasOut ? returningFileSteps(name, world, change, isFirstStartDue) : [];
   const isDisabled = (manifest: string): boolean =>
-    !facts.pods.includes(manifest) || files.some((step) => "manifest" in step && step.manifest === manifest);
+    !facts.pods.includes(manifest) || fileChanges.some((step) => "manifest" in step && step.manifest === manifest);
   const isMember =
     hasMember(name, world, change) === true && facts.etcd?.healthy === true && !isDisabled(etcdPod.manifest);
   const needsJoin = master.roles.includes("etcd") && !isMember && !(facts.etcdService?.active === true);
-  const join = needsJoin
+  const joinSteps = needsJoin
     ? planJoiningHosts(withoutLostMember(name, world, change), withRejoining(asRejoining(change), [name]))
     : [];
-  const lost = lostMemberSteps(name, world, change);
+  const removalSteps = removeLostMemberSteps(name, world, change);
   // The old etcd data must not be renamed while etcd still lists its member.
-  const early = join.filter((step) => step.do !== "join-member" && (lost.length === 0 || step.do === "edit"));
+  const preparation = joinSteps.filter(
+    (step) => step.do !== "join-member" && (removalSteps.length === 0 || step.do === "edit"),
+  );
   const api = manifestStep(name, apiPod.manifest, hostApiPort(identityOf(name, change)));
   const hasControllers = facts.listeners.some((listener) => listener.port === controllersPod.port);
   return [
-    ...withPlanLine("make ready", [
+    ...withSummaryLabel("make ready", [
       ...restoreSteps(name, world),
-      ...files,
+      ...fileChanges,
       ...staleEtcdSteps(name, facts, world, change),
-      ...early,
-      ...start,
-      ...takeOutSteps(name, world, change),
+      ...preparation,
+      ...startSteps,
+      ...disableInPoolsSteps(name, world, change),
     ]),
-    ...withPlanLine("etcd", [...lost, ...join.filter((step) => !early.includes(step))]),
-    ...withPlanLine("switch on", [
-      ...(isDisabled(apiPod.manifest) ? [afterNetwork(api, sdn)] : facts.readiness.ready ? [] : [api]),
+    ...withSummaryLabel("etcd", [...removalSteps, ...joinSteps.filter((step) => !preparation.includes(step))]),
+    ...withSummaryLabel("switch on", [
+      ...(isDisabled(apiPod.manifest) ? [withNetworkWait(api, sdn)] : facts.readiness.ready ? [] : [api]),
       ...(isDisabled(controllersPod.manifest) || !hasControllers
         ? [manifestStep(name, controllersPod.manifest, controllersPod.port)]
         : []),
     ]),
-    ...withPlanLine("node", [nodeStep(name, master, world, change)]),
+    ...withSummaryLabel("node", [restoreNodeStep(name, master, world, change)]),
   ];
 }
 
@@ -112,7 +115,7 @@ function staleEtcdSteps(name: string, facts: MasterFacts, world: World, change: 
  * Plans to restore the master's credentials, and to update the etcd endpoints and NO_PROXY in its own files. On a new
  * machine flanneld is not restarted here, because `prepareFirstStart` reloads it anyway.
  */
-function ownFileSteps(name: string, world: World, change: Change, isFirstStartDue: boolean): Step[] {
+function returningFileSteps(name: string, world: World, change: Change, isFirstStartDue: boolean): Step[] {
   const facts = requireMasterFacts(world, name);
   const step = (file: FileFacts | undefined, title: string, edit: (text: string) => string): Step[] => {
     const edited = file && editOfHostFile(name, file, edit);
@@ -155,7 +158,7 @@ function credentialSteps(host: string, world: World): Step[] {
   return [{ do: "restore-credentials", host, archive, paths, title, commands, ...notes }];
 }
 
-function serviceSteps(
+function startServiceSteps(
   host: string,
   { nodeService }: MasterFacts,
   first: FirstStart | undefined,
@@ -171,10 +174,10 @@ function serviceSteps(
     unitCommand("enable", unit),
     unitCommand("start", unit),
   ];
-  const before = first
+  const titlePrefix = first
     ? `apply its restored settings; verify that ${first.from} reaches its ports ${first.ports.join(", ")}; `
     : "";
-  const title = `${before}enable and start ${unit}`;
+  const title = `${titlePrefix}enable and start ${unit}`;
   return [{ do: "start-node-service", host, unit, title, commands, ...(first && { first }), ...(sdn && { sdn }) }];
 }
 
@@ -190,7 +193,7 @@ const manifestStep = (host: string, manifest: string, port: number): Step<"enabl
   commands: [enableManifestCommand(manifest)],
 });
 
-const afterNetwork = (step: Step<"enable-manifest">, sdn: SdnHost | undefined): Step =>
+const withNetworkWait = (step: Step<"enable-manifest">, sdn: SdnHost | undefined): Step =>
   sdn === undefined ? step : { ...step, sdn, title: `wait for its pod network; ${step.title}` };
 
 /**
@@ -204,7 +207,7 @@ function egressPatch(node: string, { egress, wasOut }: ReturningMaster, world: W
   return facts === undefined ? egress : planEgressRestore(node, egress, facts).patch;
 }
 
-function nodeStep(node: string, master: ReturningMaster, world: World, change: Change): Step {
+function restoreNodeStep(node: string, master: ReturningMaster, world: World, change: Change): Step {
   requireClusterFacts(world);
   const { left, marks, anew } = master;
   const sdn = sdnHostOf(node, world, change);
@@ -228,7 +231,7 @@ function nodeStep(node: string, master: ReturningMaster, world: World, change: C
     ...(anew && {
       isNewMachine: true,
       notes: [
-        `a note follows if a firewall blocks its ports ${secondaryPorts.map(({ port }) => port).join(", ")}, or if it cannot resolve ${clusterDnsName}`,
+        `a note follows if a firewall blocks its ports ${optionalPorts.map(({ port }) => port).join(", ")}, or if it cannot resolve ${clusterDnsName}`,
       ],
     }),
     title: `wait until the Node ${nodeName} is Ready${sdn ? " and its pod network works" : ""}; make it schedulable${marks ? ", with the labels and taints that it had" : ""}${egress ? "; put its egress IPs back" : ""}`,

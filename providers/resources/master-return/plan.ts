@@ -4,38 +4,38 @@ import { hasOperation, returningHosts } from "../../engine/model/change-hosts.ts
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
-import { type PartSummary, formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
-import { withPlanLine, planReturningHost } from "./plan-host.ts";
+import { type RowSummary, formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
+import { withSummaryLabel, planReturningHost } from "./plan-host.ts";
 
-const lineOrder = ["make ready", "etcd", "switch on", "node"];
+const summaryLabelOrder = ["make ready", "etcd", "switch on", "node"];
 
 export const planReturn: Planner = (world, change) => {
   if (!hasOperation(change, "return")) return [];
-  const own = Object.entries(returningHosts(change)).flatMap(([name, master]) =>
+  const hostSteps = Object.entries(returningHosts(change)).flatMap(([name, master]) =>
     planReturningHost(name, master, world, change),
   );
-  const parts = change.planners.returnParts;
+  const planners = change.planners.returnPlanners;
   return [
-    ...withPlanLine("/etc/hosts", parts.hostsFile(world, change)),
-    ...lineOrder.flatMap((line) => own.filter((step) => step.line === line)),
-    ...withPlanLine("files", [...parts.etcdConf(world, change), ...parts.masterConfig(world, change)]),
-    ...withPlanLine("flannel", parts.flannel(world, change)),
-    ...withPlanLine("balancers", parts.pools(world, change)),
-    ...withPlanLine("restart API", parts.restarts(world, change)),
+    ...withSummaryLabel("/etc/hosts", planners.hostsFile(world, change)),
+    ...summaryLabelOrder.flatMap((line) => hostSteps.filter((step) => step.line === line)),
+    ...withSummaryLabel("files", [...planners.etcdConf(world, change), ...planners.masterConfig(world, change)]),
+    ...withSummaryLabel("flannel", planners.flannel(world, change)),
+    ...withSummaryLabel("balancers", planners.pools(world, change)),
+    ...withSummaryLabel("restart API", planners.restarts(world, change)),
   ];
 };
 
 /** Summarizes the steps of a master's return that share one line of the printed plan. */
-export function summarizeReturn(steps: readonly Step[], _world: World, change: Change): PartSummary {
+export function summarizeReturn(steps: readonly Step[], _world: World, change: Change): RowSummary {
   const what = steps[0]?.line ?? "";
   const hosts = formatStepHosts(steps, change);
   const listActions = (labels: Readonly<Partial<Record<Step["do"], string>>>): string =>
     [...new Set(steps.flatMap((step) => labels[step.do] ?? []))].join(", ");
   const nodes = steps.flatMap((step) => (step.do === "restore-node" ? [step.node] : []));
-  const lost = steps.flatMap((step) => (step.do === "remove-lost-member" ? [step.member] : []));
+  const lostMemberIds = steps.flatMap((step) => (step.do === "remove-lost-member" ? [step.member] : []));
   const joining = steps.filter((step) => step.do === "join-member");
   const pods = steps.map((step) => ("manifest" in step && step.manifest === apiPod.manifest ? "API" : "controllers"));
-  const on: Readonly<Record<string, string>> = {
+  const textByLabel: Readonly<Record<string, string>> = {
     "/etc/hosts": `${pluralize(steps.length, "host")}: put back its entries`,
     "make ready": `${hosts}: ${listActions({
       "restore-master": "its files from its archive",
@@ -47,7 +47,7 @@ export function summarizeReturn(steps: readonly Step[], _world: World, change: C
       "set-aside-data": "etcd's old data aside",
       "start-node-service": "node service on",
     })}`,
-    etcd: `${lost.map((id) => `remove dead member ${id}, `).join("")}join ${formatStepHosts(joining, change)}, wait until it is as far as the others`,
+    etcd: `${lostMemberIds.map((id) => `remove dead member ${id}, `).join("")}join ${formatStepHosts(joining, change)}, wait until it is as far as the others`,
     "switch on": `${hosts}: ${[...new Set(pods)].join(", then ")}`,
     node: `${formatHosts(nodes, change)}: Node Ready, schedulable, its labels`,
     files: `${hosts}: back in their lists; no restart`,
@@ -55,5 +55,5 @@ export function summarizeReturn(steps: readonly Step[], _world: World, change: C
     "restart API": `${hosts}: otherwise too few etcd members are known there`,
     balancers: `${hosts}: its lines back where they stood, UP`,
   };
-  return { what, on: on[what] ?? hosts };
+  return { what, on: textByLabel[what] ?? hosts };
 }

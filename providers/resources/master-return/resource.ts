@@ -10,7 +10,7 @@ import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";
 import { hasNoOperations } from "../../engine/model/planner.ts";
 import { restoreCredentials } from "./apply-credentials.ts";
 import { enableManifest, restoreNode, startNodeService } from "./apply.ts";
-import { restoreOnNewMachine, removeLostMember, takeOutUntilReady } from "./new-machine/apply.ts";
+import { restoreOnNewMachine, removeLostMember, disableInPoolsUntilReady } from "./new-machine/apply.ts";
 import { planReturn, summarizeReturn } from "./plan.ts";
 
 export const masterReturn = {
@@ -24,7 +24,7 @@ export const masterReturn = {
   actions: {
     "restore-credentials": { apply: restoreCredentials, changes: "host" },
     "restore-master": { apply: restoreOnNewMachine, changes: "host", settleSeconds: 60 },
-    "take-out": { apply: takeOutUntilReady },
+    "take-out": { apply: disableInPoolsUntilReady },
     "remove-lost-member": { apply: removeLostMember },
     "start-node-service": { apply: startNodeService },
     "enable-manifest": { apply: enableManifest, settleSeconds: 90 },
@@ -32,9 +32,9 @@ export const masterReturn = {
   },
   renewsOutputs: "always",
   // Earlier resources wrote their outputs before the master was restored, so `afterwards` holds the current values.
-  liveOutputs: (world, change, _inputs, { afterwards: last = {} }) => {
+  liveOutputs: (world, change, _inputs, { afterwards: previous = {} }) => {
     // `afterwards` is kept up to date until the next operation makes the earlier resources rewrite their outputs.
-    const isCurrent = hasOperation(change, "return") || (hasNoOperations(change) && Object.keys(last).length > 0);
-    return { afterwards: isCurrent ? { ...last, ...change.planners.outputsAfterReturn(world, change) } : {} };
+    const isCurrent = hasOperation(change, "return") || (hasNoOperations(change) && Object.keys(previous).length > 0);
+    return { afterwards: isCurrent ? { ...previous, ...change.planners.outputsAfterReturn(world, change) } : {} };
   },
 } satisfies ResourceDefinition<object, { afterwards: Partial<OutputsAfterReturn> }>;

@@ -16,7 +16,7 @@ import { awaitPods } from "./apply-scheduling.ts";
 import { scaleArgs } from "./plan-nodes.ts";
 
 /** The maximum wait for the controllers and the scheduler to react to a drain or to a new replica count. */
-const secondsToSettle = 60;
+const schedulerWaitSeconds = 60;
 
 /**
  * Scales a router or the registry down, once the scheduler has tried to place each of its pods. It never scales below
@@ -25,15 +25,17 @@ const secondsToSettle = 60;
 export async function scaleWorkload(context: StepContext, step: Step<"scale">): Promise<void> {
   const { host, workload, from } = step;
   const name = namespacedName(workload);
-  const wait = { host, seconds: secondsToSettle, namespaces: [workload.namespace] };
+  const waitOptions = { host, seconds: schedulerWaitSeconds, namespaces: [workload.namespace] };
   const podsOfWorkload = (pods: readonly CapacityPod[]): CapacityPod[] =>
     pods.filter((pod) => workloadKey(infraWorkloadOf(pod)) === workloadKey(workload));
   const pods = await awaitPods(
     context,
-    { ...wait, what: `the scheduler has tried the ${from} pods of ${name}` },
+    { ...waitOptions, what: `the scheduler has tried the ${from} pods of ${name}` },
     (all) => {
-      const tried = podsOfWorkload(all).filter(({ node, unplaceable }) => node !== "" || unplaceable).length;
-      return tried === from ? undefined : `${tried} were tried`;
+      const attemptedCount = podsOfWorkload(all).filter(
+        ({ node, isUnschedulable }) => node !== "" || isUnschedulable,
+      ).length;
+      return attemptedCount === from ? undefined : `${attemptedCount} were tried`;
     },
   );
   const leaving = Object.keys(leavingHosts(withLeavingNodes(context.change))).map((node) =>
@@ -48,12 +50,12 @@ export async function scaleWorkload(context: StepContext, step: Step<"scale">): 
   await requireChangeAllowed(context);
   const command = ocAsAdmin(scaleArgs({ workload, from, to }));
   await remoteHostOf(context, host).run(command, { what: `scaling ${name}`, deadline: 60 });
-  await awaitPods(context, { ...wait, what: `${name} has ${pluralize(to, "pod")}` }, (all) =>
+  await awaitPods(context, { ...waitOptions, what: `${name} has ${pluralize(to, "pod")}` }, (all) =>
     podsOfWorkload(all).length <= to ? undefined : `it has ${podsOfWorkload(all).length}`,
   );
 }
 
-const maxBlockedShown = 3;
+const maxFailuresShown = 3;
 
 /** Uncordons the nodes whose drain failed, if so configured, and returns the error message for the user. */
 export async function endBlockedDrains(
@@ -68,12 +70,12 @@ export async function endBlockedDrains(
   for (const step of steps)
     if (step.do === "drain-node" && step.uncordon && failed.has(step.node))
       uncordonMessages.push((await makeSchedulable(context, step.node, true)).message);
-  const names = (items: readonly string[]): string => truncatedList(items, 8);
+  const listNames = (items: readonly string[]): string => truncatedList(items, 8);
   return [
-    `${drained.length} of ${pluralize(all.length, "node")} drained${drained.length === 0 ? "" : `: ${names(drained)}`}; not drained: ${names(blocked)}.`,
-    ...[...failed.values()].slice(0, maxBlockedShown),
+    `${drained.length} of ${pluralize(all.length, "node")} drained${drained.length === 0 ? "" : `: ${listNames(drained)}`}; not drained: ${listNames(blocked)}.`,
+    ...[...failed.values()].slice(0, maxFailuresShown),
     ...uncordonMessages,
     `No node service was stopped and no Node deleted; ${uncordonMessages.length === 0 ? "they all" : "the others"} stay unschedulable, and all out of the pools.`,
-    `To go on: remove what blocks and run \`pulumi up\`, which finishes them all. To finish the others first: put the line of ${names(blocked)} back into openshift-masters:nodes and run \`pulumi up\`.`,
+    `To go on: remove what blocks and run \`pulumi up\`, which finishes them all. To finish the others first: put the line of ${listNames(blocked)} back into openshift-masters:nodes and run \`pulumi up\`.`,
   ].join("\n");
 }

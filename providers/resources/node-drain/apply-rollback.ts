@@ -24,40 +24,51 @@ interface RollbackOutcome {
  * Puts the leaving masters back into service as far as possible after a blocked drain, and returns the messages for the
  * user. A message reports a success only if it was verified.
  */
-export async function returnToService(context: StepContext, node: string, back: DrainRollback): Promise<string[]> {
-  const names = Object.keys(back.hosts);
-  const outcomes = [await makeSchedulable(context, node, back.uncordon)];
+export async function returnToService(context: StepContext, node: string, rollback: DrainRollback): Promise<string[]> {
+  const names = Object.keys(rollback.hosts);
+  const outcomes = [await makeSchedulable(context, node, rollback.uncordon)];
   for (const [balancer, { kind }] of Object.entries(context.change.settings.loadBalancers))
     outcomes.push(
-      ...(kind === "command" ? [commandOutcome(balancer, names)] : await returnToBalancer(context, balancer, back)),
+      ...(kind === "command"
+        ? [customBalancerOutcome(balancer, names)]
+        : await returnToBalancer(context, balancer, rollback)),
     );
   for (const name of names) outcomes.push(await startControllers(context, name));
   const hostList = names.join(", ");
-  const first = outcomes.every(({ done }) => done) ? "" : "put back by hand what is not back, then ";
+  const manualStep = outcomes.every(({ done }) => done) ? "" : "put back by hand what is not back, then ";
   return [
     ...outcomes.map(({ message }) => message),
-    `To go on: remove what blocks and run \`pulumi up\` again, which takes ${hostList} out anew. To keep ${hostList}: ${first}put the line back into openshift-masters:masters and run \`pulumi up\`.`,
+    `To go on: remove what blocks and run \`pulumi up\` again, which takes ${hostList} out anew. To keep ${hostList}: ${manualStep}put the line back into openshift-masters:masters and run \`pulumi up\`.`,
   ];
 }
 
 async function returnToBalancer(
   context: StepContext,
   balancer: string,
-  back: DrainRollback,
+  rollback: DrainRollback,
 ): Promise<RollbackOutcome[]> {
   const { change, session } = context;
-  const names = Object.keys(back.hosts);
-  const asStaying: Change = withLeaving(withStaying(change, { ...stayingHosts(change), ...asMasters(back.hosts) }), {});
+  const names = Object.keys(rollback.hosts);
+  const revertedChange: Change = withLeaving(
+    withStaying(change, { ...stayingHosts(change), ...asMasters(rollback.hosts) }),
+    {},
+  );
   try {
     session.forget();
-    const { world } = await session.collectFacts(asStaying);
-    const { step, missing } = planBalancerReturn(world, asStaying, balancer, back.knownLines[balancer] ?? {}, names);
+    const { world } = await session.collectFacts(revertedChange);
+    const { step, missing } = planBalancerReturn(
+      world,
+      revertedChange,
+      balancer,
+      rollback.knownLines[balancer] ?? {},
+      names,
+    );
     if (step !== undefined) {
       context.log(`${balancer}: ${step.title}`);
       await requireChangeAllowed(context);
-      await editPools({ ...context, change: asStaying }, step);
+      await editPools({ ...context, change: revertedChange }, step);
     }
-    const how = step?.on.stats === undefined ? "proved by the API through it alone" : "proved UP";
+    const verification = step?.on.stats === undefined ? "proved by the API through it alone" : "proved UP";
     return names.map((name) => {
       const reason = missing[name];
       if (reason !== undefined)
@@ -65,7 +76,7 @@ async function returnToBalancer(
           done: false,
           message: `${balancer}: ${name} is NOT put back: ${reason}. It stays out of its pools; put its lines back by hand.`,
         };
-      const state = step === undefined ? "has its lines there" : `is back in its pools, ${how}`;
+      const state = step === undefined ? "has its lines there" : `is back in its pools, ${verification}`;
       return { done: true, message: `${balancer}: ${name} ${state}.` };
     });
   } catch (error) {
@@ -87,14 +98,18 @@ async function startControllers(context: StepContext, host: string): Promise<Rol
   }
 }
 
-const commandOutcome = (balancer: string, names: readonly string[]): RollbackOutcome => ({
+const customBalancerOutcome = (balancer: string, names: readonly string[]): RollbackOutcome => ({
   done: false,
   message: `${balancer}: not put back: your own command was told a pool without ${names.join(", ")}; put that back there yourself.`,
 });
 
-export async function makeSchedulable(context: StepContext, node: string, wanted: boolean): Promise<RollbackOutcome> {
+export async function makeSchedulable(
+  context: StepContext,
+  node: string,
+  shouldUncordon: boolean,
+): Promise<RollbackOutcome> {
   const manualFix = `\`${uncordonCommand(nodeNameOf(node, context.change))}\``;
-  if (!wanted) {
+  if (!shouldUncordon) {
     const message = `${node} stays unschedulable, as it was before this run (${manualFix} changes that).`;
     return { done: false, message };
   }

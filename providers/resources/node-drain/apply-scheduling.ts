@@ -1,6 +1,6 @@
 /** Cordons and uncordons Nodes, and waits for evicted pods to be rescheduled. */
 import { describeController } from "../../actions/drain/applications.ts";
-import { firstFew } from "../../actions/drain/dry-run.ts";
+import { listFirstFive } from "../../actions/drain/dry-run.ts";
 import type { CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import { probeWorkloads } from "../../cluster/api/collect.ts";
 import { controllerKey } from "../../cluster/api/facts.ts";
@@ -29,8 +29,8 @@ export function awaitPods(
     const facts = await probeWorkloads(remoteHostOf(context, wait.host), [...new Set(wait.namespaces)]);
     if ("unknown" in facts) return { seen: facts.unknown };
     const pods = facts.pods.filter(({ ending }) => !ending);
-    const seen = findProblem(pods);
-    return seen === undefined ? { done: pods } : { seen };
+    const problem = findProblem(pods);
+    return problem === undefined ? { done: pods } : { seen: problem };
   };
   return pollUntilDone(context, wait.what, wait.seconds, check, podPollSeconds);
 }
@@ -51,7 +51,7 @@ export async function awaitEvictedPods(context: StepContext, step: Step<"drain" 
         const count = byController.get(controllerKey(wanted))?.length ?? 0;
         return count < wanted.ready ? [`${describeController(wanted)} has ${count} of ${wanted.ready} ready`] : [];
       });
-      return notReady.length === 0 ? undefined : firstFew(notReady);
+      return notReady.length === 0 ? undefined : listFirstFive(notReady);
     });
 }
 
@@ -62,9 +62,9 @@ export async function cordonNode(context: StepContext, step: Step<"cordon">): Pr
     throw new Error(`${step.node} is still schedulable after oc adm cordon`);
 }
 
-export async function uncordonNode(context: StepContext, through: string, node: string): Promise<void> {
+export async function uncordonNode(context: StepContext, viaMaster: string, node: string): Promise<void> {
   const command = ocAsAdmin(["adm", "uncordon", nodeNameOf(node, context.change)]);
-  await remoteHostOf(context, through).run(command, { what: `making ${node} schedulable again`, deadline: 60 });
-  if (!(await queryNodes(context, through)).some((candidate) => candidate.name === node && !candidate.unschedulable))
+  await remoteHostOf(context, viaMaster).run(command, { what: `making ${node} schedulable again`, deadline: 60 });
+  if (!(await queryNodes(context, viaMaster)).some((candidate) => candidate.name === node && !candidate.unschedulable))
     throw new Error(`${node} is still unschedulable after oc adm uncordon`);
 }

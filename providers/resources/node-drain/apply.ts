@@ -1,7 +1,13 @@
 /** Drains a node, reports which pods the drain is waiting for, and explains what blocks it. */
 import { PassThrough } from "node:stream";
 import { probePdbs } from "../../actions/collect-cluster.ts";
-import { describeRemainingPods, firstFew, isFinished, mustMove, namespacedName } from "../../actions/drain/dry-run.ts";
+import {
+  describeRemainingPods,
+  listFirstFive,
+  isFinished,
+  mustMove,
+  namespacedName,
+} from "../../actions/drain/dry-run.ts";
 import { describeNodeStatus, nodeServiceStatus } from "../../actions/drain/node-status.ts";
 import { deletePodsScript, evictScript } from "../../cluster/api/change-scripts.ts";
 import type { PdbFacts } from "../../cluster/api/disruption-budgets.ts";
@@ -14,7 +20,7 @@ import type { Step } from "../../engine/model/step.ts";
 import type { Unknown } from "../../formats/facts.ts";
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
-import { type RemoteError, unknownOutcomes } from "../../remote/host/errors.ts";
+import { type RemoteError, unknownOutcomeErrors } from "../../remote/host/errors.ts";
 import type { CommandResult } from "../../remote/host/host.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
 import { returnToService } from "./apply-rollback.ts";
@@ -23,7 +29,7 @@ import { awaitEvictedPods } from "./apply-scheduling.ts";
 type DrainStep = Step<"drain" | "drain-node">;
 
 /** The interval between two progress reports about the remaining pods. */
-const reportSeconds = 15;
+const progressIntervalSeconds = 15;
 /** The extra time that terminating pods get after `oc` has stopped waiting for them. */
 const terminationSeconds = 60;
 
@@ -49,8 +55,8 @@ export async function deleteFinishedPods(
   }
   const uids = new Set(pods.map(({ uid }) => uid));
   await pollUntilDone(context, `the finished pods of ${node} are gone`, terminationSeconds, async () => {
-    const left = (await queryPods(context, host, node)).filter((pod) => isFinished(pod) && uids.has(pod.uid));
-    return left.length === 0 ? { done: true } : { seen: firstFew(left.map(namespacedName)) };
+    const remaining = (await queryPods(context, host, node)).filter((pod) => isFinished(pod) && uids.has(pod.uid));
+    return remaining.length === 0 ? { done: true } : { seen: listFirstFive(remaining.map(namespacedName)) };
   }).catch(async (error: unknown) => {
     await requireChangeAllowed(context);
     context.log(`${messageOf(error)}; the drain is tried all the same`);
@@ -65,14 +71,16 @@ export async function drainNode(context: StepContext, step: DrainStep): Promise<
   const started = Date.now();
   try {
     await awaitEvictedPods(context, step);
-    const lost = await attemptDrain(context, step);
+    const lostResult = await attemptDrain(context, step);
     await pollUntilDone(context, `nothing left to move on ${step.node}`, terminationSeconds, async () => {
-      const left = await queryPodsLeft(context, step);
-      return left.pods.length === 0
+      const remaining = await queryPodsLeft(context, step);
+      return remaining.pods.length === 0
         ? { done: true }
-        : { seen: describeRemainingPods(step.node, left.pods, left.budgets) };
+        : { seen: describeRemainingPods(step.node, remaining.pods, remaining.budgets) };
     }).catch((error: unknown) => {
-      throw lost === undefined ? error : new Error(`${lost.message}; ${messageOf(error)}`, { cause: lost });
+      throw lostResult === undefined
+        ? error
+        : new Error(`${lostResult.message}; ${messageOf(error)}`, { cause: lostResult });
     });
   } catch (error) {
     // If Pulumi has exited or the lock is lost, change nothing more. The next run continues from the hosts' state.
@@ -89,30 +97,35 @@ async function attemptDrain(context: StepContext, step: DrainStep): Promise<Remo
     if (code !== 0) throw drainError(code, stdout);
     return undefined;
   } catch (error) {
-    const [lost] = unknownOutcomes(error);
-    if (lost === undefined) throw error;
+    const [lostResult] = unknownOutcomeErrors(error);
+    if (lostResult === undefined) throw error;
     await requireChangeAllowed(context);
-    context.log(`the answer to the drain was lost (${lost.message}); asking what is left on ${step.node}`);
-    return lost;
+    context.log(`the answer to the drain was lost (${lostResult.message}); asking what is left on ${step.node}`);
+    return lostResult;
   }
 }
 
 function drainError(code: number, output: string): Error {
-  const lines = lastLines(output, 6).map((line) => `\n  | ${escapeControls(line)}`);
-  return new Error(`oc adm drain ended with ${code}${lines.length === 0 ? "" : `; its last lines:${lines.join("")}`}`);
+  const haproxies = lastLines(output, 6).map((line) => `\n  | ${escapeControls(line)}`);
+  return new Error(
+    `oc adm drain ended with ${code}${haproxies.length === 0 ? "" : `; its last lines:${haproxies.join("")}`}`,
+  );
 }
 
 /** Runs `oc adm drain`, reports the remaining pods periodically, and stops the drain if Pulumi exits. */
 async function runDrain(context: StepContext, step: DrainStep): Promise<CommandResult> {
   const { node, flags, timeout } = step;
   const keepAlive = new PassThrough();
-  const drained = remoteHostOf(context, step.host).run(evictScript(nodeNameOf(node, context.change), flags, timeout), {
-    what: `draining ${node}`,
-    deadline: timeout + 30,
-    stdin: () => keepAlive,
-    ok: "any",
-  });
-  const ended = drained.then(
+  const drainCommand = remoteHostOf(context, step.host).run(
+    evictScript(nodeNameOf(node, context.change), flags, timeout),
+    {
+      what: `draining ${node}`,
+      deadline: timeout + 30,
+      stdin: () => keepAlive,
+      ok: "any",
+    },
+  );
+  const ended = drainCommand.then(
     () => "ended",
     () => "ended",
   );
@@ -120,14 +133,14 @@ async function runDrain(context: StepContext, step: DrainStep): Promise<CommandR
   let reportedAt = started;
   try {
     for (;;) {
-      if ((await Promise.race([ended, waitSeconds(1)])) === "ended") return await drained;
+      if ((await Promise.race([ended, waitSeconds(1)])) === "ended") return await drainCommand;
       await requireChangeAllowed(context);
-      if (Date.now() - reportedAt < reportSeconds * 1000) continue;
+      if (Date.now() - reportedAt < progressIntervalSeconds * 1000) continue;
       reportedAt = Date.now();
-      const left = await Promise.race([ended, describePodsLeft(context, step)]);
+      const remaining = await Promise.race([ended, describePodsLeft(context, step)]);
       const elapsed = Math.round((reportedAt - started) / 1000);
-      if (left !== "ended")
-        context.log(`draining ${node}: ${elapsed} s so far, at most ${timeout}; still there: ${left}`);
+      if (remaining !== "ended")
+        context.log(`draining ${node}: ${elapsed} s so far, at most ${timeout}; still there: ${remaining}`);
     }
   } finally {
     // Closing the command's standard input stops a drain that is still running.
@@ -161,12 +174,12 @@ async function describeBlockedDrain(
   const what = elapsed >= timeout ? "is blocked" : "failed";
   const status = `draining ${node} ${what} after ${elapsed} s; still there: ${await describePodsLeft(context, step)}`;
   if (step.do === "drain-node") return `${status}\n${messageOf(error)}`;
-  const head = `${status}; etcd was not touched, and nothing that comes later was done.`;
+  const headline = `${status}; etcd was not touched, and nothing that comes later was done.`;
   const nextSteps =
     step.back === undefined
       ? await describeManualRollback(context, node)
       : await returnToService(context, node, step.back);
-  return [head, ...nextSteps, messageOf(error)].join("\n");
+  return [headline, ...nextSteps, messageOf(error)].join("\n");
 }
 
 /** With `drain.blocked: leave`, describes the host's current state, how to continue, and how to roll back manually. */
@@ -175,21 +188,21 @@ async function describeManualRollback({ session, change }: StepContext, node: st
   const { world } = await session.collectFacts(change);
   const status = nodeServiceStatus(world, change, node);
   const statusText = describeNodeStatus(status);
-  const lines = status.out.filter((balancer) => balancer in world.balancers);
-  const back = [
+  const haproxies = status.out.filter((balancer) => balancer in world.balancers);
+  const undoSteps = [
     uncordonCommand(nodeNameOf(node, change)),
-    ...(lines.length === 0
+    ...(haproxies.length === 0
       ? []
       : [
-          `put its server lines back on ${lines.join(", ")} (each file as it was is kept beside it, ending in .before-<run>) and reload`,
+          `put its server lines back on ${haproxies.join(", ")} (each file as it was is kept beside it, ending in .before-<run>) and reload`,
         ]),
     ...status.out
-      .filter((balancer) => !lines.includes(balancer))
+      .filter((balancer) => !haproxies.includes(balancer))
       .map((balancer) => `put it back into the pool of ${balancer}`),
     "put its line back into openshift-masters:masters and run `pulumi up`",
   ];
   return [
     `${node} stays ${statusText === "" ? "in service" : statusText}, as openshift-masters:drain.blocked (leave) says; its controllers stay off.`,
-    `To go on: remove what blocks and run \`pulumi up\` again. To keep ${node}: ${back.join("; then ")}.`,
+    `To go on: remove what blocks and run \`pulumi up\` again. To keep ${node}: ${undoSteps.join("; then ")}.`,
   ];
 }

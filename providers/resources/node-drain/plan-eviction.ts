@@ -1,10 +1,15 @@
 /** Plans what the drains of masters and nodes have in common: deleting finished pods and evicting the others. */
-import { type ReadyPods, describeController, pinnedControllers, podsToMove } from "../../actions/drain/applications.ts";
-import { describePdb, firstFew, namespacedName, dryRunDrain } from "../../actions/drain/dry-run.ts";
+import {
+  type AwaitedController,
+  describeController,
+  pinnedControllers,
+  podsToMove,
+} from "../../actions/drain/applications.ts";
+import { describePdb, listFirstFive, namespacedName, dryRunDrain } from "../../actions/drain/dry-run.ts";
 import type { PdbFacts } from "../../cluster/api/disruption-budgets.ts";
 import type { PodFacts } from "../../cluster/api/facts.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
-import type { ShownStep, Step, Steps } from "../../engine/model/step.ts";
+import type { StepBase, Step, Steps } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
@@ -31,13 +36,13 @@ export function planPodDeletion(node: string, host: string, pods: readonly PodFa
 }
 
 /** Returns the fields that the `drain` and `drain-node` steps share. @param pods the pods to evict */
-export function evictionOf(
+export function commonDrainFields(
   node: string,
   pods: readonly PodFacts[],
-  awaits: readonly ReadyPods[],
+  awaitedPods: readonly AwaitedController[],
   world: World,
   change: Change,
-): Omit<Steps["drain"], "back"> & Required<Pick<ShownStep, "title" | "commands">> & Pick<ShownStep, "notes"> {
+): Omit<Steps["drain"], "back"> & Required<Pick<StepBase, "title" | "commands">> & Pick<StepBase, "notes"> {
   const { timeout } = change.settings.drain;
   const isAcknowledged = (name: string) => change.settings.acknowledge.includes(`${name}:${node}`);
   const flags = [
@@ -49,10 +54,12 @@ export function evictionOf(
     node,
     flags,
     timeout,
-    awaits,
+    awaits: awaitedPods,
     pinned: pinnedControllers(node, world),
-    ...(awaits.length > 0 && {
-      notes: [`first waits until the moved pods of ${firstFew(awaits.map(describeController))} are ready elsewhere`],
+    ...(awaitedPods.length > 0 && {
+      notes: [
+        `first waits until the moved pods of ${listFirstFive(awaitedPods.map(describeController))} are ready elsewhere`,
+      ],
     }),
     title: `drain ${node}: ${describeEvictions(podsToMove(node, world))}`,
     commands: [

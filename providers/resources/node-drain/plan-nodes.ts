@@ -1,5 +1,10 @@
 /** Plans to drain leaving nodes in waves (parallel groups), and to scale down routers or the registry if needed. */
-import { type NodeToDrain, type ReadyPods, nodesToDrain, planAwaitedPods } from "../../actions/drain/applications.ts";
+import {
+  type NodeToDrain,
+  type AwaitedController,
+  nodesToDrain,
+  planAwaitedPods,
+} from "../../actions/drain/applications.ts";
 import { type Scaling, simulateRescheduling } from "../../actions/drain/capacity.ts";
 import { blockingFinishedPods, namespacedName } from "../../actions/drain/dry-run.ts";
 import { ocCommand, uncordonCommand } from "../../cluster/commands.ts";
@@ -10,7 +15,7 @@ import { requireClusterFacts } from "../../engine/model/planner.ts";
 import type { Step, Steps } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { FactsUnavailable } from "../../formats/text/refusal.ts";
-import { evictionOf, planPodDeletion } from "./plan-eviction.ts";
+import { commonDrainFields, planPodDeletion } from "./plan-eviction.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
@@ -26,12 +31,12 @@ declare module "../../engine/model/step.ts" {
 const maxDrainsPerMaster = 2;
 
 /** Puts each node into the first wave that is not full and whose nodes share no PDB or application with it. */
-function assignWaves(nodes: readonly NodeToDrain[], atOnce: number): NodeToDrain[][] {
+function assignWaves(nodes: readonly NodeToDrain[], maxParallel: number): NodeToDrain[][] {
   const waves: NodeToDrain[][] = [];
   for (const node of nodes) {
     const isIndependent = (other: NodeToDrain): boolean =>
-      other.isBlocked === node.isBlocked && ![...node.shares].some((key) => other.shares.has(key));
-    const wave = waves.find((others) => others.length < atOnce && others.every(isIndependent));
+      other.isBlocked === node.isBlocked && ![...node.podGroups].some((key) => other.podGroups.has(key));
+    const wave = waves.find((others) => others.length < maxParallel && others.every(isIndependent));
     if (wave === undefined) waves.push([node]);
     else wave.push(node);
   }
@@ -47,17 +52,21 @@ export function planNodeDrains(world: World, change: Change): Step[] {
   const capacity = facts && simulateRescheduling(facts, change);
   const { pods } = requireClusterFacts(world);
   const masters = stayingMasters(change);
-  const atOnce = Math.min(change.settings.drain.atOnce, maxDrainsPerMaster * masters.length);
-  const waves = assignWaves(nodesToDrain(world, change), atOnce);
-  const awaited = planAwaitedPods([...leavingMasters(change), ...waves.flat().map(({ name }) => name)], world, change);
+  const maxParallel = Math.min(change.settings.drain.atOnce, maxDrainsPerMaster * masters.length);
+  const waves = assignWaves(nodesToDrain(world, change), maxParallel);
+  const awaitedByNode = planAwaitedPods(
+    [...leavingMasters(change), ...waves.flat().map(({ name }) => name)],
+    world,
+    change,
+  );
   const drains = waves.flatMap((wave, number) =>
     wave.flatMap((node, index): Step[] => {
-      const through = masters[index % masters.length] ?? "";
-      const awaits = awaited.get(node.name) ?? [];
+      const viaMaster = masters[index % masters.length] ?? "";
+      const awaitedPods = awaitedByNode.get(node.name) ?? [];
       const finished = blockingFinishedPods(node.name, pods[node.name] ?? [], world.budgets);
       return [
-        ...planPodDeletion(node.name, through, finished),
-        nodeDrainStep(node, through, awaits, world, change),
+        ...planPodDeletion(node.name, viaMaster, finished),
+        nodeDrainStep(node, viaMaster, awaitedPods, world, change),
       ].map((step) => ({ ...step, wave: { number, node: node.name } }));
     }),
   );
@@ -67,16 +76,16 @@ export function planNodeDrains(world: World, change: Change): Step[] {
 
 function nodeDrainStep(
   { name: node, pods, isSchedulable }: NodeToDrain,
-  through: string,
-  awaits: readonly ReadyPods[],
+  viaMaster: string,
+  awaitedPods: readonly AwaitedController[],
   world: World,
   change: Change,
 ): Step<"drain-node"> {
-  const { commands, ...eviction } = evictionOf(node, pods, awaits, world, change);
+  const { commands, ...eviction } = commonDrainFields(node, pods, awaitedPods, world, change);
   const uncordon = isSchedulable && change.settings.drain.blocked === "put-back";
   return {
     do: "drain-node",
-    host: through,
+    host: viaMaster,
     ...eviction,
     uncordon,
     commands: [

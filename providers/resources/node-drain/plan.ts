@@ -1,9 +1,9 @@
 /** Plans the cordons and drains of leaving hosts, and the rollback for a master whose drain is blocked. */
-import { type ReadyPods, planAwaitedPods, podsToMove } from "../../actions/drain/applications.ts";
+import { type AwaitedController, planAwaitedPods, podsToMove } from "../../actions/drain/applications.ts";
 import { blockingFinishedPods, isEvictable } from "../../actions/drain/dry-run.ts";
 import type { ClusterNode, PodFacts } from "../../cluster/api/facts.ts";
 import { cordonCommand, uncordonCommand } from "../../cluster/commands.ts";
-import { checkCommand } from "../../cluster/haproxy/server-state.ts";
+import { configCheckCommand } from "../../cluster/haproxy/server-state.ts";
 import { controllersPod } from "../../cluster/paths.ts";
 import { leavingAs, leavingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
@@ -19,7 +19,7 @@ import { type RecordedLines, restoreHostServers } from "../../formats/haproxy/re
 import { addressesOf } from "../../formats/roles.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { evictionOf, planPodDeletion } from "./plan-eviction.ts";
+import { commonDrainFields, planPodDeletion } from "./plan-eviction.ts";
 import { planNodeDrains } from "./plan-nodes.ts";
 
 /** The leaving masters that are put back into service after a blocked drain. */
@@ -45,7 +45,7 @@ declare module "../../engine/model/step.ts" {
       /** The timeout in seconds. */
       readonly timeout: number;
       /** Controllers whose pods earlier drains evicted. This drain first waits until those pods are ready again. */
-      readonly awaits: readonly ReadyPods[];
+      readonly awaits: readonly AwaitedController[];
       /** Controllers that recreate their pods on this Node. The drain does not wait for those pods to disappear. */
       readonly pinned: readonly string[];
       /** What to roll back if the drain is blocked. If undefined, nothing is rolled back. */
@@ -72,9 +72,9 @@ function cordonSteps({ name: node, unschedulable }: ClusterNode, change: Change)
 /** For each master that still has a Node: cordon, delete finished pods, drain. A host that is gone is only cordoned. */
 function planMasterDrains(world: World, change: Change): Step[] {
   const cluster = requireClusterFacts(world);
-  const through = stayingMasters(change)[0] ?? "";
+  const viaMaster = stayingMasters(change)[0] ?? "";
   const leaving = Object.keys(leavingAs(change, "node")).filter((name) => !isLeavingNode(name, change));
-  const awaited = planAwaitedPods(leaving, world, change);
+  const awaitedByNode = planAwaitedPods(leaving, world, change);
   return leaving.flatMap((node, index): Step[] => {
     const facts = cluster.nodes.find((candidate) => candidate.name === node);
     if (facts === undefined) return [];
@@ -87,7 +87,13 @@ function planMasterDrains(world: World, change: Change): Step[] {
     const hosts = filterKeys(addressesOf(leavingHosts(change)), (name) => toRollBack.includes(name));
     const rollback = { hosts, uncordon: cordon.length > 0, knownLines: world.knownLines ?? {} };
     const back = change.settings.drain.blocked === "leave" ? undefined : rollback;
-    const { commands: drainCommands, ...eviction } = evictionOf(node, pods, awaited.get(node) ?? [], world, change);
+    const { commands: drainCommands, ...eviction } = commonDrainFields(
+      node,
+      pods,
+      awaitedByNode.get(node) ?? [],
+      world,
+      change,
+    );
     const commands = [
       ...drainCommands,
       `# if it is blocked after ${eviction.timeout} s, nothing that comes later is done, etcd is not touched, and`,
@@ -95,8 +101,8 @@ function planMasterDrains(world: World, change: Change): Step[] {
     ];
     return [
       ...cordon,
-      ...planPodDeletion(node, through, blockingFinishedPods(node, cluster.pods[node] ?? [], world.budgets)),
-      { do: "drain", host: through, ...eviction, back, commands },
+      ...planPodDeletion(node, viaMaster, blockingFinishedPods(node, cluster.pods[node] ?? [], world.budgets)),
+      { do: "drain", host: viaMaster, ...eviction, back, commands },
     ];
   });
 }
@@ -115,11 +121,11 @@ function describeRollback(world: World, change: Change, node: string, back: Drai
       if (entry.kind === "command")
         return [`#   ${balancer}: its pool stays without ${names.join(", ")}; only your own command can put that back`];
       return names.map((name) => {
-        const lines = rememberedServers(world, change, balancer, knownLines[balancer] ?? {}, name);
-        if (typeof lines === "string") return `#   ${balancer}: ${name} stays out: ${lines}`;
+        const haproxyLines = restorableServerLines(world, change, balancer, knownLines[balancer] ?? {}, name);
+        if (typeof haproxyLines === "string") return `#   ${balancer}: ${name} stays out: ${haproxyLines}`;
         const facts = requireBalancerFacts(world, change, balancer);
-        const load = facts.canReload && !entry.restart ? "reload" : "restart";
-        return `#   ${balancer}: put ${lines.join(", ")} of ${name} back where it stood; ${checkCommand(facts)}; ${sh`systemctl ${load} ${entry.service}`}; prove it UP`;
+        const reloadVerb = facts.canReload && !entry.restart ? "reload" : "restart";
+        return `#   ${balancer}: put ${haproxyLines.join(", ")} of ${name} back where it stood; ${configCheckCommand(facts)}; ${sh`systemctl ${reloadVerb} ${entry.service}`}; prove it UP`;
       });
     }),
     ...names.map((name) => `#   ${name}: ${controllersPod.manifest} back from disabled/`),
@@ -127,7 +133,7 @@ function describeRollback(world: World, change: Change, node: string, back: Drai
 }
 
 /** Returns the leaving host's haproxy server lines that a rollback can restore, or the reason why there are none. */
-function rememberedServers(
+function restorableServerLines(
   world: World,
   change: Change,
   balancer: string,

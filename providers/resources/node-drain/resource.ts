@@ -10,7 +10,7 @@ import { isLeavingNode } from "../../engine/model/nodes.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
-import { type PartSummary, formatHosts } from "../../engine/pages/outline.ts";
+import { type RowSummary, formatHosts } from "../../engine/pages/outline.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
@@ -38,7 +38,7 @@ export const nodeDrain = {
 
 const maxWavesListed = 4;
 
-function summarizeDrain(steps: readonly Step[], { cluster }: World, change: Change): PartSummary {
+function summarizeDrain(steps: readonly Step[], { cluster }: World, change: Change): RowSummary {
   const scalings = steps.flatMap((step) =>
     step.do === "scale" ? [`${namespacedName(step.workload)} ${step.from} → ${step.to}`] : [],
   );
@@ -51,18 +51,18 @@ function summarizeDrain(steps: readonly Step[], { cluster }: World, change: Chan
       ? (ifReachable(cluster)?.pods[step.node] ?? []).filter((pod) => mustMove(pod, step.pinned))
       : [],
   );
-  const count = pods.length === 0 ? "no pod moves" : pluralize(pods.length, "pod moves", "pods move");
+  const countText = pods.length === 0 ? "no pod moves" : pluralize(pods.length, "pod moves", "pods move");
   const nodesInWaves = steps.flatMap(({ wave }) => wave ?? []);
   const waves = groupBy(nodesInWaves, ({ number }) => number);
   if (waves.size === 0) {
     const examples = pods.length === 0 ? "" : `: ${truncatedList(pods.map(namespacedName), 2)}`;
-    return { what: "drain", on: `${formatHosts(nodes, change)}: ${count}${examples}` };
+    return { what: "drain", on: `${formatHosts(nodes, change)}: ${countText}${examples}` };
   }
-  const turns = [
+  const batches = [
     nodes.filter((node) => !isLeavingNode(node, change)),
     ...[...waves.values()].map((wave) => wave.map(({ node }) => node)),
-  ].filter((turn) => turn.length > 0);
-  if (turns.length > maxWavesListed)
-    return { what: "drain", on: `${count}: ${nodes.length} hosts in ${turns.length} turns` };
-  return { what: "drain", on: `${count}: ${turns.map((turn) => formatHosts(turn, change)).join(", then ")}` };
+  ].filter((batch) => batch.length > 0);
+  if (batches.length > maxWavesListed)
+    return { what: "drain", on: `${countText}: ${nodes.length} hosts in ${batches.length} turns` };
+  return { what: "drain", on: `${countText}: ${batches.map((batch) => formatHosts(batch, change)).join(", then ")}` };
 }

@@ -13,13 +13,13 @@ import { withBackgroundTasks } from "../../remote/machine/concurrently.ts";
 /** The etcd member must be removed before the Node, because a missing Node counts as a finished retirement. */
 async function requireMemberGone({ session, change }: StepContext, node: string): Promise<void> {
   const { world } = await session.collectFacts(change);
-  const view = stayingEtcd(world, change);
-  if (view === undefined)
+  const etcdView = stayingEtcd(world, change);
+  if (etcdView === undefined)
     throw new Error(`the Node ${node} is not deleted: no master that stays could say whether it is a member of etcd`);
-  const member = memberOfHost(node, change, view.etcd.members);
+  const member = memberOfHost(node, change, etcdView.etcd.members);
   if (member !== undefined)
     throw new Error(
-      `the Node ${node} is not deleted: ${view.host} says that it is still the etcd member ${member.id}; run \`pulumi up\` again, which removes that first`,
+      `the Node ${node} is not deleted: ${etcdView.host} says that it is still the etcd member ${member.id}; run \`pulumi up\` again, which removes that first`,
     );
 }
 
@@ -28,8 +28,8 @@ async function requireMemberGone({ session, change }: StepContext, node: string)
  * which the final verification compares later heartbeats.
  */
 export const stopNodeService = (context: StepContext, { host, unit }: Step<"stop-node-service">): Promise<void> =>
-  withBackgroundTasks(async (begin) => {
-    begin(() => recordHeartbeats(context));
+  withBackgroundTasks(async (startTask) => {
+    startTask(() => recordHeartbeats(context));
     await disableService(context, host, unit);
   });
 

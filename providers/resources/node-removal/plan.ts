@@ -21,11 +21,11 @@ export const planNodeRemoval: Planner = (world, change) =>
   Object.keys(leavingAs(change, "node")).flatMap((node): Step[] => {
     const facts = leavingMasterFacts(world, change, node);
     const hasNode = requireClusterFacts(world).nodes.some((candidate) => candidate.name === node);
-    const isPlainNode = isLeavingNode(node, change);
+    const isWorkerNode = isLeavingNode(node, change);
     // Without its Node, nothing shows that the machine still belongs to this cluster, so it is left unchanged.
-    if (isPlainNode && !hasNode) return [];
+    if (isWorkerNode && !hasNode) return [];
     // flanneld keeps running on an etcd host, because stopping it also stops docker, which may be running etcd.
-    const flannel = isPlainNode && !staysAs(node, change, "etcd") ? facts?.flanneld : undefined;
+    const flannel = isWorkerNode && !staysAs(node, change, "etcd") ? facts?.flanneld : undefined;
     const services = [facts?.nodeService, flannel].flatMap((service) => (service ? stopSteps(node, service) : []));
     if (!hasNode) return services;
     const name = nodeNameOf(node, change);

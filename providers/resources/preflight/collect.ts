@@ -21,38 +21,42 @@ export async function collectDecisionFacts(
   isFirstRun: boolean,
 ): Promise<DecisionFacts> {
   const { settings, chain } = session;
-  const arrivals = listOperations(ledger).filter(
+  const unfinishedJoins = listOperations(ledger).filter(
     ({ operation }) => operation.direction === "in" && isUnfinished(operation),
   );
   const added = isFirstRun ? [] : addedMasters(ledger, settings);
-  const joins = rejoinCandidates(ledger, settings);
+  const rejoining = rejoinCandidates(ledger, settings);
   const deleted = deletedMasters(ledger, settings);
-  const begun = filterKeys(begunRetirements(ledger, settings), (name) => !(name in deleted));
+  const retiring = filterKeys(begunRetirements(ledger, settings), (name) => !(name in deleted));
   const change = changeOf(
-    withRetirements(withoutOpenOperations(ledger), { ...begun, ...deleted }),
-    chain.basis(settings),
+    withRetirements(withoutOpenOperations(ledger), { ...retiring, ...deleted }),
+    chain.changeBasis(settings),
   );
 
   // The cluster is queried through the first master that answers, so masters that may not have joined yet come last.
-  const maybeNotJoined = new Set([...added, ...arrivals.map(({ name }) => name)]);
+  const maybeNotJoined = new Set([...added, ...unfinishedJoins.map(({ name }) => name)]);
   const declared = stayingHosts(change);
-  const ordered = { ...filterKeys(declared, (name) => !maybeNotJoined.has(name)), ...declared };
+  const inQueryOrder = { ...filterKeys(declared, (name) => !maybeNotJoined.has(name)), ...declared };
   const nodes = settings.retireNodes ? deletedNodes(ledger, settings) : {};
   const logIns = { ...mapValues(nodes, (_address, name) => ledger.hosts[name]?.node?.logIn), ...loginsOf(change) };
   const extraFacts = isFirstRun ? (["undeclared"] as const) : maybeNotJoined.size > 0 ? (["allNodes"] as const) : [];
-  const wanted = withLogIns(withRejoining(withStaying(change, ordered), joins), logIns);
-  const { world, change: survey } = await session.collectFacts(wanted, new Set(Object.keys(begun)), extraFacts);
+  const changeToQuery = withLogIns(withRejoining(withStaying(change, inQueryOrder), rejoining), logIns);
+  const { world, change: survey } = await session.collectFacts(
+    changeToQuery,
+    new Set(Object.keys(retiring)),
+    extraFacts,
+  );
 
   // If a node has no Node object, only its machine id can show whether the address still belongs to that node.
-  const index = nodeIndexOf(world);
+  const nodeIndex = nodeIndexOf(world);
   const withoutNode = filterKeys(nodes, (name) => {
     const { node, machine } = ledger.hosts[name]?.node ?? {};
-    return machine !== undefined && index?.byName.has(node ?? name) === false && !(name in world.hosts);
+    return machine !== undefined && nodeIndex?.byName.has(node ?? name) === false && !(name in world.hosts);
   });
-  const isUnclear = arrivals.some(({ operation }) => operation.inherited === true);
+  const hasInheritedJoin = unfinishedJoins.some(({ operation }) => operation.inherited === true);
   return {
     survey,
     world: { ...world, hosts: { ...world.hosts, ...(await session.hosts(withoutNode)) } },
-    wasInterrupted: isUnclear && (await session.driver.probes.wasLastRunInterrupted(session.archive)),
+    wasInterrupted: hasInheritedJoin && (await session.driver.probes.wasLastRunInterrupted(session.archive)),
   };
 }

@@ -1,8 +1,8 @@
 /** Decides a run's retirements, returns and adoptions, from the ledger, the configuration and the facts. */
-import { decideMembers } from "../../checks/etcd/member-changes.ts";
+import { decideEtcdOperations } from "../../checks/etcd/member-changes.ts";
 import { clearReplacedIdentities } from "../../checks/host-identities.ts";
 import { decideAdoptions } from "../../checks/list-of-masters/adoptions.ts";
-import { decideRetirements, refuseOldState } from "../../checks/list-of-masters/departures.ts";
+import { decideRetirements, refuseOutdatedState } from "../../checks/list-of-masters/departures.ts";
 import { decideReturns, decideUnfinishedReturns } from "../../checks/list-of-masters/returns.ts";
 import { decideNodes } from "../../checks/nodes/departures.ts";
 import { combineOperations } from "../../checks/shared-runs.ts";
@@ -12,12 +12,12 @@ import { closeFinishedOperations } from "../../engine/ledger/finished-operations
 import {
   type Ledger,
   type OperationRole,
-  fieldOf,
+  fieldByHost,
   isUnfinished,
   listOperations,
   operationsOn,
   updateOperations,
-  withDeclaredLines,
+  withDeclaredHosts,
   withField,
   withOperations,
 } from "../../engine/ledger/ledger.ts";
@@ -51,60 +51,63 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
   const { settings } = survey;
   const newId = (role: OperationRole, name: string): string =>
     `${context.run}-${sha256Hex(`${role} ${name}`).slice(0, 8)}`;
-  const known = resumeInherited(closeFinishedOperations(stored, world, survey), facts, newId);
-  const noneOpen = withoutOpenOperations(known);
-  const names = { ...fieldOf(known, "names"), ...hostNamesOf(survey) };
+  const updatedLedger = resumeLegacyOperations(closeFinishedOperations(stored, world, survey), facts, newId);
+  const closedLedger = withoutOpenOperations(updatedLedger);
+  const names = { ...fieldByHost(updatedLedger, "names"), ...hostNamesOf(survey) };
   /** Returns a Change with the configured hosts, and with the masters whose return is open in `returning`. */
-  const declared = (returning: Ledger): Change =>
+  const declaredChange = (returning: Ledger): Change =>
     withObservedNames(world, withHostNames(changeOf(returning, survey), names));
-  const surveyed: DecisionInput = {
-    ledger: known,
+  const initialInput: DecisionInput = {
+    ledger: updatedLedger,
     world,
-    change: declared(noneOpen),
+    change: declaredChange(closedLedger),
     isFirstRun: context.isFirstRun,
     hasUnreachableHosts: hasUnreachableHosts(world, survey),
     newId,
   };
 
   // Returns are decided first, because all other decisions depend on which masters remain.
-  const returns = decideReturns(surveyed);
+  const returns = decideReturns(initialInput);
   const openReturns = filterKeys(returns, (_name, { state }) => state === "open");
-  const change = declared(withOperations(noneOpen, "master", { ...operationsOn(noneOpen, "master"), ...openReturns }));
-  const situation = { ...surveyed, change };
-  const retirements = decideRetirements(situation, survey);
-  const lateReturns = decideUnfinishedReturns(situation, returns);
-  const adoptions = decideAdoptions(situation, { ...returns, ...lateReturns });
-  const masters = { ...retirements.operations, ...returns, ...lateReturns, ...adoptions };
+  const change = declaredChange(
+    withOperations(closedLedger, "master", { ...operationsOn(closedLedger, "master"), ...openReturns }),
+  );
+  const input = { ...initialInput, change };
+  const retirements = decideRetirements(input, survey);
+  const unfinishedReturns = decideUnfinishedReturns(input, returns);
+  const adoptions = decideAdoptions(input, { ...returns, ...unfinishedReturns });
+  const masters = { ...retirements.operations, ...returns, ...unfinishedReturns, ...adoptions };
   // Deleting a master from the configuration does not always start a retirement. If it does not, the master's former
   // etcd member may still be listed.
   const retiring = filterKeys(retirements.candidates, (name) => masters[name]?.direction === "out");
-  const members = decideMembers(situation, masters, retiring);
-  const nodes = decideNodes(situation);
+  const members = decideEtcdOperations(input, masters, retiring);
+  const nodes = decideNodes(input);
 
-  let ledger = withOperations(withOperations(known, "master", masters), "etcd", members);
+  let ledger = withOperations(withOperations(updatedLedger, "master", masters), "etcd", members);
   ledger = withField(withOperations(ledger, "node", nodes.operations), "node", nodes.bindings);
-  ledger = withField(ledger, "identity", clearReplacedIdentities(known, ledger, world, change));
-  ledger = withDeclaredLines(ledger, addressesOf(settings.masters), addressesOf(settings.etcd.hosts));
+  ledger = withField(ledger, "identity", clearReplacedIdentities(updatedLedger, ledger, world, change));
+  ledger = withDeclaredHosts(ledger, addressesOf(settings.masters), addressesOf(settings.etcd.hosts));
   ledger = withSharedBalancers(ledger, settings, context.isFirstRun);
-  const shared = combineOperations(ledger, situation, nodes.present);
-  const unclear = unclearOperations(shared.ledger);
-  const wrongHosts = [...retirements.refusals, ...nodes.refusals];
-  const refusals = wrongHosts.length > 0 ? wrongHosts : refuseOldState(retirements, nodes.deleted, situation);
+  const combined = combineOperations(ledger, input, nodes.present);
+  const unconfirmed = refuseUnconfirmedOperations(combined.ledger);
+  const wrongHostRefusals = [...retirements.refusals, ...nodes.refusals];
+  const refusals =
+    wrongHostRefusals.length > 0 ? wrongHostRefusals : refuseOutdatedState(retirements, nodes.deleted, input);
   return {
-    ledger: shared.ledger,
+    ledger: combined.ledger,
     stored,
     acknowledged: context.acknowledged,
-    refusals: refusals.length > 0 ? refusals : shared.refusals,
-    unclear,
+    refusals: refusals.length > 0 ? refusals : combined.refusals,
+    migrationRefusals: unconfirmed,
     remarks: {
-      notes: [...unclear.map(({ message }) => message), ...nodes.notes],
-      left: [...shared.left, ...nodes.left],
+      notes: [...unconfirmed.map(({ message }) => message), ...nodes.notes],
+      left: [...combined.left, ...nodes.left],
     },
     named: retirements.named,
     over: retirements.over,
     presentNodes: nodes.present,
-    knewNodes: Object.keys(fieldOf(stored, "node")).length > 0,
-    hasUnreachableHosts: surveyed.hasUnreachableHosts,
+    hadNodeRecords: Object.keys(fieldByHost(stored, "node")).length > 0,
+    hasUnreachableHosts: initialInput.hasUnreachableHosts,
   };
 }
 
@@ -114,7 +117,7 @@ const resumeRisk = (name: string): string => `resume:${name}`;
  * Restarts a return or etcd join that an earlier release of this program left unfinished, under a new id. Either the
  * last run's transcript or the administrator must confirm that the run was interrupted.
  */
-export const resumeInherited = (ledger: Ledger, facts: DecisionFacts, newId: DecisionInput["newId"]): Ledger =>
+export const resumeLegacyOperations = (ledger: Ledger, facts: DecisionFacts, newId: DecisionInput["newId"]): Ledger =>
   updateOperations(ledger, ({ name, role, operation }) => {
     if (operation.inherited !== true || operation.direction !== "in" || !isUnfinished(operation)) return undefined;
     // The last run's transcript counts only while the operation is `open`. After that, another run may have written it.
@@ -124,7 +127,7 @@ export const resumeInherited = (ledger: Ledger, facts: DecisionFacts, newId: Dec
   });
 
 /** Returns a refusal for each return or etcd join that an earlier release began and that awaits an acknowledgement. */
-export const unclearOperations = (ledger: Ledger): Refusal[] =>
+export const refuseUnconfirmedOperations = (ledger: Ledger): Refusal[] =>
   listOperations(ledger).flatMap(({ name, role, operation: { inherited, followUp, direction, state } }) => {
     if (inherited !== true || followUp === true || direction !== "in" || state !== "waiting") return [];
     const text = `an earlier release began to ${role === "etcd" ? `join ${name} to etcd` : `restore ${name}`}, and did not record whether it finished. The host is not fully in service, and nothing is started there. If that run was interrupted, acknowledge \`${resumeRisk(name)}\``;

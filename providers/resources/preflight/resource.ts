@@ -7,9 +7,9 @@ import { resumedRetirements, withRecordedDependents } from "../../checks/depende
 import { formerMemberNotes } from "../../checks/etcd/former-members.ts";
 import { identitiesToKeep } from "../../checks/host-identities.ts";
 import { refuseDeclaredAgain } from "../../checks/list-of-masters/changed-list.ts";
-import { refuseEmptyMachines } from "../../checks/list-of-masters/new-machines.ts";
+import { refuseFreshMachines } from "../../checks/list-of-masters/new-machines.ts";
 import { refuseWrongReturnHost } from "../../checks/list-of-masters/returning-masters.ts";
-import { fieldOf, declaredHostsIn, withField } from "../../engine/ledger/ledger.ts";
+import { fieldByHost, declaredHostsIn, withField } from "../../engine/ledger/ledger.ts";
 import type { DecidesRun, ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { withLeavingNodes } from "../../engine/model/nodes.ts";
 import { filterKeys } from "../../formats/collections.ts";
@@ -61,24 +61,28 @@ export const preflight = {
     const context = { run: session.set, isFirstRun, acknowledged: olds.acknowledge ?? [] };
     return decide(stored, await collectDecisionFacts(session, stored, isFirstRun), context);
   },
-  checkChange: (world, change, before, { ledger, stored, acknowledged, unclear }) => {
+  checkChange: (world, change, before, { ledger, stored, acknowledged, migrationRefusals }) => {
     const redeclared = refuseDeclaredAgain(world, change, before, stored);
-    const first =
+    const earlyRefusals =
       redeclared.length > 0
         ? redeclared
-        : [...refuseWrongReturnHost(world, change), ...refuseEmptyMachines(world, change, before)];
-    if (first.length > 0) return { refusals: first, transient: [], notes: [] };
+        : [...refuseWrongReturnHost(world, change), ...refuseFreshMachines(world, change, before)];
+    if (earlyRefusals.length > 0) return { refusals: earlyRefusals, transient: [], notes: [] };
     const resumed = resumedRetirements(stored);
-    const result = runPreflightChecks(world, change, before, fieldOf(ledger, "identity"), acknowledged, resumed);
+    const result = runPreflightChecks(world, change, before, fieldByHost(ledger, "identity"), acknowledged, resumed);
     const isRefused = result.refusals.length + result.transient.length > 0;
-    return isRefused ? { ...result, refusals: [...unclear, ...result.refusals] } : result;
+    return isRefused ? { ...result, refusals: [...migrationRefusals, ...result.refusals] } : result;
   },
   recordObserved: (world, change, { ledger, stored, acknowledged }) => {
     const masters = declaredHostsIn(stored, "master");
     const before = Object.keys(masters).length === 0 ? undefined : masters;
-    const identities = identitiesToKeep(world, change, { known: fieldOf(ledger, "identity"), before, acknowledged });
-    const identified = withRememberedEgress(withField(ledger, "identity", identities), world, change);
-    return withRecordedDependents(identified, world, withLeavingNodes(change), resumedRetirements(stored));
+    const identities = identitiesToKeep(world, change, {
+      known: fieldByHost(ledger, "identity"),
+      before,
+      acknowledged,
+    });
+    const withIdentities = withRememberedEgress(withField(ledger, "identity", identities), world, change);
+    return withRecordedDependents(withIdentities, world, withLeavingNodes(change), resumedRetirements(stored));
   },
   notes: formerMemberNotes,
 } satisfies ResourceDefinition<PreflightInputs> & DecidesRun<PreflightInputs>;

@@ -2,20 +2,20 @@
  * Runs all of Preflight's checks and reports the refusals together. If an address leads to the wrong host, only that is
  * reported, because other refusals would be misleading. Work done by an interrupted run never causes a refusal.
  */
-import { etcdHealth } from "../../actions/etcd/health.ts";
+import { checkEtcdHealth } from "../../actions/etcd/health.ts";
 import { checkBackupSpace } from "../../checks/backups-and-room.ts";
 import { checkCapacity } from "../../checks/capacity.ts";
 import { checkCaHandOver } from "../../checks/certificate-authorities.ts";
 import { checkCordonedMasters, checkDegradedMasters } from "../../checks/degraded-masters.ts";
 import { checkDependents, checkReturningEgress } from "../../checks/dependents/check.ts";
 import { checkDrains, checkNodeServices } from "../../checks/drain.ts";
-import { checkJoins, checkMembersDown } from "../../checks/etcd/joins-and-members-down.ts";
-import { checkEtcdEndpoints, checkMembers, refuseEtcdElsewhere } from "../../checks/etcd/members.ts";
+import { checkEtcdRejoins, checkMembersDown } from "../../checks/etcd/joins-and-members-down.ts";
+import { checkEtcdEndpoints, checkMembers, refuseNoRemainingEtcd } from "../../checks/etcd/members.ts";
 import { checkQuorum } from "../../checks/etcd/quorum.ts";
 import { checkHostsFiles } from "../../checks/hosts-file/notes.ts";
 import { checkInventory } from "../../checks/inventory.ts";
 import { checkListChange } from "../../checks/list-of-masters/changed-list.ts";
-import { refuseTakenFromDeclared } from "../../checks/list-of-masters/departures.ts";
+import { refuseNameClash } from "../../checks/list-of-masters/departures.ts";
 import { checkAdoption, checkNodeNames } from "../../checks/list-of-masters/new-masters.ts";
 import { checkReturns } from "../../checks/list-of-masters/returning-masters.ts";
 import { checkUndeclaredMasters } from "../../checks/list-of-masters/undeclared-masters.ts";
@@ -28,7 +28,7 @@ import {
   checkUnmarkedComments,
   checkUnreachableNodes,
 } from "../../checks/other-files.ts";
-import { checkChangedHosts, checkPrematureRisks } from "../../checks/reaching-the-hosts/changed-hosts.ts";
+import { checkChangedHosts, checkEarlyAcknowledgements } from "../../checks/reaching-the-hosts/changed-hosts.ts";
 import { checkClocks } from "../../checks/reaching-the-hosts/clocks.ts";
 import {
   checkLeavingHosts,
@@ -47,7 +47,7 @@ import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
 import { leavingHostNames, stayingAs } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, type PreflightResult, mergeCheckResults } from "../../engine/model/check-result.ts";
 import { withLeavingNodes } from "../../engine/model/nodes.ts";
-import type { Change, RememberedHosts, World } from "../../engine/model/world.ts";
+import type { Change, KnownIdentities, World } from "../../engine/model/world.ts";
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { dedupeRefusals } from "../../formats/text/refusal.ts";
 
@@ -72,25 +72,25 @@ export function runPreflightChecks(
   world: World,
   change: Change,
   before: HostAddresses | undefined,
-  known: RememberedHosts = {},
+  known: KnownIdentities = {},
   acknowledged: readonly string[] = [],
   resumed: readonly string[] = [],
 ): PreflightResult {
-  const cause = refuseAllUnreachable(world, change);
-  if (cause !== undefined) return { refusals: [cause], transient: [], notes: [] };
-  const unknown = refuseUnknownAddresses(world, change);
-  const wrongHosts = [
+  const unreachableRefusal = refuseAllUnreachable(world, change);
+  if (unreachableRefusal !== undefined) return { refusals: [unreachableRefusal], transient: [], notes: [] };
+  const addressRefusals = refuseUnknownAddresses(world, change);
+  const wrongHostRefusals = [
     // If an address may be mistyped, the other changes to the list of masters are reported together with it.
-    ...(unknown.length > 0 ? (checkListChange(world, change, before).refusals ?? []) : []),
-    ...unknown,
-    ...refuseTakenFromDeclared(change),
+    ...(addressRefusals.length > 0 ? (checkListChange(world, change, before).refusals ?? []) : []),
+    ...addressRefusals,
+    ...refuseNameClash(change),
     ...refuseMixedUpAddresses(world, change),
     ...refuseWrongAddresses(world, onlyLeavingAs(change, "master"), before),
     ...refuseAmbiguousNodes(world, change),
-    ...refuseEtcdElsewhere(world, change),
+    ...refuseNoRemainingEtcd(world, change),
     ...refuseOcOnLeavingMaster(world, change),
   ];
-  if (wrongHosts.length > 0) return { refusals: wrongHosts, transient: [], notes: [] };
+  if (wrongHostRefusals.length > 0) return { refusals: wrongHostRefusals, transient: [], notes: [] };
   const checks: PreflightCheck[] = [
     checkListChange,
     checkStayingHosts,
@@ -98,8 +98,8 @@ export function runPreflightChecks(
     checkMembers,
     checkUndeclaredMasters,
     checkQuorum,
-    etcdHealth,
-    checkJoins,
+    checkEtcdHealth,
+    checkEtcdRejoins,
     checkReturns,
     checkReturningEgress,
     checkMembersDown,
@@ -130,7 +130,7 @@ export function runPreflightChecks(
     checkCordonedMasters,
     checkGoneHosts,
     checkWaitingRestarts,
-    checkPrematureRisks,
+    checkEarlyAcknowledgements,
   ];
   const results = checks.map((check) =>
     runCheck(check.name, () =>
@@ -139,14 +139,14 @@ export function runPreflightChecks(
   );
   results.push(runCheck("checkDependents", () => checkDependents(world, withLeavingNodes(change), resumed)));
   results.push(runCheck("sameHosts", () => checkChangedHosts(world, change, { known, before, acknowledged })));
-  const all = mergeCheckResults(results);
-  const [refusals, transient] = [dedupeRefusals(all.refusals), dedupeRefusals(all.transient)];
+  const merged = mergeCheckResults(results);
+  const [refusals, transient] = [dedupeRefusals(merged.refusals), dedupeRefusals(merged.transient)];
   const isTemporary = isElectingLeader(world, change);
   return {
-    ...all,
+    ...merged,
     refusals: isTemporary ? [] : refusals,
     transient: isTemporary ? [...refusals, ...transient] : transient,
-    notes: [...new Set(all.notes)],
+    notes: [...new Set(merged.notes)],
   };
 }
 

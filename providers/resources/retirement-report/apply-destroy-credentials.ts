@@ -14,7 +14,7 @@ import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { escapeControls, truncatedList, lastLines } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { readOwnMachineId } from "../../remote/machine/local-host.ts";
+import { readLocalMachineId } from "../../remote/machine/local-host.ts";
 
 /** The number of files with distinct contents that one command destroys. */
 const filesPerCommand = 50;
@@ -32,24 +32,24 @@ export async function destroyCredentials(
   root = "",
 ): Promise<void> {
   const { session, change, log } = context;
-  const table = destroyableCredentials(name, change.settings.backup.directory, retiredAs(name, change));
+  const credentialKinds = destroyableCredentials(name, change.settings.backup.directory, retiredAs(name, change));
   const host = remoteHostOf(context, name);
-  const found = await probeDestroyableFiles(host, table, root);
+  const found = await probeDestroyableFiles(host, credentialKinds, root);
   if (found.length === 0) {
     log(`${name}: none of the credentials that may be destroyed is there`);
     return;
   }
-  const machine = await checkPermission(context, name);
+  const machine = await requireSafeToDestroy(context, name);
   const folder = join(session.archive, name);
-  const saved = await findArchivedFiles(folder, { name, machine }, new Set(found.flatMap(archiveKeysOf)));
-  if (saved === undefined) throw credentialsKept(name, `no archive of it in ${folder} is whole`);
+  const savedIds = await findArchivedFiles(folder, { name, machine }, new Set(found.flatMap(archivedFileIdsOf)));
+  if (savedIds === undefined) throw destroyRefusal(name, `no archive of it in ${folder} is whole`);
   const archived = found
-    .filter((file) => archiveKeysOf(file).some((key) => saved.has(key)))
+    .filter((file) => archivedFileIdsOf(file).some((key) => savedIds.has(key)))
     .toSorted((a, b) => destroyOrderOf(a) - destroyOrderOf(b));
-  const contents = [...new Set(archived.map(({ sha256 }) => sha256))];
+  const hashes = [...new Set(archived.map(({ sha256 }) => sha256))];
   const errors: string[] = [];
-  for (let from = 0; from < contents.length; from += filesPerCommand) {
-    const batch = contents.slice(from, from + filesPerCommand);
+  for (let from = 0; from < hashes.length; from += filesPerCommand) {
+    const batch = hashes.slice(from, from + filesPerCommand);
     const files = archived.filter(({ sha256 }) => batch.includes(sha256));
     const { stderr } = await host.run(destroyFilesScript(machine, files, root), {
       what: "destroying credentials",
@@ -57,23 +57,26 @@ export async function destroyCredentials(
     });
     errors.push(...lastLines(stderr, 3));
   }
-  const stillPresent = new Set((await probeDestroyableFiles(host, table, root)).map(({ path }) => path));
-  const left = archived.filter(({ path }) => stillPresent.has(path));
-  if (left.length > 0) throw new Error(describeRemainingFiles(name, left, errors));
+  const stillPresent = new Set((await probeDestroyableFiles(host, credentialKinds, root)).map(({ path }) => path));
+  const remaining = archived.filter(({ path }) => stillPresent.has(path));
+  if (remaining.length > 0) throw new Error(describeRemainingFiles(name, remaining, errors));
   log(`${name}: ${archived.length} files with credentials are destroyed; the archives in ${folder} hold them`);
   const unsaved = found.filter((file) => !archived.includes(file)).map(({ path }) => path);
   if (unsaved.length > 0) log(`${name}: left there, since no archive holds them: ${truncatedList(unsaved, 12)}`);
 }
 
 /** Returns the host's machine id. @throws Refusal if its credentials must not be destroyed */
-async function checkPermission({ session, sharedFacts, change: wanted }: StepContext, name: string): Promise<string> {
+async function requireSafeToDestroy(
+  { session, sharedFacts, change: wanted }: StepContext,
+  name: string,
+): Promise<string> {
   session.forget();
   const { world, change } = await session.collectFacts(wanted);
-  const localMachineId = await readOwnMachineId();
+  const localMachineId = await readLocalMachineId();
   const reason = findReasonNotToDestroy(name, { world, change, known: sharedFacts.known, here: localMachineId });
   const machine = sharedFacts.known[name]?.machine;
   if (reason !== undefined || machine === undefined)
-    throw credentialsKept(name, reason ?? "its machine id is not known");
+    throw destroyRefusal(name, reason ?? "its machine id is not known");
   return machine;
 }
 
@@ -85,22 +88,22 @@ const destroyOrderOf = ({ path }: HashedFile): number =>
   isHomeKubeconfig(path) ? 0 : path === masterPaths.masterConfig ? 1 : 2;
 
 /** Identifies a file by content and path, because a file can only be restored if it is archived under its own path. */
-export const archiveKey = (path: string, sha256: string): string => `${sha256} ${path}`;
-const archiveKeysOf = ({ path, listedAs = path, sha256 }: HashedFile): string[] =>
-  [path, listedAs].map((name) => archiveKey(name, sha256));
+export const archivedFileId = (path: string, sha256: string): string => `${sha256} ${path}`;
+const archivedFileIdsOf = ({ path, listedAs = path, sha256 }: HashedFile): string[] =>
+  [path, listedAs].map((name) => archivedFileId(name, sha256));
 
 const nextStepsText =
   "run `pulumi up` again; or set openshift-masters:credentials to keep, and the next `pulumi up` reports the commands to do it by hand";
 
-const credentialsKept = (name: string, reason: string): Refusal =>
+const destroyRefusal = (name: string, reason: string): Refusal =>
   new Refusal("credentials-kept", `no credential on ${name} was destroyed: ${reason}. Mend that and ${nextStepsText}`);
 
-const describeRemainingFiles = (name: string, left: readonly HashedFile[], errors: readonly string[]): string =>
-  `${left.length} files with credentials are still on ${name}${errors.length === 0 ? "" : ` (${escapeControls(errors.slice(0, 3).join("; "))})`}. ` +
-  `Destroy them there as root: ${shredFileCommands(left.slice(0, 12)).join("; ")}${left.length > 12 ? ` and ${left.length - 12} more` : ""}. Then ${nextStepsText}`;
+const describeRemainingFiles = (name: string, remaining: readonly HashedFile[], errors: readonly string[]): string =>
+  `${remaining.length} files with credentials are still on ${name}${errors.length === 0 ? "" : ` (${escapeControls(errors.slice(0, 3).join("; "))})`}. ` +
+  `Destroy them there as root: ${shredFileCommands(remaining.slice(0, 12)).join("; ")}${remaining.length > 12 ? ` and ${remaining.length - 12} more` : ""}. Then ${nextStepsText}`;
 
 const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
-const manifest = z.object({
+const archiveManifestSchema = z.object({
   host: z.string(),
   machineId: z.string(),
   sha256,
@@ -127,7 +130,7 @@ interface CandidateArchive {
 }
 
 /**
- * Searches a machine's archives, newest first, for the wanted files (given by `archiveKey`). An archive only counts if
+ * Searches a machine's archives, newest first, for the wanted files (given by `archivedFileId`). An archive only counts if
  * its hash matches its manifest. Returns the wanted files that were found, or undefined if no archive is intact.
  */
 export async function findArchivedFiles(
@@ -135,30 +138,30 @@ export async function findArchivedFiles(
   { name, machine }: { readonly name: string; readonly machine: string },
   wanted: ReadonlySet<string>,
 ): Promise<ReadonlySet<string> | undefined> {
-  const listed: CandidateArchive[] = [];
+  const candidates: CandidateArchive[] = [];
   for (const archive of await tarArchivesIn(folder)) {
-    const { data } = manifest.safeParse(await readManifest(archive));
+    const { data } = archiveManifestSchema.safeParse(await readManifest(archive));
     if (data?.host !== name || data.machineId !== machine) continue;
     // An encrypted archive cannot be verified without the hash of the stored file.
     if (data.encrypted !== undefined && data.stored === undefined) continue;
-    const holds = restorableKeys(data.entries).filter((key) => wanted.has(key));
-    listed.push({ archive, takenAt: data.takenAt, sha256: (data.stored ?? data).sha256, holds });
+    const fileIds = restorableFileIds(data.entries).filter((key) => wanted.has(key));
+    candidates.push({ archive, takenAt: data.takenAt, sha256: (data.stored ?? data).sha256, holds: fileIds });
   }
-  let saved: Set<string> | undefined;
-  for (const candidate of listed.toSorted((a, b) => (a.takenAt > b.takenAt ? -1 : 1))) {
-    const soFar = saved;
-    if (soFar !== undefined && candidate.holds.every((key) => soFar.has(key))) continue;
+  let savedIds: Set<string> | undefined;
+  for (const candidate of candidates.toSorted((a, b) => (a.takenAt > b.takenAt ? -1 : 1))) {
+    const foundSoFar = savedIds;
+    if (foundSoFar !== undefined && candidate.holds.every((key) => foundSoFar.has(key))) continue;
     if ((await hashFile(candidate.archive).catch(() => "")) !== candidate.sha256) continue;
-    saved = new Set([...(saved ?? []), ...candidate.holds]);
+    savedIds = new Set([...(savedIds ?? []), ...candidate.holds]);
   }
-  return saved;
+  return savedIds;
 }
 
-/** Returns an `archiveKey` for each restorable file in an archive. A hard link counts as a copy of its target. */
-function restorableKeys(entries: z.infer<typeof manifest>["entries"]): string[] {
+/** Returns an `archivedFileId` for each restorable file in an archive. A hard link counts as a copy of its target. */
+function restorableFileIds(entries: z.infer<typeof archiveManifestSchema>["entries"]): string[] {
   const files = new Map(entries.filter(({ type }) => type === "file").map((entry) => [entry.path, entry]));
   return entries.flatMap(({ path, type, target = "" }) => {
     const { sha256: hash, size = 0 } = files.get(type === "link" ? target : path) ?? {};
-    return hash !== undefined && isRestorable(path, size) ? archiveKey(`/${path}`, hash) : [];
+    return hash !== undefined && isRestorable(path, size) ? archivedFileId(`/${path}`, hash) : [];
   });
 }

@@ -1,5 +1,5 @@
 /** Verifies that the cluster works as before, and reports on each retired host. Both steps are read-only. */
-import { queryClusterProgress } from "../../actions/collect-cluster.ts";
+import { queryVerificationFacts } from "../../actions/collect-cluster.ts";
 import { probeCredentials } from "../../cluster/credentials/collect.ts";
 import { credentialsOf } from "../../cluster/credentials/table.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
@@ -17,7 +17,7 @@ import { type Regression, findRegressions, noProgress, updateProgress } from "./
 /** Builds and logs the report on a retired host. If the host is unreachable, the report says so instead of failing. */
 export async function reportRetirement(context: StepContext, step: Step<"report">): Promise<RetirementRecord> {
   const backupDirectory = context.change.settings.backup.directory;
-  const table = credentialsOf(step.host, backupDirectory, step.as);
+  const credentialKinds = credentialsOf(step.host, backupDirectory, step.as);
   const record = retirementRecord({
     name: step.host,
     at: new Date().toISOString(),
@@ -25,7 +25,7 @@ export async function reportRetirement(context: StepContext, step: Step<"report"
     notSwept: step.notSwept,
     seen:
       step.gone === undefined
-        ? await probeCredentials(remoteHostOf(context, step.host), table)
+        ? await probeCredentials(remoteHostOf(context, step.host), credentialKinds)
         : { unreachable: step.gone },
     backupDirectory,
     as: step.as,
@@ -37,41 +37,41 @@ export async function reportRetirement(context: StepContext, step: Step<"report"
 }
 
 /** Polls quickly at first, because leases are renewed every 2 s, then slower, as kubelets report only every 10 s. */
-const pollIntervalSeconds = (pauses: number): number => (pauses < 6 ? 1.5 : 4);
+const pollIntervalSeconds = (pollCount: number): number => (pollCount < 6 ? 1.5 : 4);
 
 export async function verifyCluster(context: StepContext, step: Step<"prove-cluster">): Promise<ClusterVerification> {
   const { sharedFacts, change } = context;
-  const names = new Map(
+  const hostByNodeName = new Map(
     Object.entries(hostNamesOf(change)).flatMap(([name, { node }]) => (node ? [[node, name]] : [])),
   );
   const masters = stayingMasters(change);
   const started = Date.now();
   let [progress, queries] = [{ ...noProgress, first: sharedFacts.lastHeard }, 0];
-  const troubles = await pollUntilDone(
+  const problems = await pollUntilDone(
     context,
     "the cluster goes on as before",
     maxVerifySeconds,
     async () => {
       // Query the masters in turn, in case one of them cannot answer.
-      const facts = await queryClusterProgress(context, masters[queries++ % masters.length] ?? step.host);
+      const facts = await queryVerificationFacts(context, masters[queries++ % masters.length] ?? step.host);
       const now = Date.now() / 1000;
       const elapsed = now - started / 1000;
       progress = updateProgress(progress, facts, now);
-      const current: Regression[] = findRegressions(facts, progress, now, {
+      const foundRegressions: Regression[] = findRegressions(facts, progress, now, {
         before: sharedFacts.before,
         leaving: Object.keys(leavingAs(withLeavingNodes(change), "node")),
-        declared: (node) => names.get(node) ?? node,
+        declared: (node) => hostByNodeName.get(node) ?? node,
         since: step.since,
         elapsed,
       });
       // Finish just before `pollUntilDone` would time out, because problems are reported here and do not fail the run.
-      return elapsed >= maxVerifySeconds - 1 || !current.some(({ passes }) => passes)
-        ? { done: current.map(({ message }) => message) }
-        : { seen: current.map(({ message }) => message).join("; ") };
+      return elapsed >= maxVerifySeconds - 1 || !foundRegressions.some(({ isTransient }) => isTransient)
+        ? { done: foundRegressions.map(({ message }) => message) }
+        : { seen: foundRegressions.map(({ message }) => message).join("; ") };
     },
     pollIntervalSeconds,
   );
-  for (const line of troubles) context.log(line);
-  if (troubles.length === 0) context.log("every Node is Ready, the controllers are led, and no moved pod waits");
-  return { troubles };
+  for (const line of problems) context.log(line);
+  if (problems.length === 0) context.log("every Node is Ready, the controllers are led, and no moved pod waits");
+  return { troubles: problems };
 }

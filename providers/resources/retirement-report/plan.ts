@@ -3,7 +3,7 @@ import { retiredAs } from "../../checks/destroying-credentials.ts";
 import { leftoverFindings } from "../../checks/leftovers/findings.ts";
 import { unsearchedPlaces } from "../../checks/leftovers/format.ts";
 import { plannedShredCommands } from "../../cluster/credentials/destroy-script.ts";
-import { type RetiredAs, destroyableCredentials } from "../../cluster/credentials/table.ts";
+import { type RetiredRole, destroyableCredentials } from "../../cluster/credentials/table.ts";
 import type { Finding } from "../../cluster/leftovers/finding.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { leavingAs, stayingMasters } from "../../engine/model/change-hosts.ts";
@@ -24,7 +24,7 @@ declare module "../../engine/model/step.ts" {
       /** True if the previous step destroys the host's credentials. */
       readonly destroyed?: true;
       /** The role in which the host was retired. Undefined means as a master. */
-      readonly as?: RetiredAs;
+      readonly as?: RetiredRole;
     };
     /** The files to destroy are only determined when the step runs. */
     "destroy-credentials": object;
@@ -37,29 +37,29 @@ declare module "../../engine/model/step.ts" {
 
 /** Plans the report on each leaving host. Credentials are destroyed first, so the report lists those that remain. */
 export const planReport: Planner = (world, change) => {
-  const all = leftoverFindings(world, change);
+  const allFindings = leftoverFindings(world, change);
   return Object.keys(leavingAs(change, "master", "etcd", "node")).flatMap((host, index): Step[] => {
     const facts = world.hosts[host];
-    const gone = isReachable(facts) ? undefined : (facts?.unreachable ?? "it was not looked at");
-    const as = retiredAs(host, change);
+    const unreachableReason = isReachable(facts) ? undefined : (facts?.unreachable ?? "it was not looked at");
+    const retiredRole = retiredAs(host, change);
     // Nodes are not backed up, so their credentials are never destroyed.
-    const isSaved = as !== "node" && !keepsAnotherRole(host, world, change);
-    const destroys = change.settings.credentials === "destroy" && gone === undefined && isSaved;
-    const subject = destroys ? "which credentials are left on it" : "which credentials are on it";
+    const mayDestroy = retiredRole !== "node" && !keepsAnotherRole(host, world, change);
+    const willDestroy = change.settings.credentials === "destroy" && unreachableReason === undefined && mayDestroy;
+    const subject = willDestroy ? "which credentials are left on it" : "which credentials are on it";
     return [
-      ...(destroys ? [destroyStep(host, change)] : []),
+      ...(willDestroy ? [destroyStep(host, change)] : []),
       {
         do: "report",
         host,
-        findings: all.filter(({ leaving }) => leaving === host),
+        findings: allFindings.filter(({ leaving }) => leaving === host),
         notSwept: unsearchedPlaces(world),
-        gone,
-        ...(destroys ? { destroyed: true } : index === 0 && { beside: true }),
-        ...(as !== "master" && { as }),
+        gone: unreachableReason,
+        ...(willDestroy ? { destroyed: true } : index === 0 && { beside: true }),
+        ...(retiredRole !== "master" && { as: retiredRole }),
         title:
-          as === "staying master"
+          retiredRole === "staying master"
             ? "report who still names its etcd; nothing is changed"
-            : `report who still names it, and ${gone === undefined ? subject : "what must be assumed to be on it"}; nothing is changed`,
+            : `report who still names it, and ${unreachableReason === undefined ? subject : "what must be assumed to be on it"}; nothing is changed`,
       },
     ];
   });
@@ -82,9 +82,9 @@ export const maxVerifySeconds = 120;
 export function planVerification(world: World, change: Change): Step[] {
   const [host] = stayingMasters(change);
   if (hasNoOperations(change) || host === undefined) return [];
-  const since = Math.max(0, ...stayingMasters(change).map((name) => apiStartTime(world, name)));
+  const lastApiStart = Math.max(0, ...stayingMasters(change).map((name) => apiStartTime(world, name)));
   const title = `wait until every Node is Ready, the controllers are led and moved pods run, ${maxVerifySeconds} s at most; nothing is changed`;
-  return [{ do: "prove-cluster", host, since, title }];
+  return [{ do: "prove-cluster", host, since: lastApiStart, title }];
 }
 
 function apiStartTime({ hosts }: World, name: string): number {

@@ -1,11 +1,11 @@
 /** Builds the final report on a retired host for the stack's outputs, and renders it as text. */
 import { needsManualFix } from "../../checks/leftovers/findings.ts";
 import { describeFindings } from "../../checks/leftovers/format.ts";
-import { shredCommands, uncheckedShredCommands, wipeCommands } from "../../cluster/credentials/destroy-script.ts";
+import { shredCommands, unprobedShredCommands, wipeCommands } from "../../cluster/credentials/destroy-script.ts";
 import type { CredentialFacts } from "../../cluster/credentials/facts.ts";
-import { type Credential, type RetiredAs, credentialsOf, rotationAdvice } from "../../cluster/credentials/table.ts";
+import { type Credential, type RetiredRole, credentialsOf, rotationAdvice } from "../../cluster/credentials/table.ts";
 import type { Finding } from "../../cluster/leftovers/finding.ts";
-import type { KeptCredential, RetirementRecord } from "../../engine/pages/follow-up.ts";
+import type { StoredCredential, RetirementRecord } from "../../engine/pages/follow-up.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { type Unreachable, isReachable } from "../../formats/facts.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
@@ -20,7 +20,7 @@ export interface RetiredHost {
   readonly backupDirectory: string;
   /** True if the previous step destroyed the host's credentials. */
   readonly destroyed?: boolean;
-  readonly as?: RetiredAs | undefined;
+  readonly as?: RetiredRole | undefined;
   readonly dependents?: readonly string[] | undefined;
 }
 
@@ -28,16 +28,16 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
   const { name, at, findings, notSwept, seen, backupDirectory, destroyed, as } = host;
   const describeOutcome = (outcome: Finding["outcome"]) =>
     needsManualFix(outcome) ? outcome.left : `${outcome.fixedBy} had to take it out`;
-  const split = (left: boolean) =>
+  const describeReferences = (isManual: boolean) =>
     describeFindings(
-      findings.filter(({ outcome }) => needsManualFix(outcome) === left),
+      findings.filter(({ outcome }) => needsManualFix(outcome) === isManual),
       describeOutcome,
     );
-  const table = credentialsOf(name, backupDirectory, as);
-  const common = {
+  const credentialKinds = credentialsOf(name, backupDirectory, as);
+  const commonFields = {
     at,
-    stillNamed: split(true),
-    notMended: split(false),
+    stillNamed: describeReferences(true),
+    notMended: describeReferences(false),
     notSwept: notSwept.map((place) => escapeControls(place)),
     ...(destroyed === true && { destroyed }),
     ...(as && { as }),
@@ -45,11 +45,11 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
   };
   if (!isReachable(seen)) {
     return {
-      ...common,
+      ...commonFields,
       reachable: false,
       seen: escapeControls(seen.unreachable),
-      credentials: table.flatMap(assumedCredentials),
-      destroy: uncheckedShredCommands(table),
+      credentials: credentialKinds.flatMap(assumedCredentials),
+      destroy: unprobedShredCommands(credentialKinds),
     };
   }
   const problems = [
@@ -57,7 +57,7 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
     ...(seen.openssl ? [] : ["it has no openssl: until when the certificates are valid is not known"]),
   ];
   return {
-    ...common,
+    ...commonFields,
     reachable: true,
     ...(problems.length === 0 ? {} : { seen: problems.join("; ") }),
     credentials: seen.found.map(({ of, path, files, subject, notAfter, handling, reason }) => ({
@@ -74,15 +74,15 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
   };
 }
 
-function assumedCredentials(credential: Credential): KeptCredential[] {
-  const { what, rotation, files = [], folders = [], content, lastUndo } = credential;
+function assumedCredentials(credential: Credential): StoredCredential[] {
+  const { what, rotation, files = [], folders = [], content, neededForUndo } = credential;
   const reason = credential.review ?? (content && "its content could not be checked");
-  const handling = reason === undefined ? (lastUndo ? "wipe" : "destroy") : "review";
+  const handling = reason === undefined ? (neededForUndo ? "wipe" : "destroy") : "review";
   return [...files, ...folders].map((path) => ({ path, what, rotation, handling, ...(reason && { reason }) }));
 }
 
 export function renderReport(name: string, record: RetirementRecord): string[] {
-  const { credentials: kept } = record;
+  const { credentials: remaining } = record;
   const unfixed = record.notMended.map((place) => `STILL THERE: ${place}`);
   const references = [...unfixed, ...record.stillNamed];
   const lines = [
@@ -98,8 +98,8 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
     lines.push(
       `It could not be looked at (${record.seen ?? "no answer"}): assume that whoever has its disks has all of these:`,
     );
-  if (kept.length === 0) return [...lines, "  none of those that are known"];
-  lines.push(...renderByKind(kept));
+  if (remaining.length === 0) return [...lines, "  none of those that are known"];
+  lines.push(...renderByKind(remaining));
   if (record.destroy.length > 0)
     lines.push(
       `They cannot be revoked, only destroyed${record.reachable ? "" : ", once it is under your hands again"}, on ${name} as root (backups and etcd's data last, and only when nobody needs the way back):`,
@@ -111,7 +111,9 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
       ? "If anybody may have copied them, or the disk leaves your hands unwiped (docs/rotate.md):"
       : "To make them worthless (docs/rotate.md):",
     ...indented(
-      [...new Set(kept.map(({ rotation }) => rotation))].map((rotation) => `${rotation}: ${rotationAdvice[rotation]}`),
+      [...new Set(remaining.map(({ rotation }) => rotation))].map(
+        (rotation) => `${rotation}: ${rotationAdvice[rotation]}`,
+      ),
     ),
   ];
 }
@@ -124,16 +126,16 @@ const credentialsHeading = ({ destroyed }: RetirementRecord): string =>
 const indented = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
 
 /** Renders one line for each kind of credential, with the latest expiry date of its certificates. */
-function renderByKind(kept: readonly KeptCredential[]): string[] {
-  const kindOf = ({ what, reason }: KeptCredential): string =>
+function renderByKind(remaining: readonly StoredCredential[]): string[] {
+  const kindOf = ({ what, reason }: StoredCredential): string =>
     reason === undefined ? what : `${what} (review: ${reason})`;
-  return [...groupBy(kept, kindOf)].map(([what, group]) => {
+  return [...groupBy(remaining, kindOf)].map(([what, group]) => {
     const expiries = group.flatMap(({ notAfter }) => notAfter ?? []).toSorted();
     const subjects = [...new Set(group.flatMap(({ subject }) => subject ?? []))];
     const paths = group.map(({ path, files }) => (files === undefined ? path : `${path} (${files} files)`));
-    const until = expiries.length === 0 ? "" : `, valid until ${expiries.at(-1)?.slice(0, 10) ?? ""}`;
+    const expiryText = expiries.length === 0 ? "" : `, valid until ${expiries.at(-1)?.slice(0, 10) ?? ""}`;
     const subjectList =
       subjects.length === 0 ? "" : ` (${subjects.slice(0, 3).join("; ")}${subjects.length > 3 ? "; …" : ""})`;
-    return `  ${what}${until}${subjectList}: ${truncatedList(paths, 12)}`;
+    return `  ${what}${expiryText}${subjectList}: ${truncatedList(paths, 12)}`;
   });
 }

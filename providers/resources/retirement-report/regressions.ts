@@ -1,7 +1,7 @@
 /** Finds what works worse in the cluster than before the run, and describes each problem in one sentence. */
 import { isEvictable } from "../../actions/drain/dry-run.ts";
 import { type InitialClusterState, controllerKey } from "../../cluster/api/facts.ts";
-import { type WatchedLeases, unrenewedLeases, watchLeases } from "../../cluster/api/leases.ts";
+import { type LeaseHistories, describeStaleLeases, updateLeaseHistory } from "../../cluster/api/leases.ts";
 import type { NodeHeartbeat, PendingPod, VerificationFacts } from "../../cluster/api/verification.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
@@ -9,7 +9,7 @@ import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 export interface Regression {
   readonly message: string;
   /** True if the problem may be temporary, so the verification keeps waiting. */
-  readonly passes: boolean;
+  readonly isTransient: boolean;
 }
 
 /**
@@ -19,7 +19,7 @@ export interface Regression {
 export interface VerifyProgress {
   /** The time of each Node's last heartbeat when the Node was first queried. */
   readonly first: Readonly<Record<string, number>>;
-  readonly leases: WatchedLeases;
+  readonly leases: LeaseHistories;
 }
 export const noProgress: VerifyProgress = { first: {}, leases: {} };
 
@@ -27,10 +27,10 @@ export const noProgress: VerifyProgress = { first: {}, leases: {} };
 export const updateProgress = (
   { first, leases }: VerifyProgress,
   { nodes, leases: current }: VerificationFacts,
-  at: number,
+  queriedAt: number,
 ): VerifyProgress => ({
   first: { ...Object.fromEntries(nodes.map(({ name, lastHeard }) => [name, lastHeard])), ...first },
-  leases: watchLeases(leases, current, at),
+  leases: updateLeaseHistory(leases, current, queriedAt),
 });
 
 export interface VerifyContext {
@@ -54,53 +54,58 @@ const [maxNames, maxSentences] = [3, 12];
 export function findRegressions(
   facts: VerificationFacts,
   progress: VerifyProgress,
-  at: number,
-  known: VerifyContext,
+  queriedAt: number,
+  verifyContext: VerifyContext,
 ): Regression[] {
   const all = [
     ...facts.unknown.map((why) => transientRegression(`the cluster could not be asked: ${why}`)),
-    ...nodeRegressions(facts.nodes, progress, known),
-    ...unrenewedLeases(progress.leases, at).map(transientRegression),
-    ...podRegressions(facts.pending, known),
+    ...nodeRegressions(facts.nodes, progress, verifyContext),
+    ...describeStaleLeases(progress.leases, queriedAt).map(transientRegression),
+    ...podRegressions(facts.pending, verifyContext),
   ];
-  const more = all.slice(maxSentences);
-  if (more.length === 0) return all;
-  const summary = { message: `and ${more.length} more`, passes: more.some(({ passes }) => passes) };
+  const omitted = all.slice(maxSentences);
+  if (omitted.length === 0) return all;
+  const summary = {
+    message: `and ${omitted.length} more`,
+    isTransient: omitted.some(({ isTransient }) => isTransient),
+  };
   return [...all.slice(0, maxSentences), summary];
 }
 
-const transientRegression = (message: string): Regression => ({ message, passes: true });
+const transientRegression = (message: string): Regression => ({ message, isTransient: true });
 
 function nodeRegressions(
   nodes: readonly NodeHeartbeat[],
   { first }: VerifyProgress,
-  known: VerifyContext,
+  verifyContext: VerifyContext,
 ): Regression[] {
-  const { before, leaving, declared, since } = known;
+  const { before, leaving, declared, since } = verifyContext;
   const wasReady = before.nodes ?? {};
   const staying = nodes
     .map((node) => ({ ...node, name: declared(node.name), first: first[node.name] ?? node.lastHeard }))
     .filter(({ name }) => !leaving.includes(name));
   const existing = new Set(staying.map(({ name }) => name));
-  const gone = Object.keys(wasReady).filter((name) => wasReady[name] && !existing.has(name) && !leaving.includes(name));
+  const missingNodes = Object.keys(wasReady).filter(
+    (name) => wasReady[name] && !existing.has(name) && !leaving.includes(name),
+  );
   const hasHeartbeat = (node: (typeof staying)[number]): boolean =>
     node.lastHeard === 0 ||
     node.lastHeard > node.first ||
     (since > 0 && node.lastHeard > (since + maxClockSkew) * 1000);
   const down = staying.filter(({ ready }) => !ready);
-  const old = down.filter(({ name }) => wasReady[name] === false);
+  const alreadyDown = down.filter(({ name }) => wasReady[name] === false);
   const why = ({ message }: NodeHeartbeat): string => (message === "" ? "it gives no reason" : message);
   return [
     ...describeByReason(
-      down.filter((node) => !old.includes(node)),
+      down.filter((node) => !alreadyDown.includes(node)),
       (names, isSingle) => transientRegression(`${names} ${isSingle ? "is" : "are"} NotReady: `),
       why,
     ),
     ...describeByReason(
-      old,
+      alreadyDown,
       (names, isSingle) => ({
         message: `${names} ${isSingle ? "was" : "were"} NotReady before this run, and still ${isSingle ? "is" : "are"}: `,
-        passes: false,
+        isTransient: false,
       }),
       why,
     ),
@@ -112,7 +117,7 @@ function nodeRegressions(
     ...(nodes.length === 0
       ? []
       : describeByReason(
-          gone.map((name) => ({ name })),
+          missingNodes.map((name) => ({ name })),
           (names, isSingle) => transientRegression(`${names} ${isSingle ? "was" : "were"} Ready before this run, and `),
           () => "the cluster has no such Node any more",
         )),
@@ -121,13 +126,15 @@ function nodeRegressions(
 
 /** Reports Pending pods that replace evicted pods. A replacement is recognized by having the same controller. */
 function podRegressions(pending: readonly PendingPod[], { before, leaving, elapsed }: VerifyContext): Regression[] {
-  const moved = new Set(leaving.flatMap((host) => (before.pods[host] ?? []).filter(isEvictable).map(controllerKey)));
-  const replacements = pending.filter((pod) => pod.controller !== "" && moved.has(controllerKey(pod)));
+  const evictedControllers = new Set(
+    leaving.flatMap((host) => (before.pods[host] ?? []).filter(isEvictable).map(controllerKey)),
+  );
+  const replacements = pending.filter((pod) => pod.controller !== "" && evictedControllers.has(controllerKey(pod)));
   return describeByReason(
     replacements.map((pod) => ({ ...pod, name: escapeControls(`${pod.namespace}/${pod.name}`) })),
-    (names, isSingle, { placed, reason }) => ({
+    (names, isSingle, { isScheduled, reason }) => ({
       message: `${names}, in place of ${isSingle ? "a pod" : "pods"} that the drain moved, ${isSingle ? "is" : "are"} Pending: `,
-      passes: placed || reason === "" || elapsed < secondsToReschedule,
+      isTransient: isScheduled || reason === "" || elapsed < secondsToReschedule,
     }),
     ({ reason }) => (reason === "" ? "nobody says why" : reason),
   );
@@ -136,12 +143,12 @@ function podRegressions(pending: readonly PendingPod[], { before, leaving, elaps
 /** Writes one sentence for all items with the same reason, because a cluster may lose 300 Nodes at once. */
 function describeByReason<T extends { readonly name: string }>(
   items: readonly T[],
-  head: (names: string, isSingle: boolean, first: T) => Regression,
+  sentenceStart: (names: string, isSingle: boolean, first: T) => Regression,
   reason: (item: T) => string,
 ): Regression[] {
   return [...groupBy(items, reason)].map(([why, group]) => {
     const names = group.map(({ name }) => name);
-    const { message, passes } = head(truncatedList(names, maxNames), group.length === 1, group[0]);
-    return { message: `${message}${why}`, passes };
+    const { message, isTransient } = sentenceStart(truncatedList(names, maxNames), group.length === 1, group[0]);
+    return { message: `${message}${why}`, isTransient };
   });
 }

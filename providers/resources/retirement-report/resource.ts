@@ -50,7 +50,7 @@ export const retirementReport = {
     report: { apply: reportRetirement, changes: "nothing" },
     "record-end": { apply: recordEnd, changes: "nothing" },
   },
-  remember: (records, before, back = []) => ({
+  outputsFromSteps: (records, before, back = []) => ({
     report: {
       ...filterKeys(before.report ?? {}, (name, { as }) => !back.includes(name) || as === "staying master"),
       ...Object.fromEntries(

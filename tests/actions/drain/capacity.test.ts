@@ -60,8 +60,11 @@ describe("the output of the capacity probe", () => {
       ...capacityPodOf("j", "n", { name: "a", owner: "Job", selector: new Map(), labels: new Map([["x/y", ""]]) }),
       asks: { cpu: 2, memory: 2 * 2 ** 20 },
       hostPorts: ["80/TCP"],
-      tolerations: [{ key: "", value: "", effect: "", anyValue: true }],
-      near: [[{ key: "a", operator: "In", values: ["b", "c"] }], [{ key: "d", operator: "Exists", values: [] }]],
+      tolerations: [{ key: "", value: "", effect: "", matchesAnyValue: true }],
+      nodeAffinity: [
+        [{ key: "a", operator: "In", values: ["b", "c"] }],
+        [{ key: "d", operator: "Exists", values: [] }],
+      ],
       apart: [{ by: "host", from: [{ key: "app", operator: "In", values: ["a"] }] }],
     });
   });
@@ -99,17 +102,17 @@ describe("a pod that would stay Pending", () => {
     [{}, { takesPods: false }, "no host that stays is Ready and schedulable"],
     [{ selector: new Map([["disk", "ssd"]]) }, {}, "no host that stays has disk=ssd"],
     [
-      { near: [[{ key: "host", operator: "In", values: ["node-1"] }]] },
+      { nodeAffinity: [[{ key: "host", operator: "In", values: ["node-1"] }]] },
       {},
       "no host that stays meets its node affinity",
     ],
     [{}, { taints: [taint] }, "its hosts have taints that it does not tolerate"],
     [
-      { tolerations: [{ ...taint, value: "no", anyValue: false }] },
+      { tolerations: [{ ...taint, value: "no", matchesAnyValue: false }] },
       { taints: [taint] },
       "its hosts have taints that it does not tolerate",
     ],
-    [{ tolerations: [{ key: "gpu", value: "", effect: "", anyValue: true }] }, { taints: [taint] }, undefined],
+    [{ tolerations: [{ key: "gpu", value: "", effect: "", matchesAnyValue: true }] }, { taints: [taint] }, undefined],
     [{}, { taints: [{ ...taint, effect: "PreferNoSchedule" }] }, undefined],
     [{ hostPorts: ["53/TCP"] }, {}, "its host ports (53/TCP) are taken"],
     [{ hostPorts: ["53/UDP"] }, {}, undefined],

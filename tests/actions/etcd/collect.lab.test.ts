@@ -8,22 +8,22 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { surveyMembers, surveyThrough } from "../../../providers/actions/etcd/collect.ts";
+import { surveyMembers, surveyFromHost } from "../../../providers/actions/etcd/collect.ts";
 import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
 import {
   type MemberAddress,
   type MemberSurvey,
-  compactionsOf,
+  compactRevisionsOf,
   groupsWithDifferentData,
-  isSurveyConclusive,
-  isSurvey,
+  membersAgree,
+  hasSurveyResult,
   revisionOf,
 } from "../../../providers/cluster/etcd/member-survey.ts";
 import type { Session } from "../../../providers/engine/lifecycle/session.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { parseEndpointStatus } from "../../../providers/formats/etcd/etcdctl-output.ts";
 import type { ScriptRunner } from "../../../providers/remote/host/host.ts";
-import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
+import { localRunner } from "../../../providers/remote/machine/local-host.ts";
 import { type Etcd, hasEtcdPrograms, startEtcd } from "../../resources/etcd-snapshot/etcd.ts";
 import {
   type FakePart,
@@ -47,9 +47,9 @@ const host = {
   name: "master-0",
   address: "10.0.0.10",
   ask: ((script, options) =>
-    thisMachine.ask(`PATH=${folder}/bin:$PATH\n${script}`, options)) satisfies ScriptRunner["ask"],
+    localRunner.ask(`PATH=${folder}/bin:$PATH\n${script}`, options)) satisfies ScriptRunner["ask"],
 };
-const runSurvey = (members = asked): Promise<MemberSurvey> => surveyThrough(host, members, 0.05);
+const runSurvey = (members = asked): Promise<MemberSurvey> => surveyFromHost(host, members, 0.05);
 const putKeys = (n: number, ...pairs: [string, string][]) => pairs.forEach((pair) => etcds[n]?.ctl(3, "put", ...pair));
 const putKeysOnAll = (...pairs: [string, string][]) => etcds.forEach((_, n) => putKeys(n, ...pairs));
 const countAttempts = () => Number(spawnSync("grep", ["-c", "endpoint status", calls], { encoding: "utf8" }).stdout);
@@ -104,7 +104,7 @@ describe("a survey of real etcd processes", { skip }, () => {
       assert.equal(revisionOf(status), "4");
       assert.ok(hash !== undefined && hash !== "none" && Number(hash.hash) > 0, JSON.stringify(hash));
     }
-    assert.deepEqual([groups(survey), compactionsOf(survey.members), isSurveyConclusive(survey)], [[], ["-1"], true]);
+    assert.deepEqual([groups(survey), compactRevisionsOf(survey.members), membersAgree(survey)], [[], ["-1"], true]);
     assert.equal(countAttempts(), 3);
   });
 
@@ -146,15 +146,15 @@ describe("a survey of real etcd processes", { skip }, () => {
     );
     const survey = await runSurvey();
     assert.ok(survey.looks > 1, "settled at once");
-    assert.deepEqual([isSurveyConclusive(survey), compactionsOf(survey.members), groups(survey)], [true, ["3"], []]);
+    assert.deepEqual([membersAgree(survey), compactRevisionsOf(survey.members), groups(survey)], [true, ["3"], []]);
   });
 
   it("makes three attempts if one member never compacts, and does not compare its data", async () => {
     etcds[0]?.ctl(3, "compact", "4");
     installEtcdctlWrapper();
     const survey = await runSurvey();
-    assert.deepEqual([survey.looks, isSurveyConclusive(survey), groups(survey)], [3, false, []]);
-    assert.deepEqual(compactionsOf(survey.members).toSorted(), ["3", "4"]);
+    assert.deepEqual([survey.looks, membersAgree(survey), groups(survey)], [3, false, []]);
+    assert.deepEqual(compactRevisionsOf(survey.members).toSorted(), ["3", "4"]);
     etcds[1]?.ctl(3, "compact", "4");
     etcds[2]?.ctl(3, "compact", "4");
   });
@@ -169,7 +169,7 @@ describe("a survey of real etcd processes", { skip }, () => {
       [survey.looks, ...Object.values(survey.members).map(({ hash }) => hash)],
       [1, "none", "none", "none"],
     );
-    assert.deepEqual([groups(survey), isSurveyConclusive(survey)], [[], true]);
+    assert.deepEqual([groups(survey), membersAgree(survey)], [[], true]);
   });
 
   it("treats a response that cannot be parsed as no response", async () => {
@@ -257,7 +257,7 @@ describe("collecting the survey for the World", () => {
 
   it("queries through the first remaining master that responds", async () => {
     const { survey, scripts } = await through({ [first]: complete, [second]: complete });
-    assert.ok(isSurvey(survey));
+    assert.ok(hasSurveyResult(survey));
     assert.deepEqual([survey.through, survey.looks, Object.keys(survey.members).length], [first, 1, 4]);
     assert.deepEqual(scripts, [first, first]);
   });
@@ -266,17 +266,17 @@ describe("collecting the survey for the World", () => {
       { [first]: complete, [second]: complete },
       withEtcd(world, { healthy: false }, first),
     );
-    assert.equal(isSurvey(survey) && survey.through, second);
+    assert.equal(hasSurveyResult(survey) && survey.through, second);
   });
   it("tries a second master if the first fails or cannot reach all remaining members", async () => {
     for (const answers of [{ [second]: complete }, { [first]: partial, [second]: complete }]) {
       const { survey } = await through(answers);
-      assert.equal(isSurvey(survey) && survey.through, second);
+      assert.equal(hasSurveyResult(survey) && survey.through, second);
     }
   });
   it("keeps the first master's partial result if the second cannot be queried", async () => {
     const { survey } = await through({ [first]: partial });
-    assert.ok(isSurvey(survey));
+    assert.ok(hasSurveyResult(survey));
     assert.deepEqual(
       [survey.through, survey.members[first]?.status, survey.members[first]?.seen],
       [first, undefined, "no answer"],

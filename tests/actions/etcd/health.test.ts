@@ -1,7 +1,7 @@
 /** Tests the etcd health checks other than quorum, and the full list of reasons not to remove a member. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { etcdHealth, etcdRefusals } from "../../../providers/actions/etcd/health.ts";
+import { checkEtcdHealth, etcdRefusals } from "../../../providers/actions/etcd/health.ts";
 import type { MemberSurvey, SurveyedMember } from "../../../providers/cluster/etcd/member-survey.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import type { EndpointHash } from "../../../providers/formats/etcd/etcdctl-output.ts";
@@ -223,7 +223,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
 describe("etcd's health", () => {
   for (const [what, state, refusals, transient, notes] of cases)
     it(what, () => {
-      const found = withRefusalMessages(etcdHealth(state, change, undefined));
+      const found = withRefusalMessages(checkEtcdHealth(state, change, undefined));
       assertMessages(found.refusals, refusals);
       assertMessages(found.transient, transient);
       assertMessages(found.notes, notes);
@@ -251,7 +251,7 @@ describe("etcd's health", () => {
   ];
   for (const [what, state, of] of idle)
     it(`refuses nothing, but reports the certificate, if ${what}`, () => {
-      const found = withRefusalMessages(etcdHealth(state, of, undefined));
+      const found = withRefusalMessages(checkEtcdHealth(state, of, undefined));
       assert.deepEqual([found.refusals ?? [], found.transient ?? []], [[], []]);
       assertMessages(found.notes, [/^master-1\.example\.com: \/etc\/etcd\/peer\.crt expired on/]);
       assert.deepEqual(etcdRefusals(state, of), []);

@@ -14,7 +14,7 @@ import { identityOf } from "../../../providers/engine/model/identity.ts";
 import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
-import { RemoteError, unknownOutcomes } from "../../../providers/remote/host/errors.ts";
+import { RemoteError, unknownOutcomeErrors } from "../../../providers/remote/host/errors.ts";
 import { balancerParts, master, probeOutput, removalPlanOf, withBalancer } from "../../support/world.ts";
 
 const lb1 = "lb-1.example.com";
@@ -162,7 +162,7 @@ describe("taking a master out for a restart", () => {
       takeOutOfPools(host.context, [lb1, lb1], identityOf(master(0), change)),
     );
     assert.deepEqual(
-      unknownOutcomes(error).map((error) => error.host),
+      unknownOutcomeErrors(error).map((error) => error.host),
       ["lb-2", "lb-1"],
     );
     assert.match(String(error), / on lb-2 failed: .*\n.* on lb-1 failed: /);

@@ -27,13 +27,13 @@ import tar from "tar-stream";
 import { probeFiles, restoreFiles, readBackup } from "../../../providers/backup/restore/apply.ts";
 import { chooseEntries, compareFiles, restoreFileNames } from "../../../providers/backup/restore/compare.ts";
 import { hashFile, manifestPath } from "../../../providers/backup/store/local-archive.ts";
-import { plainTar } from "../../../providers/backup/store/open-archive.ts";
+import { openTar } from "../../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../../providers/backup/store/tar-entries.ts";
 import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
 import { Refusal } from "../../../providers/formats/text/refusal.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
-import { Connections } from "../../../providers/remote/ssh/connections.ts";
+import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import { type Sshd, startSshd } from "../../remote/sshd.ts";
 import { waitUntil } from "../../remote/until.ts";
 
@@ -41,7 +41,7 @@ const top = realpathSync(mkdtempSync(join(tmpdir(), "restore-")));
 const machineId = "0123456789abcdef0123456789abcdef";
 const name = "master-1.example.com";
 let sshd: Sshd;
-let connections: Connections;
+let connections: ConnectionPool;
 let host: RemoteHost;
 /** The folder that acts as `/` on the host, and the host's backup folder. */
 let root: string;
@@ -50,7 +50,7 @@ let run: string;
 let runs = 0;
 before(async () => {
   sshd = await startSshd();
-  connections = new Connections(sshd.settings());
+  connections = new ConnectionPool(sshd.settings());
   host = connections.host({ name, address: "127.0.0.1" });
 });
 after(async () => {
@@ -77,7 +77,7 @@ async function packed(tree: string, paths = ["etc/origin"]): Promise<string> {
 
 async function describeIt(archive: string, paths = ["etc/origin"]): Promise<void> {
   const entries: ArchiveEntry[] = [];
-  await readEntries(await plainTar(archive), { each: (entry) => entries.push(entry) });
+  await readEntries(await openTar(archive), { each: (entry) => entries.push(entry) });
   const content = { host: name, machineId, takenAt: "2026-11-24T00:00:00Z", sha256: await hashFile(archive), entries };
   writeFileSync(manifestPath(archive), JSON.stringify({ ...content, paths: paths.map((path) => `/${path}`) }));
 }
@@ -122,7 +122,7 @@ async function prepared(archive: string, files: readonly string[] = [], skipLink
   const backup = await readBackup(archive, {});
   const { chosen } = chooseEntries(backup.entries, { files, skipLinks });
   const { seen } = await probeFiles(host, chosen, root);
-  return { backup, opening: {}, differences: compareFiles(chosen, seen), folder, run, root };
+  return { backup, decryption: {}, differences: compareFiles(chosen, seen), folder, run, root };
 }
 const restored = async (archive: string, files?: readonly string[], by = host) =>
   restoreFiles(by, await prepared(archive, files));

@@ -7,7 +7,7 @@ import {
   formatFileDiff,
   restoreFileNames,
 } from "../../../providers/backup/restore/compare.ts";
-import { parseFileStats, restoreList } from "../../../providers/backup/restore/script.ts";
+import { parseFileStats, restoreFileList } from "../../../providers/backup/restore/script.ts";
 import { findArchiveProblems } from "../../../providers/backup/restore/validate.ts";
 import { restartAdvice } from "../../../providers/cluster/archive/master-files.ts";
 import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
@@ -192,7 +192,7 @@ test("staged and saved files are next to their target, and hidden in folders who
   const run = "20261124-101500-abc123";
   assert.deepEqual(restoreFileNames("etc/etcd/etcd.conf", run), {
     folder: "etc/etcd",
-    stem: "etc/etcd/.etcd.conf.restore-",
+    tempPrefix: "etc/etcd/.etcd.conf.restore-",
     kept: `etc/etcd/etcd.conf.before-restore-${run}`,
   });
   for (const path of [
@@ -238,7 +238,7 @@ test("a host's output is parsed strictly", () => {
 
 test("every entry of the list has ten fields, regardless of its name", () => {
   const changes = compareFiles([folder("etc/x"), file("etc/x/a\nb ")], [{ is: "absent" }, { is: "absent" }]);
-  const list = restoreList({ root: "", folder: "/backup/h", run: "r", changes, compressed: true })
+  const list = restoreFileList({ root: "", folder: "/backup/h", run: "r", changes, compressed: true })
     .toString()
     .split("\0");
   assert.equal(list.length, 21);

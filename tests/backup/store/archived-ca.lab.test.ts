@@ -28,8 +28,8 @@ import { withLeaving, withStaying } from "../../../providers/engine/model/change
 import type { Step } from "../../../providers/engine/model/step.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
 import { Refusal } from "../../../providers/formats/text/refusal.ts";
-import { Connections } from "../../../providers/remote/ssh/connections.ts";
-import { handOver } from "../../../providers/resources/certificate-authority/apply.ts";
+import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
+import { handOverCa } from "../../../providers/resources/certificate-authority/apply.ts";
 import { type Sshd, startSshd } from "../../remote/sshd.ts";
 import {
   ansibleConfiguration,
@@ -41,7 +41,7 @@ import {
 
 const name = "master-0.example.com";
 let sshd: Sshd;
-let connections: Connections;
+let connections: ConnectionPool;
 /** A dead host's /etc, and an unencrypted archive of it. */
 let root: string;
 let plain: Buffer;
@@ -50,7 +50,7 @@ let archives: string;
 let to: { etcd: string; openshift: string };
 before(async () => {
   sshd = await startSshd();
-  connections = new Connections(sshd.settings());
+  connections = new ConnectionPool(sshd.settings());
   root = join(sshd.folder, "root");
   const cluster = join(sshd.folder, "cluster");
   createCaIn(cluster, "etcd-signer");
@@ -188,14 +188,14 @@ describe("an encrypted archive", () => {
     await archived("20261120", { encrypted });
     const [authority] = await findCaArchives(archives, name);
     assert.deepEqual(authority?.stored, { sha256: sha256(encrypted), bytes: encrypted.length });
-    await handOver(context(file(`# public key: age1…\n${identity}\n`)), await step("etcd"), to);
+    await handOverCa(context(file(`# public key: age1…\n${identity}\n`)), await step("etcd"), to);
     assert.equal(treeDigest(to.etcd), treeDigest(join(root, "etc/etcd")));
   });
   test("changes nothing if the identity is missing or wrong", async () => {
     await archived("20261120", { encrypted });
     const other = file(await generateX25519Identity());
     for (const key of [undefined, other])
-      await assert.rejects(async () => handOver(context(key), await step("etcd"), to), Refusal);
+      await assert.rejects(async () => handOverCa(context(key), await step("etcd"), to), Refusal);
     assert.deepEqual(readdirSync(to.etcd), ["ca.crt"]);
   });
   test("is refused if the identity is mistyped, and the identity is not shown", async () => {
@@ -215,7 +215,7 @@ describe("an encrypted archive", () => {
     for (const bytes of [encrypted.subarray(0, -20), changed]) {
       await archived("20261120", { encrypted: bytes });
       await assert.rejects(
-        async () => handOver(context(file(identity)), await step("etcd"), to),
+        async () => handOverCa(context(file(identity)), await step("etcd"), to),
         /could not be read here/,
       );
       assert.deepEqual(
@@ -271,14 +271,14 @@ async function step(
 
 describe("the handover step", () => {
   test("copies a CA from a host", async () => {
-    await handOver(context(), await step("etcd", { host: name, place: join(root, "etc/etcd/ca/serial") }), to);
+    await handOverCa(context(), await step("etcd", { host: name, place: join(root, "etc/etcd/ca/serial") }), to);
     assert.equal(treeDigest(to.etcd), treeDigest(join(root, "etc/etcd")));
   });
   test("copies both CAs from an archive, and is safe to run twice", async () => {
     await archived("20261120");
     for (const time of ["once", "twice"]) {
-      await handOver(context(), await step("etcd"), to);
-      await handOver(context(), await step("openshift"), to);
+      await handOverCa(context(), await step("etcd"), to);
+      await handOverCa(context(), await step("openshift"), to);
       assert.equal(treeDigest(to.etcd), treeDigest(join(root, "etc/etcd")));
       assert.equal(readFileSync(join(to.openshift, "ca.serial.txt"), "utf8"), "3A7F", time);
     }
@@ -288,7 +288,7 @@ describe("the handover step", () => {
     const path = await archived("20261120");
     const planned = await step("etcd");
     appendFileSync(path, "x");
-    await assert.rejects(handOver(context(), planned, to), /is no longer what its manifest says/);
+    await assert.rejects(handOverCa(context(), planned, to), /is no longer what its manifest says/);
     assert.equal(existsSync(join(to.etcd, "ca")), false);
   });
 });

@@ -5,16 +5,16 @@ import { parseCredentialFacts, credentialsScript } from "../../../providers/clus
 import { credentialTable } from "../../../providers/cluster/credentials/table.ts";
 import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
 import { parseHostLeftovers, hostLeftoversScript } from "../../../providers/cluster/leftovers/host-files.ts";
-import { Connections } from "../../../providers/remote/ssh/connections.ts";
+import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import { type Sshd, startSshd } from "../../remote/sshd.ts";
 import { CredentialTree } from "../../resources/retirement-report/credential-tree.ts";
 
 describe("the search scripts over a real sshd", () => {
   let sshd: Sshd;
-  let connections: Connections;
+  let connections: ConnectionPool;
   before(async () => {
     sshd = await startSshd();
-    connections = new Connections(sshd.settings());
+    connections = new ConnectionPool(sshd.settings());
   });
   after(async () => {
     await connections.close();

@@ -335,7 +335,7 @@ describe("a reference that no edit removes is left to the administrator", () => 
 });
 
 describe("the advice for each file", () => {
-  const api = { url: "https://lb:8443", gap: "" };
+  const api = { url: "https://lb:8443", placeholderHelp: "" };
   const advice = (path: string) => adviceFor({ path, leaving: m3, api, unit: "origin-node" });
   const table: [string, RegExp][] = [
     ["/etc/hosts", /^delete the line/],

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { planStaticPods } from "../../../providers/actions/static-pods/plan.ts";
-import { clusterPlans } from "../../../providers/engine/model/planner.ts";
+import { clusterPlanners } from "../../../providers/engine/model/planner.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import { planControllers } from "../../../providers/resources/controllers/plan.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
@@ -42,7 +42,7 @@ describe("a master that was retired after the state was written", () => {
   it("causes no refusal and no step if it is reachable", () => {
     assert.deepEqual(judge(retiredWorld, change, four).refusals, []);
     assert.deepEqual(
-      [...clusterPlans(change), planControllers, planStaticPods].flatMap((plan) => plan(retiredWorld, change)),
+      [...clusterPlanners(change), planControllers, planStaticPods].flatMap((plan) => plan(retiredWorld, change)),
       [],
     );
   });

@@ -3,9 +3,9 @@ import { describe, it } from "node:test";
 import { type LastUp, currentIdentities, identitiesToKeep } from "../../../providers/checks/host-identities.ts";
 import { checkChangedHosts } from "../../../providers/checks/reaching-the-hosts/changed-hosts.ts";
 import { noDecision } from "../../../providers/engine/ledger/decision.ts";
-import { fieldOf } from "../../../providers/engine/ledger/ledger.ts";
+import { fieldByHost } from "../../../providers/engine/ledger/ledger.ts";
 import { isLeaving } from "../../../providers/engine/model/change-hosts.ts";
-import type { Change, RememberedHosts, World } from "../../../providers/engine/model/world.ts";
+import type { Change, KnownIdentities, World } from "../../../providers/engine/model/world.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
 import { preflight } from "../../../providers/resources/preflight/resource.ts";
 import { withRefusalMessages, preflightTexts as judge } from "../../support/preflight.ts";
@@ -24,7 +24,7 @@ import {
 const [lb0, m3] = ["lb-0.example.com", master(3)];
 const { world, change } = removalPlanOf(4, [3]);
 const noChange = changeWithout(4, []);
-const lastUpWith = (was: RememberedHosts, acknowledged: readonly string[] = []): LastUp => ({
+const lastUpWith = (was: KnownIdentities, acknowledged: readonly string[] = []): LastUp => ({
   known: was,
   acknowledged,
 });
@@ -44,7 +44,7 @@ const replaced = (n: number): World =>
   }));
 const withRisks = (change: Change, ...risks: readonly string[]): Change =>
   changeWithout(4, isLeaving(m3, change) ? [3] : [], risks);
-const refusals = (state: World, requested: Change, was: RememberedHosts = known) =>
+const refusals = (state: World, requested: Change, was: KnownIdentities = known) =>
   judge(state, requested, mastersOf(4), was).refusals;
 
 describe("the stored identities", () => {
@@ -79,7 +79,7 @@ describe("the stored identities", () => {
   });
   it("are kept in the ledger, and Preflight compares the hosts with them", () => {
     const ledger = preflight.recordObserved(world, noChange, noDecision);
-    assert.deepEqual(fieldOf(ledger, "identity"), known);
+    assert.deepEqual(fieldByHost(ledger, "identity"), known);
     assert.equal(
       preflight.checkChange(reinstalled(1), noChange, mastersOf(4), { ...noDecision, ledger }).refusals.length,
       1,

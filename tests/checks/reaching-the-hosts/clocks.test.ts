@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
-import { checkClocks, maxClockDifference } from "../../../providers/checks/reaching-the-hosts/clocks.ts";
+import { checkClocks, maxClockSkewSeconds } from "../../../providers/checks/reaching-the-hosts/clocks.ts";
 import { type ClockDifference, clockDifference } from "../../../providers/cluster/host/facts.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
@@ -32,8 +32,8 @@ const { world, change } = removalPlanOf(4, [3]);
 const noRemoval = changeWithout(4, []);
 function withClocks(state: World, hosts: Readonly<Record<number, number | ClockDifference>>): World {
   return Object.entries(hosts).reduce((world, [n, offset]) => {
-    const ahead = typeof offset === "number" ? { least: offset - 0.5, most: offset + 0.5 } : offset;
-    return withMaster(world, master(Number(n)), ({ identity }) => ({ identity: { ...identity, ahead } }));
+    const clockOffset = typeof offset === "number" ? { least: offset - 0.5, most: offset + 0.5 } : offset;
+    return withMaster(world, master(Number(n)), ({ identity }) => ({ identity: { ...identity, clockOffset } }));
   }, state);
 }
 const refused = (hosts: Parameters<typeof withClocks>[1]) =>
@@ -59,7 +59,7 @@ describe("the masters' clocks", () => {
     const found = checkClocks(withClocks(world, { 1: 600 }), noRemoval, undefined);
     assert.deepEqual(found, { notes: ["the clock of master-1.example.com is 10 minutes ahead of this machine's"] });
   });
-  for (const offset of [0, 1, maxClockDifference - 1, 1 - maxClockDifference])
+  for (const offset of [0, 1, maxClockSkewSeconds - 1, 1 - maxClockSkewSeconds])
     it(`a difference of ${offset} s is accepted`, () => assert.deepEqual(refused({ 0: offset }), []));
   it("a difference that a slow response may explain is accepted", () => {
     assert.deepEqual(refused({ 0: { least: 10, most: 600 }, 1: { least: -600, most: 5 } }), []);
@@ -68,6 +68,6 @@ describe("the masters' clocks", () => {
   it("clocks that were not measured are accepted", () => {
     assert.deepEqual(refused({}), []);
     const facts = world.hosts[master(0)];
-    assert.ok(isReachable(facts) && facts.identity.ahead === undefined);
+    assert.ok(isReachable(facts) && facts.identity.clockOffset === undefined);
   });
 });

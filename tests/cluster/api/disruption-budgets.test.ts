@@ -53,11 +53,11 @@ describe("parsing the output of the PDB probe", () => {
       healthy: 2,
       desired: 2,
       expected: 2,
-      wants: "minAvailable 2",
+      rule: "minAvailable 2",
       empty: false,
       selector: { labels: new Map([["app", "web"]]), requirements: [] },
     });
-    assert.equal(expr?.wants, "maxUnavailable 50%");
+    assert.equal(expr?.rule, "maxUnavailable 50%");
     assert.deepEqual(expr.selector?.requirements, [
       { key: "app", operator: "In", values: ["web", "a|b\nc;,:="] },
       { key: "x", operator: "Exists", values: [] },
@@ -66,7 +66,7 @@ describe("parsing the output of the PDB probe", () => {
   it("a PDB without a status allows no eviction, and one without a selector selects nothing", () => {
     const none = read().budgets[3];
     assert.deepEqual(
-      [none?.allowed, none?.wants, none?.empty, none?.selector],
+      [none?.allowed, none?.rule, none?.empty, none?.selector],
       [0, "maxUnavailable 0", false, undefined],
     );
   });

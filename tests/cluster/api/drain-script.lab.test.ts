@@ -175,7 +175,7 @@ describe("the lab's kubectl", () => {
       found.map((budget) => [
         budget.name,
         budget.allowed,
-        budget.wants,
+        budget.rule,
         selectsPod(budget, { namespace: "demo" }, labels),
       ]),
       [

@@ -1,7 +1,7 @@
 /** Finding the leader of the controllers, in every format in which clusters store it. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { leaseHolders, describeRemainingLeader, parseLeases } from "../../../providers/cluster/api/leases.ts";
+import { leaseHolders, describeHeldLeases, parseLeases } from "../../../providers/cluster/api/leases.ts";
 import { parseFramedOutput } from "../../../providers/cluster/host/framed-output.ts";
 import { leaderRowOf, leasesPart, rowOf, rowsPart } from "../../support/oc-output.ts";
 import { type FakePart, probeOutput } from "../../support/world.ts";
@@ -51,18 +51,18 @@ describe("the holder of a lease", () => {
 describe("a host", () => {
   const others = { [openshift]: "master-1", [manager]: "master-1", [scheduler]: "master-0.example.com" };
   it("is not a leader if other hosts hold all leases", () => {
-    assert.equal(describeRemainingLeader(others, "master-3.example.com"), undefined);
-    assert.equal(describeRemainingLeader({ [openshift]: "master-1" }, "master-3.example.com"), undefined);
+    assert.equal(describeHeldLeases(others, "master-3.example.com"), undefined);
+    assert.equal(describeHeldLeases({ [openshift]: "master-1" }, "master-3.example.com"), undefined);
     assert.deepEqual(leaseHolders(others), ["master-1", "master-0.example.com"]);
   });
   it("is a leader if it holds any lease, under its short or full name", () => {
     for (const called of ["master-3", "master-3.example.com", "Master-3.Example.com"])
       assert.equal(
-        describeRemainingLeader({ ...others, [scheduler]: called }, "master-3.example.com"),
+        describeHeldLeases({ ...others, [scheduler]: called }, "master-3.example.com"),
         "master-3.example.com (kube-scheduler)",
       );
-    assert.match(describeRemainingLeader({ [manager]: "master-3.example.com" }, "master-3") ?? "", /^master-3 /);
+    assert.match(describeHeldLeases({ [manager]: "master-3.example.com" }, "master-3") ?? "", /^master-3 /);
   });
   it("may still be a leader while the holders are unknown", () =>
-    assert.equal(describeRemainingLeader({}, "master-3"), "nobody that can be asked"));
+    assert.equal(describeHeldLeases({}, "master-3"), "nobody that can be asked"));
 });

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseNodeMarks } from "../../../providers/cluster/api/node-labels.ts";
+import { parseLabelsAndTaints } from "../../../providers/cluster/api/node-labels.ts";
 import { rowOf } from "../../support/oc-output.ts";
 
 const marksOf = (label: string[], taint: string[]) =>
-  parseNodeMarks(new URLSearchParams(rowOf({ label, taint }).trim()));
+  parseLabelsAndTaints(new URLSearchParams(rowOf({ label, taint }).trim()));
 
 test("reads labels and taints, without the taints that the cluster sets itself", () => {
   const taints = ["own yes NoSchedule", "bare  NoExecute", "node.kubernetes.io/unschedulable  NoSchedule"];

@@ -76,7 +76,7 @@ for (const hosts of [few, many])
     if ("unknown" in facts) assert.fail(facts.unknown);
     const labels = new Map([["app", "web"]]);
     assert.deepEqual(
-      facts.budgets.map(({ name, allowed, wants, empty, selector }) => [name, allowed, wants, empty, selector]),
+      facts.budgets.map(({ name, allowed, rule, empty, selector }) => [name, allowed, rule, empty, selector]),
       [
         [
           "web",
@@ -96,7 +96,7 @@ for (const hosts of [few, many])
   });
 
 it("reads heartbeats and Pending pods", async () => {
-  const pending = { namespace: "demo", owner: "", controller: "", placed: false };
+  const pending = { namespace: "demo", owner: "", controller: "", isScheduled: false };
   assert.deepEqual(parseVerificationFacts(await run(verificationProbe())), {
     nodes: [
       { name: "m1", ready: true, lastHeard: Date.parse(heartbeatTime), message: "a|b & c=d" },
@@ -108,7 +108,7 @@ it("reads heartbeats and Pending pods", async () => {
     },
     pending: [
       { ...pending, name: "unplaced", owner: "ReplicaSet", controller: "web", reason: "0/2 nodes are available" },
-      { ...pending, name: "pulling", placed: true, reason: "ErrImagePull, ContainerCreating" },
+      { ...pending, name: "pulling", isScheduled: true, reason: "ErrImagePull, ContainerCreating" },
       { ...pending, name: "new", reason: "" },
     ],
     unknown: [],

@@ -2,20 +2,20 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
-  type Renewals,
-  type WatchedLeases,
-  unrenewedLeases,
-  watchLeases,
+  type LeaseRenewals,
+  type LeaseHistories,
+  describeStaleLeases,
+  updateLeaseHistory,
 } from "../../../providers/cluster/api/leases.ts";
 
 const [manager, scheduler] = ["kube-controller-manager", "kube-scheduler"];
 const renewal = (holder: string, renewed: string) => ({ holder, renewed });
 
 /** Returns the problems that are reported after these query results, which arrive two seconds apart. */
-function watchThrough(...answers: readonly Renewals[]): string[] {
-  let [leases, at]: [WatchedLeases, number] = [{}, 100];
-  for (const answer of answers) leases = watchLeases(leases, answer, (at += 2));
-  return unrenewedLeases(leases, at);
+function watchThrough(...answers: readonly LeaseRenewals[]): string[] {
+  let [leases, at]: [LeaseHistories, number] = [{}, 100];
+  for (const answer of answers) leases = updateLeaseHistory(leases, answer, (at += 2));
+  return describeStaleLeases(leases, at);
 }
 
 describe("a lease counts as renewed", () => {

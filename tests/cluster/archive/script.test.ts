@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { parseArchiveCounts, parsePrepared, parseSizeAndHash } from "../../../providers/cluster/archive/script.ts";
+import {
+  parseArchiveCounts,
+  parsePreparedArchive,
+  parseSizeAndHash,
+} from "../../../providers/cluster/archive/script.ts";
 import { type BackupRun, backupLocation, backupNamePattern } from "../../../providers/formats/backup-names.ts";
 import { Refusal } from "../../../providers/formats/text/refusal.ts";
 
@@ -72,7 +76,7 @@ describe("the output of the backup scripts", () => {
   const counted = "tar: noise\n\nentries 3\nfiles 2\nnote tar: etc/\u001b[31m: socket ignored\n";
 
   test("is parsed, with control characters escaped", () => {
-    assert.deepEqual(parsePrepared(prepared), {
+    assert.deepEqual(parsePreparedArchive(prepared), {
       announced: 51200,
       count: 3,
       ending: "tar",
@@ -92,7 +96,7 @@ describe("the output of the backup scripts", () => {
 
   for (const word of ["announced", "count", "packages"])
     test(`is refused before archiving if it lacks ${word}`, () => {
-      assert.throws(() => parsePrepared(prepared.replace(`${word} `, `${word}: `)), Refusal);
+      assert.throws(() => parsePreparedArchive(prepared.replace(`${word} `, `${word}: `)), Refusal);
     });
   for (const word of ["entries", "files"])
     test(`is refused after archiving if it lacks ${word}`, () => {
@@ -103,6 +107,6 @@ describe("the output of the backup scripts", () => {
       assert.throws(() => parseSizeAndHash(`bytes 512\nsha256 ${sha256}\n`.replace(`${word} `, `${word}: `)), Refusal);
     });
   test("falls back to tar.gz if it has an unknown file extension", () => {
-    assert.equal(parsePrepared(prepared.replace("ending tar", "ending ../../x")).ending, "tar.gz");
+    assert.equal(parsePreparedArchive(prepared.replace("ending tar", "ending ../../x")).ending, "tar.gz");
   });
 });

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { type ArchivedFiles, archivedFilesOf } from "../../../providers/cluster/drill/archived-files.ts";
 import {
-  readMasterBoot,
-  readMemberBoot,
+  readApiSettings,
+  readMemberSettings,
   planSandboxNetwork,
   urlOfMember,
 } from "../../../providers/cluster/drill/boot-settings.ts";
@@ -60,7 +60,7 @@ type Texts = Readonly<Record<string, string>>;
 const archivedUnder = (host: string, place: string, texts: Texts): ArchivedFiles =>
   archivedFilesOf(host, [], new Map(Object.entries(texts).map(([name, text]) => [`${place}/${name}`, text])));
 const masterWith = (texts: Texts = {}) =>
-  readMasterBoot(
+  readApiSettings(
     archivedUnder("master-0", "etc/origin/master", {
       "master-config.yaml": archivedConfig,
       "openshift-master.kubeconfig": kubeconfig("https://master-0.example.com"),
@@ -71,7 +71,7 @@ const masterWith = (texts: Texts = {}) =>
     }),
   );
 const memberWith = (texts: Texts = {}) =>
-  readMemberBoot(
+  readMemberSettings(
     archivedUnder("etcd-1", "etc/etcd", {
       "etcd.conf": etcdConf,
       "server.crt": pem("member.crt"),

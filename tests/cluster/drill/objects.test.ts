@@ -5,20 +5,20 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { objectsProbe, parseObjects, describeUnreadKinds } from "../../../providers/cluster/drill/objects.ts";
+import { objectCountsProbe, parseObjectCounts, describeUnreadKinds } from "../../../providers/cluster/drill/objects.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "objects-"));
 after(() => rmSync(folder, { recursive: true }));
 const uid = "0f0e0d0c-0b0a-0908-0706-050403020100";
 
-function countedWith(cases: string): ReturnType<typeof parseObjects> {
+function countedWith(cases: string): ReturnType<typeof parseObjectCounts> {
   writeFileSync(
     join(folder, "oc"),
     `#!/bin/sh\ncase $3 in\n${cases}\nnamespace) printf ${uid} ;;\n*) echo No resources found. >&2 ;; esac\n`,
     { mode: 0o755 },
   );
-  return parseObjects(
-    execFileSync("sh", ["-c", objectsProbe()], { env: { PATH: `${folder}:/usr/bin:/bin` }, encoding: "utf8" }),
+  return parseObjectCounts(
+    execFileSync("sh", ["-c", objectCountsProbe()], { env: { PATH: `${folder}:/usr/bin:/bin` }, encoding: "utf8" }),
   );
 }
 
@@ -43,5 +43,5 @@ test("reports oc's error if the API does not respond", () => {
   assert.deepEqual(countedWith("*) echo 'The connection was refused' >&2; exit 1 ;;"), {
     unreachable: "The connection was refused",
   });
-  assert.deepEqual(parseObjects("garbage"), { unreachable: "no answer" });
+  assert.deepEqual(parseObjectCounts("garbage"), { unreachable: "no answer" });
 });

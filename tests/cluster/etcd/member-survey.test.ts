@@ -9,16 +9,16 @@ import {
   type MemberSurvey,
   type SurveyedMember,
   commonRevision,
-  compactionsOf,
+  compactRevisionsOf,
   groupsWithDifferentData,
-  isSurveyConclusive,
+  membersAgree,
   revisionOf,
-  surveyScript,
+  queryMembersScript,
   withHashes,
   withStatus,
 } from "../../../providers/cluster/etcd/member-survey.ts";
-import { membersToSurvey, observedMembers } from "../../../providers/engine/model/members.ts";
-import { parseHashes } from "../../../providers/formats/etcd/etcdctl-output.ts";
+import { membersToQuery, observedMembers } from "../../../providers/engine/model/members.ts";
+import { parseHashKv } from "../../../providers/formats/etcd/etcdctl-output.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
 import {
   type FakePart,
@@ -41,7 +41,7 @@ const hashJson = (hex: string, hash: number, compacted: number, revision = "7"):
 describe("endpoint hashkv", () => {
   it("parses ids and numbers without losing precision", () =>
     assert.deepEqual(
-      parseHashes(`${hashJson("8e9e05c52164694d", 4294967295, 9007199254740992, "18014398509481985")}\n`),
+      parseHashKv(`${hashJson("8e9e05c52164694d", 4294967295, 9007199254740992, "18014398509481985")}\n`),
       [
         {
           endpoint: "https://10.0.0.1:2379",
@@ -58,9 +58,9 @@ describe("endpoint hashkv", () => {
     [12, "12"],
   ] as const)
     it(`parses the compaction revision ${reported}`, () =>
-      assert.equal(parseHashes(hashJson("1", 1, reported))[0]?.compactRevision, read));
+      assert.equal(parseHashKv(hashJson("1", 1, reported))[0]?.compactRevision, read));
   for (const none of ["[]", "null"])
-    it(`parses ${none} as an empty list`, () => assert.deepEqual(parseHashes(none), []));
+    it(`parses ${none} as an empty list`, () => assert.deepEqual(parseHashKv(none), []));
   const invalidCases: [what: string, text: string][] = [
     ["not JSON", "Error: unknown flag: --rev"],
     ["not a list", "{}"],
@@ -74,23 +74,22 @@ describe("endpoint hashkv", () => {
   ];
   for (const [what, text] of invalidCases)
     it(`refuses the output: ${what}`, () =>
-      assert.throws(() => parseHashes(text), { name: "Refusal", message: /endpoint hashkv|member id/ }));
+      assert.throws(() => parseHashKv(text), { name: "Refusal", message: /endpoint hashkv|member id/ }));
 });
 
 describe("the members to survey", () => {
   const { world, change } = removalPlanOf(4, [3]);
-  const surveyed = (state = world) =>
-    Object.entries(membersToSurvey(state, change)).map(([name, { id }]) => [name, id]);
+  const surveyed = (state = world) => Object.entries(membersToQuery(state, change)).map(([name, { id }]) => [name, id]);
   const all = [3, 0, 1, 2].map((n) => [master(n), memberIdOf(n)]);
   it("include every declared host that is a member", () => {
     assert.deepEqual(surveyed(), all);
-    assert.equal(membersToSurvey(world, change)[master(1)]?.url, `https://${masterAddress(1)}:2379`);
+    assert.equal(membersToQuery(world, change)[master(1)]?.url, `https://${masterAddress(1)}:2379`);
   });
   it("are queried at their declared address, not the one in the member list", () => {
     const state = withEtcd(world, ({ members }) => ({
       members: members.map((member) => ({ ...member, clientURLs: ["https://10.66.66.66:2379"] })),
     }));
-    assert.deepEqual(membersToSurvey(state, change), membersToSurvey(world, change));
+    assert.deepEqual(membersToQuery(state, change), membersToQuery(world, change));
   });
   it("exclude members that are unstarted, undeclared or ambiguous", () => {
     const state = withEtcd(world, ({ members: [first, second, third, ...more] }) => ({
@@ -110,7 +109,7 @@ describe("the members to survey", () => {
 });
 
 describe("the survey script", () => {
-  const script = surveyScript("10.0.0.10", ["https://10.0.0.10:2379", "https://[fd00::1]:2379"], "42; reboot");
+  const script = queryMembersScript("10.0.0.10", ["https://10.0.0.10:2379", "https://[fd00::1]:2379"], "42; reboot");
   it("makes one parallel call for each endpoint, with every argument quoted", () =>
     assert.deepEqual(
       script.split("\n").filter((line) => line.startsWith("say ")),
@@ -232,7 +231,7 @@ function surveyFrom(...spec: string[]): MemberSurvey {
       revision === ""
         ? []
         : Object.values(withStatus({ m: at }, probeOutput({ "status:0": [statusJson(at.id, revision), 0] })));
-    const hashed = hash === undefined ? undefined : parseHashes(hashJson(at.id, Number(hash), Number(compacted)))[0];
+    const hashed = hash === undefined ? undefined : parseHashKv(hashJson(at.id, Number(hash), Number(compacted)))[0];
     return [
       `m${n}`,
       {
@@ -270,10 +269,10 @@ describe("evaluating a survey", () => {
         groupsWithDifferentData(survey).map(({ names }) => names),
         groups,
       );
-      assert.equal(isSurveyConclusive(survey), settled);
+      assert.equal(membersAgree(survey), settled);
     });
   it("lists each compaction revision once", () =>
-    assert.deepEqual(compactionsOf(surveyFrom("7:5@3", "7:5@-1", "7:5@3").members), ["3", "-1"]));
+    assert.deepEqual(compactRevisionsOf(surveyFrom("7:5@3", "7:5@-1", "7:5@3").members), ["3", "-1"]));
 });
 
 describe("the observed members", () => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import { setAsideScript } from "../../../providers/cluster/etcd/shell.ts";
+import { renameEtcdDataScript } from "../../../providers/cluster/etcd/shell.ts";
 import { FakeShellHost, shells } from "../../support/fake-host.ts";
 
 for (const shell of shells)
@@ -8,7 +8,7 @@ for (const shell of shells)
     let host: FakeShellHost;
     const run = () =>
       host.run(
-        setAsideScript({
+        renameEtcdDataScript({
           from: host.at("etcd of it/member"),
           to: host.at("etcd of it/member.removed-run"),
           manifest: host.at("pods/etcd.yaml"),

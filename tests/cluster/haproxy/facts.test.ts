@@ -92,7 +92,7 @@ describe("the haproxy process", () => {
     ["", false],
   ] as const)
     it(`detects master-worker mode from: ${words.replaceAll("\n", " ") || "no process"}`, () =>
-      assert.equal(factsWith({ words: `${words}\n` }).workers, workers));
+      assert.equal(factsWith({ words: `${words}\n` }).isMasterWorker, workers));
   for (const [socket, path, admin] of [
     ["0 /run/haproxy/admin.sock", "/run/haproxy/admin.sock", true],
     ["1 /run/haproxy/stats", "/run/haproxy/stats", false],
@@ -149,10 +149,10 @@ describe("detecting an edit that haproxy has not loaded", () => {
     ["no process", parts(probedAt, probedAt, ""), false],
     ["a process of unknown age", parts(probedAt, probedAt, 0), false],
   ];
-  for (const [what, given, unloaded] of cases) it(what, () => assert.equal(factsWith(given).unloaded, unloaded));
+  for (const [what, given, unloaded] of cases) it(what, () => assert.equal(factsWith(given).needsReload, unloaded));
   it("checks every configuration file", () => {
     const second = { ...file(2, "/etc/haproxy/b.cfg"), "written:2": `${probedAt}\n`, "kept:2": `${probedAt}\n` };
-    assert.equal(factsWith(second).unloaded, true);
-    assert.equal(factsWith({ ...second, "written:2": `${startedAt - 9}\n` }).unloaded, false);
+    assert.equal(factsWith(second).needsReload, true);
+    assert.equal(factsWith({ ...second, "written:2": `${startedAt - 9}\n` }).needsReload, false);
   });
 });

@@ -150,7 +150,7 @@ for (const shell of shells)
         assert.deepEqual([result.paths, result.facts.options], [paths, options]);
         assert.deepEqual(checkArguments(result), ["-c", ...options, ...paths.flatMap((path) => ["-f", path])]);
         assert.equal(result.facts.program, host.at("sbin/haproxy"));
-        assert.equal(result.facts.workers, args.includes("-Ws"));
+        assert.equal(result.facts.isMasterWorker, args.includes("-Ws"));
       });
     it("expands a folder to its *.cfg files in byte order, without hidden files and subfolders", async () => {
       for (const path of [

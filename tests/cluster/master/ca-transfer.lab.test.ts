@@ -28,7 +28,7 @@ import {
 } from "../../../providers/cluster/master/ca-transfer.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
-import { Connections } from "../../../providers/remote/ssh/connections.ts";
+import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import { type Sshd, startSshd } from "../../remote/sshd.ts";
 import {
   ansibleConfiguration,
@@ -41,7 +41,7 @@ import {
 } from "../../resources/certificate-authority/fixtures.ts";
 
 let sshd: Sshd;
-let connections: Connections;
+let connections: ConnectionPool;
 let host: RemoteHost;
 /** The folders of two CAs, which are created once for all tests. */
 let caFolders: { cluster: string; foreign: string };
@@ -52,7 +52,7 @@ const isRoot = process.getuid?.() === 0;
 const runName = "101500-abc123";
 before(async () => {
   sshd = await startSshd();
-  connections = new Connections(sshd.settings());
+  connections = new ConnectionPool(sshd.settings());
   host = connections.host({ name: "master-1.example.com", address: "127.0.0.1" });
   caFolders = { cluster: join(sshd.folder, "cluster"), foreign: join(sshd.folder, "foreign") };
   createCaIn(caFolders.cluster, "etcd-signer@1700000000");

@@ -6,12 +6,12 @@ import { after, describe, it } from "node:test";
 import fc from "fast-check";
 import { probeProfile } from "../../../providers/backup/collect-compared-files.ts";
 import { hashFile, manifestPath } from "../../../providers/backup/store/local-archive.ts";
-import { plainTar } from "../../../providers/backup/store/open-archive.ts";
+import { openTar } from "../../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../../providers/backup/store/tar-entries.ts";
 import { parseFramesInOrder, partUtf8 } from "../../../providers/cluster/host/framed-output.ts";
 import {
   type ProfileFacts,
-  type ProfileQuery,
+  type ComparisonQuery,
   hashOfSecret,
   profileProbe,
 } from "../../../providers/cluster/master/profile.ts";
@@ -27,10 +27,10 @@ const fakeHost = new FakeShellHost(["sha256sum"]);
 after(() => fakeHost.remove());
 
 const context = { settings: changeWithout(3, []).settings } as ProbeContext;
-const emptyQuery: ProfileQuery = { certificates: [], secrets: [], images: [] };
+const emptyQuery: ComparisonQuery = { certificates: [], secrets: [], images: [] };
 const [first, second] = [selfSignedPem("one", 5), selfSignedPem("two", 700)];
 
-async function profileOf(query: Partial<ProfileQuery>, shell?: string): Promise<ProfileFacts> {
+async function profileOf(query: Partial<ComparisonQuery>, shell?: string): Promise<ProfileFacts> {
   const host = { ask: (script: string) => fakeHost.run(script, shell) } as unknown as RemoteHost;
   const facts = await probeProfile(context, host, { ...emptyQuery, ...query });
   return "unknown" in facts ? assert.fail(facts.unknown) : facts;
@@ -118,7 +118,7 @@ it("reads files that will be restored from the archive, following its links, and
 cd ../../..; tar --sort=name -czf ${archive} etc/origin`;
   execFileSync("sh", ["-ec", pack], { cwd: fakeHost.at("tree", inArchive) });
   const entries: ArchiveEntry[] = [];
-  await readEntries(await plainTar(archive), { each: (entry) => entries.push(entry) });
+  await readEntries(await openTar(archive), { each: (entry) => entries.push(entry) });
   const about = { host: "m", machineId: "ab", takenAt: "2026-01-01T00:00:00.000Z", paths: ["/etc/origin"] };
   writeFileSync(manifestPath(archive), JSON.stringify({ ...about, sha256: await hashFile(archive), entries }));
 

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import {
   restartRequestedAt,
-  restartValue,
+  restartAnnotationValue,
   withRestartAnnotation,
 } from "../../../providers/cluster/master/restart-annotation.ts";
 
-const value = restartValue(1_800_000_000, "120000-abcdef");
+const value = restartAnnotationValue(1_800_000_000, "120000-abcdef");
 const line = `openshift-masters/restarted: "${value}"`;
 const spec = "spec:\n  containers:\n  - args:\n    - |\n      #!/bin/bash\n      exec openshift  # as it is\n";
 const stock = `kind: Pod\nmetadata:\n  annotations:\n    scheduler.alpha.kubernetes.io/critical-pod: ''\n  name: master-api\n${spec}`;

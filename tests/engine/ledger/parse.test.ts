@@ -1,7 +1,7 @@
 /** The stored ledger is parsed or refused, and the keys of older states are migrated. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type Ledger, fieldOf, ledgerVersion, listOperations } from "../../../providers/engine/ledger/ledger.ts";
+import { type Ledger, fieldByHost, ledgerVersion, listOperations } from "../../../providers/engine/ledger/ledger.ts";
 import { parseLedger } from "../../../providers/engine/ledger/parse.ts";
 import { mapValues } from "../../../providers/formats/collections.ts";
 import { adoptedStack } from "../../../simulator/prepared-stacks.ts";
@@ -163,7 +163,7 @@ describe("a stack", () => {
       const stack = await adoptedStack();
       await quickUp(stack.deleteLine(masterName(3)));
       const idsOf = () =>
-        mapValues(fieldOf(preflightLedger(stack), "identity"), ({ machine, member }) => [machine, member]);
+        mapValues(fieldByHost(preflightLedger(stack), "identity"), ({ machine, member }) => [machine, member]);
       const before = idsOf();
       stack.state = asOlder(stack.state);
       assert.deepEqual(idsOf(), before);

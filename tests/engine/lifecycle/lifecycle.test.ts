@@ -758,7 +758,7 @@ describe("update", () => {
   it("does not require an empty plan afterwards for an `always` resource", async () => {
     const hosts = new FakeSession(m0);
     hosts.works = false;
-    const outs = await update(fakeProvider(hosts, { always: true, remember: () => ({ backups: 1 }) }), olds, {
+    const outs = await update(fakeProvider(hosts, { always: true, outputsFromSteps: () => ({ backups: 1 }) }), olds, {
       masters: three,
     });
     assert.deepEqual([outs["pending"], outs["backups"]], [[], 1]);

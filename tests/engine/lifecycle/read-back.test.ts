@@ -1,7 +1,7 @@
 /** Tests what the hosts must show before a step whose response was lost counts as done. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type FreshPlan, reasonUndone } from "../../../providers/engine/lifecycle/apply-read-back.ts";
+import { type FreshPlan, reasonNotDone } from "../../../providers/engine/lifecycle/apply-read-back.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, Planner, World } from "../../../providers/engine/model/world.ts";
 import { planCaHandOvers } from "../../../providers/resources/certificate-authority/plan.ts";
@@ -18,7 +18,7 @@ import {
   worldAfter,
 } from "../../support/world.ts";
 
-const undoneReason = (step: Step, fresh: FreshPlan) => reasonUndone(step, fresh, retirementChain);
+const undoneReason = (step: Step, fresh: FreshPlan) => reasonNotDone(step, fresh, retirementChain);
 
 const [m0, m1, m2, m3] = [master(0), master(1), master(2), master(3)];
 /** Gives the controllers' lease to master-1, as after the leaving master has released it. */

@@ -132,7 +132,7 @@ it("the plan, its details and its hash do not depend on the order in which the r
     const page = (text: string): Promise<void> => Promise.resolve(void (shown = text));
     const log = { hasEngine: true, command: { diff: true }, page };
     const pages = new RunPages("/nonexistent");
-    Object.assign(pages, { previews: true, log });
+    Object.assign(pages, { isPreview: true, log });
     for (const { kind, label, steps } of checked) {
       pages.planned(kind, label, steps, true);
       for (const { title } of steps) pages.detail(label, title);

@@ -6,7 +6,7 @@ import { planMarkdown } from "../../../commands/documents/plan-markdown.ts";
 import { withHostNames, withNodesLeaving } from "../../../providers/engine/model/change-edits.ts";
 import { planDocument, planSchema } from "../../../providers/engine/pages/document.ts";
 import { type Plan, outlineOf } from "../../../providers/engine/pages/outline.ts";
-import { planPage } from "../../../providers/engine/pages/plan-page.ts";
+import { renderPlan } from "../../../providers/engine/pages/plan-page.ts";
 import { asNodes } from "../../../providers/formats/roles.ts";
 import { mastersOf, removalPlanOf, withCluster } from "../../support/world.ts";
 import { planOf } from "./plan.ts";
@@ -50,7 +50,7 @@ describe("the warning that most nodes are retired", () => {
 
   it("is right below the title, on the page and in each document", () => {
     const plan = retiring(6, 10);
-    assert.match(planPage(plan).split("\n\n")[1] ?? "", /^Warning: This change retires 6 of the 10 Nodes/);
+    assert.match(renderPlan(plan).split("\n\n")[1] ?? "", /^Warning: This change retires 6 of the 10 Nodes/);
     const document = planSchema.parse(planDocument(plan, new Date()));
     assert.deepEqual(document.warnings, outlineOf(plan).warnings);
     assert.match(planMarkdown(document, "up"), /^# .*\n\n> \*\*Warning:\*\* This change retires 6 /);
@@ -60,7 +60,7 @@ describe("the warning that most nodes are retired", () => {
 
   it("does not make the page longer than one screen", () => {
     for (const renamed of [[], workers(100)]) {
-      const lines = planPage(retiring(100, 100, renamed), "footer").split("\n");
+      const lines = renderPlan(retiring(100, 100, renamed), "footer").split("\n");
       assert.ok(lines.length <= 40 && lines.every((line) => line.length <= 76), lines.join("\n"));
     }
   });

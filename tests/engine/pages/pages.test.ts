@@ -1,9 +1,9 @@
 /** Tests the full text of each page, for a terminal of 80 columns, of which Pulumi uses four for indentation. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type PlannedPart, goneMasterWarnings, outlineOf } from "../../../providers/engine/pages/outline.ts";
-import { planPage } from "../../../providers/engine/pages/plan-page.ts";
-import { refusalPage } from "../../../providers/engine/pages/refusal-page.ts";
+import { type PlannedResource, goneMasterWarnings, outlineOf } from "../../../providers/engine/pages/outline.ts";
+import { renderPlan } from "../../../providers/engine/pages/plan-page.ts";
+import { renderRefusals } from "../../../providers/engine/pages/refusal-page.ts";
 import { renderRunSummary } from "../../../providers/engine/pages/summary-page.ts";
 import { Refusal } from "../../../providers/formats/text/refusal.ts";
 import { runPreflightChecks } from "../../../providers/resources/preflight/run-checks.ts";
@@ -21,7 +21,7 @@ const fits = (page: string): void => {
 describe("the plan", () => {
   it("of a retirement", () => {
     const { world, change } = removalPlanOf(4, [3]);
-    const page = planPage(
+    const page = renderPlan(
       planOf(world, change, mastersOf(4), { left: ["/etc/hosts names master-3.example.com on 6 hosts"] }),
       "every file and command: --diff",
     );
@@ -70,7 +70,7 @@ describe("the plan", () => {
     assert.deepEqual([secondsWithThird(false), secondsWithThird(true)], [10, 15]);
   });
   it("of an adoption", () => {
-    const page = planPage(planOf(healthyWorld(4), changeWithout(4, []), undefined), "every file and command: --diff");
+    const page = renderPlan(planOf(healthyWorld(4), changeWithout(4, []), undefined), "every file and command: --diff");
     fits(page);
     assert.equal(
       page,
@@ -97,12 +97,12 @@ describe("the plan", () => {
     });
   it("counts the time of parallel resources only once", () => {
     const { world, change } = removalPlanOf(4, [3]);
-    const part = (type: string, seconds: number, beside?: string, host = m3): PlannedPart => ({
+    const part = (type: string, seconds: number, beside?: string, host = m3): PlannedResource => ({
       type,
       beside,
       steps: [{ do: "restart-flannel", host, title: String(seconds) }],
     });
-    const secondsFor = (...parts: PlannedPart[]): number =>
+    const secondsFor = (...parts: PlannedResource[]): number =>
       outlineOf(planOf(world, change, mastersOf(4), { parts, secondsOf: ({ title }) => Number(title) })).seconds;
     const pools = Object.keys(change.settings.loadBalancers).map((name, n) =>
       part("LoadBalancerPool", 4 + n, "Controllers", name),
@@ -114,18 +114,18 @@ describe("the plan", () => {
   });
   it("with nothing to do is one line", () =>
     assert.equal(
-      planPage(planOf(healthyWorld(4), changeWithout(4, []), mastersOf(4))),
+      renderPlan(planOf(healthyWorld(4), changeWithout(4, []), mastersOf(4))),
       "Nothing to do: 4 of 4 masters ready, etcd 4 of 4 healthy, 5 of 5 nodes ready.",
     ));
   it("with nothing to do still shows the manual follow-up", () =>
     assert.equal(
-      planPage(planOf(healthyWorld(4), changeWithout(4, []), mastersOf(4), { left: ["restart them"] })),
+      renderPlan(planOf(healthyWorld(4), changeWithout(4, []), mastersOf(4), { left: ["restart them"] })),
       "Nothing to do: 4 of 4 masters ready, etcd 4 of 4 healthy, 5 of 5 nodes ready.\n    left to you   restart them",
     ));
   it("fits on one screen, however many notes there are", () => {
     const { world, change } = removalPlanOf(6, [3, 4, 5], ["below-three-masters", "even-members"]);
     const many = Array.from({ length: 50 }, (_, n) => `${n} ${"a long sentence about a host ".repeat(10)}`);
-    const page = planPage(planOf(world, change, mastersOf(6), { notes: many, left: many }), "more");
+    const page = renderPlan(planOf(world, change, mastersOf(6), { notes: many, left: many }), "more");
     fits(page);
     assert.match(page, /^Retire master-3\.example\.com .*\n/);
     assert.match(page, / {18}…\n/);
@@ -135,11 +135,11 @@ describe("the plan", () => {
 describe("a refusal", () => {
   it("with one reason is a single sentence", () =>
     assert.equal(
-      refusalPage(refusalsWithMessages("m-1 is down: start it")),
+      renderRefusals(refusalsWithMessages("m-1 is down: start it")),
       `refused, nothing was touched: m-1 is down: start it${manualReference()}`,
     ));
   it("with several reasons lists them in order, up to a limit", () => {
-    const page = refusalPage(refusalsWithMessages(...Array.from({ length: 100 }, (_, n) => `reason ${n}`)));
+    const page = renderRefusals(refusalsWithMessages(...Array.from({ length: 100 }, (_, n) => `reason ${n}`)));
     assert.match(page, /^refused, nothing was touched: 100 reasons, to be mended in this order\n {2}1\. reason 0\n/);
     assert.match(page, /\n {2}12\. reason 11\n {2}… and 88 more reasons\n\nMore in \S+$/);
   });
@@ -148,19 +148,19 @@ describe("a refusal", () => {
     const { refusals } = runPreflightChecks(world, change, mastersOf(3));
     assert.equal(refusals.length, 1);
     assert.match(
-      refusalPage(checkedRefusals(refusals), change.settings.acknowledge),
+      renderRefusals(checkedRefusals(refusals), change.settings.acknowledge),
       /this risk, make this the only `acknowledge` line of Pulumi\.<stack>\.yaml \(docs\/risks\.md\):\n\n {2}openshift-masters:acknowledge: \[even-members, local-data:m-9, below-three-masters\]\n\nMore under "etcd" in \S+$/,
     );
   });
   it("for too few masters suggests undoing the change before it offers the risk", () => {
     const { world, change } = removalPlanOf(3, [2]);
-    const page = refusalPage(checkedRefusals(runPreflightChecks(world, change, mastersOf(3)).refusals));
+    const page = renderRefusals(checkedRefusals(runPreflightChecks(world, change, mastersOf(3)).refusals));
     assert.match(page, /\n\nIf you did not mean to go below three, put the line back\.\nTo accept these risks, /);
   });
   it("ends with the manual's sections for its reasons, each listed once", () => {
     const reasons = (["quorum-lost", "no-room", "member-ill"] as const).map((code) => new Refusal(code, "so"));
     assert.equal(
-      refusalPage(reasons).split("3. so")[1],
+      renderRefusals(reasons).split("3. so")[1],
       manualReference("etcd") + manualReference("Backups and room").slice(1),
     );
   });
@@ -168,7 +168,7 @@ describe("a refusal", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const before = mastersOf(4);
     const page = (name: string) =>
-      refusalPage(checkedRefusals(runPreflightChecks(unreachable(world, name), change, before).refusals));
+      renderRefusals(checkedRefusals(runPreflightChecks(unreachable(world, name), change, before).refusals));
     assert.match(
       page("master-3.example.com"),
       /is for a machine that is off for good: .* if a master still runs, its API goes on .*\[host-gone:master-3\.example\.com\]\n\nMore /s,

@@ -17,7 +17,7 @@ const of = (path: string) =>
 const found = (path: string, more: Partial<FoundCredential> = {}, entry = path): FoundCredential => ({
   path,
   of: of(entry),
-  handling: of(entry).lastUndo ? "wipe" : "destroy",
+  handling: of(entry).neededForUndo ? "wipe" : "destroy",
   ...more,
 });
 const admin = { subject: "CN=system:admin,O=system:masters", notAfter: "2028-11-22T10:00:00.000Z" };

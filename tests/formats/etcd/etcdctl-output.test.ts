@@ -218,8 +218,8 @@ test("parses snapshot status", () => {
 
 test("parses the key count and exact revision of a range, reads a missing count as 0, and ignores other lines", () => {
   const json = `{"header":{"cluster_id":1,"member_id":2,"revision":9223372036854775807,"raft_term":2},"kvs":[{"key":"ImNvdW50Ijo5","create_revision":2,"mod_revision":7,"version":2}],"more":true,"count":41}`;
-  assert.deepEqual(etcdctl.parseCount(`${json}\n`), { revision: "9223372036854775807", count: 41 });
-  assert.deepEqual(etcdctl.parseCount(`a warning\n{"header":{"revision":3}}`), { revision: "3", count: 0 });
+  assert.deepEqual(etcdctl.parseKeyCount(`${json}\n`), { revision: "9223372036854775807", count: 41 });
+  assert.deepEqual(etcdctl.parseKeyCount(`a warning\n{"header":{"revision":3}}`), { revision: "3", count: 0 });
   for (const text of ["", "no pod", "{}", `{"header":{"revision":3},"count":"x"}`, `{"header":`])
-    assert.throws(() => etcdctl.parseCount(text), refusal(/^get: cannot make out/), text);
+    assert.throws(() => etcdctl.parseKeyCount(text), refusal(/^get: cannot make out/), text);
 });

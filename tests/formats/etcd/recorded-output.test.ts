@@ -49,7 +49,7 @@ const status = (text: string): unknown =>
   });
 const leaderStatus = ["m1 leader", "m2 leader", "m3 leader"];
 const alarms = (text: string): unknown => etcdctl.parseAlarms(text).map(({ alarm }) => alarm);
-const count = (text: string): unknown => etcdctl.parseCount(text);
+const count = (text: string): unknown => etcdctl.parseKeyCount(text);
 const readSnapshotStatus = (text: string): unknown => {
   const { revision, keys } = etcdctl.parseSnapshotStatus(text);
   return { revision, keys };
@@ -167,7 +167,7 @@ const readers: Readonly<Record<string, Reader>> = {
   parseHealth: etcdctl.parseHealth,
   parseAlarms: etcdctl.parseAlarms,
   parseSnapshotStatus: etcdctl.parseSnapshotStatus,
-  parseCount: etcdctl.parseCount,
+  parseCount: etcdctl.parseKeyCount,
 };
 
 function assertParses(read: Reader, text: string, expected: unknown): void {

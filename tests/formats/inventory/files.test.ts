@@ -1,13 +1,13 @@
 /** Tests inventories with several files: which files are edited, in which order, and how the result is verified. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { surplusCopies } from "../../../providers/cluster/inventory/facts.ts";
+import { oldCopiesToDelete } from "../../../providers/cluster/inventory/facts.ts";
 import { stayingAs } from "../../../providers/engine/model/change-hosts.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import { renderSteps } from "../../../providers/engine/pages/steps.ts";
 import { type FirstOfGroup, editInventories } from "../../../providers/formats/inventory/edit.ts";
 import {
-  type NamedText,
+  type FileText,
   hostsInGroupOrder,
   inventoryGroups,
   readInventories,
@@ -17,7 +17,7 @@ import { planInventory } from "../../../providers/resources/ansible-inventory/pl
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import { fileFactsOf, removalPlanOf, worldAfter } from "../../support/world.ts";
 
-const asNamedTexts = (texts: Readonly<Record<string, string>>): NamedText[] =>
+const asNamedTexts = (texts: Readonly<Record<string, string>>): FileText[] =>
   Object.entries(texts).map(([path, text]) => ({ path, text }));
 const edits = (
   texts: Readonly<Record<string, string>>,
@@ -134,7 +134,7 @@ describe("AnsibleInventory with an inventory folder", () => {
     assert.ok(step?.do === "edit-inventory");
     assert.deepEqual(step.surplus, ["/srv/inventory/00.before-101009-abcdef"]);
     assert.match(renderSteps([step]), /2 such copies are, .* these go: \/srv\/inventory\/00\.before-101009-abcdef\)/);
-    assert.equal(surplusCopies({ ...a, kept }, 1).length, 2);
+    assert.equal(oldCopiesToDelete({ ...a, kept }, 1).length, 2);
   });
   const beside: World = {
     ...folder,

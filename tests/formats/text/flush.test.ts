@@ -15,11 +15,11 @@ const hash = (text: string) => createHash("sha256").update(text).digest("hex");
 for (const shell of shells) {
   it(`${shell}: an edit flushes the new file, the backup copy and their folders, but no whole file system`, async () => {
     host.file("flushed", "");
-    const [path, temporary, keepAs] = [host.file("a b/conf", "old"), host.at("a b/new"), host.at("kept/conf")];
-    const contents = { expected: hash("old"), arrives: hash("new") };
-    const script = replaceScript({ path, temporary, keepAs, ...contents, validation: undefined, remove: [] });
+    const [path, temporary, backupPath] = [host.file("a b/conf", "old"), host.at("a b/new"), host.at("kept/conf")];
+    const contents = { expected: hash("old"), newSha256: hash("new") };
+    const script = replaceScript({ path, temporary, backupPath, ...contents, validation: undefined, remove: [] });
     assert.deepEqual(await host.run(`printf new | (${script})`, shell), { code: 0, stdout: "", stderr: "" });
-    assert.deepEqual(host.read("flushed").split("\n"), [temporary, keepAs, host.at("kept"), host.at("a b"), ""]);
+    assert.deepEqual(host.read("flushed").split("\n"), [temporary, backupPath, host.at("kept"), host.at("a b"), ""]);
     assert.deepEqual([host.read("a b/conf"), host.read("kept/conf")], ["new", "old"]);
   });
   it(`${shell}: if a path cannot be flushed, all file systems are flushed once`, async () => {

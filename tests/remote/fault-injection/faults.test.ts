@@ -8,7 +8,7 @@ import {
   findFault,
   faultKinds,
   parseFaults,
-  faultyCommand,
+  commandWithFault,
   phasesOf,
 } from "../../../providers/remote/fault-injection/faults.ts";
 
@@ -59,8 +59,8 @@ test("a fault in an impossible phase is refused, with the reason and the valid p
 
 describe("a command with an injected fault, in each shell that hosts use", () => {
   const shells = ["/bin/sh", "/bin/bash"].filter((shell) => existsSync(shell));
-  const run = (shell: string, kind: Parameters<typeof faultyCommand>[0], script: string, deadline = 60) => {
-    const timed = faultyCommand(kind, { script, deadline });
+  const run = (shell: string, kind: Parameters<typeof commandWithFault>[0], script: string, deadline = 60) => {
+    const timed = commandWithFault(kind, { script, deadline });
     const timeout = kind === "hang" ? 500 : 120_000;
     const { status, stdout, stderr, signal } = spawnSync(shell, ["-c", timed.script], { encoding: "utf8", timeout });
     return { status, stdout, stderr, signal, deadline: timed.deadline };
@@ -74,7 +74,7 @@ describe("a command with an injected fault, in each shell that hosts use", () =>
     it(`${shell}: hang does nothing and never exits, and gets a short deadline`, () => {
       const { status, stdout, signal, deadline } = run(shell, "hang", "echo done");
       assert.deepEqual([status, stdout, signal, deadline], [null, "", "SIGTERM", 3]);
-      assert.equal(faultyCommand("hang", { script: "", deadline: 2 }).deadline, 2);
+      assert.equal(commandWithFault("hang", { script: "", deadline: 2 }).deadline, 2);
     });
     it(`${shell}: disk-full blocks every program's writes to files, but not to pipes`, () => {
       const folder = mkdtempSync(join(tmpdir(), "full-"));

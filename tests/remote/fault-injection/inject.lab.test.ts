@@ -22,22 +22,22 @@ import { etcdConfigContent } from "../../../providers/cluster/archive/script.ts"
 import { loadFaults, runWithFaults } from "../../../providers/remote/fault-injection/inject.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
-import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
-import { Connections } from "../../../providers/remote/ssh/connections.ts";
+import { localRunner } from "../../../providers/remote/machine/local-host.ts";
+import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import { type Sshd, startSshd } from "../sshd.ts";
 import { waitUntil } from "../until.ts";
 
 const point = { resource: "MasterConfig", number: 1, does: "edit", host: "master-0.example.com" };
 const here = { ...point, host: "this machine" };
 let sshd: Sshd;
-let connections: Connections;
+let connections: ConnectionPool;
 let host: RemoteHost;
 let folder: string;
 const printed: string[] = [];
 before(async () => (sshd = await startSshd()));
 after(() => sshd.stop());
 beforeEach(() => {
-  connections = new Connections(sshd.settings());
+  connections = new ConnectionPool(sshd.settings());
   host = connections.host({ name: "master-0.example.com", address: "127.0.0.1" });
   folder = mkdtempSync(join(tmpdir(), "faults-"));
   printed.length = 0;
@@ -133,7 +133,7 @@ describe("in a step", () => {
     const step = () =>
       runWithFaults(
         here,
-        () => thisMachine.run(`echo x >${file("written")}`, { what: "writing the file", deadline: 60 }),
+        () => localRunner.run(`echo x >${file("written")}`, { what: "writing the file", deadline: 60 }),
         () => Promise.resolve(),
       );
     setFaults("MasterConfig:edit:in:drop-link,MasterConfig:edit:in:lose-answer");
@@ -235,9 +235,9 @@ describe("faults that kill a process, tested under a parent process named `pulum
     symlinkSync(process.execPath, engine);
     const provider = `
       const { loadFaults, runWithFaults } = await import(${JSON.stringify(new URL("../../../providers/remote/fault-injection/inject.ts", import.meta.url).href)});
-      const { thisMachine } = await import(${JSON.stringify(new URL("../../../providers/remote/machine/local-host.ts", import.meta.url).href)});
+      const { localRunner } = await import(${JSON.stringify(new URL("../../../providers/remote/machine/local-host.ts", import.meta.url).href)});
       loadFaults(true);
-      await runWithFaults(${JSON.stringify(here)}, () => thisMachine.run("echo x >${file("written")}", { what: "writing", deadline: 60 }), async () => {});
+      await runWithFaults(${JSON.stringify(here)}, () => localRunner.run("echo x >${file("written")}", { what: "writing", deadline: 60 }), async () => {});
       require("node:fs").writeFileSync(${JSON.stringify(file("outlived"))}, "");`;
     const parent = `
       const child = require("node:child_process").spawn(${JSON.stringify(process.execPath)}, ["--input-type=module", "-e", ${JSON.stringify(

@@ -19,20 +19,25 @@ import { join } from "node:path";
 import { after, before, beforeEach, describe, test } from "node:test";
 import { sh } from "../../../providers/formats/text/quote.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
-import { type Replacement, encodeLike, readFile, replaceFile } from "../../../providers/remote/host/files.ts";
+import {
+  type ReplaceFileOptions,
+  encodeLikeOriginal,
+  readFile,
+  replaceFile,
+} from "../../../providers/remote/host/files.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
-import { Connections } from "../../../providers/remote/ssh/connections.ts";
+import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import { type Sshd, startSshd } from "../sshd.ts";
 import { shortDeadline, waitForFile, waitUntil } from "../until.ts";
 
 let sshd: Sshd;
-let connections: Connections;
+let connections: ConnectionPool;
 let host: RemoteHost;
 /** A separate folder for each test, with special characters in its name. */
 let folder: string;
 before(async () => {
   sshd = await startSshd();
-  connections = new Connections(sshd.settings());
+  connections = new ConnectionPool(sshd.settings());
   host = connections.host({ name: "lb-0.example.com", address: "127.0.0.1" });
 });
 after(async () => {
@@ -75,14 +80,14 @@ describe("readFile", () => {
       const file = await readFile(host, join(folder, "f"));
       assert.ok(file);
       assert.ok(file.bytes.equals(bytes));
-      assert.ok(encodeLike(file.bytes, file.text).equals(bytes));
+      assert.ok(encodeLikeOriginal(file.bytes, file.text).equals(bytes));
     }
   });
 
   test("refuses characters that the file's encoding cannot represent", () => {
-    assert.deepEqual(encodeLike(Buffer.from([0xe4]), "ä!"), Buffer.from([0xe4, 0x21]));
-    assert.throws(() => encodeLike(Buffer.from([0xe4]), "ä→"), { name: "Refusal", message: /latin1/ });
-    assert.equal(encodeLike(Buffer.from("a"), "a→").toString(), "a→");
+    assert.deepEqual(encodeLikeOriginal(Buffer.from([0xe4]), "ä!"), Buffer.from([0xe4, 0x21]));
+    assert.throws(() => encodeLikeOriginal(Buffer.from([0xe4]), "ä→"), { name: "Refusal", message: /latin1/ });
+    assert.equal(encodeLikeOriginal(Buffer.from("a"), "a→").toString(), "a→");
   });
 
   test("fails for a folder and for a file that is too large", async () => {
@@ -117,11 +122,11 @@ describe("replaceFile", () => {
   const old = "server master-3\nold\n";
   const content = Buffer.from("new\n\0\xff", "latin1");
   const at = (name: string) => join(folder, name);
-  const replacement = (over: Partial<Replacement> = {}): Replacement => ({
+  const replacement = (over: Partial<ReplaceFileOptions> = {}): ReplaceFileOptions => ({
     path: at("haproxy.cfg"),
     expected: hash(old),
     content,
-    keepAs: at("kept/before/haproxy.cfg"),
+    backupPath: at("kept/before/haproxy.cfg"),
     deadline: 60,
     ...over,
   });
@@ -269,11 +274,11 @@ describe("replaceFile", () => {
   test("refuses if the old file cannot be backed up", async () => {
     writeFileSync(at("in the way"), "");
     await refused(
-      replaceFile(host, replacement({ keepAs: at("in the way/haproxy.cfg") })),
+      replaceFile(host, replacement({ backupPath: at("in the way/haproxy.cfg") })),
       /old file could not be kept/,
     );
     mkdirSync(at("folder"));
-    await refused(replaceFile(host, replacement({ keepAs: at("folder") })), /old file could not be kept/);
+    await refused(replaceFile(host, replacement({ backupPath: at("folder") })), /old file could not be kept/);
   });
 
   test("fails if the file no longer exists", async () => {

@@ -11,14 +11,14 @@ import { parseMasterFacts } from "../../../providers/cluster/master/facts.ts";
 import { masterProbe } from "../../../providers/cluster/master/probe.ts";
 import { sh } from "../../../providers/formats/text/quote.ts";
 import { type RemoteHost, queryHost } from "../../../providers/remote/host/host.ts";
-import { lockAll } from "../../../providers/remote/lock/take-lock.ts";
-import { Connections } from "../../../providers/remote/ssh/connections.ts";
-import { printMarkShell } from "../../../providers/remote/ssh/login-noise.ts";
+import { lockAllHosts } from "../../../providers/remote/lock/take-lock.ts";
+import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
+import { printMarkerShell } from "../../../providers/remote/ssh/login-noise.ts";
 import { type Sshd, startMaster, startSshd } from "../sshd.ts";
 
 let sshd: Sshd;
 const others: Sshd[] = [];
-const opened: Connections[] = [];
+const opened: ConnectionPool[] = [];
 before(async () => {
   sshd = await startSshd();
 });
@@ -31,7 +31,7 @@ after(() => sshd.stop());
 const name = "master-1.example.com";
 const quick = { what: "testing", deadline: 60 };
 function openHost(at: Sshd): RemoteHost {
-  const connections = new Connections(at.settings());
+  const connections = new ConnectionPool(at.settings());
   opened.push(connections);
   return connections.host({ name, address: "127.0.0.1" });
 }
@@ -139,7 +139,7 @@ describe("10,000 shell arguments", () => {
 
 describe("a host that returns arbitrary output", () => {
   // The host prints the marker, so it passes the login shell check.
-  const wanted = printMarkShell.replace(/; $/, "");
+  const wanted = printMarkerShell.replace(/; $/, "");
   const cases: [what: string, script: string, seen: RegExp][] = [
     ["garbage", `${wanted}; head -c 200000 /dev/urandom`, /^$/],
     ["one line of a megabyte", `${wanted}; head -c 1000000 /dev/zero | tr '\\0' x`, /^$/],
@@ -190,7 +190,7 @@ describe("a shell rc file that prints text", () => {
     const failed = (error: Error) =>
       expected.test(error.message) && error.message.includes("Welcome to \\x1b[31mthe machine");
     await assert.rejects(openHost(loud).run("echo in", quick), failed);
-    await assert.rejects(lockAll([openHost(loud)], "a"), failed);
+    await assert.rejects(lockAllHosts([openHost(loud)], "a"), failed);
     const [host, trace] = [openHost(loud), join(home, "trace")];
     await assert.rejects(host.ask(":", quick), failed, "a query checks it on the way");
     await assert.rejects(host.run(sh`touch ${trace}`, quick), failed, "also on the same connection");
@@ -223,7 +223,7 @@ describe("an unusable backup folder", () => {
       directory,
       ...more,
       kind: "etcd-config" as const,
-      content: { paths: ["/etc/passwd", "/nowhere"], noted: [], packages: false },
+      content: { paths: ["/etc/passwd", "/nowhere"], notedIfMissing: [], packages: false },
     };
   };
   const cases: [what: string, mount: string, fill: string, seen: RegExp][] = [

@@ -6,15 +6,15 @@ import { after, before, describe, test } from "node:test";
 import { sh } from "../../../providers/formats/text/quote.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import { runWithProgress } from "../../../providers/remote/host/run-with-progress.ts";
-import { Connections } from "../../../providers/remote/ssh/connections.ts";
+import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import { type Sshd, startSshd } from "../sshd.ts";
 import { shortDeadline } from "../until.ts";
 
 let sshd: Sshd;
-let connections: Connections;
+let connections: ConnectionPool;
 before(async () => {
   sshd = await startSshd();
-  connections = new Connections(sshd.settings());
+  connections = new ConnectionPool(sshd.settings());
 });
 after(async () => {
   await connections.close();

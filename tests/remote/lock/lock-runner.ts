@@ -4,21 +4,21 @@
  */
 import { createInterface } from "node:readline";
 import { messageOf } from "../../../providers/formats/text/refusal.ts";
-import { type Lock, type LockTimes, lockAll } from "../../../providers/remote/lock/take-lock.ts";
-import { Connections } from "../../../providers/remote/ssh/connections.ts";
+import { type Lock, type LockTimeouts, lockAllHosts } from "../../../providers/remote/lock/take-lock.ts";
+import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import type { SshSettings } from "../../../providers/remote/ssh/settings.ts";
 
 export interface LockRunOptions {
   readonly run: string;
   readonly masters: readonly { readonly name: string; readonly address: string; readonly settings: SshSettings }[];
-  readonly times?: LockTimes | undefined;
+  readonly times?: LockTimeouts | undefined;
 }
 
 const order = JSON.parse(process.argv[3] ?? "") as LockRunOptions;
 const printAnswer = (answer: object) => console.log(JSON.stringify({ ...answer, at: Date.now() }));
 // Each master is a separate sshd on its own port.
 const all = order.masters.map(({ settings, ...target }) => {
-  const connections = new Connections(settings);
+  const connections = new ConnectionPool(settings);
   return { connections, host: connections.host(target) };
 });
 const hosts = all.map(({ host }) => host);
@@ -45,8 +45,8 @@ const verbs: Readonly<Record<string, (lock: Lock) => Promise<void>>> = {
 };
 
 try {
-  const lock = await lockAll(hosts, order.run, order.times);
-  for (const { connections } of all) connections.guardBy((decided) => lock.guard(decided));
+  const lock = await lockAllHosts(hosts, order.run, order.times);
+  for (const { connections } of all) connections.setGuard((decided) => lock.guard(decided));
   printAnswer({ did: "locked" });
   for await (const verb of createInterface({ input: process.stdin }))
     await (verbs[verb]?.(lock) ?? Promise.reject(new Error("what?"))).then(

@@ -4,13 +4,13 @@ import { createServer } from "node:net";
 import { dirname } from "node:path";
 import { after, afterEach, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { clusterShell } from "../../../providers/cluster/api/oc-environment.ts";
+import { ocSetupShell } from "../../../providers/cluster/api/oc-environment.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { probeHostLock } from "../../../providers/remote/lock/inspect.ts";
 import { runCachePath } from "../../../providers/formats/text/run-cache.ts";
 import { lockPath } from "../../../providers/remote/lock/script.ts";
-import { type LockTimes, lockAll } from "../../../providers/remote/lock/take-lock.ts";
-import { Connections } from "../../../providers/remote/ssh/connections.ts";
+import { type LockTimeouts, lockAllHosts } from "../../../providers/remote/lock/take-lock.ts";
+import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import type { SshSettings } from "../../../providers/remote/ssh/settings.ts";
 import { type Sshd, startMaster } from "../sshd.ts";
 import { FreezableLink, LockRun } from "./lock-run.ts";
@@ -19,7 +19,7 @@ import type { LockRunOptions } from "./lock-runner.ts";
 const masterSshds: Sshd[] = [];
 const runs: LockRun[] = [];
 const links: FreezableLink[] = [];
-const opened: Connections[] = [];
+const opened: ConnectionPool[] = [];
 before(async () => {
   const listen = (n: number) => [`ListenAddress 127.0.0.${n + 1}`];
   const first = await startMaster(undefined, listen(0));
@@ -33,12 +33,12 @@ afterEach(async () => {
 after(() => Promise.all(masterSshds.map((sshd) => sshd.stop())));
 
 /** With these timeouts, no host frees the lock during a test, even on a heavily loaded machine. */
-const longTimeouts: LockTimes = { freed: 120, beat: 1, ending: 0.4, orphan: 240 };
+const longTimeouts: LockTimeouts = { freedAfter: 120, heartbeatInterval: 1, ending: 0.4, orphanWait: 240 };
 /** Returns the shortest timeouts that a busy machine does not exceed by chance. */
-async function shortTimeouts(): Promise<LockTimes> {
+async function shortTimeouts(): Promise<LockTimeouts> {
   const asked = performance.now();
   await probeHostLock(masterHost(target(0)));
-  return { ...longTimeouts, freed: Math.max(6, Math.ceil((performance.now() - asked) / 50)) };
+  return { ...longTimeouts, freedAfter: Math.max(6, Math.ceil((performance.now() - asked) / 50)) };
 }
 const place = (n: number) => masterSshds[n] ?? assert.fail();
 /** Returns the SSH target of master `n`. Each has its own loopback address, so that the masters have an order. */
@@ -53,7 +53,7 @@ function begin(order: Partial<LockRunOptions> = {}, engine?: string): LockRun {
   return run;
 }
 function masterHost({ settings, ...at }: LockRunOptions["masters"][number]): RemoteHost {
-  const connections = new Connections(settings);
+  const connections = new ConnectionPool(settings);
   opened.push(connections);
   return connections.host(at);
 }
@@ -78,14 +78,14 @@ describe("the time for which the lock was free", () => {
   const freedAgo = (n: number, seconds: number): Promise<unknown> =>
     onHost(n, `touch -d @$(($(date +%s) - ${seconds})) ${lockPath}`);
   async function freeForOn(...masters: readonly number[]): Promise<number> {
-    const lock = await lockAll(
+    const lock = await lockAllHosts(
       masters.map((n) => masterHost(target(n))),
       "a",
       longTimeouts,
     );
     lock.release();
     await Promise.all(masters.map(freeAt));
-    return lock.freeFor;
+    return lock.freeSeconds;
   }
 
   it("is unlimited if the lock was never held, and otherwise counts from the end of the last run", async () => {
@@ -113,9 +113,9 @@ describe("the run's cache", () => {
     (await masterHost(target(0)).run(script, { what: "using the cache", deadline: 60 })).stdout;
   const folder = dirname(runCachePath);
   /** Acts like `oc`: writes under HOME, and prints what was already there. */
-  const useHome = (): Promise<string> => onHost(`${clusterShell}\nls -A "$HOME"; : >"$HOME/groups"`);
+  const useHome = (): Promise<string> => onHost(`${ocSetupShell}\nls -A "$HOME"; : >"$HOME/groups"`);
   async function whileLocked(work: () => Promise<void>): Promise<void> {
-    const lock = await lockAll([masterHost(target(0))], "a", longTimeouts);
+    const lock = await lockAllHosts([masterHost(target(0))], "a", longTimeouts);
     await work().finally(() => lock.release());
     await freeAt(0);
   }
@@ -177,10 +177,10 @@ describe("several runs at once", () => {
     const run = begin({}, `127.0.0.1:${typeof at === "object" ? (at?.port ?? 0) : 0}`);
     assert.equal((await run.answer()).did, "locked");
     const held = { name: "Refusal", message: /is held by run a of/ };
-    await assert.rejects(lockAll([masterHost(target(0))], "b", { ...longTimeouts, orphan: 600 }), held);
+    await assert.rejects(lockAllHosts([masterHost(target(0))], "b", { ...longTimeouts, orphanWait: 600 }), held);
     await new Promise((resolve) => engine.close(resolve));
-    await assert.rejects(lockAll([masterHost(target(0))], "b", { ...longTimeouts, orphan: 0.5 }), held);
-    const waiting = lockAll([masterHost(target(0))], "b", { ...longTimeouts, orphan: 600 });
+    await assert.rejects(lockAllHosts([masterHost(target(0))], "b", { ...longTimeouts, orphanWait: 0.5 }), held);
+    const waiting = lockAllHosts([masterHost(target(0))], "b", { ...longTimeouts, orphanWait: 600 });
     assert.equal(await Promise.race([waiting, sleep(1500, "waits")]), "waits");
     void run.end();
     (await waiting).release();
@@ -194,7 +194,7 @@ describe("an owner that is gone", () => {
     assert.equal(await isFree(0), false);
     const killed = Date.now();
     run.child.kill("SIGKILL");
-    assert.ok((await freeAt(0)) - killed < (longTimeouts.freed * 1000) / 2);
+    assert.ok((await freeAt(0)) - killed < (longTimeouts.freedAfter * 1000) / 2);
   });
 
   it("on a half-open connection, it notices the loss before the host frees the lock automatically", async () => {
@@ -204,7 +204,7 @@ describe("an owner that is gone", () => {
     const run = begin({ masters: [target(0, { port: link.port })], times });
     assert.equal((await run.answer()).did, "locked");
     // The lock is held beyond the host's timeout, because the heartbeats still arrive.
-    await sleep(times.freed * 1000 + 1000);
+    await sleep(times.freedAfter * 1000 + 1000);
     assert.equal((await run.told("verify")).did, "verify");
     const free = freeAt(0);
     await sleep(500);
@@ -216,7 +216,7 @@ describe("an owner that is gone", () => {
       /the lock on the masters was lost, nothing more is done: master-0\S* did not answer for \d+ s/,
     );
     assert.ok(answer.at < (await free), `known at ${answer.at}, free at ${await free}`);
-    (await lockAll([masterHost(target(0))], "b", longTimeouts)).release();
+    (await lockAllHosts([masterHost(target(0))], "b", longTimeouts)).release();
   });
 
   it("if it is suspended between verifying the lock and sending a command, it does not send the command", async () => {
@@ -226,7 +226,7 @@ describe("an owner that is gone", () => {
     assert.deepEqual([await worked(0), await worked(1)], ["worked\n", "worked\n"]);
     const woken = run.told("sleep");
     await Promise.all([freeAt(0), freeAt(1)]);
-    const other = await lockAll([masterHost(target(0)), masterHost(target(1))], "b", longTimeouts);
+    const other = await lockAllHosts([masterHost(target(0)), masterHost(target(1))], "b", longTimeouts);
     run.child.kill("SIGCONT");
     assert.match(
       (await woken).why ?? "",
@@ -239,12 +239,12 @@ describe("an owner that is gone", () => {
   });
 
   it("if it is suspended only briefly, it verifies the lock again and continues", async () => {
-    const { freed } = await shortTimeouts();
-    const run = begin({ times: { ...longTimeouts, freed: 2 * freed } });
+    const { freedAfter } = await shortTimeouts();
+    const run = begin({ times: { ...longTimeouts, freedAfter: 2 * freedAfter } });
     assert.equal((await run.answer()).did, "locked");
     const woken = run.told("sleep");
     // The pause is over a third of the timeout, which forces a new verification, but under the full timeout.
-    await sleep(800 * freed);
+    await sleep(800 * freedAfter);
     run.child.kill("SIGCONT");
     assert.equal((await woken).did, "sleep");
     assert.equal(await worked(0), "worked\n");
@@ -270,7 +270,7 @@ describe("side effects of the lock", () => {
     const run = (script: string) => host.run(script, { what: "", deadline: 60 });
     await run(`: >>${lockPath}; chmod 666 ${lockPath}`);
     const inode = (await run(`stat -c %i ${lockPath}`)).stdout;
-    const lock = await lockAll([host], "a", longTimeouts);
+    const lock = await lockAllHosts([host], "a", longTimeouts);
     assert.equal((await run(`stat -c %a ${lockPath}`)).stdout, "600\n");
     lock.release();
     await freeAt(2);
@@ -280,7 +280,7 @@ describe("side effects of the lock", () => {
 
 it("verifying the lock leaves no timer that would keep a finished process alive", async () => {
   const timers = (): number => process.getActiveResourcesInfo().filter((kind) => kind === "Timeout").length;
-  const lock = await lockAll([masterHost(target(0))], "a", longTimeouts);
+  const lock = await lockAllHosts([masterHost(target(0))], "a", longTimeouts);
   const before = timers();
   await lock.verify(0);
   const left = timers();

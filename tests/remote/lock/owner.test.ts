@@ -7,7 +7,7 @@ import {
   type LockOwner,
   checkOwnerGone,
   describeOwner,
-  ownerLine,
+  formatOwnerLine,
   peerAddress,
   parseLockLine,
 } from "../../../providers/remote/lock/owner.ts";
@@ -25,10 +25,10 @@ const owner: LockOwner = {
 const link: HolderConnection = { peer: "10.0.0.9:50000", state: "ESTAB", timer: "keepalive,118min,0" };
 const hereIs = (over: Partial<LocalMachine> = {}): LocalMachine => ({
   ...{ machine: "aa11", boot: "bb22", pidns: "4026531836", host: "desk", bootedAt: Date.parse("2026-11-29T00:00:00Z") },
-  ...{ addresses: ["127.0.0.1", "10.0.0.9"], startOf: (pid: number) => (pid === 42 ? "700" : undefined) },
+  ...{ addresses: ["127.0.0.1", "10.0.0.9"], startTimeOf: (pid: number) => (pid === 42 ? "700" : undefined) },
   ...over,
 });
-const rebooted = hereIs({ boot: "cc33", bootedAt: Date.parse("2026-11-30T10:16:00Z"), startOf: () => undefined });
+const rebooted = hereIs({ boot: "cc33", bootedAt: Date.parse("2026-11-30T10:16:00Z"), startTimeOf: () => undefined });
 
 describe("the line in the lock file", () => {
   it("is parsed as it was written, with the holder that the host appends", () => {
@@ -62,7 +62,7 @@ describe("the line in the lock file", () => {
         owners,
         fc.option(fc.record({ pid: fc.nat(), start: number }, noNullPrototype), { nil: undefined }),
         (first, holder) => {
-          const line = `${ownerLine(first)}${holder === undefined ? "" : `; holder ${holder.pid} start ${holder.start}`} `;
+          const line = `${formatOwnerLine(first)}${holder === undefined ? "" : `; holder ${holder.pid} start ${holder.start}`} `;
           const read = parseLockLine(line);
           // The last @ separates the user from the host.
           assert.ok(read !== undefined);
@@ -77,7 +77,14 @@ describe("the line in the lock file", () => {
     assert.deepEqual(read, { owner: { ...owner, run: "1-a", origin: undefined }, holder: undefined });
   });
   it("from another program has no owner", () => {
-    for (const line of ["", " ", "hello", `${ownerLine(owner)}; and more`, `x ${ownerLine(owner)}`, "run a of b"])
+    for (const line of [
+      "",
+      " ",
+      "hello",
+      `${formatOwnerLine(owner)}; and more`,
+      `x ${formatOwnerLine(owner)}`,
+      "run a of b",
+    ])
       assert.equal(parseLockLine(line), undefined, line);
   });
 });
@@ -95,17 +102,17 @@ describe("deciding whether the owner is gone", () => {
     [
       "its process no longer exists",
       owner,
-      hereIs({ startOf: () => undefined }),
+      hereIs({ startTimeOf: () => undefined }),
       link,
       true,
       /process 42 is no longer on this machine/,
     ],
-    ["its process id was reused", owner, hereIs({ startOf: () => "701" }), link, true, /another one/],
-    ["/proc hides it", owner, hereIs({ startOf: () => "" }), link, false, /may not see which one/],
+    ["its process id was reused", owner, hereIs({ startTimeOf: () => "701" }), link, true, /another one/],
+    ["/proc hides it", owner, hereIs({ startTimeOf: () => "" }), link, false, /may not see which one/],
     [
       "in a container on this machine",
       owner,
-      hereIs({ pidns: "9", startOf: () => undefined }),
+      hereIs({ pidns: "9", startTimeOf: () => undefined }),
       link,
       false,
       /another PID namespace/,
@@ -113,7 +120,7 @@ describe("deciding whether the owner is gone", () => {
     [
       "a clone of this machine, made while it was running",
       owner,
-      hereIs({ addresses: ["10.0.0.8"], startOf: () => undefined }),
+      hereIs({ addresses: ["10.0.0.8"], startTimeOf: () => undefined }),
       link,
       false,
       /no address of this machine/,
@@ -121,16 +128,16 @@ describe("deciding whether the owner is gone", () => {
     [
       "through a bastion",
       owner,
-      hereIs({ startOf: () => undefined }),
+      hereIs({ startTimeOf: () => undefined }),
       { ...link, peer: "10.0.0.1:22" },
       false,
       /bastion or NAT/,
     ],
-    ["no connection is found", owner, hereIs({ startOf: () => undefined }), undefined, false, /not found/],
+    ["no connection is found", owner, hereIs({ startTimeOf: () => undefined }), undefined, false, /not found/],
     [
       "on another machine",
       owner,
-      hereIs({ machine: "dd", boot: "ee", startOf: () => undefined }),
+      hereIs({ machine: "dd", boot: "ee", startTimeOf: () => undefined }),
       link,
       false,
       /only on desk/,
@@ -156,7 +163,7 @@ describe("deciding whether the owner is gone", () => {
     [
       "an earlier version",
       { ...owner, origin: undefined },
-      hereIs({ startOf: () => undefined }),
+      hereIs({ startTimeOf: () => undefined }),
       link,
       false,
       /earlier version/,
@@ -207,7 +214,7 @@ describe("deciding whether the owner is gone", () => {
 });
 
 describe("inspecting the lock", () => {
-  const line = `${ownerLine(owner)}; holder 900 start 55 `;
+  const line = `${formatOwnerLine(owner)}; holder 900 start 55 `;
   const held = (...more: string[]) => parseLockFacts(["state held", `line ${line}`, ...more, ""].join("\n"));
   const holdersOf = (collectFacts: ReturnType<typeof parseLockFacts>) =>
     collectFacts.state === "held" ? collectFacts.holders.map(({ pid }) => pid) : "free";

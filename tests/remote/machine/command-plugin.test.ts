@@ -4,7 +4,7 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import { commandPlugin, missingCommandPlugin } from "../../../providers/remote/machine/command-plugin.ts";
+import { findCommandPlugin, missingCommandPlugin } from "../../../providers/remote/machine/command-plugin.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "command-plugin-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -36,25 +36,28 @@ const haproxy = {
 describe("finding the plugin", () => {
   it("finds it among the engine's plugins, only in the exact version of the SDK", () => {
     const file = makePlugin(["right", "plugins", `resource-command-v${version}`]);
-    assert.equal(commandPlugin({ PULUMI_HOME: home("right"), PATH: "/nowhere" }), file);
+    assert.equal(findCommandPlugin({ PULUMI_HOME: home("right"), PATH: "/nowhere" }), file);
     makePlugin(["other", "plugins", "resource-command-v1.0.0"]);
-    assert.equal(commandPlugin({ PULUMI_HOME: home("other"), PATH: "/nowhere" }), undefined);
+    assert.equal(findCommandPlugin({ PULUMI_HOME: home("other"), PATH: "/nowhere" }), undefined);
   });
   it("prefers PATH, unless the engine is configured to ignore PATH", () => {
     const file = makePlugin(["bin"]);
     const PATH = `/nowhere::${home("bin")}`;
-    assert.equal(commandPlugin({ PATH, PULUMI_HOME: home("right") }), file);
+    assert.equal(findCommandPlugin({ PATH, PULUMI_HOME: home("right") }), file);
     for (const yes of ["1", "true", "TRUE"])
-      assert.equal(commandPlugin({ PATH, PULUMI_HOME: home("none"), PULUMI_IGNORE_AMBIENT_PLUGINS: yes }), undefined);
-    assert.equal(commandPlugin({ PATH, PULUMI_HOME: home("none"), PULUMI_IGNORE_AMBIENT_PLUGINS: "0" }), file);
+      assert.equal(
+        findCommandPlugin({ PATH, PULUMI_HOME: home("none"), PULUMI_IGNORE_AMBIENT_PLUGINS: yes }),
+        undefined,
+      );
+    assert.equal(findCommandPlugin({ PATH, PULUMI_HOME: home("none"), PULUMI_IGNORE_AMBIENT_PLUGINS: "0" }), file);
   });
   it("ignores anything that is not an executable file", () => {
     makePlugin(["plain", "plugins", `resource-command-v${version}`], 0o644);
-    assert.equal(commandPlugin({ PULUMI_HOME: home("plain") }), undefined);
+    assert.equal(findCommandPlugin({ PULUMI_HOME: home("plain") }), undefined);
     mkdirSync(join(folder, "odd/plugins", `resource-command-v${version}`, "pulumi-resource-command"), {
       recursive: true,
     });
-    assert.equal(commandPlugin({ PULUMI_HOME: home("odd") }), undefined);
+    assert.equal(findCommandPlugin({ PULUMI_HOME: home("odd") }), undefined);
   });
 });
 

@@ -4,14 +4,14 @@ import { mkdtempSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, it, mock } from "node:test";
-import { type Timing, timingsVariable, withTiming } from "../../../providers/remote/machine/timings.ts";
+import { type Timing, timingsEnvVar, withTiming } from "../../../providers/remote/machine/timings.ts";
 import { secondsSpentIn } from "../../../tools/seconds-spent.ts";
 
 let [folder, file] = ["", ""];
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), "timings-"));
   file = join(folder, "timings.jsonl");
-  process.env[timingsVariable] = file;
+  process.env[timingsEnvVar] = file;
   mock.timers.enable({ apis: ["Date"], now: 1000 });
 });
 afterEach(() => {
@@ -41,9 +41,9 @@ it("writes one line per task, including failed tasks, to a private file", async 
 });
 
 it("still runs the task if profiling is disabled or the file cannot be written", async () => {
-  Reflect.deleteProperty(process.env, timingsVariable);
+  Reflect.deleteProperty(process.env, timingsEnvVar);
   assert.equal(await withTiming("step", "drain", () => takingSeconds(1)), "done");
-  process.env[timingsVariable] = join(folder, "missing/timings.jsonl");
+  process.env[timingsEnvVar] = join(folder, "missing/timings.jsonl");
   assert.equal(await withTiming("step", "drain", () => takingSeconds(1)), "done");
   assert.deepEqual(readdirSync(folder), []);
 });

@@ -11,7 +11,7 @@ import {
   formatRecordLine,
 } from "../../../providers/remote/record/entries.ts";
 import { parseRecord, describeRunEnd } from "../../../providers/remote/record/read.ts";
-import { formatRunDetails, runTable } from "../../../providers/remote/record/show.ts";
+import { formatRunDetails, formatRunTable } from "../../../providers/remote/record/show.ts";
 
 const at = "2026-11-30T09:51:29.123Z";
 const run = "095129-a1b2c3";
@@ -160,7 +160,7 @@ describe("parsing the record", () => {
     );
   });
   it("the table shows each run's user, machine, program version and result", () => {
-    const [heads = "", row = ""] = runTable([only(begin, stepBegins(1), command(2, "x"), runEnds)], () => false);
+    const [heads = "", row = ""] = formatRunTable([only(begin, stepBegins(1), command(2, "x"), runEnds)], () => false);
     assert.match(heads, /^run +began \(UTC\) +who +program +change +steps +commands +end$/);
     assert.match(
       row,

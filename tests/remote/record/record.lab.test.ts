@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, afterEach, before, beforeEach, describe, it } from "node:test";
 import { reserveClosedPort } from "../../../lab/ports.ts";
-import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
+import { localRunner } from "../../../providers/remote/machine/local-host.ts";
 import { parseRecord, describeRunEnd } from "../../../providers/remote/record/read.ts";
 import { type Recorder, RecordingRun, entrySummary, parseEntries, startRecorder } from "./recorder.ts";
 
@@ -46,7 +46,7 @@ describe("the transcript", () => {
       await candidate.host("node-1").ask("echo seen", { what: "asking for x", ...quick });
       await candidate.host("node-1").ask("echo seen", { what: "replacing x", ...quick });
       await candidate.host("lb-0").run("exit 1", { what: "draining y", ...quick, ok: "any" });
-      await thisMachine.run("true", { what: "committing", ...quick });
+      await localRunner.run("true", { what: "committing", ...quick });
     });
     candidate.record.ended("FlannelNetwork");
     candidate.record.end();

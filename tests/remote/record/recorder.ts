@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { RecordEntry } from "../../../providers/remote/record/entries.ts";
 import { RunRecord } from "../../../providers/remote/record/run-record.ts";
 import { transcriptPathIn } from "../../../providers/remote/record/transcript.ts";
-import { Connections } from "../../../providers/remote/ssh/connections.ts";
+import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import type { SshSettings } from "../../../providers/remote/ssh/settings.ts";
 import { type Sshd, startSshd } from "../sshd.ts";
 
@@ -46,13 +46,13 @@ export const parseEntries = (lines: readonly string[]): RecordEntry[] =>
 export class RecordingRun {
   readonly archive: string;
   readonly record: RunRecord;
-  readonly connections: Connections;
+  readonly connections: ConnectionPool;
   readonly told: string[] = [];
 
   constructor(archive: string, settings: SshSettings, run = "095129-a1b2c3") {
     this.archive = archive;
     this.record = new RunRecord(archive, run, (text) => this.told.push(text));
-    this.connections = new Connections(settings);
+    this.connections = new ConnectionPool(settings);
   }
   get path(): string {
     return transcriptPathIn(this.archive);

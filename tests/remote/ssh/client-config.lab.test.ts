@@ -5,8 +5,8 @@ import { once } from "node:events";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { after, it } from "node:test";
-import { ClientConfig } from "../../../providers/remote/ssh/client-config.ts";
-import { Connections } from "../../../providers/remote/ssh/connections.ts";
+import { OpenSshConfig } from "../../../providers/remote/ssh/client-config.ts";
+import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import { SshRoutes } from "../../../providers/remote/ssh/route.ts";
 import type { HostLogIn, SshSettings } from "../../../providers/remote/ssh/settings.ts";
 import { putInHome, useEmptyHome } from "../home.ts";
@@ -29,7 +29,7 @@ const configure = (first = "", key = sshd.clientKey): void =>
 
 /** Logs in to each host, and returns the number of connections that were opened. */
 async function logIn(names = ["m0"], over: Partial<SshSettings> = {}): Promise<number> {
-  const connections = new Connections({ ...followed, ...over });
+  const connections = new ConnectionPool({ ...followed, ...over });
   try {
     for (const name of names) {
       const host = connections.host({ name, address: "127.0.0.2" });
@@ -85,7 +85,7 @@ it("a known_hosts entry without a port is used unless there is one with the port
 it("at most five ProxyCommands start at a time, so that a bastion does not drop logins", async (context) => {
   putInHome({ proxy: "echo + >>log; sleep 0.3; echo - >>log" });
   configure("ProxyCommand sh proxy");
-  const connections = new Connections(followed);
+  const connections = new ConnectionPool(followed);
   context.after(() => connections.close());
   const hosts = Array.from({ length: 15 }, (_, n) => connections.host({ name: `m${n}`, address: "127.0.0.2" }));
   await Promise.allSettled(hosts.map((host) => host.ask(":", { what: "asking", deadline: 60 })));
@@ -100,7 +100,7 @@ it("at most five ProxyCommands start at a time, so that a bastion does not drop 
 
 it("ssh's defaults are not treated as settings, but an explicit User is, even if it is the local user", async () => {
   putInHome({ ".ssh/config": `Include ${resolve("more")}`, more: `Host m1\n User ${testUser}\n` });
-  const config = new ClientConfig(true);
+  const config = new OpenSshConfig(true);
   for (const option of ["user", "hostname", "port", "identityfile"]) assert.ok(!(await config.about("m0")).has(option));
   assert.deepEqual((await config.about("m1")).get("user"), [testUser]);
   assert.equal(await describeRoute(followed), "root@192.168.55.8:22 directly");

@@ -4,12 +4,12 @@ import { type AddressInfo, type Server, type Socket, connect, createServer } fro
 import { after, before, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
-import { Connections } from "../../../providers/remote/ssh/connections.ts";
+import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import { type Sshd, startSshd } from "../sshd.ts";
 
 let sshd: Sshd;
 let proxy: Server;
-let connections: Connections;
+let connections: ConnectionPool;
 const sockets = new Set<Socket>();
 /** When true, the proxy forwards nothing in either direction. */
 let cut = false;
@@ -31,7 +31,7 @@ before(async () => {
   await new Promise<void>((resolve) => proxy.listen(0, "127.0.0.1", resolve));
   const { port } = proxy.address() as AddressInfo;
   const knownHosts = sshd.knownHosts(`[127.0.0.1]:${port} ${sshd.hostKey("ed25519")}`);
-  connections = new Connections(sshd.settings({ port, knownHosts }));
+  connections = new ConnectionPool(sshd.settings({ port, knownHosts }));
 });
 after(async () => {
   for (const socket of sockets) socket.destroy();

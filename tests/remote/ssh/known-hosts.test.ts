@@ -92,7 +92,7 @@ test("a CA's key is not accepted as a host key", () => {
   const known = findKnownKeys(entry("@cert-authority *.example.com", ed), declaredNames, 22);
   assert.equal(known.accepts(ed), "unknown");
   assert.deepEqual(known.types, []);
-  assert.equal(known.onlyAuthority, true);
+  assert.equal(known.hasOnlyCaEntry, true);
   assert.equal(findKnownKeys(entry("@unheard-of *", ed), declaredNames, 22).accepts(ed), "unknown");
 });
 

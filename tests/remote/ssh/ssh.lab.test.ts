@@ -22,13 +22,13 @@ import { sh } from "../../../providers/formats/text/quote.ts";
 import { cleanupOnExit } from "../../../providers/formats/text/shell-cleanup.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
-import { Connections } from "../../../providers/remote/ssh/connections.ts";
+import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import type { SshSettings } from "../../../providers/remote/ssh/settings.ts";
 import { type Sshd, keygen, startSshd, testUser } from "../sshd.ts";
 import { shortDeadline, waitUntil } from "../until.ts";
 
 let sshd: Sshd;
-const opened: Connections[] = [];
+const opened: ConnectionPool[] = [];
 before(async () => {
   sshd = await startSshd();
 });
@@ -37,8 +37,8 @@ after(async () => {
   await sshd.stop();
 });
 
-function connect(over: Partial<SshSettings> = {}): { connections: Connections; host: RemoteHost } {
-  const connections = new Connections(sshd.settings(over));
+function connect(over: Partial<SshSettings> = {}): { connections: ConnectionPool; host: RemoteHost } {
+  const connections = new ConnectionPool(sshd.settings(over));
   opened.push(connections);
   return { connections, host: connections.host({ name: "lb-0.example.com", address: "127.0.0.1" }) };
 }
@@ -148,7 +148,7 @@ describe("a host that supports only group exchange", () => {
   const runOn = async (t: TestContext, ...options: string[]) => {
     const slow = await startSshd([only, ...options]);
     t.after(() => slow.stop());
-    const connections = new Connections(slow.settings());
+    const connections = new ConnectionPool(slow.settings());
     opened.push(connections);
     return connections.host({ name: "x", address: "127.0.0.1" }).run("echo in", quick);
   };
@@ -190,7 +190,7 @@ describe("the client key", () => {
     keygen(key("open"), "ed25519");
     chmodSync(key("open"), 0o640);
     await refused({ privateKeyPath: key("open") }, /mode 0640.*chmod 600/);
-    await assert.rejects(new Connections(keyless()).host({ name: "x", address: "127.0.0.1" }).run("true", quick), {
+    await assert.rejects(new ConnectionPool(keyless()).host({ name: "x", address: "127.0.0.1" }).run("true", quick), {
       name: "Refusal",
     });
   });
@@ -261,7 +261,7 @@ describe("the client key", () => {
   });
 
   const log = (settings: SshSettings, command = "true") => {
-    const connections = new Connections(settings);
+    const connections = new ConnectionPool(settings);
     opened.push(connections);
     return connections.host({ name: "x", address: "127.0.0.1" }).run(command, quick);
   };
@@ -401,7 +401,7 @@ describe("commands", () => {
 
   test("commands still succeed on a host that allows fewer sessions than expected", async () => {
     const narrow = await startSshd(["MaxSessions 2"], sshd);
-    const connections = new Connections(narrow.settings());
+    const connections = new ConnectionPool(narrow.settings());
     try {
       const host = connections.host({ name: "narrow", address: "127.0.0.1" });
       const runs = Array.from({ length: 12 }, (_, i) => host.run(`sleep 0.1; echo ${String(i)}`, quick));
@@ -609,7 +609,7 @@ describe("becoming root", () => {
     const path = join(sshd.folder, "path");
     mkdirSync(path);
     const strict = await startSshd([`SetEnv PATH=${path}:/usr/bin:/bin`], sshd);
-    const connections = new Connections(strict.settings({ become: true }));
+    const connections = new ConnectionPool(strict.settings({ become: true }));
     const host = connections.host({ name: "strict", address: "127.0.0.1" });
     const table: [says: string, seen: RegExp][] = [
       [
@@ -695,7 +695,7 @@ test("connects through a bastion, whose host key is verified too", async () => {
     const { port, free } = await reserveClosedPort();
     const closed = { ...sshd.settings({ bastion: place, knownHosts: both }), port };
     assert.match(
-      (await failure(new Connections(closed).host({ name: "x", address: "127.0.0.1" }).run("true", quick))).message,
+      (await failure(new ConnectionPool(closed).host({ name: "x", address: "127.0.0.1" }).run("true", quick))).message,
       /bastion could not reach/,
     );
     free();

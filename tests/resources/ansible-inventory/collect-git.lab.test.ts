@@ -26,7 +26,7 @@ import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { renderSteps } from "../../../providers/engine/pages/steps.ts";
 import { addressesOf, asNodes } from "../../../providers/formats/roles.ts";
-import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
+import { localRunner } from "../../../providers/remote/machine/local-host.ts";
 import { replaceInventoryFile } from "../../../providers/resources/ansible-inventory/apply.ts";
 import { collectGitStatus } from "../../../providers/resources/ansible-inventory/collect.ts";
 import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
@@ -62,10 +62,10 @@ const withCommitSetting = (commit: boolean, wanted = change) => ({
 /** Collects the facts in the same way as a session. */
 async function collectWorkTree(wanted: Change): Promise<World> {
   const path = join(tree, "hosts");
-  const { stdout } = await thisMachine.ask(inventoryProbe(path), { what: "looking", deadline: 30 });
+  const { stdout } = await localRunner.ask(inventoryProbe(path), { what: "looking", deadline: 30 });
   const facts = parseInventoryFacts(stdout, path);
   assert.ok(!("unreachable" in facts));
-  const inventory = missingMasters(facts, wanted).length > 0 ? await readKeptCopies(thisMachine, facts) : facts;
+  const inventory = missingMasters(facts, wanted).length > 0 ? await readKeptCopies(localRunner, facts) : facts;
   const probes = { git: (facts: InventoryFacts) => addGitFacts(facts, home), inventoryCopies: readKeptCopies };
   return { ...world, ...(await collectGitStatus({ ...world, inventory }, wanted, probes)) };
 }
@@ -78,7 +78,7 @@ async function applySteps(steps: readonly Step[]): Promise<void> {
   for (const step of steps)
     if (step.do === "edit-inventory") await replaceInventoryFile(context, step);
     else if (step.do === "commit-inventory")
-      await thisMachine.run(commitScript(step.commit, home), { what: "committing", deadline: 60 });
+      await localRunner.run(commitScript(step.commit, home), { what: "committing", deadline: 60 });
 }
 const stepKinds = (steps: readonly Step[]) => steps.map((step) => step.do);
 

@@ -24,8 +24,8 @@ import {
   parseInventoryFacts,
   inventoryFiles,
   inventoryProbe,
-  keptCopiesProbe,
-  withKeptCopies,
+  inventoryCopiesProbe,
+  withInventoryCopies,
 } from "../../../providers/cluster/inventory/facts.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
@@ -37,7 +37,7 @@ import { InventoryTexts } from "../../../providers/formats/inventory/texts.ts";
 import { sh } from "../../../providers/formats/text/quote.ts";
 import { messageOf } from "../../../providers/formats/text/refusal.ts";
 import type { ScriptRunner } from "../../../providers/remote/host/host.ts";
-import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
+import { localRunner } from "../../../providers/remote/machine/local-host.ts";
 import { moveHostVars, replaceInventoryFile } from "../../../providers/resources/ansible-inventory/apply.ts";
 import { checkEditsWithAnsible } from "../../../providers/resources/ansible-inventory/collect.ts";
 import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
@@ -59,7 +59,7 @@ const put = (name: string, text: string, mode = 0o644): string => {
   return path;
 };
 async function collectTestInventory(path = folder, words = "") {
-  const { stdout } = await thisMachine.run(inventoryProbe(path, words), {
+  const { stdout } = await localRunner.run(inventoryProbe(path, words), {
     what: "looking",
     deadline: 60,
     limit: 2 ** 26,
@@ -120,7 +120,7 @@ describe("finding an inventory", () => {
     const facts = await readableInventory();
     assert.deepEqual(namesOf(inventoryFiles(facts).map(({ path }) => path)), read);
     assert.equal(facts.folder, folder);
-    assert.deepEqual(namesOf((facts.strays ?? []).map(({ path }) => path)).toSorted(), strays.toSorted());
+    assert.deepEqual(namesOf((facts.ignoredFiles ?? []).map(({ path }) => path)).toSorted(), strays.toSorted());
     assert.deepEqual(namesOf(facts.notRead ?? []), ["a.cfg", "a.ini", "a.pyc"]);
     const hosts = (count: number): string[] => Array.from({ length: count }, (_, at) => `h${at}`).toSorted();
     assert.deepEqual(hostsListedByAnsible(folder), hosts(read.length));
@@ -439,14 +439,14 @@ describe("host variables next to an inventory", () => {
 
 describe("checking an edit with ansible-inventory", () => {
   const { world, change } = removalPlanOf(4, [3]);
-  const checkWithAnsible = async (path: string, machine: ScriptRunner = thisMachine) =>
+  const checkWithAnsible = async (path: string, machine: ScriptRunner = localRunner) =>
     (await checkEditsWithAnsible(machine, { ...world, inventory: await readableInventory(path) }, change)).ansible;
   /** Returns a runner for this machine that uses a fake ansible-inventory. */
   const withProgram = (text: string): ScriptRunner => {
     const bin = dirname(put("bin/ansible-inventory", `#!/bin/sh\n${text}\n`, 0o755));
     return {
-      ...thisMachine,
-      ask: (script, options) => thisMachine.ask(`${sh`PATH=${bin}:"$PATH"`}\n${script}`, options),
+      ...localRunner,
+      ask: (script, options) => localRunner.ask(`${sh`PATH=${bin}:"$PATH"`}\n${script}`, options),
     };
   };
 
@@ -526,7 +526,7 @@ describe("checking an edit with ansible-inventory", () => {
     const stays = withLeaving(withStaying(change, { ...stayingHosts(change), ...leavingHosts(change) }), {});
     const former = (path: string, text: string) =>
       fileFromBytes(`${path}.before-101010-abcdef.orig`, Buffer.from(text));
-    const back = async (path: string, text: string, machine: ScriptRunner = thisMachine) => {
+    const back = async (path: string, text: string, machine: ScriptRunner = localRunner) => {
       const files = inventoryFiles(await readableInventory(path)).map((file) => ({
         ...file,
         former: [former(path, text)],
@@ -574,8 +574,8 @@ describe("checking an edit with ansible-inventory", () => {
     for (const name of ["head", "base64", "rm", "mkdir", "mktemp", "timeout"])
       symlinkSync(`/usr/bin/${name}`, join(bin, name));
     const bare: ScriptRunner = {
-      ...thisMachine,
-      ask: (script, options) => thisMachine.ask(`${sh`PATH=${bin}`}\n${script}`, options),
+      ...localRunner,
+      ask: (script, options) => localRunner.ask(`${sh`PATH=${bin}`}\n${script}`, options),
     };
     assert.deepEqual(await checkWithAnsible(path, bare), { unanswered: "it is not installed there" });
   });
@@ -590,8 +590,8 @@ describe("reading kept copies", () => {
       await new Promise((resolve) => setTimeout(resolve, 20));
     }
     const facts = await readableInventory();
-    const { stdout } = await thisMachine.ask(keptCopiesProbe(facts), { what: "reading", deadline: 30 });
-    const [first, second] = inventoryFiles(withKeptCopies(facts, stdout));
+    const { stdout } = await localRunner.ask(inventoryCopiesProbe(facts), { what: "reading", deadline: 30 });
+    const [first, second] = inventoryFiles(withInventoryCopies(facts, stdout));
     assert.deepEqual(
       first?.former?.map(({ text }) => text),
       [9, 8, 7, 6, 5, 4, 3, 2].map((n) => `[masters]\nm${n}\n`),

@@ -4,7 +4,7 @@ import { leavingHosts, stayingHosts } from "../../../providers/engine/model/chan
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { filterKeys } from "../../../providers/formats/collections.ts";
 import type { HostAddresses } from "../../../providers/formats/facts.ts";
-import { asMembers, asNodes } from "../../../providers/formats/roles.ts";
+import { asEtcdMembers, asNodes } from "../../../providers/formats/roles.ts";
 import { inventoryOfFile, removalPlanOf } from "../../support/world.ts";
 
 const { world, change: atRest } = removalPlanOf(3, []);
@@ -17,7 +17,7 @@ export function retiringNodes(
     withLeaving(
       withStaying(
         { ...from, settings: { ...from.settings, inventory: { ...from.settings.inventory, moveHostVars } } },
-        { ...filterKeys(stayingHosts(from), (name) => !(name in nodes)), ...(keepsMember && asMembers(nodes)) },
+        { ...filterKeys(stayingHosts(from), (name) => !(name in nodes)), ...(keepsMember && asEtcdMembers(nodes)) },
       ),
       { ...leavingHosts(from), ...asNodes(nodes) },
     ),

@@ -1,7 +1,7 @@
 /** Tests Ansible's check of the edit that removes a node from the inventory. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
+import { localRunner } from "../../../providers/remote/machine/local-host.ts";
 import { checkEditsWithAnsible } from "../../../providers/resources/ansible-inventory/collect.ts";
 import { inventoryText } from "../../support/world.ts";
 import { retiredNode, retiringNodes, worldWithInventory } from "./leaving-node.ts";
@@ -12,9 +12,9 @@ describe("a node that keeps its etcd member", () => {
 
   it("ansible-inventory is not run again for the same content once it has confirmed the edit", async () => {
     let questions = 0;
-    const machine: typeof thisMachine = {
-      ...thisMachine,
-      ask: (script, options) => thisMachine.ask((questions += 1) === 1 ? "true" : script, options),
+    const machine: typeof localRunner = {
+      ...localRunner,
+      ask: (script, options) => localRunner.ask((questions += 1) === 1 ? "true" : script, options),
     };
     const known = new Map<string, string>();
     const agrees = async (text: string) =>
@@ -27,14 +27,14 @@ describe("a node that keeps its etcd member", () => {
   it("ansible-inventory confirms the edit, unless a different edit is expected", async () => {
     const yaml = "etcd:\n  hosts:\n    node-0.example.com:\nnodes:\n  hosts:\n    node-[0:2].example.com:\n";
     for (const seen of [worldWithInventory(inventoryText(3) + etcd), worldWithInventory(yaml, {}, "/h.yml")])
-      assert.deepEqual(await checkEditsWithAnsible(thisMachine, seen, change), { ansible: { agrees: true } });
+      assert.deepEqual(await checkEditsWithAnsible(localRunner, seen, change), { ansible: { agrees: true } });
     const answerTo = async (from: string, to: string) => {
-      const machine: typeof thisMachine = {
-        ...thisMachine,
+      const machine: typeof localRunner = {
+        ...localRunner,
         ask: (script, options) => {
           const input = String(options.stdin);
           const stdin = input.slice(0, yaml.length) + input.slice(yaml.length).replace(from, to);
-          return thisMachine.ask(script, { ...options, stdin });
+          return localRunner.ask(script, { ...options, stdin });
         },
       };
       return (await checkEditsWithAnsible(machine, worldWithInventory(yaml, {}, "/h.yml"), change)).ansible;

@@ -52,7 +52,7 @@ describe("a node that keeps its etcd member", () => {
 
   it("may be listed in [etcd] of a backup file that the playbooks read, but not in its [nodes]", () => {
     const beside = (text: string) =>
-      worldWithInventory(inventoryText(3) + etcd, { strays: [fileFactsOf("/h.bak", text)] });
+      worldWithInventory(inventoryText(3) + etcd, { ignoredFiles: [fileFactsOf("/h.bak", text)] });
     assert.equal(planInventory(beside(etcd), change).length, 1);
     assert.throws(() => planInventory(beside("[nodes]\nnode-0.example.com\n"), change), { code: "stray-files" });
   });

@@ -12,7 +12,7 @@ import { editsOfStep } from "../../../providers/engine/pages/steps.ts";
 import { filterKeys } from "../../../providers/formats/collections.ts";
 import { InventoryTexts } from "../../../providers/formats/inventory/texts.ts";
 import type { Role } from "../../../providers/formats/roles.ts";
-import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
+import { localRunner } from "../../../providers/remote/machine/local-host.ts";
 import { checkEditsWithAnsible } from "../../../providers/resources/ansible-inventory/collect.ts";
 import { planInventoryReturn } from "../../../providers/resources/ansible-inventory/plan-return.ts";
 import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
@@ -67,7 +67,7 @@ describe("a node leaves while a master is missing", () => {
       Promise.resolve(answers[checks.push(check) - 1] ?? { agrees: true });
     const asked: World = {
       ...state,
-      ...(await checkEditsWithAnsible(thisMachine, state, retiring, new Map(), { ansible })),
+      ...(await checkEditsWithAnsible(localRunner, state, retiring, new Map(), { ansible })),
     };
     return { checks, asked };
   }
@@ -82,7 +82,7 @@ describe("a node leaves while a master is missing", () => {
         [between, wanted, true],
       ],
     );
-    assert.deepEqual(asked.ansible, { agrees: true, back: [m2], alsoOut: true });
+    assert.deepEqual(asked.ansible, { agrees: true, back: [m2], alsoRemovesHosts: true });
   });
 
   it("a difference in the removal is refused, but a difference in the return does not block the removal", async () => {

@@ -31,7 +31,7 @@ import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change } from "../../../providers/engine/model/world.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
 import { type RemoteHost, queryHost } from "../../../providers/remote/host/host.ts";
-import { Connections } from "../../../providers/remote/ssh/connections.ts";
+import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import { moveHostVars, replaceInventoryFile } from "../../../providers/resources/ansible-inventory/apply.ts";
 import { checkEditsWithAnsible, collectGitStatus } from "../../../providers/resources/ansible-inventory/collect.ts";
 import { ansibleInventory } from "../../../providers/resources/ansible-inventory/resource.ts";
@@ -42,14 +42,14 @@ import { withoutAnsible } from "./ansible.ts";
 
 const admin = { name: "admin.example.com", address: "127.0.0.1" };
 let sshd: Sshd;
-let connections: Connections;
+let connections: ConnectionPool;
 let host: RemoteHost;
 /** The configured path: a symbolic link to the folder, with special characters in its name. */
 let path: string;
 let folder: string;
 before(async () => {
   sshd = await startSshd();
-  connections = new Connections(sshd.settings());
+  connections = new ConnectionPool(sshd.settings());
   host = connections.host(admin);
 });
 after(async () => {

@@ -13,7 +13,7 @@ import {
 } from "../../../providers/cluster/inventory/facts.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { type Unreachable, isReachable } from "../../../providers/formats/facts.ts";
-import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
+import { localRunner } from "../../../providers/remote/machine/local-host.ts";
 import { moveHostVars, replaceInventoryFile } from "../../../providers/resources/ansible-inventory/apply.ts";
 import { planInventory } from "../../../providers/resources/ansible-inventory/plan.ts";
 import { putInHome, useEmptyHome } from "../../remote/home.ts";
@@ -26,9 +26,9 @@ const needsAnsible = { skip: withoutAnsible };
 
 const readable = (facts: InventoryFacts | Unreachable) => (isReachable(facts) ? facts : assert.fail(facts.unreachable));
 const withAnsible = async (path = "hosts", like?: InventoryFacts) =>
-  readable(await probeInventory(thisMachine, resolve(path), "master-3", like?.texts));
+  readable(await probeInventory(localRunner, resolve(path), "master-3", like?.texts));
 async function fromFiles(path = "hosts"): Promise<InventoryFacts> {
-  const { stdout } = await thisMachine.ask(inventoryProbe(resolve(path)), {
+  const { stdout } = await localRunner.ask(inventoryProbe(resolve(path)), {
     what: "looking",
     deadline: 120,
     limit: 2 ** 26,

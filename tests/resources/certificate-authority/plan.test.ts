@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { caDriftNotes, findCaHolders, currentCaHolder } from "../../../providers/actions/ca-holders.ts";
 import type { ArchivedCa } from "../../../providers/cluster/archive/archived-ca.ts";
 import type { MasterFacts } from "../../../providers/cluster/master/facts.ts";
-import { signerFolders } from "../../../providers/cluster/paths.ts";
+import { extraCaFolders } from "../../../providers/cluster/paths.ts";
 import { withLeaving } from "../../../providers/engine/model/change-edits.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
@@ -475,12 +475,12 @@ describe("the notes that `read` reports", () => {
 
 describe("signers that only the first master has", () => {
   const { world, change } = fourth;
-  const [logging, catalog] = signerFolders;
+  const [logging, catalog] = extraCaFolders;
   const planned = (state: World, change: Change) =>
     planCaHandOvers(state, change).flatMap((step) =>
       step.do === "take-signer" ? [`${step.folder} ${"host" in step.from ? "host" : "archive"}>${step.host}`] : [],
     );
-  const having = withMaster(world, master(0), { signers: signerFolders });
+  const having = withMaster(world, master(0), { signers: extraCaFolders });
 
   it("are copied to the first remaining master, after which nothing more is planned", () => {
     assert.deepEqual(planned(having, change), [`${logging} host>${master(1)}`, `${catalog} host>${master(1)}`]);
@@ -493,7 +493,7 @@ describe("signers that only the first master has", () => {
   it("are not copied if their master remains", () =>
     assert.deepEqual(
       planned(
-        withMaster(removalPlanOf(4, [3]).world, master(0), { signers: signerFolders }),
+        withMaster(removalPlanOf(4, [3]).world, master(0), { signers: extraCaFolders }),
         removalPlanOf(4, [3]).change,
       ),
       [],
@@ -501,7 +501,7 @@ describe("signers that only the first master has", () => {
   it("are taken from the archive if the host is dead", () => {
     const archive = {
       ...archivedCaOf([caFactsAt(serial, "1F"), caFactsAt(etcdSerialPath, "0A")]),
-      signers: signerFolders,
+      signers: extraCaFolders,
     };
     const dead = withArchives(unreachable(world, master(0)), 0, archive);
     const accepting = removalPlanOf(4, [0], [`host-gone:${master(0)}`]).change;

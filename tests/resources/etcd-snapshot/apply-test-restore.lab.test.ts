@@ -31,12 +31,12 @@ import {
   parseEtcdBinaries,
 } from "../../../providers/cluster/etcd/binaries.ts";
 import { testRestoreScript, testRestoreFolderPrefix } from "../../../providers/cluster/etcd/test-restore-script.ts";
-import { parseCount, parseSnapshotStatus } from "../../../providers/formats/etcd/etcdctl-output.ts";
+import { parseKeyCount, parseSnapshotStatus } from "../../../providers/formats/etcd/etcdctl-output.ts";
 import { sh } from "../../../providers/formats/text/quote.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { ScriptRunner } from "../../../providers/remote/host/host.ts";
-import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
-import { Connections } from "../../../providers/remote/ssh/connections.ts";
+import { localRunner } from "../../../providers/remote/machine/local-host.ts";
+import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import { type TestRestoreOptions, testRestore } from "../../../providers/resources/etcd-snapshot/apply-test-restore.ts";
 import { startSshd } from "../../remote/sshd.ts";
 import { hasEtcdPrograms, processesWith, startEtcd } from "./etcd.ts";
@@ -70,7 +70,7 @@ async function snapshotOf(keys: number): Promise<Snapshot> {
     live.ctl(3, "del", "/registry/k1");
     live.ctl(3, "put", "/registry/k2", "w");
     live.ctl(3, "del", "/registry/k0");
-    const { revision, count } = parseCount(
+    const { revision, count } = parseKeyCount(
       live.ctl(3, "get", "", "--prefix", "--keys-only", "--limit=1", "-w", "json"),
     );
     live.ctl(3, "snapshot", "save", "s.db");
@@ -118,8 +118,8 @@ const testRestoreOptionsFor = (s: Snapshot, over: Partial<TestRestoreOptions> = 
 /** Returns a runner for this machine under another name, which modifies each script before running it. */
 const withEditedScripts = (change: (script: string) => string): ScriptRunner => ({
   name: "here",
-  ask: (script, options) => thisMachine.ask(change(script), options),
-  run: (script, options) => thisMachine.run(change(script), options),
+  ask: (script, options) => localRunner.ask(change(script), options),
+  run: (script, options) => localRunner.run(change(script), options),
 });
 /** Writes a fake program that the user `nobody` can run too. @param programs the folder with the real programs */
 function fake(name: string, text: string, programs = "/usr/bin"): string {
@@ -217,7 +217,7 @@ describe("a test restore", { skip }, () => {
     const sshd = await startSshd([
       `SetEnv ETCD_NAME=evil ETCD_LISTEN_CLIENT_URLS=http://127.0.0.1:1 ETCDCTL_ENDPOINTS=a:1 TMPDIR=${scratches}`,
     ]);
-    const connections = new Connections(sshd.settings());
+    const connections = new ConnectionPool(sshd.settings());
     try {
       const on = connections.host({ name: "etcd.example.com", address: "127.0.0.1" });
       const file = join(folder, "s.db");
@@ -389,12 +389,12 @@ describe("a test restore", { skip }, () => {
     const priority = Math.min(19, getPriority() + 10);
     let log = "";
     const run: ScriptRunner["run"] = async (script, options) => {
-      const result = await thisMachine.run(script.replace("clean() {", "$& cat served >&2;"), options);
+      const result = await localRunner.run(script.replace("clean() {", "$& cat served >&2;"), options);
       log = result.stderr;
       return result;
     };
     const rehearsal = testRestore(
-      testRestoreOptionsFor(snapshot, { clusterVersion, on: { ...thisMachine, name: "here", run } }),
+      testRestoreOptionsFor(snapshot, { clusterVersion, on: { ...localRunner, name: "here", run } }),
     );
     try {
       const [scratch, pid] = await untilFound(() => {
@@ -524,10 +524,10 @@ describe("a test restore", { skip }, () => {
   test("at its deadline, stops everything that it started and cleans up", async () => {
     prependToPath(fake("etcdctl", `case "$*" in *" get "*) sleep 100 ;; esac; exec /usr/bin/etcdctl "$@"`));
     const on: ScriptRunner = {
-      ...thisMachine,
+      ...localRunner,
       name: "here",
       run: (s, options) =>
-        thisMachine.run(s, s.includes(testRestoreFolderPrefix) ? { ...options, deadline: 2 } : options),
+        localRunner.run(s, s.includes(testRestoreFolderPrefix) ? { ...options, deadline: 2 } : options),
     };
     await assert.rejects(
       testRestore(testRestoreOptionsFor(good, { on })),
@@ -539,7 +539,7 @@ describe("a test restore", { skip }, () => {
     /** Runs the script directly in a shell, and returns once its etcd is running. */
     async function startRestoreScript(serve: number): Promise<{ pid: number; scratch: string }> {
       const set = chooseEtcd(
-        parseEtcdBinaries((await thisMachine.ask(etcdBinariesScript, { what: "looking", deadline: 30 })).stdout),
+        parseEtcdBinaries((await localRunner.ask(etcdBinariesScript, { what: "looking", deadline: 30 })).stdout),
         version,
         "x",
       ) as TestRestorePrograms;

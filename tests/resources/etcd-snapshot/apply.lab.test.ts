@@ -17,7 +17,7 @@ import { PassThrough } from "node:stream";
 import { after, before, describe, test } from "node:test";
 import { manifestPath } from "../../../providers/backup/store/local-archive.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
-import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
+import { localRunner } from "../../../providers/remote/machine/local-host.ts";
 import { type SnapshotOptions, takeSnapshot } from "../../../providers/resources/etcd-snapshot/apply.ts";
 import { type Etcd, hasEtcdPrograms, startEtcd } from "./etcd.ts";
 
@@ -63,8 +63,8 @@ describe("a snapshot", { skip }, () => {
     return {
       name: "master-1.example.com",
       address: "192.0.2.1",
-      ask: (script, options) => thisMachine.ask(here(script), options),
-      run: (script, options) => thisMachine.run(here(script), options),
+      ask: (script, options) => localRunner.ask(here(script), options),
+      run: (script, options) => localRunner.run(here(script), options),
       hold: unused,
       stream: (script) => {
         const child = spawn("/bin/sh", ["-c", here(script)], { stdio: ["ignore", "pipe", "inherit"] });
@@ -139,10 +139,10 @@ describe("a snapshot", { skip }, () => {
 
   test("whose restored key count differs from the live count is not stored under its final name", async () => {
     const lying = {
-      ...thisMachine,
+      ...localRunner,
       name: "here",
       run: (s: string, options: Parameters<RemoteHost["run"]>[1]) =>
-        thisMachine.run(s.replace(/"\$count"$/m, "7"), options),
+        localRunner.run(s.replace(/"\$count"$/m, "7"), options),
     };
     await assert.rejects(
       takeSnapshot(host, order("wrong", { rehearsal: lying })),

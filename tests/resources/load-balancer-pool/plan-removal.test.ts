@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { planBalancer } from "../../../providers/actions/pools/plan.ts";
-import { canSetState } from "../../../providers/cluster/haproxy/server-state.ts";
+import { canSetServerState } from "../../../providers/cluster/haproxy/server-state.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
 import { planMasterConfig } from "../../../providers/resources/master-config/plan.ts";
@@ -130,10 +130,10 @@ describe("the stats socket", () => {
       assert.equal(restart?.commands?.[1], `${lb1}: \`disabled\` on its server lines, reload`);
     }
   });
-  it("canSetState needs a working admin-level socket and a single process, in any haproxy version", () => {
+  it("canSetServerState needs a working admin-level socket and a single process, in any haproxy version", () => {
     const facts = (state: World) => {
       const found = state.balancers[lb1];
-      return isReachable(found) ? canSetState(found) : assert.fail();
+      return isReachable(found) ? canSetServerState(found) : assert.fail();
     };
     for (const version of ["1.4.27", "1.5-dev22-1a34d57", "1.5.18", "1.6.0", "1.8.4", "1.10.1", "2.6.12"])
       assert.equal(facts(withBalancer(world, lb1, { version })), true);

@@ -4,13 +4,13 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { describeTakeOut } from "../../../providers/actions/pools/plan-out-of-service.ts";
+import { describePoolRemoval } from "../../../providers/actions/pools/plan-out-of-service.ts";
 import { planBalancer } from "../../../providers/actions/pools/plan.ts";
 import type { BalancerFacts } from "../../../providers/cluster/haproxy/facts.ts";
 import {
-  checkCommand,
+  configCheckCommand,
   isServerUp,
-  peersOf,
+  serverAddressesOf,
   runtimeCommand,
   serverStateEdits,
   toggleableApiLines,
@@ -26,8 +26,8 @@ import type { RecordedLines } from "../../../providers/formats/haproxy/recorded-
 import { isServing } from "../../../providers/formats/haproxy/stats.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
 import {
-  rememberedLines,
-  unrestorableLines,
+  serverLinesToStore,
+  describeLostServerLines,
 } from "../../../providers/resources/load-balancer-pool/remembered-lines.ts";
 import { planMasterConfig } from "../../../providers/resources/master-config/plan.ts";
 import {
@@ -105,11 +105,11 @@ describe("a configuration in several files", () => {
   it("the configuration check uses the systemd unit's own files and arguments", () => {
     const facts = factsOf(withBalancer(state, lb0, { program: "/opt/h/haproxy", options: ["-C", "/etc/my haproxy"] }));
     assert.equal(
-      checkCommand(facts),
+      configCheckCommand(facts),
       "/opt/h/haproxy -c -C '/etc/my haproxy' -f /etc/haproxy/haproxy.cfg -f '/etc/haproxy/conf.d/20 pools.cfg' -f /etc/haproxy/conf.d/30-console.cfg",
     );
     assert.equal(
-      checkCommand(facts, { [pools.path]: "/etc/haproxy/conf.d/.new" }),
+      configCheckCommand(facts, { [pools.path]: "/etc/haproxy/conf.d/.new" }),
       "/opt/h/haproxy -c -C '/etc/my haproxy' -f /etc/haproxy/haproxy.cfg -f /etc/haproxy/conf.d/.new -f /etc/haproxy/conf.d/30-console.cfg",
     );
     assert.ok(
@@ -131,7 +131,7 @@ describe("a configuration in several files", () => {
 describe("a lost server line of a remaining master", () => {
   const { world, change } = removalPlanOf(4, []);
   const leaves = removalPlanOf(4, [3]).change;
-  const knownLines = rememberedLines(world, change, lb0, {});
+  const knownLines = serverLinesToStore(world, change, lb0, {});
   const lost = withText(world, withoutServerLine(2));
 
   it("is restored byte for byte by an edit and a reload", () => {
@@ -145,7 +145,7 @@ describe("a lost server line of a remaining master", () => {
       `put the lost lines of ${master(2)} back where they were, reload haproxy, prove the others UP`,
     );
     assert.deepEqual([step.gone, step.drain, step.peers, step.up], [[], [], [], [api(0), api(1), api(2), api(3)]]);
-    assert.deepEqual(step.commands, [checkCommand(factsOf(lost)), "systemctl reload haproxy"]);
+    assert.deepEqual(step.commands, [configCheckCommand(factsOf(lost)), "systemctl reload haproxy"]);
     assert.equal(stepOf(worldAfter(lost, step), change, lb0, knownLines), undefined);
   });
   it("is restored with its custom options and a neighbouring comment", () => {
@@ -156,7 +156,7 @@ describe("a lost server line of a remaining master", () => {
         "    # the one in the other room\n\tserver master2 192.168.55.13:8443  check weight 7\n",
       );
     const before = withHaproxyConfig(world, lb0, withLine);
-    const remembered = rememberedLines(before, change, lb0, {});
+    const remembered = serverLinesToStore(before, change, lb0, {});
     const gone = withHaproxyConfig(before, lb0, (text) => text.replace(/\tserver master2.*\n/, ""));
     assert.equal(planned(gone, change, lb0, remembered).edits[0]?.after, withLine(haproxyText(4, false)));
   });
@@ -170,10 +170,10 @@ describe("a lost server line of a remaining master", () => {
   });
   it("is not restored if no lines were stored", () => {
     assert.equal(stepOf(lost, change), undefined);
-    assert.equal(stepOf(lost, change, lb0, rememberedLines(lost, change, lb0, {})), undefined);
+    assert.equal(stepOf(lost, change, lb0, serverLinesToStore(lost, change, lb0, {})), undefined);
   });
   it("is restored by the same edit and reload that remove a leaving master", () => {
-    const step = planned(lost, leaves, lb0, rememberedLines(world, leaves, lb0, {}));
+    const step = planned(lost, leaves, lb0, serverLinesToStore(world, leaves, lb0, {}));
     assert.deepEqual(
       step.edits.map(({ after: text }) => text),
       [haproxyText(3, false)],
@@ -209,16 +209,16 @@ describe("a lost server line of a remaining master", () => {
       ]);
     });
     it("is reported, except for hosts that have lines in other sections", () =>
-      assert.deepEqual(unrestorableLines(renamed, change, lb0, knownLines), [
+      assert.deepEqual(describeLostServerLines(renamed, change, lb0, knownLines), [
         `${lb0}: backend atomic-openshift-api is no longer in /etc/haproxy/haproxy.cfg, so "server      master2 ${masterAddress(2)}:8443 check" of ${master(2)} has no place; put it back by hand`,
       ]));
     it("is not reported if the load balancer is unreachable", () =>
       assert.deepEqual(
-        unrestorableLines({ ...world, balancers: { [lb0]: { unreachable: "x" } } }, change, lb0, knownLines),
+        describeLostServerLines({ ...world, balancers: { [lb0]: { unreachable: "x" } } }, change, lb0, knownLines),
         [],
       ));
     it("is not reported if the load balancer has all its lines", () =>
-      assert.deepEqual(unrestorableLines(world, change, lb0, knownLines), []));
+      assert.deepEqual(describeLostServerLines(world, change, lb0, knownLines), []));
   });
   it("is restored under a free name and verified UP if its name now belongs to another host", () => {
     const taken = withHaproxyConfig(world, lb0, (text) =>
@@ -227,7 +227,7 @@ describe("a lost server line of a remaining master", () => {
     const { edits, up } = planned(taken, change, lb0, knownLines);
     assert.match(edits[0]?.after ?? "", /server +master4 192\.168\.55\.13:8443 check/);
     assert.deepEqual(up.map(({ server }) => server).sort(), ["master0", "master1", "master3", "master4"]);
-    assert.deepEqual(unrestorableLines(taken, change, lb0, knownLines), []);
+    assert.deepEqual(describeLostServerLines(taken, change, lb0, knownLines), []);
   });
 
   describe("the lines that are stored in the state", () => {
@@ -237,29 +237,29 @@ describe("a lost server line of a remaining master", () => {
       assert.deepEqual([of, others], ["/etc/haproxy/haproxy.cfg backend atomic-openshift-api", []]);
       assert.match(text, /^(?:~[0-9a-f]{4}\n){3} {4}server {6}master0 192\.168\.55\.8:8443 check\n/);
       const far = withHaproxyConfig(world, lb0, (whole) => `${whole}\n    # 1\n    # 2\n    # 3\n    # 4\n`);
-      const [lines = ""] = Object.values(rememberedLines(far, change, lb0, {}));
+      const [lines = ""] = Object.values(serverLinesToStore(far, change, lb0, {}));
       assert.match(lines, /master3 192\.168\.55\.21:8443 check(?:\n~[0-9a-f]{4}){3}$/);
     });
     it("keeps the position of a lost line", () =>
-      assert.equal(rememberedLines(lost, change, lb0, knownLines), knownLines));
+      assert.equal(serverLinesToStore(lost, change, lb0, knownLines), knownLines));
     it("keeps the previous lines if the file cannot be read or parsed", () => {
-      assert.equal(rememberedLines(withFiles(world), change, lb0, knownLines), knownLines);
+      assert.equal(serverLinesToStore(withFiles(world), change, lb0, knownLines), knownLines);
       const odd = withHaproxyConfig(world, lb0, (text) => replaceOrThrow(text, "192.168.55.8:8443", "$MASTER0"));
-      assert.equal(rememberedLines(odd, change, lb0, knownLines), knownLines);
-      assert.equal(rememberedLines({ ...world, balancers: {} }, change, lb0, knownLines), knownLines);
+      assert.equal(serverLinesToStore(odd, change, lb0, knownLines), knownLines);
+      assert.equal(serverLinesToStore({ ...world, balancers: {} }, change, lb0, knownLines), knownLines);
     });
     it("stores a new line once no line is missing", () => {
       const more = withHaproxyConfig(world, lb0, (text) => `${text}backend b\n    server m0 192.168.55.8:8443\n`);
-      assert.deepEqual(Object.keys(rememberedLines(more, change, lb0, knownLines)), [
+      assert.deepEqual(Object.keys(serverLinesToStore(more, change, lb0, knownLines)), [
         "/etc/haproxy/haproxy.cfg backend atomic-openshift-api",
         "/etc/haproxy/haproxy.cfg backend b",
       ]);
     });
     it("keeps a leaving host's lines until its retirement has finished, so that a blocked drain can restore them", () => {
       const quiet = withText(world, haproxyText(3, false));
-      assert.equal(rememberedLines(quiet, leaves, lb0, knownLines), knownLines);
+      assert.equal(serverLinesToStore(quiet, leaves, lb0, knownLines), knownLines);
       const retired = withLeaving(leaves, {});
-      assert.doesNotMatch(JSON.stringify(rememberedLines(quiet, retired, lb0, knownLines)), /master3/);
+      assert.doesNotMatch(JSON.stringify(serverLinesToStore(quiet, retired, lb0, knownLines)), /master3/);
     });
     it("keeps a leaving host's lines in sections that list no other master", () => {
       const changedWorld = withHaproxyConfig(
@@ -267,7 +267,7 @@ describe("a lost server line of a remaining master", () => {
         lb0,
         (text) => `${text}backend b\n    server m3 192.168.55.21:80\n`,
       );
-      assert.match(JSON.stringify(rememberedLines(changedWorld, leaves, lb0, knownLines)), /backend b/);
+      assert.match(JSON.stringify(serverLinesToStore(changedWorld, leaves, lb0, knownLines)), /backend b/);
     });
   });
 });
@@ -314,7 +314,7 @@ describe("the runtime commands for haproxy", () => {
     assert.deepEqual(planned(more, change).peers, peers);
     assert.match(planned(more, change).commands?.at(-1) ?? "", new RegExp(`connections to ${peers.join(", ")}, 60 s`));
     assert.deepEqual(
-      peersOf([{ port: undefined }], { name: "m", addresses: ["m.example.com", "fd00::1", "10.0.0.1"] }),
+      serverAddressesOf([{ port: undefined }], { name: "m", addresses: ["m.example.com", "fd00::1", "10.0.0.1"] }),
       ["[fd00::1]:8443", "10.0.0.1:8443"],
     );
   });
@@ -324,7 +324,7 @@ describe("the runtime commands for haproxy", () => {
     );
     const step = planned(two, change, lb1);
     assert.deepEqual(step.drain, []);
-    assert.deepEqual(step.commands?.slice(0, 2), [checkCommand(factsOf(two, lb1)), "systemctl reload haproxy"]);
+    assert.deepEqual(step.commands?.slice(0, 2), [configCheckCommand(factsOf(two, lb1)), "systemctl reload haproxy"]);
     assert.deepEqual(step.gone, [line]);
   });
   it("`restart: true` restarts haproxy, and the plan shows that", () => {
@@ -338,14 +338,14 @@ describe("an earlier edit that haproxy has not loaded", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const edited = withBalancer(withText(world, haproxyText(3, false)), lb0, { stats: undefined });
   it("is loaded and verified, even without statistics", () => {
-    const step = planned(withBalancer(edited, lb0, { unloaded: true }), change);
+    const step = planned(withBalancer(edited, lb0, { needsReload: true }), change);
     assert.deepEqual([step.edits, step.drain, step.gone], [[], [], []]);
     assert.equal(step.title, "reload haproxy: it still runs without the last edit");
     assert.deepEqual(step.up, [api(0), api(1), api(2)]);
   });
   it("needs no step once it is loaded", () => assert.equal(stepOf(edited, change), undefined));
   it("is loaded even if no host leaves, as after restoring a lost line", () => {
-    const step = planned(withBalancer(world, lb0, { unloaded: true }), changeWithout(4, []));
+    const step = planned(withBalancer(world, lb0, { needsReload: true }), changeWithout(4, []));
     assert.deepEqual([step.edits, step.gone, step.peers], [[], [], []]);
     assert.match(step.title, /it still runs without the last edit$/);
     assert.equal(stepOf(world, changeWithout(4, [])), undefined);
@@ -354,7 +354,7 @@ describe("an earlier edit that haproxy has not loaded", () => {
     assert.deepEqual(planBalancer(lb0)(unreachable(world, lb0), changeWithout(4, [])), []));
   it("is loaded by a restart if that is configured", () =>
     assert.match(
-      planned(withBalancer(edited, lb0, { unloaded: true }), declared(change, { restart: true })).title,
+      planned(withBalancer(edited, lb0, { needsReload: true }), declared(change, { restart: true })).title,
       /^restart haproxy: /,
     ));
 });
@@ -463,7 +463,7 @@ describe("a restart disables only the API lines, but a retirement removes all of
     ));
   it("a restart drains the lines with port 8443 and the lines without a port", () => {
     assert.equal(
-      describeTakeOut(state, lb1, master(0), change),
+      describePoolRemoval(state, lb1, master(0), change),
       "set server atomic-openshift-api/master0 state drain; set server any/a0 state drain",
     );
     const facts = factsOf(state, lb1);
@@ -475,7 +475,7 @@ describe("a restart disables only the API lines, but a retirement removes all of
   it("without the socket, a restart checks only the API lines for a last enabled server", () => {
     const alone = `backend etcd\n    server e0 ${masterAddress(0)}:2379 check\n`;
     assert.equal(
-      describeTakeOut(
+      describePoolRemoval(
         withHaproxyConfig(world, lb0, (text) => text + alone),
         lb0,
         master(0),
@@ -486,7 +486,7 @@ describe("a restart disables only the API lines, but a retirement removes all of
     const refused = `backend other\n    server e0 ${masterAddress(0)}:8443 check\n`;
     assert.throws(
       () =>
-        describeTakeOut(
+        describePoolRemoval(
           withHaproxyConfig(world, lb0, (text) => text + refused),
           lb0,
           master(0),

@@ -1,7 +1,7 @@
 /** Tests MasterConfig's plan: its edits, the order of the API restarts, and the report after a failed restart. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { withdrawCommands } from "../../../providers/cluster/api/change-scripts.ts";
+import { endpointRemovalCommands } from "../../../providers/cluster/api/change-scripts.ts";
 import { withLeaving, withRetired } from "../../../providers/engine/model/change-edits.ts";
 import { leavingHosts } from "../../../providers/engine/model/change-hosts.ts";
 import { mastersOutOfPools } from "../../../providers/engine/model/pools.ts";
@@ -127,7 +127,7 @@ describe("retiring one of four masters", () => {
       assert.deepEqual(restart.commands, [
         `${lb0}: \`disabled\` on its server lines, reload`,
         `${lb1}: set server atomic-openshift-api/master${n} state drain`,
-        withdrawCommands(masterAddress(n)),
+        endpointRemovalCommands(masterAddress(n)),
         restartCommand,
         `${lb0}: put back, proved UP`,
         `${lb1}: put back, proved UP`,

@@ -8,7 +8,7 @@ import { after, test } from "node:test";
 import { collectCredentials } from "../../../providers/backup/collect-credentials.ts";
 import { hashFile, manifestPath } from "../../../providers/backup/store/local-archive.ts";
 import { readArchivedFiles } from "../../../providers/backup/store/master-archives.ts";
-import { plainTar } from "../../../providers/backup/store/open-archive.ts";
+import { openTar } from "../../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../../providers/backup/store/tar-entries.ts";
 import type { FactSource } from "../../../providers/engine/lifecycle/fact-access.ts";
 import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
@@ -28,7 +28,7 @@ echo ${year} >master-config.yaml && echo secret >a.key && ln a.key master.server
 cd ../../.. && tar --sort=name -cf "$1" etc/origin`;
   execFileSync("sh", ["-c", script, "sh", archive], { cwd: folder });
   const entries: ArchiveEntry[] = [];
-  await readEntries(await plainTar(archive), { each: (entry) => entries.push(entry) });
+  await readEntries(await openTar(archive), { each: (entry) => entries.push(entry) });
   const about = { host: name, machineId, takenAt: `${year}-01-01T00:00:00.000Z`, paths: ["/etc/origin"] };
   writeFileSync(manifestPath(archive), JSON.stringify({ ...about, sha256: await hashFile(archive), entries }));
   return archive;

@@ -8,7 +8,7 @@ import { probeInventory } from "../../../providers/cluster/inventory/collect.ts"
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { withReturning } from "../../../providers/engine/model/change-edits.ts";
 import type { Change } from "../../../providers/engine/model/world.ts";
-import { thisMachine } from "../../../providers/remote/machine/local-host.ts";
+import { localRunner } from "../../../providers/remote/machine/local-host.ts";
 import { restoreHostVars } from "../../../providers/resources/ansible-inventory/apply.ts";
 import { planInventoryReturn } from "../../../providers/resources/ansible-inventory/plan-return.ts";
 import { changeWithout, healthyWorld, inventoryText, master, masterAddress } from "../../support/world.ts";
@@ -27,7 +27,7 @@ test("the newest variables are moved back, and the variables of other hosts are 
   const back = { address: masterAddress(3), roles: ["master", "node"], left: "1", wasOut: true, machine: "" } as const;
   const change: Change = withReturning(changeWithout(3, []), { [master(3)]: back });
   const planned = async () => {
-    const inventory = await probeInventory(thisMachine, join(folder, "hosts"), "master-3");
+    const inventory = await probeInventory(localRunner, join(folder, "hosts"), "master-3");
     return planInventoryReturn({ ...healthyWorld(4), inventory }, change);
   };
   const [step] = await planned();

@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import fc from "fast-check";
-import { parseKeptTexts, keptTextsProbe } from "../../../providers/cluster/host/kept-copies.ts";
+import { parseCopyTexts, copyTextsProbe } from "../../../providers/cluster/host/kept-copies.ts";
 import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
-import { restoreFromKeptCopy } from "../../../providers/engine/model/joining.ts";
+import { restoreFromSavedCopy } from "../../../providers/engine/model/joining.ts";
 
 test("reads each copy that mentions the host once, newest first, from the folder of the link's target", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "kept texts-"));
@@ -27,8 +27,8 @@ test("reads each copy that mentions the host once, newest first, from the folder
     utimesSync(`${path}.before-${run}`, 1000 + at, 1000 + at);
   }
   const paths = [join(folder, "absent"), link];
-  const stdout = execFileSync("sh", ["-c", keptTextsProbe(paths, hostPatterns("m.example.com", "10.0.0.12").short)]);
-  assert.deepEqual(Object.values(parseKeptTexts(String(stdout), paths)), [
+  const stdout = execFileSync("sh", ["-c", copyTextsProbe(paths, hostPatterns("m.example.com", "10.0.0.12").short)]);
+  assert.deepEqual(Object.values(parseCopyTexts(String(stdout), paths)), [
     [],
     ["10.0.0.12 newer\r\n", "10.0.0.12 oldest\n"],
   ]);
@@ -43,15 +43,15 @@ test("an unchanged file is restored byte for byte, and a changed file keeps ever
   fc.assert(
     fc.property(lines, lines, (former, later) => {
       const copy = former.join("");
-      assert.equal(restoreFromKeptCopy(without(copy), [without(copy), copy], without), copy);
+      assert.equal(restoreFromSavedCopy(without(copy), [without(copy), copy], without), copy);
       const changed = without(later.join("") + copy);
-      assert.equal(without(restoreFromKeptCopy(changed, [copy], without)), changed);
+      assert.equal(without(restoreFromSavedCopy(changed, [copy], without)), changed);
     }),
     { seed: 36, numRuns: 300 },
   );
 });
 
 test("a line is restored between its former neighbours, and is never duplicated", () => {
-  assert.equal(restoreFromKeptCopy("new\na\nb\n", ["a\nHOST\nb\n"], without), "new\na\nHOST\nb\n");
-  assert.equal(restoreFromKeptCopy("HOST\na\nb\n", ["a\nHOST\nb\n"], without), "HOST\na\nb\n");
+  assert.equal(restoreFromSavedCopy("new\na\nb\n", ["a\nHOST\nb\n"], without), "new\na\nHOST\nb\n");
+  assert.equal(restoreFromSavedCopy("HOST\na\nb\n", ["a\nHOST\nb\n"], without), "HOST\na\nb\n");
 });

@@ -10,7 +10,7 @@ import { after, before, describe, it } from "node:test";
 import { locateOnHost } from "../../../providers/backup/collect-credentials.ts";
 import { collectNewMachine } from "../../../providers/backup/new-machine/collect.ts";
 import { hashFile, manifestPath } from "../../../providers/backup/store/local-archive.ts";
-import { plainTar } from "../../../providers/backup/store/open-archive.ts";
+import { openTar } from "../../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../../providers/backup/store/tar-entries.ts";
 import { parseMasterFacts } from "../../../providers/cluster/master/facts.ts";
 import { prerequisitesProbe, parseMissingSoftware } from "../../../providers/cluster/master/prerequisites.ts";
@@ -18,7 +18,7 @@ import type { NewMachineFacts, MasterArchive } from "../../../providers/cluster/
 import type { FactSource } from "../../../providers/engine/lifecycle/fact-access.ts";
 import type { ArchiveEntry } from "../../../providers/formats/archive-entries.ts";
 import type { CommandOptions, RemoteHost } from "../../../providers/remote/host/host.ts";
-import { Connections } from "../../../providers/remote/ssh/connections.ts";
+import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import { portCheckScript } from "../../../providers/resources/master-return/new-machine/apply-first-start.ts";
 import { unpackMaster } from "../../../providers/resources/master-return/new-machine/apply.ts";
 import { type Sshd, startSshd } from "../../remote/sshd.ts";
@@ -29,10 +29,10 @@ const machine = "0123456789abcdef0123456789abcdef";
 const defaults = changeWithout(3, []).settings;
 const settings = { ...defaults, backup: { ...defaults.backup, directory: join(top, "backup") } };
 let sshd: Sshd;
-let connections: Connections;
+let connections: ConnectionPool;
 before(async () => {
   sshd = await startSshd();
-  connections = new Connections(sshd.settings());
+  connections = new ConnectionPool(sshd.settings());
 });
 after(async () => {
   await connections.close();
@@ -68,7 +68,7 @@ async function archived(name: string, year: number, more = ""): Promise<string> 
   const paths = shell(`${oldMaster}\n${more}\nls -d ${names} 2>/dev/null || :`, tree).trim().split("\n");
   shell(`tar --sort=name -czf ${archive} *.txt ${paths.join(" ")}`, tree);
   const entries: ArchiveEntry[] = [];
-  await readEntries(await plainTar(archive), { each: (entry) => entries.push(entry) });
+  await readEntries(await openTar(archive), { each: (entry) => entries.push(entry) });
   const about = {
     host: name,
     machineId: "ab",
@@ -271,7 +271,7 @@ docker() { [ "$3" = r/a:1 ]; }; systemctl() { false; }`;
       packages: "yum install atomic-openshift-node-3.11.784-1.git.0.el7.x86_64 flannel",
       tool: "docker",
       images: ["r/b:1", "r/pod:1"],
-      otherPackages: ["kernel"],
+      optionalMissing: ["kernel"],
     });
   });
 

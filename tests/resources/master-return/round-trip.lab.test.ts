@@ -6,7 +6,7 @@ import { afterEach, beforeEach, test } from "node:test";
 import { contentOfBackup } from "../../../providers/backup/apply-archive.ts";
 import { collectCredentials } from "../../../providers/backup/collect-credentials.ts";
 import { hashFile, manifestPath } from "../../../providers/backup/store/local-archive.ts";
-import { plainTar } from "../../../providers/backup/store/open-archive.ts";
+import { openTar } from "../../../providers/backup/store/open-archive.ts";
 import { readEntries } from "../../../providers/backup/store/tar-entries.ts";
 import { probeDestroyableFiles } from "../../../providers/cluster/credentials/collect.ts";
 import { destroyFilesScript } from "../../../providers/cluster/credentials/destroy-script.ts";
@@ -72,7 +72,7 @@ async function retire(shell = "dash") {
   mkdirSync(tree.at("archive", name), { recursive: true });
   execFileSync("tar", ["-cf", archive, "-C", tree.root, ...paths.map((path) => path.slice(1))]);
   const entries: ArchiveEntry[] = [];
-  await readEntries(await plainTar(archive), { each: (entry) => entries.push(entry) });
+  await readEntries(await openTar(archive), { each: (entry) => entries.push(entry) });
   const about = { host: name, machineId: machine, takenAt: "2025-01-01T00:00:00.000Z", paths, entries };
   writeFileSync(manifestPath(archive), JSON.stringify({ ...about, sha256: await hashFile(archive) }));
   const files = await probeDestroyableFiles(host, destroyableCredentials(name, "/backup"), tree.root);

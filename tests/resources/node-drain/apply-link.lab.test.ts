@@ -6,11 +6,11 @@ import { PassThrough } from "node:stream";
 import { after, afterEach, before, beforeEach, describe, it } from "node:test";
 import { evictScript } from "../../../providers/cluster/api/change-scripts.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
-import { Connections } from "../../../providers/remote/ssh/connections.ts";
+import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import { type Sshd, startSshd } from "../../remote/sshd.ts";
 
 let sshd: Sshd;
-let connections: Connections;
+let connections: ConnectionPool;
 let pidFile: string;
 before(async () => {
   sshd = await startSshd();
@@ -24,7 +24,7 @@ before(async () => {
 });
 after(() => sshd.stop());
 beforeEach(() => {
-  connections = new Connections(sshd.settings());
+  connections = new ConnectionPool(sshd.settings());
 });
 afterEach(() => connections.close());
 

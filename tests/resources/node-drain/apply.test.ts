@@ -15,7 +15,7 @@ import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import type { CommandOptions } from "../../../providers/remote/host/host.ts";
-import { rememberedLines } from "../../../providers/resources/load-balancer-pool/remembered-lines.ts";
+import { serverLinesToStore } from "../../../providers/resources/load-balancer-pool/remembered-lines.ts";
 import { cordonNode } from "../../../providers/resources/node-drain/apply-scheduling.ts";
 import { deleteFinishedPods, drainNode } from "../../../providers/resources/node-drain/apply.ts";
 import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
@@ -87,7 +87,7 @@ class FakeDrainCluster {
       knownLines: this.knownLines,
     };
   }
-  knownLines = Object.fromEntries([lb0, lb1].map((lb) => [lb, rememberedLines(healthyWorld(4), change, lb, {})]));
+  knownLines = Object.fromEntries([lb0, lb1].map((lb) => [lb, serverLinesToStore(healthyWorld(4), change, lb, {})]));
 
   #master(n: number): string {
     return probeOutput({

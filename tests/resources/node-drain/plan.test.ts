@@ -11,7 +11,7 @@ import { stayingAs } from "../../../providers/engine/model/change-hosts.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { checkSettings } from "../../../providers/formats/settings.ts";
-import { rememberedLines } from "../../../providers/resources/load-balancer-pool/remembered-lines.ts";
+import { serverLinesToStore } from "../../../providers/resources/load-balancer-pool/remembered-lines.ts";
 import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import {
@@ -50,7 +50,7 @@ const fakePdb = (name: string, over: Partial<Pdb> = {}): Pdb => ({
   healthy: 4,
   desired: 3,
   expected: 4,
-  wants: "minAvailable 3",
+  rule: "minAvailable 3",
   empty: false,
   selector: { labels: new Map([["app", "web"]]), requirements: [] },
   ...over,
@@ -67,7 +67,7 @@ const withPods = (state: World, pods: readonly PodFacts[], ...budgets: Pdb[]): W
   ...withCluster(state, { pods: { [node]: pods } }),
   budgets: factsOf(pods, ...budgets),
 });
-const exhaustedPdb = fakePdb("web", { allowed: 0, desired: 4, wants: "minAvailable 4" });
+const exhaustedPdb = fakePdb("web", { allowed: 0, desired: 4, rule: "minAvailable 4" });
 const web = [pod("web-1"), pod("web-2")];
 const cordoned = (state: World): World =>
   withCluster(state, ({ nodes }) => ({
@@ -255,7 +255,7 @@ describe("the preview simulates the drain", () => {
           budgetsGiven.filter(({ namespace, app }) => namespace === entry.namespace && app === entry.app);
         const key = ({ namespace, name }: { namespace: string; name: string }) => `${namespace}/${name}`;
         assert.deepEqual(
-          found.several.map((move) => key(move.pod)),
+          found.withManyPdbs.map((move) => key(move.pod)),
           moving.filter((pod) => over(pod).length > 1).map(key),
         );
         const covered = (pod: (typeof budgetsGiven)[number]) =>
@@ -307,7 +307,7 @@ const drainStepOf = (state: World, of: Change): ExpectedDrain => {
 /** Adds the stored server lines to the World, as LoadBalancerPool's `check` does before the drain is planned. */
 const withStoredLines = (state: World): World => ({
   ...state,
-  knownLines: Object.fromEntries([lb0, lb1].map((lb) => [lb, rememberedLines(world, change, lb, {})])),
+  knownLines: Object.fromEntries([lb0, lb1].map((lb) => [lb, serverLinesToStore(world, change, lb, {})])),
 });
 
 describe("the plan of a drain", () => {
@@ -451,7 +451,7 @@ describe("the state of a leaving host", () => {
 
 describe("restoring server lines", () => {
   const stays = removalPlanOf(4, []).change;
-  const knownLines = rememberedLines(world, change, lb1, {});
+  const knownLines = serverLinesToStore(world, change, lb1, {});
   const out = withHaproxyConfig(world, lb1, () => haproxyText(3, true));
   const back = (state: World, of = knownLines) => planBalancerReturn(state, stays, lb1, of, [node]);
 

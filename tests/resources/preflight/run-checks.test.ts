@@ -309,7 +309,7 @@ describe("each single problem causes one refusal when one of four masters is ret
     ],
     [
       "too little disk space",
-      withMaster(world, master(1), { freeForBackup: 50 * 2 ** 20, backupNeed: 3 * 2 ** 20 }),
+      withMaster(world, master(1), { freeForBackup: 50 * 2 ** 20, backupBytes: 3 * 2 ** 20 }),
       /^master-1\.example\.com: 50 MiB are free for backups below \/backup and 54 MiB are needed: make room first$/,
     ],
     [

@@ -149,7 +149,7 @@ describe("untrusted output from a host", () => {
 describe("docs/rotate.md", () => {
   const page = readFileSync(join(import.meta.dirname, "../../../docs/rotate.md"), "utf8");
   const named = credentialTable("<host>", "<backup.directory>").flatMap(
-    ({ files = [], folders = [], searched = [] }) => [...searched, ...files, ...folders],
+    ({ files = [], folders = [], searchFolders = [] }) => [...searchFolders, ...files, ...folders],
   );
   it("lists every path in the table of credentials", () => {
     for (const path of named) assert.ok(page.includes(`\`${path}\``), path);

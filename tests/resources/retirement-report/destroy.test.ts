@@ -22,7 +22,7 @@ import { destroyableCredentials } from "../../../providers/cluster/credentials/t
 import { declaredResources } from "../../../providers/engine/lifecycle/declared-resources.ts";
 import type { Session, StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
-import type { Change, RememberedHosts, World } from "../../../providers/engine/model/world.ts";
+import type { Change, KnownIdentities, World } from "../../../providers/engine/model/world.ts";
 import { ifReachable, isReachable } from "../../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
@@ -58,7 +58,7 @@ const retiredChange = declaredResources(retirementChain, change.settings)
   .reduce((world, { kind, inputs }) => kind.plan(world, change, inputs).reduce(worldAfter, world), before.world);
 const facts = retiredChange.hosts[name];
 const machine = isReachable(facts) ? facts.identity.machineId : assert.fail("not reachable");
-const known: RememberedHosts = { [name]: { machine } };
+const known: KnownIdentities = { [name]: { machine } };
 
 /** Files on the fake host, by their paths below the temporary folder. */
 const saved = {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import { recordHeartbeats } from "../../../providers/actions/collect-cluster.ts";
-import { withFirstSeen } from "../../../providers/cluster/api/facts.ts";
+import { withInitialState } from "../../../providers/cluster/api/facts.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
 import { type SharedFacts, noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import { verifyCluster } from "../../../providers/resources/retirement-report/apply.ts";
@@ -38,7 +38,7 @@ class FakeCluster {
   pending = "";
   scheduler: () => string = () => leaseObject("kube-scheduler");
   parts: () => Record<string, FakePart> = () => ({});
-  before = withFirstSeen({ pods: {} }, world.cluster);
+  before = withInitialState({ pods: {} }, world.cluster);
   /** The last API was started 20 s ago. */
   since = testStartTime / 1000 - 20;
   asked: string[] = [];

@@ -5,24 +5,24 @@ import type { Change, World } from "../../../engine/model/world.ts";
 import { mapValuesAsync, filterKeys, mapValues } from "../../../formats/collections.ts";
 import { ifReachable } from "../../../formats/facts.ts";
 import { haproxiesIn } from "../../../formats/settings.ts";
-import { undeclaredToQuery } from "./verdicts.ts";
+import { mastersToProbe } from "./verdicts.ts";
 
 /** Collects `world.undeclared`, or nothing if every master is declared. Never throws. */
 export async function collectUndeclared(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
-  const targets = undeclaredToQuery(world, change);
-  if (Object.keys(targets).length === 0) return {};
-  const notProbed = filterKeys(targets, (name) => !(name in world.hosts));
-  const [hosts, kept] = await Promise.all([session.hosts(notProbed), collectKeptFiles(session, world)]);
+  const hostsToQuery = mastersToProbe(world, change);
+  if (Object.keys(hostsToQuery).length === 0) return {};
+  const notProbed = filterKeys(hostsToQuery, (name) => !(name in world.hosts));
+  const [hosts, kept] = await Promise.all([session.hosts(notProbed), collectBalancerBackups(session, world)]);
   return { undeclared: { hosts, kept } };
 }
 
-function collectKeptFiles(session: FactSource, world: World) {
+function collectBalancerBackups(session: FactSource, world: World) {
   const balancers = mapValues(haproxiesIn(session.settings), ({ address }, name) => {
     const paths = ifReachable<BalancerFacts>(world.balancers[name])?.config.files.map(({ path }) => path) ?? [];
     return paths.length === 0 ? undefined : { address, paths };
   });
   const { probes } = session.driver;
   return mapValuesAsync(balancers, ({ address, paths }, name) =>
-    probes.keptBalancerFiles(session.host(name, address), paths),
+    probes.savedBalancerFiles(session.host(name, address), paths),
   );
 }

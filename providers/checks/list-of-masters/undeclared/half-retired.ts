@@ -1,7 +1,7 @@
 /** Detects whether an undeclared master is half retired. Signs that ordinary maintenance could cause are not enough. */
 import type { ClusterNode } from "../../../cluster/api/facts.ts";
 import type { BalancerFacts } from "../../../cluster/haproxy/facts.ts";
-import type { KeptFile } from "../../../cluster/host/kept-copies.ts";
+import type { FileCopy } from "../../../cluster/host/kept-copies.ts";
 import { type MasterFacts, isManifestDisabled } from "../../../cluster/master/facts.ts";
 import { apiPod, etcdPod } from "../../../cluster/paths.ts";
 import { stayingMasters } from "../../../engine/model/change-hosts.ts";
@@ -19,13 +19,13 @@ import type { UndeclaredHost } from "./hosts.ts";
 export const isApiDisabled = (facts: MasterFacts): boolean => isManifestDisabled(facts, apiPod.manifest);
 
 /** Returns the haproxy load balancers whose API pool has no server line for this host. */
-export const poolsWithout = ({ sightings }: UndeclaredHost, world: World, change: Change): string[] =>
+export const balancersWithout = ({ sightings }: UndeclaredHost, world: World, change: Change): string[] =>
   Object.entries(world.balancers).flatMap(([name, facts]) => {
     const isListed = sightings.some(({ place, at }) => place === "server" && at === name);
-    return !isListed && isReachable<BalancerFacts>(facts) && hasPool(facts, change) ? [name] : [];
+    return !isListed && isReachable<BalancerFacts>(facts) && hasApiPool(facts, change) ? [name] : [];
   });
 
-const hasPool = (facts: BalancerFacts, change: Change): boolean =>
+const hasApiPool = (facts: BalancerFacts, change: Change): boolean =>
   falseIfRefused(() =>
     stayingMasters(change).some((host) => apiLines(facts.config, identityAtBalancer(facts, host, change)).length > 0),
   );
@@ -37,20 +37,20 @@ const hasPool = (facts: BalancerFacts, change: Change): boolean =>
 export function findRemovalEvidence(undeclared: UndeclaredHost, world: World, change: Change): Record<string, string> {
   const aliases = new Set([undeclared.name, ...undeclared.addresses].map(canonicalAddress));
   const names = [undeclared.name, ...undeclared.sightings.flatMap(({ name }) => name ?? [])];
-  const hasLeft = ({ left = [] }: KeptFile) =>
+  const runRetiredHost = ({ left = [] }: FileCopy) =>
     left.some((retired) => names.some((name) => mayBeSameHost(retired, name)));
-  const created = nodeOf(undeclared, world)?.created ?? 0;
+  const nodeCreatedAt = nodeOf(undeclared, world)?.created ?? 0;
   // A backup copy that is older than the Node concerns an earlier master with that name, so it is ignored.
-  const showsRemoval = (file: KeptFile) =>
-    created <= file.at &&
-    hasLeft(file) &&
+  const showsRemoval = (file: FileCopy) =>
+    nodeCreatedAt <= file.at &&
+    runRetiredHost(file) &&
     falseIfRefused(() =>
       serverEntries(new HaproxyConfig([file])).some((entry) =>
         aliases.has(canonicalAddress(addressPart(entry.address))),
       ),
     );
   return Object.fromEntries(
-    poolsWithout(undeclared, world, change).flatMap((name) => {
+    balancersWithout(undeclared, world, change).flatMap((name) => {
       const copy = world.undeclared?.kept[name]?.find(showsRemoval);
       return copy === undefined ? [] : [[name, copy.path]];
     }),
@@ -80,7 +80,9 @@ export function isRetirementBegun(
   const isMissingElsewhere =
     hasLostMember(undeclared, host) ||
     !hasNode ||
-    (hasPools ? poolsWithout(undeclared, world, change).length > 0 : nodeOf(undeclared, world)?.unschedulable === true);
+    (hasPools
+      ? balancersWithout(undeclared, world, change).length > 0
+      : nodeOf(undeclared, world)?.unschedulable === true);
   return isApiDisabled(host) && isMissingElsewhere;
 }
 

@@ -13,20 +13,20 @@ const namePreference = ["node", "masters", "new", "server", "member", "etcd", "i
 
 /** Groups the references by host. The hosts are returned in the order of their first appearance. */
 export function groupSightingsByHost(sightings: readonly Sighting[]): UndeclaredHost[] {
-  let sets: Sighting[][] = [];
+  let groups: Sighting[][] = [];
   for (const sighting of sightings) {
-    const matching = sets.filter((set) => set.some((other) => isSameHost(sighting, other)));
+    const matching = groups.filter((group) => group.some((other) => isSameHost(sighting, other)));
     const [first] = matching;
-    if (first === undefined) sets.push([sighting]);
+    if (first === undefined) groups.push([sighting]);
     else {
       first.push(sighting, ...matching.slice(1).flat());
-      sets = sets.filter((set) => set === first || !matching.includes(set));
+      groups = groups.filter((group) => group === first || !matching.includes(group));
     }
   }
-  return sets.map((set) => ({
-    name: namePreference.flatMap((place) => namesAt(set, place))[0] ?? "",
-    addresses: [...new Set(set.flatMap(({ address }) => address ?? []))],
-    sightings: set,
+  return groups.map((group) => ({
+    name: namePreference.flatMap((place) => namesAt(group, place))[0] ?? "",
+    addresses: [...new Set(group.flatMap(({ address }) => address ?? []))],
+    sightings: group,
   }));
 }
 
@@ -34,8 +34,8 @@ const isSameHost = (sighting: Sighting, other: Sighting): boolean =>
   (sighting.name !== undefined && sighting.name === other.name) ||
   (sighting.address !== undefined && sighting.address === other.address);
 
-const namesAt = (set: readonly Sighting[], place: Sighting["place"]): string[] =>
-  set.flatMap((sighting) => (sighting.place === place ? (sighting.name ?? []) : []));
+const namesAt = (group: readonly Sighting[], place: Sighting["place"]): string[] =>
+  group.flatMap((sighting) => (sighting.place === place ? (sighting.name ?? []) : []));
 
 /** Returns the conflicting names or addresses that prevent identifying the host. Empty if there are none. */
 export function findContradictions({ sightings, addresses }: UndeclaredHost): string[] {
@@ -78,9 +78,9 @@ const placeDetail = ({ place, at, detail }: Sighting): string => {
 
 /** Example output: `etcd (member 1f), the pool of lb-0 (master3, line 26), the inventory's [masters], [etcd]`. */
 export function describeSightings(sightings: readonly Sighting[]): string {
-  const all = [...new Set(sightings.map(({ place }) => placeTitles[place]))].map((title) => {
+  const descriptions = [...new Set(sightings.map(({ place }) => placeTitles[place]))].map((title) => {
     const details = [...new Set(sightings.filter(({ place }) => placeTitles[place] === title).map(placeDetail))];
     return `${title} ${truncatedList(details, 6)}`.trim();
   });
-  return escapeControls(all.join(", "));
+  return escapeControls(descriptions.join(", "));
 }

@@ -2,7 +2,7 @@
 import type { BalancerFacts } from "../../../cluster/haproxy/facts.ts";
 import type { MasterFacts } from "../../../cluster/master/facts.ts";
 import { stayingMasters } from "../../../engine/model/change-hosts.ts";
-import { hostsOfStayingMembers, identityOf } from "../../../engine/model/identity.ts";
+import { stayingEtcdHosts, identityOf } from "../../../engine/model/identity.ts";
 import { stayingEtcd } from "../../../engine/model/members.ts";
 import { identityAtBalancer } from "../../../engine/model/pools.ts";
 import type { Change, World } from "../../../engine/model/world.ts";
@@ -56,21 +56,21 @@ const sightingAt = (
 
 /** Finds all references to hosts that match none of the `known` hosts by name or by address. */
 export function undeclaredSightings(world: World, change: Change, known: HostAddresses): Sighting[] {
-  const all = { ...known, ...hostsOfStayingMembers(change) };
+  const all = { ...known, ...stayingEtcdHosts(change) };
   const knownAliases = new Set(
     Object.entries(all).flatMap(([name, address]) =>
       [name, address, ...identityOf(name, change).addresses].map(canonicalAddress),
     ),
   );
   const isKnown = ({ name, address }: Sighting) =>
-    [name, address].some((word) => word !== undefined && knownAliases.has(word));
+    [name, address].some((alias) => alias !== undefined && knownAliases.has(alias));
   return [
     ...etcdSightings(world, change),
     ...clusterSightings(world),
     ...Object.entries(world.balancers).flatMap(([name, facts]) =>
-      isReachable<BalancerFacts>(facts) ? sightingsOrNone(() => balancerSightings(name, facts, change)) : [],
+      isReachable<BalancerFacts>(facts) ? emptyIfRefused(() => balancerSightings(name, facts, change)) : [],
     ),
-    ...sightingsOrNone(() => inventorySightings(world)),
+    ...emptyIfRefused(() => inventorySightings(world)),
     ...stayingMasters(change).flatMap((host) => {
       const facts = world.hosts[host];
       return isReachable(facts) ? fileSightings(host, facts) : [];
@@ -79,7 +79,7 @@ export function undeclaredSightings(world: World, change: Change, known: HostAdd
 }
 
 /** Returns no references if the file cannot be parsed. Another check refuses such a file. */
-const sightingsOrNone = (find: () => Sighting[]): Sighting[] => undefinedIfRefused(find) ?? [];
+const emptyIfRefused = (find: () => Sighting[]): Sighting[] => undefinedIfRefused(find) ?? [];
 
 function etcdSightings(world: World, change: Change): Sighting[] {
   return (stayingEtcd(world, change)?.etcd.members ?? []).map(({ id, name, peerURLs }) => {
@@ -100,16 +100,22 @@ function clusterSightings({ cluster }: World): Sighting[] {
 
 /** Finds the API servers in the haproxy sections that list the declared masters. */
 function balancerSightings(name: string, facts: BalancerFacts, change: Change): Sighting[] {
-  const api = stayingMasters(change).flatMap((host) => apiLines(facts.config, identityAtBalancer(facts, host, change)));
-  const ports = new Map(api.map(({ section, port }) => [section, port]));
+  const lines = stayingMasters(change).flatMap((host) =>
+    apiLines(facts.config, identityAtBalancer(facts, host, change)),
+  );
+  const ports = new Map(lines.map(({ section, port }) => [section, port]));
   return serverEntries(facts.config)
     .filter(({ section, port }) => ports.has(section) && ports.get(section) === port)
     .map(({ address, disabled, server, line }) => {
-      const written = addressPart(address);
-      const resolved = facts.aliases[written.toLowerCase()] ?? [];
-      const host = resolved.length === 1 ? (resolved[0] ?? "") : written;
+      const hostInFile = addressPart(address);
+      const resolved = facts.aliases[hostInFile.toLowerCase()] ?? [];
+      const host = resolved.length === 1 ? (resolved[0] ?? "") : hostInFile;
       const detail = `${server}, line ${line}${disabled ? ", disabled" : ""}`;
-      return sightingAt("server", name, isIpLiteral(written) ? { host, detail } : { name: written, host, detail });
+      return sightingAt(
+        "server",
+        name,
+        isIpLiteral(hostInFile) ? { host, detail } : { name: hostInFile, host, detail },
+      );
     });
 }
 
@@ -138,12 +144,12 @@ function inventoryAddressOf({ resolved }: Inventories, name: string): string {
 function fileSightings(host: string, { files }: MasterFacts): Sighting[] {
   const { masterConfig, etcdConf } = files;
   return [
-    ...sightingsOrNone(() =>
+    ...emptyIfRefused(() =>
       (masterConfig === undefined ? [] : clientUrls(masterConfig.text)).map((url) =>
         sightingAt("client-url", host, { host: hostAndPort(url)?.host ?? "" }),
       ),
     ),
-    ...sightingsOrNone(() =>
+    ...emptyIfRefused(() =>
       (etcdConf === undefined ? [] : parseInitialCluster(etcdConf.text)).map(({ name, url }) =>
         sightingAt("initial-cluster", host, { name, host: hostAndPort(url)?.host ?? "" }),
       ),

@@ -24,7 +24,7 @@ import {
   isApiDisabled,
   isRetirementBegun,
   nodeOf,
-  poolsWithout,
+  balancersWithout,
 } from "./half-retired.ts";
 import { type UndeclaredHost, findContradictions, groupSightingsByHost, describeSightings } from "./hosts.ts";
 import { type SightingPlace, undeclaredSightings } from "./sightings.ts";
@@ -64,7 +64,7 @@ export const isFormerMember = (undeclared: UndeclaredHost): boolean =>
 export const firstAddressOf = ({ addresses, name }: UndeclaredHost): string => addresses[0] ?? name;
 
 /** Returns the undeclared masters that can be contacted, because they have a name and a single address. */
-export const undeclaredToQuery = (world: World, change: Change): HostAddresses =>
+export const mastersToProbe = (world: World, change: Change): HostAddresses =>
   Object.fromEntries(
     undeclaredHosts(world, change, declaredMasters(change))
       .filter(
@@ -93,37 +93,37 @@ export const classifyUndeclared = (world: World, change: Change): UndeclaredVerd
 function classifyHost(undeclared: UndeclaredHost, world: World, change: Change): UndeclaredVerdict | undefined {
   const isActive = isActiveInCluster(undeclared);
   const verdict = (message: "leaves" | "told", text: string): UndeclaredVerdict => ({ undeclared, message, text });
-  const refused = (code: RefusalCode, text: string, risks: readonly string[] = []): UndeclaredVerdict => {
+  const refuseIfActive = (code: RefusalCode, text: string, risks: readonly string[] = []): UndeclaredVerdict => {
     if (!isActive) return verdict("told", `${text}; it stays as it is`);
     const refusal = new Refusal(code, text, { about: describeHost(undeclared), risks });
     return { undeclared, message: "refused", text, refusal };
   };
   if (isSeenIn(undeclared, "new") && (isActive || isListedAsMaster(undeclared)))
-    return refused(
+    return refuseIfActive(
       "scale-up-unfinished",
       `${describeHost(undeclared)} is not declared and is being added, as ${describePlaces(undeclared, "new")} says, so its retirement is not begun (seen in ${describePlaces(undeclared)}): finish its scale-up and declare it, or take it out of that group`,
     );
   if (!isListedAsMaster(undeclared))
     return isActive || isSeenIn(undeclared, "new") ? undefined : verdict("told", staleReferenceNote(undeclared));
-  if (isOtherHostsServer(undeclared, change)) return undefined;
-  const unlisted = mastersBehindAlias(undeclared, world, change);
-  if (unlisted.length > 0 && !change.settings.acknowledge.includes(`host-gone:${undeclared.name}`))
+  if (isServerOfOtherRole(undeclared, change)) return undefined;
+  const aliasCandidates = possibleMastersFor(undeclared, world, change);
+  if (aliasCandidates.length > 0 && !change.settings.acknowledge.includes(`host-gone:${undeclared.name}`))
     return verdict(
       "told",
-      `${describeHost(undeclared)} in ${describePlaces(undeclared)} has no address there, and may be ${unlisted.join(" or ")}: give it an ansible_host, or declare the master by that name`,
+      `${describeHost(undeclared)} in ${describePlaces(undeclared)} has no address there, and may be ${aliasCandidates.join(" or ")}: give it an ansible_host, or declare the master by that name`,
     );
-  const unclear = findAmbiguity(undeclared, change);
-  if (unclear !== undefined)
-    return refused(
+  const ambiguity = findAmbiguity(undeclared, change);
+  if (ambiguity !== undefined)
+    return refuseIfActive(
       "undeclared-unclear",
-      `${describeHost(undeclared)} is not declared, and which host it is cannot be told: ${unclear} (seen in ${describePlaces(undeclared)}): correct what is wrong there, or declare it`,
+      `${describeHost(undeclared)} is not declared, and which host it is cannot be told: ${ambiguity} (seen in ${describePlaces(undeclared)}): correct what is wrong there, or declare it`,
     );
   const host = world.hosts[undeclared.name] ?? world.undeclared?.hosts[undeclared.name];
   if (!isReachable(host)) {
     const reason = host?.unreachable ?? "it was not looked at";
     // The kubelet still reports to the cluster, so the machine is not gone.
     if (nodeOf(undeclared, world)?.ready === true)
-      return refused(
+      return refuseIfActive(
         "undeclared-working",
         `${describeHost(undeclared)} is not declared, cannot be reached (${reason}), and works: its Node is Ready. ${declareAdvice(undeclared)}; or, if it is to go now, make SSH to it work, ` +
           `or switch it off and wait until its Node is NotReady${balancerWarning(undeclared.name, change)}`,
@@ -134,46 +134,46 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
         "leaves",
         describeHalfRetired(undeclared, world, change, `cannot be reached (${reason}), as acknowledged`),
       );
-    return refused(
+    return refuseIfActive(
       "undeclared-unreachable",
       `${describeHost(undeclared)} is not declared, is named in ${describePlaces(undeclared)}, and cannot be reached (${reason}), so whether it works cannot be told: ${declareAdvice(undeclared)}; ` +
         `or, if it is dead or was being retired, acknowledge \`${risk}\`: then \`pulumi up\` takes out what is left of it`,
       [risk],
     );
   }
-  if (isWorldComplete(world, change) && isRetirementBegun(undeclared, host, world, change))
+  if (areFactsComplete(world, change) && isRetirementBegun(undeclared, host, world, change))
     return verdict("leaves", describeHalfRetired(undeclared, world, change, "is half retired"));
   if (!isActive)
     return verdict(
       "told",
       `${staleReferenceNote(undeclared)}; nothing shows that this program or its API's manifest in disabled/ has begun to retire it`,
     );
-  const signs = signsOfMaintenance(undeclared, world, change, isApiDisabled(host));
+  const maintenanceSigns = signsOfMaintenance(undeclared, world, change, isApiDisabled(host));
   // Do not advise declaring a master that has lost its etcd member, because the next run would refuse it.
   const advice =
     stayingEtcd(world, change) !== undefined && hasLostMember(undeclared, host)
       ? `etcd has no member of it, so it cannot be declared as it is: if it is to stay, add its member again, and declare it; if it is to go, move apiserver.yaml there from ${masterPaths.pods} to ${masterPaths.disabled}, and \`pulumi up\` takes out what is left of it`
       : declareAdvice(undeclared);
-  return refused(
+  return refuseIfActive(
     "master-undeclared",
-    `${describeHost(undeclared)} is not declared and is a master: in ${describePlaces(undeclared)}${signs.length === 0 ? "" : `; but ${signs.join(", ")}, as after maintenance`}. ` +
+    `${describeHost(undeclared)} is not declared and is a master: in ${describePlaces(undeclared)}${maintenanceSigns.length === 0 ? "" : `; but ${maintenanceSigns.join(", ")}, as after maintenance`}. ` +
       `${advice}. A master is never retired only because nobody declared it`,
   );
 }
 
 /** Returns the declared masters that an inventory name without an address could be an alias for. */
-function mastersBehindAlias({ addresses, sightings }: UndeclaredHost, { inventory }: World, change: Change): string[] {
+function possibleMastersFor({ addresses, sightings }: UndeclaredHost, { inventory }: World, change: Change): string[] {
   const isBareName = addresses.length === 0 && sightings.every(({ place }) => place === "masters" || place === "etcd");
   return isBareName && isReachable(inventory) ? missingMasters(inventory, change) : [];
 }
 
 /** Checks that the cluster, etcd and the inventory could all be read. Only then is a host's absence meaningful. */
-const isWorldComplete = (world: World, change: Change): boolean =>
+const areFactsComplete = (world: World, change: Change): boolean =>
   !isTraceUnknown(world, change) && isReachable(world.inventory);
 
 const describeHost = ({ name, addresses }: UndeclaredHost): string => {
-  const shown = escapeControls(name);
-  return name === "" ? addresses.join(" or ") : addresses.length === 0 ? shown : `${shown} (${addresses.join(", ")})`;
+  const label = escapeControls(name);
+  return name === "" ? addresses.join(" or ") : addresses.length === 0 ? label : `${label} (${addresses.join(", ")})`;
 };
 const describePlaces = ({ sightings }: UndeclaredHost, only?: SightingPlace): string =>
   describeSightings(sightings.filter(({ place }) => only === undefined || place === only));
@@ -185,7 +185,7 @@ const staleReferenceNote = (undeclared: UndeclaredHost): string =>
   `${describeHost(undeclared)} is not declared and is named in ${describePlaces(undeclared)}, and neither etcd, nor a Node of a master, nor the kubernetes service has it: ${isFormerMember(undeclared) && !isListedAsMaster(undeclared) ? "adopting changes nothing; run `pulumi up` again afterwards, which shows what can be taken out" : "it stays as it is"}`;
 
 /** Checks whether only a haproxy pool lists the host as a master, and the host is declared in another role. */
-const isOtherHostsServer = (undeclared: UndeclaredHost, change: Change): boolean =>
+const isServerOfOtherRole = (undeclared: UndeclaredHost, change: Change): boolean =>
   !isSeenIn(undeclared, "member", "node", "endpoint", "masters") && findOtherRole(undeclared, change) !== undefined;
 
 /** Finds a declared load balancer, node or bastion that has the host's name or address. */
@@ -229,7 +229,7 @@ const isReservedAddress = (address: string): boolean =>
 
 /** Lists the signs that the host is out of service. Ordinary maintenance could cause each of them. */
 function signsOfMaintenance(undeclared: UndeclaredHost, world: World, change: Change, isApiOff: boolean): string[] {
-  const pools = poolsWithout(undeclared, world, change);
+  const pools = balancersWithout(undeclared, world, change);
   return [
     ...(isSeenIn(undeclared, "member") ? [] : ["etcd does not have it"]),
     ...(nodeOf(undeclared, world)?.unschedulable === true ? ["its Node is unschedulable"] : []),
@@ -240,11 +240,11 @@ function signsOfMaintenance(undeclared: UndeclaredHost, world: World, change: Ch
 
 function describeHalfRetired(undeclared: UndeclaredHost, world: World, change: Change, state: string): string {
   const evidence = findRemovalEvidence(undeclared, world, change);
-  const pools = poolsWithout(undeclared, world, change).map((name) =>
+  const pools = balancersWithout(undeclared, world, change).map((name) =>
     evidence[name] === undefined ? `the pool of ${name}` : `the pool of ${name} (${evidence[name]} still has its line)`,
   );
   const host = world.hosts[undeclared.name] ?? world.undeclared?.hosts[undeclared.name];
-  const gone = [
+  const goneFrom = [
     ...(isSeenIn(undeclared, "member") ? [] : ["etcd"]),
     ...(isSeenIn(undeclared, "node") ? [] : ["the Nodes"]),
     ...pools,
@@ -253,7 +253,7 @@ function describeHalfRetired(undeclared: UndeclaredHost, world: World, change: C
     ...(isSeenIn(undeclared, "masters", "etcd") ? [] : ["the inventory"]),
   ];
   return (
-    `${describeHost(undeclared)} is not declared and ${state}: gone from ${gone.length === 0 ? "nothing yet" : gone.join(", ")}; still in ${describePlaces(undeclared)}. ` +
+    `${describeHost(undeclared)} is not declared and ${state}: gone from ${goneFrom.length === 0 ? "nothing yet" : goneFrom.join(", ")}; still in ${describePlaces(undeclared)}. ` +
     "It leaves by this change, which does what is left"
   );
 }

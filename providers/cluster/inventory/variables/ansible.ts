@@ -6,7 +6,7 @@ import { sh } from "../../../formats/text/quote.ts";
 import { cleanupOnExit } from "../../../formats/text/shell-cleanup.ts";
 import { parseJsonAs } from "../../api/json.ts";
 import { parseFramedOutput, partUtf8, withFramedOutput } from "../../host/framed-output.ts";
-import { ansibleTimeout } from "../ansible-check.ts";
+import { ansibleTimeoutSeconds } from "../ansible-check.ts";
 
 /**
  * Runs no inventory scripts, and never prompts for a password. Ansible's log is disabled, because it would record the
@@ -19,7 +19,7 @@ dir=$(mktemp -d) || exit 1
 ${cleanupOnExit('rm -rf -- "$dir"')}
 export LC_ALL=C.UTF-8 ANSIBLE_LOCAL_TEMP="$dir" ANSIBLE_LOG_PATH=/dev/null ANSIBLE_ASK_VAULT_PASS=false
 export ANSIBLE_INVENTORY_ENABLED=yaml,ini ANSIBLE_INVENTORY_UNPARSED_FAILED=true ANSIBLE_INVENTORY_EXPORT=false
-list() { ${sh`cd -- ${folder} && timeout ${ansibleTimeout} ansible-inventory -i ${path} --list`} 2>/dev/null </dev/null; }
+list() { ${sh`cd -- ${folder} && timeout ${ansibleTimeoutSeconds} ansible-inventory -i ${path} --list`} 2>/dev/null </dev/null; }
 checked list list`);
 
 /** Formats the environment for stdin, which hides it from `ps`. A vault password script may need any variable. */
@@ -29,14 +29,14 @@ export const environmentAsInput = (environment: Readonly<Record<string, string |
     .map(([name, value = ""]) => sh`command export ${`${name}=${value}`}\n`)
     .join("");
 
-const listSchema = z.object({
+const inventoryListSchema = z.object({
   _meta: z.object({ hostvars: z.record(z.string(), z.record(z.string(), z.unknown())) }),
 });
 
 /** Returns the variables of each host. The result is empty if Ansible is not installed or failed. */
 export function parseAnsibleVariables(stdout: string): Map<string, Variables> {
   const part = parseFramedOutput(stdout).get("list");
-  const { _meta: meta } = (part?.state === 0 && parseJsonAs(partUtf8(part), listSchema)) || {};
+  const { _meta: meta } = (part?.state === 0 && parseJsonAs(partUtf8(part), inventoryListSchema)) || {};
   return new Map(
     Object.entries(meta?.hostvars ?? {}).map(([host, variables]) => [
       host,

@@ -68,8 +68,8 @@ export function parseVarsFiles(
   const files = entries.toSorted(compareAnsibleOrder).map((entry) => ({ ...entry, ...readEntryVariables(entry) }));
   return {
     digest,
-    groups: variablesByOwner(files, "group_vars"),
-    hosts: variablesByOwner(files, "host_vars"),
+    groups: variablesByName(files, "group_vars"),
+    hosts: variablesByName(files, "host_vars"),
     unread: files.flatMap(({ path, problem }) => (problem === undefined ? [] : `${folder}/${path} (${problem})`)),
     repeated: files.map(({ path, repeated = [] }) => ({ path: `${folder}/${path}`, lines: repeated })),
   };
@@ -94,15 +94,15 @@ function readEntryVariables({ part }: VariableEntry): EntryVariables {
 }
 
 /** As in Ansible, a host or group uses the first of `name`, `.yml`, `.yaml`, `.json`. In a folder, later files win. */
-function variablesByOwner(files: readonly (VariableEntry & EntryVariables)[], folder: string): Map<string, Variables> {
-  const within = files.filter(({ path }) => path.startsWith(`${folder}/`));
-  const byName = groupBy(within, ({ path }) => path.split("/")[1] ?? "");
+function variablesByName(files: readonly (VariableEntry & EntryVariables)[], folder: string): Map<string, Variables> {
+  const inFolder = files.filter(({ path }) => path.startsWith(`${folder}/`));
+  const byName = groupBy(inFolder, ({ path }) => path.split("/")[1] ?? "");
   const owners = new Map<string, Variables>();
   for (const name of byName.keys()) {
-    const owner = name.replace(/\.(?:ya?ml|json)$/, "");
-    const effective =
-      ["", ".yml", ".yaml", ".json"].map((extension) => byName.get(owner + extension)).find(Boolean) ?? [];
-    owners.set(owner, new Map(effective.flatMap(({ variables = [] }) => [...variables])));
+    const hostOrGroup = name.replace(/\.(?:ya?ml|json)$/, "");
+    const usedFiles =
+      ["", ".yml", ".yaml", ".json"].map((extension) => byName.get(hostOrGroup + extension)).find(Boolean) ?? [];
+    owners.set(hostOrGroup, new Map(usedFiles.flatMap(({ variables = [] }) => [...variables])));
   }
   return owners;
 }

@@ -11,8 +11,8 @@ import { addressMatcher } from "../../../formats/addresses.ts";
 import { ifReachable, isReachable } from "../../../formats/facts.ts";
 import { escapeControls, sh } from "../../../formats/text/quote.ts";
 import { stayingMasters } from "../change-hosts.ts";
-import type { HealthPart, MasterFault, PartFault } from "../check-result.ts";
-import { hostsOfStayingMembers, identityOf, nodeNameOf } from "../identity.ts";
+import type { HealthComponent, MasterFault, ComponentFault } from "../check-result.ts";
+import { stayingEtcdHosts, identityOf, nodeNameOf } from "../identity.ts";
 import { hasMember } from "../members.ts";
 import type { Change, World } from "../world.ts";
 import { findPoolFaults } from "./pools.ts";
@@ -28,52 +28,53 @@ export const findMasterFaults = (world: World, change: Change): MasterFault[] =>
   stayingMasters(change).flatMap((master) => faultsOfMaster(master, world, change));
 
 function faultsOfMaster(master: string, world: World, change: Change): MasterFault[] {
-  const inPart = (part: HealthPart, faults: readonly PartFault[]): MasterFault[] =>
+  const asMasterFaults = (part: HealthComponent, faults: readonly ComponentFault[]): MasterFault[] =>
     faults.map(({ problem, fix }) => ({ master, part, problem: escapeControls(problem), fix: escapeControls(fix) }));
   const facts = world.hosts[master];
-  if (!isReachable(facts)) return inPart("host", [{ problem: `${master} cannot be reached`, fix: "repair SSH to it" }]);
+  if (!isReachable(facts))
+    return asMasterFaults("host", [{ problem: `${master} cannot be reached`, fix: "repair SSH to it" }]);
   const subject = { master, facts, world, change };
   const node = nodeFaults(subject);
   // The pool and endpoint checks need a ready API, and the sdn check needs a healthy Node.
   const isServing = facts.readiness.ready;
   return [
-    ...inPart("api", isServing ? [] : [apiFault(subject)]),
-    ...inPart("controllers", hasRunningControllers(facts) ? [] : [controllersFault(subject)]),
-    ...inPart("member", memberFaults(subject)),
-    ...inPart("node", node),
-    ...inPart("pool", isServing ? findPoolFaults(master, world, change) : []),
-    ...inPart("endpoints", isServing ? endpointFaults(subject) : []),
-    ...inPart("sdn", node.length === 0 ? sdnFaults(subject) : []),
+    ...asMasterFaults("api", isServing ? [] : [apiFault(subject)]),
+    ...asMasterFaults("controllers", hasRunningControllers(facts) ? [] : [controllersFault(subject)]),
+    ...asMasterFaults("member", memberFaults(subject)),
+    ...asMasterFaults("node", node),
+    ...asMasterFaults("pool", isServing ? findPoolFaults(master, world, change) : []),
+    ...asMasterFaults("endpoints", isServing ? endpointFaults(subject) : []),
+    ...asMasterFaults("sdn", node.length === 0 ? sdnFaults(subject) : []),
   ];
 }
 
 const howToEnable = (manifest: string): string =>
   `move ${masterPaths.disabled}/${manifest} to ${masterPaths.pods} on that host`;
 
-const apiFault = ({ master, facts }: CheckedMaster): PartFault =>
+const apiFault = ({ master, facts }: CheckedMaster): ComponentFault =>
   isManifestDisabled(facts, apiPod.manifest)
     ? { problem: `the API of ${master} is disabled`, fix: `to start it, ${howToEnable(apiPod.manifest)}` }
     : {
         problem: `the API of ${master} is not ready (${facts.readiness.seen})`,
-        fix: seeLogs("api"),
+        fix: logsHint("api"),
       };
 
-function controllersFault({ master, facts }: CheckedMaster): PartFault {
+function controllersFault({ master, facts }: CheckedMaster): ComponentFault {
   const { manifest } = controllersPod;
   if (isManifestDisabled(facts, manifest))
     return { problem: `the controllers of ${master} are disabled`, fix: `to start them, ${howToEnable(manifest)}` };
   const fix = facts.pods.includes(manifest)
-    ? seeLogs("controllers")
+    ? logsHint("controllers")
     : `copy ${masterPaths.pods}/${manifest} from another master`;
   return { problem: `the controllers of ${master} are not running`, fix };
 }
 
-function memberFaults({ master, facts, world, change }: CheckedMaster): PartFault[] {
-  if (!Object.hasOwn(hostsOfStayingMembers(change), master)) return [];
+function memberFaults({ master, facts, world, change }: CheckedMaster): ComponentFault[] {
+  if (!Object.hasOwn(stayingEtcdHosts(change), master)) return [];
   if (hasMember(master, world, change) === false)
     return [{ problem: `${master} has no etcd member`, fix: "join it again (docs/etcd.md)" }];
   if (facts.etcd?.healthy === true) return [];
-  const fix = `${seeLogs("etcd")}, and docs/etcd.md`;
+  const fix = `${logsHint("etcd")}, and docs/etcd.md`;
   return [{ problem: `the etcd member of ${master} is not healthy`, fix }];
 }
 
@@ -84,24 +85,25 @@ function factsIfQueried({ cluster }: World, query: "nodes" | "endpoints"): Clust
     : undefined;
 }
 
-const uncheckedFault = (what: string, command: string): PartFault => ({
+const uncheckedFault = (what: string, command: string): ComponentFault => ({
   problem: `${what} could not be checked`,
   fix: `make \`${command}\` work on the masters`,
 });
 
-function nodeFaults({ master, facts, world, change }: CheckedMaster): PartFault[] {
+function nodeFaults({ master, facts, world, change }: CheckedMaster): ComponentFault[] {
   const cluster = factsIfQueried(world, "nodes");
   if (cluster === undefined) return [uncheckedFault(`the Node of ${master}`, "oc get nodes")];
   const node = cluster.nodes.find(({ name }) => name === master);
   if (node?.ready === true) return [];
   const { unit = "atomic-openshift-node", active = false } = facts.nodeService ?? {};
-  const run = (verb: string): string => `run \`systemctl ${verb} ${unit}\` on that host`;
-  if (node === undefined) return [{ problem: `${master} has no Node`, fix: `to register it, ${run("restart")}` }];
-  const fix = active ? `see \`${sh`oc describe node ${nodeNameOf(master, change)}`}\`` : run("enable --now");
+  const systemctlHint = (verb: string): string => `run \`systemctl ${verb} ${unit}\` on that host`;
+  if (node === undefined)
+    return [{ problem: `${master} has no Node`, fix: `to register it, ${systemctlHint("restart")}` }];
+  const fix = active ? `see \`${sh`oc describe node ${nodeNameOf(master, change)}`}\`` : systemctlHint("enable --now");
   return [{ problem: `the Node of ${master} is NotReady`, fix }];
 }
 
-function endpointFaults({ master, facts, world, change }: CheckedMaster): PartFault[] {
+function endpointFaults({ master, facts, world, change }: CheckedMaster): ComponentFault[] {
   const cluster = factsIfQueried(world, "endpoints");
   if (cluster === undefined)
     return factsIfQueried(world, "nodes")
@@ -117,7 +119,7 @@ function endpointFaults({ master, facts, world, change }: CheckedMaster): PartFa
   return [{ problem: `${master} is not in the Endpoints of the kubernetes service`, fix }];
 }
 
-function sdnFaults({ master, world: { sdn }, change }: CheckedMaster): PartFault[] {
+function sdnFaults({ master, world: { sdn }, change }: CheckedMaster): ComponentFault[] {
   if (sdn === undefined) return [];
   const oc = `oc -n ${sdnNamespace}`;
   if ("unknown" in sdn) return [uncheckedFault(`the sdn pod of ${master}`, `${oc} get pods`)];
@@ -136,4 +138,4 @@ export function cordonedMasters({ cluster }: World, change: Change): string[] {
   return stayingMasters(change).filter((name) => cordoned.has(name));
 }
 
-const seeLogs = (pod: "api" | "controllers" | "etcd"): string => `see \`${masterLogsCommand(pod)}\` on that host`;
+const logsHint = (pod: "api" | "controllers" | "etcd"): string => `see \`${masterLogsCommand(pod)}\` on that host`;

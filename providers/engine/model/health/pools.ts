@@ -3,7 +3,7 @@ import type { BalancerFacts } from "../../../cluster/haproxy/facts.ts";
 import {
   backendOf,
   isInMaintenance,
-  isRowOf,
+  isStatsRowOf,
   isServerUp,
   runtimeCommand,
 } from "../../../cluster/haproxy/server-state.ts";
@@ -12,7 +12,7 @@ import { isReachable } from "../../../formats/facts.ts";
 import { type ServerFileEntry, apiLines } from "../../../formats/haproxy/edit.ts";
 import { undefinedIfRefused } from "../../../formats/text/refusal.ts";
 import { stayingMasters } from "../change-hosts.ts";
-import type { PartFault } from "../check-result.ts";
+import type { ComponentFault } from "../check-result.ts";
 import { identityAtBalancer } from "../pools.ts";
 import type { Change, World } from "../world.ts";
 
@@ -23,29 +23,29 @@ interface PoolFault {
 }
 
 /** Finds a master's faults in the haproxy pools. A fault that several load balancers have is reported once. */
-export function findPoolFaults(master: string, world: World, change: Change): PartFault[] {
+export function findPoolFaults(master: string, world: World, change: Change): ComponentFault[] {
   const faults = Object.entries(world.balancers).flatMap(([balancer, facts]) => {
     const found = isReachable(facts)
       ? faultsOnBalancer(master, facts, change)
       : [{ state: "could not be checked", fix: "make the load balancer reachable" }];
     return found.map((fault) => ({ ...fault, balancer }));
   });
-  return [...groupBy(faults, ({ state, fix }) => state + fix).values()].map((same) => ({
-    problem: `${master} ${same[0].state} on ${[...new Set(same.map(({ balancer }) => balancer))].join(", ")}`,
-    fix: same[0].fix,
+  return [...groupBy(faults, ({ state, fix }) => state + fix).values()].map((group) => ({
+    problem: `${master} ${group[0].state} on ${[...new Set(group.map(({ balancer }) => balancer))].join(", ")}`,
+    fix: group[0].fix,
   }));
 }
 
 function faultsOnBalancer(master: string, facts: BalancerFacts, change: Change): PoolFault[] {
   if (!facts.active) return [{ state: "gets no traffic", fix: "start haproxy there" }];
-  const linesOf = (name: string): ServerFileEntry[] | undefined =>
+  const serverLinesOf = (name: string): ServerFileEntry[] | undefined =>
     undefinedIfRefused(() => apiLines(facts.config, identityAtBalancer(facts, name, change)));
-  const lines = linesOf(master);
+  const lines = serverLinesOf(master);
   if (lines === undefined) return [];
   if (lines.length > 0) return lines.flatMap((line) => faultOfLine(line, facts) ?? []);
   // A pool may list only some masters on purpose, so a master is reported only if it is in no pool.
-  const servesOthers = stayingMasters(change).some((name) => (linesOf(name) ?? []).length > 0);
-  return servesOthers ? [{ state: "has no server line", fix: "add it, unless the plan of `pulumi up` does" }] : [];
+  const listsOtherMasters = stayingMasters(change).some((name) => (serverLinesOf(name) ?? []).length > 0);
+  return listsOtherMasters ? [{ state: "has no server line", fix: "add it, unless the plan of `pulumi up` does" }] : [];
 }
 
 function faultOfLine(line: ServerFileEntry, facts: BalancerFacts): PoolFault | undefined {
@@ -58,7 +58,7 @@ function faultOfLine(line: ServerFileEntry, facts: BalancerFacts): PoolFault | u
       : `remove \`disabled\` from its line in ${line.file}, and reload haproxy`;
     return { state: `is disabled in ${pool}`, fix };
   }
-  const row = stats?.find((candidate) => isRowOf(candidate, line));
+  const row = stats?.find((candidate) => isStatsRowOf(candidate, line));
   if (row === undefined) return { state: `is not loaded in ${pool}`, fix: "reload haproxy" };
   const fix = isInMaintenance([row], line)
     ? `send \`${runtimeCommand(facts, line, "ready")}\` to the stats socket`

@@ -20,12 +20,12 @@ export function dropFromIni(
     groups === undefined ? lines : lines.filter(({ section }) => groups.has(section.group)),
     names,
   );
-  const byLine = new Map(edits.map((edit) => [edit.line, edit.rest]));
-  const lineEnd = eolOf(lines);
+  const replacements = new Map(edits.map((edit) => [edit.line, edit.rest]));
+  const defaultEol = eolOf(lines);
   const kept = lines.flatMap((line) => {
-    const rest = byLine.get(line);
+    const rest = replacements.get(line);
     if (rest === undefined) return line;
-    return rest.map((body, at) => ({ body, eol: at < rest.length - 1 ? line.eol || lineEnd : line.eol }));
+    return rest.map((body, at) => ({ body, eol: at < rest.length - 1 ? line.eol || defaultEol : line.eol }));
   });
   return {
     text: joinLines(kept),
@@ -61,7 +61,7 @@ export function iniLineWithPattern(body: string, { start, end }: IniHost, patter
 }
 
 /** Returns the line number of each group's first section header, in file order. */
-function firstHeaders(sections: readonly IniSection[]): Map<string, number> {
+function firstHeaderLines(sections: readonly IniSection[]): Map<string, number> {
   const headers = new Map<string, number>();
   for (const { group, line } of sections) if (!headers.has(group)) headers.set(group, line);
   return headers;
@@ -71,15 +71,15 @@ export function inventoryOfIni(lines: readonly IniLine[]): Inventory {
   const sections = [...new Set(lines.map((line) => line.section))].filter(({ line }) => line > 0);
   return {
     hosts: lines.flatMap(({ host, section, number }) => (host ? declarationsOf(host, section.group, number) : [])),
-    known: firstHeaders(sections),
-    declared: firstHeaders(sections.filter(({ kind }) => kind !== "vars")),
+    known: firstHeaderLines(sections),
+    declared: firstHeaderLines(sections.filter(({ kind }) => kind !== "vars")),
     children: lines.flatMap(({ child, section, number }) =>
       child === undefined ? [] : [{ group: section.group, child, line: number, at: number }],
     ),
     variables: lines.flatMap(({ variable, section }) =>
       variable ? [{ group: section.group, key: variable[0], value: variable[1] }] : [],
     ),
-    varsOf: sections.filter(({ kind }) => kind === "vars").map(({ group, line }) => ({ group, line })),
+    varsSections: sections.filter(({ kind }) => kind === "vars").map(({ group, line }) => ({ group, line })),
   };
 }
 
@@ -90,21 +90,21 @@ const declarationsOf = ({ names, port, variables }: IniHost, group: string, line
 export function toFrontOfIni(lines: readonly IniLine[], { owner, name }: MoveToFront): string {
   const groupLines = lines.filter((line) => line.host && line.section.group === owner);
   const first = groupLines[0];
-  const from = groupLines.find((line) => line.host?.names.includes(name));
-  if (!first || !from?.host) return joinLines(lines);
-  const rest = iniLineWithout(from, new Set([name]));
-  const body = rest.length > 0 ? iniLineWithPattern(from.body, from.host, name) : from.body;
-  const comments = rest.length > 0 ? [] : commentsAbove(lines, from);
+  const hostLine = groupLines.find((line) => line.host?.names.includes(name));
+  if (!first || !hostLine?.host) return joinLines(lines);
+  const rest = iniLineWithout(hostLine, new Set([name]));
+  const body = rest.length > 0 ? iniLineWithPattern(hostLine.body, hostLine.host, name) : hostLine.body;
+  const comments = rest.length > 0 ? [] : commentsAbove(lines, hostLine);
   const target = commentsAbove(lines, first)[0] ?? first;
   const eol = eolOf(lines);
-  const moved: TextLine[] = [...comments, { body, eol: from.eol }];
-  const arranged = lines.flatMap((line): TextLine[] => {
-    const remaining = line === from ? rest.map((each) => ({ body: each, eol: from.eol })) : [line];
-    return [...(line === target ? moved : []), ...(comments.includes(line) ? [] : remaining)];
+  const movedLines: TextLine[] = [...comments, { body, eol: hostLine.eol }];
+  const reordered = lines.flatMap((line): TextLine[] => {
+    const remaining = line === hostLine ? rest.map((each) => ({ body: each, eol: hostLine.eol })) : [line];
+    return [...(line === target ? movedLines : []), ...(comments.includes(line) ? [] : remaining)];
   });
-  const last = lines.at(-1)?.eol ?? "";
+  const finalEol = lines.at(-1)?.eol ?? "";
   return joinLines(
-    arranged.map((line, at) => ({ body: line.body, eol: at === arranged.length - 1 ? last : line.eol || eol })),
+    reordered.map((line, at) => ({ body: line.body, eol: at === reordered.length - 1 ? finalEol : line.eol || eol })),
   );
 }
 

@@ -35,18 +35,18 @@ export interface IniLine {
   readonly variable?: readonly [key: string, value: VariableValue];
 }
 
-const HEADER = /^\[([^:\]\s]+)(?::(\w+))?\]\s*(?:#.*)?$/;
+const SECTION_HEADER = /^\[([^:\]\s]+)(?::(\w+))?\]\s*(?:#.*)?$/;
 
-const GROUP = /^([^:\]\s]+)\s*(?:#.*)?$/;
+const CHILD_GROUP_LINE = /^([^:\]\s]+)\s*(?:#.*)?$/;
 
-const KINDS: Record<string, IniSection["kind"]> = { hosts: "hosts", children: "children", vars: "vars" };
+const SECTION_KINDS: Record<string, IniSection["kind"]> = { hosts: "hosts", children: "children", vars: "vars" };
 
 /** Characters that Python's `splitlines` and `strip`, and therefore Ansible, treat differently from JavaScript. */
 const CONTROL_CHARACTER = /[\x0b-\x0d\x1c-\x1f\x85\u2028\u2029\ufeff]/;
 
 /** Parses the text like Ansible's `ini` inventory plugin. @throws Refusal for an invalid or encrypted line */
 export function readIni(text: string): IniLine[] {
-  const counts = new Map<string, number>();
+  const sectionCounts = new Map<string, number>();
   let section: IniSection = { group: "ungrouped", kind: "hosts", line: 0, occurrence: -1 };
   return splitLines(text).map(({ body, eol }, index) => {
     const number = index + 1;
@@ -64,9 +64,9 @@ export function readIni(text: string): IniLine[] {
     if (content.startsWith("$ANSIBLE_VAULT"))
       refuseLine("inventory-encrypted", number, "is encrypted by ansible-vault", "decrypt the file first");
     if (content === "" || content.startsWith("#") || content.startsWith(";")) return { number, body, eol, section };
-    const header = content.startsWith("[") ? HEADER.exec(content) : null;
+    const header = content.startsWith("[") ? SECTION_HEADER.exec(content) : null;
     if (header) {
-      section = parseSectionHeader(header, number, counts);
+      section = parseSectionHeader(header, number, sectionCounts);
       return { number, body, eol, section };
     }
     if (content.startsWith("[") && content.endsWith("]")) refuseLine("inventory-line", number, "is no section header");
@@ -88,13 +88,13 @@ function refuseControlCharacter(body: string, line: number): never {
 function parseSectionHeader(
   [, group = "", tag = "hosts"]: RegExpExecArray,
   line: number,
-  counts: Map<string, number>,
+  sectionCounts: Map<string, number>,
 ): IniSection {
-  const kind = Object.hasOwn(KINDS, tag) ? KINDS[tag] : undefined;
+  const kind = Object.hasOwn(SECTION_KINDS, tag) ? SECTION_KINDS[tag] : undefined;
   if (!kind) return refuseLine("inventory-line", line, `opens a section of the unknown kind ":${tag}"`);
   const id = `${group}:${kind}`;
-  const occurrence = counts.get(id) ?? 0;
-  counts.set(id, occurrence + 1);
+  const occurrence = sectionCounts.get(id) ?? 0;
+  sectionCounts.set(id, occurrence + 1);
   return { group, kind, line, occurrence };
 }
 
@@ -107,7 +107,9 @@ function readDeclaration(
   const content = body.trim();
   if (kind === "children")
     return {
-      child: GROUP.exec(content)?.[1] ?? refuseLine("inventory-line", line, `of [${group}:children] is no group name`),
+      child:
+        CHILD_GROUP_LINE.exec(content)?.[1] ??
+        refuseLine("inventory-line", line, `of [${group}:children] is no group name`),
     };
   const at = content.indexOf("=");
   if (at < 0) refuseLine("inventory-line", line, `of [${group}:vars] has no "="`);
@@ -120,18 +122,18 @@ function readIniHost(body: string, line: number): IniHost {
   const indent = body.length - body.trimStart().length;
   try {
     const words = splitHostLine(body.trim());
-    const first = words[0];
-    if (!first || first.value === "") throw new SyntaxError("no host name");
-    const parsed = parseHostPattern(first.value);
-    if (first.value.trim() === "---" || (first.value.trim().endsWith(":") && parsed.port === undefined))
+    const nameWord = words[0];
+    if (!nameWord || nameWord.value === "") throw new SyntaxError("no host name");
+    const parsed = parseHostPattern(nameWord.value);
+    if (nameWord.value.trim() === "---" || (nameWord.value.trim().endsWith(":") && parsed.port === undefined))
       throw new SyntaxError(
-        `${first.value} looks like YAML, which Ansible expects in files that end in .yml, .yaml or .json`,
+        `${nameWord.value} looks like YAML, which Ansible expects in files that end in .yml, .yaml or .json`,
       );
     const variables = words.length === 1 ? noVariables : readHostVariables(words);
-    const written = body.slice(indent + first.start, indent + first.end);
-    const inQuotes = written === `"${first.value}"` || written === `'${first.value}'`;
-    const start = indent + first.start + parsed.at + (inQuotes ? 1 : 0);
-    const quoted = written !== first.value && !inQuotes;
+    const rawName = body.slice(indent + nameWord.start, indent + nameWord.end);
+    const inQuotes = rawName === `"${nameWord.value}"` || rawName === `'${nameWord.value}'`;
+    const start = indent + nameWord.start + parsed.at + (inQuotes ? 1 : 0);
+    const quoted = rawName !== nameWord.value && !inQuotes;
     return { ...parsed, variables, start, end: start + parsed.pattern.length, quoted };
   } catch (error) {
     if (error instanceof RangeError || error instanceof SyntaxError)

@@ -30,7 +30,7 @@ export function restoreToIni(
   );
   const insertions = edits.map((edit) => insertionOf(edit, formerLines(edit, edits, before), current));
   const ordered = insertions.toSorted((a, b) => a.at - b.at);
-  return { text: joinLines(withInsertions(current, ordered)), restored: placesAfterInsertions(ordered) };
+  return { text: joinLines(withInsertions(current, ordered)), restored: insertedLocations(ordered) };
 }
 
 /** Adds a host, without variables, after the group's last host. A group without hosts is not changed. */
@@ -43,7 +43,7 @@ export function appendToIniGroup(text: string, group: string, name: string): str
   );
 }
 
-function placesAfterInsertions(ordered: readonly GroupInsertion[]): GroupLocation[] {
+function insertedLocations(ordered: readonly GroupInsertion[]): GroupLocation[] {
   let shift = 0;
   return ordered.map(({ group, at, replaced, lines }) => {
     const line = at + shift + 1;
@@ -63,34 +63,38 @@ function formerLines({ line }: IniEdit, edits: readonly IniEdit[], before: reado
 
 /** Returns the lines that remain of a host range after the host is removed: those before it, and those after it. */
 function splitAroundHost({ line, rest }: IniEdit): [FormerLine[], FormerLine[]] {
-  const order = line.host?.names ?? [];
+  const rangeNames = line.host?.names ?? [];
   const lines = rest.flatMap((body) => readIni(body));
-  const hostIndex = order.findIndex((name) => !lines.some((each) => each.host?.names.includes(name)));
-  const isAbove = (each: IniLine): boolean => order.indexOf(each.host?.names[0] ?? "") < hostIndex;
-  const keyed = (each: IniLine): FormerLine => ({ key: keyOf(each) });
-  return [lines.filter(isAbove).map(keyed), lines.filter((each) => !isAbove(each)).map(keyed)];
+  const hostIndex = rangeNames.findIndex((name) => !lines.some((each) => each.host?.names.includes(name)));
+  const isAbove = (each: IniLine): boolean => rangeNames.indexOf(each.host?.names[0] ?? "") < hostIndex;
+  const toFormerLine = (each: IniLine): FormerLine => ({ key: keyOf(each) });
+  return [lines.filter(isAbove).map(toFormerLine), lines.filter((each) => !isAbove(each)).map(toFormerLine)];
 }
 
 function insertionOf(edit: IniEdit, former: readonly FormerLine[], current: readonly IniLine[]): GroupInsertion {
   const { line, rest } = edit;
   const { group, line: headerLine } = line.section;
-  const present = current.filter(inSectionOf(line));
-  const headers = headerLine > 0 ? 1 : 0;
-  if (present.length < headers) refuseMissingGroup(line);
-  const start = (present[0]?.number ?? 1) - 1;
-  const aligned = alignLines(
+  const sectionLines = current.filter(inSectionOf(line));
+  const headerCount = headerLine > 0 ? 1 : 0;
+  if (sectionLines.length < headerCount) refuseMissingGroup(line);
+  const start = (sectionLines[0]?.number ?? 1) - 1;
+  const alignment = alignLines(
     former.map(({ key }, at) => key ?? `gap ${at}`),
-    present.map(keyOf),
+    sectionLines.map(keyOf),
   );
-  const gap = former.findIndex((each) => each.edit === edit);
+  const removedIndex = former.findIndex((each) => each.edit === edit);
   const linesAbove = splitAroundHost(edit)[0].length;
-  const top = aligned[linesAbove > 0 ? gap - linesAbove : gap + 1];
-  if (top !== undefined && rest.length > 0 && rest.every((body, at) => present[top + at]?.body === body)) {
-    return { group, at: start + top, replaced: rest.length, lines: [line] };
+  const firstRestIndex = alignment[linesAbove > 0 ? removedIndex - linesAbove : removedIndex + 1];
+  if (
+    firstRestIndex !== undefined &&
+    rest.length > 0 &&
+    rest.every((body, at) => sectionLines[firstRestIndex + at]?.body === body)
+  ) {
+    return { group, at: start + firstRestIndex, replaced: rest.length, lines: [line] };
   }
-  const above = aligned.slice(headers, gap).findLast((each) => each !== undefined);
-  const below = aligned.slice(gap + 1).find((each) => each !== undefined);
-  const at = above !== undefined ? above + 1 : (below ?? indexAfterHosts(present, headers));
+  const above = alignment.slice(headerCount, removedIndex).findLast((each) => each !== undefined);
+  const below = alignment.slice(removedIndex + 1).find((each) => each !== undefined);
+  const at = above !== undefined ? above + 1 : (below ?? indexAfterHosts(sectionLines, headerCount));
   return { group, at: start + at, replaced: 0, lines: linesOfHost(edit) };
 }
 
@@ -98,8 +102,8 @@ function insertionOf(edit: IniEdit, former: readonly FormerLine[], current: read
 function linesOfHost({ line, rest }: IniEdit): TextLine[] {
   const { host, body, eol } = line;
   if (!host || rest.length === 0) return [line];
-  const others = new Set(rest.flatMap((each) => readIni(each)[0]?.host?.names ?? []));
-  const names = host.names.filter((name) => !others.has(name));
+  const otherNames = new Set(rest.flatMap((each) => readIni(each)[0]?.host?.names ?? []));
+  const names = host.names.filter((name) => !otherNames.has(name));
   return names.map((name) => ({ body: iniLineWithPattern(body, host, name), eol: eol || "\n" }));
 }
 
@@ -113,8 +117,8 @@ function keyOf({ host, body }: IniLine): string {
   return host ? `host ${host.pattern}` : `line ${body}`;
 }
 
-function indexAfterHosts(present: readonly IniLine[], headers: number): number {
-  return Math.max(headers, present.findLastIndex((line) => line.host !== undefined) + 1);
+function indexAfterHosts(sectionLines: readonly IniLine[], headerCount: number): number {
+  return Math.max(headerCount, sectionLines.findLastIndex((line) => line.host !== undefined) + 1);
 }
 
 function refuseMissingGroup({ section, number, body }: IniLine): never {

@@ -13,16 +13,16 @@ export interface InventoryWord {
 export const splitHostLine = (body: string): InventoryWord[] => splitOrdinaryLine(body) ?? splitAnyLine(body);
 
 /** Matches ordinary characters, optionally followed by one quoted part that ends the word. */
-const WORD = /[^ \t"'\\#]*(?:"[^"\\]*"|'[^']*')?(?=[ \t]|$)/y;
+const SIMPLE_WORD = /[^ \t"'\\#]*(?:"[^"\\]*"|'[^']*')?(?=[ \t]|$)/y;
 
 /** Quickly splits a line that has no comment, no escapes and only simple quotes. Returns undefined for other lines. */
 function splitOrdinaryLine(body: string): InventoryWord[] | undefined {
   const words: InventoryWord[] = [];
   for (let start = 0; start < body.length; start += 1) {
     if (body.charAt(start) === " " || body.charAt(start) === "\t") continue;
-    WORD.lastIndex = start;
-    if (!WORD.test(body)) return undefined;
-    const end = WORD.lastIndex;
+    SIMPLE_WORD.lastIndex = start;
+    if (!SIMPLE_WORD.test(body)) return undefined;
+    const end = SIMPLE_WORD.lastIndex;
     words.push({ value: unquoted(body.slice(start, end)), start, end });
     start = end;
   }
@@ -36,43 +36,43 @@ function unquoted(word: string): string {
 
 function splitAnyLine(body: string): InventoryWord[] {
   const words: InventoryWord[] = [];
-  let open: { value: string; start: number } | undefined;
+  let currentWord: { value: string; start: number } | undefined;
   let quote = "";
   let at = 0;
-  const close = (): void => {
-    if (open) words.push({ ...open, end: at });
-    open = undefined;
+  const endWord = (): void => {
+    if (currentWord) words.push({ ...currentWord, end: at });
+    currentWord = undefined;
   };
   while (at < body.length) {
     const char = body.charAt(at);
     if (quote === "" && char === "#") break;
-    if (quote === "" && (char === " " || char === "\t")) close();
+    if (quote === "" && (char === " " || char === "\t")) endWord();
     else {
-      open ??= { value: "", start: at };
-      const plain = endOfPlainText(body, at);
-      if (plain > at) {
-        open.value += body.slice(at, plain);
-        at = plain;
+      currentWord ??= { value: "", start: at };
+      const plainEnd = endOfPlainText(body, at);
+      if (plainEnd > at) {
+        currentWord.value += body.slice(at, plainEnd);
+        at = plainEnd;
         continue;
       }
       if (char === quote) quote = "";
       else if (quote === "" && (char === '"' || char === "'")) quote = char;
-      else if (isEscape(char, body.charAt(at + 1), quote)) open.value += body.charAt(++at);
-      else open.value += char;
+      else if (isEscape(char, body.charAt(at + 1), quote)) currentWord.value += body.charAt(++at);
+      else currentWord.value += char;
     }
     at += 1;
   }
-  close();
+  endWord();
   if (quote !== "") throw new SyntaxError("a quote that is never closed");
   return words;
 }
 
-const SPECIAL = /[ \t"'\\#]/g;
+const SPECIAL_CHAR = /[ \t"'\\#]/g;
 
 /** Returns the index of the next character that has a special meaning, or the length of the line. */
 function endOfPlainText(body: string, from: number): number {
-  SPECIAL.lastIndex = from;
-  return SPECIAL.exec(body)?.index ?? body.length;
+  SPECIAL_CHAR.lastIndex = from;
+  return SPECIAL_CHAR.exec(body)?.index ?? body.length;
 }
 
 function isEscape(char: string, next: string, quote: string): boolean {

@@ -11,7 +11,7 @@ export interface IntendedChange {
   /** The hosts that move to the front of a group. Their position is ignored in the comparison. */
   readonly moved?: ReadonlySet<string>;
   /** The hosts that leave only some of their groups. They are ignored in the comparison. */
-  readonly partly?: ReadonlySet<string>;
+  readonly partlyLeaving?: ReadonlySet<string>;
 }
 
 /**
@@ -27,7 +27,7 @@ export function verifyInventoryEdit(
   if (difference !== undefined)
     throw new Refusal(
       "edit-changes-others",
-      `taking out ${truncatedList([...intended.leaving, ...(intended.partly ?? [])], 5)} would change the inventory otherwise: ${difference}; edit it by hand`,
+      `taking out ${truncatedList([...intended.leaving, ...(intended.partlyLeaving ?? [])], 5)} would change the inventory otherwise: ${difference}; edit it by hand`,
     );
 }
 
@@ -37,15 +37,15 @@ export function inventoryDifference(
   after: ResolvedInventory,
   intended: IntendedChange,
 ): string | undefined {
-  const compared = new Map<Variables, Variables>();
+  const knownEqual = new Map<Variables, Variables>();
   for (const [name, host] of before.hosts) {
-    if (intended.partly?.has(name) === true) continue;
+    if (intended.partlyLeaving?.has(name) === true) continue;
     const current = after.hosts.get(name);
     if (intended.leaving.has(name)) {
       if (current) return `${name} would still be in ${current.groups.filter((group) => group !== "all").join(", ")}`;
       continue;
     }
-    const change = current ? hostDifference(host, current, compared) : "would be gone";
+    const change = current ? hostDifference(host, current, knownEqual) : "would be gone";
     if (change !== undefined) return `${name} ${change}`;
   }
   const added = [...after.hosts.keys()].find((name) => !before.hosts.has(name));
@@ -62,32 +62,34 @@ export function inventoryDifference(
 function hostDifference(
   before: ResolvedHost,
   after: ResolvedHost,
-  compared: Map<Variables, Variables>,
+  knownEqual: Map<Variables, Variables>,
 ): string | undefined {
-  const lost = before.groups.find((group) => !after.groups.includes(group));
-  if (lost !== undefined) return `would leave the group ${lost}`;
-  const joined = after.groups.find((group) => !before.groups.includes(group));
-  if (joined !== undefined) return `would join the group ${joined}`;
-  const isKnown = compared.get(before.inherited) === after.inherited;
+  const leftGroup = before.groups.find((group) => !after.groups.includes(group));
+  if (leftGroup !== undefined) return `would leave the group ${leftGroup}`;
+  const joinedGroup = after.groups.find((group) => !before.groups.includes(group));
+  if (joinedGroup !== undefined) return `would join the group ${joinedGroup}`;
+  const isKnownEqual = knownEqual.get(before.inherited) === after.inherited;
   const key =
     findDifferingKey(before.own, after.own) ??
-    (isKnown ? undefined : findDifferingKey(before.inherited, after.inherited));
-  if (key === undefined) compared.set(before.inherited, after.inherited);
+    (isKnownEqual ? undefined : findDifferingKey(before.inherited, after.inherited));
+  if (key === undefined) knownEqual.set(before.inherited, after.inherited);
   return key === undefined ? undefined : `would have another value of ${key}`;
 }
 
 function groupDifference(
   before: ResolvedGroup,
   after: ResolvedGroup,
-  { leaving, moved, partly }: IntendedChange,
+  { leaving, moved, partlyLeaving }: IntendedChange,
 ): string | undefined {
   const key = findDifferingKey(before.variables, after.variables);
   if (key !== undefined) return `would have another value of ${key}`;
   if (before.priority !== after.priority) return "would have another priority";
   if (!isSameOrder(before.parents.toSorted(), after.parents.toSorted())) return "would have other parents";
-  const order = (names: readonly string[]): string[] =>
-    names.filter((name) => !leaving.has(name) && moved?.has(name) !== true && partly?.has(name) !== true);
-  return isSameOrder(order(before.hosts), order(after.hosts)) ? undefined : "would have its hosts in another order";
+  const comparedHosts = (names: readonly string[]): string[] =>
+    names.filter((name) => !leaving.has(name) && moved?.has(name) !== true && partlyLeaving?.has(name) !== true);
+  return isSameOrder(comparedHosts(before.hosts), comparedHosts(after.hosts))
+    ? undefined
+    : "would have its hosts in another order";
 }
 
 const isSameOrder = (a: readonly string[], b: readonly string[]): boolean =>
@@ -96,8 +98,8 @@ const isSameOrder = (a: readonly string[], b: readonly string[]): boolean =>
 /** Finds a key whose value differs between the two sets of variables. */
 export function findDifferingKey(before: Variables, after: Variables): string | undefined {
   if (before === after) return undefined;
-  const gone = [...after.keys()].find((key) => !before.has(key));
-  if (gone !== undefined) return gone;
+  const addedKey = [...after.keys()].find((key) => !before.has(key));
+  if (addedKey !== undefined) return addedKey;
   for (const [key, value] of before) if (!isSameValue(value, after.get(key))) return key;
   return undefined;
 }

@@ -16,10 +16,10 @@ export function namesOfHost(
   host: HostIdentity,
 ): Set<string> {
   const aliases: { name: string; port: string; line: number; file: string | undefined }[] = [];
-  const exact: string[] = [];
+  const exactNames: string[] = [];
   const isHost = addressMatcher(host);
   for (const { name, each } of findMatchingHosts(resolved, host)) {
-    if (isHost(name)) exact.push(name);
+    if (isHost(name)) exactNames.push(name);
     if (!addressTexts(each).some((address) => isHost(unquotePython(address)))) continue;
     const declaration = declarationsOfName(inventory, name).findLast(
       ({ variables }) => variables.has("ansible_host") || variables.has("ansible_ssh_host"),
@@ -33,20 +33,20 @@ export function namesOfHost(
     });
   }
   const [first] = aliases;
-  const other = aliases
+  const conflicting = aliases
     .slice(1)
     .find(({ line, file, port }) => (line === first?.line && file === first.file) || port !== first?.port);
-  if (first && other) {
-    const where = ({ line, file }: { line: number; file: string | undefined }) =>
+  if (first && conflicting) {
+    const locationOf = ({ line, file }: { line: number; file: string | undefined }) =>
       line > 0 ? `line ${line}${file === undefined ? "" : ` of ${file}`}` : (file ?? "a group");
     throw new Refusal(
       "host-address-shared",
-      `inventory ${where(other)} gives ${other.name} the address of ${first.name} (${where(first)}), but ` +
+      `inventory ${locationOf(conflicting)} gives ${conflicting.name} the address of ${first.name} (${locationOf(first)}), but ` +
         `another port or at the same place, so it cannot be told which is ${host.name}; take it out by hand`,
-      { about: where(other) },
+      { about: locationOf(conflicting) },
     );
   }
-  return new Set([...exact, ...aliases.map(({ name }) => name)]);
+  return new Set([...exactNames, ...aliases.map(({ name }) => name)]);
 }
 
 interface ListedHost {

@@ -26,10 +26,10 @@ export function parseHostPattern(word: string): HostPattern {
 
 function withoutPort(word: string): Omit<HostPattern, "names"> {
   const bracketed = /^\[(.+)\]:(\d+)$/.exec(word);
-  const inside = bracketed?.[1] ?? word;
-  const plain = /^((?:[^:[\]]|\[[^\]]*\])*):(\d+)$/.exec(inside);
-  const pattern = plain?.[1] ?? inside;
-  const port = plain?.[2] ?? bracketed?.[2];
+  const unbracketed = bracketed?.[1] ?? word;
+  const hostPortMatch = /^((?:[^:[\]]|\[[^\]]*\])*):(\d+)$/.exec(unbracketed);
+  const pattern = hostPortMatch?.[1] ?? unbracketed;
+  const port = hostPortMatch?.[2] ?? bracketed?.[2];
   return port !== undefined && isAddressPattern(pattern)
     ? { pattern, port: String(Number(port)), at: bracketed ? 1 : 0 }
     : { pattern: word, port: undefined, at: 0 };

@@ -74,18 +74,18 @@ export interface Inventory {
   readonly children: readonly GroupChild[];
   readonly variables: readonly { readonly group: string; readonly key: string; readonly value: VariableValue }[];
   /** The groups that have a `[g:vars]` section, with the header's line number. */
-  readonly varsOf: readonly { readonly group: string; readonly line: number }[];
+  readonly varsSections: readonly { readonly group: string; readonly line: number }[];
   /** The YAML lines that set a variable, or a key within a variable, a second time. */
   readonly repeated?: readonly number[];
 }
 
 /** Like Ansible, picks YAML if the extension (`.yml`, `.yaml`, `.json` or none) and the content both fit. */
 export function detectInventoryFormat({ path, text }: Readonly<Record<"path" | "text", string>>): InventoryFormat {
-  const isNamedYaml = /\.(?:ya?ml|json)$/.test(path);
-  if (!isNamedYaml && /\.[^./]*$/.test(path)) return "ini";
-  const first = firstContentLine(text);
-  if (isNamedYaml) return /^\[[^\]:]+(?::\w+)?\]\s*(?:[#;].*)?$/.test(first) ? "ini" : "yaml";
-  return /^(?:---(?:\s|$)|\{|(?:"[^"]*"|'[^']*'|[^\s"'[\]{}=#:]+)\s*:(?:\s|$))/.test(first) ? "yaml" : "ini";
+  const hasYamlExtension = /\.(?:ya?ml|json)$/.test(path);
+  if (!hasYamlExtension && /\.[^./]*$/.test(path)) return "ini";
+  const firstLine = firstContentLine(text);
+  if (hasYamlExtension) return /^\[[^\]:]+(?::\w+)?\]\s*(?:[#;].*)?$/.test(firstLine) ? "ini" : "yaml";
+  return /^(?:---(?:\s|$)|\{|(?:"[^"]*"|'[^']*'|[^\s"'[\]{}=#:]+)\s*:(?:\s|$))/.test(firstLine) ? "yaml" : "ini";
 }
 
 /** Returns the first line that is neither blank nor a comment, trimmed. */

@@ -12,12 +12,14 @@ interface ParsedInventory {
 }
 
 /** The openshift-ansible groups that give a host a role other than etcd. */
-const otherRoles = ["masters", "nodes", "lb", "nfs", "glusterfs", "glusterfs_registry"];
+const otherRoleGroups = ["masters", "nodes", "lb", "nfs", "glusterfs", "glusterfs_registry"];
 
 /** Returns `[etcd]` and those of its descendant groups that give a host no other role. */
 export function etcdOnlyGroups(resolved: ResolvedInventory): Set<string> {
-  const shared = new Set(otherRoles.flatMap((group) => groupWithDescendants(resolved, group)));
-  return new Set(groupWithDescendants(resolved, "etcd").filter((group) => group === "etcd" || !shared.has(group)));
+  const otherRoleTree = new Set(otherRoleGroups.flatMap((group) => groupWithDescendants(resolved, group)));
+  return new Set(
+    groupWithDescendants(resolved, "etcd").filter((group) => group === "etcd" || !otherRoleTree.has(group)),
+  );
 }
 
 /** Returns the groups that list the host, except `[etcd]` and those of its descendants that give no other role. */
@@ -34,12 +36,12 @@ export function verifyLeftEtcd(before: ParsedInventory, after: ResolvedInventory
   };
   const others = nonEtcdGroups(before, name);
   if (newHost?.groups.includes("etcd") === true) {
-    const through = others.filter((group) => groupWithDescendants(after, "etcd").includes(group));
-    refuse(`[etcd] has it through [${through.join("], [")}]: list the hosts of [etcd] one by one instead`);
+    const viaGroups = others.filter((group) => groupWithDescendants(after, "etcd").includes(group));
+    refuse(`[etcd] has it through [${viaGroups.join("], [")}]: list the hosts of [etcd] one by one instead`);
   }
   const kept = [
     ...others.filter((group) => group !== "ungrouped"),
-    ...otherRoles.filter((group) => oldHost?.groups.includes(group)),
+    ...otherRoleGroups.filter((group) => oldHost?.groups.includes(group)),
   ];
   const lost = kept.find((group) => newHost?.groups.includes(group) !== true);
   if (lost !== undefined) refuse(`would leave [${lost}] too, since both share its line: write them apart`);
@@ -56,10 +58,10 @@ export const formatGroups = (groups: readonly string[]): string => groups.map((g
 
 /** Returns the groups from which a host must not be removed: the `kept` groups, their descendants and ancestors. */
 export function groupsToKeep(resolved: ResolvedInventory, kept: readonly KeptGroup[]): Set<string> {
-  const above = new Set<string>(kept);
-  for (const group of above) for (const parent of resolved.groups.get(group)?.parents ?? []) above.add(parent);
-  const below = kept.flatMap((group) => groupWithDescendants(resolved, group));
-  return new Set(kept.length === 0 ? [] : ["ungrouped", ...above, ...below]);
+  const ancestors = new Set<string>(kept);
+  for (const group of ancestors) for (const parent of resolved.groups.get(group)?.parents ?? []) ancestors.add(parent);
+  const descendants = kept.flatMap((group) => groupWithDescendants(resolved, group));
+  return new Set(kept.length === 0 ? [] : ["ungrouped", ...ancestors, ...descendants]);
 }
 
 /** For each role, a test for whether the role needs a variable that is set on the host's own lines. */
@@ -83,17 +85,20 @@ export function verifyKeptGroups(
   kept: readonly KeptGroup[],
 ): void {
   const [oldHost, newHost] = [before.hosts.get(name), after.hosts.get(name)];
-  const where = formatGroups(kept);
+  const groupList = formatGroups(kept);
   const refusal = (reason: string): Refusal =>
-    new Refusal("group-shared", `${name} is to stay in ${where} alone, and ${reason}`, { about: name });
+    new Refusal("group-shared", `${name} is to stay in ${groupList} alone, and ${reason}`, { about: name });
   const lost = kept.filter((group) => newHost?.groups.includes(group) !== true);
   if (oldHost === undefined || newHost === undefined || lost.length > 0)
     throw refusal(`would leave ${formatGroups(lost)} too, since another group shares its line: write them apart`);
-  const role = [...otherRoles, "etcd"].find(
+  const extraRole = [...otherRoleGroups, "etcd"].find(
     (group) => newHost.groups.includes(group) && !kept.some((own) => own === group),
   );
-  if (role !== undefined)
-    throw refusal(`its line there puts it into [${role}] too: list the hosts of ${where} and of [${role}] apart`);
+  if (extraRole !== undefined)
+    throw refusal(
+      `its line there puts it into [${extraRole}] too: list the hosts of ${groupList} and of [${extraRole}] apart`,
+    );
   const key = findDifferingKey(neededVariables(oldHost, kept), neededVariables(newHost, kept));
-  if (key !== undefined) throw refusal(`has its ${key} from a group that it leaves: set that on its line in ${where}`);
+  if (key !== undefined)
+    throw refusal(`has its ${key} from a group that it leaves: set that on its line in ${groupList}`);
 }

@@ -28,8 +28,8 @@ export function findMoveToFront(
   const owner = groupWithDescendants(resolved, group).find((each) =>
     inventory.hosts.some((entry) => entry.group === each),
   );
-  const isInOwner = inventory.hosts.some((each) => each.group === owner && each.name === name);
-  if (owner !== undefined && isInOwner) return { owner, name };
+  const isListedThere = inventory.hosts.some((each) => each.group === owner && each.name === name);
+  if (owner !== undefined && isListedThere) return { owner, name };
   throw new Refusal(
     "first-in-other-group",
     `${name} is to be the first of [${group}] in the inventory, which takes its first host from [${owner ?? ""}], and ` +
@@ -40,7 +40,7 @@ export function findMoveToFront(
 
 /** Returns the group and its descendants breadth-first, which is the order in which Ansible collects their hosts. */
 export function groupWithDescendants(resolved: ResolvedInventory, group: string): string[] {
-  const order = new Set([group]);
-  for (const each of order) for (const child of resolved.groups.get(each)?.children ?? []) order.add(child);
-  return [...order];
+  const visited = new Set([group]);
+  for (const each of visited) for (const child of resolved.groups.get(each)?.children ?? []) visited.add(child);
+  return [...visited];
 }

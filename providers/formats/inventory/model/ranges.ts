@@ -21,29 +21,29 @@ export function expandPattern(pattern: string): string[] {
 }
 
 /** Removes hosts from a pattern by splitting its ranges as little as possible: `m[1:4]` minus m2 is `m1`, `m[3:4]`. */
-export function patternsWithout(pattern: string, isRemoved: (name: string) => boolean, before = ""): string[] {
+export function patternsWithout(pattern: string, isRemoved: (name: string) => boolean, prefix = ""): string[] {
   const range = firstRange(pattern);
-  if (!range) return isRemoved(before + pattern) ? [] : [before + pattern];
+  if (!range) return isRemoved(prefix + pattern) ? [] : [prefix + pattern];
   const tails = expandPattern(range.tail);
-  const isAffected = (value: string): boolean => tails.some((tail) => isRemoved(before + range.head + value + tail));
+  const isAffected = (value: string): boolean => tails.some((tail) => isRemoved(prefix + range.head + value + tail));
   return runsOf(range.values, isAffected).flatMap((run) => {
     const [first = ""] = run;
-    const start = before + range.head;
+    const fixedStart = prefix + range.head;
     return isAffected(first)
-      ? patternsWithout(range.tail, isRemoved, start + first)
-      : [start + formatRange(run, range.step) + range.tail];
+      ? patternsWithout(range.tail, isRemoved, fixedStart + first)
+      : [fixedStart + formatRange(run, range.step) + range.tail];
   });
 }
 
 /** Splits a range's values into runs of consecutive unaffected values. Each affected value forms a run of its own. */
 function runsOf(values: readonly string[], isAffected: (value: string) => boolean): string[][] {
   const runs: string[][] = [];
-  let open = false;
+  let isRunOpen = false;
   for (const value of values) {
-    const stays = !isAffected(value);
-    if (stays && open) runs.at(-1)?.push(value);
+    const isKept = !isAffected(value);
+    if (isKept && isRunOpen) runs.at(-1)?.push(value);
     else runs.push([value]);
-    open = stays;
+    isRunOpen = isKept;
   }
   return runs;
 }
@@ -58,12 +58,12 @@ function firstRange(pattern: string): Range | undefined {
   if (!/[[\]]/.test(pattern)) return undefined;
   const match = /^([^[\]]*)\[([^[\]]*)\](.*)$/.exec(pattern);
   if (!match) throw new RangeError(`${pattern} has a bracket without its partner`);
-  const [, head = "", inside = "", tail = ""] = match;
-  return { head, tail, ...rangeValues(inside, pattern) };
+  const [, head = "", rangeText = "", tail = ""] = match;
+  return { head, tail, ...rangeValues(rangeText, pattern) };
 }
 
-function rangeValues(inside: string, pattern: string): { values: string[]; step: number } {
-  const match = /^(\d*|[a-zA-Z]):(\d+|[a-zA-Z])(?::(\d+))?$/.exec(inside);
+function rangeValues(rangeText: string, pattern: string): { values: string[]; step: number } {
+  const match = /^(\d*|[a-zA-Z]):(\d+|[a-zA-Z])(?::(\d+))?$/.exec(rangeText);
   if (!match) throw new RangeError(`${pattern} has a range that is not begin:end or begin:end:step`);
   const [, begin = "", end = "", stepText = "1"] = match;
   const step = Number(stepText);
@@ -74,10 +74,10 @@ function rangeValues(inside: string, pattern: string): { values: string[]; step:
 }
 
 function numberRange(from: string, end: string, step: number): string[] | undefined {
-  const padded = from.length > 1 && from.startsWith("0");
-  if (!/^\d+$/.test(end) || (padded && from.length !== end.length)) return undefined;
+  const isZeroPadded = from.length > 1 && from.startsWith("0");
+  if (!/^\d+$/.test(end) || (isZeroPadded && from.length !== end.length)) return undefined;
   return countUpTo(Number(from), Number(end), step)?.map((value) =>
-    String(value).padStart(padded ? from.length : 0, "0"),
+    String(value).padStart(isZeroPadded ? from.length : 0, "0"),
   );
 }
 

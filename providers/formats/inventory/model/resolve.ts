@@ -48,19 +48,19 @@ export const variableOf = (host: ResolvedHost, key: string): VariableValue | und
 export function resolveInventory(files: readonly Inventory[], varsFiles: VarsFiles = noVarsFiles): ResolvedInventory {
   const graph = buildGroupGraph(files);
   const ownVariables = ownVariablesOf(files, graph);
-  const direct = directMembersOf(files, graph);
+  const memberships = directMembersOf(files, graph);
   const groups = new Map(
     [...graph.parents.keys()].map((name) => [
       name,
-      resolveGroup(name, graph, direct.ofGroup, ownVariables.groups.get(name)),
+      resolveGroup(name, graph, memberships.ofGroup, ownVariables.groups.get(name)),
     ]),
   );
-  const ofGroups = new Map<string, Pick<ResolvedHost, "groups" | "inherited">>();
+  const inheritedCache = new Map<string, Pick<ResolvedHost, "groups" | "inherited">>();
   const hosts = new Map<string, ResolvedHost>();
-  for (const [name, memberOf] of direct.ofHost) {
+  for (const [name, memberOf] of memberships.ofHost) {
     const key = memberOf.length === 1 ? (memberOf[0] ?? "") : memberOf.toSorted().join("\n");
-    const shared = ofGroups.get(key) ?? inheritFromGroups(memberOf, graph, groups, varsFiles);
-    ofGroups.set(key, shared);
+    const shared = inheritedCache.get(key) ?? inheritFromGroups(memberOf, graph, groups, varsFiles);
+    inheritedCache.set(key, shared);
     hosts.set(name, {
       ...shared,
       own: ownVariables.hosts.get(name) ?? NO_VARIABLES,
@@ -87,24 +87,24 @@ function buildGroupGraph(files: readonly Inventory[]): GroupGraph {
     ["ungrouped", ["all"]],
   ]);
   const children = new Map<string, string[]>([["all", ["ungrouped"]]]);
-  const add = (parent: string, child: string): void => {
+  const addEdge = (parent: string, child: string): void => {
     const [above, below] = [getOrCreateList(parents, child), getOrCreateList(children, parent)];
     if (!above.includes(parent)) above.push(parent);
     if (!below.includes(child)) below.push(child);
   };
-  const lines = new Map<string, number>();
+  const childLines = new Map<string, number>();
   for (const file of files) {
-    for (const { group, line } of file.varsOf) refuseUndeclared(file, parents, group, line);
+    for (const { group, line } of file.varsSections) refuseUndeclared(file, parents, group, line);
     for (const { child, line } of file.children) refuseUndeclared(file, parents, child, line);
     const edges = sortChildEdges(file, parents);
     for (const group of file.known.keys()) getOrCreateList(parents, group);
     for (const { group, child, line } of edges) {
-      lines.set(child, line);
-      add(group, child);
+      childLines.set(child, line);
+      addEdge(group, child);
     }
   }
-  for (const [group, above] of parents) if (group !== "all" && above.length === 0) add("all", group);
-  const above = ancestorsOf(parents, lines);
+  for (const [group, above] of parents) if (group !== "all" && above.length === 0) addEdge("all", group);
+  const above = ancestorsOf(parents, childLines);
   return { parents, children, above, depth: depthsOf(parents) };
 }
 
@@ -114,8 +114,13 @@ const getOrCreateList = <K>(map: Map<K, string[]>, key: K): string[] => {
   return list;
 };
 
-function refuseUndeclared({ declared }: Inventory, earlier: GroupGraph["parents"], group: string, line: number): void {
-  if (declared.has(group) || earlier.has(group)) return;
+function refuseUndeclared(
+  { declared }: Inventory,
+  seenGroups: GroupGraph["parents"],
+  group: string,
+  line: number,
+): void {
+  if (declared.has(group) || seenGroups.has(group)) return;
   throw new Refusal(
     "group-undeclared",
     `inventory line ${line} speaks of group ${group}, which is nowhere declared; mend it, then try again`,
@@ -124,13 +129,16 @@ function refuseUndeclared({ declared }: Inventory, earlier: GroupGraph["parents"
 }
 
 /** If a child group is listed before it is declared, Ansible attaches it to its parent only at the declaration. */
-function sortChildEdges({ children, known, declared }: Inventory, earlier: GroupGraph["parents"]): GroupChild[] {
+function sortChildEdges({ children, known, declared }: Inventory, seenGroups: GroupGraph["parents"]): GroupChild[] {
   const position = ({ child, at }: GroupChild): number =>
-    earlier.has(child) || (known.get(child) ?? 0) < at ? at : (declared.get(child) ?? at);
+    seenGroups.has(child) || (known.get(child) ?? 0) < at ? at : (declared.get(child) ?? at);
   return children.toSorted((a, b) => position(a) - position(b));
 }
 
-function ancestorsOf(parents: GroupGraph["parents"], lines: ReadonlyMap<string, number>): Map<string, Set<string>> {
+function ancestorsOf(
+  parents: GroupGraph["parents"],
+  childLines: ReadonlyMap<string, number>,
+): Map<string, Set<string>> {
   const ancestors = new Map<string, Set<string>>();
   const path = new Set<string>();
   const visit = (group: string): Set<string> => {
@@ -139,7 +147,7 @@ function ancestorsOf(parents: GroupGraph["parents"], lines: ReadonlyMap<string, 
     if (path.has(group))
       throw new Refusal(
         "group-cycle",
-        `inventory line ${lines.get(group) ?? 1} makes group ${group} its own descendant; break that cycle first`,
+        `inventory line ${childLines.get(group) ?? 1} makes group ${group} its own descendant; break that cycle first`,
         { about: group },
       );
     path.add(group);
@@ -174,17 +182,17 @@ interface OwnVariables {
 function ownVariablesOf(files: readonly Inventory[], { parents }: GroupGraph): OwnVariables {
   const hosts = new Map<string, Variables>();
   const groups = new Map([...parents.keys()].map((name) => [name, new Map<string, VariableValue>()]));
-  const earlier = new Set(["all", "ungrouped"]);
+  const seenGroups = new Set(["all", "ungrouped"]);
   for (const { hosts: declarations, known, variables } of files) {
-    for (const { name, at, variables: set, port } of declarations) {
-      const isGroup = earlier.has(name) || (known.get(name) ?? Infinity) < at;
+    for (const { name, at, variables: lineVariables, port } of declarations) {
+      const isGroup = seenGroups.has(name) || (known.get(name) ?? Infinity) < at;
       const group = isGroup ? groups.get(name) : undefined;
-      const before = hosts.get(name) ?? (port === undefined || port === "0" ? NO_VARIABLES : portOnly(port));
-      hosts.set(name, group ? before : mergeVariables(before, set));
-      for (const [key, value] of group ? set : NO_VARIABLES) setVariable(group, key, value);
+      const before = hosts.get(name) ?? (port === undefined || port === "0" ? NO_VARIABLES : portVariable(port));
+      hosts.set(name, group ? before : mergeVariables(before, lineVariables));
+      for (const [key, value] of group ? lineVariables : NO_VARIABLES) setVariable(group, key, value);
     }
     for (const { group, key, value } of variables) setVariable(groups.get(group), key, value);
-    for (const group of known.keys()) earlier.add(group);
+    for (const group of known.keys()) seenGroups.add(group);
   }
   return { hosts, groups };
 }
@@ -193,9 +201,9 @@ function ownVariablesOf(files: readonly Inventory[], { parents }: GroupGraph): O
 function mergeVariables(before: Variables, after: Variables): Variables {
   if (before.size === 0) return after;
   if (after.size === 0) return before;
-  const both = new Map(before);
-  for (const [key, value] of after) setVariable(both, key, value);
-  return both;
+  const merged = new Map(before);
+  for (const [key, value] of after) setVariable(merged, key, value);
+  return merged;
 }
 
 function setVariable(variables: Map<string, VariableValue> | undefined, key: string, value: VariableValue): void {
@@ -208,7 +216,7 @@ function setVariable(variables: Map<string, VariableValue> | undefined, key: str
 
 const isMapping = ({ text }: VariableValue): boolean => /^\s*\{/.test(text);
 /** Turns the port of `host:port` into `ansible_port`. Ansible does this only for the first line that lists the host. */
-const portOnly = (port: string): Variables => new Map([["ansible_port", { form: "ini", text: port }]]);
+const portVariable = (port: string): Variables => new Map([["ansible_port", { form: "ini", text: port }]]);
 
 interface DirectMembers {
   readonly ofHost: ReadonlyMap<string, readonly string[]>;
@@ -246,33 +254,33 @@ function directMembersOf(files: readonly Inventory[], { above }: GroupGraph): Di
   }
   const ofGroup = new Map<string, string[]>();
   const seenByGroup = new Map<string, Set<string>>();
-  const join = (group: string, name: string): void => {
+  const addMember = (group: string, name: string): void => {
     const names = seenByGroup.get(group) ?? new Set<string>();
     seenByGroup.set(group, names);
     if (!names.has(name) && ofHost.get(name)?.includes(group) === true) getOrCreateList(ofGroup, group).push(name);
     names.add(name);
   };
-  for (const { name, group } of files.flatMap(({ hosts }) => hosts)) join(group, name);
-  for (const name of ofHost.keys()) join("ungrouped", name);
+  for (const { name, group } of files.flatMap(({ hosts }) => hosts)) addMember(group, name);
+  for (const name of ofHost.keys()) addMember("ungrouped", name);
   return { ofHost, ofGroup };
 }
 
-const PRIORITY = "ansible_group_priority";
+const PRIORITY_KEY = "ansible_group_priority";
 
 function resolveGroup(
   name: string,
   { parents, children }: GroupGraph,
-  direct: DirectMembers["ofGroup"],
+  memberships: DirectMembers["ofGroup"],
   variables: ReadonlyMap<string, VariableValue> = NO_VARIABLES,
 ): ResolvedGroup {
-  const order = new Set([name]);
-  for (const each of order) for (const child of children.get(each) ?? []) order.add(child);
+  const subtree = new Set([name]);
+  for (const each of subtree) for (const child of children.get(each) ?? []) subtree.add(child);
   return {
-    hosts: [...new Set([...order].flatMap((each) => direct.get(each) ?? []))],
+    hosts: [...new Set([...subtree].flatMap((each) => memberships.get(each) ?? []))],
     children: children.get(name) ?? [],
     parents: parents.get(name) ?? [],
-    variables: new Map([...variables].filter(([key]) => key !== PRIORITY)),
-    priority: priorityOf(name, variables.get(PRIORITY)),
+    variables: new Map([...variables].filter(([key]) => key !== PRIORITY_KEY)),
+    priority: priorityOf(name, variables.get(PRIORITY_KEY)),
   };
 }
 
@@ -282,22 +290,22 @@ function priorityOf(group: string, value: VariableValue | undefined): number {
   if (digits === undefined)
     throw new Refusal(
       "group-priority",
-      `${PRIORITY} of the inventory's group ${group} is no number; mend it, then try again`,
+      `${PRIORITY_KEY} of the inventory's group ${group} is no number; mend it, then try again`,
       { about: group },
     );
   return Number(digits);
 }
 
 function inheritFromGroups(
-  direct: readonly string[],
+  memberships: readonly string[],
   { above, depth }: GroupGraph,
   groups: ReadonlyMap<string, ResolvedGroup>,
   varsFiles: VarsFiles,
 ): Pick<ResolvedHost, "groups" | "inherited"> {
-  const names = [...new Set(["all", ...direct.flatMap((group) => [...(above.get(group) ?? [])])])];
-  const rank = (name: string): [number, number] => [depth.get(name) ?? 0, groups.get(name)?.priority ?? 1];
+  const names = [...new Set(["all", ...memberships.flatMap((group) => [...(above.get(group) ?? [])])])];
+  const sortKey = (name: string): [number, number] => [depth.get(name) ?? 0, groups.get(name)?.priority ?? 1];
   const ordered = names.toSorted((a, b) => {
-    const [[depthA, priorityA], [depthB, priorityB]] = [rank(a), rank(b)];
+    const [[depthA, priorityA], [depthB, priorityB]] = [sortKey(a), sortKey(b)];
     return depthA - depthB || priorityA - priorityB || (a < b ? -1 : 1);
   });
   return {

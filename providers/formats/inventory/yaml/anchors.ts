@@ -17,9 +17,9 @@ export function relocateAnchors(file: YamlInventory, pair: HostPair, leaving: re
   const names = anchors.map(({ anchor }) => anchor);
   const usages = aliasesOf(file, names, leaving);
   const node = anchors.find(({ anchor }) => usages.some(({ source }) => source === anchor));
-  const first = usages.find(({ source }) => source === node?.anchor);
-  if (!node || !first) return [];
-  return moveAnchor(file, pair, node, first);
+  const firstAlias = usages.find(({ source }) => source === node?.anchor);
+  if (!node || !firstAlias) return [];
+  return moveAnchor(file, pair, node, firstAlias);
 }
 
 /** Returns the YAML aliases of the named anchors in file order, except those in host entries that are being removed. */
@@ -44,23 +44,23 @@ function moveAnchor({ text }: YamlInventory, pair: HostPair, node: AnchoredNode,
     );
   const [start, end] = node.range ?? refuseMove();
   const [from, to] = alias.range ?? refuseMove();
-  const at = text.lastIndexOf(`&${node.anchor}`, start);
-  if (at < pair.start || to <= pair.lastContent) refuseMove();
-  const inLine = text.slice(at, end);
+  const anchorStart = text.lastIndexOf(`&${node.anchor}`, start);
+  if (anchorStart < pair.start || to <= pair.endOffset) refuseMove();
+  const anchoredText = text.slice(anchorStart, end);
   const isBlock = isCollection(node) && !node.flow;
-  if (!isBlock && !inLine.trimEnd().includes("\n")) return [{ from, to, text: inLine.trimEnd() }];
+  if (!isBlock && !anchoredText.trimEnd().includes("\n")) return [{ from, to, text: anchoredText.trimEnd() }];
   const line = text.slice(lineStart(text, from), from);
   const restOfLine = text.slice(to, lineEnd(text, to));
   const indent = /^( *)[^\s-].*:[ \t]+$/.exec(line)?.[1];
   if (node !== pair.written?.pair.value || indent === undefined || !/^[ \t]*(?:#.*)?\r?\n?$/.test(restOfLine))
     return refuseMove();
   const eol = eolOfText(text);
-  const shift = indent.length - (pair.start - lineStart(text, pair.start));
-  const body = text.slice(lineEnd(text, at), lineEnd(text, pair.lastContent));
-  const lines = body.split(/(?<=\n)/).map((each) => shiftIndent(each, shift) ?? refuseMove());
+  const indentChange = indent.length - (pair.start - lineStart(text, pair.start));
+  const body = text.slice(lineEnd(text, anchorStart), lineEnd(text, pair.endOffset));
+  const lines = body.split(/(?<=\n)/).map((each) => shiftIndent(each, indentChange) ?? refuseMove());
   const inserted = `${restOfLine.endsWith("\n") ? "" : eol}${lines.join("")}${body.endsWith("\n") ? "" : eol}`;
   return [
-    { from, to, text: text.slice(at, lineEnd(text, at)).trimEnd() },
+    { from, to, text: text.slice(anchorStart, lineEnd(text, anchorStart)).trimEnd() },
     { from: lineEnd(text, to), to: lineEnd(text, to), text: inserted },
   ];
 }

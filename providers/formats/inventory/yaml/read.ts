@@ -28,11 +28,11 @@ export interface HostPair extends HostPattern {
   /** The 1-based line number of the key. */
   readonly line: number;
   /** A number that orders the file's hosts and groups as Ansible reads them. */
-  readonly when: number;
+  readonly readOrder: number;
   readonly variables: Variables;
   /** The offsets where the entry starts (including quotes) and ends (excluding trailing space and comments). */
   readonly start: number;
-  readonly lastContent: number;
+  readonly endOffset: number;
   /** The offset of the host name or range in the file. Undefined if it has escapes, or for the form `hosts: name`. */
   readonly patternAt: number | undefined;
   /** The YAML key-value pair of this entry, with its mapping. Undefined for the form `hosts: name`. */
@@ -92,7 +92,7 @@ export function readYamlPairs(text: string): YamlInventory {
     text,
     document,
     pairs,
-    inventory: { hosts, known, declared: known, children, variables, varsOf: [], repeated: [...state.repeated] },
+    inventory: { hosts, known, declared: known, children, variables, varsSections: [], repeated: [...state.repeated] },
   };
 }
 
@@ -110,11 +110,11 @@ function parseAsAnsible(text: string): ParsedYaml {
   if (text.startsWith("$ANSIBLE_VAULT"))
     refuseLine("inventory-encrypted", 1, "is encrypted by ansible-vault", "decrypt the file first");
   // A lone CR ends a line for Ansible but not for the yaml package, so a comment would hide the following lines.
-  const loneReturn = /\r(?!\n)/.exec(text);
-  if (loneReturn !== null)
+  const loneCr = /\r(?!\n)/.exec(text);
+  if (loneCr !== null)
     refuseLine(
       "inventory-line",
-      text.slice(0, loneReturn.index).split("\n").length,
+      text.slice(0, loneCr.index).split("\n").length,
       "has U+000D alone for the end of a line",
       "save the file with line feeds",
     );
@@ -126,8 +126,8 @@ function parseAsAnsible(text: string): ParsedYaml {
   return { text, document, lineAt: (offset) => lines.linePos(offset).line, repeated: new Set() };
 }
 
-function declarationsOf({ group, line, when, names, variables, port }: HostPair): HostDeclaration[] {
-  return names.map((name) => ({ group, name, line, at: when, variables, port }));
+function declarationsOf({ group, line, readOrder, names, variables, port }: HostPair): HostDeclaration[] {
+  return names.map((name) => ({ group, name, line, at: readOrder, variables, port }));
 }
 
 function readGroup(state: YamlParseState, group: string, node: unknown, line: number, path: readonly string[]): void {
@@ -152,21 +152,17 @@ function readHosts(state: YamlParseState, group: string, node: unknown, at: numb
     const key = written?.key ?? resolveAlias(document, node);
     const start = isScalar(key) ? (key.range?.[0] ?? 0) : 0;
     const parsed = readPairPattern(name, line);
-    const quotes = text.startsWith(name, start) ? 0 : text.startsWith(name, start + 1) ? 1 : undefined;
+    const quoteLength = text.startsWith(name, start) ? 0 : text.startsWith(name, start + 1) ? 1 : undefined;
     state.pairs.push({
       ...parsed,
       group,
       line,
-      when: state.count++,
+      readOrder: state.count++,
       variables: readVariables(state, value, line, "a host's variables"),
       start,
       // A host name that comes from a YAML alias is written elsewhere and may be shared, so its text range is empty.
-      lastContent: written
-        ? lastContentOf(text, written)
-        : key === node && isScalar(key)
-          ? (key.range?.[1] ?? 0)
-          : start,
-      patternAt: written && quotes !== undefined ? start + quotes + parsed.at : undefined,
+      endOffset: written ? pairEndOffset(text, written) : key === node && isScalar(key) ? (key.range?.[1] ?? 0) : start,
+      patternAt: written && quoteLength !== undefined ? start + quoteLength + parsed.at : undefined,
       written,
     });
   }
@@ -222,10 +218,10 @@ function readMapping(
   const map = resolveAlias(document, node);
   if (!isNode(map) || (isScalar(map) && map.value === null) || (isCollection(map) && map.items.length === 0)) return [];
   if (!isMap(map)) return refuseLine("inventory-line", line, `gives ${what} as something other than a mapping`);
-  return orRefuseLine(line, `has in ${what}`, () => pairsOfMapping(document, map, onRepeated));
+  return refuseIfInvalid(line, `has in ${what}`, () => pairsOfMapping(document, map, onRepeated));
 }
 
-function orRefuseLine<T>(line: number, what: string, read: () => T): T {
+function refuseIfInvalid<T>(line: number, what: string, read: () => T): T {
   try {
     return read();
   } catch (error) {
@@ -249,7 +245,7 @@ function readVariables(
     ({ key }) => only?.has(keyText(key)) ?? true,
   );
   if (pairs.length === 0) return NO_VARIABLES;
-  return orRefuseLine(
+  return refuseIfInvalid(
     line,
     `has in ${what}`,
     () =>
@@ -265,12 +261,12 @@ function readVariables(
 const keyText = ({ value, source }: Scalar): string => (typeof value === "string" ? value : (source ?? ""));
 
 /** Returns the end offset of a pair's last value. A block mapping's own end is not used, as it may include comments. */
-function lastContentOf(text: string, { pair }: MappingPair): number {
+function pairEndOffset(text: string, { pair }: MappingPair): number {
   const leaves = nodesOfPair(pair).filter((node) => !isCollection(node) || node.flow);
   const end = Math.max(...leaves.map((node) => node.range?.[1] ?? 0));
-  const content = text.slice(0, end).trimEnd().length;
-  const colon = /^[ \t]*:/.exec(text.slice(content, content + 80));
-  return colon && !isCollection(pair.value) ? content + colon[0].length : content;
+  const contentEnd = text.slice(0, end).trimEnd().length;
+  const colon = /^[ \t]*:/.exec(text.slice(contentEnd, contentEnd + 80));
+  return colon && !isCollection(pair.value) ? contentEnd + colon[0].length : contentEnd;
 }
 
 /** Returns all YAML nodes in a pair's key and value. */

@@ -18,8 +18,8 @@ export function dropFromYaml(
   const dropped = leaving.map(({ group, line }) => ({ group, line })).sort((a, b) => a.line - b.line);
   // A YAML alias can put one host entry into several groups. It is written only once, so it is removed only once.
   const uniquePairs = [...new Map(leaving.map((pair) => [pair.start, pair])).values()];
-  const whole = leaving.filter((pair) => pair.names.every((name) => names.has(name)));
-  const splices = uniquePairs.flatMap((pair) => removeFromPair(file, pair, names, whole));
+  const fullyRemoved = leaving.filter((pair) => pair.names.every((name) => names.has(name)));
+  const splices = uniquePairs.flatMap((pair) => removeFromPair(file, pair, names, fullyRemoved));
   return { text: applySplices(file.text, splices), dropped };
 }
 
@@ -35,9 +35,9 @@ export function removeFromPair(
 ): Splice[] {
   const { text } = file;
   if (pair.written === undefined) return [removeFromScalar(pair, names)];
-  const place = rangeOfPair(file, pair);
-  const isWhole = pair.names.every((name) => names.has(name));
-  if (isWhole) return [...relocateAnchors(file, pair, leaving), ...removePair(text, place)];
+  const span = rangeOfPair(file, pair);
+  const removesAll = pair.names.every((name) => names.has(name));
+  if (removesAll) return [...relocateAnchors(file, pair, leaving), ...removePair(text, span)];
   const { patternAt } = pair;
   if (patternAt === undefined)
     return refuseLine("inventory-line-fixed", pair.line, "holds the host in a range with escapes", "write it without");
@@ -51,13 +51,13 @@ export function removeFromPair(
       "move the anchor first",
     );
   refuseDuplicateKey(pair, rest);
-  const withPattern = (pattern: string): string => pairWithPattern(text, place, { ...pair, patternAt }, pattern);
-  return [{ from: place.from, to: place.to, text: joinPairs(text, place, rest.map(withPattern)) }];
+  const withPattern = (pattern: string): string => pairWithPattern(text, span, { ...pair, patternAt }, pattern);
+  return [{ from: span.from, to: span.to, text: joinPairs(text, span, rest.map(withPattern)) }];
 }
 
 /** Removes hosts from the short form `hosts: m[1:3]`. If several patterns remain, they are written as a mapping. */
-function removeFromScalar({ pattern, start, lastContent, line }: HostPair, names: ReadonlySet<string>): Splice {
-  if (lastContent === start)
+function removeFromScalar({ pattern, start, endOffset, line }: HostPair, names: ReadonlySet<string>): Splice {
+  if (endOffset === start)
     return refuseLine(
       "inventory-line-fixed",
       line,
@@ -68,7 +68,7 @@ function removeFromScalar({ pattern, start, lastContent, line }: HostPair, names
     /[[\]:]/.test(piece) ? JSON.stringify(piece) : piece,
   );
   const text = rest.length === 1 ? rest.join() : `{${rest.map((piece) => `${piece}: {}`).join(", ")}}`;
-  return { from: start, to: lastContent, text };
+  return { from: start, to: endOffset, text };
 }
 
 /** The offsets of a host entry: whole lines in YAML block style, or just the key and value in flow style (`{…}`). */
@@ -78,7 +78,7 @@ export interface PairRange {
   readonly flow: boolean;
 }
 
-export function rangeOfPair({ text }: YamlInventory, { written, start, lastContent, line }: HostPair): PairRange {
+export function rangeOfPair({ text }: YamlInventory, { written, start, endOffset, line }: HostPair): PairRange {
   if (written === undefined)
     return refuseLine(
       "inventory-line-fixed",
@@ -86,11 +86,11 @@ export function rangeOfPair({ text }: YamlInventory, { written, start, lastConte
       "gives the host as the only one, without a mapping",
       "write `hosts:` with the host below it",
     );
-  if (written.map.flow === true) return { from: start, to: lastContent, flow: true };
+  if (written.map.flow === true) return { from: start, to: endOffset, flow: true };
   const from = lineStart(text, start);
   if (text.slice(from, start).trim() !== "")
     refuseLine("inventory-line-fixed", line, "holds the host behind other text", "write it on a line of its own");
-  return { from, to: lineEnd(text, lastContent), flow: false };
+  return { from, to: lineEnd(text, endOffset), flow: false };
 }
 
 /** Returns the text of a host entry with its host name or range replaced. */
@@ -98,8 +98,8 @@ export const pairWithPattern = (
   text: string,
   { from, to }: PairRange,
   { pattern, patternAt }: { readonly pattern: string; readonly patternAt: number },
-  other: string,
-): string => text.slice(from, patternAt) + other + text.slice(patternAt + pattern.length, to);
+  newPattern: string,
+): string => text.slice(from, patternAt) + newPattern + text.slice(patternAt + pattern.length, to);
 
 /** Joins host entries with commas in YAML flow style, and with line endings in block style. */
 export function joinPairs(text: string, { flow }: PairRange, pairs: readonly string[]): string {
@@ -114,10 +114,10 @@ export function removePair(text: string, { from, to, flow }: PairRange): Splice[
   const commaLength = /^\s*,/.exec(text.slice(to))?.[0].length;
   const end = to + (commaLength ?? 0);
   const start = lineStart(text, from);
-  const tail = /^[ \t]*(?:#[^\r\n]*)?(\r?\n|$)/.exec(text.slice(end, lineEnd(text, end)));
-  const isAlone = text.slice(start, from).trim() === "" && tail !== null && start > 0;
-  const removal = isAlone
-    ? { from: start, to: end + tail[0].length, text: "" }
+  const restOfLine = /^[ \t]*(?:#[^\r\n]*)?(\r?\n|$)/.exec(text.slice(end, lineEnd(text, end)));
+  const isAloneOnLine = text.slice(start, from).trim() === "" && restOfLine !== null && start > 0;
+  const removal = isAloneOnLine
+    ? { from: start, to: end + restOfLine[0].length, text: "" }
     : {
         from,
         to: end + (commaLength === undefined ? 0 : (/^[ \t]*/.exec(text.slice(end))?.[0].length ?? 0)),
@@ -126,7 +126,7 @@ export function removePair(text: string, { from, to, flow }: PairRange): Splice[
   if (commaLength !== undefined) return [removal];
   const comma = commaBefore(text, from);
   if (comma === undefined) return [removal];
-  return isAlone ? [{ from: comma, to: comma + 1, text: "" }, removal] : [{ ...removal, from: comma }];
+  return isAloneOnLine ? [{ from: comma, to: comma + 1, text: "" }, removal] : [{ ...removal, from: comma }];
 }
 
 /** Finds the comma before the offset `from`, skipping whitespace and comments. */

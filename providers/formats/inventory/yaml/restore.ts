@@ -46,10 +46,10 @@ interface MissingPair {
 }
 
 function findMissingPairs(current: YamlInventory, former: YamlInventory, all: ReadonlySet<string>): MissingPair[] {
-  const matching = new Set(current.inventory.hosts.filter(({ name }) => all.has(name)).map(({ group }) => group));
+  const matches = new Set(current.inventory.hosts.filter(({ name }) => all.has(name)).map(({ group }) => group));
   return former.pairs.flatMap((pair) => {
     const names = new Set(pair.names.filter((name) => all.has(name)));
-    if (names.size === 0 || matching.has(pair.group)) return [];
+    if (names.size === 0 || matches.has(pair.group)) return [];
     const isWhole = names.size === pair.names.length;
     return [{ pair, names, rest: isWhole ? [] : patternsWithout(pair.pattern, (name) => names.has(name)) }];
   });
@@ -61,8 +61,8 @@ const uniquePairs = (missing: readonly MissingPair[]): MissingPair[] => [
 ];
 
 function undoRemoval(text: string, former: YamlInventory, missing: readonly MissingPair[]): string {
-  const whole = missing.filter(({ rest }) => rest.length === 0).map(({ pair }) => pair);
-  const splices = uniquePairs(missing).flatMap(({ pair, names }) => removeFromPair(former, pair, names, whole));
+  const fullyRemoved = missing.filter(({ rest }) => rest.length === 0).map(({ pair }) => pair);
+  const splices = uniquePairs(missing).flatMap(({ pair, names }) => removeFromPair(former, pair, names, fullyRemoved));
   const hunks = hunksOf(former.text, splices);
   const base = parseKeyedLines(applyHunks(former.text, hunks));
   const lines = parseKeyedLines(text);
@@ -104,31 +104,32 @@ function findInsertIndex({ from, at }: Hunk, { base, lines, aligned, then: forme
   const first = formerLines[from];
   if (first === undefined) return lines.length;
   const [left, right] = [aligned[at - 1], aligned[at]];
-  const isSame = (n: number, current = aligned[n]): boolean =>
+  const hasSameIndent = (n: number, current = aligned[n]): boolean =>
     current !== undefined && lines[current]?.indent === base[n]?.indent;
-  if (left !== undefined && right === left + 1 && isSame(at - 1) && isSame(at)) return right;
-  const isWithin = ({ path }: KeyedLine): boolean => path === first.path || path.startsWith(`${first.path}\0`);
-  const known = base
+  if (left !== undefined && right === left + 1 && hasSameIndent(at - 1) && hasSameIndent(at)) return right;
+  const isInMapping = ({ path }: KeyedLine): boolean => path === first.path || path.startsWith(`${first.path}\0`);
+  const alignedLines = base
     .map((line, n) => ({ line, n, now: aligned[n] }))
     .filter((entry): entry is { line: KeyedLine; n: number; now: number } => entry.now !== undefined);
-  const above = known.findLast(({ line, n }) => n < at && isWithin(line));
-  const below = known.find(({ line, n }) => n >= at && line.path === first.path && line.indent === first.indent);
-  const header = known.find(({ line }) => line.owns === first.path);
-  const near = above ?? below ?? header;
-  if (near === undefined)
+  const above = alignedLines.findLast(({ line, n }) => n < at && isInMapping(line));
+  const below = alignedLines.find(({ line, n }) => n >= at && line.path === first.path && line.indent === first.indent);
+  const header = alignedLines.find(({ line }) => line.childPath === first.path);
+  const neighbor = above ?? below ?? header;
+  if (neighbor === undefined)
     throw new Refusal(
       "no-way-back",
       `the mapping of line ${from + 1} of the former file is no longer there, so it has no place`,
     );
-  const isIndented =
-    (near === header ? near.line.indent < first.indent : true) && lines[near.now]?.indent === near.line.indent;
-  if (!isIndented)
+  const keepsIndent =
+    (neighbor === header ? neighbor.line.indent < first.indent : true) &&
+    lines[neighbor.now]?.indent === neighbor.line.indent;
+  if (!keepsIndent)
     throw new Refusal(
       "no-way-back",
       `the mapping of line ${from + 1} of the former file is now indented otherwise, so it has no place`,
     );
-  if (near === below) return near.now;
-  return endOfBlock(lines, near.now, first.indent - (near === header ? 1 : 0));
+  if (neighbor === below) return neighbor.now;
+  return endOfBlock(lines, neighbor.now, first.indent - (neighbor === header ? 1 : 0));
 }
 
 /** Returns the index of the line after a block. The block is the lines below `from` that are indented over `indent`. */
@@ -151,15 +152,15 @@ function separateHostFromRanges(former: YamlInventory, missing: readonly Missing
     uniquePairs(missing).flatMap(({ pair, names, rest }) => {
       if (rest.length === 0 || pair.patternAt === undefined) return [];
       const { patternAt, pattern } = pair;
-      const place = rangeOfPair(former, pair);
+      const span = rangeOfPair(former, pair);
       const all = [
         ...rest.map((word) => ({ word, first: expandPattern(word)[0] ?? word })),
         ...[...names].map((word) => ({ word, first: word })),
       ];
-      const order = all.toSorted((a, b) => pair.names.indexOf(a.first) - pair.names.indexOf(b.first));
-      const withPattern = (other: string): string => pairWithPattern(text, place, { pattern, patternAt }, other);
-      const pairs = order.map(({ word }) => withPattern(word));
-      return [{ from: place.from, to: place.to, text: joinPairs(text, place, pairs) }];
+      const sorted = all.toSorted((a, b) => pair.names.indexOf(a.first) - pair.names.indexOf(b.first));
+      const withPattern = (other: string): string => pairWithPattern(text, span, { pattern, patternAt }, other);
+      const pairs = sorted.map(({ word }) => withPattern(word));
+      return [{ from: span.from, to: span.to, text: joinPairs(text, span, pairs) }];
     }),
   );
 }
@@ -169,15 +170,15 @@ function verifyRestored(text: string, missing: readonly MissingPair[]): { text: 
   const { pairs } = readRestoredText(text);
   const restored = missing.flatMap(({ pair: { group, variables, port }, names }) =>
     [...names].map((name) => {
-      const matching = pairs.filter((pair) => pair.group === group && pair.names.includes(name));
-      const same = matching.find(
+      const matches = pairs.filter((pair) => pair.group === group && pair.names.includes(name));
+      const restoredPair = matches.find(
         (pair) => pair.port === port && findDifferingKey(variables, pair.variables) === undefined,
       );
-      if (same !== undefined) return { group, line: same.line };
-      const key = findDifferingKey(variables, matching[0]?.variables ?? new Map());
+      if (restoredPair !== undefined) return { group, line: restoredPair.line };
+      const key = findDifferingKey(variables, matches[0]?.variables ?? new Map());
       throw new Refusal(
         "no-way-back",
-        matching.length === 0
+        matches.length === 0
           ? `with its former lines ${name} would not be in ${group}`
           : `with its former lines ${name} would have another value of ${key ?? "ansible_port"} than it had`,
       );
@@ -204,28 +205,28 @@ export interface KeyedLine {
   /** The keys of the enclosing mappings, outermost first and separated by NUL. */
   readonly path: string;
   /** The `path` of the lines nested under this line. Undefined if this line has no key. */
-  readonly owns: string | undefined;
+  readonly childPath: string | undefined;
   /** A comparison key that stays the same when the line's value or comment changes. */
   readonly key: string;
 }
 
-const KEY = /^\s*(?:"([^"]*)"|'([^']*)'|([^\s#"'][^#]*?))\s*:(?=\s|$)/;
+const YAML_KEY = /^\s*(?:"([^"]*)"|'([^']*)'|([^\s#"'][^#]*?))\s*:(?=\s|$)/;
 
 function parseKeyedLines(text: string): KeyedLine[] {
-  const open: { indent: number; key: string }[] = [];
+  const enclosingKeys: { indent: number; key: string }[] = [];
   return splitLines(text).map(({ body }) => {
     const indent = body.trim() === "" ? -1 : body.length - body.trimStart().length;
-    const [, double, single, plain] = KEY.exec(body) ?? [];
+    const [, double, single, plain] = YAML_KEY.exec(body) ?? [];
     const key = double ?? single ?? plain;
-    if (key !== undefined) while ((open.at(-1)?.indent ?? -1) >= indent) open.pop();
-    const path = open
+    if (key !== undefined) while ((enclosingKeys.at(-1)?.indent ?? -1) >= indent) enclosingKeys.pop();
+    const path = enclosingKeys
       .filter((parent) => indent < 0 || parent.indent < indent)
       .map((parent) => parent.key)
       .join("\0");
-    if (key === undefined) return { body, indent, path, owns: undefined, key: `${path}\0\0${body.trim()}` };
-    open.push({ indent, key });
+    if (key === undefined) return { body, indent, path, childPath: undefined, key: `${path}\0\0${body.trim()}` };
+    enclosingKeys.push({ indent, key });
     const childPath = path === "" ? key : `${path}\0${key}`;
-    return { body, indent, path, owns: childPath, key: `${childPath}:` };
+    return { body, indent, path, childPath, key: `${childPath}:` };
   });
 }
 
@@ -252,18 +253,18 @@ function hunksOf(text: string, splices: readonly Splice[]): Hunk[] {
       last.splices.push(splice);
     } else ranges.push({ from, to, splices: [splice] });
   }
-  let shift = 0;
+  let lineShift = 0;
   return ranges.map((range) => {
-    const moved = range.splices.map((splice) => ({
+    const localSplices = range.splices.map((splice) => ({
       ...splice,
       from: splice.from - range.from,
       to: splice.to - range.from,
     }));
     const lines = splitLines(text.slice(range.from, range.to));
-    const rest = splitLines(applySplices(text.slice(range.from, range.to), moved));
+    const rest = splitLines(applySplices(text.slice(range.from, range.to), localSplices));
     const from = splitLines(text.slice(0, range.from)).length;
-    const at = from + shift;
-    shift += rest.length - lines.length;
+    const at = from + lineShift;
+    lineShift += rest.length - lines.length;
     return { from, lines, at, rest };
   });
 }

@@ -26,27 +26,27 @@ export function toFrontOfYaml(file: YamlInventory, { owner, name }: MoveToFront)
 
 function movePairToFront(file: YamlInventory, first: HostPair, from: HostPair, name: string): Splice[] {
   const { text } = file;
-  const place = rangeOfPair(file, from);
+  const span = rangeOfPair(file, from);
   const { patternAt, pattern } = from;
   const withPattern = (other: string): string => {
     if (patternAt === undefined)
       return refuseLine("inventory-line-fixed", from.line, "has the host in a range with escapes", "write it without");
-    return pairWithPattern(text, place, { pattern, patternAt }, other);
+    return pairWithPattern(text, span, { pattern, patternAt }, other);
   };
   const rest = patternsWithout(pattern, (each) => each === name);
-  if (first === from) return [{ ...place, text: joinPairs(text, place, [name, ...rest].map(withPattern)) }];
+  if (first === from) return [{ ...span, text: joinPairs(text, span, [name, ...rest].map(withPattern)) }];
   const target = rangeOfPair(file, first);
   if (rest.length > 0) {
-    const inserted = joinPairs(text, place, [withPattern(name), ""]);
+    const inserted = joinPairs(text, span, [withPattern(name), ""]);
     return [
       { from: target.from, to: target.from, text: inserted },
-      { ...place, text: joinPairs(text, place, rest.map(withPattern)) },
+      { ...span, text: joinPairs(text, span, rest.map(withPattern)) },
     ];
   }
-  const start = place.flow ? place.from : commentsAbove(text, place.from);
+  const start = span.flow ? span.from : commentsAbove(text, span.from);
   const at = target.flow ? target.from : frontOffset(text, target.from);
-  const inserted = joinPairs(text, place, [text.slice(start, place.to), ""]);
-  return [{ from: at, to: at, text: inserted }, ...removePair(text, { ...place, from: start })];
+  const inserted = joinPairs(text, span, [text.slice(start, span.to), ""]);
+  return [{ from: at, to: at, text: inserted }, ...removePair(text, { ...span, from: start })];
 }
 
 /** Returns the offset of the comment lines directly above the line that starts at offset `at`. */

@@ -30,26 +30,26 @@ export function pairsOfMapping(
   document: Document,
   map: YAMLMap,
   onRepeated: OnRepeatedKey,
-  path: readonly YAMLMap[] = [],
+  enclosing: readonly YAMLMap[] = [],
 ): MappingPair[] {
-  if (path.includes(map)) throw new SyntaxError("an alias of itself");
-  const direct: MappingPair[] = [];
+  if (enclosing.includes(map)) throw new SyntaxError("an alias of itself");
+  const ownPairs: MappingPair[] = [];
   // Duplicates are detected here, because the yaml package's own check takes quadratic time.
   const seenKeys = new Set<unknown>();
   const merged: MappingPair[] = [];
   for (const pair of map.items) {
     const { key, value } = pair;
     if (!isScalar(key)) throw new SyntaxError("a key that is no plain name");
-    if (isMergeKey(key)) merged.push(...mergedPairs(document, value, onRepeated, [...path, map]));
+    if (isMergeKey(key)) merged.push(...mergedPairs(document, value, onRepeated, [...enclosing, map]));
     else {
       if (seenKeys.size === seenKeys.add(key.value).size) onRepeated(key);
-      direct.push({ key, value: isNode(value) ? value : undefined, pair, map });
+      ownPairs.push({ key, value: isNode(value) ? value : undefined, pair, map });
     }
   }
   // A duplicate key keeps its first position and its last value.
-  return merged.length === 0 && seenKeys.size === direct.length
-    ? direct
-    : [...new Map([...merged, ...direct].map((entry) => [String(entry.key.value), entry])).values()];
+  return merged.length === 0 && seenKeys.size === ownPairs.length
+    ? ownPairs
+    : [...new Map([...merged, ...ownPairs].map((entry) => [String(entry.key.value), entry])).values()];
 }
 
 const isMergeKey = (key: Scalar): boolean => key.source === "<<" && key.type === "PLAIN";
@@ -59,15 +59,15 @@ function mergedPairs(
   document: Document,
   value: unknown,
   onRepeated: OnRepeatedKey,
-  path: readonly YAMLMap[],
+  enclosing: readonly YAMLMap[],
 ): MappingPair[] {
   const target = resolveAlias(document, value);
-  if (isMap(target)) return pairsOfMapping(document, target, onRepeated, path);
+  if (isMap(target)) return pairsOfMapping(document, target, onRepeated, enclosing);
   if (!isSeq(target)) throw new SyntaxError("a << that is no mapping");
   return target.items.toReversed().flatMap((item) => {
     const each = resolveAlias(document, item);
     if (!isMap(each)) throw new SyntaxError("a << that is no mapping");
-    return pairsOfMapping(document, each, onRepeated, path);
+    return pairsOfMapping(document, each, onRepeated, enclosing);
   });
 }
 
@@ -93,8 +93,8 @@ function collectionText(document: Document, node: Node, onRepeated: OnRepeatedKe
 
 function tagOf({ tag }: Node): string {
   if (tag === undefined) return "";
-  const standard = /^tag:yaml\.org,2002:(.*)$/.exec(tag)?.[1];
-  return standard === undefined ? `${tag} ` : `!!${standard} `;
+  const standardTag = /^tag:yaml\.org,2002:(.*)$/.exec(tag)?.[1];
+  return standardTag === undefined ? `${tag} ` : `!!${standardTag} `;
 }
 
 /** Formats a scalar. An unquoted scalar that might not be a string, such as a number, is kept as it is written. */

@@ -6,7 +6,7 @@ import {
   notePrefix,
   reloadUnitsCommand,
   restartNetworkManagerCommand,
-  secondaryPorts,
+  optionalPorts,
 } from "../../../cluster/master/first-start.ts";
 import type { StepContext } from "../../../engine/lifecycle/session.ts";
 import { pollUntilDone, remoteHostOf, requireChangeAllowed } from "../../../engine/lifecycle/step-context.ts";
@@ -14,32 +14,33 @@ import { returningHosts } from "../../../engine/model/change-hosts.ts";
 import { escapeControls, sh } from "../../../formats/text/quote.ts";
 import { Refusal, messageOf } from "../../../formats/text/refusal.ts";
 import { parseUnitProperties } from "../../../formats/unit-properties.ts";
-import { unknownOutcomes } from "../../../remote/host/errors.ts";
+import { unknownOutcomeErrors } from "../../../remote/host/errors.ts";
 import { queryHost } from "../../../remote/host/host.ts";
 
-export async function prepareFirstStart(context: StepContext, name: string, first: FirstStart): Promise<void> {
+export async function prepareFirstStart(context: StepContext, name: string, firstStart: FirstStart): Promise<void> {
   const host = remoteHostOf(context, name);
   await host.run(reloadUnitsCommand, { what: "reloading systemd's units", deadline: 120 });
-  if (first.restartsNetworkManager) await restartNetworkManager(context, name);
+  if (firstStart.restartsNetworkManager) await restartNetworkManager(context, name);
   await requireChangeAllowed(context);
   const options = { what: "applying the restored settings", deadline: 600 };
-  const { stdout } = await host.run(firstStartScript(first.commands), options);
+  const { stdout } = await host.run(firstStartScript(firstStart.commands), options);
   const notes = stdout.split("\n").filter((line) => line.startsWith(notePrefix));
-  for (const note of notes.slice(0, first.commands.length))
+  for (const note of notes.slice(0, firstStart.commands.length))
     context.session.pages.found(`${name}: ${escapeControls(note.slice(notePrefix.length, 300))}`);
-  await requireOpenPorts(context, name, first);
+  await requireFreePorts(context, name, firstStart);
   await requireChangeAllowed(context);
 }
 
-const showNetworkManager = "systemctl show -p ActiveState -p ActiveEnterTimestampMonotonic NetworkManager.service";
+const networkManagerStateCommand =
+  "systemctl show -p ActiveState -p ActiveEnterTimestampMonotonic NetworkManager.service";
 
 /** NetworkManager is active before its devices are configured. A device that never comes up must not block the run. */
-const awaitDevices = "! command -v nm-online >/dev/null || nm-online -s -q -t 30 || :";
+const awaitDevicesCommand = "! command -v nm-online >/dev/null || nm-online -s -q -t 30 || :";
 
 async function restartNetworkManager(context: StepContext, name: string): Promise<void> {
   const host = remoteHostOf(context, name);
   const readState = async () => {
-    const { stdout } = await host.ask(showNetworkManager, { what: "checking NetworkManager", deadline: 20 });
+    const { stdout } = await host.ask(networkManagerStateCommand, { what: "checking NetworkManager", deadline: 20 });
     const properties = parseUnitProperties(stdout);
     return { state: properties.get("ActiveState") ?? "", since: properties.get("ActiveEnterTimestampMonotonic") };
   };
@@ -49,13 +50,13 @@ async function restartNetworkManager(context: StepContext, name: string): Promis
     .run(restartNetworkManagerCommand, { what: "restarting NetworkManager", deadline: 20 })
     .catch((error: unknown) => {
       // The restart may drop the SSH connection before the command's result arrives.
-      if (unknownOutcomes(error).length === 0) throw error;
+      if (unknownOutcomeErrors(error).length === 0) throw error;
     });
   const checkRestarted = async (): Promise<{ done: true } | { seen: string }> => {
     const { state, since } = await readState();
     if (state !== "active") return { seen: `it is ${escapeControls(state.slice(0, 40))}` };
     if (since === before.since) return { seen: "it has not restarted" };
-    await host.ask(awaitDevices, { what: "waiting for NetworkManager's devices", deadline: 45 });
+    await host.ask(awaitDevicesCommand, { what: "waiting for NetworkManager's devices", deadline: 45 });
     return { done: true };
   };
   await pollUntilDone(
@@ -78,11 +79,14 @@ const addressOf = ({ change }: StepContext, name: string): string => returningHo
 async function checkPorts(
   context: StepContext,
   name: string,
-  from: string,
+  sourceHost: string,
   ports: readonly number[],
 ): Promise<string[]> {
   const options = { what: `trying the ports of ${name}`, deadline: 60 };
-  const { stdout } = await remoteHostOf(context, from).ask(portCheckScript(addressOf(context, name), ports), options);
+  const { stdout } = await remoteHostOf(context, sourceHost).ask(
+    portCheckScript(addressOf(context, name), ports),
+    options,
+  );
   return stdout.split("\n");
 }
 
@@ -90,19 +94,23 @@ async function checkPorts(
  * Verifies that a remaining master can reach the new machine's ports, and that nothing listens on them yet. This runs
  * before etcd is changed, because an unreachable member would count against the quorum.
  */
-async function requireOpenPorts(context: StepContext, name: string, { from, ports }: FirstStart): Promise<void> {
-  const [address, answers] = [addressOf(context, name), await checkPorts(context, name, from, ports)];
-  const open = ports.filter((port) => answers.includes(`${port} open`));
+async function requireFreePorts(
+  context: StepContext,
+  name: string,
+  { from: sourceHost, ports }: FirstStart,
+): Promise<void> {
+  const [address, portStates] = [addressOf(context, name), await checkPorts(context, name, sourceHost, ports)];
+  const open = ports.filter((port) => portStates.includes(`${port} open`));
   if (open.length > 0)
     throw new Refusal(
       "return-occupied",
-      `${from} gets an answer at ${address} on port ${open.join(", ")}, where the new ${name} runs nothing: switch the old machine off`,
+      `${sourceHost} gets an answer at ${address} on port ${open.join(", ")}, where the new ${name} runs nothing: switch the old machine off`,
     );
-  const blocked = ports.filter((port) => !answers.includes(`${port} free`));
+  const blocked = ports.filter((port) => !portStates.includes(`${port} free`));
   if (blocked.length > 0)
     throw new Refusal(
       "return-firewall",
-      `${from} does not get through to ${name} (${address}) on port ${blocked.join(", ")}: open that permanently in its firewall, then \`pulumi up\``,
+      `${sourceHost} does not get through to ${name} (${address}) on port ${blocked.join(", ")}: open that permanently in its firewall, then \`pulumi up\``,
     );
 }
 
@@ -112,22 +120,24 @@ export const resolveScript = (tries: number): string =>
   left=$((left - 1)); [ "$left" -gt 0 ] || { echo unresolved; exit; }; sleep 2
 done; echo resolved`;
 
-/** Reports blocked ports and DNS failures as notes. Never throws. @param from the remaining master to test from */
-export async function checkPortsAndDns(context: StepContext, name: string, from: string): Promise<void> {
-  const ports = secondaryPorts.map(({ port }) => port);
-  const answers = await checkPorts(context, name, from, ports).catch(messageOf);
-  if (typeof answers === "string")
-    context.session.pages.found(`the ports ${ports.join(", ")} of ${name} could not be checked: ${answers}`);
+/** Reports blocked ports and DNS failures as notes. Never throws. @param sourceHost the remaining master to test from */
+export async function checkPortsAndDns(context: StepContext, name: string, sourceHost: string): Promise<void> {
+  const ports = optionalPorts.map(({ port }) => port);
+  const portStates = await checkPorts(context, name, sourceHost, ports).catch(messageOf);
+  if (typeof portStates === "string")
+    context.session.pages.found(`the ports ${ports.join(", ")} of ${name} could not be checked: ${portStates}`);
   else
-    for (const { port, use } of secondaryPorts.filter((each) => answers.includes(`${each.port} shut`)))
-      context.session.pages.found(`${from} cannot reach port ${port} of ${name}: open it in the firewall, for ${use}`);
+    for (const { port, use } of optionalPorts.filter((each) => portStates.includes(`${each.port} shut`)))
+      context.session.pages.found(
+        `${sourceHost} cannot reach port ${port} of ${name}: open it in the firewall, for ${use}`,
+      );
   const resolve = (host: string, tries: number) =>
     queryHost(remoteHostOf(context, host), resolveScript(tries), { what: "resolving a name", deadline: 60 }, (stdout) =>
       stdout.trim(),
     );
   // Compare with a remaining master, since a cluster may use another domain, or its hosts may not use the cluster DNS.
-  if ((await resolve(from, 1)) === "resolved" && (await resolve(name, 5)) === "unresolved")
+  if ((await resolve(sourceHost, 1)) === "resolved" && (await resolve(name, 5)) === "unresolved")
     context.session.pages.found(
-      `${clusterDnsName} resolves on ${from}, but not on ${name}: check /etc/resolv.conf and dnsmasq there, or it cannot pull from the cluster's registry`,
+      `${clusterDnsName} resolves on ${sourceHost}, but not on ${name}: check /etc/resolv.conf and dnsmasq there, or it cannot pull from the cluster's registry`,
     );
 }

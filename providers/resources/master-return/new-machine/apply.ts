@@ -2,10 +2,10 @@
 import { posix } from "node:path";
 import { removeMember } from "../../../actions/etcd/apply.ts";
 import { takeOutOfPools } from "../../../actions/pools/apply-out-of-service.ts";
-import { differencesOn } from "../../../backup/new-machine/collect.ts";
+import { diffAgainstHost } from "../../../backup/new-machine/collect.ts";
 import { type RestoreRequest, restoreFiles } from "../../../backup/restore/apply.ts";
 import { entriesToRestore } from "../../../backup/restore/compare.ts";
-import { linksList, linksScript } from "../../../backup/restore/script.ts";
+import { linksInput, linksScript } from "../../../backup/restore/script.ts";
 import { archivesOfMaster, packAsTar, readArchivedFiles } from "../../../backup/store/master-archives.ts";
 import { decryptionOptionsFor } from "../../../backup/store/open-archive.ts";
 import { hasApiManifest, manifestPaths } from "../../../cluster/archive/master-files.ts";
@@ -51,16 +51,20 @@ export async function unpackMaster(
     settings,
   );
   const entries = entriesToRestore(backup.entries, paths);
-  const { machineId, differences } = await differencesOn(host, entries, root);
+  const { machineId, differences } = await diffAgainstHost(host, entries, root);
   if (machineId !== machine)
     throw new Refusal(
       "return-other-machine",
       `${host.name} gets no files: its machine id is ${machineId}, not ${machine}`,
     );
-  const place = { backup, folder: posix.join(settings.backup.directory, host.name), run, root };
-  await restoreFiles(host, { ...place, opening: decryptionOptionsFor(settings.backup.identity), differences });
+  const commonOptions = { backup, folder: posix.join(settings.backup.directory, host.name), run, root };
+  await restoreFiles(host, {
+    ...commonOptions,
+    decryption: decryptionOptionsFor(settings.backup.identity),
+    differences,
+  });
   const folders = [...entries.files, ...differences.map(({ entry }) => entry)].filter(({ type }) => type === "folder");
-  const stdin = linksList([...new Set(folders), ...entries.links], run);
+  const stdin = linksInput([...new Set(folders), ...entries.links], run);
   await host.run(linksScript(root), { what: `making ${entries.links.length} links`, deadline: 300, stdin });
   // If the archive has both an enabled and a disabled copy of a manifest, use the enabled copy.
   const byName = new Map(files.toReversed().map((file) => [posix.basename(file.entry.path), file]));
@@ -71,12 +75,12 @@ export async function unpackMaster(
       bytes,
     }));
   for (const manifest of manifests) {
-    const { differences } = await differencesOn(host, { folders: [], files: [manifest.entry] }, root);
-    await restoreFiles(host, { ...place, opening: {}, packed: await packAsTar([manifest]), differences });
+    const { differences } = await diffAgainstHost(host, { folders: [], files: [manifest.entry] }, root);
+    await restoreFiles(host, { ...commonOptions, decryption: {}, tarBuffer: await packAsTar([manifest]), differences });
   }
 }
 
-export const takeOutUntilReady = (context: StepContext, { balancers, node }: Step<"take-out">): Promise<void> =>
+export const disableInPoolsUntilReady = (context: StepContext, { balancers, node }: Step<"take-out">): Promise<void> =>
   takeOutOfPools({ ...context, change: afterReturn(context.change) }, balancers, node);
 
 export const removeLostMember = (context: StepContext, step: Step<"remove-lost-member">): Promise<void> =>

@@ -1,5 +1,5 @@
 /** Plans to restore a freshly installed master's files, disable it in haproxy, and remove its old etcd member. */
-import { describeTakeOut, poolsToLeave } from "../../../actions/pools/plan-out-of-service.ts";
+import { describePoolRemoval, poolsToLeave } from "../../../actions/pools/plan-out-of-service.ts";
 import { removeMemberCommand } from "../../../cluster/commands.ts";
 import type { MasterFacts } from "../../../cluster/master/facts.ts";
 import { type FirstStart, firstStartCommands } from "../../../cluster/master/first-start.ts";
@@ -26,9 +26,9 @@ declare module "../../../engine/model/step.ts" {
 }
 
 export function restoreSteps(host: string, world: World): Step[] {
-  const due = pendingArchive(host, world);
-  if (due === undefined) return [];
-  const { archive, paths, takenAt } = due;
+  const pending = pendingArchive(host, world);
+  if (pending === undefined) return [];
+  const { archive, paths, takenAt } = pending;
   const excluded = sdnStateFiles.map((path) => sh`--exclude=${path.slice(1)}`).join(" ");
   return [
     {
@@ -45,26 +45,26 @@ export function restoreSteps(host: string, world: World): Step[] {
   ];
 }
 
-export function takeOutSteps(host: string, world: World, change: Change): Step[] {
+export function disableInPoolsSteps(host: string, world: World, change: Change): Step[] {
   const balancers = poolsToLeave(host, world, change);
   if (balancers.length === 0) return [];
   const title = `out of ${balancers.join(", ")} until its API is ready`;
-  const commands = balancers.map((name) => `${name}: ${describeTakeOut(world, name, host, afterReturn(change))}`);
+  const commands = balancers.map((name) => `${name}: ${describePoolRemoval(world, name, host, afterReturn(change))}`);
   return [{ do: "take-out", host, node: identityOf(host, change), balancers, title, commands }];
 }
 
-export function lostMemberSteps(of: string, world: World, change: Change): Step[] {
-  const [member, host = ""] = [lostMemberOf(of, world, change), stayingEtcd(world, change)?.host];
+export function removeLostMemberSteps(masterName: string, world: World, change: Change): Step[] {
+  const [member, host = ""] = [lostMemberOf(masterName, world, change), stayingEtcd(world, change)?.host];
   if (member === undefined) return [];
-  const title = `remove etcd member ${member}, whose data went with the old machine of ${of}; judged anew right before`;
-  return [{ do: "remove-lost-member", host, member, of, title, commands: [removeMemberCommand(member)] }];
+  const title = `remove etcd member ${member}, whose data went with the old machine of ${masterName}; judged anew right before`;
+  return [{ do: "remove-lost-member", host, member, of: masterName, title, commands: [removeMemberCommand(member)] }];
 }
 
 /**
  * Returns what a new machine needs before its node service first starts. Returns undefined if a static pod may already
  * run there, because the preparation restarts docker, which would stop that pod.
  */
-export function firstStartOf(name: string, facts: MasterFacts, world: World, change: Change): FirstStart | undefined {
+export function planFirstStart(name: string, facts: MasterFacts, world: World, change: Change): FirstStart | undefined {
   const hasStaticPods = facts.pods.some((manifest) => staticPodManifests.includes(manifest));
   if (returningHosts(change)[name]?.anew !== true || hasStaticPods) return undefined;
   const [from = ""] = stayingMasters(change);

@@ -4,9 +4,9 @@ import { describe, it } from "node:test";
 import {
   halfRetiredHosts,
   classifyUndeclared,
-  undeclaredToQuery,
+  mastersToProbe,
 } from "../../../../providers/checks/list-of-masters/undeclared/verdicts.ts";
-import type { KeptFile } from "../../../../providers/cluster/host/kept-copies.ts";
+import type { FileCopy } from "../../../../providers/cluster/host/kept-copies.ts";
 import { withLeaving } from "../../../../providers/engine/model/change-edits.ts";
 import { leavingHosts, stayingAs } from "../../../../providers/engine/model/change-hosts.ts";
 import type { Change, Planner, UndeclaredFacts, World } from "../../../../providers/engine/model/world.ts";
@@ -71,7 +71,7 @@ function partlyRetired(
   done: readonly string[],
   from = healthyWorld(4, [m3]),
 ): { world: World; kept: UndeclaredFacts["kept"] } {
-  const kept: Record<string, KeptFile[]> = {};
+  const kept: Record<string, FileCopy[]> = {};
   const world = chainParts
     .filter((part) => done.includes(part))
     .reduce((state, part) => {
@@ -170,7 +170,7 @@ describe("every combination of completed retirement steps", () => {
     });
   it("all parts done: nothing is found and no host leaves", () => {
     assert.deepEqual(classifyUndeclared(adopted(chainParts), adoption()), []);
-    assert.deepEqual(undeclaredToQuery(adopted(chainParts), adoption()), {});
+    assert.deepEqual(mastersToProbe(adopted(chainParts), adoption()), {});
   });
   it("most combinations are finished rather than refused", () =>
     assert.ok(counted.leaves > 160, JSON.stringify(counted)));
@@ -198,7 +198,7 @@ describe("every combination of completed retirement steps", () => {
 describe("the preview", () => {
   it("shows the address of a half-retired master, where it is already removed, and where it is still listed", () => {
     const world = adopted(["Controllers", pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]);
-    assert.deepEqual(undeclaredToQuery(world, adoption()), { [m3]: masterAddress(3) });
+    assert.deepEqual(mastersToProbe(world, adoption()), { [m3]: masterAddress(3) });
     const { notes } = judge(
       leaving(world),
       withLeaving(adoption(), asMasters(halfRetiredHosts(world, adoption()))),
@@ -407,7 +407,7 @@ describe("hosts that are not half-retired masters", () => {
     const world = withCluster(added, ({ nodes }) => ({
       nodes: [...nodes, { name: m3, unschedulable: true, ready: true, master: true, address: masterAddress(3) }],
     }));
-    assert.deepEqual(undeclaredToQuery(world, adoption()), {});
+    assert.deepEqual(mastersToProbe(world, adoption()), {});
     const verdict = onlyVerdict({
       ...world,
       undeclared: { hosts: { [m3]: healthyWorld(4).hosts[m3] ?? assert.fail() }, kept: {} },
@@ -441,7 +441,7 @@ describe("identifying an undeclared master", () => {
     assert.match(verdict?.text ?? "nothing is refused", sentence);
     const who = verdict?.undeclared.name ?? "";
     assert.ok(!(who in halfRetiredHosts(asFirstRun({ ...begun, world }), adoption())));
-    assert.ok(!(who in undeclaredToQuery(asFirstRun({ ...begun, world }), adoption())), "nobody connects there");
+    assert.ok(!(who in mastersToProbe(asFirstRun({ ...begun, world }), adoption())), "nobody connects there");
   };
   const nodes = (edit: (node: { name: string; address?: string }) => object) =>
     withCluster(begun.world, ({ nodes: all }) => ({

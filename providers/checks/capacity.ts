@@ -1,6 +1,6 @@
 /** Reports whether evicted pods fit on the remaining nodes. Only the checks in `dependents/` refuse if they do not. */
 import { findDegradedApplications } from "../actions/drain/applications.ts";
-import { type ReschedulingResult, simulateRescheduling } from "../actions/drain/capacity.ts";
+import { type ReschedulingResult, predictRescheduling } from "../actions/drain/capacity.ts";
 import { namespacedName } from "../actions/drain/dry-run.ts";
 import { type UnplacedPod, formatCpu, formatMemory } from "../actions/drain/placement.ts";
 import type { ResourceAmounts } from "../cluster/api/capacity-facts.ts";
@@ -19,17 +19,17 @@ export const checkCapacity: PreflightCheck = (world, change) => {
     if (leavingNodeNames(change).length === 0) return { notes: [text] };
     return { transient: [new Refusal("room-unanswered", `${text}; make \`oc get pods --all-namespaces\` work first`)] };
   }
-  const simulation = simulateRescheduling(facts, change);
-  if (simulation.moving.length === 0) return {};
-  const pendingNotes = simulation.pending.map(
+  const prediction = predictRescheduling(facts, change);
+  if (prediction.moving.length === 0) return {};
+  const pendingNotes = prediction.pending.map(
     ({ pod, why }) => `${namespacedName(pod)} would stay Pending: ${escapeControls(why)}`,
   );
-  const degradedNotes = findDegradedApplications(simulation.moving, world).map(
+  const degradedNotes = findDegradedApplications(prediction.moving, world).map(
     ({ down, evicted }) =>
       `${namespacedName(down)} is not ready, and this change evicts ${namespacedName(evicted)} of the same application`,
   );
   return {
-    room: [describeCapacity(simulation), ...describePending(simulation.pending)],
+    room: [describeCapacity(prediction), ...describePending(prediction.pending)],
     notes: [...degradedNotes, ...pendingNotes],
     routine: pendingNotes,
   };

@@ -38,7 +38,7 @@ export const checkDrains: PreflightCheck = (world, change) => {
     const nodes = isReachable(world.cluster) ? world.cluster.nodes : [];
     const deletesPods = pods.some(isFinished) && nodes.some((node) => node.name === name && !node.unschedulable);
     if ((evictable.length === 0 && !deletesPods) || cannotBeDrained(name, world, change)) return [podRisks];
-    const result = checkSimulatedDrain(name, pods, world, change);
+    const result = checkDrainDryRun(name, pods, world, change);
     return [podRisks, hasDrainableNode && isLeavingNode(name, change) ? withBlockersAsNotes(result) : result];
   });
   return mergeCheckResults(results);
@@ -67,8 +67,8 @@ function refuseRiskyPods(name: string, evictable: readonly PodFacts[], acknowled
   ];
 }
 
-/** Simulates the drain. A refusal caused by a PDB is temporary, because it may clear when the pods become ready. */
-function checkSimulatedDrain(name: string, pods: readonly PodFacts[], world: World, change: Change): PreflightResult {
+/** Checks a dry run of the drain. A refusal caused by a PDB is temporary, because it may clear when the pods become ready. */
+function checkDrainDryRun(name: string, pods: readonly PodFacts[], world: World, change: Change): PreflightResult {
   const facts = world.budgets ?? { unknown: "they were not asked" };
   const note = `${name}: the drain ${describeDrain(pods, podsToMove(name, world))}`;
   const cordonNote = describeCordonState(name, world, change);

@@ -7,7 +7,7 @@ import { isLeavingNode } from "../../engine/model/nodes.ts";
 import { type Change, type World, cannotBeDrained } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { ifKnown, ifReachable, isReachable } from "../../formats/facts.ts";
-import { simulateRescheduling } from "./capacity.ts";
+import { predictRescheduling } from "./capacity.ts";
 import { isEvictable, mustMove, namespacedName, dryRunDrain, staysOnNode } from "./dry-run.ts";
 
 type ControlledPod = Pick<PodFacts, "namespace" | "owner" | "controller">;
@@ -109,7 +109,7 @@ export function planAwaitedPods(
   const facts = ifKnown(world.room);
   if (facts === undefined) return new Map();
   const applicationOf = findApplications(world);
-  const unplaced = new Set(simulateRescheduling(facts, change).unplaced.map(({ pod }) => pod));
+  const unplaced = new Set(predictRescheduling(facts, change).unplaced.map(({ pod }) => pod));
   const pods = facts.pods.filter((pod) => isReplica(pod) && !pod.ending && !unplaced.has(pod));
   const starting = new Set(findStartingPods(pods, world, change));
   const readyOrStarting = pods.filter((pod) => pod.ready || starting.has(pod));

@@ -1,4 +1,4 @@
-/** Simulates whether the evicted pods fit on the remaining hosts, and which routers and registries must scale down. */
+/** Predicts whether the evicted pods fit on the remaining hosts, and which routers and registries must scale down. */
 import type { CapacityFacts, CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import { nodeNameOf, nodesBeingRemoved } from "../../engine/model/identity.ts";
 import { leavingNodeNames } from "../../engine/model/nodes.ts";
@@ -56,17 +56,17 @@ export const workloadNameOf = (pod: CapacityPod): string =>
 export const workloadKey = (workload: Workload | undefined): string =>
   workload === undefined ? "" : `${workload.namespace}/${workload.kind}/${workload.name}`;
 
-/** Caches the simulation, which takes seconds on a large cluster. Preflight and the drain's plan both need it. */
-const simulationCache = new WeakMap<CapacityFacts, { readonly who: string; readonly result: ReschedulingResult }>();
+/** Caches the prediction, which takes seconds on a large cluster. Preflight and the drain's plan both need it. */
+const predictionCache = new WeakMap<CapacityFacts, { readonly who: string; readonly result: ReschedulingResult }>();
 
-export function simulateRescheduling(facts: CapacityFacts, change: Change): ReschedulingResult {
+export function predictRescheduling(facts: CapacityFacts, change: Change): ReschedulingResult {
   const nonMasters = leavingNodeNames(change).map((name) => nodeNameOf(name, change));
   const leavingNames = nodesBeingRemoved(change);
   const who = JSON.stringify([nonMasters, [...leavingNames]]);
-  const cached = simulationCache.get(facts);
+  const cached = predictionCache.get(facts);
   if (cached?.who === who) return cached.result;
   const result = placeAndScale(facts, new Set(nonMasters), leavingNames);
-  simulationCache.set(facts, { who, result });
+  predictionCache.set(facts, { who, result });
   return result;
 }
 

@@ -1,4 +1,4 @@
-/** Simulates a drain, to find the pods that it evicts and the PodDisruptionBudgets (PDBs) that block or slow it. */
+/** Predicts the pods that a drain evicts and the PodDisruptionBudgets (PDBs) that block or slow it. */
 import { type Pdb, type PdbFacts, selectsPod } from "../../cluster/api/disruption-budgets.ts";
 import { type PodFacts, controllerKey } from "../../cluster/api/facts.ts";
 import type { Unknown } from "../../formats/facts.ts";

@@ -1,4 +1,4 @@
-/** Simulates where the pods of leaving hosts would be rescheduled, using the scheduler's hard constraints. */
+/** Predicts where the pods of leaving hosts would be rescheduled, using the scheduler's hard constraints. */
 import type { ResourceAmounts, CapacityFacts, CapacityNode, CapacityPod } from "../../cluster/api/capacity-facts.ts";
 import type { Labels } from "../../cluster/api/disruption-budgets.ts";
 import { type NodeAffinity, matchesNodeAffinity } from "../../cluster/api/volumes.ts";
@@ -22,8 +22,8 @@ export interface Placement {
   readonly memoryShare: readonly [now: number, afterwards: number];
 }
 
-/** A remaining host with its free capacity, which decreases as the simulation places pods on it. */
-interface SimulatedHost {
+/** A remaining host with its free capacity, which decreases as the prediction places pods on it. */
+interface CandidateHost {
   readonly node: CapacityNode;
   readonly ports: Set<string>;
   cpu: number;
@@ -45,7 +45,7 @@ export function placePods(
   const moving = pods.filter((pod) => (leaving.has(pod.node) ? isRecreated(pod) : pod.node === "" && hasPriority(pod)));
   const hosts = nodes
     .filter(({ name, takesPods }) => takesPods && !leaving.has(name))
-    .map((node) => simulatedHost(node, podsByNode.get(node.name) ?? []));
+    .map((node) => candidateHost(node, podsByNode.get(node.name) ?? []));
   const usableHosts = hosts.filter(({ node }) =>
     moving.some((pod) => matchesNodeLabels(pod, node) && toleratesTaints(pod, node)),
   );
@@ -86,13 +86,13 @@ export function placePods(
 
 const isRecreated = (pod: CapacityPod): boolean => pod.owner !== "" && !staysOnNode(pod);
 
-function simulatedHost(node: CapacityNode, pods: readonly CapacityPod[]): SimulatedHost {
+function candidateHost(node: CapacityNode, pods: readonly CapacityPod[]): CandidateHost {
   const host = { node, ports: new Set<string>(), ...node.offers };
   for (const pod of pods) assignPod(host, pod);
   return host;
 }
 
-function assignPod(host: SimulatedHost, { asks, hostPorts }: CapacityPod): void {
+function assignPod(host: CandidateHost, { asks, hostPorts }: CapacityPod): void {
   host.cpu -= asks.cpu;
   host.memory -= asks.memory;
   host.pods -= 1;
@@ -103,15 +103,15 @@ function assignPod(host: SimulatedHost, { asks, hostPorts }: CapacityPod): void 
 function chooseHost(
   pod: CapacityPod,
   volumeTerms: readonly NodeAffinity[],
-  hosts: readonly SimulatedHost[],
+  hosts: readonly CandidateHost[],
   placed: PlacedPods,
-): SimulatedHost | string {
+): CandidateHost | string {
   const { cpu, memory } = pod.asks;
   const takenByTerm = pod.apart.map((term) => ({ by: term.by, values: placed.takenDomains(pod.namespace, term) }));
-  const meetsAntiAffinity = ({ node }: SimulatedHost): boolean =>
+  const meetsAntiAffinity = ({ node }: CandidateHost): boolean =>
     takenByTerm.every(({ by, values }) => !node.labels.has(by) || !values.has(node.labels.get(by) ?? ""));
   const wanted = [...pod.selector].map((label) => label.join("=")).join(", ");
-  const rules: readonly (readonly [why: string, fits: (host: SimulatedHost) => boolean])[] = [
+  const rules: readonly (readonly [why: string, fits: (host: CandidateHost) => boolean])[] = [
     ["no host that stays is Ready and schedulable", () => true],
     [`no host that stays has ${wanted}`, ({ node }) => hasLabels(node, pod.selector)],
     ["no host that stays meets its node affinity", ({ node }) => matchesNodeLabels(pod, node)],

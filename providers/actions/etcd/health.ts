@@ -17,7 +17,7 @@ import { isReachable } from "../../formats/facts.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
-/** A certificate that expires within `minDays` causes a refusal. One that expires within `warningDays` causes a note. */
+/** A certificate that expires within `minCertDays` causes a refusal. One that expires within `warnCertDays` causes a note. */
 const minCertDays = 7;
 const warnCertDays = 30;
 const daySeconds = 86_400;

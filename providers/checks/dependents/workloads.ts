@@ -2,7 +2,7 @@
 import {
   isRouterOrRegistryPod,
   isRouterPod,
-  simulateRescheduling,
+  predictRescheduling,
   workloadNameOf,
 } from "../../actions/drain/capacity.ts";
 import { namespacedName, staysOnNode } from "../../actions/drain/dry-run.ts";
@@ -41,7 +41,7 @@ function pinnedWorkload(pod: CapacityPod): Dependent {
 
 /** Reports the router or registry as lost, unless one of its pods is ready or can be scheduled on a remaining host. */
 function findLostService(pod: CapacityPod, facts: CapacityFacts, change: Change): Dependent[] {
-  const { moving, unplaced } = simulateRescheduling(facts, change);
+  const { moving, unplaced } = predictRescheduling(facts, change);
   const leaving = nodesBeingRemoved(change);
   const isSameWorkload = (other: CapacityPod): boolean => workloadOf(other) === workloadOf(pod);
   // A remaining pod that is not ready cannot replace a ready pod.

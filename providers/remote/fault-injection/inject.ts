@@ -75,7 +75,7 @@ export function withCommandFault<O extends { deadline: number }>(
   return [faulty.script, { ...options, deadline: faulty.deadline }];
 }
 
-/** Triggers the fault, if any, that is due after a change was sent to `host`. The caller simulates a network fault. */
+/** Triggers the fault, if any, that is due after a change was sent to `host`. The caller injects a network fault. */
 export function faultAfterSend(host: string, kinds: readonly FaultKind[] = faultsAfterSend): FaultKind | undefined {
   const running = faultStateOn(host);
   return running && triggerFault(running.point, "in", kinds);

@@ -43,7 +43,7 @@ export class NeedsGroupExchange extends NoConnection {}
 /**
  * Connects and logs in, with a timeout of 10 s (60 s with Diffie-Hellman group exchange).
  * @param slowKex whether to use group exchange, in which checking the host's prime blocks this process for 1 to 5 s
- * @throws OnlyGroupExchange if the host requires group exchange; otherwise NoConnection
+ * @throws NeedsGroupExchange if the host requires group exchange; otherwise NoConnection
  */
 export async function openConnection(endpoint: Endpoint, slowKex = false): Promise<SshConnection> {
   const { check } = endpoint;

@@ -121,7 +121,7 @@ export class ConnectionPool {
         );
   }
 
-  /** Drops the connection to a host abruptly. Tests use this to simulate a network failure. */
+  /** Drops the connection to a host abruptly. Tests use this to mimic a network failure. */
   async cut(name: string): Promise<void> {
     for (const [key, connection] of this.#connections)
       if (key.startsWith(`${name} `)) await connection.then((opened) => opened.break()).catch(() => undefined);

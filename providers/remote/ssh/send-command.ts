@@ -22,7 +22,7 @@ export interface HostContext {
   readonly openForLock: () => Promise<SshConnection>;
   /** Checks the lock before a command is sent. Returns undefined to allow it, or a promise that rejects to block it. */
   readonly guard: (issuedAt: Moment) => Promise<void> | undefined;
-  /** Called after a command was sent. In the test lab, it can return a fault to simulate. */
+  /** Called after a command was sent. In the test lab, it can return a fault to inject. */
   readonly sent: (changes: boolean) => FaultKind | undefined;
   /** The audit lines that are queued for the host's journal. */
   readonly journal: Journal;
@@ -136,7 +136,7 @@ export async function sendCommand(context: HostContext, request: CommandToSend):
   }
 }
 
-/** Simulates a fault in which the command completes on the host, but its response is lost. */
+/** Injects a fault in which the command completes on the host, but its response is lost. */
 const withLostAnswer = (running: RunningCommand): RunningCommand => ({
   ...running,
   ended: running.ended.then(({ lost = new Error("fault: the answer was lost") }) => ({ code: null, lost })),

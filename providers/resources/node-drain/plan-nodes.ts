@@ -5,7 +5,7 @@ import {
   nodesToDrain,
   planAwaitedPods,
 } from "../../actions/drain/applications.ts";
-import { type Scaling, simulateRescheduling } from "../../actions/drain/capacity.ts";
+import { type Scaling, predictRescheduling } from "../../actions/drain/capacity.ts";
 import { blockingFinishedPods, namespacedName } from "../../actions/drain/dry-run.ts";
 import { ocCommand, uncordonCommand } from "../../cluster/commands.ts";
 import { leavingMasters, stayingMasters } from "../../engine/model/change-hosts.ts";
@@ -49,7 +49,7 @@ export function planNodeDrains(world: World, change: Change): Step[] {
   const { room: facts } = world;
   if (facts !== undefined && "unknown" in facts)
     throw new FactsUnavailable(`what the pods want could not be asked: ${facts.unknown}`);
-  const capacity = facts && simulateRescheduling(facts, change);
+  const capacity = facts && predictRescheduling(facts, change);
   const { pods } = requireClusterFacts(world);
   const masters = stayingMasters(change);
   const maxParallel = Math.min(change.settings.drain.atOnce, maxDrainsPerMaster * masters.length);

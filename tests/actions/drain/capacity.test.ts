@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { describe, it } from "node:test";
-import { simulateRescheduling, workloadKey } from "../../../providers/actions/drain/capacity.ts";
+import { predictRescheduling, workloadKey } from "../../../providers/actions/drain/capacity.ts";
 import { checkCapacity } from "../../../providers/checks/capacity.ts";
 import {
   type CapacityNode,
@@ -27,7 +27,7 @@ const nodesLeaving = (...names: string[]): Change =>
   );
 
 function pendingReasons(pods: readonly CapacityPod[], staying: readonly CapacityNode[]): string[] {
-  const { pending } = simulateRescheduling(
+  const { pending } = predictRescheduling(
     { ...noObjects, nodes: [capacityNodeOf("node-1"), ...staying], pods },
     nodesLeaving("node-1"),
   );
@@ -146,7 +146,7 @@ describe("a pod that would stay Pending", () => {
       Array.from({ length: 100 }, (_, n) => capacityPodOf(`app${n}`, name, { asks })),
     );
     const before = process.cpuUsage();
-    const { pending } = simulateRescheduling(
+    const { pending } = predictRescheduling(
       { ...noObjects, nodes, pods },
       nodesLeaving(...nodes.slice(0, 40).map(({ name }) => name)),
     );
@@ -180,7 +180,7 @@ describe("a pod that would stay Pending", () => {
       Array.from({ length: 50 }, (_, n) => replica(n === 0 ? "everywhere" : `app-${n}-${at % 4}`, name)),
     );
     const facts = { ...noObjects, nodes, pods };
-    const rehearse = () => simulateRescheduling(facts, nodesLeaving("node-0", "node-1", "node-2", "node-3"));
+    const rehearse = () => predictRescheduling(facts, nodesLeaving("node-0", "node-1", "node-2", "node-3"));
     const room = rehearse();
     assert.deepEqual(
       room.pending.map(({ pod, why }) => `${pod.controller}: ${why}`),
@@ -188,14 +188,14 @@ describe("a pod that would stay Pending", () => {
     );
     assert.ok(lookups < 10 * pods.length, `${lookups} lookups of labels`);
     assert.equal(rehearse(), room, "Preflight and the plan share one result");
-    assert.equal(simulateRescheduling(facts, nodesLeaving("node-0")).moving.length, 50);
+    assert.equal(predictRescheduling(facts, nodesLeaving("node-0")).moving.length, 50);
   });
 });
 
 describe("routers and the registry", () => {
   const nodes = ["infra-0", "infra-1", "node-1"].map((name) => capacityNodeOf(name));
   const counts = (pods: readonly CapacityPod[], leaving = "infra-1", all = nodes): string[] =>
-    simulateRescheduling({ ...noObjects, nodes: all, pods }, nodesLeaving(leaving)).scalings.map(
+    predictRescheduling({ ...noObjects, nodes: all, pods }, nodesLeaving(leaving)).scalings.map(
       ({ workload, from, to }) => `${workloadKey(workload)} ${from} ${to}`,
     );
   const routers = [routerPod("infra-0"), routerPod("infra-1")];

@@ -5,11 +5,11 @@ import type { Change, World } from "../../../engine/model/world.ts";
 import { mapValuesAsync, filterKeys, mapValues } from "../../../formats/collections.ts";
 import { ifReachable } from "../../../formats/facts.ts";
 import { haproxiesIn } from "../../../formats/settings.ts";
-import { mastersToProbe } from "./verdicts.ts";
+import { mastersToQuery } from "./verdicts.ts";
 
 /** Collects `world.undeclared`, or nothing if every master is declared. Never throws. */
 export async function collectUndeclared(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
-  const hostsToQuery = mastersToProbe(world, change);
+  const hostsToQuery = mastersToQuery(world, change);
   if (Object.keys(hostsToQuery).length === 0) return {};
   const notProbed = filterKeys(hostsToQuery, (name) => !(name in world.hosts));
   const [hosts, kept] = await Promise.all([session.hosts(notProbed), collectBalancerBackups(session, world)]);

@@ -64,7 +64,7 @@ export const isFormerMember = (undeclared: UndeclaredHost): boolean =>
 export const firstAddressOf = ({ addresses, name }: UndeclaredHost): string => addresses[0] ?? name;
 
 /** Returns the undeclared masters that can be contacted, because they have a name and a single address. */
-export const mastersToProbe = (world: World, change: Change): HostAddresses =>
+export const mastersToQuery = (world: World, change: Change): HostAddresses =>
   Object.fromEntries(
     undeclaredHosts(world, change, declaredMasters(change))
       .filter(

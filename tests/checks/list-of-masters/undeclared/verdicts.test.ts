@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import {
   halfRetiredHosts,
   classifyUndeclared,
-  mastersToProbe,
+  mastersToQuery,
 } from "../../../../providers/checks/list-of-masters/undeclared/verdicts.ts";
 import type { FileCopy } from "../../../../providers/cluster/host/kept-copies.ts";
 import { withLeaving } from "../../../../providers/engine/model/change-edits.ts";
@@ -170,7 +170,7 @@ describe("every combination of completed retirement steps", () => {
     });
   it("all parts done: nothing is found and no host leaves", () => {
     assert.deepEqual(classifyUndeclared(adopted(chainParts), adoption()), []);
-    assert.deepEqual(mastersToProbe(adopted(chainParts), adoption()), {});
+    assert.deepEqual(mastersToQuery(adopted(chainParts), adoption()), {});
   });
   it("most combinations are finished rather than refused", () =>
     assert.ok(counted.leaves > 160, JSON.stringify(counted)));
@@ -198,7 +198,7 @@ describe("every combination of completed retirement steps", () => {
 describe("the preview", () => {
   it("shows the address of a half-retired master, where it is already removed, and where it is still listed", () => {
     const world = adopted(["Controllers", pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]);
-    assert.deepEqual(mastersToProbe(world, adoption()), { [m3]: masterAddress(3) });
+    assert.deepEqual(mastersToQuery(world, adoption()), { [m3]: masterAddress(3) });
     const { notes } = judge(
       leaving(world),
       withLeaving(adoption(), asMasters(halfRetiredHosts(world, adoption()))),
@@ -407,7 +407,7 @@ describe("hosts that are not half-retired masters", () => {
     const world = withCluster(added, ({ nodes }) => ({
       nodes: [...nodes, { name: m3, unschedulable: true, ready: true, master: true, address: masterAddress(3) }],
     }));
-    assert.deepEqual(mastersToProbe(world, adoption()), {});
+    assert.deepEqual(mastersToQuery(world, adoption()), {});
     const verdict = onlyVerdict({
       ...world,
       undeclared: { hosts: { [m3]: healthyWorld(4).hosts[m3] ?? assert.fail() }, kept: {} },
@@ -441,7 +441,7 @@ describe("identifying an undeclared master", () => {
     assert.match(verdict?.text ?? "nothing is refused", sentence);
     const who = verdict?.undeclared.name ?? "";
     assert.ok(!(who in halfRetiredHosts(asFirstRun({ ...begun, world }), adoption())));
-    assert.ok(!(who in mastersToProbe(asFirstRun({ ...begun, world }), adoption())), "nobody connects there");
+    assert.ok(!(who in mastersToQuery(asFirstRun({ ...begun, world }), adoption())), "nobody connects there");
   };
   const nodes = (edit: (node: { name: string; address?: string }) => object) =>
     withCluster(begun.world, ({ nodes: all }) => ({

@@ -90,7 +90,7 @@ const collectors: FactCollectors = {
   returnFacts: collectReturnFacts,
   profiles: collectReturnProfiles,
   holderArchives: collectCaHolderArchives,
-  // These two collect nothing. They only tell the fact cache which nodes to query, and how often.
+  // These two collectors return nothing. Requesting them tells the fact cache which nodes to query, and how often.
   nodes: () => Promise.resolve({}),
   allNodes: () => Promise.resolve({}),
 };

@@ -11,10 +11,7 @@ import { encodeLikeOriginal, originalBytes, replaceFile } from "../../remote/hos
 import type { ScriptRunner } from "../../remote/host/host.ts";
 import { localRunner } from "../../remote/machine/local-host.ts";
 
-/**
- * Replaces an inventory file unless it changed after it was read. The old file is kept under a name that Ansible
- * ignores in an inventory folder. Copies beyond `backup.keep` are deleted once the new file is verified.
- */
+/** Replaces an inventory file unless it changed after it was read. Keeps a backup copy, and deletes surplus copies. */
 export async function replaceInventoryFile(context: StepContext, step: Step<"edit-inventory">): Promise<void> {
   const { edit, real, surplus } = step;
   const machine = inventoryMachine(context, step);
@@ -29,10 +26,7 @@ export async function replaceInventoryFile(context: StepContext, step: Step<"edi
   });
 }
 
-/**
- * Finds an unused name for the old file's copy. It ends in `.cfg`, so that openshift-ansible does not read it. In an
- * inventory folder, a copy named `hosts.cfg.~1~` would be read.
- */
+/** Finds an unused backup name. It must end in `.cfg`, or openshift-ansible would read the copy as an inventory. */
 async function findUnusedCopyPath(machine: ScriptRunner, path: string): Promise<string> {
   const script = sh`n=1; to=${path}.cfg
 while [ -e "$to" ] || [ -L "$to" ]; do n=$((n + 1)); to=${path}.$n.cfg; done

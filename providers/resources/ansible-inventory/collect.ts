@@ -23,7 +23,7 @@ import { findUncommittedEdits, hasUncommittedFiles } from "./uncommitted-edits.t
 /** Caches Ansible's output for each run, by the hash of its input, because Ansible takes seconds to start. */
 const outputCacheByRun = new WeakMap<FactSource, Map<string, string>>();
 
-/** Collects `World.ansible` if the inventory is going to be edited. Never throws. */
+/** Checks the planned inventory edits, if any, with Ansible. Returns the result as `World.ansible`. Never throws. */
 export async function collectAnsibleCheck(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const { host, address } = change.settings.inventory;
   const machine = host === undefined ? localRunner : session.host(host, address ?? host);

@@ -64,7 +64,7 @@ export function planRestoreAfterRemovals(
   return { first: [], edits: [], last: [], notes: [...notes, note] };
 }
 
-/** Plans to move a returning master's newest saved variables back into `host_vars`, unless it has new ones there. */
+/** Plans to move a returning master's newest saved `host_vars` files back, unless new files have replaced them. */
 function planHostVarsRestore(inventory: InventoryFacts, missing: readonly MissingEntry[], change: Change): Step[] {
   const { movedHostVars = [] } = inventory;
   const unlistedMasters = missing.filter(({ name, group }) => group === "masters" && name in returningMasters(change));
@@ -90,7 +90,7 @@ export function planInventoryReturn(world: World, change: Change): Step[] {
   return inventorySteps(inventory, plan, new Map(earlierEdits), change);
 }
 
-/** Returns the World with the returning masters in the inventory, whose order decides which host holds the CAs. */
+/** Returns the World with the returning masters added to the inventory. Inventory order decides the CA holders. */
 export function withMastersInInventory(world: World, change: Change): World {
   const { inventory } = world;
   if (!isReachable(inventory)) return world;
@@ -125,8 +125,9 @@ export const planRemovalAndReturn: Planner = (world, change) => {
 };
 
 /**
- * Merges removals and returns (whose texts include the removals) into one edit per file. Each list keeps its order, so
- * that the next run can finish an interrupted one. If the two orders conflict, a file is edited twice.
+ * Merges the edits that remove hosts with the later edits that restore hosts, so that each file is written once. Both
+ * lists keep their order, so that the next run can finish an interrupted one. If they conflict, a file is written
+ * twice.
  */
 function mergeEdits(removals: readonly PlannedEdit[], returns: readonly PlannedEdit[]): PlannedEdit[] {
   const pendingRemovals = [...removals];

@@ -45,7 +45,7 @@ declare module "../../engine/model/step.ts" {
   }
 }
 
-/** The file edits in the order in which they are written, and the steps before (`first`) and after them (`last`). */
+/** The inventory's file edits in the order in which they are written, and the steps that run before and after them. */
 export interface InventoryPlan {
   readonly first: readonly Step[];
   readonly edits: readonly PlannedEdit[];

@@ -1,7 +1,4 @@
-/**
- * Removes a retired host from every group of the Ansible inventory (vendor's guide, section 5.2.1.3 step 5, and 5.2.1.4
- * step 3). The rest of each file is unchanged, and a copy of the old file is kept.
- */
+/** Removes retired hosts from the Ansible inventory (vendor's guide, sections 5.2.1.3 step 5 and 5.2.1.4 step 3). */
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { inventoryGroups } from "../../formats/inventory/files.ts";

@@ -43,7 +43,7 @@ export const withEditedFiles = (texts: InventoryFileTexts, edited: readonly File
         })),
       );
 
-/** Restores the host in each file, from the newest backup that lists it in a wanted group. @throws Refusal */
+/** Restores the host's lines in each file from the newest backup that has them in a wanted group. @throws Refusal */
 function restoreFromCopies(
   texts: InventoryFileTexts,
   host: HostIdentity,
@@ -103,10 +103,7 @@ function restoreEtcdLine(texts: InventoryFileTexts, host: HostIdentity): Restore
   return [{ path: file.path, text: appendToIniGroup(file.text, "etcd", name) }];
 }
 
-/**
- * Adds a missing master to one inventory group, and returns the edited files.
- * @throws Refusal if the host's lines have to be moved, no longer fit in the file, or would affect another host
- */
+/** Adds a missing master to a group. @throws Refusal if its old lines must move, do not fit, or affect other hosts */
 function restoreEntry(texts: InventoryFileTexts, { name, group }: MissingEntry, change: Change): RestoredFile[] {
   const host = identityOf(name, change);
   const remedy = scaleUpRemedy(texts.read(), host);
@@ -126,10 +123,7 @@ function restoreEntry(texts: InventoryFileTexts, { name, group }: MissingEntry, 
   return edited;
 }
 
-/**
- * Returns all names of the host in the inventory files and their backups. The files are parsed together, because the
- * host's alias and its address may be in separate files.
- */
+/** Returns the host's names in the inventory and its backups. An alias and its address may be in different files. */
 export function presentAndFormerNames(texts: InventoryFileTexts, host: HostIdentity): Set<string> {
   const { files } = texts;
   const maxCopies = Math.max(...files.map(({ former = [] }) => former.length));
@@ -151,7 +145,7 @@ export interface EditedInventoryFile extends FileText {
 
 export interface RestoredInventory {
   readonly entries: readonly MissingEntry[];
-  /** The changed files, in the order in which they are written. */
+  /** The changed inventory files, in the order in which they are written. */
   readonly files: readonly EditedInventoryFile[];
   /** The reasons why some masters cannot be restored. */
   readonly notes: readonly string[];

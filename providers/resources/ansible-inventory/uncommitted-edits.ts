@@ -61,7 +61,7 @@ export function withRetiredAsLeaving(change: Change): Change {
   return withHostNames(withLeaving(change, leaving), names);
 }
 
-/** Checks whether the host is still listed in a group that it has to leave. */
+/** Checks whether the inventory still lists the host in a group that the host must be removed from. */
 function isStillListed(all: Inventories, host: LeavingIdentity): boolean {
   if (host.onlyEtcd) return hostsInGroupOrder(all, "etcd", [host]).length > 0;
   const keptGroups = groupsToKeep(all.resolved, host.keeps ?? []);
@@ -70,10 +70,7 @@ function isStillListed(all: Inventories, host: LeavingIdentity): boolean {
   );
 }
 
-/**
- * Returns the lists of items that an earlier run may have edited: only those that it finished, or all of them. Both are
- * possible, because the run may have been killed after it wrote only some of the files.
- */
+/** A killed run may have edited all items in one file, or only the finished items. Returns both possible lists. */
 function possiblyEditedSubsets<T>(all: readonly T[], isFinished: (item: T) => boolean): (readonly T[])[] {
   const finished = all.filter(isFinished);
   return finished.length === all.length ? [all] : [finished, all];

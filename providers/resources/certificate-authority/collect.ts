@@ -1,4 +1,4 @@
-/** Reads which CAs are saved in the backup archives of the hosts that take over a CA from a leaving host. */
+/** Reads the backup archives of the new CA holders, to find out which CAs they contain. */
 import { isBackedUpAfterHandOver } from "../../backup/in-service.ts";
 import type { FactSource } from "../../engine/lifecycle/fact-access.ts";
 import { stayingHosts } from "../../engine/model/change-hosts.ts";

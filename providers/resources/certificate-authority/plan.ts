@@ -31,7 +31,7 @@ declare module "../../engine/model/step.ts" {
 
 const caNames: readonly CaName[] = ["openshift", "etcd"];
 
-/** The first remaining host in the inventory becomes the CA holder. All remaining masters get OpenShift's CA serial. */
+/** The first remaining host in the inventory gets the CAs. Every remaining master gets OpenShift's CA serial file. */
 export const planCaHandOvers: Planner = (world, change) => {
   if (noHostLeaves(change)) return [];
   for (const name of leavingHostNames(change)) leavingMasterFacts(world, change, name);

@@ -1,8 +1,7 @@
 /**
- * Copies the CAs of a leaving host: etcd's CA to the first remaining host in the inventory, and OpenShift's CA serial
- * to every remaining master. Each is verified with a test certificate before it is installed, and replaced files are
- * kept. The new CA holder is then backed up again. A refresh reports lost and duplicate CAs. The leaving host is never
- * changed.
+ * Copies etcd's CA from a leaving host to the first remaining host, and OpenShift's CA serial to all remaining masters.
+ * Each copy is tested by signing a certificate, and replaced files are kept. The new CA holder is then backed up again.
+ * The leaving host is never changed. A Pulumi refresh reports lost and duplicate CAs.
  */
 import { caDriftNotes, currentCaHolder } from "../../actions/ca-holders.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";

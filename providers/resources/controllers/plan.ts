@@ -1,9 +1,8 @@
-/** Plans to stop the controllers on leaving masters. */
 import { reachableLeavingMasters, disableManifestSteps, isStaticPodActive } from "../../actions/static-pods/plan.ts";
 import { controllersPod } from "../../cluster/paths.ts";
 import type { Planner } from "../../engine/model/world.ts";
 
-/** Only the last step waits for the controller leases to move, as until then another leaving master may take them. */
+/** Plans to stop leaving masters' controllers. Leases may move among them, so only the last step waits for a handover. */
 export const planControllers: Planner = (world, change) => {
   const running = reachableLeavingMasters(world, change).filter(({ facts }) =>
     isStaticPodActive(facts, controllersPod.manifest, controllersPod.port),

@@ -21,8 +21,8 @@ const catchUpSeconds = 600;
 const memberAddedText = " added to cluster ";
 
 /**
- * Enables the etcd pod first (it fails until the member exists), and then adds the member. In this order, a killed run
- * never leaves a stopped member that counts for the quorum. In a two-member cluster, that could not be repaired.
+ * Enables the etcd pod first (it fails until the member exists), and then adds the member. In the opposite order, a
+ * killed run could leave a member that never starts, and a two-member cluster would lose its quorum for good.
  * @throws Refusal with the reasons, if it is not safe to add the member now
  */
 export async function joinMember(context: StepContext, step: JoinStep): Promise<void> {
@@ -42,7 +42,7 @@ export async function joinMember(context: StepContext, step: JoinStep): Promise<
       if (refusals.length > 0)
         return Date.now() >= deadline ? { done: refusals } : { seen: refusalTexts(refusals).join("; ") };
       const output = await enablePodAndAddMember(context, step);
-      // Trust this output: a two-member etcd cluster answers no more requests until the new member is running.
+      // Do not confirm this with another query: a two-member etcd cluster does not answer until the new member runs.
       return output.includes(memberAddedText) ? success : { seen: output };
     },
     backoffSeconds,
@@ -57,7 +57,7 @@ export async function joinMember(context: StepContext, step: JoinStep): Promise<
   await waitUntilSettled(context, await waitUntilCaughtUp(context, step.host, revisionOrRefusals));
 }
 
-/** Returns the output of `etcdctl member add`. Unless that confirms the addition, the member list must be checked. */
+/** Returns the output of `etcdctl member add`. If it does not report success, the caller must check the member list. */
 async function enablePodAndAddMember(context: StepContext, { host, joining, through }: JoinStep): Promise<string> {
   await enableEtcdPod(context, host);
   const args = ["add", joining.name, `--peer-urls=${joining.peerURLs.join()}`];

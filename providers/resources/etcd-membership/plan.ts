@@ -63,10 +63,7 @@ export function findRemovalProblem(
   return problems.length === 0 ? undefined : problems.join("; ");
 }
 
-/**
- * For each member: moves leadership away, removes the member, stops its etcd, and renames its data if configured. Then
- * edits ETCD_INITIAL_CLUSTER on the remaining hosts. An etcd whose member is already removed is stopped first.
- */
+/** Plans each etcd member's removal, then the etcd.conf edits. First stops any etcd whose member is already removed. */
 export const planMembership: Planner = (world, change) => {
   if (noHostLeaves(change)) return [];
   const etcdView = stayingEtcd(world, change);
@@ -213,7 +210,7 @@ function dropFromInitialCluster(
   return dropMember(conf, { name: identity.name, peerURLs: urls }, reader);
 }
 
-/** Plans to add a returning master to ETCD_INITIAL_CLUSTER. etcd reads it only at first start, so is not restarted. */
+/** Plans to add a returning master to ETCD_INITIAL_CLUSTER. No restart is needed: etcd only reads it at first start. */
 export const planEtcdConfReturn: Planner = (world, change) =>
   Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
     const { file, reader } = etcdConfOf(world, host);

@@ -10,7 +10,7 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 
-/** Runs the backup drill, decrypting any encrypted backups with this run's key. @throws Refusal if it does not pass */
+/** Tests that etcd and an API server start from this run's backups. @throws Refusal if the test does not pass */
 export async function applyBackupDrill(context: StepContext, step: Step<"drill">): Promise<DrillSummary> {
   const { session, change, log } = context;
   await runConcurrently(step.after, step.after.length, (backup) => backUp(context, backup));

@@ -22,7 +22,7 @@ const v2RestoreCommands = [
   "etcd --force-new-cluster --enable-v2 --data-dir <folder>   # on ports of its own; write its v2 keys into the cluster with etcdctl, then end it",
 ];
 
-/** Call this before the v3 snapshot, whose database must not be older than the v2 backup. `deadline` is in seconds. */
+/** Backs up the v2 store. Call it before the v3 snapshot, which must not be the older one. `deadline` is in seconds. */
 export async function takeV2Backup(host: RemoteHost, options: V2BackupOptions, deadline: number): Promise<StoredCopy> {
   const location = backupLocation("etcd-v2", host.name, options);
   options.log(`${host.name}: backing up etcd's v2 store`);

@@ -24,7 +24,6 @@ export interface TestRestoreOptions {
   /** Opens the local copy of the snapshot, decrypted. */
   open: () => Readable;
   bytes: number;
-  /** The hash of the decrypted snapshot, in hexadecimal. */
   sha256: string;
   /** The snapshot's revision, in decimal. */
   revision: string;

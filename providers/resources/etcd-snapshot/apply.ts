@@ -1,7 +1,4 @@
-/**
- * Saves the v3 snapshot, and the v2 store if it is used, from a healthy remaining etcd member. Each is verified by its
- * content, never by an exit status. Only the backup folder changes on the host.
- */
+/** Saves etcd's v3 snapshot and v2 store, and verifies their contents. On the host, only the backup folder changes. */
 import { createHash } from "node:crypto";
 import { PassThrough, type Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
@@ -224,7 +221,7 @@ function testRestoreTarget({ session, change }: StepContext): TestRestoreOptions
   return session.host(rehearsal.host, rehearsal.address);
 }
 
-/** Describes what is wrong with a snapshot, if anything. A valid one is whole database pages plus their SHA-256. */
+/** Describes what is wrong with a snapshot, if anything. A valid file has whole database pages, then their SHA-256. */
 export async function findSnapshotProblem(bytes: AsyncIterable<Buffer>): Promise<string | undefined> {
   const hash = createHash("sha256");
   let size = 0;

@@ -1,4 +1,4 @@
-/** Plans the etcd snapshot, the backups of /etc/etcd, and the backup drill, which starts etcd and an API from them. */
+/** Plans the etcd snapshot, the backups of /etc/etcd, and a test that starts etcd and an API server from them. */
 import { etcdManifest, snapshotEndpoint } from "../../actions/etcd/plan.ts";
 import { lacksMasterFiles } from "../../backup/in-service.ts";
 import { etcdConfigBackupStep, planBackups } from "../../backup/plan.ts";
@@ -31,7 +31,7 @@ declare module "../../engine/model/step.ts" {
     };
     drill: {
       readonly master: string;
-      /** The master backups for the backup drill. Each is taken once per run, by the first resource that needs it. */
+      /** The master backups that must exist before they can be tested. A backup that this run already took is reused. */
       readonly after: readonly Step<"backup">[];
     };
   }
@@ -90,7 +90,7 @@ function describePlannedTestRestore({ settings }: Change): string {
   return `then restored on trial on ${where} and its keys counted`;
 }
 
-/** Plans the backup drill. It uses a remaining master's backup, because a leaving master may be broken. */
+/** Plans the test that boots the backups. It uses a remaining master's backup, as a leaving master may be broken. */
 function planBackupDrill(world: World, change: Change): Step[] {
   const { drill, programs, archive } = change.settings.backup;
   const [master] = stayingMasters(change);

@@ -26,7 +26,7 @@ import { Refusal } from "../../formats/text/refusal.ts";
 declare module "../../engine/model/step.ts" {
   interface Steps {
     "restart-flannel": {
-      /** The systemd units that must keep running, although a normal restart of flanneld would restart them too. */
+      /** The systemd units to keep running while flanneld restarts. Normally, systemd would restart them with flanneld. */
       readonly spares?: readonly string[];
     };
   }
@@ -89,7 +89,7 @@ export const planFlannelReturn: Planner = (world, change) => {
   return planOnEveryHost({ ...world, nodes }, change, (host, file) => planListRestore(host, file, list, world, change));
 };
 
-/** Refuses to retire a node before `pulumi up` has recorded its identity. @param storedNodes the nodes in the state */
+/** Refuses to retire a node until `pulumi up` has stored which Node object and machine belong to its name. */
 export function refuseUnrecordedNodes(storedNodes: HostAddresses, settings: Settings): Refusal[] {
   const declared = Object.entries(declaredHosts(settings)).flatMap(([name, { address }]) => [name, address]);
   const namesAndAddresses = new Set(declared.map(canonicalAddress));

@@ -12,7 +12,7 @@ import { truncatedList } from "../../formats/text/quote.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
-    /** `lines` mark the cleanup as done. They contain operation ids, which differ between a preview and `pulumi up`. */
+    /** Writes `lines` on the masters to mark the /etc/hosts cleanup as done. Their ids differ between preview and `up`. */
     "record-cleanup": { readonly lines: readonly string[] };
   }
 }
@@ -40,10 +40,7 @@ function planCleanupRecord({ hostsCleanup }: World, change: Change): Step[] {
   return [{ do: "record-cleanup", host, lines, title, needsAllHosts: true }];
 }
 
-/**
- * Plans to restore a returning master's /etc/hosts entries. A failed edit stops the run, because the control plane must
- * resolve the master's name. Only an edit on a plain node may fail.
- */
+/** Plans to restore a master's /etc/hosts entries. The control plane needs them, so only edits on nodes may fail. */
 export const planHostsRestore: Planner = (world, change) => {
   const title = `put back the entries of ${Object.keys(returningHosts(change)).join(", ")}`;
   const steps = Object.entries(findRestorations(world, change)).flatMap(([host, edit]): Step[] => {

@@ -47,10 +47,7 @@ export const planPoolsReturn: Planner = (world, change) => {
   });
 };
 
-/**
- * Finds the returning masters' former haproxy server lines. For each file, it searches the current text and the backup
- * copies, and uses the newest of those that list the most returning masters.
- */
+/** Finds the returning masters' old haproxy server lines, in the newest file version that lists the most of them. */
 function formerServerLines(balancer: string, world: World, change: Change): RecordedLines {
   const facts = requireBalancerFacts(world, change, balancer);
   const identities = Object.keys(returningMasters(change)).map((name) => identityAtBalancer(facts, name, change));

@@ -32,7 +32,7 @@ export function describeLostServerLines(
       restoreHostServers(facts.config, knownLines, identity);
       return [];
     } catch (error) {
-      // This is not a problem if someone has rewritten haproxy.cfg and listed the master in other sections.
+      // Missing server lines are no problem if haproxy.cfg was rewritten and now lists the master in other sections.
       const isInOtherSection = undefinedIfRefused(() => hostServerEntries(facts.config, identity).length > 0) === true;
       return error instanceof Refusal && !isInOtherSection ? [error.at(balancer).message] : [];
     }
@@ -51,7 +51,7 @@ export function serverLinesToStore(
 ): RecordedLines {
   const facts = world.balancers[balancer];
   if (!isReachable(facts) || facts.config.files.length === 0) return stored;
-  // A leaving master that remains a load balancer still counts as a master here.
+  // A host that stops being a master but stays as a load balancer keeps its master role, so its lines are stored.
   const remaining = filterKeys(
     stayingHosts(change),
     (name) => !(leavesAs(name, change, "master") && keepsBalancer(name, change)),

@@ -48,7 +48,7 @@ export async function requestRestart(
   const { code, stderr } = await host.run(restartApiCommand, {
     what: "restarting api",
     deadline: 120,
-    // A timeout only means that master-restart gave up waiting. The container may still stop later.
+    // A timeout only means that master-restart gave up waiting. The API's container may still stop later.
     ok: [0, timeoutExitCode],
   });
   const timeoutAdvice =

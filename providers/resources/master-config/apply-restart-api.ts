@@ -61,7 +61,7 @@ async function awaitOtherMasters(context: StepContext, node: HostIdentity): Prom
   });
 }
 
-/** Seconds for the old API process to stop. The kubelet reads manifests every 20 s, and gives a container 30 s. */
+/** The maximum wait for the old API to stop. The kubelet reads manifests every 20 s, then allows 30 s for a shutdown. */
 const stopSeconds = 120;
 
 /** Restarts the API, and waits until a process other than `oldPid` listens on its port and is ready. */

@@ -11,7 +11,7 @@ import { isAddressOf } from "../../formats/addresses.ts";
 import { addNoProxy, withMasterCount } from "../../formats/master-config.ts";
 import { clientUrlsEditor, withFileTimeKept, mastersInRestartOrder, noProxyEditor, restartStep } from "./plan.ts";
 
-/** No restart is planned here, because a running API works without the added etcd endpoint. */
+/** Plans the edits that add a returning master. No API is restarted, because it works without the new etcd endpoint. */
 export const planMasterConfigReturn: Planner = (world, change) => {
   const rejoinChange = asRejoining(change);
   const { add, drop } = clientUrlsEditor(world, rejoinChange, () => Object.keys(stayingHosts(change)));
@@ -26,7 +26,7 @@ export const planMasterConfigReturn: Planner = (world, change) => {
     where: "NO_PROXY (the API is not restarted)",
     role: "master",
     drop: noProxyEditor(change).drop,
-    // If NO_PROXY already has any name or address of the master, none is added, so it stays as before the retirement.
+    // Add nothing if NO_PROXY already has a name or address of the master, so that the list matches its original form.
     add: (text, name) =>
       addNoProxy(text, (items) =>
         items.some((item) => isAddressOf(identityOf(name, change), item)) ? [] : noProxyItems(items, name, change),

@@ -60,19 +60,13 @@ export const findApiProblem = (step: Step<"restart-master">, world: World): stri
     ready ? undefined : `its API is not ready (${asked}: ${seen})`,
   );
 
-/**
- * Plans to re-enable a master in each haproxy.cfg where this program's marker shows that an earlier run disabled it.
- * This works even if that run's state is lost.
- */
+/** Plans to re-enable a master that an earlier run disabled. A marker in haproxy.cfg shows this even without a state. */
 const reenableInPoolsSteps = (host: string, world: World, change: Change): Step[] =>
   haproxyNames(change)
     .filter((balancer) => undefinedIfRefused(() => isOutOfPool(world, change, balancer, host, true)))
     .map((balancer) => putBackStep(host, balancer, change));
 
-/**
- * Masters that hold no controller lease restart first, so that the leases move at most once. A restart can move a lease
- * because the leading controllers exit when their own API is down for 10 s.
- */
+/** Lease holders restart last, so that leases move only once. Controllers exit if their own API is down for 10 s. */
 export function mastersInRestartOrder(world: World, change: Change): string[] {
   const restartRank = (host: string): number => {
     const facts = ifReachable(world.hosts[host]);
@@ -87,7 +81,7 @@ export const withFileTimeKept = (step: Step): Step =>
   step.do === "edit" ? { ...step, edit: { ...step.edit, keepsTime: true } } : step;
 
 export const planMasterConfig: Planner = (world, change) => {
-  // An API that has not loaded its edited file is still restarted, no matter how long ago the host left.
+  // An API that has not loaded its edited master-config.yaml is restarted, even if the retirement was long ago.
   if (noHostEverLeft(change) && !stayingMasters(change).some((host) => hasPendingRestart(host, world, change)))
     return stayingMasters(change).flatMap((host) => reenableInPoolsSteps(host, world, change));
   const plans = mastersInRestartOrder(world, change).map((host) => planOnMaster(host, world, change));
@@ -95,7 +89,7 @@ export const planMasterConfig: Planner = (world, change) => {
   return [...plans.flatMap(({ back }) => back), ...plans.flatMap(({ steps }) => steps)];
 };
 
-/** Checks the host itself for a due API restart, as the ledger shows no retirement after a return or an etcd rejoin. */
+/** Checks a master's facts for a pending API restart. After a return or an etcd rejoin, the state does not show it. */
 function hasPendingRestart(host: string, world: World, change: Change): boolean {
   const facts = ifReachable(world.hosts[host]);
   return facts !== undefined && (isRestartUnderWay(facts) || knowsTooFewMembers(facts, change, false));
@@ -119,7 +113,7 @@ function planOnMaster(host: string, world: World, change: Change): { back: Step[
   const needsRestart =
     isRestartUnderWay(facts) || (isOutdated && change.settings.restart === "now" && !hasOperation(change, "return"));
   const restart = needsRestart ? restartStep(host, world, change) : undefined;
-  // A killed run may have left the master out of a pool. A restart re-enables it, so only otherwise is a step added.
+  // A killed run may have left the master disabled in haproxy. Re-enable it here, unless the API restart does that.
   const isDisabledIn = (name: string): boolean => isOutOfPool(world, change, name, host, hasNoOperations(change));
   const toReenable =
     restart !== undefined && restart.balancers.length > 0 ? [] : haproxyNames(change).filter(isDisabledIn);
@@ -156,7 +150,7 @@ export function restartStep(host: string, world: World, change: Change): Step<"r
   };
 }
 
-/** Edits etcdClientInfo.urls, and masterCount if a host is removed. @param hostsToKeep lists hosts whose URLs stay */
+/** Edits etcdClientInfo.urls and masterCount. @param hostsToKeep returns the hosts whose URLs must not be removed */
 export const clientUrlsEditor = (
   world: World,
   change: Change,

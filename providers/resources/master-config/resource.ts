@@ -1,8 +1,7 @@
 /**
  * Edits etcdClientInfo.urls, masterCount and NO_PROXY on the remaining masters (vendor's guide, section 5.2.1.4 step
- * 2), and restarts their APIs one at a time. The master whose controllers lead restarts last. Each master is taken out
- * of every load balancer until its API is ready again. The only ready API is never restarted while there are other
- * masters.
+ * 2). Restarts their APIs one at a time, the controllers' leader last, each while it is out of the load balancers. If
+ * there are several masters, the only ready API is never restarted.
  */
 import { leasesHeldBy } from "../../cluster/api/leases.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
@@ -42,10 +41,7 @@ export const masterConfig = {
   },
 } satisfies ResourceDefinition<{ restart?: "later" }>;
 
-/**
- * Returns a remark on the restart order for the plan summary. While a leaving master holds a controller lease, the next
- * leader is unknown, so the exact order cannot be shown.
- */
+/** Returns a remark on the restart order if a leaving master holds a lease, because the next leader is then unknown. */
 function restartOrderNote({ cluster }: World, change: Change): string {
   const leases = isReachable(cluster) ? cluster.controllers : {};
   return leavingMasters(change).some((name) => leasesHeldBy(leases, name).length > 0) ? ", their leader last" : "";

@@ -1,4 +1,3 @@
-/** Restores a master's destroyed credentials from its archive on this machine. */
 import { posix } from "node:path";
 import { belongsInHome, locateOnHost } from "../../backup/collect-credentials.ts";
 import { restoreFiles, readBackup } from "../../backup/restore/apply.ts";
@@ -13,7 +12,7 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { formatSkippedKubeconfigs } from "./plan-host.ts";
 
-/** Restores missing credential files, and only on the machine that was backed up. `root` is a path prefix for tests. */
+/** Restores missing credentials from a backup, only on the machine that it came from. `root` is a prefix for tests. */
 export async function restoreCredentials(
   context: StepContext,
   step: Pick<Step<"restore-credentials">, "host" | "archive" | "paths">,

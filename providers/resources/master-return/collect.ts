@@ -15,10 +15,7 @@ import { addressesOf } from "../../formats/roles.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 
-/**
- * Collects `World.returnFacts`. The facts of a freshly installed machine are replaced with those that it will have once
- * its backup is restored. Never throws.
- */
+/** Collects `World.returnFacts`. Never throws. A reinstalled host is described as if its backup were restored. */
 export async function collectReturnFacts(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   if (!hasOperation(change, "return")) return {};
   const isStillReturning = (name: string): boolean => !isNodeRestored(name, world, change);

@@ -55,13 +55,13 @@ const shellSafeItem = /^[\w.*:/[\]-]+$/;
 
 /** Returns the NO_PROXY items that all remaining masters have gained since the returning master was retired. */
 function newNoProxyItems(key: string, { name, peer, world, change }: OwnListsInput): string[] {
-  // Only remaining masters have an entry in `returnFacts.kept`, so this filter excludes other returning masters.
+  // Other returning masters are left out here. They have no saved file copies in `returnFacts.kept`.
   const remaining = stayingMasters(change).filter((master) => master === peer || world.returnFacts?.kept[master]);
   const [first = [], ...others] = remaining.map((master) =>
     noProxyList(requireMasterFacts(world, master).files.masterEnv?.text ?? "", key),
   );
   const identity = identityOf(name, change);
-  // A master.env restored from an archive may be older than all backup copies on the peer, so they are not used then.
+  // Ignore the other master's saved copies if master.env comes from an archive, which may be older than all of them.
   const copies = world.returnFacts?.archives?.[name] ? [] : savedCopiesOf(peer, masterPaths.masterEnv, world);
   const itemsAtRetirement = copies
     .map((copy) => undefinedIfRefused(() => noProxyList(copy, key)) ?? [])

@@ -102,10 +102,7 @@ export function planReturningHost(name: string, master: ReturningMaster, world: 
   ];
 }
 
-/**
- * Plans to stop etcd on a returning master that is configured with `etcd: false`. If the master was down when it was
- * retired, its etcd was never disabled and starts at boot.
- */
+/** A master that was retired while down still starts etcd at boot. Plans to stop etcd if `etcd: false` is set. */
 function staleEtcdSteps(name: string, facts: MasterFacts, world: World, change: Change): Step[] {
   const isStale = mastersWithoutEtcd(change.settings).includes(name) && hasMember(name, world, change) === false;
   return isStale && runsEtcd(facts) ? disableEtcdSteps(facts, name) : [];
@@ -133,7 +130,7 @@ function returningFileSteps(name: string, world: World, change: Change, isFirstS
     ),
   ];
   const [flannel] = step(facts.files.flanneld, "today's etcd endpoints", (text) => withCurrentEndpoints(text, lists));
-  // A master that was retired while down boots with its outdated configuration, so its pods stop before the edits.
+  // A master that was retired while down boots with outdated configuration files. Stop its pods before editing them.
   const stopPods = [
     ...disableManifestSteps(facts, name, controllersPod.manifest, controllersPod.port, false),
     ...disableManifestSteps(facts, name, apiPod.manifest, facts.apiPort, false),
@@ -240,7 +237,6 @@ function restoreNodeStep(node: string, master: ReturningMaster, world: World, ch
 }
 
 export interface SdnHost {
-  /** The returning master's declared name. */
   readonly name: string;
   /** The remaining master on which `oc` is run to list the `sdn` pods. */
   readonly through: string;

@@ -1,4 +1,4 @@
-/** Orders and summarizes the steps of a return. The master must work before any client is directed to it. */
+/** Orders and summarizes the steps that bring a retired master back. It must work before clients are sent to it. */
 import { apiPod } from "../../cluster/paths.ts";
 import { hasOperation, returningHosts } from "../../engine/model/change-hosts.ts";
 import type { Step } from "../../engine/model/step.ts";

@@ -1,8 +1,7 @@
 /**
- * Restores a retired master on its old machine or a freshly installed one, or reverses an unfinished retirement. The
- * other resources run in the order that a retirement needs, so this one runs all steps of a return except the inventory
- * edit. It deletes no file except the SDN's stale CNI file, and restarts an API only if that API has too few etcd
- * endpoints.
+ * Restores a retired master on its old machine or a reinstalled one, or reverses an unfinished retirement. The other
+ * resources are ordered for a retirement, so this one runs all of these steps except the inventory edit. It deletes
+ * only the SDN's stale CNI file, and restarts an API only if that API has too few etcd endpoints.
  */
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { hasOperation } from "../../engine/model/change-hosts.ts";
@@ -33,7 +32,7 @@ export const masterReturn = {
   renewsOutputs: "always",
   // Earlier resources wrote their outputs before the master was restored, so `afterwards` holds the current values.
   liveOutputs: (world, change, _inputs, { afterwards: previous = {} }) => {
-    // `afterwards` is kept up to date until the next operation makes the earlier resources rewrite their outputs.
+    // Keep the output `afterwards` up to date until a host leaves or joins. Then the earlier resources' outputs apply.
     const isCurrent = hasOperation(change, "return") || (hasNoOperations(change) && Object.keys(previous).length > 0);
     return { afterwards: isCurrent ? { ...previous, ...change.planners.outputsAfterReturn(world, change) } : {} };
   },

@@ -18,10 +18,7 @@ import { scaleArgs } from "./plan-nodes.ts";
 /** The maximum wait for the controllers and the scheduler to react to a drain or to a new replica count. */
 const schedulerWaitSeconds = 60;
 
-/**
- * Scales a router or the registry down, once the scheduler has tried to place each of its pods. It never scales below
- * the number of pods that are placed on remaining hosts.
- */
+/** Waits for the scheduler, then scales a router or the registry down, but never below its number of scheduled pods. */
 export async function scaleWorkload(context: StepContext, step: Step<"scale">): Promise<void> {
   const { host, workload, from } = step;
   const name = namespacedName(workload);

@@ -20,10 +20,7 @@ interface RollbackOutcome {
   readonly message: string;
 }
 
-/**
- * Puts the leaving masters back into service as far as possible after a blocked drain, and returns the messages for the
- * user. A message reports a success only if it was verified.
- */
+/** Puts leaving masters back into service after a blocked drain. The returned messages only claim verified results. */
 export async function returnToService(context: StepContext, node: string, rollback: DrainRollback): Promise<string[]> {
   const names = Object.keys(rollback.hosts);
   const outcomes = [await makeSchedulable(context, node, rollback.uncordon)];

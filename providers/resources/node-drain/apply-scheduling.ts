@@ -35,10 +35,7 @@ export function awaitPods(
   return pollUntilDone(context, wait.what, wait.seconds, check, podPollSeconds);
 }
 
-/**
- * Waits until the pods that earlier drains evicted are ready again. Without a PDB, only this wait prevents two
- * consecutive drains from stopping all pods of an application.
- */
+/** Waits until earlier evicted pods are ready again. Without a PDB, two drains could otherwise stop an application. */
 export async function awaitEvictedPods(context: StepContext, step: Step<"drain" | "drain-node">): Promise<void> {
   const { host, node, awaits, timeout } = step;
   const what = `${node} is drained once the pods that moved before are ready`;

@@ -36,7 +36,7 @@ const terminationSeconds = 60;
 /** The number of pods that fit into one delete command. */
 const podsPerDeletion = 200;
 
-/** A failed pod deletion is only logged, because the drain may still succeed, and a failed drain does the rollback. */
+/** Deletes finished pods. A failure is only logged, because the drain may still succeed, and rolls back if it fails. */
 export async function deleteFinishedPods(
   context: StepContext,
   { host, node, pods }: Step<"delete-finished">,
@@ -90,7 +90,7 @@ export async function drainNode(context: StepContext, step: DrainStep): Promise<
   }
 }
 
-/** Runs the drain. If its result is lost, the error is returned so that the caller can check which pods are left. */
+/** Runs the drain. If it is unknown how the drain ended, returns the error, so that the caller can check the pods. */
 async function attemptDrain(context: StepContext, step: DrainStep): Promise<RemoteError | undefined> {
   try {
     const { code, stdout } = await runDrain(context, step);

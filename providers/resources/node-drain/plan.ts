@@ -44,7 +44,7 @@ declare module "../../engine/model/step.ts" {
       readonly flags: readonly string[];
       /** The timeout in seconds. */
       readonly timeout: number;
-      /** Controllers whose pods earlier drains evicted. This drain first waits until those pods are ready again. */
+      /** The controllers of the pods that earlier drains evicted. This drain waits until their pods are ready again. */
       readonly awaits: readonly AwaitedController[];
       /** Controllers that recreate their pods on this Node. The drain does not wait for those pods to disappear. */
       readonly pinned: readonly string[];

@@ -1,8 +1,7 @@
 /**
- * Cordons and drains leaving masters and nodes, and scales routers and the registry to fit the remaining hosts. A PDB
- * is never overridden. A master's blocked drain stops the run at once; a node's stops it after the other nodes are
- * drained. Depending on `drain.blocked`, the host is then left as it is, or it is uncordoned and a master gets its
- * haproxy server lines and controllers back.
+ * Cordons and drains leaving hosts, never overriding a PDB, and scales routers and the registry to fit the other hosts.
+ * A blocked drain stops the run: at once for a master, and after the other nodes' drains for a node. The setting
+ * `drain.blocked` decides whether the host is then left as it is, or is put back into service.
  */
 import { mustMove, namespacedName } from "../../actions/drain/dry-run.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";

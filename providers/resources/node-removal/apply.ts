@@ -23,10 +23,7 @@ async function requireMemberGone({ session, change }: StepContext, node: string)
     );
 }
 
-/**
- * Stops the node service. As the first step after the API restarts, it also records each kubelet's last heartbeat, with
- * which the final verification compares later heartbeats.
- */
+/** Stops the node service. Also records the kubelets' heartbeats after the API restarts, for the final verification. */
 export const stopNodeService = (context: StepContext, { host, unit }: Step<"stop-node-service">): Promise<void> =>
   withBackgroundTasks(async (startTask) => {
     startTask(() => recordHeartbeats(context));
@@ -37,8 +34,7 @@ export async function deleteNode(context: StepContext, step: Step<"delete-node">
   if (!isLeavingNode(step.node, context.change)) await requireMemberGone(context, step.node);
   const command = ocAsAdmin(["delete", "node", nodeNameOf(step.node, context.change), "--ignore-not-found"]);
   await remoteHostOf(context, step.host).run(command, { what: `deleting the Node ${step.node}`, deadline: 60 });
-  // A kubelet that could not be stopped may register the Node again, so wait before checking that the Node is gone. The
-  // resource's final check looks for that too.
+  // A kubelet that could not be stopped may register the Node again, so wait before checking that the Node is gone.
   if (step.unstopped === true) await waitSeconds(2);
   if ((await queryNodes(context, step.host)).some((node) => node.name === step.node))
     throw new Error(`the Node ${step.node} registered itself again: is its node service still running?`);

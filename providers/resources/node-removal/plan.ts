@@ -22,7 +22,7 @@ export const planNodeRemoval: Planner = (world, change) =>
     const facts = leavingMasterFacts(world, change, node);
     const hasNode = requireClusterFacts(world).nodes.some((candidate) => candidate.name === node);
     const isWorkerNode = isLeavingNode(node, change);
-    // Without its Node, nothing shows that the machine still belongs to this cluster, so it is left unchanged.
+    // Without a Node object, the machine may no longer belong to this cluster, so its services are not stopped.
     if (isWorkerNode && !hasNode) return [];
     // flanneld keeps running on an etcd host, because stopping it also stops docker, which may be running etcd.
     const flannel = isWorkerNode && !staysAs(node, change, "etcd") ? facts?.flanneld : undefined;

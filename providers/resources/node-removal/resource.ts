@@ -1,7 +1,4 @@
-/**
- * Stops and disables a leaving host's node service (on a node, flanneld too), deletes its Node, and verifies that it
- * stays deleted. It never deletes a master's Node before its etcd member.
- */
+/** Stops and disables a leaving host's node service, and deletes its Node, but only after its etcd member is gone. */
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
 import { deleteNode, stopNodeService } from "./apply.ts";

@@ -1,4 +1,4 @@
-/** Collects the facts for Preflight's decision from every host in the configuration or in an unfinished operation. */
+/** Collects the facts that Preflight needs, from every host that is configured or is still leaving or joining. */
 import { nodeIndexOf } from "../../checks/nodes/known-nodes.ts";
 import { changeOf, withoutOpenOperations, withRetirements } from "../../engine/ledger/change.ts";
 import type { DecisionFacts } from "../../engine/ledger/decision.ts";

@@ -1,4 +1,4 @@
-/** Decides a run's retirements, returns and adoptions, from the ledger, the configuration and the facts. */
+/** Decides which hosts leave, return or join in this run, from the stored state, the configuration and the facts. */
 import { decideEtcdOperations } from "../../checks/etcd/member-changes.ts";
 import { clearReplacedIdentities } from "../../checks/host-identities.ts";
 import { decideAdoptions } from "../../checks/list-of-masters/adoptions.ts";
@@ -41,7 +41,7 @@ export interface DecisionContext {
   readonly acknowledged: readonly string[];
 }
 
-/** Checks for unreachable flannel nodes and stopped etcd members, whose files must be edited when they are back. */
+/** Checks whether any flannel node or etcd member is down. Its files must then be edited by a later run. */
 const hasUnreachableHosts = (world: World, change: Change): boolean =>
   membersDown(change).length > 0 ||
   (Object.values(world.nodes).some((facts) => !isReachable(facts)) && usesFlannel(world));
@@ -54,7 +54,7 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
   const updatedLedger = resumeLegacyOperations(closeFinishedOperations(stored, world, survey), facts, newId);
   const closedLedger = withoutOpenOperations(updatedLedger);
   const names = { ...fieldByHost(updatedLedger, "names"), ...hostNamesOf(survey) };
-  /** Returns a Change with the configured hosts, and with the masters whose return is open in `returning`. */
+  /** Returns a Change with the configured hosts, and with the masters that the given state lists as returning. */
   const declaredChange = (returning: Ledger): Change =>
     withObservedNames(world, withHostNames(changeOf(returning, survey), names));
   const initialInput: DecisionInput = {
@@ -66,7 +66,7 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
     newId,
   };
 
-  // Returns are decided first, because all other decisions depend on which masters remain.
+  // Decide first which masters return, because all other decisions depend on which masters remain.
   const returns = decideReturns(initialInput);
   const openReturns = filterKeys(returns, (_name, { state }) => state === "open");
   const change = declaredChange(
@@ -77,8 +77,7 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
   const unfinishedReturns = decideUnfinishedReturns(input, returns);
   const adoptions = decideAdoptions(input, { ...returns, ...unfinishedReturns });
   const masters = { ...retirements.operations, ...returns, ...unfinishedReturns, ...adoptions };
-  // Deleting a master from the configuration does not always start a retirement. If it does not, the master's former
-  // etcd member may still be listed.
+  // A master can be deleted from the configuration without being retired, and may then still have an etcd member.
   const retiring = filterKeys(retirements.candidates, (name) => masters[name]?.direction === "out");
   const members = decideEtcdOperations(input, masters, retiring);
   const nodes = decideNodes(input);
@@ -114,19 +113,19 @@ export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionCo
 const resumeRisk = (name: string): string => `resume:${name}`;
 
 /**
- * Restarts a return or etcd join that an earlier release of this program left unfinished, under a new id. Either the
- * last run's transcript or the administrator must confirm that the run was interrupted.
+ * Resumes a master's return or etcd join that an older version of this program left unfinished, under a new id. Either
+ * the last run's log or the administrator must confirm that the run was interrupted.
  */
 export const resumeLegacyOperations = (ledger: Ledger, facts: DecisionFacts, newId: DecisionInput["newId"]): Ledger =>
   updateOperations(ledger, ({ name, role, operation }) => {
     if (operation.inherited !== true || operation.direction !== "in" || !isUnfinished(operation)) return undefined;
-    // The last run's transcript counts only while the operation is `open`. After that, another run may have written it.
+    // The last run's log is only trusted while the operation is `open`. Later, it may be the log of another run.
     const isInterrupted = facts.wasInterrupted && operation.state === "open";
     const isConfirmed = isInterrupted || facts.survey.settings.acknowledge.includes(resumeRisk(name));
     return isConfirmed ? { id: newId(role, name), inherited: undefined, followUp: undefined } : undefined;
   });
 
-/** Returns a refusal for each return or etcd join that an earlier release began and that awaits an acknowledgement. */
+/** Refuses each return or etcd join that an older version of this program began, until the user acknowledges it. */
 export const refuseUnconfirmedOperations = (ledger: Ledger): Refusal[] =>
   listOperations(ledger).flatMap(({ name, role, operation: { inherited, followUp, direction, state } }) => {
     if (inherited !== true || followUp === true || direction !== "in" || state !== "waiting") return [];

@@ -1,7 +1,4 @@
-/**
- * Runs first: collects the facts and checks the change before anything is modified, and reports all reasons for a
- * refusal at once. It never changes or repairs a host.
- */
+/** Runs first, checks the planned change, and reports all reasons to refuse it at once. It never modifies a host. */
 import { withRememberedEgress } from "../../actions/remembered-egress.ts";
 import { resumedRetirements, withRecordedDependents } from "../../checks/dependents/check.ts";
 import { formerMemberNotes } from "../../checks/etcd/former-members.ts";

@@ -51,7 +51,7 @@ import type { Change, KnownIdentities, World } from "../../engine/model/world.ts
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { dedupeRefusals } from "../../formats/text/refusal.ts";
 
-/** The checks that count leaving worker nodes as leaving hosts. The other checks do not see those nodes as leaving. */
+/** Only these checks see the worker nodes that are being retired as leaving hosts. */
 const checksIncludingNodes = new Set([
   checkPoolsOfNodes,
   checkDrains,
@@ -80,7 +80,7 @@ export function runPreflightChecks(
   if (unreachableRefusal !== undefined) return { refusals: [unreachableRefusal], transient: [], notes: [] };
   const addressRefusals = refuseUnknownAddresses(world, change);
   const wrongHostRefusals = [
-    // If an address may be mistyped, the other changes to the list of masters are reported together with it.
+    // An unknown address may be a typo, so also report any problems with the other edits to the list of masters.
     ...(addressRefusals.length > 0 ? (checkListChange(world, change, before).refusals ?? []) : []),
     ...addressRefusals,
     ...refuseNameClash(change),

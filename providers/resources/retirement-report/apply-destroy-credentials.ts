@@ -16,7 +16,7 @@ import { escapeControls, truncatedList, lastLines } from "../../formats/text/quo
 import { Refusal } from "../../formats/text/refusal.ts";
 import { readLocalMachineId } from "../../remote/machine/local-host.ts";
 
-/** The number of files with distinct contents that one command destroys. */
+/** The maximum number of files that one command destroys. Files with identical contents count as one. */
 const filesPerCommand = 50;
 
 /** The time allowed per file. `shred` overwrites it three times and renames it repeatedly, with a sync each time. */
@@ -81,8 +81,8 @@ async function requireSafeToDestroy(
 }
 
 /**
- * Users' kubeconfigs are destroyed first, because recognizing them as this cluster's requires the master's own files.
- * master-config.yaml is next, because once it is gone, no later run backs up the partly emptied host.
+ * Users' kubeconfigs are destroyed first, because the master's own files are needed to recognize them. Next comes
+ * master-config.yaml, because its absence keeps later runs from backing up the partly emptied host.
  */
 const destroyOrderOf = ({ path }: HashedFile): number =>
   isHomeKubeconfig(path) ? 0 : path === masterPaths.masterConfig ? 1 : 2;
@@ -130,8 +130,8 @@ interface CandidateArchive {
 }
 
 /**
- * Searches a machine's archives, newest first, for the wanted files (given by `archivedFileId`). An archive only counts if
- * its hash matches its manifest. Returns the wanted files that were found, or undefined if no archive is intact.
+ * Returns the wanted file ids (see `archivedFileId`) that are saved in a machine's archives, searching the newest
+ * first. An archive is ignored unless its hash matches its manifest. Returns undefined if no archive is intact.
  */
 export async function findArchivedFiles(
   folder: string,
@@ -142,7 +142,7 @@ export async function findArchivedFiles(
   for (const archive of await tarArchivesIn(folder)) {
     const { data } = archiveManifestSchema.safeParse(await readManifest(archive));
     if (data?.host !== name || data.machineId !== machine) continue;
-    // An encrypted archive cannot be verified without the hash of the stored file.
+    // Skip an encrypted archive if its manifest lacks the encrypted file's hash, which is needed to check the archive.
     if (data.encrypted !== undefined && data.stored === undefined) continue;
     const fileIds = restorableFileIds(data.entries).filter((key) => wanted.has(key));
     candidates.push({ archive, takenAt: data.takenAt, sha256: (data.stored ?? data).sha256, holds: fileIds });

@@ -26,7 +26,7 @@ declare module "../../engine/model/step.ts" {
       /** The role in which the host was retired. Undefined means as a master. */
       readonly as?: RetiredRole;
     };
-    /** The files to destroy are only determined when the step runs. */
+    /** Destroys a retired host's credential files. They are only searched for when the step runs. */
     "destroy-credentials": object;
     "prove-cluster": {
       /** The time of the latest API start, in seconds since the epoch by that master's clock, or 0 if unknown. */

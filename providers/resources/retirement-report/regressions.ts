@@ -12,10 +12,7 @@ export interface Regression {
   readonly isTransient: boolean;
 }
 
-/**
- * The heartbeats and lease renewals seen so far. Kubelets and controllers use their own clocks, so only a changing
- * timestamp shows that they are running.
- */
+/** The heartbeats and lease renewals seen so far. Hosts' clocks differ, so only a changing timestamp shows activity. */
 export interface VerifyProgress {
   /** The time of each Node's last heartbeat when the Node was first queried. */
   readonly first: Readonly<Record<string, number>>;
@@ -35,13 +32,11 @@ export const updateProgress = (
 
 export interface VerifyContext {
   readonly before: InitialClusterState;
-  /** The declared names of the leaving hosts. */
   readonly leaving: readonly string[];
   /** Maps a Node's name to the declared host name. */
   readonly declared: (node: string) => string;
   /** The time of the latest API start, in seconds since the epoch, or 0 if unknown. */
   readonly since: number;
-  /** Seconds since the verification started. */
   readonly elapsed: number;
 }
 

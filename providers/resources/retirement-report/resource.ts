@@ -1,8 +1,7 @@
 /**
  * Reports whether the cluster works as before, what still refers to a retired host, and which credentials are on it.
- * With `credentials: destroy`, the credentials that are saved in a local archive are destroyed first, but never
- * backups, etcd data or SSH keys. The resource also records on the masters that the run's operations have finished, and
- * changes nothing else.
+ * With `credentials: destroy`, it first destroys the credentials that a local archive contains, but never backups, etcd
+ * data or SSH keys. Its only other change is to record on the masters that the run has finished.
  */
 import { recordEnd } from "../../actions/apply-record-end.ts";
 import { planRecordFinished } from "../../engine/ledger/finished-operations.ts";

@@ -1,10 +1,9 @@
-/** Waits until the `kubernetes` service lists only the remaining masters. */
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { queryEndpoints, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { endpointsWaitSeconds } from "./plan.ts";
 
-/** The API servers remove a stopped API's address themselves, either immediately or when its lease expires. */
+/** Only waits: the API servers remove a stopped API from the `kubernetes` service, at once or when its lease expires. */
 export async function awaitEndpoints(context: StepContext, step: Step<"await-endpoints">): Promise<void> {
   const what = "the kubernetes service names exactly the masters that stay";
   await pollUntilDone(context, what, endpointsWaitSeconds, async () => {

@@ -1,7 +1,4 @@
-/**
- * Only waits, with a timeout, until the `kubernetes` service lists exactly the remaining masters (vendor's guide,
- * section 5.2.1.3 step 6).
- */
+/** Waits until the `kubernetes` service lists only the remaining masters (vendor's guide, section 5.2.1.3 step 6). */
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { stayingMasters } from "../../engine/model/change-hosts.ts";
 import type { OutputsAfterReturn } from "../../engine/model/inputs.ts";

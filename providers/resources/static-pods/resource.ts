@@ -1,7 +1,4 @@
-/**
- * Stops the API on a leaving master by moving its manifest to disabled/, never by deleting it. The resources
- * Controllers and EtcdMembership stop the other two static pods.
- */
+/** Stops a leaving master's API by moving its manifest to disabled/. Other resources stop its controllers and etcd. */
 import { stopStaticPod } from "../../actions/static-pods/apply.ts";
 import { leaseNotHandedOver, planStaticPods } from "../../actions/static-pods/plan.ts";
 import { apiPod } from "../../cluster/paths.ts";

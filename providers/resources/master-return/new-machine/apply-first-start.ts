@@ -90,10 +90,7 @@ async function checkPorts(
   return stdout.split("\n");
 }
 
-/**
- * Verifies that a remaining master can reach the new machine's ports, and that nothing listens on them yet. This runs
- * before etcd is changed, because an unreachable member would count against the quorum.
- */
+/** Verifies that the new machine's ports are reachable and unused. An unreachable etcd member would risk the quorum. */
 async function requireFreePorts(
   context: StepContext,
   name: string,

@@ -1,4 +1,4 @@
-/** Restores a master's backup on a freshly installed machine, disables it in haproxy, and removes its old member. */
+/** Restores a master's backup on a reinstalled machine, disables it in haproxy, and removes its old etcd member. */
 import { posix } from "node:path";
 import { removeMember } from "../../../actions/etcd/apply.ts";
 import { takeOutOfPools } from "../../../actions/pools/apply-out-of-service.ts";
@@ -34,10 +34,7 @@ interface UnpackOptions extends Pick<RestoreRequest, "run" | "root"> {
   readonly machine: string;
 }
 
-/**
- * Restores the master's files from its archive. The API's manifest is written last, because the next run restores the
- * archive again if that manifest is missing.
- */
+/** Restores a master's archive. The API's manifest is written last, so that the next run repeats a partial restore. */
 export async function unpackMaster(
   host: RemoteHost,
   { archive, paths }: Pick<Step<"restore-master">, "archive" | "paths">,

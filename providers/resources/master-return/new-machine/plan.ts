@@ -60,10 +60,7 @@ export function removeLostMemberSteps(masterName: string, world: World, change: 
   return [{ do: "remove-lost-member", host, member, of: masterName, title, commands: [removeMemberCommand(member)] }];
 }
 
-/**
- * Returns what a new machine needs before its node service first starts. Returns undefined if a static pod may already
- * run there, because the preparation restarts docker, which would stop that pod.
- */
+/** Plans a new machine's first start. That restarts docker, so it returns undefined if a static pod may be running. */
 export function planFirstStart(name: string, facts: MasterFacts, world: World, change: Change): FirstStart | undefined {
   const hasStaticPods = facts.pods.some((manifest) => staticPodManifests.includes(manifest));
   if (returningHosts(change)[name]?.anew !== true || hasStaticPods) return undefined;

@@ -3,7 +3,7 @@ import type { Duplex } from "node:stream";
 import type { Resource } from "@pulumi/pulumi";
 import type { Client } from "ssh2";
 
-/** Logs a message for the resource `urn`, or else for the stack. An `ephemeral` message disappears after the run. */
+/** Logs a message for the resource `urn`, or else for the stack. An ephemeral message disappears after the run. */
 export type EngineLogger = (urn: string, text: string, ephemeral: boolean) => Promise<void>;
 
 /** Connects the Pulumi SDK's logger to the engine. In a provider process, the SDK does not know the address. */
@@ -11,7 +11,7 @@ export async function connectEngineLog(address: string): Promise<EngineLogger> {
   const { runtime, getProject, log, output } = await import("@pulumi/pulumi");
   runtime.resetOptions(getProject(), "", -1, address, "", false, "");
   return async (urn, text, ephemeral) => {
-    // The SDK reads only the URN of this stub. An invalid URN is left out, because it would crash the engine.
+    // The SDK reads only the URN of this fake resource. An invalid URN is left out, as it would crash the engine.
     const resource = { urn: output(urn.startsWith("urn:pulumi:") ? urn : "") } as unknown as Resource;
     await log.info(text, resource, 0, ephemeral);
   };
@@ -22,7 +22,7 @@ export async function onCancelRequest(listener: () => void): Promise<void> {
   const { Server } = await import("@grpc/grpc-js");
   const server = Server.prototype as unknown as { _retrieveHandler?: (path: string) => unknown };
   const originalRetrieve = server._retrieveHandler;
-  // If this private method is missing, a cancelled run stops after the current resource, not the current step.
+  // Without this private gRPC method, a cancelled run still stops, but only after the current resource.
   if (typeof originalRetrieve !== "function") return;
   server._retrieveHandler = function (path) {
     if (path === "/pulumirpc.ResourceProvider/Cancel") listener();
@@ -30,7 +30,7 @@ export async function onCancelRequest(listener: () => void): Promise<void> {
   };
 }
 
-/** Destroys the TCP socket. ssh2's `destroy` is a no-op after `end`, so a hung host could delay our exit by 15 min. */
+/** Destroys the TCP socket, or a hung host could delay our exit by 15 min. ssh2's `destroy` is a no-op after `end`. */
 export function destroySshSocket(client: Client): void {
   (client as unknown as { _sock?: Duplex })._sock?.destroy();
 }

@@ -1,7 +1,4 @@
-/**
- * Parses `OPENSHIFT_MASTERS_FAULT`, a comma-separated list of `<resource>:<step>:<before|in|after>:<kind>`. The step is
- * given by its number among the pending steps, or by its action (`remove-member`).
- */
+/** Parses `OPENSHIFT_MASTERS_FAULT`, a comma-separated list of `<resource>:<step number or action>:<phase>:<kind>`. */
 import { Refusal } from "../../formats/text/refusal.ts";
 
 const faultPhases = ["before", "in", "after"] as const;
@@ -26,7 +23,7 @@ const faultRules = {
   fail: anyPhase,
   /** The command does nothing on the host, and hangs until its deadline. */
   hang: duringCommandOnly("no command was sent that could hang"),
-  /** Every further write of this step to a file on its host fails. */
+  /** For the rest of the step, every write to a file on the step's host fails. */
   "disk-full": duringCommandOnly("nothing is written"),
 } as const satisfies Readonly<Record<string, { readonly phases: readonly FaultPhase[]; readonly why: string }>>;
 
@@ -91,7 +88,6 @@ export interface TimedScript {
   readonly deadline: number;
 }
 
-/** The faults that are injected by modifying the command before it is sent. */
 export const commandFaults = ["fail", "hang", "disk-full"] as const satisfies readonly FaultKind[];
 
 export function commandWithFault(kind: (typeof commandFaults)[number], { script, deadline }: TimedScript): TimedScript {

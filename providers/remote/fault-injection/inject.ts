@@ -15,7 +15,7 @@ import {
 
 let pendingFaults: Fault[] = [];
 
-/** A step and its host. Faults affect only that host, not a load balancer that the step also uses. */
+/** A step and its host. Faults are injected only on that host, even if the step also contacts a load balancer. */
 interface HostFaultSite extends FaultSite {
   readonly host: string;
 }
@@ -75,7 +75,7 @@ export function withCommandFault<O extends { deadline: number }>(
   return [faulty.script, { ...options, deadline: faulty.deadline }];
 }
 
-/** Triggers the fault, if any, that is due after a change was sent to `host`. The caller injects a network fault. */
+/** Triggers any fault that is due after a command was sent to `host`. Network faults are left to the caller. */
 export function faultAfterSend(host: string, kinds: readonly FaultKind[] = faultsAfterSend): FaultKind | undefined {
   const running = faultStateOn(host);
   return running && triggerFault(running.point, "in", kinds);
@@ -117,7 +117,7 @@ function killEngine(): void {
     const [, name, parent] = /^\d+ \((.*)\) \S (\d+)/.exec(stat) ?? [];
     if (name === "pulumi") {
       process.kill(pid, "SIGKILL");
-      // Pulumi's port stays open until its last thread exits. Until then it seems alive, and another step could start.
+      // Wait for all of pulumi's threads to exit. Until then its port is open, so another step could still start.
       for (let polls = 0; polls < 500 && countThreads(pid) > 1; polls += 1) blockFor(10);
       return;
     }

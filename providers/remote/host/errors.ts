@@ -27,7 +27,6 @@ export interface RemoteFailure {
   /** How long the command ran, in milliseconds. */
   readonly took?: number | undefined;
   readonly cause?: unknown;
-  /** Values to redact from the error. */
   readonly secrets?: readonly string[] | undefined;
 }
 
@@ -80,7 +79,6 @@ function formatMessage(failure: RemoteFailure, clean: (text: string) => string, 
     : `${summary}; last lines:\n${outputTail.map((line) => `  | ${line}`).join("\n")}`;
 }
 
-/** Formats milliseconds as seconds: `0.3 s`, `42 s`. */
 function formatSeconds(ms: number): string {
   return `${ms < 9950 ? (ms / 1000).toFixed(1) : (ms / 1000).toFixed(0)} s`;
 }

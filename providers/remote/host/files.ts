@@ -62,7 +62,7 @@ export async function readFile(
   return { ...file, bytes };
 }
 
-/** Prints a file's real path, hash and content. It uses `stat`, as `test -e` treats an inaccessible file as missing. */
+/** Prints a file's real path, hash and content. Unlike `test -e`, `stat` distinguishes "no access" from "missing". */
 function readFileScript(path: string, limit: number): string {
   return sh`set -eu
 if ! seen=$(stat -L -c %F -- ${path} 2>&1); then
@@ -103,14 +103,11 @@ export interface ReplaceFileOptions {
   readonly content: Buffer;
   /** Builds a script that validates the new file at its temporary path. Unless it exits with 0, nothing changes. */
   readonly validate?: (temporary: string) => string;
-  /**
-   * The full path for a backup of the old file (mode 0600). Missing folders are created. An existing backup at that
-   * path gets the suffix `.~1~`, `.~2~`, and so on.
-   */
+  /** Full path for the old file's backup (mode 0600). Folders are created, and an earlier backup is renamed. */
   readonly backupPath: string;
   /** The folder for the temporary file, by default that of the old file. It must be on the same file system. */
   readonly temporaryFolder?: string;
-  /** Full paths of files to delete once the new content is verified. Links and folders are not deleted. */
+  /** Full paths of other files to delete after the replacement is verified. Links and folders are not deleted. */
   readonly remove?: readonly string[];
   /** Whether the new file keeps the modification time of the old file. */
   readonly keepsTime?: boolean;

@@ -48,7 +48,6 @@ export interface HoldOptions {
   readonly deadline: number;
 }
 
-/** A command that keeps running on the host in order to hold a lock. */
 export interface LockHoldingCommand {
   /** The first line that the command printed. */
   readonly line: string;

@@ -89,7 +89,7 @@ touch -- ${temporary} || exit ${exit}`;
 
 const parentFolder = (path: string): string => path.replace(/\/[^/]*$/, "") || "/";
 
-/** Copies the old file to its backup path. A different backup at that path is kept under a numbered name. */
+/** Copies the old file to `backupPath`. If a different file is already there, that file gets a numbered suffix. */
 function backUpOldFile(path: string, backupPath: string): string {
   const { exit } = replaceFailures.keeping;
   return sh`mkdir -p -- ${parentFolder(backupPath)} || exit ${exit}

@@ -1,13 +1,10 @@
 import { RemoteError } from "./errors.ts";
 import type { RemoteHost, StreamOptions } from "./host.ts";
 
-/** Limits the output that is kept in memory, because a script could print forever. */
+/** More output than this causes a RemoteError, because a script could print forever and fill the memory. */
 const maxOutputBytes = 2 ** 20;
 
-/**
- * Runs a script and calls `onLine` for each line of stdout as it arrives, so that long tasks can report progress. Only
- * the end of stderr is returned. @throws RemoteError as `RemoteHost.stream` does, or for too much output
- */
+/** Like `RemoteHost.stream`, but calls `onLine` for each stdout line as it arrives. Returns only the end of stderr. */
 export async function runWithProgress(
   host: RemoteHost,
   script: string,

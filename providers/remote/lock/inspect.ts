@@ -1,4 +1,3 @@
-/** Inspects the lock on a master, and clears it if its owner is certainly gone. */
 import type { RemoteHost } from "../host/host.ts";
 import { waitSeconds } from "../machine/clock.ts";
 import type { LocalMachine, OwnerGoneVerdict } from "./owner.ts";

@@ -1,4 +1,4 @@
-/** Parses which run owns the lock (its owner) from the lock file, and decides whether that run is certainly gone. */
+/** Parses the lock file to find which run owns the lock, and decides whether that run has certainly exited. */
 
 /** The ids that show whether two processes run on the same machine, since the same boot, in the same PID namespace. */
 export interface MachineIds {
@@ -10,7 +10,7 @@ export interface MachineIds {
   readonly pidns: string;
 }
 
-/** Identifies the process that owns the lock. Lock files written by earlier versions lack these fields. */
+/** Identifies the process that owns the lock. Earlier versions of this program did not write these fields. */
 export interface OwnerProcess extends MachineIds {
   /** The start time in clock ticks since boot, which distinguishes the process from a later one with the same PID. */
   readonly start: string;
@@ -29,7 +29,7 @@ export interface LockOwner {
   readonly origin?: OwnerProcess | undefined;
 }
 
-/** The shell process on the master that holds the lock on behalf of the run that owns it. */
+/** The shell process on a master that keeps the lock file locked for a run. */
 export interface LockHolder {
   readonly pid: number;
   /** The process's start time, in clock ticks since the master booted. */
@@ -76,13 +76,12 @@ export interface LocalMachine extends MachineIds {
   readonly host: string;
   /** The boot time, in milliseconds since the epoch. */
   readonly bootedAt: number;
-  /** The IP addresses of this machine. */
   readonly addresses: readonly string[];
   /** Returns a local process's start time: undefined if the PID does not exist, or "" if /proc hides the process. */
   readonly startTimeOf: (pid: number) => string | undefined;
 }
 
-/** The SSH connection that started the process that holds the lock, as seen by the master's kernel. */
+/** The SSH connection through which the lock was taken, as the master's kernel reports it. */
 export interface HolderConnection {
   /** The `address:port` of the client. */
   readonly peer: string;

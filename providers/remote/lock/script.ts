@@ -1,14 +1,13 @@
-/** The shell scripts that take, inspect and clear the lock on a master. */
 import { quote, sh } from "../../formats/text/quote.ts";
 import type { LockHolder } from "./owner.ts";
 import { runCacheShell } from "../../formats/text/run-cache.ts";
 
 export const lockPath = "/run/lock/openshift-masters.lock";
 
-/** Seconds without a heartbeat after which a host frees the lock, for example when the owner's machine is off. */
+/** A host frees the lock after this many seconds without a heartbeat, for example if our machine was powered off. */
 export const lockTimeoutSeconds = 60;
 
-/** Defines `begun <pid>`, which prints a process's start time (stat field 22, even if its name contains spaces). */
+/** Defines the shell function `begun <pid>`: a process's start time (stat field 22), even if its name has spaces. */
 const processStartShell = `begun() { sed 's/.*) //' "/proc/$1/stat" 2>/dev/null | cut -d' ' -f20; }`;
 /** Defines `opens <pid>` (true if the process has the lock file open) and `is_free` (briefly takes the lock). */
 const lockHelpersShell = sh`opens() { find -L "/proc/$1/fd" -maxdepth 1 -samefile ${lockPath} 2>/dev/null | grep -q .; }
@@ -16,8 +15,8 @@ is_free() { [ ! -e ${lockPath} ] || ( flock -n 8 ) 8<${lockPath}; }
 line() { head -c 1000 ${lockPath} | tr '\n' ' '; }`;
 
 /**
- * Takes the lock and prints `locked <seconds for which it was at least free>`. The script then answers each heartbeat
- * (`.` on stdin) with a blank line, and frees the lock when stdin closes or no heartbeat arrives for `seconds`. If
+ * Takes the lock and prints `locked <n>`, meaning that it had been free for at least n seconds. Then it answers each
+ * heartbeat (`.` on stdin) with a blank line, and frees the lock when stdin closes or heartbeats stop for `seconds`. If
  * another run has the lock, it prints `held` and the lock file's content. Child processes do not inherit the lock, so
  * it is freed when this shell exits. Only root may open the file, because any user who can open it can lock it.
  */
@@ -48,9 +47,9 @@ ss -tanpo 2>/dev/null | grep sshd | sed 's/^/sock /'
 exit 0`;
 
 /**
- * Kills the processes that hold the lock, if the lock file is unchanged and each is still the same process and has the
- * file open. Prints `free`, `changed` (nothing was done), `cleared` or `stuck` (still alive 10 s after SIGKILL). The
- * file is not deleted, because the next run could then lock a new file while the old one is still locked.
+ * Kills the processes that hold the lock, unless they or the lock file have changed since they were inspected. Prints
+ * `free`, `changed` (nothing was done), `cleared` or `stuck` (still alive 10 s after SIGKILL). The file is not deleted,
+ * because the next run could then lock a new file while the old one is still locked.
  */
 export const clearLockScript = (line: string, holders: readonly LockHolder[]): string => {
   const perHolder = (separator: string, forHolder: (holder: LockHolder) => string) =>

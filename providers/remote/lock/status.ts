@@ -1,4 +1,3 @@
-/** Parses and formats the state of a master's lock: the run that owns it, and its processes and SSH connection. */
 import { escapeControls } from "../../formats/text/quote.ts";
 import {
   type HolderConnection,
@@ -15,10 +14,9 @@ export type LockFacts =
   | { readonly state: "free" }
   | {
       readonly state: "held";
-      /** The raw line from the lock file. */
       readonly line: string;
       readonly owner: LockOwner | undefined;
-      /** The processes on the master that hold the lock on behalf of the run that owns it. */
+      /** The processes on the master that keep the lock file locked. */
       readonly holders: readonly (LockHolder & { readonly name: string })[];
       readonly link: HolderConnection | undefined;
     };
@@ -39,8 +37,8 @@ export function parseLockFacts(stdout: string): LockFacts {
 }
 
 /**
- * Finds the processes that hold the lock, among all that have the lock file open. Kernels from 4.1 on report which one
- * holds it. On RHEL 7 only the PID in the lock file shows that, and earlier versions of this program did not write it.
+ * Finds the processes that hold the lock, among all that have the lock file open. Linux 4.1 and later report the
+ * holder. On RHEL 7 we rely on the PID in the lock file, which earlier versions of this program did not write.
  */
 function parseHolders(stdout: string, inLockFile: LockHolder | undefined): (LockHolder & { name: string })[] {
   const openers = linesWithKey(stdout, "open").flatMap((words) => {
@@ -88,7 +86,7 @@ export function formatLock(facts: LockFacts, local: LocalMachine): string[] {
   ].map((text) => escapeControls(text));
 }
 
-/** A lock can be cleared only if the run that owns it is gone and the process that holds it has been identified. */
+/** A lock may be cleared only if its run has exited and we know which process on the master holds it. */
 export function checkLockClearable(
   facts: Extract<LockFacts, { state: "held" }>,
   local: LocalMachine,

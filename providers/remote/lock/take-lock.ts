@@ -17,9 +17,8 @@ import { lockTimeoutSeconds, lockPath, takeLockScript } from "./script.ts";
 export interface LockTimeouts {
   /** How long after the last heartbeat a host frees the lock. */
   readonly freedAfter: number;
-  /** The interval between heartbeats. */
   readonly heartbeatInterval: number;
-  /** How long to wait for another run's lock. That run may have just finished without the host noticing yet. */
+  /** How long to wait for another run's lock, in case that run has just finished and the host has not noticed. */
   readonly ending: number;
   /** How long to wait for the lock of a killed local run, whose provider process may still be finishing a step. */
   readonly orphanWait: number;
@@ -36,7 +35,7 @@ interface HostLock {
   readonly held: LockHoldingCommand;
   /** For how many seconds the lock had been free before we took it. */
   readonly freeSeconds: number;
-  /** The latest time at which the lock is known to have been ours. */
+  /** The most recent time at which the host is known to have held the lock for us. */
   proved: Moment;
 }
 
@@ -122,7 +121,7 @@ export class Lock {
     for (const { held } of this.#locks) held.release();
   }
 
-  /** The longest pause of this process, in ms, after which the lock is still trusted: a third of its timeout. */
+  /** If this process is paused for longer than this (a third of the lock's timeout), the lock is verified again. */
   get #maxPause(): number {
     return (this.#times.freedAfter * 1000) / 3;
   }
@@ -137,7 +136,7 @@ export class Lock {
     clearInterval(this.#heartbeat);
   }
 
-  /** Sends heartbeats until the host has confirmed the lock recently. After a suspend, a reply can be too old. */
+  /** Sends heartbeats until the host's confirmation is recent. One may not be enough if this machine was suspended. */
   async #confirm(hostLock: HostLock, maxAge: number): Promise<void> {
     const askedAt = currentMoment();
     const isRecent = () =>

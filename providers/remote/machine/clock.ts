@@ -1,4 +1,3 @@
-/** Timers, and timestamps that stay comparable when the machine is suspended. */
 import { uptime } from "node:os";
 
 export const waitSeconds = (seconds: number): Promise<void> =>
@@ -11,10 +10,7 @@ export async function waitAtMost(seconds: number, work: Promise<unknown>): Promi
   await Promise.race([work, timeout]).finally(() => clearTimeout(timer));
 }
 
-/**
- * A point in time on two clocks, because neither is reliable alone. The wall clock can be changed. The uptime includes
- * time spent suspended, but stops while a virtual machine is paused.
- */
+/** A point in time on two clocks, because the wall clock can be changed and the uptime stops while a VM is paused. */
 export interface Moment {
   readonly wallClockMs: number;
   readonly up: number;
@@ -22,6 +18,6 @@ export interface Moment {
 
 export const currentMoment = (): Moment => ({ wallClockMs: Date.now(), up: uptime() * 1000 });
 
-/** Returns the milliseconds since `then`, by the wall clock or by the uptime, whichever has advanced more. */
+/** Returns the milliseconds since `start`, including time spent suspended, by whichever clock has advanced more. */
 export const elapsedSince = (then: Moment): number =>
   Math.max(Date.now() - then.wallClockMs, uptime() * 1000 - then.up);

@@ -9,7 +9,6 @@ import { cliCommand } from "../../formats/text/own-command.ts";
 type EngineEnvironment = Readonly<Record<string, string | undefined>>;
 
 export interface MissingPlugin {
-  /** The message for the user: what needs the plugin, where it was searched for, and how to install it. */
   readonly told: string;
   /** True if the Pulumi engine is not allowed to download the plugin automatically. */
   readonly cannotDownload: boolean;

@@ -66,5 +66,5 @@ export async function* encryptBytes(
   yield* Readable.fromWeb(stream as ReadableStream) as AsyncIterable<Uint8Array>;
 }
 
-/** Converts a Node stream to the DOM's stream type. Node's own web stream type differs only for TypeScript. */
+/** Converts a Node stream to a web stream, typed as the DOM's ReadableStream. Node's own type is the same at run time. */
 export const toWebStream = (stream: Readable): globalThis.ReadableStream<Uint8Array> => Readable.toWeb(stream);

@@ -10,7 +10,6 @@ const addressMatch = /^([\d.]+):(\d+)$/.exec(process.argv[2] ?? "");
  */
 for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
 
-/** Returns the engine's `address:port`, or undefined if there is no engine. */
 export const engineAddress = (): string | undefined => addressMatch?.[0];
 
 export const isEngineAlive = (): Promise<boolean> =>

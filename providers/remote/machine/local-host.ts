@@ -20,7 +20,6 @@ const killGraceMs = 10_000;
 export const envWithoutSecrets = (): Record<string, string | undefined> =>
   filterKeys(process.env, (name) => !/^(?:PULUMI|OPENSHIFT_MASTERS)_/.test(name));
 
-/** Reads the local /etc/machine-id. Returns an empty string if it cannot be read. */
 export const readLocalMachineId = async (): Promise<string> =>
   (await readFile("/etc/machine-id", "utf8").catch(() => "")).trim();
 
@@ -64,10 +63,8 @@ async function runLocally(script: string, options: CommandOptions, onStart: () =
 
 interface ScriptResult {
   code: number | null;
-  /** The script's stdout. */
   bytes: Buffer;
   stderr: string;
-  /** The reason why we stopped the script, if we did. */
   cut: Error | undefined;
 }
 
@@ -119,7 +116,6 @@ function writeStdin(
   source.pipe(child.stdin);
 }
 
-/** Sends a signal to the child's whole process group, which includes the processes that it started. */
 export function signalProcessGroup({ pid }: ChildProcessWithoutNullStreams, name: NodeJS.Signals): void {
   try {
     if (pid !== undefined) process.kill(-pid, name);

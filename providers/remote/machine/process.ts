@@ -1,4 +1,4 @@
-/** Identifies this process and this machine, to record who owns the lock and to check whether an owner still runs. */
+/** Identifies this process and this machine. The ids go into the lock file, and show later whether the run is alive. */
 import { readFileSync, readlinkSync } from "node:fs";
 import { hostname, networkInterfaces, uptime, userInfo } from "node:os";
 import { sha256Hex } from "../../formats/text/sha256.ts";
@@ -6,7 +6,7 @@ import { errorCode } from "../host/errors.ts";
 import type { LocalMachine, MachineIds, OwnerProcess, LockOwner } from "../lock/owner.ts";
 import { engineAddress } from "./engine.ts";
 
-/** Hashes the id in a file, because systemd recommends keeping machine ids private. Hashes can still be compared. */
+/** Returns a hash of the machine id or boot id in a file, because systemd recommends keeping machine ids private. */
 const hashIdFile = (path: string): string | undefined => {
   const text = tryOrUndefined(() => readFileSync(path, "utf8").trim()) ?? "";
   return text === "" ? undefined : sha256Hex(`openshift-masters ${text}`).slice(0, 16);

@@ -1,7 +1,7 @@
 /** Optional profiling: writes one JSON line with the duration of each step, remote command and fact collection. */
 import { appendFileSync } from "node:fs";
 
-/** The environment variable that holds the path of the file to append the timings to. */
+/** The environment variable that holds the path of the timings file. */
 export const timingsEnvVar = "OPENSHIFT_MASTERS_TIMINGS";
 
 export interface Timing {
@@ -12,7 +12,6 @@ export interface Timing {
   readonly until: number;
 }
 
-/** Runs `work` and logs its duration, if profiling is enabled. */
 export async function withTiming<T>(of: Timing["of"], what: string, work: () => Promise<T>): Promise<T> {
   const path = process.env[timingsEnvVar];
   if (path === undefined) return work();

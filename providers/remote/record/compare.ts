@@ -1,4 +1,4 @@
-/** Detects edits to the audit record, from each line's seal (the previous line's hash) and the hosts' journals. */
+/** Detects edits to the audit record. Each line holds the previous line's hash (its seal), and hosts keep copies. */
 import { escapeControls } from "../../formats/text/quote.ts";
 import { type RecordEntry, type RunBeginEntry, truncateMiddle, formatJournalLine, sealOf } from "./entries.ts";
 import { type ParsedRecordLine, parseRecordLines } from "./read.ts";
@@ -10,9 +10,9 @@ function* entriesIn(lines: Iterable<string>): Iterable<ParsedRecordLine> {
 export interface SealCheck {
   /** One message for each place where the audit record's hash chain is broken. */
   readonly broken: readonly string[];
-  /** The ids of runs whose lines have no seals (hashes), possibly because an early version wrote them. */
+  /** The ids of runs whose lines contain no hashes. An early version of this program may have written them. */
   readonly unsealed: readonly string[];
-  /** The number of runs whose lines have seals (each line holds the previous line's hash). */
+  /** The number of runs in which each line contains the previous line's hash. */
   readonly sealed: number;
 }
 
@@ -50,21 +50,20 @@ export function checkSeals(lines: Iterable<string>): SealCheck {
   };
 }
 
-/** The commits of releases 0.2.0 and 0.12.0, which write seals but record no version when run from a checkout. */
+/** The git commits of releases 0.2.0 and 0.12.0. They write line hashes, but record only a commit and no version. */
 const commitsWritingSeals = ["ede7d90", "b761816e"];
 
-/** Checks whether the run's version is known to be 0.2.0 or later, from which on each line has a seal (hash). */
+/** Checks whether the run's version is known to be 0.2.0 or later. Those versions put a hash in each audit line. */
 function writesSeals(first: RecordEntry): boolean {
   const { program = "", version } = first as Partial<RunBeginEntry>;
   const [, major, minor] = /^(?:version )?(\d+)\.(\d+)\./.exec(version ?? program) ?? [];
   return Number(major) > 0 || Number(minor) >= 2 || commitsWritingSeals.some((commit) => program.startsWith(commit));
 }
 
-/** The result of comparing the hosts' journals with the local audit record. */
 export interface RecordComparison {
   /** The number of journal lines that are identical in the local audit record. */
   readonly same: number;
-  /** Journal lines that are missing or different in the local audit record. Runs with lost lines are skipped. */
+  /** Journal lines that are missing or different in the local audit record. Runs with a known gap are skipped. */
   readonly others: readonly string[];
 }
 

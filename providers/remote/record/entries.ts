@@ -23,7 +23,7 @@ export interface RunBeginEntry {
   readonly pid: number;
   /** The program's git commit, with `+changes` if files were modified. Outside a git checkout, its version. */
   readonly program: string;
-  /** The program's version, which is recorded even in a git checkout. Missing in lines written before 0.13.0. */
+  /** The program's version, which is recorded even in a git checkout. Versions before 0.13.0 did not write it. */
   readonly version?: string;
   readonly project?: string;
   readonly stack?: string;
@@ -103,7 +103,7 @@ export interface CommandEndEntry extends Omit<CommandBeginEntry, "state" | "comm
   readonly seconds: number;
 }
 
-/** An event on a host: it was skipped, its step succeeded despite a lost response, or it ran a backup drill. */
+/** Records that a host was skipped, that a step succeeded despite a lost response, or that a backup was test-booted. */
 export interface HostEventEntry {
   readonly kind: "host";
   readonly state: "left behind" | "read back" | "booted";
@@ -131,12 +131,12 @@ export type EntryContent =
   | GapEntry;
 
 /**
- * One line of the audit record. `after` is the seal (hash) of the run's previous line, so that an edit to a single line
- * can be detected. A run's first line has no seal, and neither do lines written by early versions.
+ * One line of the audit record. `after` is the hash of the run's previous line, so that an edit to a single line can be
+ * detected. It is missing in a run's first line, and in lines written by early versions of this program.
  */
 export type RecordEntry = { readonly at: string; readonly run: string; readonly after?: string } & EntryContent;
 
-/** Computes a line's seal: the first half of its SHA-256, which the next line stores so that edits can be detected. */
+/** Returns the first half of an audit line's SHA-256. The next line stores it, so that edits can be detected. */
 export const sealOf = (line: string): string => sha256Hex(line).slice(0, 32);
 
 /** Formats an entry as ASCII-only JSON, so that no terminal or log viewer interprets part of it as a control code. */
@@ -194,7 +194,6 @@ export function maskedReason(text: string): string {
   return truncateMiddle(maskLine(first.slice(0, maxLineLength)), 500, " … ");
 }
 
-/** Shortens a text that exceeds `max` characters by omitting its middle. */
 export function truncateMiddle(text: string, max: number, ellipsis?: string): string {
   if (text.length <= max) return text;
   const mark = ellipsis ?? `\n… ${text.length - max} characters left out …\n`;

@@ -1,4 +1,3 @@
-/** Shell code that writes audit lines to a host's journal, and reads them back. */
 import { sh } from "../../formats/text/quote.ts";
 
 /** The syslog tag, as in `journalctl -t openshift-masters`. */

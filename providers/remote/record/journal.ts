@@ -13,7 +13,7 @@ const maxLinesPerCommand = 20;
 export interface JournalBatch {
   /** The shell code to prepend to the command's script. */
   readonly script: string;
-  /** Handles any journal error in the command's stderr, and returns stderr without that error. */
+  /** Reports a failed journal write if the command's stderr shows one, and returns stderr without that message. */
   readonly stripJournalError: (stderr: string) => string;
   /** Puts the lines back in the queue. Call it if the command was not sent. */
   readonly requeue: () => void;

@@ -17,7 +17,6 @@ export interface RecordableCommand {
 
 export type RecordedOutcome = Pick<CommandEndEntry, "outcome" | "exit">;
 
-/** A running step, which writes its commands to the audit record. */
 export interface StepRecorder {
   /** Records that a command is about to be sent. Returns a function to call when the command has finished. */
   command(recordable: RecordableCommand): (finish: RecordedOutcome) => void;
@@ -40,7 +39,6 @@ export function outcomeOfError(error: unknown): RecordedOutcome {
   return { outcome: error instanceof Refusal ? "not-done" : "unknown" };
 }
 
-/** Sends a command, and records its start and its result. */
 export async function recordCommand<T extends { readonly code: number }>(
   recordable: RecordableCommand,
   send: () => Promise<T>,

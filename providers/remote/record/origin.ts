@@ -1,4 +1,3 @@
-/** Collects the details for a run's first audit line: the user, the machine and the program version. */
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { hostname, userInfo } from "node:os";
@@ -42,7 +41,6 @@ export async function programVersion(folder: string = programRoot): Promise<stri
   return `${commit}${gitStatus === undefined ? ", perhaps with changes" : gitStatus === "" ? "" : "+changes"}`;
 }
 
-/** Reads the version from package.json. @throws if that file cannot be read */
 export const packageVersion = (folder: string = programRoot): string =>
   (JSON.parse(readFileSync(join(folder, "package.json"), "utf8")) as { version: string }).version;
 

@@ -1,4 +1,3 @@
-/** Parses the lines of the audit record into runs and their results. */
 import type {
   CommandBeginEntry,
   CommandEndEntry,
@@ -13,7 +12,7 @@ import type {
 
 type WithTimeAndRun<S> = S & Pick<RecordEntry, "at" | "run">;
 
-/** The audit entries for the start and end of a step or command. Without `end`, it was interrupted or still runs. */
+/** The audit entries for the start and end of a step or command. `end` is missing if it did not finish. */
 interface BeginAndEnd<B, E> {
   readonly begin: WithTimeAndRun<B>;
   end?: WithTimeAndRun<E>;
@@ -33,7 +32,6 @@ export interface RunSummary {
   readonly openSteps: Map<number, StepBeginEntry>;
   /** The number of lines that the run failed to write. */
   missed: number;
-  /** The timestamp of the run's last line. */
   last: string;
   /** Set if the run was found only in the hosts' journals, which do not record how it finished. */
   fromJournals?: true;
@@ -48,13 +46,11 @@ export interface RecordedRun extends RunSummary {
 }
 
 export interface RecordedRuns<Run = RecordedRun> {
-  /** The runs, in the order in which they started. */
   readonly runs: Run[];
   /** The number of lines that are incomplete or were not written by this program. */
   readonly unread: number;
 }
 
-/** A line of the audit record that was parsed successfully. */
 export interface ParsedRecordLine {
   readonly text: string;
   readonly entry: RecordEntry;
@@ -111,7 +107,7 @@ export function parseRecordEntry(line: string): RecordEntry | undefined {
   }
   if (typeof value !== "object" || value === null) return undefined;
   const fields = value as Record<string, unknown>;
-  // Shortening a line for a journal turns each list into one string (empty for an empty list). Make it a list again.
+  // A list may have been shortened to one string to fit in a journal line. Convert such a string back to a list.
   for (const key of listFields) if (isText(fields[key])) fields[key] = fields[key] === "" ? [] : [fields[key]];
   const isValidEntry =
     ["at", "run", "kind"].every((key) => isText(fields[key])) && Object.entries(fields).every(isWellTyped);
@@ -172,7 +168,8 @@ function addToSummary(run: RunSummary, entry: RecordEntry): void {
     if (!run.openSteps.delete(entry.step)) run.stepCount += 1;
     if (entry.state === "begin") run.openSteps.set(entry.step, entry);
   } else if (entry.kind === "command") {
-    // Count each command once: only its `begin` line (local file) or its `end` line (journal) has the command text.
+    // A command has two lines, but only one has its text: `begin` in the local file, `end` in a journal. Count that
+    // one.
     if (entry.command !== undefined) run.commandCount += 1;
   } else if (entry.kind === "gap") run.missed += entry.missed;
 }

@@ -21,7 +21,6 @@ import { RecordWriter } from "./writer.ts";
 
 export type StepPosition = Pick<StepBeginEntry, "resource" | "number" | "of">;
 
-/** The fields of a step that the audit record needs. */
 export interface StepToRecord {
   readonly do: string;
   readonly host: string;
@@ -29,7 +28,6 @@ export interface StepToRecord {
   readonly apart?: true;
 }
 
-/** The hosts that a run affects, by name. */
 export type AffectedHosts = Pick<
   RunBeginEntry,
   "leaves" | "stays" | "members" | "nodes" | "returns" | "joins" | "adopts" | "only"
@@ -77,7 +75,7 @@ export class RunRecord {
     for (const signal of stopSignals) process.once(signal, this.#onSignal);
   }
 
-  /** Writes the run's last line before the process dies. SIGINT is also how Pulumi normally stops a provider. */
+  /** Writes the run's last audit line before a signal ends the process. Pulumi normally stops a provider with SIGINT. */
   readonly #onSignal = (signal: NodeJS.Signals): void => {
     this.end();
     process.kill(process.pid, signal);
@@ -135,7 +133,7 @@ export class RunRecord {
     this.#writeHostNote("read back", resource, host, `it shows done: ${textForRecord(title)}`);
   }
 
-  /** Records the result of the backup drill, which boots a control plane from this run's backups. */
+  /** Records the result of the backup drill, a test that boots a control plane from this run's backups. */
   booted(host: string, result: string): void {
     this.#writeHostNote("booted", "EtcdSnapshot", host, textForRecord(result));
   }
@@ -163,12 +161,11 @@ export class RunRecord {
   }
 }
 
-/** Formats an error as a single line for the audit record, with secrets masked. */
 const reasonForRecord = (error: unknown): string => escapeControls(maskedReason(messageOf(error)));
 
 const textForRecord = (text: string): string => truncateMiddle(escapeControls(text), 400, " … ");
 
-/** Returns the seconds since `then`, which is an earlier value of `performance.now()`. */
+/** Returns the seconds since `startedAt`, which is an earlier value of `performance.now()`. */
 const secondsSince = (then: number): number => Math.round(performance.now() - then) / 1000;
 
 export type StepDescription = Omit<StepBeginEntry, "kind" | "state">;
@@ -180,7 +177,6 @@ class RecordedStep implements StepRecorder {
   readonly #beginEntry;
   readonly #journals = new Set<Journal>();
 
-  /** Writes the step's `begin` entry. */
   constructor(writer: RecordWriter, details: StepDescription) {
     this.#writer = writer;
     this.#details = details;

@@ -46,7 +46,6 @@ function summarizeChanges(run: RunSummary): string {
   return changes.length === 0 ? "–" : changes.join("; ");
 }
 
-/** Formats one line per run. @param isAlive checks whether a run's process is still running */
 export function formatRunTable(runs: readonly RunSummary[], isAlive: (run: RunSummary) => boolean): string[] {
   const headers = ["run", "began (UTC)", "who", "program", "change", "steps", "commands", "end"];
   const rows = runs.map((run) => [

@@ -12,7 +12,6 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 
-/** Returns the path of the transcript (the audit record's local file) in the backup folder. */
 export const transcriptPathIn = (backupFolder: string): string => join(backupFolder, "transcript.jsonl");
 
 const { O_APPEND, O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_RDWR } = constants;
@@ -37,7 +36,7 @@ export class Transcript {
 
   /**
    * Appends a line. The file is reopened each time, so a new file is started if the old one was moved away.
-   * @param durable whether the line must survive a power failure
+   * @param needsFsync whether the line must survive a power failure
    * @throws a file system error. Readers ignore a partly written line.
    */
   append(line: string, durable = false): void {

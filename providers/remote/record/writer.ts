@@ -73,7 +73,6 @@ export class RecordWriter {
     );
   }
 
-  /** Throws if any audit lines could not be written. */
   require(): void {
     if (this.#failedWrites === 0) return;
     throw new Error(

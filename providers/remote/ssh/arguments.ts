@@ -4,7 +4,7 @@ import { splitHostLine } from "../../formats/inventory/ini/tokens.ts";
 import type { Bastion } from "./settings.ts";
 
 export interface SshArguments {
-  /** The option values, by lowercase ssh_config name or else by flag (`-F`). Of repeated options, the first wins. */
+  /** The value of each option, keyed by its lowercase ssh_config name, or else its flag (`-F`). The first value wins. */
   readonly options: ReadonlyMap<string, string>;
   /** The arguments that are not options: the destination host and the remote command. */
   readonly operands: readonly string[];

@@ -55,7 +55,7 @@ export class OpenSshConfig {
     });
   }
 
-  /** Checks whether the configuration sets `User` for the host, by appending a dummy user and seeing if ssh uses it. */
+  /** Checks whether the configuration sets `User` for the host. If it does not, ssh uses a dummy user that we append. */
   async #hasExplicitUser(host: string): Promise<boolean> {
     const files = this.#file === undefined ? [expandHome("~/.ssh/config"), "/etc/ssh/ssh_config"] : [this.#file];
     const texts = await Promise.all(files.map((file) => readFile(file, "utf8").catch(() => "")));
@@ -96,7 +96,6 @@ function parseOptions(stdout: string): SshConfigOptions {
   return new Map([...byName].map(([name, lines]) => [name, lines.map(([, , value = ""]) => value)]));
 }
 
-/** The ssh options that this program applies when it connects to a host. */
 const supportedOptions = [
   ...["hostname", "user", "port", "proxyjump", "proxycommand"],
   ...["identityfile", "identityagent", "hostkeyalias", "userknownhostsfile", "globalknownhostsfile"],

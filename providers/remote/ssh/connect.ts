@@ -1,4 +1,3 @@
-/** Opens SSH connections: verifies the host key and logs in with a key or an agent, optionally through a bastion. */
 import type { Duplex } from "node:stream";
 import ssh2, {
   type AnyAuthMethod,
@@ -162,7 +161,6 @@ const failurePrefix = ({ user, address, port }: Endpoint): string => `no SSH con
 class LogInAttempt {
   readonly #user: string;
   readonly #identity: SshIdentity;
-  /** The authentication methods that the host still required after the last attempt. */
   #required: readonly AuthenticationType[] = [];
 
   constructor(user: string, identity: SshIdentity) {

@@ -72,7 +72,6 @@ export class SshConnection {
     setTimeout(() => destroySshSocket(this.client), 2000).unref();
   }
 
-  /** Drops the connection abruptly, to mimic a network failure. */
   break(): Promise<void> {
     this.client.destroy();
     return new Promise((resolve) => this.onLost(() => resolve()));

@@ -182,7 +182,7 @@ export class ConnectionPool {
     });
   }
 
-  /** Returns the stream through a bastion or ProxyCommand, if any. A bastion only forwards: it may forbid commands. */
+  /** Opens a stream through the bastion or ProxyCommand, if any. Bastions may forbid commands, so we only tunnel. */
   async #socketFor({ through, proxyCommand, address, port }: SshRoute): Promise<Duplex | undefined> {
     if (through === undefined) return proxyCommand === undefined ? undefined : startProxyCommand(proxyCommand);
     const bastion = await this.#connection(bastionKey(through), () => this.#logIn(through)).catch((error: unknown) => {
@@ -195,10 +195,9 @@ export class ConnectionPool {
 
 const journalConcurrency = 20;
 
-/** The maximum number of hosts for which a journal write failure is reported. */
 const maxJournalWarnings = 5;
 
-/** A bastion's key in the connection pool. The leading space distinguishes it from the keys of ordinary hosts. */
+/** A bastion's key in the connection map. The leading space distinguishes it from the keys of ordinary hosts. */
 const bastionKey = ({ id }: BastionRoute): string => ` bastion ${id}`;
 const isBastion = (key: string): boolean => key.startsWith(" ");
 

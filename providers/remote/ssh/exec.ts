@@ -1,4 +1,3 @@
-/** Starts and stops a single command on an SSH channel. */
 import type { ClientChannel } from "ssh2";
 import type { SshConnection } from "./connection.ts";
 

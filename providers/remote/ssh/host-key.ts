@@ -1,4 +1,3 @@
-/** Verifies a host's key against known_hosts, through the interface that ssh2 expects. */
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import type { ServerHostKeyAlgorithm } from "ssh2";
@@ -21,15 +20,13 @@ export interface HostKeyLookup {
 export interface HostKeyCheck {
   /** The signature algorithms that known_hosts has keys for. Empty for an unknown host, to use ssh2's defaults. */
   readonly algorithms: ServerHostKeyAlgorithm[];
-  /** The `hostVerifier` for ssh2. It stores the reason for a rejection, which `refused` returns. */
+  /** The `hostVerifier` for ssh2. If it rejects the key, `refused()` returns the reason. */
   accepts(key: Buffer): boolean;
   /** Returns why the key was rejected, or undefined if it was accepted or the host never presented one. */
   refused(): { verdict: HostKeyVerdict; seen: string; remedy: string } | undefined;
-  /** The keys that the known_hosts file lists for the host. */
   readonly keys: readonly Buffer[];
   /** The known_hosts file that the key is checked against. */
   readonly file: string;
-  /** The key types that known_hosts has for the host. Used in messages. */
   readonly types: readonly string[];
 }
 

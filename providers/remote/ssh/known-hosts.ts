@@ -15,12 +15,10 @@ interface KnownHostsLine {
 
 export type HostKeyVerdict = "match" | "unknown" | "mismatch" | "revoked";
 
-/** The known_hosts entries for one host. */
 export interface KnownKeys {
   /** The types of the keys (`ssh-ed25519`, `ssh-rsa`, …), in file order. Empty if the host is unknown. */
   readonly types: string[];
   readonly keys: Buffer[];
-  /** The line numbers of the host's keys in known_hosts, starting at 1. */
   readonly lines: number[];
   /** True if the host matches only an `@cert-authority` line, which is not supported. */
   readonly hasOnlyCaEntry: boolean;

@@ -38,7 +38,7 @@ export async function collectMarkedOutput(
 }
 
 const timeoutMs = 15_000;
-/** The output limit in bytes. It is larger than one SSH packet, so the first text of a noisy shell is always kept. */
+/** The output limit in bytes. It exceeds one SSH packet, so the start of any login shell output is always kept. */
 const maxBytes = 65_536;
 
 /**

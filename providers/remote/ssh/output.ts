@@ -1,4 +1,3 @@
-/** The three ways to read a command's output: all of it, as a stream, or its first line. */
 import { PassThrough, type Readable } from "node:stream";
 import { deferred } from "./deferred.ts";
 import { stopCommand, type CommandExit, type RunningCommand } from "./exec.ts";
@@ -64,10 +63,7 @@ export async function collectOutput(running: RunningCommand, options: CollectOpt
 /** Why a stream was aborted: the overall timeout, no output for too long, or the reader closed the stream. */
 export type AbortReason = "deadline" | "idle" | "reader";
 
-/**
- * Streams a command's output with back-pressure. If the `deadline` or `idle` timeout (in milliseconds) expires, or the
- * reader closes the stream, the command is stopped and `onAbort` is called once.
- */
+/** Streams output with back-pressure. A timeout (in ms) or a closed stream stops the command and calls `onAbort` once. */
 export function streamOutput(
   running: RunningCommand,
   options: { deadline: number; idle: number },
@@ -83,7 +79,7 @@ export function streamOutput(
     onAbort(reason);
   };
   let idleMs = 0;
-  // Idle time is counted in ticks, so that time spent waiting for a slow reader does not count against the host.
+  // Count idle time on a periodic timer, so that time spent waiting for a slow reader can be excluded.
   const tickMs = Math.max(10, Math.min(1000, options.idle / 4));
   const idleTimer = setInterval(() => {
     idleMs = stdout.writableNeedDrain ? 0 : idleMs + tickMs;

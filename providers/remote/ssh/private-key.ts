@@ -1,4 +1,3 @@
-/** Loads the SSH credentials: a private key, an agent, or both. */
 import { existsSync } from "node:fs";
 import { readFile, stat } from "node:fs/promises";
 import { resolve } from "node:path";
@@ -8,7 +7,6 @@ import { Refusal, messageOf } from "../../formats/text/refusal.ts";
 import { errorCode } from "../host/errors.ts";
 import { expandHome } from "../machine/home.ts";
 
-/** The keys to offer to a host. */
 export interface SshKeySettings {
   readonly privateKeyPath: string | undefined;
   readonly agent: boolean | undefined;
@@ -18,20 +16,17 @@ export interface SshKeySettings {
 
 interface OpenSshKeys {
   readonly files: readonly string[];
-  /** The path of the ssh-agent's socket. */
   readonly socket: string | undefined;
   /** The option `IdentitiesOnly`: an agent key is used only if it matches one of `files`. */
   readonly identitiesOnly: boolean;
 }
 
-/** The credentials that are passed to ssh2. */
 export interface SshIdentity {
   readonly keys: readonly ParsedKey[];
   /** The agent, or the path of its socket. */
   readonly agent?: BaseAgent | string;
   /** One message for each key file that was skipped because it could not be loaded. */
   readonly passedOver?: readonly string[];
-  /** The number of keys that the agent offers. */
   readonly agentKeyCount?: number;
   /** The path of a certificate next to the private key. ssh2 cannot present certificates to a host. */
   readonly certificate?: string;
@@ -96,7 +91,7 @@ async function publicKeyOf(file: string): Promise<ParsedKey | undefined> {
   return key instanceof Error ? undefined : key;
 }
 
-/** An ssh-agent client that offers the preferred keys first, or only those, because sshd allows only six attempts. */
+/** An ssh-agent client that offers the configured keys first, or only those, because sshd allows only six attempts. */
 class FilteringAgent extends ssh2.OpenSSHAgent {
   readonly #preferred: readonly (ParsedKey | undefined)[];
   readonly #onlyPreferred: boolean;

@@ -25,12 +25,12 @@ export interface SshRoute {
   readonly proxyCommand?: string;
   /** True if the OpenSSH configuration sets a supported option for this host. */
   readonly usesSshConfig: boolean;
-  /** The options that the OpenSSH configuration sets for this host, but that this program does not support. */
+  /** The options in this host's OpenSSH configuration that this program does not support. */
   readonly ignored: readonly string[];
 }
 
 export interface BastionRoute extends SshRoute {
-  /** Identifies the bastion and the route to it. Hosts whose bastions have the same id share one connection to it. */
+  /** Identifies the bastion and the route to it. Bastion routes with the same id share one connection. */
   readonly id: string;
 }
 
@@ -45,7 +45,7 @@ const noOptions: SshConfigOptions = new Map();
 interface HopInput {
   /** The host's name in known_hosts. */
   readonly name: string;
-  /** The host name that was passed to `ssh -G`. */
+  /** The host argument that was passed to `ssh -G`. */
   readonly word: string;
   readonly address: string;
   readonly settings: SshSettings;
@@ -135,7 +135,7 @@ export class SshRoutes {
     };
   }
 
-  /** Returns the route to the last bastion, which by default gets the same private key as the next hop. */
+  /** Returns the route to the last bastion. A bastion without its own private key uses the key of the host behind it. */
   async #bastionRoute(
     chain: readonly Bastion[],
     nextHop: SshSettings,

@@ -1,4 +1,3 @@
-/** Sends a command over the host's connection, and converts failures to a RemoteError. */
 import { performance } from "node:perf_hooks";
 import { messageOf } from "../../formats/text/refusal.ts";
 import type { FaultKind } from "../fault-injection/faults.ts";
@@ -24,7 +23,6 @@ export interface HostContext {
   readonly guard: (issuedAt: Moment) => Promise<void> | undefined;
   /** Called after a command was sent. In the test lab, it can return a fault to inject. */
   readonly sent: (changes: boolean) => FaultKind | undefined;
-  /** The audit lines that are queued for the host's journal. */
   readonly journal: Journal;
 }
 
@@ -62,7 +60,7 @@ export interface SentCommand {
   readonly exitError: (end: CommandExit, output: string) => RemoteError;
 }
 
-/** How often to retry when sshd refuses our only session, which can happen while it still closes the previous one. */
+/** The maximum retries when sshd refuses to open a session, as it may do while it still closes the previous one. */
 const maxRetries = 10;
 const secondsBetweenRetries = 0.2;
 
@@ -85,7 +83,7 @@ export async function sendCommand(context: HostContext, request: CommandToSend):
     let since = performance.now();
     const elapsedMs = () => performance.now() - since;
     try {
-      // A read-only command can safely test for login shell output itself. Other commands need a separate test first.
+      // The login shell must print nothing. A query checks that while it runs, but other commands need a check first.
       const printsMarker = request.kind === "query" && !connection.isLoginQuiet;
       if (request.kind !== "query" && !connection.isLoginQuiet && !isLost(connection)) {
         await requireQuietLogin(connection);
@@ -142,7 +140,7 @@ const withLostAnswer = (running: RunningCommand): RunningCommand => ({
   ended: running.ended.then(({ lost = new Error("fault: the answer was lost") }) => ({ code: null, lost })),
 });
 
-/** The command was not sent, because the check before sending failed (the lock was lost). */
+/** The command was not sent, because the lock on the masters was lost. */
 class BlockedByGuard extends Error {}
 
 /** The connection was lost while the command was waiting for a free channel. */

@@ -11,7 +11,6 @@ export interface SshSettings {
   /** Whether to use the keys of the running ssh-agent (SSH_AUTH_SOCK). The agent is never forwarded. */
   readonly agent?: boolean | undefined;
   readonly sshPassphrase?: string | undefined;
-  /** Path of an OpenSSH known_hosts file. */
   readonly knownHosts?: string | undefined;
   readonly port?: number | undefined;
   readonly bastion?: Bastion | undefined;
@@ -28,7 +27,6 @@ export interface Bastion {
 
 export type HostLogIn = Omit<LogInSettings, "bastion"> & { readonly bastion?: Bastion | false | undefined };
 
-/** Merges a host's own login settings into the common settings. */
 export function sshSettingsFor(common: SshSettings, logIn: HostLogIn = {}): SshSettings {
   const { agent, bastion: commonBastion, ...rest } = common;
   const bastion = logIn.bastion ?? commonBastion;

@@ -1,4 +1,3 @@
-/** Implements RemoteHost over SSH, and decides which results of a command are failures. */
 import { performance } from "node:perf_hooks";
 import type { ClientChannel } from "ssh2";
 import { withCommandFault } from "../fault-injection/inject.ts";

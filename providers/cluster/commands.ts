@@ -8,7 +8,6 @@ export const cordonCommand = (node: string): string => ocCommand(["adm", "cordon
 export const uncordonCommand = (node: string): string => ocCommand(["adm", "uncordon", node]);
 export const deleteNodeCommand = (node: string): string => ocCommand(["delete", "node", node]);
 
-/** Builds an `oc` command that runs as system:admin on a master. */
 export const ocAsAdmin = (args: readonly string[]): string => `${ocEnvironment} ${ocCommand(args)}`;
 
 /** Queries the API with the kubelet's credentials. */
@@ -16,7 +15,7 @@ export const kubeletQueryCommand = `${ocEnvironment} oc --config=${masterPaths.n
 
 export const removeMemberCommand = (id: string): string => sh`etcdctl member remove ${id}`;
 
-/** @param verb the systemctl subcommand, which may include options */
+/** Builds a systemctl command. `verb` is the subcommand, and may include options. */
 export const unitCommand = (verb: string, unit: string): string => `systemctl ${verb} ${quote(`${unit}.service`)}`;
 
 export const restartApiCommand = "/usr/local/bin/master-restart api";

@@ -20,7 +20,7 @@ export const masterPaths = {
   etcdHome: "/var/lib/etcd",
   etcdData: "/var/lib/etcd/member",
   flanneld: "/etc/sysconfig/flanneld",
-  /** The file that records the ids of finished operations. It is not included in any backup. */
+  /** The file that records the ids of finished retirements and other operations. It is not included in any backup. */
   finished: "/var/lib/openshift-masters/finished",
 } as const;
 

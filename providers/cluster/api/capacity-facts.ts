@@ -66,7 +66,7 @@ export interface CapacityPod extends Pick<PodFacts, "namespace" | "name" | "owne
   readonly apart: readonly { readonly by: string; readonly from: readonly Requirement[] }[];
   readonly tolerations: readonly Toleration[];
   readonly volumes: PodVolumes;
-  /** Whether the controller's template sets `nodeName`, so that a new pod returns to this Node despite a cordon. */
+  /** Whether the pod's controller sets `nodeName`. A replacement pod then runs on the same Node, even if cordoned. */
   readonly pinned: boolean;
 }
 
@@ -75,7 +75,7 @@ export interface ServiceSelector {
   readonly selector: Labels;
 }
 
-/** The data for the capacity check. After `workloadProbe`, all fields except `pods` are empty. */
+/** The data for checking that evicted pods fit on the remaining Nodes. `workloadProbe` fills only `pods`. */
 export interface CapacityFacts {
   readonly nodes: readonly CapacityNode[];
   readonly pods: readonly CapacityPod[];
@@ -122,7 +122,7 @@ function parseNodeRow(row: URLSearchParams): CapacityNode {
 
 function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string, string>): CapacityPod {
   const [identity, node] = [parsePodIdentity(row), row.get("node") ?? ""];
-  // A pod requests the sum of its containers, or its largest init container (they run one at a time) if that is more.
+  // A pod's request is the larger of its containers' total and its largest init container (these run one at a time).
   const totalRequest = (index: number): number =>
     Math.max(
       sumOf(fieldValues(row, "ask"), (words) => parseQuantity(words[index])),

@@ -6,7 +6,7 @@ import { nodeBaseRow } from "./probe.ts";
 import { rowTemplate, rowsByKindFormat, rowsFormat } from "./rows.ts";
 import { nodeAffinityTemplate, podVolumesTemplate, volumeRow } from "./volumes.ts";
 
-/** The timeout for listing all pods. A large cluster has tens of thousands of pods. */
+/** The timeout for listing all pods, in seconds. A large cluster has tens of thousands of pods. */
 export const podListTimeout = 120;
 
 const { word, field, within, each, pairs, labels, annotation, requirement, objectName, owner, conditions } =
@@ -101,7 +101,7 @@ ${listPodsShell}
 checked objects timeout ${objectListTimeout} oc get ${resourceList} --all-namespaces -o ${rowsByKindFormat(objectKinds)}
 checked pods pods --all-namespaces`);
 
-/** Up to this many namespaces are queried one by one. For more, a single query lists the pods of all namespaces. */
+/** The most namespaces to query one by one. Above this number, one query lists the pods of all namespaces. */
 const maxSeparateNamespaces = 4;
 
 /** Lists the unfinished pods of these namespaces. The output may include pods of other namespaces. */

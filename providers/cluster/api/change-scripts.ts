@@ -27,7 +27,7 @@ for attempt in 1 2; do
 done
 exit 1`;
 
-/** The commands that the plan shows for removing an API server's address before that server stops. */
+/** Returns the commands, as shown in the plan, that remove an API server from the `kubernetes` Endpoints. */
 export const endpointRemovalCommands = (address: string): string =>
   sh`etcdctl del ${`/kubernetes.io/masterleases/${address}`}; oc patch endpoints kubernetes -n default … # without ${address}: no pod is sent there any more`;
 
@@ -43,7 +43,7 @@ kill "$watch" 2>/dev/null
 exit "$code"
 `;
 
-/** Deletes each pod only if it is still on the Node, finished, and has the same UID. `oc delete` cannot check this. */
+/** Deletes each pod if it is finished, on this Node, and has the expected UID. `oc delete` alone cannot check that. */
 export const deletePodsScript = (
   node: string,
   namespace: string,

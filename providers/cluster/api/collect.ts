@@ -12,7 +12,7 @@ export const probeSdnPods = (host: RemoteHost): Promise<SdnFacts | Unknown> =>
 
 const queryOptions = (what: string) => ({ what, deadline: 200, limit: 2 ** 26 });
 
-/** @param capacity the result of `probeCapacity`, if available; its volumes are used instead of a new query */
+/** Queries the volumes and their servers' addresses. If `capacity` is given, its list of volumes is reused. */
 export async function probeStorage(
   host: RemoteHost,
   capacity: CapacityFacts | undefined,

@@ -21,7 +21,7 @@ export interface Pdb {
   readonly name: string;
   /** The number of pods that may be evicted now (`status.disruptionsAllowed`). */
   readonly allowed: number;
-  /** The numbers of pods that are healthy, that must be healthy, and that should exist. */
+  /** The PDB's `currentHealthy` pod count. The next two fields are its `desiredHealthy` and `expectedPods`. */
   readonly healthy: number;
   readonly desired: number;
   readonly expected: number;
@@ -47,7 +47,7 @@ export interface PdbFacts {
   readonly jobs?: ReadonlySet<string>;
 }
 
-/** The size limit of the probe's output, in bytes. A PDB takes about 2 KiB as JSON. */
+/** The size limit of `pdbProbe`'s output. One PDB takes about 2 KiB as JSON. */
 export const maxPdbOutputBytes = 32 * 1024 * 1024;
 
 const { word, field, within, objectName, conditions } = rowTemplate;
@@ -58,10 +58,7 @@ const podRow = within(
 );
 const jobRow = within(".metadata", objectName) + conditions;
 
-/**
- * Lists all PDBs, the labels of the pods on these nodes, and all Jobs if `jobs` is set.
- * @param nodeNames the Node name of each host whose Node has a different name
- */
+/** Lists all PDBs, and the labels of the pods on these nodes. If `jobs` is true, it also lists all Jobs. */
 export const pdbProbe = (
   nodes: readonly string[],
   jobs = false,
@@ -132,7 +129,6 @@ function toPdb({ apiVersion, metadata, spec, status }: z.infer<typeof pdbSchema>
     expected: status.expectedPods,
     rule: ruleKey === undefined ? "" : `${ruleKey} ${String(spec[ruleKey])}`,
     empty,
-    // An empty selector selects no pod in policy/v1beta1. In policy/v1, it selects all pods.
     selector: empty && apiVersion === "policy/v1beta1" ? undefined : (selector ?? undefined),
   };
 }

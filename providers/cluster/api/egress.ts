@@ -23,7 +23,7 @@ export interface EgressFacts {
   readonly projects: readonly EgressProject[];
 }
 
-/** Lists HostSubnets and NetNamespaces. On an error, it checks /apis to see whether the cluster has the SDN's API. */
+/** Lists HostSubnets and NetNamespaces. Prints an empty list if the cluster does not have the OpenShift SDN API. */
 export const egressProbe = (): string =>
   withFramedOutput(`${ocSetupShell}
 sdn() { answer=$(o get "$@" 2>&1); code=$?

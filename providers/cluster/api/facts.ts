@@ -23,7 +23,7 @@ export interface PodFacts {
 
 export interface ClusterNode {
   readonly name: string;
-  /** The Node's real name in the cluster. Set only if `name` holds the configured host name instead. */
+  /** The Node's name in the cluster, if it differs from `name` (the host's name in the configuration). */
   readonly called?: string;
   readonly unschedulable: boolean;
   readonly ready: boolean;
@@ -63,7 +63,7 @@ const subsetSchema = z.object({
 });
 const endpointsSchema = z.object({ kind: z.literal("Endpoints"), subsets: listOrEmpty(subsetSchema) });
 
-/** @param required the sections of `clusterProbe`'s output that are reported as errors if they are missing */
+/** Parses `clusterProbe`'s output. Each query in `requiredQueries` that has no result is reported as an error. */
 export function parseClusterFacts(stdout: string, required: readonly string[] = ["nodes", "endpoints"]): ClusterFacts {
   const parts = parseFramedOutput(stdout);
   const unknown: string[] = [];
@@ -115,18 +115,17 @@ const parsePodFacts = (row: URLSearchParams): PodFacts => ({
   phase: row.get("phase") ?? "",
 });
 
-/** Returns a key that identifies a pod's controller. */
 export const controllerKey = (pod: Pick<PodFacts, "namespace" | "owner" | "controller">): string =>
   `${pod.namespace}/${pod.owner}/${pod.controller}`;
 
 export interface InitialClusterState {
-  /** Whether each Node was Ready when the Nodes were first listed. Undefined before that. */
+  /** Whether each Node was Ready when this run first listed the Nodes. Undefined until they have been listed. */
   readonly nodes?: Readonly<Record<string, boolean>>;
   /** The pods on each leaving host when that host was first queried. */
   readonly pods: Readonly<Record<string, readonly PodFacts[]>>;
 }
 
-/** Records the initial state of Nodes and pods from `cluster`. Values that are already recorded are kept. */
+/** Records the first observed state of Nodes and pods. Later observations do not overwrite it. */
 export function withInitialState(
   before: InitialClusterState,
   cluster: ClusterFacts | Unreachable,

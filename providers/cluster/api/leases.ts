@@ -14,7 +14,7 @@ export type Leases = Readonly<Record<string, string>>;
 
 const leaseNames = ["openshift-master-controllers", "kube-controller-manager", "kube-scheduler"];
 
-/** A lease renewed this long before the newest lease is a leftover of an upgrade. Active leases expire after 15 s. */
+/** A lease that is this much older than the newest one was left behind by an upgrade. Active leases last 15 s. */
 const abandonedAfterSeconds = 300;
 
 export interface LeaseRenewal {
@@ -23,7 +23,6 @@ export interface LeaseRenewal {
   readonly renewed: string;
 }
 
-/** The last renewal of each lease, by the lease's name. */
 export type LeaseRenewals = Readonly<Record<string, LeaseRenewal>>;
 
 /** The spec of a Lease object, or the JSON in a leader annotation. */
@@ -33,7 +32,7 @@ export const leaseListSchema = z.object({
   items: z.array(z.object({ metadata: z.object({ name: z.string() }), spec: leaderRecordSchema.prefault({}) })),
 });
 
-/** Parses the leases in a probe's output. Returns none if it is truncated, as a missing lease would look free. */
+/** Parses the leases in a probe's output. Truncated output gives no leases, as a missing one would seem released. */
 export function parseRenewals(parts: ReadonlyMap<string, OutputPart>): LeaseRenewals {
   const fromAnnotations = parseRowsPart(parts.get("leaders"), (row) => ({
     metadata: { name: row.get("name") ?? "" },
@@ -62,10 +61,10 @@ export const parseLeases = (parts: ReadonlyMap<string, OutputPart>): Leases =>
   Object.fromEntries(Object.entries(parseRenewals(parts)).map(([name, { holder }]) => [name, holder]));
 
 const uuidSuffix = /[_-][0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
-/** The format of a lease's `holderIdentity` in Red Hat's guide: `master-<host>-<address>-<8 characters>`. */
+/** The `holderIdentity` format shown in Red Hat's documentation: `master-<host>-<address>-<8 characters>`. */
 const guideIdentityPattern = /^master-(.+)-(?:\d+(?:\.\d+){3}|[0-9a-f]*:[0-9a-f:]+)-[0-9a-z]{8}$/;
 
-/** Extracts the host name from a lease's `holderIdentity`: a plain name, `host_uuid`, or the format in the guide. */
+/** Extracts the host name from a lease's `holderIdentity`: a plain name, `host_uuid`, or `master-<host>-…`. */
 const hostOfIdentity = (identity: string): string =>
   escapeControls(identity.trim().replace(uuidSuffix, "").replace(guideIdentityPattern, "$1"));
 
@@ -82,12 +81,12 @@ export const leasesHeldBy = (leases: Leases, host: string): string[] =>
 
 export const leaseHolders = (leases: Leases): string[] => [...new Set(Object.values(leases))];
 
-/** The state of a lease over several queries. */
+/** What repeated queries have shown about one leader election lease. */
 interface LeaseHistory {
   /** The host that holds the lease. Empty if the lease is no longer held. */
   readonly holder: string;
   readonly renewed: string;
-  /** When the lease was first seen with this `holder` and `renewed`, in seconds by the local clock. */
+  /** When this `holder` and `renewed` value were first seen, in seconds by the local clock. */
   readonly since: number;
   /** Whether the lease's holder or renewal time has changed since an earlier query. */
   readonly moved: boolean;
@@ -98,7 +97,7 @@ export type LeaseHistories = Readonly<Record<string, LeaseHistory>>;
 /** The leader renews its lease every 2 s, and exits if renewal has failed for this many seconds. */
 const renewDeadlineSeconds = 10;
 
-/** Updates the history of each lease. @param at when `current` was received, in seconds by the local clock */
+/** Adds a query's result to each lease's history. `at` is the local time of the query, in seconds. */
 export function updateLeaseHistory(before: LeaseHistories, current: LeaseRenewals, at: number): LeaseHistories {
   // An empty result may come from a failed query, so the previous state of the leases is kept.
   if (Object.keys(current).length === 0) return before;
@@ -112,7 +111,7 @@ export function updateLeaseHistory(before: LeaseHistories, current: LeaseRenewal
   );
 }
 
-/** Returns a message for each lease that has not been renewed recently. The list is empty if all were renewed. */
+/** Returns a message for each controller lease that has no holder or was not renewed recently. */
 export function describeStaleLeases(leases: LeaseHistories, at: number): string[] {
   if (Object.keys(leases).length === 0) return ["who leads the controllers cannot be asked"];
   return Object.entries(leases).flatMap(([name, { holder, since, moved }]) => {

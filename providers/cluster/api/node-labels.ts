@@ -1,4 +1,4 @@
-/** The labels and taints ("marks") of a Node, which are lost when the Node is deleted. */
+/** Parses a Node's labels and taints, which must be saved because they are lost when the Node is deleted. */
 import { z } from "zod";
 import { fieldValues } from "./rows.ts";
 
@@ -6,7 +6,6 @@ const keyPattern = String.raw`[A-Za-z0-9][\w./-]{0,316}`;
 const valuePattern = String.raw`[\w.-]{0,63}`;
 const labelPattern = new RegExp(`^${keyPattern}=${valuePattern}$`);
 const taintPattern = new RegExp(`^${keyPattern}=${valuePattern}:(?:NoSchedule|PreferNoSchedule|NoExecute)$`);
-/** Matches the taints that Kubernetes adds and removes automatically. */
 const systemTaintPattern = /^node\.(?:alpha\.|cloudprovider\.)?kubernetes\.io\//;
 
 /** Labels and taints in the syntax of `oc`: `key=value` and `key=value:effect`. */
@@ -17,10 +16,9 @@ export const labelsAndTaintsSchema = z.object({
 
 export type LabelsAndTaints = z.infer<typeof labelsAndTaintsSchema>;
 
-/** Set on a restored master's Node (to the retirement time), so that its labels and taints are restored only once. */
+/** This annotation holds the retirement time. It ensures that a Node's labels and taints are restored only once. */
 export const returnedAnnotation = "openshift-masters/returned";
 
-/** Parses a Node's labels and taints from a line that the template `nodeBaseRow` printed. */
 export const parseLabelsAndTaints = (row: URLSearchParams): LabelsAndTaints => ({
   labels: fieldValues(row, "label")
     .map((words) => words.join("="))

@@ -3,10 +3,9 @@ import { cleanupOnExit } from "../../formats/text/shell-cleanup.ts";
 import { runCacheCheck, runCachePath } from "../../formats/text/run-cache.ts";
 import { masterPaths } from "../paths.ts";
 
-/** Runs `oc` as system:admin. HOME is a cache folder while this run holds the lock, and otherwise read-only /proc. */
+/** Makes `oc` run as system:admin. It caches in HOME only while this run holds the lock; otherwise HOME is /proc. */
 export const ocEnvironment = `HOME="$(${runCacheCheck} && echo ${runCachePath} || echo /proc/self)" KUBECONFIG=${masterPaths.adminKubeconfig}`;
 
-/** Exports `ocEnvironment` for a whole script. */
 export const ocExports = `${ocEnvironment}; export HOME KUBECONFIG`;
 
 /** Defines the shell function `o`: `oc` with a timeout. Creates a temporary discovery cache if the run has none. */

@@ -27,10 +27,10 @@ checked leases get_leases -n kube-system -o json`;
 /** Queries only the controllers' leases, which is cheap enough to do every second. */
 export const leasesProbe = (): string => withFramedOutput(`${ocSetupShell}\n${leaseQueriesShell}`);
 
-/** Up to this many Nodes are queried one by one. For more, one query lists all pods, which are then split by Node. */
+/** The most Nodes whose pods are queried separately. Above this number, one query lists the pods of all Nodes. */
 const maxSeparateNodes = 4;
 
-/** Prints each host's pods as the output section `pods:<host>`. @param names Node names that differ from the host's */
+/** Lists the pods on each host, in the output section `pods:<host>`. A Node's name defaults to its host's name. */
 export function podsOfNodesShell(
   hosts: readonly string[],
   names: Readonly<Record<string, string>>,
@@ -76,16 +76,13 @@ const nodeRow =
 const nodesQuery = `checked nodes o get nodes -o ${rowsFormat(nodeRow)}`;
 const endpointsQuery = "checked endpoints o get endpoints kubernetes -n default -o json";
 
-/**
- * Queries the cluster on one master as system:admin, including the pods of the `leaving` hosts.
- * @param nodes the Node name of each host whose Node has a different name
- */
+/** Queries the Nodes, the API's Endpoints, the controller leases, and the pods on the `leaving` hosts. */
 export const clusterProbe = (leaving: readonly string[], nodes: Readonly<Record<string, string>> = {}): string =>
   withFramedOutput(
     `${ocSetupShell}\n${inParallelShell(`${nodesQuery}\n${endpointsQuery}`, `${leaseQueriesShell}\n${podsOfNodesShell(leaving, nodes, podRow)}`)}`,
   );
 
-/** This probe and the next two each run one query of `clusterProbe`, so that a step can verify its result quickly. */
+/** Queries only the Nodes, to verify a step quickly. `endpointsProbe` and `podsProbe` are similar. */
 export const nodeListProbe = (): string => withFramedOutput(`${ocSetupShell}\n${nodesQuery}`);
 export const endpointsProbe = (): string => withFramedOutput(`${ocSetupShell}\n${endpointsQuery}`);
 export const podsProbe = (host: string, nodeName: string): string =>

@@ -22,7 +22,7 @@ const each = (path: string, body: string): string => `{{range ${path}}}${body}{{
 const eachPair = (path: string, text: (key: string, value: string) => string): string =>
   each(`$key, $value := ${path}`, text("{{urlquery $key}}", "{{urlquery $value}}"));
 
-/** Helpers that build the go-template for one row, which is the output line of one API object. */
+/** Helpers that build a go-template for `oc get`. The template prints one line (a "row") for each API object. */
 export const rowTemplate = {
   word,
   field,
@@ -63,10 +63,10 @@ export function parseRowsPart<T>(part: OutputPart | undefined, parse: (row: URLS
   return "unknown" in lines ? lines : lines.map((line) => parse(new URLSearchParams(line)));
 }
 
-/** Parses the rows in the output sections named `part`. If `kinds` is given, only objects of those kinds are parsed. */
+/** Parses the lines in one section of a probe's output. If `kinds` is given, objects of other kinds are skipped. */
 export type RowReader = <T>(part: string, parse: (row: URLSearchParams) => T, kinds?: readonly string[]) => T[];
 
-/** Reads a probe's output. Returns `unknown` if any section is incomplete, or the `required` section is missing. */
+/** Reads a probe's output. Returns `unknown` if any section is incomplete, or if `requiredSection` is missing. */
 export function readRows(stdout: string, required: string): RowReader | Unknown {
   const linesByPart = new Map<string, string[]>();
   for (const [name, part] of parseFramesInOrder(stdout)) {

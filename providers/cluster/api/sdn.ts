@@ -18,7 +18,6 @@ export interface SdnFacts {
   readonly pods: readonly SdnPod[];
 }
 
-/** @param masterConfig the text of a master-config.yaml */
 export const usesOpenShiftSdn = (masterConfig: string): boolean =>
   /^[^#\n]*\bnetworkPluginName["']?:[ \t]*["']?redhat\/openshift-ovs-/im.test(masterConfig);
 

@@ -11,7 +11,6 @@ export type NodeAffinity = readonly (readonly Requirement[])[];
 
 export interface HostPath {
   readonly path: string;
-  /** The volume's `hostPath.type`, or empty if it is not set. */
   readonly type: string;
 }
 
@@ -124,7 +123,7 @@ export const matchesNodeAffinity = (
     ),
   );
 
-/** @param namespace the namespace of the GlusterFS Endpoints, unless the volume specifies another */
+/** Parses a volume's storage servers. GlusterFS Endpoints are in `namespace`, unless the volume specifies another. */
 const parseStorageServers = (row: URLSearchParams, namespace: string): StorageServers => ({
   servers: fieldValues(row, "server").map(([protocol = "", host = ""]) => ({
     protocol,
@@ -183,7 +182,7 @@ const alphaAffinitySchema = z.object({
 
 /** Local volumes from before OpenShift 3.10 have their affinity in an annotation. */
 function parseAlphaAffinity(json: string): NodeAffinity {
-  // A malformed annotation gives no terms, so the volume's Node is reported as unknown.
+  // A malformed annotation is treated as no affinity, so the volume's Node is reported as unknown.
   const required = parseJsonAs(json, alphaAffinitySchema)?.requiredDuringSchedulingIgnoredDuringExecution;
   return required?.nodeSelectorTerms.map(({ matchExpressions }) => matchExpressions) ?? [];
 }

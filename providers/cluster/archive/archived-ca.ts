@@ -17,7 +17,7 @@ export interface ArchivedCaFiles extends CaFacts {
   readonly members: readonly string[];
 }
 
-/** A local archive that contains a CA. */
+/** A backup archive on this machine that contains a certificate authority (CA). */
 export interface ArchivedCa {
   readonly archive: string;
   /** The SHA-256 of the unencrypted archive, as recorded in its manifest. */
@@ -25,7 +25,7 @@ export interface ArchivedCa {
   readonly bytes: number;
   /** When the archive was created, as an ISO 8601 timestamp in UTC. */
   readonly takenAt: string;
-  /** The hash and size of the file on disk. Set only if the archive is encrypted. */
+  /** The SHA-256 and size of the encrypted archive file. Undefined if the archive is not encrypted. */
   readonly stored?: { readonly sha256: string; readonly bytes: number };
   readonly places: readonly ArchivedCaFiles[];
   /** The folders of other CAs in the archive, such as the CA for logging. */
@@ -34,7 +34,7 @@ export interface ArchivedCa {
 
 const sha256Pattern = /^[0-9a-f]{64}$/;
 
-/** @param serials the content of each CA serial file, keyed by its path in the archive */
+/** Lists the CAs in a backup archive. `serialByPath` holds the content of each CA's serial file. */
 export function findArchivedCas(
   entries: readonly ManifestEntry[],
   serials: Readonly<Record<string, string>>,
@@ -68,7 +68,7 @@ function contentHash(byPath: EntriesByPath, path: string, depth = 0): string {
   return entry.type === "link" ? contentHash(byPath, entry.target ?? "", depth + 1) : "";
 }
 
-/** Computes the same digest as the shell function `tree` in ca-shell.ts, and lists the archive entries it covers. */
+/** Hashes etcd's CA folders in the same way as `tree` in ca-shell.ts, and lists the archive entries to extract. */
 function digestTree(byPath: EntriesByPath, root: string): { digest: string; members: string[] } {
   const folders = ["ca", "generated_certs"].map((name) => `${root}/${name}`).filter((path) => byPath.has(path));
   const isInside = (path: string) => folders.some((folder) => path === folder || path.startsWith(`${folder}/`));

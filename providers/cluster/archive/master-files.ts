@@ -1,4 +1,4 @@
-/** Selects the archived files to restore on a new machine, predicts its facts, and lists the services to restart. */
+/** Plans the restore of a master from its backup archive: which files to restore, and which services to restart. */
 import { type ArchiveEntry, caSerialFiles } from "../../formats/archive-entries.ts";
 import { mapValues } from "../../formats/collections.ts";
 import type { FileFacts } from "../../formats/facts.ts";
@@ -17,7 +17,7 @@ const unitPath = (unit: string): string => `/etc/systemd/system/${unit}.service`
 export const packageListPath = "/packages.txt";
 const missingFilesListPath = "/absent.txt";
 
-/** The files that are read from an archive to decide whether a master can be restored from it. */
+/** The files to read from a backup archive in order to decide whether it can be used to restore a master. */
 export const pathsToInspect: readonly string[] = [
   ...[masterPaths.masterConfig, masterPaths.masterEnv, masterPaths.etcdConf, masterPaths.flanneld, packageListPath],
   missingFilesListPath,
@@ -59,7 +59,7 @@ export function pathsToRestore(entries: readonly ArchiveEntry[], texts: Archived
   return [...restoredPaths, ...pathsOutside(restoredPaths, mountedPaths)].filter((path) => archived.has(path));
 }
 
-/** Lists the optional settings files that the backup did not check for. The old machine may have had them. */
+/** Lists the optional settings files that may have existed on the old machine, but that an older backup ignored. */
 export function unsavedSettings(entries: readonly ArchiveEntry[], texts: ArchivedTexts): string[] {
   const checkedPaths = new Set([
     ...entries.map(({ path }) => `/${path}`),
@@ -76,7 +76,7 @@ export function findArchiveProblem(entries: readonly ArchiveEntry[], texts: Arch
   return unit.text.includes("/var/lib/containers/atomic") ? "is of an Atomic Host, whose node is not in it" : undefined;
 }
 
-/** Predicts a freshly installed machine's facts after the archive is restored, with its static pods still disabled. */
+/** Predicts what `masterProbe` will report once the archive is restored on a new machine, before its pods start. */
 export function predictRestoredFacts(
   facts: MasterFacts,
   entries: readonly ArchiveEntry[],
@@ -102,7 +102,6 @@ export function predictRestoredFacts(
   };
 }
 
-/** For each path pattern, the service that reads those files and the command that the user must run to reload it. */
 const reloadAdvice: readonly [pathPattern: RegExp, advice: string][] = [
   [/^etc\/etcd(\/|$)/, "etcd, one master after the other: /usr/local/bin/master-restart etcd"],
   [
@@ -128,6 +127,6 @@ const reloadAdvice: readonly [pathPattern: RegExp, advice: string][] = [
   [/^etc\/pki\/ca-trust(\/|$)/, "the trust store: update-ca-trust extract"],
 ];
 
-/** Returns one line of advice for each service that reads one of these paths. */
+/** Returns instructions for reloading each service that reads one of these restored files. */
 export const restartAdvice = (paths: readonly string[]): string[] =>
   reloadAdvice.filter(([pattern]) => paths.some((path) => pattern.test(path))).map(([, advice]) => advice);

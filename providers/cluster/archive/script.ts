@@ -8,13 +8,13 @@ import { beginBackupShell, resumeBackupShell, tarAttributesShell } from "./shell
 /** What to put into an archive. Entries get relative paths such as `etc/origin/…`, as in Red Hat's procedure. */
 export interface ArchiveContent {
   readonly paths: readonly string[];
-  /** Important paths inside `paths`. If one is missing on the host, the archive's absent.txt records that. */
+  /** Important paths inside `paths`. Any that the host lacks are listed in the archive's absent.txt. */
   readonly notedIfMissing: readonly string[];
   /** Whether to include packages.txt, the list of installed packages. */
   readonly packages: boolean;
 }
 
-/** Settings that openshift-ansible writes on some hosts. This program did not back them up until after 0.13.0. */
+/** Settings that openshift-ansible writes on some hosts. Backups made by release 0.13.0 or earlier lack them. */
 export const optionalSettingPaths: readonly string[] = ["/etc/firewalld", "/etc/multipath.conf", "/etc/tuned"];
 
 /** Files that openshift-ansible installs and a new master needs, but that Red Hat's backup procedure omits. */
@@ -62,10 +62,7 @@ export const etcdConfigContent: ArchiveContent = {
   packages: false,
 };
 
-/**
- * Skips pod volumes by excluding the kubelet's folder by name. `--one-file-system` is not used, because it would skip a
- * configuration folder that is a mount point, and would still save every emptyDir.
- */
+/** Skips pod volumes. `--one-file-system` would still save emptyDirs, and would skip mounted configuration folders. */
 export const tarExcludeVolumes = sh`--exclude=${volumeFolderName}`;
 const findPruneVolumes = sh`-name ${volumeFolderName} -prune -o`;
 
@@ -124,7 +121,7 @@ const packageListShell = String.raw`rpm -qa >"$work/packages" 2>/dev/null || : >
 sort "$work/packages" >"$work/packages.txt" && packages=$(wc -l <"$work/packages.txt") || die "packages.txt cannot be written"
 own="packages.txt absent.txt"`;
 
-/** Defines `copy`, which works like `tee $part`. It uses Perl if available, because tee is a third slower. */
+/** Defines `copy`, which copies stdin to the backup file and to stdout. It prefers Perl, as tee is a third slower. */
 const teeShell = String.raw`copy() {
   if command -v perl >/dev/null 2>&1; then perl -e 'use strict; my $b; open(my $f, ">", $ARGV[0]) or die "$!\n";
     sub put { my ($h, $o) = (shift, 0); while ($o < length $b) { my $n = syswrite($h, $b, length($b) - $o, $o); die "$!\n" unless defined $n; $o += $n } }
@@ -167,7 +164,6 @@ export interface PreparedArchive {
   readonly paths: readonly string[];
 }
 
-/** @throws Refusal if a number is missing from the output */
 export function parsePreparedArchive(stdout: string): PreparedArchive {
   const fields = groupLinesByKey(stdout);
   return {
@@ -191,7 +187,6 @@ export interface ArchiveCounts {
   readonly notes: readonly string[];
 }
 
-/** @throws Refusal if a number is missing from the output */
 export function parseArchiveCounts(output: string): ArchiveCounts {
   const fields = groupLinesByKey(output);
   return {
@@ -201,7 +196,6 @@ export function parseArchiveCounts(output: string): ArchiveCounts {
   };
 }
 
-/** @throws Refusal if the size or the hash is missing from the output */
 export function parseSizeAndHash(stdout: string): { bytes: number; sha256: string } {
   const fields = groupLinesByKey(stdout);
   const sha256 = fields.get("sha256")?.[0] ?? "";
@@ -210,7 +204,6 @@ export function parseSizeAndHash(stdout: string): { bytes: number; sha256: strin
   return { bytes: requireNumber(fields, "bytes"), sha256 };
 }
 
-/** Groups lines of the form `key value` by their key. */
 export function groupLinesByKey(stdout: string): ReadonlyMap<string, readonly string[]> {
   const byKey = new Map<string, string[]>();
   for (const line of stdout.split("\n")) {

@@ -6,12 +6,12 @@ import type { BackupLocation } from "../../formats/backup-names.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { cleanupOnExit, flushShell } from "../../formats/text/shell-cleanup.ts";
 
-/** Globs for files left by a killed run. No other run is writing them, because this run holds the cluster lock. */
+/** Globs for the temporary files of a killed run. They are safe to delete, because this run holds the cluster lock. */
 const unfinishedFileGlobs = ["work", "part"].map(
   (extension) => `"$folder"/*-[0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9]-*.${extension}`,
 );
 
-/** Defines `die`, which prints an error and exits. Unless a script sets $landed (success), its backup is deleted. */
+/** Defines `die`, which prints an error and exits. A script must set $landed on success, or its backup is deleted. */
 const preamble = sh`set -u; umask 077
 die() { printf '%s\\n' "$*" >&2; exit 1; }
 landed=`;
@@ -36,7 +36,7 @@ room() { has=$(left "$1"); [ "$has" -ge $(($2 * 2)) ] || die "$1 has $has KiB fr
   ].join("\n");
 }
 
-/** Sets the same variables as `beginBackupShell`, for a later script of the same backup. */
+/** Restores the shell variables of `beginBackupShell`, so that a later script can continue the same backup. */
 export const resumeBackupShell = (place: BackupLocation): string =>
   [
     preamble,
@@ -48,7 +48,7 @@ ${cleanupOnExit("clean")}`,
 /** `sum` prints the SHA-256 of stdin. It prefers openssl, which is several times as fast on modern machines. */
 const sha256Shell = `sum() { if command -v openssl >/dev/null 2>&1; then openssl dgst -sha256 -r | cut -c 1-64; else sha256sum | cut -c 1-64; fi; }`;
 
-/** Sets $kept to those of `--xattrs`, `--acls` and `--selinux` that the host's tar supports. RHEL 7 has all three. */
+/** Sets $kept to the tar options for extended attributes, ACLs and SELinux, if supported. RHEL 7 has all three. */
 export const tarAttributesShell = String.raw`kept=
 for option in --xattrs --acls --selinux; do tar $option -cf /dev/null -T /dev/null 2>/dev/null && kept="$kept $option"; done`;
 

@@ -14,7 +14,7 @@ import type { Credential } from "./table.ts";
 
 const listingOptions = { what: "looking for credentials", deadline: 2 * listingLimits.seconds };
 
-/** Finds the credentials of `table` (the list of known credentials) on the host, by path and content. Never throws. */
+/** Finds the credential files on a host, by their path and content. Never throws. */
 export function probeCredentials(
   host: RemoteHost,
   table: readonly Credential[],
@@ -25,11 +25,7 @@ export function probeCredentials(
   );
 }
 
-/**
- * Lists and hashes the credential files on the host that may be destroyed.
- * @param root a prefix for all paths, used by tests
- * @throws RemoteError, or Error if the output is incomplete
- */
+/** Lists and hashes the host's credential files that may be destroyed. Throws if the query fails or is truncated. */
 export async function probeDestroyableFiles(
   host: RemoteHost,
   table: readonly Credential[],

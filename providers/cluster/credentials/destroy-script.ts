@@ -86,7 +86,6 @@ export const shredCommands = (found: readonly FoundCredential[]): string[] => co
 /** Returns the commands that shred a host's backups and etcd's data. The administrator runs them as root. */
 export const wipeCommands = (found: readonly FoundCredential[]): string[] => commandsFor(found, "wipe");
 
-/** Quotes a glob for the shell, leaving its asterisks unquoted. */
 const quoteGlob = (glob: string): string =>
   glob
     .split("*")
@@ -108,7 +107,7 @@ const contentDescriptions = {
   key: "private keys",
 } as const;
 
-/** Returns the shred commands that are shown in the plan. They cover every file that may be destroyed. */
+/** Returns the shred commands to display in the plan. They list every file that might be destroyed. */
 export function plannedShredCommands(table: readonly Credential[]): string[] {
   const byPath = table.filter(({ content }) => content === undefined);
   const byContent = table.flatMap(({ files = [], searchFolders = [], content }) => {

@@ -1,17 +1,17 @@
-/** Lists the credentials on a host, and decides what may be done with each. Keys never leave the host. */
+/** Lists the credentials on a host, and decides which of them may be destroyed. Private keys never leave the host. */
 import { escapeControls } from "../../formats/text/quote.ts";
 import { parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
 import { listCredentialsShell } from "./listing-shell.ts";
 import { credentialMatcher, isStaticPodPath, isSearchedPath } from "./paths.ts";
 import type { Credential, CredentialHandling } from "./table.ts";
 
-/** A credential file or folder on a host, or an unchecked path on a network mount that may contain one. */
+/** A credential file or folder on a host. It can also be a path on a network mount, which was not searched. */
 export interface FoundCredential {
   readonly path: string;
   /** The entry of `credentialTable` that this file or folder matches. */
   readonly of: Credential;
   readonly handling: CredentialHandling;
-  /** Why the administrator must decide whether to destroy it. Set only if `handling` is `review`. */
+  /** The reason why the credential is not destroyed automatically. Set only if `handling` is `review`. */
   readonly reason?: string;
   /** The number of files in the folder. Undefined for a single file. */
   readonly files?: number;
@@ -44,7 +44,6 @@ export interface HashedFile extends Pick<FoundCredential, "inUserHome"> {
   readonly sha256: string;
 }
 
-/** @param root a prefix for all paths, used by tests */
 export const credentialsScript = (table: readonly Credential[], root = ""): string =>
   withFramedOutput(`${listCredentialsShell(table, { hashing: false, root })}\npart credentials list`);
 
@@ -54,7 +53,6 @@ export const hashedFilesScript = (table: readonly Credential[], root = ""): stri
 const outputLines = (stdout: string, part: string, maxLines: number): string[] =>
   partUtf8(parseFramedOutput(stdout).get(part)).split("\n").slice(0, maxLines);
 
-/** Parses the output of `credentialsScript`. Malformed lines are ignored. */
 export function parseCredentialFacts(stdout: string, table: readonly Credential[]): CredentialFacts {
   const lines = outputLines(stdout, "credentials", 10_000);
   const items = parseItems(lines, table).filter(({ found }) => found.files !== 0);
@@ -97,7 +95,7 @@ const isSafePath = (path: string): boolean =>
 interface ListedCredential {
   readonly found: FoundCredential;
   readonly isLink: boolean;
-  /** The output lines that follow the item's `file` or `folder` line, such as its hash or certificate subject. */
+  /** The output lines with the credential's details, such as its hash or its certificate's subject. */
   readonly details: readonly string[];
 }
 
@@ -105,7 +103,7 @@ const itemLinePattern = /^(?:file (\d{1,3})|folder (\d{1,3}) (\d{1,9})) (\/.{0,4
 const isItemStart = (line: string): boolean => /^(?:file|folder) /.test(line);
 const isMalformedItem = (line: string): boolean => isItemStart(line) && !itemLinePattern.test(line);
 
-/** Parses the listed files and folders. If a path is listed for several kinds of credential, the first one is used. */
+/** Parses the listed files and folders. A path that matches several kinds of credential is assigned to the first. */
 function parseItems(lines: readonly string[], table: readonly Credential[]): ListedCredential[] {
   const groups: string[][] = [];
   for (const line of lines)

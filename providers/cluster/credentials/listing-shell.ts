@@ -166,11 +166,7 @@ function searchCommands({ searchFolders = [], content, review }: Credential, n: 
   );
 }
 
-/**
- * Defines the shell function `list`, whose output `parseCredentialFacts` and `parseHashedFiles` parse.
- * @param options.hashing whether to print the hashes of files instead of their certificates
- * @param options.root a prefix for all paths, used by tests
- */
+/** Defines the shell function `list`, which lists credentials. With `hashing`, it prints hashes, not certificates. */
 export const listCredentialsShell = (
   table: readonly Credential[],
   options: { hashing: boolean; root: string },

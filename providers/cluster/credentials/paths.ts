@@ -18,7 +18,7 @@ export const maxSearchedFileBytes = 256 * 1024;
 /** The largest credential file that is read into memory when a master is restored, in bytes. */
 export const maxCredentialBytes = 64 * 2 ** 20;
 
-/** Checks a file's size and name length. The name is limited because the restore uses a longer, temporary name. */
+/** Checks that a credential file is small enough to restore, and that its name leaves space for a temporary suffix. */
 export const isRestorable = (path: string, bytes: number): boolean =>
   bytes <= maxCredentialBytes && Buffer.byteLength(path.replace(/^.*\//s, "")) <= 200;
 
@@ -27,7 +27,7 @@ export const isHomeKubeconfig = (path: string): boolean => /.\/\.kube\/config[^/
 /** Static pod manifests are never destroyed, even if they contain a secret, because restoring a master needs them. */
 export const isStaticPodPath = (path: string): boolean => path.startsWith(`${masterPaths.pods}/`);
 
-/** Returns a function that checks whether a path matches a known credential file or folder. `~` matches any folder. */
+/** Returns a function that checks whether a path is a known credential. A `~` in a known path matches any folder. */
 export function credentialMatcher(table: readonly Credential[]): (path: string) => boolean {
   const globToPattern = (glob: string): string => globToRegExp(glob).source.replace(/^\^~/, "^.+");
   const expressions = table
@@ -39,7 +39,7 @@ export function credentialMatcher(table: readonly Credential[]): (path: string) 
   return (path) => expressions.some((expression) => expression.test(path));
 }
 
-/** Checks whether a file is inside a folder whose files are searched for keys and kubeconfigs. */
+/** Checks whether a file is in one of the folders that are searched for private keys and kubeconfigs. */
 export const isSearchedPath = (table: readonly Credential[], path: string): boolean =>
   !isStaticPodPath(path) &&
   table.some(({ searchFolders = [] }) => searchFolders.some((folder) => path.startsWith(`${folder}/`)));

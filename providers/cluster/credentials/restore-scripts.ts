@@ -42,7 +42,7 @@ const fileNameOf = ({ path }: ArchiveEntry): string => path.slice(path.lastIndex
 const findHomeCommand = (entry: ArchiveEntry): string =>
   sh`find_home ${`/${entry.path.split("/").slice(0, -2).join("/")}`} ${entry.uid} ${fileNameOf(entry)}`;
 
-/** Prints the index of each kubeconfig that can be restored. */
+/** Checks which archived kubeconfigs can be restored to their user's home folder, and prints their indexes. */
 export const usableHomesScript = (entries: readonly ArchiveEntry[], root = ""): string =>
   withFramedOutput(`list() {
 ${localPathsShell(root)}

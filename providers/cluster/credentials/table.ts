@@ -1,4 +1,4 @@
-/** The table of credentials that remain on a retired master. A test compares it with docs/rotate.md. */
+/** The list of credentials that remain on a retired master. A test checks that docs/rotate.md has the same list. */
 import { masterPaths, extraCaFolders } from "../paths.ts";
 
 /** What must be rotated to invalidate a credential. The values are the headings of docs/rotate.md. */
@@ -24,7 +24,7 @@ export interface Credential {
   readonly files?: readonly string[];
   /** Folders that are each reported as one item. The last path component may contain `*`. */
   readonly folders?: readonly string[];
-  /** The folders in which file contents are searched for `content`. */
+  /** The folders to search for files that contain this kind of credential (see `content`). */
   readonly searchFolders?: readonly string[];
   /** What a file must contain to be reported. A `secret` is a cloud key or a password in an environment file. */
   readonly content?: "secret" | "kubeconfig" | "key";
@@ -34,7 +34,7 @@ export interface Credential {
   readonly review?: string;
 }
 
-/** `destroy` items can be shredded, `review` items need a decision, and `wipe` items stay until the disks are wiped. */
+/** What to do with a credential: shred it, let the administrator decide, or keep it until the disks are wiped. */
 export type CredentialHandling = "destroy" | "review" | "wipe";
 
 const clusterFolders = ["/etc/origin", masterPaths.etcdFolder];
@@ -223,13 +223,12 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
   },
 ];
 
-/** The role that a host is retired from. `staying master` is a master that only leaves etcd, and keeps its keys. */
+/** The role that a host gives up. `staying master` means that a master only leaves etcd, and so keeps its keys. */
 export type RetiredRole = "master" | "etcd" | "node" | "staying master";
 
-/** Paths that exist only on a master or an etcd member. */
 const controlPlanePathPattern = /^\/(?:etc\/origin\/master|etc\/etcd|var\/lib\/etcd)(?:\/|$)/;
 
-/** Returns the credentials of the role that is retired. For an etcd host, these are only etcd's files and backups. */
+/** Lists the credentials that belong to a host's retired role. An etcd host has only etcd's files and backups. */
 export function credentialsOf(
   host: string,
   backupDirectory: string,
@@ -251,7 +250,7 @@ export function credentialsOf(
     .filter(({ files, folders, searchFolders }) => files.length + folders.length + searchFolders.length > 0);
 }
 
-/** Lists what `credentials: destroy` may destroy: everything except backups, etcd's data and items that need review. */
+/** Lists the credentials that may be shredded. Backups, etcd's data and files that need a review are excluded. */
 export const destroyableCredentials = (
   host: string,
   backupDirectory: string,

@@ -9,7 +9,6 @@ export interface ArchivedFiles {
 
 const maxLinkDepth = 20;
 
-/** @param texts the file contents, keyed by entry path */
 export function archivedFilesOf(
   host: string,
   entries: readonly ArchiveEntry[],

@@ -1,4 +1,4 @@
-/** The scripts that restore and start a backup in the backup drill's sandbox, in the order in which they run. */
+/** The scripts that test a backup by restoring it and starting etcd and the API in a sandbox, in execution order. */
 import { filterKeys } from "../../formats/collections.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { isInVolumeFolder, masterPaths, volumeFolderName } from "../paths.ts";
@@ -9,7 +9,7 @@ import { sandboxMountPaths } from "./sandbox-script.ts";
 /** Local folders that are mounted in the sandbox. The archive's files in them are not extracted. */
 const mountedFolders = sandboxMountPaths.map((path) => path.slice(1));
 
-/** Checks whether the backup drill extracts an archive entry. Pod volumes (archived before 0.13.0) are skipped. */
+/** Checks whether to extract an archive entry into the sandbox. Pod volumes, which old backups contain, are skipped. */
 export const shouldExtract = (path: string): boolean =>
   !isInVolumeFolder(path) && !mountedFolders.some((folder) => `${path}/`.startsWith(`${folder}/`));
 
@@ -22,10 +22,10 @@ const versionCommands: Readonly<Record<DrillProgram, string>> = {
   etcdctl: "ETCDCTL_API=3 etcdctl version",
 };
 
-/** Runs the program's version command, to check that the program can run on this machine. */
+/** Prints a program's version, to check that a binary copied from the cluster can run on this machine. */
 export const programVersionScript = (name: DrillProgram): string => withProgramsInPath(versionCommands[name]);
 
-/** Extracts the archive from file descriptor 4. @param foldersToRemove deleted before extracting */
+/** Deletes `foldersToRemove`, and then extracts the backup archive from file descriptor 4 into the sandbox. */
 export const unpackScript = (bytes: number, compressed: boolean, foldersToRemove: readonly string[] = []): string =>
   sh`rm -rf -- ${foldersToRemove}
 head -c ${bytes} <&4 | { tar ${compressed ? "-xzf" : "-xf"} - -C / --exclude=${volumeFolderName} --anchored ${mountedFolders.map((path) => `--exclude=${path}`)}; code=$?; cat >/dev/null; exit "$code"; } || exit
@@ -41,7 +41,7 @@ echo "drill:x:$(id -u):$(id -g)::/tmp:/bin/sh" >passwd`;
 
 const dataFolder = "/drill/etcd";
 
-/** Returns an etcd member's settings, changed to start a new single-member cluster. */
+/** Returns an etcd member's settings, modified so that it starts a new single-member cluster. */
 function singleMemberSettings({ settings }: MemberSettings): Record<string, string> {
   const { ETCD_NAME: name = "", ETCD_INITIAL_ADVERTISE_PEER_URLS: peers = "" } = settings;
   return {
@@ -54,7 +54,7 @@ function singleMemberSettings({ settings }: MemberSettings): Record<string, stri
   };
 }
 
-/** Restores the snapshot that is read from file descriptor 4. */
+/** Restores an etcd snapshot in the sandbox. The snapshot is read from file descriptor 4. */
 export function snapshotRestoreScript(member: MemberSettings, bytes: number): string {
   const {
     ETCD_NAME: name = "",
@@ -70,8 +70,8 @@ rm /drill/snapshot.db`);
 export const startExitCodes = { ended: 3, late: 4 } as const;
 
 /**
- * Starts a program, runs `check` every `pause` seconds until it succeeds, and prints its output. On failure, prints the
- * end of the program's log instead, and after a timeout also the last error from `check`.
+ * Starts a program, repeats `readyCheck` until it succeeds, and prints the check's output. On failure, prints the end
+ * of the program's log instead. After a timeout, it also prints the check's last error.
  */
 const startAndWait = (name: string, start: string, check: string, seconds: number, pause: number): string =>
   withProgramsInPath(`{ ( ${start} ); echo $? >/drill/${name}.ended; } >/drill/${name}.log 2>&1 4<&- &
@@ -97,7 +97,7 @@ export const etcdStartScript = (master: ApiSettings, member: MemberSettings, url
     0.2,
   );
 
-/** Prints the ConfigMap in which the API servers publish their CAs. The API overwrites it when it starts. */
+/** Reads from etcd the ConfigMap with the API servers' CAs. Run it before the API starts, which overwrites it. */
 export const publishedCasScript = (master: ApiSettings, url: string): string =>
   withProgramsInPath(
     `${etcdctlWithApiCert(master, url)} ${sh`get ${`${master.prefix}configmaps/kube-system/extension-apiserver-authentication`} --print-value-only`}`,
@@ -111,5 +111,5 @@ exec /programs/openshift start master api --config=${masterPaths.masterConfig} -
   return startAndWait("api", sh`exec bash -c ${start}`, readyCheck, seconds, 0.5);
 }
 
-/** Prints KiB values whose sum is the sandbox's memory use: peak RSS (without mapped files) plus in-memory files. */
+/** Prints the sandbox's memory use as KiB values to add up: each process's peak RSS, and the in-memory files. */
 export const memoryUsedScript = String.raw`cat /proc/[0-9]*/status 2>/dev/null | sed -n 's/^VmHWM://p; s/^RssShmem:[^0-9]*/-/p'; df -k --output=used / | tail -n 1`;

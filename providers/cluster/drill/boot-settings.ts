@@ -1,4 +1,4 @@
-/** Reads the settings needed to start an API server and an etcd member from a backup, for the backup drill. */
+/** Reads from a backup the settings that are needed to start its API server and etcd member in a sandbox. */
 import { YAMLParseError, parse } from "yaml";
 import { z } from "zod";
 import { isIpLiteral } from "../../formats/addresses.ts";
@@ -156,7 +156,7 @@ const hostsInSettings = ({ settings }: MemberSettings, keys: RegExp): string[] =
 
 const memberUrlKeys = /^ETCD_(?:LISTEN|ADVERTISE|INITIAL_ADVERTISE)_\w+_URLS$/;
 
-/** Finds the URL in the master's list of etcd URLs that refers to this member, by its settings or its certificate. */
+/** Finds this etcd member among the master's etcd URLs, by comparing the member's settings and certificate. */
 export function urlOfMember(master: ApiSettings, member: MemberSettings): string | undefined {
   const memberNames = [member.files.host, member.settings["ETCD_NAME"], ...hostsInSettings(member, memberUrlKeys)];
   const [certificate] = parsePemCertificates(member.files.read(member.settings["ETCD_CERT_FILE"] ?? "") ?? "");
@@ -167,10 +167,10 @@ export function urlOfMember(master: ApiSettings, member: MemberSettings): string
   );
 }
 
-/** The other etcd members resolve to this address in the sandbox, so they appear down, as in a real restore. */
+/** In the sandbox, the names of the other etcd members resolve to this address, so those members appear to be down. */
 const unroutableAddress = "240.0.0.1";
 
-/** Returns the sandbox's IP addresses and its /etc/hosts. @param memberUrl the result of `urlOfMember` */
+/** Returns the IP addresses and the /etc/hosts content that the API and etcd need in the sandbox. */
 export function planSandboxNetwork(
   master: ApiSettings,
   member: MemberSettings,

@@ -1,4 +1,4 @@
-/** Checks that the certificates and keys in a backup set match each other and the etcd snapshot. */
+/** Checks that the certificates and keys in a backup match each other, and belong to the same cluster as its snapshot. */
 import { type X509Certificate, createPrivateKey } from "node:crypto";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -8,7 +8,7 @@ import { masterPaths } from "../paths.ts";
 import type { ArchivedFiles } from "./archived-files.ts";
 import type { ApiSettings, MemberSettings } from "./boot-settings.ts";
 
-/** The certificates in an archived file. `all` is undefined if the file was not read, which skips its checks. */
+/** The certificates in an archived file. If the file was not read, they are undefined and are not checked. */
 interface CertificateFile {
   readonly place: string;
   readonly all: readonly X509Certificate[] | undefined;
@@ -21,12 +21,11 @@ const toCertificateFile = (host: string, path: string, text: string | undefined)
 const readCertificateFile = (files: ArchivedFiles, path = ""): CertificateFile =>
   toCertificateFile(files.host, path, files.read(path));
 
-/** Extracts the common name, such as `openshift-signer@1543`. */
 const commonName = (name: string | undefined): string => escapeControls(/^CN=(.{1,100})/m.exec(name ?? "")?.[1] ?? "?");
 
 const remedy = "mend it on that host, and take a fresh backup";
 
-/** @param now milliseconds since the epoch @throws Refusal if a certificate has expired or does not match its CA */
+/** Throws a Refusal if an archived certificate has expired or does not match its CA. `now` is in milliseconds. */
 export function requireMatchingCas(master: ApiSettings, { files, settings }: MemberSettings, now: number): void {
   const own = master.files;
   const embeddedCerts = (text: string): CertificateFile =>

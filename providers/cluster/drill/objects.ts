@@ -6,7 +6,7 @@ import { partLines, trimmedText } from "../host/facts.ts";
 import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
 import { lastErrorIn } from "../master/crash-log.ts";
 
-/** Maps each display name to the resource name for `oc get`. */
+/** The object kinds to count. Each key is a display name, and each value is the resource name for `oc get`. */
 const countedKinds = {
   Nodes: "nodes",
   projects: "namespaces",
@@ -64,7 +64,7 @@ export function parseObjectCounts(stdout: string): CountedObjects | Unreachable 
   return { cluster, counts, unread };
 }
 
-/** Describes each kind that the restored API failed to list, or that only the live cluster serves. */
+/** Describes each kind of object that the restored API failed to list, or that only the live cluster knows. */
 export const describeUnreadKinds = (restored: CountedObjects, live: CountedObjects | undefined): string[] =>
   Object.keys(countedKinds).flatMap((kind) => {
     const isMissing = !(kind in restored.counts) && live !== undefined && kind in live.counts;

@@ -1,14 +1,14 @@
-/** Finds and copies the cluster's own binaries, which the backup drill runs to test a backup. */
+/** Copies the cluster's own binaries to this machine, so that they can be used to test a backup. */
 import { Refusal } from "../../formats/text/refusal.ts";
 import { apiPortShell } from "../host/probe.ts";
 import { etcdUnit } from "../paths.ts";
 
-/** The programs that the backup drill needs, each with the role of the hosts that it is copied from. */
+/** The programs that are needed to test a backup. Each value is the role of the host to copy the program from. */
 export const hostRoleByProgram = { openshift: "master", oc: "master", etcd: "etcd", etcdctl: "etcd" } as const;
 export type DrillProgram = keyof typeof hostRoleByProgram;
 export const drillProgramNames = Object.keys(hostRoleByProgram) as readonly DrillProgram[];
 
-/** The local cache of copied binaries, inside the `backup.archive` folder. No host name starts with `_`. */
+/** The subfolder of `backup.archive` that caches copied binaries. The `_` avoids a clash with a host's subfolder. */
 export const programCacheFolder = "_programs";
 
 /** The size limit for a copied binary. The largest binary of OpenShift 3.11 is about a third of this size. */
@@ -37,7 +37,6 @@ fi
 [ -n "$path" ] || ${fail(`what listens on port $port has no file ${name} on its PATH`)}`;
 }
 
-/** Prints the binary's size and hash, for `parseSizeAndHash`. */
 export const programProbe = (name: DrillProgram): string =>
   `${findProgramShell(name)}\necho "bytes $(stat -Lc %s "$path")"; echo "sha256 $(sha256sum <"$path" | cut -c 1-64)"`;
 

@@ -5,7 +5,6 @@
  */
 import { sh } from "../../formats/text/quote.ts";
 
-/** The `unshare` options that create the sandbox's namespaces. */
 export const unshareOptions = ["--user", "--map-root-user", "--mount", "--net", "--ipc", "--pid", "--fork"] as const;
 
 /** The local programs that are needed to build the sandbox, or that run inside it. */
@@ -38,10 +37,7 @@ const commandLoopShell = String.raw`{ echo 0; while IFS= read -r line; do
 done; } <&3 3<&- 2>/dev/null &
 exec cat >/dev/null 2>&1`;
 
-/**
- * Builds the sandbox and runs commands in it. The new root is mounted over /sys, which exists on every machine and is
- * not needed in the sandbox, so no local folder has to be created.
- */
+/** Builds the sandbox. Its root is mounted over /sys, which it does not need, so no local folder has to be created. */
 export function sandboxScript({ bytes, addresses, programs }: SandboxLayout): string {
   return [
     "set -eu; umask 077",

@@ -8,7 +8,7 @@ export interface EtcdBinary {
   readonly path: string;
 }
 
-/** The binaries that a test restore runs. */
+/** The paths of the etcd binaries that are used to test-restore a snapshot. */
 export interface TestRestorePrograms {
   readonly version: string;
   readonly etcd: string;
@@ -17,10 +17,7 @@ export interface TestRestorePrograms {
   readonly restorer: string;
 }
 
-/**
- * Searches PATH, then the usual folders of a manual install, and prints `program version path` for each binary in that
- * order. Each binary runs with a clean environment and a timeout of ten seconds.
- */
+/** Prints `program version path` for each etcd binary: first those in PATH, then those in the usual install folders. */
 export const etcdBinariesScript = String.raw`set -u; PATH=$PATH:/usr/sbin:/sbin
 version() { sed -n 's/^[A-Za-z ]*[Vv]ersion: *\([0-9][0-9A-Za-z.+-]*\).*/\1/p' | head -n 1; }
 asked() { timeout -k 2 10 env -i PATH=/usr/bin:/bin ETCDCTL_API=3 "$@" 2>&1 </dev/null | version; }
@@ -44,10 +41,8 @@ export function parseEtcdBinaries(stdout: string): EtcdBinary[] {
 /**
  * Selects an etcd of the cluster's minor version, or else the nearest later one of the same major version. It needs an
  * etcdctl of the same minor version, and from 3.6 also an etcdutl.
- * @param clusterVersion the version of the cluster's etcd, such as `3.2.32`
- * @param machine the machine's name, for messages
  * @returns the binaries, or `why` with the problem and its fix
- * @throws Refusal if `clusterVersion` is not a valid version
+ * @throws Refusal if `clusterVersion` is not a version such as `3.2.32`
  */
 export function chooseEtcd(
   binaries: readonly EtcdBinary[],
@@ -97,7 +92,6 @@ function findMatchingTools(etcd: EtcdBinary, binaries: readonly EtcdBinary[]): T
 const sameMinor = (a: string, b: string): boolean => parseRelease(a)?.text === parseRelease(b)?.text;
 const minorNumber = (version: string): number => parseRelease(version)?.minor ?? -1;
 
-/** Parses a version such as `3.4.23` or `3.6.0-rc.1`. Returns undefined if it is not valid. */
 function parseRelease(version: string): { major: number; minor: number; text: string } | undefined {
   const [, major, minor] = /^(\d{1,4})\.(\d{1,4})\.\d{1,6}(?:[-+][0-9A-Za-z.+-]*)?$/.exec(version) ?? [];
   return major === undefined || minor === undefined

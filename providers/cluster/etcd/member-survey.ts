@@ -22,7 +22,7 @@ export interface MemberAddress {
   readonly url: string;
 }
 
-/** A member's response. `seen` is the error, if any. `hash` is "none" if etcd or etcdctl does not support hashing. */
+/** An etcd member's status and data hash. `seen` holds any error. `hash` is "none" if hashing is not supported. */
 export interface SurveyedMember extends MemberAddress {
   readonly status: EndpointStatus | undefined;
   readonly hash: EndpointHash | "none" | undefined;
@@ -32,7 +32,7 @@ export interface SurveyedMember extends MemberAddress {
 export interface MemberSurvey {
   /** The master on which the queries ran. */
   readonly through: string;
-  /** The number of attempts. The other fields are from the last attempt. */
+  /** How many times the members were queried. The other fields hold the results of the last attempt. */
   readonly looks: number;
   /** The revision up to which the data was hashed, as a decimal number. Empty if no hash was requested. */
   readonly revision: string;
@@ -43,7 +43,7 @@ export interface MemberSurvey {
 export const hasSurveyResult = (survey: MemberSurvey | Unknown | undefined): survey is MemberSurvey =>
   survey !== undefined && "members" in survey;
 
-/** The timeouts in seconds. Hashing takes longer because it reads all data. */
+/** The timeouts of the etcd queries, in seconds. Computing a hash takes longer, because it reads all data. */
 const queryTimeouts = { status: 6, hash: 30 };
 
 /**
@@ -122,7 +122,7 @@ function requireFromMember<T extends { readonly memberId: string }>(
 export const revisionOf = (status: EndpointStatus | undefined): string =>
   /^[1-9]\d{0,18}$/.test(status?.revision ?? "") ? (status?.revision ?? "") : "";
 
-/** Returns the newest revision that all members have, ignoring members that lag far behind. Empty if unknown. */
+/** Returns the newest revision that all etcd members have, ignoring members that lag far behind. Empty if unknown. */
 export function commonRevision(members: Readonly<Record<string, SurveyedMember>>): string {
   const revisions = revisionsOf(Object.values(members)).toSorted(descending);
   const [newest = 0n] = revisions;
@@ -154,7 +154,7 @@ export const compactRevisionsOf = (members: MemberSurvey["members"]): string[] =
   ...new Set(hashesOf(members).map(({ hash }) => hash.compactRevision)),
 ];
 
-/** Checks whether the members agree. If not, the caller queries again, as members of a busy cluster differ briefly. */
+/** Checks that the etcd members have the same data. A busy cluster can differ briefly, so the caller retries. */
 export function membersAgree(survey: MemberSurvey): boolean {
   const results = Object.values(survey.members);
   const revisions = revisionsOf(results).toSorted(descending);

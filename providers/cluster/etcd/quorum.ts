@@ -20,14 +20,14 @@ export interface ObservedMember {
   readonly revision: string;
 }
 
-/** `leaving` has the names of the members to remove, and `acknowledge` the risks that the user accepted. */
+/** A request to remove the etcd members in `leaving`. `acknowledge` lists the risks that the user has accepted. */
 export interface MemberRemovalRequest {
   readonly members: readonly ObservedMember[];
   readonly leaving: readonly string[];
   readonly acknowledge: readonly string[];
   /** The removal order from an earlier plan. Members not listed come last. If undefined, the safest order is used. */
   readonly planned?: readonly string[] | undefined;
-  /** What refusal messages call the remaining hosts. The default is "master". */
+  /** The word for the remaining hosts in error messages. The default is "master". */
   readonly hostNoun?: "master" | "etcd member";
 }
 
@@ -60,7 +60,6 @@ export interface RemovalDecision {
 /** Returns the number of votes that a commit needs in a cluster of `n` members. */
 export const quorum = (n: number): number => Math.floor(n / 2) + 1;
 
-/** Returns how many of `n` healthy members may fail without losing quorum. */
 export const faultTolerance = (n: number): number => Math.max(0, n - quorum(n));
 
 /** How many revisions a remaining member may lag behind the newest. Followers always lag by a few. */
@@ -200,7 +199,7 @@ function versionRefusals(members: readonly ObservedMember[]): Refusal[] {
   ];
 }
 
-/** Reports only the first step that has no quorum before or after it, because later steps would fail the same way. */
+/** Refuses the first removal that has no quorum before or after it. Later removals would fail in the same way. */
 function quorumRefusals(removals: readonly MemberRemoval[]): Refusal[] {
   for (const { name, before, after } of removals) {
     const [when, state] = before.tolerance < 0 ? ["before", before] : ["after", after];
@@ -217,7 +216,7 @@ function quorumRefusals(removals: readonly MemberRemoval[]): Refusal[] {
   return [];
 }
 
-/** Refuses a removal order in which etcd could not survive a failure at some step, if another order avoids that. */
+/** Refuses a removal order that temporarily leaves etcd with no fault tolerance, if a safer order exists. */
 function unsafeOrderRefusals(
   members: readonly ObservedMember[],
   order: readonly ObservedMember[],

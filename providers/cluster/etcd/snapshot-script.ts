@@ -5,7 +5,7 @@ import { beginBackupShell, printCountsShell, flushAndHashShell, packShell } from
 import { masterPaths } from "../paths.ts";
 import { type EtcdctlVia, etcdctlCommand } from "./command.ts";
 
-/** Backups are first written here, since it is the only folder that the etcd pod can write and the host can read. */
+/** Backups are written here first, because it is the only writable folder that the etcd pod shares with the host. */
 const dataDirectory = masterPaths.etcdHome;
 
 export interface SnapshotSource {
@@ -16,7 +16,7 @@ export interface SnapshotSource {
   readonly run: string;
 }
 
-/** Removes temporary files of killed runs if they are over an hour old (newer ones may be in use). Checks disk space. */
+/** Checks the disk space, after deleting temporary files older than an hour. Newer ones may still be in use. */
 const cleanAndCheckSpace = sh`find ${dataDirectory} -xdev -mindepth 1 -maxdepth 1 -name 'openshift-masters-*' -mmin +60 -exec rm -rf -- {} +
 need=$(du -skx -- ${dataDirectory}/member | cut -f 1) && [ -n "$need" ] || die "etcd's data is not in ${dataDirectory}/member"
 room ${dataDirectory} "$need"; room "$folder" "$need"`;

@@ -17,7 +17,7 @@ export interface TestRestoreScriptOptions extends TestRestorePrograms {
 
 const MiB = 1024 * 1024;
 
-/** Resource limits and timeouts (in seconds). The total must be under an hour, or another run may delete the files. */
+/** The limits of a test restore. Timeouts (seconds) must total under an hour, as later runs delete older files. */
 export interface TestRestoreLimits {
   /** The free disk space required, in bytes: for the snapshot, its restored copy and etcd's own files. */
   readonly room: number;
@@ -28,7 +28,7 @@ export interface TestRestoreLimits {
   readonly receive: number;
   readonly restore: number;
   readonly serve: number;
-  /** The timeout for the whole script. */
+  /** The timeout for the whole test restore, in seconds. */
   readonly whole: number;
 }
 
@@ -55,7 +55,6 @@ export function testRestoreLimits(bytes: number): TestRestoreLimits {
 /** The exit codes for a failed restore, and for an etcd that fails to serve. The last line on stderr has details. */
 export const testRestoreExitCodes = { restore: 3, serve: 4 } as const;
 
-/** The prefix of the temporary folder's name. mktemp appends six characters. */
 export const testRestoreFolderPrefix = "openshift-masters-rehearsal-";
 
 /**
@@ -116,7 +115,7 @@ const restoreSnapshot = (options: TestRestoreScriptOptions, limit: number) => `b
   die "restoring failed with exit $code"; }
 rm -f work/snapshot.db; touch .`;
 
-/** Starts the restored etcd, and counts its keys. Key leases restart with etcd, so no key expires in the meantime. */
+/** Starts the restored etcd, and counts its keys. etcd resets all TTLs at startup, so no key expires before that. */
 const startRestoredEtcd = (options: TestRestoreScriptOptions, limit: number) => `bad=${testRestoreExitCodes.serve}
 part ${limit} ${quote(options.etcd)} ${memberOptions} --listen-client-urls ${client} --advertise-client-urls ${client} --listen-peer-urls ${peer} >served 2>&1 </dev/null & etcd=$!
 until [ -S ${clientSocketPath} ] && ( part 30 ${quote(options.etcdctl)} --endpoints ${client} --command-timeout 25s \\
@@ -160,7 +159,6 @@ export function testRestoreScript(options: TestRestoreScriptOptions): string {
   ].join("\n");
 }
 
-/** @throws Refusal if a value is missing or malformed */
 export function parseTestRestoreOutput(stdout: string): { etcd: string; revision: string; keys: number } {
   const [, etcd, revision, count] =
     /^etcd ([0-9A-Za-z.+-]{1,40})\nrevision (\d{1,19})\ncount (\d{1,15})\n?$/.exec(stdout) ?? [];

@@ -24,7 +24,7 @@ export interface BalancerFacts {
   /** The parsed configuration files. Empty if they cannot be read or edited; `filesOutput` then has the reason. */
   readonly config: HaproxyConfig<FileFacts>;
   readonly filesOutput: string;
-  /** The path of the running haproxy binary. `options` has the arguments that `haproxy -c` must be given too. */
+  /** The path of the running haproxy binary. `options` has its arguments, which `haproxy -c` also needs. */
   readonly program: string;
   readonly options: readonly string[];
   readonly valid: boolean;
@@ -42,20 +42,17 @@ export interface BalancerFacts {
   readonly socket: string;
   /** Whether the stats socket is configured with `level admin`. */
   readonly admin: boolean;
-  /** The `host:port` of the API on this load balancer, if it is not the host's own address and the default port. */
+  /** The API's `host:port` on this load balancer. Undefined if it is the host's own address and the default port. */
   readonly api?: string;
   readonly listening: boolean;
   readonly through: Readiness;
-  /** On a keepalived standby, the virtual IP that its active partner holds. `through` is then the partner's reply. */
+  /** The virtual IP, if this host is a keepalived standby. The API check (`through`) then reaches the active host. */
   readonly standbyFor?: string;
   /** Maps the host names of masters and of haproxy servers to their IP addresses, as resolved on the load balancer. */
   readonly aliases: Readonly<Record<string, readonly string[]>>;
 }
 
-/**
- * @param path the declared configuration file
- * @param api the `host:port` that was probed, if it is neither the configured one nor on the default port
- */
+/** Parses `balancerProbe`'s output. Pass `api` (`host:port`) only if it is neither configured nor the default. */
 export function parseBalancerFacts(stdout: string, path: string, api?: string): BalancerFacts {
   const parts = parseFramedOutput(stdout);
   const [valid, stats] = [parts.get("valid"), parts.get("stats")];
@@ -97,7 +94,7 @@ export function parseBalancerFacts(stdout: string, path: string, api?: string): 
 const fileNumbers = (parts: ReadonlyMap<string, OutputPart>): number[] =>
   [...parts.keys()].flatMap((name) => (name.startsWith("config:") ? [Number(name.slice("config:".length))] : []));
 
-/** Returns haproxy's configuration files, or none if haproxy does not read `path`, as an edit would be useless. */
+/** Returns haproxy's configuration files. Returns none if haproxy does not load `path`, as edits would do nothing. */
 function parseConfigFiles(
   parts: ReadonlyMap<string, OutputPart>,
   path: string,
@@ -121,10 +118,10 @@ function parseConfigFiles(
   return { files: loadedFiles.flatMap(({ part, written }) => fileFromPart(part, written) ?? []), filesOutput: "" };
 }
 
-/** A file counts as edited by this program if its `.before-*` copy was made within this many seconds of the edit. */
+/** This program copies a file before each edit. A change this close in time to a copy counts as such an edit. */
 const editWindowSeconds = 60;
 
-/** Checks whether this program edited a file after haproxy loaded it. Other edits must not trigger a reload. */
+/** Checks whether this program edited a file after haproxy loaded it. Edits by others must not trigger a reload. */
 function hasUnloadedEdit(parts: ReadonlyMap<string, OutputPart>): boolean {
   const startedAt = Number(trimmedText(parts.get("born")));
   if (!(startedAt > 0)) return false;

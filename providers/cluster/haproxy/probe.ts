@@ -90,7 +90,7 @@ done <<END
 $files
 END
 `;
-/** `born` prints when the newest haproxy process started and so loaded the configuration, or 0 if none is running. */
+/** `born` prints the start time of the newest haproxy process, which is when it loaded its files. 0 if none runs. */
 export const startTimeShell = `
 born() { ps -eo pid=,ppid=,etimes= | awk -v main="$main" -v now="$(date +%s)" '{ parent[$1] = $2; age[$1] = $3 }
   END { for (i in parent) { j = i; while (j > 1 && j != main) j = parent[j]; if (j == main && main != "" && main != 0 && (y == "" || age[i] < y)) y = age[i] } print y == "" ? 0 : now - y }'; }
@@ -141,7 +141,6 @@ export interface BalancerProbeOptions {
   readonly service: string;
   /** The `host:port` at which the API should respond through the load balancer. */
   readonly api: string;
-  /** The load balancer's own address. */
   readonly address: string;
   /** The names of masters and retiring nodes that must be resolved through DNS. */
   readonly names: readonly string[];

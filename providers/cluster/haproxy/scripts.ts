@@ -29,7 +29,7 @@ export const runtimeCommandsScript = (socket: string, commands: readonly string[
   `${sendCommandsShell(socket)}\n${sh`tell ${commands}`}\n`;
 
 export interface ServerDrain {
-  /** The path of haproxy's admin socket. If empty, a reload has removed the servers, and the script only waits. */
+  /** The path of haproxy's admin socket. Empty if a reload has already removed the servers, so only a wait is needed. */
   readonly socket: string;
   /** The `address:port` of each server to drain. */
   readonly peers: readonly string[];
@@ -88,23 +88,19 @@ export interface BalancerVerification {
   readonly service: string;
   /** The `host:port` at which the API must respond through the load balancer. */
   readonly api: string;
-  /** The load balancer's own address. */
   readonly address: string;
-  /** The virtual IP that the load balancer binds but did not hold when it was last probed. */
+  /** The virtual IP, if this load balancer was the keepalived standby when it was last probed. */
   readonly standbyFor?: string | undefined;
   /** The path of haproxy's stats socket, or empty if it has none. */
   readonly socket: string;
   readonly wanted: readonly ExpectedServer[];
   /** The timeout for the verification. */
   readonly seconds: number;
-  /** The script to run before verifying. If `reloads` is set, it must result in a new haproxy process. */
+  /** A script to run before the verification. If `reloads` is set, a new haproxy process must appear afterwards. */
   readonly first: { readonly script: string; readonly reloads: boolean };
 }
 
-/**
- * Prints each server that is not in its expected state. Until a server's first health check completes, haproxy shows it
- * as UP with the check status `INI`, which is not accepted as up.
- */
+/** Prints each server that is in the wrong state. UP with check status `INI` (not checked yet) does not count as up. */
 const checkStatsShell = `awk -F, 'NR == 1 { for (i = 1; i <= NF; i++) { name = $i; sub(/^# */, "", name); at[name] = i } next }
   NF > 5 { k = $1 "/" $2; is[k] = $(at["status"]); by[k] = ("check_status" in at) ? $(at["check_status"]) : "" }
   END { if (!("status" in at)) { print "its stats socket gives no statistics"; exit }
@@ -115,7 +111,7 @@ const checkStatsShell = `awk -F, 'NR == 1 { for (i = 1; i <= NF; i++) { name = $
       else if (s != "no check" && s !~ /^UP( \\(via .*)?$/) print k " is " s
       else if (by[k] ~ /INI$/) print k " is not checked yet" } }'`;
 
-/** Checks that a keepalived standby listens on the virtual IP. Its API is checked only if it now holds that IP. */
+/** Checks that a keepalived standby listens on the virtual IP. The API check is skipped until it holds that IP. */
 const standbyCheckShell = ({ standbyFor, api }: BalancerVerification): string =>
   standbyFor === undefined
     ? ""

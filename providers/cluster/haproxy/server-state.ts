@@ -44,7 +44,7 @@ export function runtimeCommand(facts: BalancerFacts, entry: PoolServer, state: "
   return `set server ${server} state ${state}`;
 }
 
-/** Builds the `haproxy -c` command that validates the configuration. @param replaced maps a file to its new version */
+/** Builds the `haproxy -c` command. `replacements` maps a configuration file to the edited copy to check instead. */
 export const configCheckCommand = (facts: BalancerFacts, replaced: Readonly<Record<string, string>> = {}): string => {
   const files = facts.config.files.flatMap(({ path }) => ["-f", replaced[path] ?? path]);
   return sh`${[facts.program, "-c", ...facts.options, ...files]}`;
@@ -76,7 +76,7 @@ export const isServerUp = (rows: readonly ServerStats[], line: PoolServer): bool
 export const isInMaintenance = (rows: readonly ServerStats[], line: PoolServer): boolean =>
   rows.some((row) => isStatsRowOf(row, line) && /^(?:MAINT(?! \(resolution)|DRAIN)/.test(row.status));
 
-/** Returns the edits that disable or enable the host's API servers. @param except the sections to leave unchanged */
+/** Returns the haproxy.cfg edits that disable or enable a host's API server lines, except in the sections `except`. */
 export const serverStateEdits = (
   host: string,
   facts: BalancerFacts,
@@ -104,11 +104,11 @@ export const addressesAtBalancer = (facts: BalancerFacts, address: string): Set<
 /** Converts `backend atomic-openshift-api` to `atomic-openshift-api`, the name that the statistics use. */
 export const backendOf = (section: string): string => section.split(/\s+/)[1] ?? section;
 
-/** Lists the host's API server lines, except those that an administrator (not this program) has disabled. */
+/** Lists the host's API server lines in haproxy, except lines that an administrator disabled manually. */
 export const toggleableApiLines = (config: HaproxyConfig, node: HostIdentity): ServerFileEntry[] =>
   apiLines(config, node).filter((entry) => !entry.disabled || entry.marked);
 
-/** Lists the haproxy backends in which this host will be the only server. They are down while its API restarts. */
+/** Lists the haproxy backends that will have no server but this host. They are unavailable while its API restarts. */
 export function sectionsServedOnlyBy(
   config: HaproxyConfig,
   node: HostIdentity,

@@ -9,8 +9,8 @@ held_elsewhere() { case $(ip route get "$1" 2>/dev/null) in "" | local\\ *) retu
 `;
 
 /**
- * `standby` prints the address of `api` if this host binds it but does not hold it. Requires `virtualIpShell`.
- * @param ownAddress the address to try first if `api` has a host name, as in `readinessShell`
+ * `standby` prints the API's address if this host binds it but does not hold it. Requires `virtualIpShell`.
+ * @param ownAddress the address to try first if `apiEndpoint` has a host name, as in `readinessShell`
  */
 export function standbyShell(api: string, ownAddress: string): string {
   const host = api.replace(/:\d+$/, "").replace(/^\[(.*)\]$/, "$1");

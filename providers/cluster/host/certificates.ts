@@ -1,4 +1,4 @@
-/** Queries the certificates on a host and in the cluster, and the requests that wait for approval. */
+/** Queries the certificates on a host and in Secrets, and the pending certificate signing requests. */
 import type { Unknown } from "../../formats/facts.ts";
 import { escapeControls, quote, sh } from "../../formats/text/quote.ts";
 import { ocSetupShell } from "../api/oc-environment.ts";
@@ -42,7 +42,7 @@ const certificateGlobs = [
 ];
 const embeddedCertificateGlobs = ["master", "node"].map((dir) => `/etc/origin/${dir}/*.kubeconfig`);
 
-/** Prints the path and certificates of each file. @param extraPaths more files, from the master's configuration */
+/** Prints the path and certificates of each standard certificate file on a host, and of the files in `extraPaths`. */
 export const hostCertificatesProbe = (extraPaths: readonly string[]): string =>
   withFramedOutput(`${onlyCertificatesShell}
 in_file() { printf '%s\\n' "$1"; only_certificates <"$1"; }
@@ -52,7 +52,7 @@ for path in ${certificateGlobs.join(" ")} ${sh`${extraPaths}`}; do [ ! -f "$path
 for path in ${embeddedCertificateGlobs.join(" ")}; do [ ! -f "$path" ] || part certificates in_kubeconfig "$path"; done
 value complete yes`);
 
-/** The Secrets that openshift-ansible creates and that nothing renews, with the key of the certificate in each. */
+/** The TLS Secrets that openshift-ansible creates and that are not renewed automatically, with each one's data key. */
 const certificateSecrets = { "router-certs": "tls.crt", "registry-certificates": "registry.crt" };
 
 export const secretCertificatesProbe = (): string =>

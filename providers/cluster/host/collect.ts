@@ -1,4 +1,4 @@
-/** Collects facts from any host: its machine id, certificates, /etc/hosts, and the file copies kept by earlier runs. */
+/** Collects facts from any host: its machine id, certificates, /etc/hosts, and backup copies of edited files. */
 import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
@@ -80,10 +80,9 @@ export async function probeNewestCopies(host: RemoteHost, paths: readonly string
   return "unreachable" in fileCopies ? [] : addRetiredHosts(host, fileCopies);
 }
 
-/** The maximum number of bytes to read from the journal that one earlier run left on a load balancer. */
 const maxJournalBytes = 2 ** 20;
 
-/** Adds to each `.before-*` file copy the names of the hosts that were retired by the run that made the copy. */
+/** For each backup copy of a file (`.before-<run>`), looks up which hosts that run retired. */
 async function addRetiredHosts(host: RemoteHost, fileCopies: readonly FileCopy[]): Promise<FileCopy[]> {
   const runs = [...new Set(fileCopies.flatMap((file) => runIdOfCopy(file) ?? []))];
   const options = { what: "reading whom earlier runs retired", deadline: 60, limit: 2 * maxJournalBytes };

@@ -93,10 +93,7 @@ export interface ClockDifference {
   readonly most: number;
 }
 
-/**
- * @param time the host's clock, in whole seconds since the epoch; 0 if unknown
- * @param sentAt the local clock before the query, in milliseconds; `answeredAt` is the local clock after it
- */
+/** Compares a host's clock (seconds since the epoch; 0 if unknown) with the local times before and after the query. */
 export function clockDifference(time: number, sentAt: number, answeredAt: number): ClockDifference | undefined {
   if (!(time > 0) || answeredAt < sentAt) return undefined;
   return { least: time - answeredAt / 1000, most: time + 1 - sentAt / 1000 };

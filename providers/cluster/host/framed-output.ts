@@ -30,7 +30,7 @@ ${body}
 export const inParallelShell = (first: string, second: string): string =>
   `{ :; ${second}\n} </dev/null | { { :; ${first}\n} </dev/null; cat; }`;
 
-/** One named section of a probe's output. */
+/** One named section of a script's output, which holds the result of one command or the content of one file. */
 export interface OutputPart {
   /** The exit code of the command that printed this output section, or the reason why the section is empty. */
   readonly state: number | "absent" | "large" | "unreadable" | "script";
@@ -79,7 +79,7 @@ function parseFrame(frame: Buffer): [string, OutputPart][] {
   return name === "" || state === "" ? [] : [[name, toOutputPart(state, frame.subarray(end + 1))]];
 }
 
-/** Parses a section's state. A section from the shell function `checked` ends with its exit code, as `::N`. */
+/** Parses the exit code of an output section. The shell function `checked` appends it to the content, as `::N`. */
 function toOutputPart(state: string, bytes: Buffer): OutputPart {
   if (state === "absent" || state === "large" || state === "unreadable" || state === "script") return { state, bytes };
   if (state !== "checked")

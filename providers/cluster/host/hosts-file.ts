@@ -11,12 +11,12 @@ export interface HostsFileFacts {
   readonly file: FileFacts;
   /** The reason why the file must not be edited, such as `cloud-init manages it`. */
   readonly readOnly?: string;
-  /** Set if this program runs on that host, and so depends on the file to resolve names. */
+  /** Set if this program is running on that host, and so needs its /etc/hosts to resolve names. */
   readonly isThisMachine?: true;
 }
 
 export interface SearchedHostsFile extends HostsFileFacts {
-  /** Other files on the host that refer to a retired host by name, and so still need its /etc/hosts entry. */
+  /** The other files on the host that still use a retired host's name. They need its /etc/hosts entry. */
   readonly references: readonly FileMention[];
 }
 
@@ -30,7 +30,7 @@ export interface HostsCleanupFacts {
 }
 
 export interface RestorableHostsFile extends HostsFileFacts {
-  /** The text of earlier copies of /etc/hosts that mention a master that is being restored, newest first. */
+  /** The content of each backup copy of /etc/hosts that mentions the master being restored, newest first. */
   readonly copies: readonly string[];
 }
 
@@ -42,8 +42,8 @@ const readOnlyReasons: Readonly<Record<string, string>> = {
 };
 
 /**
- * Reads /etc/hosts, and detects whether it is read-only or managed by another tool. `root` is a prefix for tests.
- * cloud-init's `manage_etc_hosts: localhost` does not count as managed, as it writes only the host's own line.
+ * Reads /etc/hosts, and detects whether it is read-only or managed by another tool. cloud-init's `manage_etc_hosts:
+ * localhost` does not count as managed, because it writes only the host's own line.
  */
 export const hostsFileScript = (root = ""): string =>
   withFramedOutput(`${sh`root=${root}`}
@@ -77,7 +77,6 @@ export function findManagerComment(text: string): string | undefined {
   return manager && `a comment in it says that ${manager} manages it`;
 }
 
-/** @param ownMachineId the id of the machine that runs this program */
 export function parseHostsFileFacts(stdout: string, ownMachineId = ""): HostsFileFacts | Unreachable {
   const parts = parseFramedOutput(stdout);
   const [hosts, resolved] = [parts.get("hosts"), trimmedText(parts.get("path"))];

@@ -1,4 +1,4 @@
-/** Reads the `.before-<run>` copies that earlier runs made of the files they edited on a host. */
+/** Reads backup copies of files on a host. Before a run edits a file, it copies the file to `<name>.before-<run>`. */
 import { type FileFacts, fileFromBytes } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { partText } from "./facts.ts";
@@ -49,6 +49,6 @@ export function parseCopyTexts(stdout: string, paths: readonly string[]): Record
 export interface FileCopy extends FileFacts {
   /** When the copy was made, in seconds since the epoch by the host's clock. */
   readonly at: number;
-  /** The hosts that were retired by the run that made this copy, according to the journal on the load balancer. */
+  /** The hosts that were being retired when this copy was made, according to the load balancer's journal. */
   readonly left?: readonly string[];
 }

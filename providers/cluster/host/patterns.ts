@@ -9,7 +9,7 @@ export interface HostPatterns {
   readonly short: string;
 }
 
-/** A host name next to one of these characters is part of a longer name. So is one next to `\.` in a regex. */
+/** If one of these characters (or `\.` in a regex) is next to a match, the match is only part of a longer name. */
 const nameCharacters = "A-Za-z0-9_.";
 const wordStart = `(^|[^${nameCharacters}\\\\-]|\\\\[nrt])`;
 const wordEnd = `($|[^${nameCharacters}\\\\-]|[.]($|[^${nameCharacters}\\\\-])|\\\\($|[^.-]))`;
@@ -23,7 +23,7 @@ const escapeWord = (word: string): string =>
     c === "-" ? "\\\\?-" : c === "\\" ? "\\\\" : c === "^" ? "\\^" : `\\\\?[${c}]`,
   );
 
-/** @param others all other known hosts; the short name is not matched if one of them has the same short name */
+/** Builds the patterns that find a host. Its short name is left out if a host in `otherHosts` has the same one. */
 export function hostPatterns(
   name: string,
   address: string | readonly string[],
@@ -42,7 +42,7 @@ export function hostPatterns(
   return { whole: buildPattern(nonIpv6), short: buildPattern(isUnique ? [...nonIpv6, short] : nonIpv6) };
 }
 
-/** Matches a host's name or address only if an etcd port follows. Used for a host that leaves only etcd. */
+/** Builds patterns that match a host followed by an etcd port. Used for a host that leaves etcd but stays a master. */
 export function etcdUrlPatterns(name: string, addresses: readonly string[]): HostPatterns {
   const printable = [...new Set([name, ...addresses])].filter((word) => /^[\x21-\x7e]+$/.test(word));
   const url = `${wordStart}(${printable.map(escapeWord).join("|")})]?:23(79|80)($|[^0-9])`;

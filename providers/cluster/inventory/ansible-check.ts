@@ -6,17 +6,17 @@ import { cleanupOnExit } from "../../formats/text/shell-cleanup.ts";
 import { type OutputPart, parseFramedOutput, partUtf8, withFramedOutput } from "../host/framed-output.ts";
 import type { InventoryFacts } from "./facts.ts";
 
-/** The result of checking an edit with Ansible: as expected, an unexpected difference, or Ansible could not be run. */
+/** The result of checking an inventory edit with Ansible: it agrees, it found a difference, or it could not be run. */
 export type AnsibleVerdict = (
   { readonly agrees: true } | { readonly difference: string } | { readonly unanswered: string }
 ) & {
-  /** The hosts that the edit restores. Undefined if the edit only removes hosts. */
+  /** The hosts that the edit adds back to the inventory. Undefined if the edit only removes hosts. */
   readonly back?: readonly string[];
-  /** Set if the edit also removes other hosts. `difference` then refers to the restored hosts. */
+  /** Set if the inventory edit both restores and removes hosts. `difference` then describes the restored hosts. */
   readonly alsoRemovesHosts?: true;
 };
 
-/** The hosts that the edit is expected to change. */
+/** The hosts that an inventory edit is expected to remove or restore. */
 export interface ExpectedHosts {
   /** All names under which the inventory lists these hosts. */
   readonly names: ReadonlySet<string>;
@@ -143,7 +143,6 @@ function unexpectedDifference(
   return undefined;
 }
 
-/** Counts how often these hosts appear in all groups. */
 const countMemberships = ({ groups }: AnsibleInventoryList, names: ReadonlySet<string>): number =>
   sumOf([...groups.values()], ({ hosts }) => hosts.filter((host) => names.has(host)).length);
 

@@ -26,7 +26,7 @@ export interface AnsibleContext {
 
 export interface DefaultInventory {
   readonly path: string;
-  /** A phrase for messages that explains how the inventory was found. */
+  /** How the inventory was found, as a phrase for messages, such as "which ansible.cfg names". */
   readonly through: string;
 }
 

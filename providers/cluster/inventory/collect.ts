@@ -1,4 +1,4 @@
-/** Collects the facts of an inventory (files, variables, git state, earlier copies), and checks edits with Ansible. */
+/** Collects an inventory's files, variables, git state and backup copies, and checks inventory edits with Ansible. */
 import { homedir } from "node:os";
 import { type FileReplacement, type Unreachable, isReachable } from "../../formats/facts.ts";
 import { type Variables, noVarsFiles } from "../../formats/inventory/model/inventory.ts";
@@ -31,11 +31,7 @@ import {
 import { gitProbe, parseGitFacts } from "./git.ts";
 import { ansibleVariablesScript, environmentAsInput, parseAnsibleVariables } from "./variables/ansible.ts";
 
-/**
- * Never throws. Runs Ansible only if there are variable files, and runs it again only after a file has changed.
- * @param pattern see `inventoryProbe`
- * @param previous the result of an earlier probe, which is reused if the files are unchanged
- */
+/** Reads an inventory, and never throws. Ansible is run only if variable files exist and `previous` is out of date. */
 export async function probeInventory(
   machine: ScriptRunner,
   path: string,

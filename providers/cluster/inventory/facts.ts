@@ -18,9 +18,9 @@ import { variableFilesProbe, parseVarsFiles } from "./variables/files.ts";
 export interface InventoryFileFacts extends FileFacts {
   /** The resolved path, which differs from `path` if that is a link. */
   readonly real?: string;
-  /** The names of the copies that earlier runs made next to the file, newest first. */
+  /** The names of this file's backup copies (`.before-*`), which are in the same folder, newest first. */
   readonly kept?: readonly string[];
-  /** The newest `.before-*` copies of the file. They are read only if a configured master is not in the inventory. */
+  /** The content of the file's newest backup copies. Read only if a configured master is missing from the inventory. */
   readonly former?: readonly FileFacts[];
   /** The file's git state. Set only if the file is in a local git work tree. */
   readonly git?: GitFacts;
@@ -52,9 +52,8 @@ export interface InventoryFacts {
 /** The limits for an inventory folder: the number of files, and their total size. */
 const maxFiles = 100;
 const maxTotalBytes = 4 * maxFileBytes;
-/** The limit for the total size of the files that only openshift-ansible's playbooks read. */
 const maxIgnoredFilesBytes = maxFileBytes;
-/** The maximum number of variable files to search in each location. */
+/** The maximum number of `host_vars` and `group_vars` files to search below one folder. */
 const maxVariableFiles = 500;
 
 /** Returns the inventory's files in Ansible's order, without the extra files that only openshift-ansible reads. */
@@ -141,10 +140,7 @@ for dir in "$beside" ${playbookFolders.join(" ")}; do
 done
 `;
 
-/**
- * Parses the output of `inventoryProbe`, or returns the reason why the inventory cannot be edited.
- * @param previous the result of an earlier probe, which is reused if the files are unchanged
- */
+/** Parses an inventory, or returns why it cannot be edited. The `previous` result is reused if no file has changed. */
 export function parseInventoryFacts(
   stdout: string,
   path: string,
@@ -202,7 +198,7 @@ const parseFileFacts = (parts: ReadonlyMap<string, OutputPart>, number: string, 
   return { ...fileFromBytes(path, parts.get(`file:${number}`)?.bytes ?? new Uint8Array()), real, kept };
 };
 
-/** Parses the files that only openshift-ansible reads. An unreadable one is reported, but is not an error. */
+/** Parses the inventory files that only openshift-ansible reads. Unreadable files are listed, and are not an error. */
 function parseIgnoredFiles(parts: ReadonlyMap<string, OutputPart>) {
   const ignoredFiles: InventoryFileFacts[] = [];
   const [scripts, notRead, unreadableFiles]: [string[], string[], string[]] = [[], [], []];
@@ -261,10 +257,10 @@ function findFileProblem(path: string, part: OutputPart | undefined): string | u
  * openshift-ansible ignore `.cfg` files. Earlier releases used `.orig`, no extension, or a trailing number.
  */
 const copySuffixPattern = /\.before-\d{6}-[0-9a-f]{6}(?:\.\d+)?(?:\.(?:cfg|orig))?(?:\.~\d+~)?$/;
-/** Checks whether a file is a `.before-*` copy that this program made before an edit. */
+/** Checks whether a file is a backup copy (`.before-*`) that this program made before it edited the original. */
 export const isPreEditCopy = (name: string): boolean => copySuffixPattern.test(name);
 
-/** Extracts the file names of a file's `.before-*` copies from lines of the form `timestamp path`, in order. */
+/** Extracts the names of a file's backup copies (`.before-*`) from lines of the form `timestamp path`. */
 const parseCopyNames = (real: string, text: string): string[] =>
   text
     .split("\n")
@@ -272,7 +268,7 @@ const parseCopyNames = (real: string, text: string): string[] =>
     .filter((path) => path.startsWith(real) && copySuffixPattern.exec(path)?.index === real.length)
     .map((path) => path.slice(path.lastIndexOf("/") + 1));
 
-/** How many earlier copies of each file are read if a configured master is missing from the inventory. */
+/** How many backup copies of each inventory file to read if a configured master is missing from the inventory. */
 const maxCopiesRead = 8;
 
 export const inventoryCopiesProbe = (facts: InventoryFacts): string =>
@@ -282,7 +278,6 @@ export const inventoryCopiesProbe = (facts: InventoryFacts): string =>
       .join("\n"),
   );
 
-/** Adds the content of the inventory's earlier copies, from the output of `inventoryCopiesProbe`, to the facts. */
 export function withInventoryCopies(facts: InventoryFacts, stdout: string): InventoryFacts {
   const parts = parseFramedOutput(stdout);
   const read = newestCopiesOf(facts).flatMap(({ path, at, of }) => {
@@ -303,7 +298,7 @@ const newestCopiesOf = (facts: InventoryFacts): { path: string; at: string; of: 
     )
     .map((file, at) => ({ ...file, at: `former:${at}` }));
 
-/** Returns the full paths of the old copies to delete when a new copy is made, oldest last. */
+/** Returns the paths of an inventory file's oldest backup copies, so that `keep` remain after one more is made. */
 export function oldCopiesToDelete({ path, real = path, kept = [] }: InventoryFileFacts, keep: number): string[] {
   const folder = real.slice(0, real.lastIndexOf("/") + 1);
   return kept.slice(Math.max(0, keep - 1)).map((name) => folder + name);

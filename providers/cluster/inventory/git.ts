@@ -12,7 +12,7 @@ export interface GitFacts {
 
 const gitInFolder = "git --literal-pathspecs -C";
 
-/** @param home the folder that contains the user's git configuration */
+/** Queries the git state of each file. `home` is the folder that contains the user's git configuration. */
 export const gitProbe = (paths: readonly string[], home: string): string =>
   withFramedOutput(`command -v git >/dev/null 2>&1 || exit 0
 ${sh`export HOME=${home} GIT_OPTIONAL_LOCKS=0 GIT_TERMINAL_PROMPT=0`}

@@ -26,7 +26,7 @@ export function editInventoryFolder(
 ): EditedInventories {
   const files = inventoryFiles(facts);
   const defaultResult = facts.texts.edited(leaving, firstHosts);
-  // The `.before-*` copies that earlier releases of this program made are not edited. They are only reported.
+  // Backup copies (`.before-*`) that this program made are only reported, and are never edited.
   const ignoredFiles = ignoredFilesWithAny(facts, leaving).filter(({ path }) => !isPreEditCopy(path));
   if (ignoredFiles.length === 0) return defaultResult;
   const uneditable = ignoredFiles.filter((file) => isBackup(file) || !parseLikeAnsible(file).isWhole);
@@ -69,7 +69,7 @@ export const renameCommand = (paths: readonly string[]): string => {
     : `for f in ${paths.map(quote).join(" ")}; do mv -n -- "$f" "$f.cfg"; done`;
 };
 
-/** Finds the files that only openshift-ansible reads and that list one of these hosts, under any of its names. */
+/** Finds the inventory files that Ansible ignores (but openshift-ansible reads) and that list one of these hosts. */
 function ignoredFilesWithAny(facts: InventoryFacts, hosts: readonly LeavingIdentity[]): InventoryFileFacts[] {
   const { ignoredFiles = [] } = facts;
   if (ignoredFiles.length === 0 || hosts.length === 0) return [];
@@ -100,7 +100,7 @@ function ignoredFilesWithAny(facts: InventoryFacts, hosts: readonly LeavingIdent
   );
 }
 
-/** Lists the files with hosts that only openshift-ansible reads. `alone` has the hosts missing from the other files. */
+/** Lists the files that only openshift-ansible reads, if they list hosts. `alone` has hosts that Ansible cannot see. */
 export function ignoredFilesWithHosts(facts: InventoryFacts): { path: string; alone: string[] }[] {
   const knownHosts = new Set(facts.texts.read().resolved.hosts.keys());
   return (facts.ignoredFiles ?? []).flatMap((file) => {

@@ -73,7 +73,7 @@ const consoleConfigMaps = [
   { namespace: "openshift-monitoring", name: "cluster-monitoring-config" },
 ];
 
-/** Queries for the console and monitoring settings. They refer to a master if its name is the cluster's public name. */
+/** Queries the console and monitoring settings, which refer to a master if it serves as the cluster's public name. */
 const consoleQueries: readonly ObjectQuery[] = [
   {
     what: `configmaps ${consoleConfigMaps.map(({ name }) => name).join(", ")}`,
@@ -103,7 +103,7 @@ const queriesShell = (items: readonly ObjectQuery[]): string =>
     .map(({ what, ask, input }) => (input === undefined ? "" : sh`printf %s ${input} | `) + sh`ask ${what} ${ask}`)
     .join("\n  ");
 
-/** @param leaving must be in the same order as the names that are passed to `parseClusterLeftovers` */
+/** Searches API objects for the leaving hosts. `parseClusterLeftovers` must get these hosts in the same order. */
 export function clusterLeftoversScript(leaving: readonly HostPatterns[]): string {
   const filters = leaving.map(
     ({ short }, n) =>
@@ -127,7 +127,6 @@ leftovers() {
 part cluster leftovers`);
 }
 
-/** Parses the output of `clusterLeftoversScript`. Malformed lines are ignored. */
 export function parseClusterLeftovers(stdout: string, leaving: readonly string[]): ClusterLeftovers {
   const text = partUtf8(parseFramedOutput(stdout).get("cluster"));
   const lines = text.split("\n").slice(0, 1000);

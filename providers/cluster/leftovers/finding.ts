@@ -12,7 +12,7 @@ export interface Finding {
   /** The numbers of the lines that contain the reference, starting at 1. Empty for an API object. */
   readonly lines: readonly number[];
   readonly outcome: FindingOutcome;
-  /** Set if the reference makes a program on a remaining host connect to the API through the leaving host. */
+  /** Set if a program on a remaining host uses the leaving host as its API server. The value says which program. */
   readonly asks?: ApiClientKind;
   /** Set if nothing uses the reference, so that it does not have to be removed. */
   readonly isHarmless?: true;

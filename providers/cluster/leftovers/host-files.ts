@@ -44,13 +44,9 @@ export interface ApiName {
 }
 
 const maxFindings = 200;
-/** After this time, the search stops and reports that it is incomplete. */
 const searchTimeoutSeconds = 15;
 
-/**
- * @param leaving the patterns to search for, in the same order as the names that are passed to `parseHostLeftovers`
- * @param root a prefix for every path, for tests
- */
+/** Searches a host's files for the leaving hosts. `parseHostLeftovers` must get these hosts in the same order. */
 export function hostLeftoversScript(leaving: readonly HostPatterns[], root = ""): string {
   const searches = leaving.map(
     ({ whole, short }, n) =>

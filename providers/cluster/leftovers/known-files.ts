@@ -2,7 +2,7 @@
 import { globToRegExp, sh } from "../../formats/text/quote.ts";
 import { masterPaths } from "../paths.ts";
 
-/** A URL of the API that does not depend on the leaving hosts. */
+/** The API URL to suggest as a replacement for a URL that refers to a leaving host. */
 export interface ApiUrl {
   /** A URL such as `https://lb-0.example.com:8443`. It has the placeholder `<name of the API>` if no name is known. */
   readonly url: string;
@@ -23,13 +23,13 @@ export interface AdviceContext {
 interface KnownFile {
   /** Absolute paths, in which `*` matches anything but a slash. */
   readonly globs: readonly string[];
-  /** Returns an instruction for the administrator. The caller adds the file's location. */
+  /** Returns instructions for editing the file manually. The caller adds the host name and the path. */
   advice(facts: AdviceContext): string;
 }
 
 const oneAtATimeAdvice = "one master at a time, each ready before the next";
 
-/** Explains how to change a kubeconfig's server. It uses KUBECONFIG, as the flag for the file is different in 3.11. */
+/** Explains how to change a kubeconfig's server. The command sets KUBECONFIG, as 3.11 names the flag differently. */
 function kubeconfigAdvice({ path, api, kubeconfig }: AdviceContext, reload: string): string {
   if (kubeconfig?.isCurrent === false)
     return "it is the server of another cluster in that file than the one its current context leads to, which does no harm";

@@ -11,7 +11,7 @@ import { tarAttributesShell } from "../archive/shell.ts";
 import { masterPaths } from "../paths.ts";
 import { digestShell } from "./ca-shell.ts";
 
-/** Writes a CA's files to stdout as a tar archive. openshift-ansible hard-links ca.crt, so links become files. */
+/** Writes a CA's files to stdout as a tar archive. Hard links, which openshift-ansible creates, are stored as files. */
 export function packCaShell(folder: string, names: readonly string[]): string {
   return [
     sh`set -u; cd ${folder} || exit 1
@@ -25,7 +25,7 @@ done
   ].join("\n");
 }
 
-/** Describes the tar archive that arrives on stdin. Only `members` are extracted. */
+/** A tar archive with a CA, which the script reads from stdin. Only the entries in `members` are extracted. */
 export interface IncomingCaArchive {
   readonly members: readonly string[];
   /** The folder in the archive that contains the CA, without leading or trailing slashes. "." is the top level. */
@@ -33,7 +33,7 @@ export interface IncomingCaArchive {
   readonly gzip: boolean;
   /** The digest of the CA's files on the source host (see `CaFacts`). The extracted files must match it. */
   readonly digest: string;
-  /** The run id, which is used in the name of the old copy: `ca.before-<run>`. */
+  /** The run id. The CA that is being replaced is kept as `ca.before-<run>`. */
   readonly run: string;
 }
 

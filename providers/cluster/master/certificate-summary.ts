@@ -26,7 +26,6 @@ export const onlyCertificatesShell = `only_certificates() { awk '/-----BEGIN / {
 
 const formatName = (name = ""): string => escapeControls(name.replaceAll("\n", ", ").slice(0, 200));
 
-/** Summarizes each certificate in a PEM text. Certificates that cannot be parsed are skipped. */
 export const summarizeCertificates = (pem: string): CertificateSummary[] =>
   parsePemCertificates(pem)
     .slice(0, maxCertsPerBundle)

@@ -81,7 +81,6 @@ export function trustedHashes(file: FileFacts | undefined): string[] {
 const splitPemBlocks = (text: string): string[] =>
   text.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
 
-/** Parses the certificates in a PEM text, skipping any that are malformed. */
 export const parsePemCertificates = (text: string): X509Certificate[] =>
   splitPemBlocks(text).flatMap((pem) => tryParseCertificate(pem) ?? []);
 

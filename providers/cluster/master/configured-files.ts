@@ -16,10 +16,9 @@ export interface ConfiguredFiles {
   readonly proxyClient: CertsAndSecrets;
 }
 
-/** Limits how many files are read from a host for one setting of master-config.yaml. */
 const maxFilesPerSetting = 100;
 
-/** Returns the values at a path of keys. Any list along the path is searched item by item. */
+/** Returns the values at a key path in a YAML document. If the path passes through a list, all items are searched. */
 function valuesAt(value: unknown, keys: readonly string[]): unknown[] {
   if (Array.isArray(value)) return value.flatMap((item) => valuesAt(item, keys));
   const [key, ...rest] = keys;
@@ -36,7 +35,7 @@ const configFolder = masterPaths.masterFolder;
 
 const apiArgumentsKey = "kubernetesMasterConfig.apiServerArguments";
 
-/** Finds the files that master-config.yaml refers to. A missing standard setting gets its default file name. */
+/** Finds the certificate and secret files in master-config.yaml. Default names are used for missing settings. */
 export function findConfiguredFiles(masterConfig: string): ConfiguredFiles {
   const settings = parseMasterSettings(masterConfig);
   const pathsAt = (keys: string | readonly string[], ...defaults: readonly string[]): string[] => {

@@ -32,7 +32,7 @@ export function lastErrorIn(log: string): string {
   return lines.map((line) => escapeControls(maskLine(line.trim()))).join(" / ");
 }
 
-/** Checks whether to show a log message: the first one, or an error that differs in more than its numbers. */
+/** Checks whether a log message is worth showing. After the first, only errors with different wording are shown. */
 export const isNewLogMessage = (message: string, previous: string): boolean =>
   message !== "" &&
   (previous === "" ||
@@ -63,5 +63,4 @@ export const parseBackOffs = (stdout: string): number[] =>
 export const hasCrashed = ({ method }: RestartRequest, backOffs: readonly number[]): boolean =>
   backOffs.length > (method === "master-restart" ? 1 : 0);
 
-/** Detects a fatal klog message or a Go panic. */
 export const isFatal = (logLine: string): boolean => fatalPattern.test(logLine);

@@ -72,7 +72,7 @@ export interface CaFacts {
   readonly certificate: readonly string[];
   /** Whether ca.key exists. */
   readonly key: boolean;
-  /** The SHA-256 of the CA's files to transfer. It is `links`, `large` or "" if it could not be computed. */
+  /** The SHA-256 of the CA's files. If hashing failed, it is `links` (symbolic links), `large` (too large) or "". */
   readonly digest: string;
 }
 
@@ -93,7 +93,7 @@ export interface MasterFacts {
   readonly disabledPods: readonly string[];
   /** Whether /var/lib/etcd/member exists. */
   readonly etcdData: boolean;
-  /** The ids of finished operations, from the file `masterPaths.finished`. Undefined if there are none. */
+  /** The ids of finished retirements and other operations, as recorded on this master. Undefined if there are none. */
   readonly finished?: readonly string[];
   readonly configChanged: number;
   /** The etcd URLs that the running API uses. Set only if master-config.yaml was edited without a restart. */
@@ -140,7 +140,7 @@ export const runsEtcd = (facts: MasterFacts): boolean =>
   facts.pods.includes(etcdPod.manifest) ||
   facts.listeners.some(({ port }) => port === etcdPod.port);
 
-/** Running controllers listen on their port even if not the leader. If `ss` is missing, only the manifest counts. */
+/** Checks the controllers' manifest and port, which even non-leaders open. Without `ss`, the port is not checked. */
 export function hasRunningControllers({ listeners, pods, readiness }: MasterFacts): boolean {
   const portsAreKnown = listeners.length > 0 || !readiness.ready;
   const isListening = listeners.some(({ port }) => port === controllersPod.port);
@@ -162,7 +162,7 @@ export function parseMasterFacts(stdout: string): MasterFacts {
   const parts = parseFramedOutput(stdout);
   const file = (name: string, path: string) => fileFromPart(parts.get(name), path);
   const [free = "", ...used] = partLines(parts.get("free"));
-  // In the `df` line, the free space is the number before the percentage. Splitting fails if a name has spaces.
+  // The free space is the number before the percentage. The line is not split, as a device name may have spaces.
   const [, freeKiB] = /^\S.*?\s(\d+)\s+\d+%\s/.exec(free) ?? [];
   const configFiles = {
     etcdConf: file("etcd.conf", masterPaths.etcdConf),

@@ -9,7 +9,7 @@ export const restartNetworkManagerCommand = "systemctl --no-block restart Networ
 export const firstStartScript = (commands: readonly string[]): string =>
   ["set -e", "exec 2>&1", ...commands].join("\n");
 
-/** Lists all commands in order, for display in the plan. */
+/** Lists the commands that prepare a new machine for its node service, for display in the plan. */
 export const formatFirstStart = ({ restartsNetworkManager, commands }: FirstStart): string[] => [
   reloadUnitsCommand,
   ...(restartsNetworkManager ? [`${restartNetworkManagerCommand}   # if it is active; then reconnect`] : []),
@@ -29,9 +29,9 @@ export const clusterDnsName = "kubernetes.default.svc.cluster.local";
 export interface FirstStart {
   /** Whether to restart NetworkManager if it is active. Its dispatcher script points /etc/resolv.conf at dnsmasq. */
   readonly restartsNetworkManager: boolean;
-  /** Commands that activate the restored settings. Each checks that its file exists, so the archive is not needed. */
+  /** Commands that activate the restored settings. Each checks for its own file, so planning needs no archive. */
   readonly commands: readonly string[];
-  /** A master that must be able to reach `ports` on the new machine. */
+  /** The existing master from which to check that `ports` on the new machine are reachable. */
   readonly from: string;
   readonly ports: readonly number[];
 }
@@ -67,7 +67,7 @@ const installKubeconfig = noteOnFailure(
   `${rootKubeconfig} could not be written`,
 );
 
-/** The container runtime is restarted last, because reloading the firewall deletes the runtime's iptables rules. */
+/** Lists the commands that activate restored settings. Docker or CRI-O is last, as a firewall reload drops its rules. */
 export const firstStartCommands = (hasFlannel: boolean): string[] => [
   "! command -v update-ca-trust || update-ca-trust extract",
   "[ ! -f /etc/sysctl.d/99-openshift.conf ] || sysctl -e -p /etc/sysctl.d/99-openshift.conf",

@@ -1,4 +1,4 @@
-/** Finds the images that a master's node needs by querying a remaining master, and builds the commands that pull them. */
+/** Queries a remaining master for the images that a new master needs, and builds the commands that pull them. */
 import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { ocSetupShell } from "../api/oc-environment.ts";

@@ -10,7 +10,7 @@ export interface PodMounts {
   readonly leftOut: readonly string[];
 }
 
-/** Paths that are not backed up, with the reason. The first match applies; an empty reason means "back it up". */
+/** Mounted paths that are not backed up, each with the reason. The first match wins; "" means: back it up. */
 const skippedPathRules: readonly [prefix: RegExp, reason: string][] = [
   [/^\/var\/lib\/etcd(\/|$)/, "etcd's data: the snapshot holds it"],
   [/^\/usr\/(?:libexec\/kubernetes|local\/etc)(\/|$)/, ""],
@@ -21,7 +21,7 @@ const skippedPathRules: readonly [prefix: RegExp, reason: string][] = [
   [/^\/$/, "the whole file system"],
 ];
 
-/** @param manifests the content of static pod manifests; invalid YAML is ignored */
+/** Splits the static pods' hostPath mounts into those to back up and those to skip. Invalid YAML is ignored. */
 export function mountsOf(manifests: readonly string[]): PodMounts {
   const paths = [...new Set(manifests.flatMap(hostPaths))].sort();
   const skipped = paths.filter((path) => reasonToSkip(path) !== "");
@@ -52,7 +52,6 @@ function hostPaths(manifest: string): string[] {
   }
 }
 
-/** Returns the `candidates` that are not inside any of `paths`. */
 export const pathsOutside = (paths: readonly string[], candidates: readonly string[]): string[] =>
   candidates.filter((path) => !paths.some((folder) => path === folder || path.startsWith(`${folder}/`)));
 

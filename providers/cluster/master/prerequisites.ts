@@ -11,7 +11,7 @@ export interface MissingPrerequisites {
   readonly images: readonly string[];
   /** The missing images that are pulled by tag, because no remaining master knows their digest. */
   readonly withoutDigest?: readonly string[];
-  /** The names of packages that the old machine had and the new one lacks, but that are not required. */
+  /** The packages that the old machine had and the new one lacks, but that OpenShift does not require. */
   readonly optionalMissing: readonly string[];
 }
 
@@ -32,7 +32,7 @@ const requiredPackages = new Set([
 
 /**
  * Lists the installed packages, in the format of a backup's packages.txt, and which of `images` the host has.
- * @param pod the kubelet's pod sandbox image; CRI-O ignores it, and uses the image in its own configuration
+ * @param sandboxImage the kubelet's pod sandbox image; CRI-O ignores it, and uses the one in its own configuration
  */
 export const prerequisitesProbe = (images: readonly string[], pod = ""): string =>
   withFramedOutput(`rpms=$(rpm -qa 2>/dev/null)
@@ -61,7 +61,7 @@ const parsePackages = (lines: readonly string[]): InstalledPackage[] =>
     return name === "" ? [] : [{ name, versionedName, installer: "yum" }];
   });
 
-/** @param packageList the text of the backup's packages.txt @throws Refusal if the probe's output is incomplete */
+/** Lists the packages of `packageList` (packages.txt) and the images that the host lacks. Throws if truncated. */
 export function parseMissingSoftware(stdout: string, packageList: string, images: readonly string[]): MissingSoftware {
   const parts = parseFramedOutput(stdout);
   if (!parts.has("images")) throw new Refusal("answer-not-understood", "it did not list its packages and images");

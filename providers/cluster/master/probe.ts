@@ -7,7 +7,7 @@ import { etcdUnit, masterPaths, nodeServiceUnits, extraCaFolders, staticPodManif
 import { caFactsShell } from "./ca-shell.ts";
 import { certificatesShell } from "./certificates.ts";
 
-/** Reads flannel's file and unit. Prints `stale` if the file changed after the unit started, as after a killed run. */
+/** Reads flannel's settings and service state. Prints `stale` if the settings changed after flanneld started. */
 const flannelProbe = `
 file flanneld ${masterPaths.flanneld}
 part service:flanneld systemctl show -p LoadState -p ActiveState -p UnitFileState -p RequiredBy -p BoundBy -p ConsistsOf flanneld.service
@@ -37,7 +37,7 @@ since=$(printf '%s\\n' "$listening" | awk -v port="$port" '$1 == port { print $3
     awk -v since="$since" -v modified="$(stat -Lc %.9Y $config)" '$1 >= since && ($2 "") == modified { print $3; exit }')
   [ -z "$copy" ] || file config-at-start "$copy"; }`;
 
-/** The maximum number of lines in the file on a master that records the ids of finished operations. */
+/** The maximum number of lines in the file `masterPaths.finished`, which lists finished retirements by id. */
 export const maxFinishedOperations = 1000;
 
 /** Reads a master's files, static pods, etcd member, API health and services. */

@@ -1,4 +1,4 @@
-/** Collects what is needed to compare a master with the others. The hashes of secrets are never shown or stored. */
+/** Collects the certificates, secret hashes and versions to compare between masters. Hashes are never shown or stored. */
 import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";

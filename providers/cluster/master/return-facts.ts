@@ -3,7 +3,7 @@ import type { FileFacts, Unknown } from "../../formats/facts.ts";
 import type { MasterFacts } from "./facts.ts";
 import type { MissingPrerequisites } from "./prerequisites.ts";
 
-/** Credentials that were destroyed on a host, and that a local archive contains. */
+/** Credential files that were destroyed on a retired master, and that can be restored from a local backup archive. */
 export interface ArchivedCredentials {
   readonly archive: string;
   /** The absolute paths of the destroyed files on the host. */
@@ -15,7 +15,7 @@ export interface ArchivedCredentials {
   readonly skipped?: readonly string[];
 }
 
-/** The `.before-*` copies on a host that mention a master that is being restored. */
+/** The backup copies of edited files (`.before-*`) on one host that mention the master being restored. */
 export interface CopyTexts {
   /** The content of the copies, newest first, keyed by the original file's path. */
   readonly texts: Readonly<Record<string, readonly string[]>>;
@@ -28,7 +28,7 @@ export interface MasterArchive {
   readonly takenAt: string;
   /** The absolute paths to restore. Folders are restored with all their content. */
   readonly paths: readonly string[];
-  /** The reasons why newer archives were skipped. */
+  /** For each newer backup archive that was not chosen, the reason why it is unusable. */
   readonly passedOver: readonly string[];
   readonly lacks: MissingPrerequisites;
   /** Notes for the plan about what is not restored or could not be checked. */
@@ -37,14 +37,14 @@ export interface MasterArchive {
 
 export interface NewMachineFacts {
   readonly archive: MasterArchive | Unknown;
-  /** The facts as they will be after the archive is restored, or the current facts if there is no archive. */
+  /** The master's predicted state after its backup is restored. If there is no usable backup, its current state. */
   readonly facts: MasterFacts;
 }
 
 export interface ReturnFacts {
-  /** The file copies that earlier runs left on each host, keyed by host name. */
+  /** The backup copies of edited files (`.before-*`) on each host, keyed by host name. */
   readonly kept: Readonly<Record<string, CopyTexts | Unknown>>;
-  /** The archived credentials of each master that lacks some, or the reason why they cannot be restored. */
+  /** For each master with destroyed credentials: where to restore them from, or why they cannot be restored. */
   readonly credentials: Readonly<Record<string, ArchivedCredentials | Unknown>>;
   /**
    * For each master whose files must still be restored: the archive to use, or the reason why no archive is usable. If

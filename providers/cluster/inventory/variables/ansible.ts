@@ -22,7 +22,7 @@ export ANSIBLE_INVENTORY_ENABLED=yaml,ini ANSIBLE_INVENTORY_UNPARSED_FAILED=true
 list() { ${sh`cd -- ${folder} && timeout ${ansibleTimeoutSeconds} ansible-inventory -i ${path} --list`} 2>/dev/null </dev/null; }
 checked list list`);
 
-/** Formats the environment for stdin, which hides it from `ps`. A vault password script may need any variable. */
+/** Formats environment variables for a script's stdin, hidden from `ps`. A vault password script may need them. */
 export const environmentAsInput = (environment: Readonly<Record<string, string | undefined>>): string =>
   Object.entries(environment)
     .filter(([name]) => /^[A-Z][A-Z\d_]*$/.test(name))

@@ -41,10 +41,7 @@ interface VariableEntry {
   readonly part: OutputPart | undefined;
 }
 
-/**
- * @param hashes the hashes of the inventory's own files
- * @param previous the result of an earlier probe; it is returned, including Ansible's output, if no file has changed
- */
+/** Parses `host_vars` and `group_vars`. Returns `previous`, including Ansible's output, if no file has changed. */
 export function parseVarsFiles(
   parts: readonly (readonly [string, OutputPart])[],
   hashes: readonly string[],

@@ -1,4 +1,4 @@
-/** Checks what a backup needs: disk space, a usable encryption key, and Linux namespaces for the backup drill. */
+/** Checks what a backup needs: disk space, a usable encryption key, and Linux namespaces to test-boot the backup. */
 import { allWithRole } from "../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../engine/model/check-result.ts";
 import { sumOf } from "../formats/collections.ts";
@@ -7,7 +7,7 @@ import { Refusal } from "../formats/text/refusal.ts";
 
 const formatMebibytes = (bytes: number) => `${Math.ceil(bytes / 2 ** 20)} MiB`;
 
-/** Requires twice the estimated disk space, both on each host that is backed up and on this machine for all copies. */
+/** Requires twice the estimated backup size to be free, on each host and on this machine, which stores all backups. */
 export const checkBackupSpace: PreflightCheck = (world, change) => {
   const { archive, directory } = change.settings.backup;
   const hostNeeds = Object.keys(allWithRole(change, "master", "etcd")).flatMap((name) => {

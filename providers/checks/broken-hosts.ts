@@ -1,4 +1,4 @@
-/** Finds the remaining hosts that are broken, so that each is refused once and not again for every symptom. */
+/** Finds the remaining hosts that are broken, so that each causes one error instead of one error for every symptom. */
 import { type ObservedMember, decideRemovals } from "../cluster/etcd/quorum.ts";
 import { stayingAs, stayingHosts, staysAs } from "../engine/model/change-hosts.ts";
 import { hasMember, observedMembers, stayingEtcd } from "../engine/model/members.ts";
@@ -7,9 +7,7 @@ import { type HostAddresses, isReachable } from "../formats/facts.ts";
 import { hasSeparateEtcd } from "../formats/roles.ts";
 import { missingRisks, undefinedIfRefused } from "../formats/text/refusal.ts";
 
-/** The names of the remaining hosts that are broken, grouped by the kind of fault. */
 export interface BrokenHosts {
-  /** Masters and etcd hosts that are unreachable. */
   readonly silent: ReadonlySet<string>;
   /** Hosts that are unreachable, or whose etcd member does not respond or cannot commit. */
   readonly etcd: ReadonlySet<string>;
@@ -27,7 +25,7 @@ export function findBrokenHosts(world: World, change: Change): BrokenHosts {
   };
 }
 
-/** Marks the etcd members whose faults are already reported as healthy, so that the quorum check does not repeat them. */
+/** Treats etcd members as healthy if their fault is already reported, so that the quorum check does not repeat it. */
 export const assumeReportedHealthy = (
   members: readonly ObservedMember[],
   isReported: (member: ObservedMember) => boolean,

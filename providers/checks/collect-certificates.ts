@@ -39,7 +39,7 @@ async function listCertificatesOf(
   return session.driver.probes.hostCertificates(host, configuredPaths);
 }
 
-/** Collects the certificate report. It never throws: failed queries are listed in `unchecked`. */
+/** Collects the certificate report. It never throws: failed queries are listed in `failedChecks`. */
 export async function collectCertificateReport(session: FactSource, world: World): Promise<CertificateReport> {
   const { probes, clock } = session.driver;
   const { masters, etcd, nodes } = session.settings;

@@ -1,4 +1,4 @@
-/** Reports masters that are degraded or cordoned, and refuses a change that needs controllers when none would run. */
+/** Reports degraded or cordoned masters, and refuses a retirement if no remaining master runs the controllers. */
 import { uncordonCommand } from "../cluster/commands.ts";
 import { controllersPod } from "../cluster/paths.ts";
 import {

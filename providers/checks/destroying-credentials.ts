@@ -12,13 +12,11 @@ import { escapeControls } from "../formats/text/quote.ts";
 export interface DestructionFacts {
   readonly world: World;
   readonly change: Change;
-  /** The hosts' identities at the last `up`. */
   readonly known: KnownIdentities;
   /** The machine id of the computer that runs this program, or empty if it has none. */
   readonly here: string;
 }
 
-/** Returns the reason why the host's credentials must not be destroyed, or undefined if they may be. */
 export function findReasonNotToDestroy(name: string, context: DestructionFacts): string | undefined {
   const facts = context.world.hosts[name];
   if (!isReachable(facts)) return `it could not be asked (${facts?.unreachable ?? "it was not looked at"})`;
@@ -39,7 +37,6 @@ function balancerProblem(name: string, { world }: DestructionFacts): string | un
   return file && `its haproxy uses files in /etc/origin or ${masterPaths.etcdFolder}, according to ${file.path}`;
 }
 
-/** Returns a problem unless the machine that answers is the retired one, and is not in use for anything else. */
 function machineProblem(
   name: string,
   { identity }: MasterFacts,
@@ -68,7 +65,6 @@ function machineProblem(
     : `${duplicate[0]} has the same machine id, so nobody can tell which of the two answers`;
 }
 
-/** Returns a problem if the host is still in the cluster, or if the cluster cannot be queried. */
 function clusterProblem(name: string, { world, change }: DestructionFacts): string | undefined {
   if (isTraceUnknown(world, change)) return "no master that stays could say whether the cluster still has it";
   const { members, node, serves } = clusterTraceOf(name, world, change);

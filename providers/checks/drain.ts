@@ -33,7 +33,7 @@ export const checkDrains: PreflightCheck = (world, change) => {
       transient: [],
       notes: [],
     };
-    // Another check refuses an unreachable host. List its pod risks too, so that all can be acknowledged at once.
+    // Another check refuses an unreachable host. Report its pods too, so the user can acknowledge all risks at once.
     if (!isReachable(world.hosts[name]) && !isAcknowledgedGone(name, world, change)) return [podRisks];
     const nodes = isReachable(world.cluster) ? world.cluster.nodes : [];
     const deletesPods = pods.some(isFinished) && nodes.some((node) => node.name === name && !node.unschedulable);
@@ -67,7 +67,7 @@ function refuseRiskyPods(name: string, evictable: readonly PodFacts[], acknowled
   ];
 }
 
-/** Checks a dry run of the drain. A refusal caused by a PDB is temporary, because it may clear when the pods become ready. */
+/** Checks a dry run of the drain. A block by a PDB counts as temporary, because it may clear once pods are ready. */
 function checkDrainDryRun(name: string, pods: readonly PodFacts[], world: World, change: Change): PreflightResult {
   const facts = world.budgets ?? { unknown: "they were not asked" };
   const note = `${name}: the drain ${describeDrain(pods, podsToMove(name, world))}`;
@@ -113,7 +113,6 @@ function checkDrainDryRun(name: string, pods: readonly PodFacts[], world: World,
   return result;
 }
 
-/** Example output: `moves 1 pod (demo/web-1) and deletes 1 that ended (demo/job-1), with logs and local data; …`. */
 function describeDrain(pods: readonly PodFacts[], moving: readonly PodFacts[]): string {
   const listPods = (items: readonly PodFacts[]) =>
     items.length === 0 ? "" : ` (${listFirstFive(items.map(namespacedName))})`;
@@ -140,7 +139,6 @@ function pdbRemedy({ healthy, expected }: { healthy: number; expected: number })
   return healthy < expected ? `repair the pods that are not healthy, or ${advice}` : advice;
 }
 
-/** Describes the state of a host that is already cordoned or out of a pool, for example after an earlier run. */
 const describeCordonState = (name: string, world: World, change: Change): string =>
   isCordonedOrOutOfPool(name, world, change)
     ? `. Until then ${name} stays as it is: ${describeNodeStatus(nodeServiceStatus(world, change, name))}`

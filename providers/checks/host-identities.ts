@@ -52,18 +52,16 @@ export function isChangeAccepted(
   );
 }
 
-/** Returns the host's current machine id if the user has acknowledged that specific id. */
 export function confirmedMachineId(name: string, { hosts }: World, { settings }: Change): string | undefined {
   const id = ifReachable(hosts[name])?.identity.machineId ?? "";
   return acknowledgedMachines(name, settings).some((prefix) => id.startsWith(prefix)) ? id : undefined;
 }
 
-/** Returns the load balancers that an earlier run knew and that are no longer declared. */
 export const undeclaredBalancers = (world: World, change: Change, known: KnownIdentities): string[] => [
   ...new Set([...undeclaredBalancerHosts(world, change, known), ...deletedSharedBalancers(change)]),
 ];
 
-/** Returns the undeclared hosts that were only load balancers. A host that was just renamed is left out. */
+/** Returns the dedicated load balancer hosts that were deleted from the configuration. Renamed hosts are left out. */
 function undeclaredBalancerHosts(world: World, change: Change, known: KnownIdentities): string[] {
   const { settings } = change;
   const machineIds = new Set(Object.values(currentIdentities(world, change)).map(({ machine }) => machine));
@@ -112,13 +110,12 @@ export interface LastUp {
   readonly known: KnownIdentities;
   /** The masters at the last `up`. Undefined in the first run, which adopts the cluster. */
   readonly before?: HostAddresses | undefined;
-  /** The risks that were acknowledged at the last `up`. */
   readonly acknowledged: readonly string[];
 }
 
 /**
- * Returns the identities to store. A machine or member id is kept until a new one is acknowledged, but a Node may
- * change freely. Unreachable and retired hosts keep their identity. A master that is declared again gets a new one.
+ * Returns the host identities to store. A stored machine id or etcd member id is replaced only if the user acknowledges
+ * the new id. Unreachable and retired hosts keep their identity. A newly declared master gets a new one.
  */
 export function identitiesToKeep(
   world: World,
@@ -147,7 +144,7 @@ export function identitiesToKeep(
   return Object.fromEntries(identities);
 }
 
-/** Returns a leaving master's identity. After an unfinished machine replacement, its Node shows which machine it is. */
+/** Returns a leaving master's identity. If its machine was being replaced, the machine id is taken from its Node. */
 export function retiringIdentity(name: string, ledger: Ledger, { cluster }: World): Identity {
   const { identity = {}, operations: { master } = {} } = ledger.hosts[name] ?? {};
   if (!isReturn(master) || !isUnfinished(master) || master.source !== "archive") return identity;
@@ -156,8 +153,8 @@ export function retiringIdentity(name: string, ledger: Ledger, { cluster }: Worl
 }
 
 /**
- * Returns the stored identities without the ids that the decided operations will change. A rejoining member gets a new
- * id, a returning master also gets a new Node, and an etcd host that is declared again may be another machine.
+ * Returns the stored host identities without the ids that this run will change. A rejoining etcd member gets a new id,
+ * a returning master also gets a new Node, and an etcd host that is declared again may be another machine.
  */
 export const clearReplacedIdentities = (
   before: Ledger,

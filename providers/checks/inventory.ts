@@ -53,7 +53,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
   const withHostPrefix = (note: string) => `${host ?? "this machine"}: ${escapeControls(note)}`;
   const ansibleResults = ansibleNotes(world).map(withHostPrefix);
   const notFound = undefinedIfRefused(() => hiddenHostNotes(texts.read(), world, change, before ?? {})) ?? [];
-  // Unread files are only a routine note, because any refusal or note about a missing host lists them again.
+  // Unread inventory files are a low-priority note, because any message about a missing host lists them again.
   const routine = [
     ...unreadNotes.map(withHostPrefix),
     ...(world.ansible !== undefined && "agrees" in world.ansible ? ansibleResults : []),
@@ -68,7 +68,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
     ].map(withHostPrefix),
     ...ansibleResults,
   ];
-  // Refuse a new master that the playbooks would not know, but only in the first run or if another master leaves.
+  // A new master that the inventory lacks is refused only in the first run, or if another master leaves.
   const isRefused = ({ about }: Refusal): boolean =>
     before === undefined || (!(about in before) && leavingMasters(change).some((name) => name in before));
   const missingNotes = refusalTexts(missingRefusals.filter((refusal) => !isRefused(refusal)));
@@ -107,10 +107,9 @@ function* inventoryFileNotes(inventory: InventoryFacts, world: World, change: Ch
   );
 }
 
-/** At most this many notes of one kind are shown. The rest are summarized as a count. */
 const maxNotesOfKind = 10;
 
-/** Replaces surplus notes with "<count> more <others>". At least two are omitted, so `others` must be a plural. */
+/** Replaces surplus notes with a line such as "3 more files". The count is at least 2, so `pluralText` is a plural. */
 const limitNotes = (notes: readonly string[], others: string): readonly string[] =>
   notes.length <= maxNotesOfKind + 1
     ? notes
@@ -152,7 +151,7 @@ function notesAfterEdit(inventory: InventoryFacts, world: World, change: Change)
   ];
 }
 
-/** Returns a quick test of whether the text may contain a name or IPv4 address, to avoid a full search for every host. */
+/** Returns a quick test of whether the text may contain a given host name or IPv4 address, to avoid full searches. */
 function mentionFilter(text: string): (word: string) => boolean {
   const unescaped = text.replaceAll(/\\[nrt]/gi, " ").replaceAll(/\\(?=[.-])/g, "");
   const words = new Set(unescaped.match(/[\w.-]+/g)?.map(canonicalAddress));
@@ -172,7 +171,7 @@ function hiddenHostNotes(inventories: Inventories, world: World, change: Change,
   const templateReason = `the ansible_host of ${truncatedList(templateHosts, 10)} is a template ({{ … }}) or encrypted, which is not resolved: if one of them is meant, take it out by hand`;
   const reasons = [...(templateHosts.length === 0 ? [] : [templateReason]), ...unreadVariableNotes(inventories.beside)];
   if (reasons.length > 0) return reasons.map((reason) => note(notFound, reason));
-  // The inventory is edited after the Node is deleted, so an earlier run may have removed a host that has no Node.
+  // A retirement deletes the Node before it edits the inventory, so a host without a Node may rightly be missing.
   const nodeNames = new Set(ifReachable(world.cluster)?.nodes.map(({ name }) => name));
   const nodes = notFound.filter((name) => leavesAsNode(name, change) && nodeNames.has(name));
   const remedy = "so no line goes for that: if one stands there under another name, take it out by hand";

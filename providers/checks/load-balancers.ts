@@ -122,7 +122,6 @@ function checkLoadBalancer(
   return { refusals, transient, notes };
 }
 
-/** Describes why the API does not respond through haproxy, with haproxy's bind addresses if they may be the cause. */
 function describeNoResponse(name: string, facts: BalancerFacts, binds: readonly Bind[], api: string): string {
   const answer = facts.listening ? `${facts.through.asked}: ${facts.through.seen}` : "nothing listens on that port";
   const bindsElsewhere = binds.length > 0 && !binds.some((bind) => isBoundAt(bind, api));
@@ -158,7 +157,6 @@ const runtimeDisabledNotes = (
         `${name}: ${entry.server} of ${entry.section} was taken out of service at run time; a reload puts it back: mark it \`disabled\` in ${entry.file} if it is to stay out`,
     );
 
-/** Warns if a reload cannot be verified through haproxy's statistics, or may drop connections. */
 function* reloadNotes(name: string, facts: BalancerFacts): Generator<string> {
   // In haproxy 2.6, workers keep the sockets on reload without `expose-fd listeners`. Older versions are untested.
   const hasLine = (line: RegExp) => facts.config.files.some(({ text }) => line.test(text));
@@ -215,7 +213,7 @@ export const poolsLeftEmpty = (world: World, change: Change): PoolAtRisk[] =>
     return (sections ?? []).map((section) => ({ balancer, section, risk: loneServerRisk(backendOf(section)) }));
   });
 
-/** Returns the change with all `lone-server` risks acknowledged, so that other checks can find further problems. */
+/** Returns the change with every `lone-server` risk acknowledged, so that it does not hide problems from other checks. */
 export const withLoneServersAccepted = (world: World, change: Change): Change => ({
   ...change,
   settings: {
@@ -248,7 +246,7 @@ export const checkLoneServers: PreflightCheck = (world, change) => {
   };
 };
 
-/** Refuses to empty these pools unless acknowledged. All are reported at once, while a planner stops at the first. */
+/** Refuses to leave a haproxy pool empty unless acknowledged. Unlike planning, this reports all such pools at once. */
 export function checkEmptiedPools(pools: readonly PoolAtRisk[], change: Change): PreflightResult {
   return mergeCheckResults(
     [...groupBy(pools, ({ section }) => section)].map(([section, group]) => {

@@ -20,7 +20,6 @@ import { isReachable } from "../formats/facts.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
 
-/** For each host that is gone, reports which steps are skipped and what to do if the machine comes back. */
 export const checkGoneHosts: PreflightCheck = (world, change) => ({
   notes: retiringHosts(change)
     .filter((name) => isAcknowledgedGone(name, world, change))
@@ -84,7 +83,7 @@ export const checkControllersLease: PreflightCheck = (world, change) => {
   return { notes: [note], routine: [note] };
 };
 
-/** Warns that with `restart: later` the APIs keep the old etcd endpoints, so etcd must not be started there. */
+/** With `restart: later` the APIs keep the removed etcd endpoints, so this warns not to start etcd on those hosts. */
 export const checkWaitingRestarts: PreflightCheck = (world, change) => {
   const restartedLater = mastersRestartedAfterReturn(world, change);
   if (restartedLater.length > 0)

@@ -47,7 +47,7 @@ export const checkUndeclaredNodes: PreflightCheck = (world, change) => {
   };
 };
 
-/** Reports comments in etcd.conf that lack a `#`, which a shell would run. They may hold secrets, so they are not shown. */
+/** Reports comment lines in etcd.conf that lack a `#`, since a shell runs them. Their text may be secret and is hidden. */
 export const checkUnmarkedComments: PreflightCheck = ({ hosts }, change) => {
   const places = Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
     const facts = ifReachable(hosts[host]);

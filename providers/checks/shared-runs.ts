@@ -47,7 +47,7 @@ type Conflict = readonly [
 const conflicts: readonly Conflict[] = [
   [["return", "replacement"], ["return", "replacement"], "return-not-alone"],
   [returnKinds, ["retirement", "member removal", ...rejoinKinds, "completion"], "return-not-alone"],
-  // A returning master would not be added to a half-retired master's files. A lost master is still listed in them.
+  // A returning master would not be added to the files of a half-retired master. A replaced master is still in them.
   [["return", "replacement"], ["reversal"], "return-not-alone", isListedReplacement],
   [["rejoin"], ["rejoin"], "join-not-alone"],
   [rejoinKinds, ["retirement", "member removal"], "join-not-alone"],
@@ -69,7 +69,7 @@ export interface SharedRun {
   readonly left: readonly string[];
 }
 
-/** Checks which operations can run together. `presentNodes` lists the leaving nodes whose Node objects still exist. */
+/** Checks which retirements and returns can share this run. `presentNodes` lists leaving nodes that still have a Node. */
 export function combineOperations(decided: Ledger, input: DecisionInput, presentNodes: readonly string[]): SharedRun {
   const present = new Set(presentNodes);
   const operations = listOperations(decided)
@@ -84,7 +84,7 @@ export function combineOperations(decided: Ledger, input: DecisionInput, present
     const followsReturn = hasReturn && operation.followUp === true;
     if (kind !== "completion" || !(hasOtherWork || followsReturn)) continue;
     const hasWork = !isReturn(operation) || isMissingFromLists(name, input) || isDisabledInPools(name, input);
-    // The master already works, so adding it to the lists can wait for more urgent operations.
+    // The master already works, so adding it to host lists and pools can wait until the more urgent work is done.
     const mustWait = hasKind("replacement") || followsReturn;
     if (!hasWork) updates.set(operation.id, settleOperation(operation, input));
     else if (mustWait) updates.set(operation.id, { state: "waiting" });
@@ -105,7 +105,6 @@ export function combineOperations(decided: Ledger, input: DecisionInput, present
   };
 }
 
-/** Checks whether a master returns without an etcd member while the APIs still list it as one. */
 const staysListedAsMember = ({ name, operation }: RunOperation, input: DecisionInput): boolean =>
   isReturn(operation) && !operation.roles.includes("etcd") && isListedAsMember(name, input);
 
@@ -121,7 +120,7 @@ function asRunOperation(listed: ListedOperation, input: DecisionInput): RunOpera
   const kind = kindOf(listed, input);
   const before = input.ledger.hosts[name]?.operations?.[role];
   const hasStarted = before?.state === "open" || before?.id === operation.id;
-  // A retirement that the first run finds was begun by an earlier run whose Pulumi state is lost, so it is not new.
+  // In the first run, any retirement was begun by an earlier run whose Pulumi state is lost, so it is not new.
   const isNew = !hasStarted && !input.isFirstRun && operation.listsOnly !== true;
   const facts = input.world.hosts[name];
   const isLost = role === "master" && (!isReachable(facts) || isFreshInstall(facts));

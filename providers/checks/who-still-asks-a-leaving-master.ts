@@ -35,7 +35,7 @@ const refuseClients = (all: readonly Finding[]): Refusal[] =>
     ),
   );
 
-/** Refuses if cluster queries fail because `oc` points to a leaving master. Other refusals would only be symptoms. */
+/** Refuses if cluster queries fail because `oc` points to a leaving master. Any other error would follow from this. */
 export function refuseOcOnLeavingMaster(world: World, change: Change): Refusal[] {
   if (isReachable(world.cluster) && world.cluster.unknown.length === 0) return [];
   const all = leftoverFindings(world, change);
@@ -60,7 +60,6 @@ export const checkLeftovers: PreflightCheck = (world, change) => {
   };
 };
 
-/** Lists the references to remove manually, such as `/etc/hosts names master-3 on 6 hosts (line 8)`. */
 function describeManualFixes(all: readonly Finding[]): string[] {
   const manualFixes = all.filter(({ outcome, isHarmless }) => needsManualFix(outcome) && !isHarmless);
   return [...groupBy(manualFixes, ({ what }) => what)].map(([what, group]) => {

@@ -1,4 +1,4 @@
-/** Reports what depends on each host that is being retired, and refuses an unacknowledged loss. */
+/** Reports what depends on each leaving host, and refuses to lose data or services unless the user acknowledges it. */
 import { isCordonedOrOutOfPool } from "../../actions/drain/node-status.ts";
 import { formatTakenIp, planEgressRestore } from "../../actions/remembered-egress.ts";
 import { isManifestDisabled } from "../../cluster/master/facts.ts";
@@ -17,7 +17,6 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { findDependents, hostsLeavingCluster } from "./dependents.ts";
 
-/** Returns the hosts whose retirement an earlier run accepted but did not finish. */
 export const resumedRetirements = (storedLedger: Ledger): string[] =>
   listOperations(storedLedger).flatMap(({ name, operation }) =>
     operation.direction === "out" && isUnfinished(operation) ? [name] : [],
@@ -27,8 +26,8 @@ export const checkDependents = (world: World, change: Change, resumed: readonly 
   mergeCheckResults(hostsLeavingCluster(change).map((name) => checkHost(name, world, change, resumed.includes(name))));
 
 /**
- * Records each host's dependents with its retirement, for the plan, the summary and the report. Once a retirement has
- * begun, earlier findings are kept, because the data of an evicted pod can no longer be found through that pod.
+ * Stores what depends on each leaving host, for the plan summary and the report. Once a retirement has begun, earlier
+ * findings are kept, because the data of an evicted pod can no longer be found through that pod.
  * @param change must list the leaving nodes among its leaving hosts
  */
 export function withRecordedDependents(
@@ -82,10 +81,7 @@ const refuseLoss = (text: string, subject: string, { code, risk, remedy }: Loss)
     risks: [risk],
   });
 
-/**
- * A master needs two of three signs: an earlier run, stopped controllers, and a cordon or pool removal. One is not
- * enough, because the run may have failed before any change, and an administrator may have caused the other two.
- */
+/** A master must show two of three signs, since a run that failed early or an administrator could cause any one sign. */
 function hasRetirementBegun(name: string, world: World, change: Change, isResumed: boolean): boolean {
   const facts = ifReachable(world.hosts[name]);
   if (!leavesAs(name, change, "node"))

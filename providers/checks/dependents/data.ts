@@ -42,7 +42,6 @@ const dataLoss = (name: string, remedy = "move the data to another host"): Loss 
 
 const volumeName = ({ name, claim }: PersistentVolume): string => (claim === "" ? name : `${name} (${claim})`);
 
-/** Example output: `the NFS volume pv-1 (demo/data)`, or `7 NFS volumes: pv-1, …`. */
 const listVolumes = (kind: string, names: readonly string[]): string =>
   names.length === 1
     ? `the ${kind} volume ${names.join()}`
@@ -139,7 +138,7 @@ function findStorageServers(name: string, world: World, change: Change): Depende
     .filter((pod) => !hasPodTerminated(pod) && isStorageServer(pod))
     .map((pod) => {
       const { selector } = podsOf(world).find((other) => other.name === pod.name && other.node === node) ?? {};
-      // Do not advise removing built-in labels, such as the Node's role, which a project's node selector adds.
+      // Do not advise removing built-in labels such as the Node's role. They come from the project's node selector.
       const labelKeys = [...(selector?.keys() ?? [])].filter((key) => !key.includes("kubernetes.io/"));
       const labels = pod.owner === "DaemonSet" ? labelKeys.map((key) => `${key}-`) : [];
       const moveAdvice = pod.controller.includes("gluster") ? glusterRemedy : "move its replicas to other hosts";
@@ -184,7 +183,7 @@ function aliasesOf(name: string, { cluster, hosts }: World, change: Change): str
     .map(canonicalAddress);
 }
 
-/** Returns a test of whether a storage server name refers to this host. The test gives undefined if it cannot tell. */
+/** Returns a function that checks whether a storage server is this host. The function returns undefined if unsure. */
 export function serverMatcher(
   name: string,
   { resolved }: ServerAddresses,

@@ -6,11 +6,7 @@ import { findStoredData } from "./data.ts";
 import { findEgressProjects } from "./egress.ts";
 import { findStrandedWorkloads } from "./workloads.ts";
 
-/**
- * Returns the masters, nodes and etcd hosts whose Node or whole machine leaves the cluster. A host that only leaves
- * etcd, or is only removed from configuration files, is not included.
- * @param change must list the leaving nodes among its leaving hosts
- */
+/** Returns the hosts whose Node or whole machine leaves. `change` must list the leaving nodes among its leaving hosts. */
 export function hostsLeavingCluster(change: Change): string[] {
   const undeclared = new Set(fullyLeavingHosts(change));
   return Object.entries(leavingHosts(change)).flatMap(([name, { roles }]) =>

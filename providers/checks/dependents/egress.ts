@@ -50,7 +50,6 @@ export function findEgressProjects(name: string, world: World, change: Change): 
   return { found: dependents };
 }
 
-/** Returns the HostSubnets of the remaining Nodes that are Ready, with masters sorted last. */
 function remainingSubnets({ subnets }: EgressFacts, { cluster }: World, change: Change): HostSubnet[] {
   const byName = new Map(subnets.map((subnet) => [subnet.name, subnet]));
   return (ifReachable(cluster)?.nodes ?? [])
@@ -59,7 +58,7 @@ function remainingSubnets({ subnets }: EgressFacts, { cluster }: World, change: 
     .flatMap(({ name, called = name }) => byName.get(called) ?? []);
 }
 
-/** OpenShift 3.11 assigns an IP to a Node with matching `egressCIDRs` only if the project has no other egress IP. */
+/** OpenShift 3.11 assigns an egress IP automatically (by `egressCIDRs`) only if the project has just that one IP. */
 const canTakeOverEgress = ({ egressIPs, egressCIDRs }: HostSubnet, project: EgressProject): boolean =>
   project.egressIPs.some(
     (ip) =>

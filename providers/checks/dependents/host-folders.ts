@@ -41,10 +41,7 @@ export interface VolumesOnHost {
   readonly possible: readonly PersistentVolume[];
 }
 
-/**
- * A volume is on a host if a pod on that host writes to it, or if the volume's node affinity or the node name recorded
- * by its provisioner matches this host and no remaining host.
- */
+/** Finds a host's volumes by the pods that write to them, or else by their recorded node name or node affinity. */
 export function findVolumesOnHost(
   name: string,
   volumes: readonly PersistentVolume[],

@@ -42,7 +42,7 @@ import { isAddress, mastersWithoutEtcd } from "../../formats/settings.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { formerMembers } from "./former-members.ts";
 
-/** `masters` holds the operations already decided for the masters, and `retiring` the masters that may leave now. */
+/** Decides which etcd members are removed or rejoin, given the operations that were already decided for the masters. */
 export function decideEtcdOperations(
   input: DecisionInput,
   masters: Operations<"master">,
@@ -80,7 +80,7 @@ export function decideEtcdOperations(
   return { ...earlier, ...returnsWithoutMember(input, kept), ...removals, ...rejoins };
 }
 
-/** A master that returns with `etcd: false` is recorded as having had its member removed, so that it can rejoin later. */
+/** If a master returns with `etcd: false`, records its etcd member as removed, so that the member can rejoin later. */
 const returnsWithoutMember = (
   { ledger, world, change, newId }: DecisionInput,
   kept: Operations<"etcd">,
@@ -94,7 +94,6 @@ const returnsWithoutMember = (
     return { id: newId("etcd", name), address, roles: ["etcd"], state: "superseded", direction: "out" };
   });
 
-/** Returns the member removals that are open in this run. `kept` holds the earlier operations that still apply. */
 function decideMemberRemovals(
   input: DecisionInput,
   kept: Operations<"etcd">,
@@ -139,7 +138,7 @@ function decideRejoin(name: string, address: string, input: DecisionInput): Oper
   const { ledger, world, change, newId } = input;
   const lastOperation = ledger.hosts[name]?.operations?.etcd;
   const rejoinChange = withRejoining(change, [name]);
-  /** Checks whether the rejoin still needs a step that matches. If planning is refused, it is assumed that it does. */
+  /** Checks whether the rejoin's plan still has a step that `isRelevant` accepts. Returns true if planning fails. */
   const needsStep = (isRelevant: (step: Step) => boolean): boolean =>
     [...clusterPlanners(change), change.planners.inventoryReturn].some(
       (plan) => undefinedIfRefused(() => plan(world, rejoinChange))?.some(isRelevant) ?? true,
@@ -161,7 +160,7 @@ function decideRejoin(name: string, address: string, input: DecisionInput): Oper
     : settleOperation(rejoin, input);
 }
 
-/** Finds etcd hosts that an older release stored only by member id, and takes their addresses from the peer URLs. */
+/** Finds etcd hosts whose stored state has a member id but no address, and takes the address from the peer URL. */
 function unlistedEtcdHosts(world: World, change: Change, ledger: Ledger): HostAddresses {
   const [masters, etcdHosts] = [declaredHostsIn(ledger, "master"), declaredHostsIn(ledger, "etcd")];
   const [known, removals] = [fieldByHost(ledger, "identity"), removalsOn(ledger, "etcd")];
@@ -182,7 +181,6 @@ function unlistedEtcdHosts(world: World, change: Change, ledger: Ledger): HostAd
   return filterKeys(peerAddresses, (name) => !(name in change.settings.etcd.hosts));
 }
 
-/** Returns the masters with `etcd: false` that still have an etcd member, process or manifest to remove. */
 function mastersLeavingEtcd(world: World, change: Change, earlier: ClusterHosts): HostAddresses {
   const members = stayingEtcd(world, change)?.etcd.members ?? [];
   return filterKeys(stayingAs(change, "master"), (name) => {
@@ -194,7 +192,7 @@ function mastersLeavingEtcd(world: World, change: Change, earlier: ClusterHosts)
   });
 }
 
-/** Checks whether an unfinished member removal should continue. It does not if the host now has a different member. */
+/** Checks whether to resume an unfinished etcd member removal. It is dropped if the host now has a different member. */
 function shouldResumeRemoval(name: string, world: World, change: Change, known: KnownIdentities): boolean {
   const members = matchingMembers(name, change, stayingEtcd(world, change)?.etcd.members ?? []);
   const isMemberToRemove = ({ id }: { readonly id: string }): boolean =>

@@ -46,7 +46,6 @@ export function refuseNoRemainingEtcd(world: World, change: Change): Refusal[] {
 const etcdUrlsOf = (facts: World["hosts"][string] | undefined): string[] =>
   (isReachable(facts) && undefinedIfRefused(() => clientUrls(facts.files.masterConfig?.text ?? ""))) || [];
 
-/** Checks whether a master's master-config.yaml lists the host in `etcdClientInfo.urls`. */
 export const listsEtcdHost = (facts: World["hosts"][string] | undefined, host: HostIdentity): boolean =>
   etcdUrlsOf(facts).some((url) => isAddressOf(host, hostAndPort(url)?.host ?? ""));
 
@@ -161,7 +160,7 @@ function noMemberAdvice(name: string, { hosts }: World, change: Change): string 
   return `if its member was removed on purpose, ${removalAdvice}, and \`pulumi up\` takes out what is left of it`;
 }
 
-/** Checks that each member's manifest points to its own etcd endpoint, since any member may be used for the snapshot. */
+/** Checks that each etcd manifest points to its own host's endpoint, since the snapshot may be taken on any member. */
 export const checkEtcdEndpoints: PreflightCheck = (world, change) => ({
   refusals: Object.keys(stayingAs(change, "etcd")).flatMap((name) =>
     catchRefusals(() => snapshotEndpoint(name, world, change)),

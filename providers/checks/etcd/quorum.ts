@@ -40,7 +40,7 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
   const current = quorumState(allMembers);
   const decision = decideRemovals(memberRemovalInput(assumeReportedHealthy(allMembers, isReported), change));
   const remaining = quorumState(allMembers.filter((member) => !isLeaving(member.name, change)));
-  // An interrupted run may have removed the member already, but the risk must still be acknowledged.
+  // An interrupted run may have removed the member already, but a low or even member count must still be acknowledged.
   const isCountChecked = decision.reasons.length > 0 || allMembers.some((member) => isLeaving(member.name, change));
   const left = [
     ...(isCountChecked || !leavingMasters(change).some((name) => hadMember(world, change, name))
@@ -69,7 +69,7 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
   };
 };
 
-/** Returns the member count risks that would arise once `host-gone` is acknowledged, so that all are shown at once. */
+/** Checks the member count as if the unreachable hosts were removed, so that the user sees all risks at once. */
 function refuseCountIfGone(
   allMembers: readonly ObservedMember[],
   goneIds: readonly string[],
@@ -115,7 +115,6 @@ function describeMemberRemoval({ name, id, before, after }: MemberRemoval): stri
   return `etcd loses ${name} (${id}): ${formatQuorum(before)} → ${formatQuorum(after)}`;
 }
 
-/** Example output: `etcd 4→3: tolerates 1 failure, as before (quorum 2)`. */
 export function describeTolerance(before: QuorumState, after = before): string {
   // Without a quorum the tolerance is negative, which is shown as zero.
   const [was = 0, is = 0] = [before, after].map(({ tolerance }) => Math.max(0, tolerance));

@@ -34,7 +34,6 @@ export const newAction = (
 
 const distinctValues = (lists: readonly (readonly string[])[]): string[] => [...new Set(lists.flat())];
 
-/** Merges actions that have the same title and commands into one action for all their hosts. */
 export function groupActions(actions: readonly FollowUpAction[]): FollowUpAction[] {
   const groups = groupBy(actions, ({ kind, title, commands }) => JSON.stringify([kind, title, commands]));
   return [...groups.values()]

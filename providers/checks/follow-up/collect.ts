@@ -42,11 +42,11 @@ const maxHostsPerSearch = 100;
 interface CheckContext extends StoredRetirements {
   readonly session: Session;
   readonly world: World;
-  /** The configured hosts as a `Change` in which no host leaves or returns. */
+  /** Describes the configured cluster as it is, with no host leaving or returning. */
   readonly idleChange: Change;
 }
 
-/** Checks the retired hosts in `names`. It changes nothing, and does not throw if a host fails. */
+/** Collects the current state of the retired hosts in `names`. It changes nothing, and does not throw if a host fails. */
 export async function collectFollowUp(
   session: Session,
   stored: StoredRetirements,
@@ -55,7 +55,7 @@ export async function collectFollowUp(
   if (names.length === 0) return { hosts: [], searches: [], awaitingRestart: [] };
   const basis = session.chain.changeBasis(session.settings);
   const retiringChange = changeThatRetires(names, stored.ledger, basis);
-  // Retired hosts are no longer in the configuration, so add their stored SSH settings to the change.
+  // Retired hosts are no longer in the configuration, so their SSH settings are taken from the stored state.
   const queryChange = withLogIns(changeOf(withoutOpenOperations(stored.ledger), basis), loginsOf(retiringChange));
   const { world: observed, change: idleChange } = await session.collectFacts(queryChange, undefined, ["allNodes"]);
   const ledger = closeFinishedOperations(stored.ledger, observed, idleChange);

@@ -27,7 +27,6 @@ export interface FormerHost {
   readonly state: FormerHostState;
   /** The machine still has a role in the cluster, so its disk must not be wiped. */
   readonly keepsRole: boolean;
-  /** Descriptions of the data that the host currently serves or stores. */
   readonly data: readonly string[];
 }
 

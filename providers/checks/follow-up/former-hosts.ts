@@ -1,4 +1,4 @@
-/** Finds the retired hosts in the ledger, and determines their current state in the cluster. */
+/** Finds the retired hosts in the stored state, and checks whether the cluster still has them. */
 import { changeOf, withoutOpenOperations } from "../../engine/ledger/change.ts";
 import {
   type HostRecord,
@@ -20,7 +20,7 @@ import { ifReachable } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { FormerHostState } from "./facts.ts";
 
-/** Returns the operation that retired each host. Operations that only edited lists of hosts are ignored. */
+/** Returns each retired host's retirement record, unless that retirement only edited lists of hosts. */
 export const retirementsByHost = ({ hosts }: Ledger): Record<string, Removal> =>
   mapValues(hosts, (record) => {
     const { removal } = retirementIn(record) ?? {};
@@ -39,7 +39,7 @@ export function changeThatRetires(names: readonly string[], ledger: Ledger, basi
 export const storedMachineIdOf = ({ identity, node }: HostRecord = {}): string | undefined =>
   identity?.machine ?? node?.machine;
 
-/** Returns a retired host's state if it must not be contacted, or else undefined. `change` must list it as leaving. */
+/** Returns a retired host's state if the cluster shows that SSH must not be tried. `change` must list it as leaving. */
 export function stateInCluster(
   name: string,
   { removal, machine }: { readonly removal: Removal; readonly machine: string | undefined },

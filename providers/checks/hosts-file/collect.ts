@@ -17,7 +17,6 @@ import { entryOwnerFinder, namePatterns } from "./verdicts.ts";
 /** The search command includes the name of every retired host, and a command line is limited to 128 KiB. */
 const maxNamesPerSearch = 50;
 
-/** Collects `world.hostsCleanup` if any retired host's entries still have to be deleted. */
 export async function collectHostsCleanup(
   session: FactSource,
   world: World,
@@ -39,11 +38,7 @@ export async function collectHostsCleanup(
   return { hostsCleanup: await collectCleanupFacts(session, { ...world, ...storage }, withRetired, keepReasons) };
 }
 
-/**
- * @param world must include the cluster's storage facts
- * @param change a change in which the retired hosts leave
- * @param keepReasons for each retired host, why its entries cannot be deleted yet, if a reason is already known
- */
+/** Requires storage facts in `world`, and a `change` in which the retired hosts (the keys of `keepReasons`) leave. */
 export async function collectCleanupFacts(
   session: FactSource,
   world: World,
@@ -89,7 +84,7 @@ const referencesInUse = ({ named, kubeconfigs = [] }: HostLeftovers): FileMentio
     return mention.path === hostsFilePath || lines.length === 0 ? [] : [{ ...mention, lines }];
   });
 
-/** Collects backups of /etc/hosts if a master returns. Nodes can be many, so they are read only if cleanup is in use. */
+/** Reads the backups of /etc/hosts if a master returns. Nodes can be many, so they are skipped if cleanup is not used. */
 export async function collectRestorableFiles(
   session: FactSource,
   world: World,

@@ -1,4 +1,4 @@
-/** Decides which retired hosts should have their /etc/hosts entries deleted, before any of those files is read. */
+/** Decides which retired hosts are due to be deleted from /etc/hosts. This needs no access to the files themselves. */
 import { etcHostsMarker, recordedMarkers } from "../../engine/ledger/finished-operations.ts";
 import { withHostNames, withLeaving } from "../../engine/model/change-edits.ts";
 import { hasOperation, hostNamesOf, leavesAs, leavingHosts, uncleanedHosts } from "../../engine/model/change-hosts.ts";
@@ -14,7 +14,7 @@ import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
-/** Adds the retired hosts that may still be in /etc/hosts to the leaving hosts, so that their names can be looked up. */
+/** Marks the retired hosts that may still be in /etc/hosts as leaving, so that their names can be looked up. */
 export function withCleanupHostsLeaving(change: Change): Change {
   const retired = filterKeys(uncleanedHosts(change), (name) => !(name in leavingHosts(change)));
   const named = withHostNames(change, { ...mapValues(retired, ({ names }) => names), ...hostNamesOf(change) });
@@ -36,7 +36,7 @@ export function findCleanupBlocker(world: World, change: Change): string | undef
   return pendingRestarts?.length === 0 ? undefined : "an API restart is pending (openshift-masters:restart is later)";
 }
 
-/** Describes how the cluster still uses the host after `change`, if it does. `withRetired` must list it as leaving. */
+/** Describes what will still use a retired host's name or address. `cleanupChange` must list the host as leaving. */
 export function findClusterUse(name: string, world: World, change: Change, withRetired: Change): string | undefined {
   if (isTraceUnknown(world, withRetired)) return "the cluster could not be queried";
   if (hasMember(name, world, withRetired) && !leavesAs(name, change, "etcd"))

@@ -43,7 +43,6 @@ export function namePatterns(name: string, change: Change): HostPatterns {
   return { whole: short, short };
 }
 
-/** Decides, for the /etc/hosts file of each reachable declared host, which entries of retired hosts may be deleted. */
 export function classifyHostsEntries(world: World, change: Change): Record<string, FileVerdicts> {
   const { ready = [], files = {} } = world.hostsCleanup ?? {};
   if (ready.length === 0) return {};
@@ -66,7 +65,7 @@ export function classifyHostsEntries(world: World, change: Change): Record<strin
   });
 }
 
-/** Returns a reason to keep the entry if this machine or the bastion needs it to reach the retired host over SSH. */
+/** Returns a reason to keep the /etc/hosts entry if this machine or the bastion needs it for SSH to the retired host. */
 function findSshUse({ host, retired }: EntryPlace, facts: SearchedHostsFile, change: Change): string | undefined {
   const logIn = loginsOf(change)[retired] ?? uncleanedHosts(change)[retired]?.logIn;
   if (isIpLiteral(logIn?.sshAddress ?? addressInChange(retired, change) ?? retired)) return undefined;
@@ -75,7 +74,7 @@ function findSshUse({ host, retired }: EntryPlace, facts: SearchedHostsFile, cha
   return facts.isThisMachine || isBastion ? "this program uses it to log in to the retired host by name" : undefined;
 }
 
-/** Returns a reason to keep the entry if a file still uses the name. For example, haproxy would fail to start. */
+/** Returns a reason to keep the /etc/hosts entry if another file uses the name. haproxy would not start without it. */
 function findRemainingReference(
   { host, retired }: EntryPlace,
   { references }: SearchedHostsFile,
@@ -90,7 +89,7 @@ function findRemainingReference(
   return unremoved && `${unremoved.path} still uses that name`;
 }
 
-/** Returns, for each declared host, the edit that restores the entries or the reason why they cannot be restored. */
+/** Returns, for each host, the edit that restores a returning master's /etc/hosts entries, or why that is impossible. */
 export function findRestorations(world: World, change: Change): Record<string, FileReplacement | string> {
   const { hostsRestore = {} } = world;
   if (Object.keys(hostsRestore).length === 0) return {};
@@ -107,10 +106,7 @@ export function findRestorations(world: World, change: Change): Record<string, F
   });
 }
 
-/**
- * Returns a function that finds the host that an /etc/hosts entry belongs to. All the entry's names must belong only to
- * that host, with or without their domain, and no other host in the cluster may have its address.
- */
+/** Returns a function that finds the host of an /etc/hosts entry. An entry that may refer to another host has none. */
 export function entryOwnerFinder({ cluster }: World, change: Change): (entry: HostsEntry) => string | undefined {
   const owners = new Map<string, Set<string>>();
   const addOwner = (host: string, aliases: readonly (string | undefined)[]): void => {

@@ -21,7 +21,7 @@ interface ApiServer {
   readonly settings: z.infer<typeof masterConfigSchema>;
 }
 
-/** Returns a function that picks a host's API URL: one valid for all masters, else its own, else a placeholder. */
+/** Returns a function that picks a host's API URL: a shared URL, else the host's own API, else a placeholder. */
 export function apiUrlChooser(world: World, change: Change): (host: string) => ApiUrl {
   const masters = stayingMasters(change).flatMap((name): ApiServer[] => {
     const facts = world.hosts[name];
@@ -39,7 +39,7 @@ const placeholderUrl = (master: ApiServer | undefined): ApiUrl => ({
   placeholderHelp: `, where <name of the API> is one that leads to the masters that stay and is in their certificates: \`openssl x509 -noout -text -in ${apiCertificatePath} | grep -A1 "Alternative Name"\` on ${master?.name ?? "one of them"} lists those`,
 });
 
-/** Finds a URL that all masters' certificates cover. URLs in use come first, and a single master's name comes last. */
+/** Finds an API URL that every master's certificate covers. It prefers URLs in use, and avoids a single master's name. */
 function sharedUrl(masters: readonly ApiServer[], world: World, change: Change): string | undefined {
   const candidates = [
     ...masters.flatMap(({ name }) => usedUrls(name, world)),
@@ -54,7 +54,6 @@ function sharedUrl(masters: readonly ApiServer[], world: World, change: Change):
   return bestUrl && urlWithPort(bestUrl);
 }
 
-/** Returns the URL of the master's own API, under a host name that its certificate covers. */
 function ownUrl(master: ApiServer | undefined): string | undefined {
   if (master === undefined) return undefined;
   const { name, facts } = master;
@@ -101,7 +100,7 @@ function isLeavingHost(host: string, { leftovers }: World, change: Change): bool
   );
 }
 
-/** Checks that the master's API presents the cluster's own certificate for this name, and that it covers the name. */
+/** Checks that the API serves the cluster's own certificate for `host`, and that this certificate is valid for `host`. */
 function servesCertFor(host: string, { facts, settings: { servingInfo } }: ApiServer): boolean {
   if (servingInfo.certFile !== undefined && !apiCertificatePath.endsWith(`/${servingInfo.certFile}`)) return false;
   // Named certificates are usually signed by another CA, which the kubeconfigs do not trust.

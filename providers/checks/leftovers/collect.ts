@@ -36,7 +36,7 @@ export async function searchForLeftovers(
   return { leftovers: { hosts, cluster } };
 }
 
-/** Reuses the result if the same search already ran when the node's facts were collected. */
+/** Reuses the search for references to leaving hosts, if it already ran while the node's facts were collected. */
 const cachedSearch = (
   { search }: Partial<NodeWithLeftovers>,
   hosts: readonly SearchTarget[],

@@ -1,7 +1,4 @@
-/**
- * Pairs each reference to a leaving host with the resource that removes it, or with advice for the administrator. A
- * resource counts only if its planned edit really removes the host from that line, not merely if it edits that file.
- */
+/** Pairs each reference to a leaving host with the resource whose planned edit removes it, or else with manual advice. */
 import { deleteNodeCommand } from "../../cluster/commands.ts";
 import { type HostPatterns, findMatchingLines } from "../../cluster/host/patterns.ts";
 import type { ObjectMention } from "../../cluster/leftovers/cluster.ts";
@@ -92,13 +89,13 @@ const nodeServiceOf = ({ hosts }: World): string =>
   Object.values(hosts).flatMap((facts) => (isReachable(facts) ? (facts.nodeService?.unit ?? []) : []))[0] ??
   nodeServiceUnits[0];
 
-/** Checks whether a URL reaches the haproxy on a leaving host, which keeps running, rather than that host's API. */
+/** Checks whether a URL points to the haproxy on a leaving host instead of its API. That haproxy keeps running. */
 const isViaKeptHaproxy = (url: string, name: string, change: Change): boolean =>
   keepsBalancer(name, change) &&
   URL.canParse(url) &&
   Number(new URL(url).port || 443) !== hostApiPort(identityOf(name, change));
 
-/** Returns the program that depends on this kubeconfig, or undefined if only people use it. */
+/** Returns the program that depends on this kubeconfig, or undefined if only administrators use it. */
 function clientOf(path: string, hostName: string, change: Change): ApiClientKind | undefined {
   // This host only runs haproxy. Its kubelet was stopped when it was retired.
   if (keepsBalancer(hostName, change) && !staysAs(hostName, change, "node")) return undefined;
@@ -151,7 +148,6 @@ function apiNameFindings({ hosts }: Leftovers, change: Change, patterns: Readonl
   );
 }
 
-/** Returns the program that reaches the leaving host's API through this DNS name, if there is one. */
 function clientUsingName(
   { name, leaving }: { readonly name: string; readonly leaving: string },
   hostName: string,

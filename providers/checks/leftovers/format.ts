@@ -1,4 +1,4 @@
-/** Formats the references to leaving hosts as a limited number of sentences, one for the same file on many hosts. */
+/** Formats the references to leaving hosts as a short list. The same file on many hosts is reported only once. */
 import type { Finding, FindingOutcome } from "../../cluster/leftovers/finding.ts";
 import type { World } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
@@ -27,7 +27,6 @@ const maxSentences = 20;
 const limitList = (items: string[], max: number, suffix: string): string[] =>
   items.length <= max ? items : [...items.slice(0, max), `${items.length - max} ${suffix}`];
 
-/** Merges the findings for a file that refers to several leaving hosts into one finding with all their lines. */
 const mergeByPlace = (findings: readonly Finding[], describe: (outcome: FindingOutcome) => string): Finding[] =>
   [...groupBy(findings, ({ on, what, outcome }) => `${on}\0${what}\0${describe(outcome)}`).values()].map((group) => ({
     ...group[0],

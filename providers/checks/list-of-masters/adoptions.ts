@@ -37,7 +37,7 @@ export function decideAdoptions(input: DecisionInput, returns: Operations<"maste
       needsAdoptionStep(name, world, change, isRelevant)
         ? { ...adoption, state: "open" }
         : settleOperation(adoption, input);
-    // Only a missing entry starts an adoption. An administrator may have disabled a server or postponed a restart.
+    // Adopt only if a list lacks the master. A disabled haproxy server or a postponed restart may be intentional.
     if (lines?.master === undefined)
       return resumeOrFinish(
         { id: newId("master", name), address, roles: masterRoles, state: "open", direction: "in", source: "scale-up" },

@@ -23,7 +23,7 @@ export const checkListChange: PreflightCheck = (_world, change, before) => {
   return { refusals };
 };
 
-/** Refuses a retired master that cannot return because its address or role changed. Other refusals would be symptoms. */
+/** Refuses the return of a retired master whose address or role has changed. Any other error would follow from this. */
 export function refuseDeclaredAgain(
   world: World,
   change: Change,
@@ -47,7 +47,7 @@ export function refuseDeclaredAgain(
   });
 }
 
-/** Refuses to declare a retired master's name for a different master that was installed at the same address. */
+/** Refuses to reuse a retired master's name for a different master that was installed at the same address. */
 function refuseOtherMaster(
   name: string,
   { address, left, inherited }: Removal,
@@ -55,7 +55,7 @@ function refuseOtherMaster(
   stored: Ledger,
 ): Refusal[] {
   const [oldNode, newNode] = [stored.hosts[name]?.names?.node ?? name, nodeNameOf(name, change)];
-  // A retirement that an early release recorded has no stored Node name to compare with.
+  // If the retirement was imported from an older state format, there is no stored Node name to compare with.
   if (inherited === true || newNode === oldNode || newNode === name || stayingHosts(change)[name]?.address !== address)
     return [];
   const newNodeText = escapeControls(newNode);
@@ -63,7 +63,7 @@ function refuseOtherMaster(
   return [new Refusal("declared-again", text, { about: name })];
 }
 
-/** Checks whether the host has left. If it had an etcd member, only that counts: a deleted Node may register again. */
+/** If the host had an etcd member, only its membership is checked, because a deleted Node may register again. */
 export function hasLeftCluster(name: string, world: World, change: Change, hadMember: boolean): boolean {
   const source = stayingEtcd(world, change);
   if (source === undefined || matchingMembers(name, change, source.etcd.members).length > 0) return false;

@@ -48,13 +48,13 @@ import { undeclaredSightings } from "./undeclared/sightings.ts";
 import { halfRetiredHosts } from "./undeclared/verdicts.ts";
 
 export interface Retirements {
-  /** The retirements of this run, and the latest operation of every other master. */
+  /** The retirements that this run works on, plus the latest stored retirement or return of every other master. */
   readonly operations: Operations<"master">;
   /** The masters that may leave: those deleted from the configuration, and those still half retired in the cluster. */
   readonly candidates: ClusterHosts;
-  /** Leaving masters that the cluster no longer knows, with the places that still list them as masters. */
+  /** For each leaving master that is no longer in the cluster, the places that still list it as a master. */
   readonly named: Readonly<Record<string, readonly RemainingReference[]>>;
-  /** Retired masters that this program no longer changes, each with the reason. */
+  /** For each retired master that this program no longer changes, the reason why. */
   readonly over: Readonly<Record<string, string>>;
   readonly refusals: readonly Refusal[];
 }
@@ -65,7 +65,7 @@ type DepartureVerdict =
   | { readonly is: "over"; readonly why: string }
   | { readonly is: "refused"; readonly why: Refusal };
 
-/** Decides which masters leave. `queriedChange` lists a half-retired master only if the cluster still has it. */
+/** Decides which masters leave. `queriedChange` has the leaving masters that were found when the cluster was queried. */
 export function decideRetirements(input: DecisionInput, queriedChange: Change): Retirements {
   const { ledger, world, isFirstRun } = input;
   const { settings } = queriedChange;
@@ -102,7 +102,7 @@ function newRetirement(name: string, address: string, { ledger, world, change, n
   const { identity, operations: { master: last } = {} } = ledger.hosts[name] ?? {};
   const { node } = clusterTraceOf(name, world, change);
   const unfinishedReturn = isReturn(last) && isUnfinished(last) ? last : undefined;
-  // If the master's return was abandoned, its labels and egress IPs may not be back on the Node, so reuse the record.
+  // If the master's return was interrupted, its Node may still lack its labels and egress IPs, so use the stored ones.
   const abandonedReturn = node?.returned === unfinishedReturn?.left ? undefined : unfinishedReturn;
   const { marks } = abandonedReturn ?? node ?? {};
   const clockHost = Object.values(world.hosts).find((facts) => isReachable(facts) && facts.identity.time > 0);
@@ -159,7 +159,7 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
   const before = declaredHostsIn(ledger, "master");
   const wasDeclared = name in before;
   const trace = clusterTraceOf(name, world, change);
-  // A retirement stops the API first. If the API serves without a member or Node, someone restarted it afterwards.
+  // A retirement stops the API first. If the API serves without an etcd member or Node, it was restarted afterwards.
   const isActive =
     trace.members.length > 0 ||
     (trace.serves && wasDeclared) ||
@@ -202,7 +202,6 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
     : { is: "over", why: "" };
 }
 
-/** Checks whether files on the remaining hosts still list the host as an etcd member. */
 const isInMemberLists = (name: string, world: World, change: Change): boolean => {
   const leaving = asMasters({ [name]: leavingHosts(change)[name]?.address ?? name });
   return change.removals.some(
@@ -215,15 +214,15 @@ const isInMemberLists = (name: string, world: World, change: Change): boolean =>
 };
 
 interface HostDifference {
-  /** The kinds of id whose change must be acknowledged to keep the host. Empty if no acknowledgement is needed. */
+  /** The changed ids (machine or etcd member) that the user must acknowledge to keep the host. May be empty. */
   readonly risks: readonly IdentityKind[];
   readonly text: string;
 }
 
 /**
- * Finds evidence that this is not the host that the last `up` saw. Member ids are never reused, so while the host's
- * member exists, its Node is the same too, unless another machine's kubelet has taken the Node over. A machine that
- * only has the same address is then not part of the cluster, and is not touched (see `foreign-machines.ts`).
+ * Finds evidence that the host was replaced since the last `up`. etcd never reuses member ids, so while the stored
+ * member exists, only the machine id that the Node reports is compared. A different machine at the same address is then
+ * not part of the cluster, and is not touched (see `foreign-machines.ts`).
  */
 function differenceFromLastUp(
   { members, node }: ClusterTrace,
@@ -254,7 +253,6 @@ const memberAddedSince = ({ members }: ClusterTrace, { member }: Identity): Host
 
 const formatTime = (seconds: number): string => new Date(seconds * 1000).toISOString().replace(".000Z", "Z");
 
-/** Finds a declared master that runs on this machine under another name and address. */
 function findMasterOnMachine(world: World, change: Change, machine: string | undefined): Successor | undefined {
   if (machine === undefined) return undefined;
   const name = stayingMasters(change).find((other) => ifReachable(world.hosts[other])?.identity.machineId === machine);
@@ -290,7 +288,6 @@ const refuseMoved = (name: string, successor: Successor): Refusal =>
     { about: name },
   );
 
-/** Finds a Node that is not a master and now has the retired master's name or address. */
 const findSuccessorNode = ({ node }: ClusterTrace, { cluster }: World, address: string): ClusterNode | undefined =>
   node ??
   ifReachable(cluster)?.nodes.find((other) => canonicalAddress(other.address ?? "") === canonicalAddress(address));

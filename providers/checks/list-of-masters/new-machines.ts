@@ -32,7 +32,7 @@ function refuseUnconfirmedId(name: string, address: string, { identity: { machin
   return new Refusal("machine-empty", text, { about: name, risks: [risk] });
 }
 
-/** Refuses a freshly installed machine that is not acknowledged or has no archive. Other refusals would be symptoms. */
+/** Refuses a freshly installed machine that is unacknowledged or has no backup. Other errors would follow from this. */
 export function refuseFreshMachines(world: World, change: Change, before?: HostAddresses): Refusal[] {
   const stayingRefusals = Object.entries(stayingAs(change, "master")).flatMap(([name, address]) => {
     const facts = ifReachable<MasterFacts>(world.hosts[name]);

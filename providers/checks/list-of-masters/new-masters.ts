@@ -104,7 +104,6 @@ function* wrongCountNotes(name: string, world: World, change: Change): Generator
     yield `${name}: etcdClientInfo.urls has ${urlCount} entries, ${memberCount} ${hasSeparateEtcd(stayingHosts(change)) ? "hosts of etcd" : "masters"} are declared`;
 }
 
-/** Adds a note for each new or leaving master whose Node name differs from its declared name. */
 export const checkNodeNames: PreflightCheck = (_world, change, before = {}) => {
   const nameNotes = Object.keys(allWithRole(change, "master")).flatMap((name) => {
     const node = nodeNameOf(name, change);

@@ -26,7 +26,7 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { checkNewMachine, scaleUpAdvice } from "./new-machines.ts";
 import { checkAgainstPeers } from "./peer-differences.ts";
 
-/** Refuses a returning master that is unreachable or is a different machine. Other refusals would only be symptoms. */
+/** Refuses a returning master that is unreachable or is a different machine. Any other error would follow from this. */
 export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
   return Object.entries(returningHosts(change)).flatMap(([name, { address, left, machine, anew }]) => {
     const facts = world.hosts[name];

@@ -34,7 +34,7 @@ import { hasLeftCluster } from "./changed-list.ts";
 
 type Returns = Readonly<Record<string, ReturnOperation>>;
 
-/** Returns an operation for each returning master that still needs steps on the host itself. */
+/** Decides which masters return to the cluster and still need steps on their own host. */
 export const decideReturns = (input: DecisionInput): Returns =>
   mapValues(input.change.settings.masters, ({ address }, name) => {
     const { lines, operations: { master: last } = {} } = input.ledger.hosts[name] ?? {};
@@ -47,7 +47,7 @@ export const decideReturns = (input: DecisionInput): Returns =>
     return isFreshMachine(name, input) ? asArchiveRestore(name, resumed, input) : resumed;
   });
 
-/** Returns the unfinished return operations for which only host lists and load balancer pools may need updating. */
+/** Finds the masters whose return is unfinished, but needs at most edits to host lists and load balancer pools. */
 export const decideUnfinishedReturns = (input: DecisionInput, activeReturns: Returns): Returns =>
   mapValues(input.change.settings.masters, (_line, name): ReturnOperation | undefined => {
     const last = input.ledger.hosts[name]?.operations?.master;
@@ -62,7 +62,7 @@ export const decideUnfinishedReturns = (input: DecisionInput, activeReturns: Ret
     return { ...last, state: "waiting" };
   });
 
-/** Checks whether the return has restored the Node, which is its last step on the host. */
+/** Checks whether a returning master's Node has been restored. That is the last step of a return on the host. */
 const isNodeBack = (name: string, { left }: ReturnOperation, { world, change }: DecisionInput): boolean =>
   clusterTraceOf(name, world, change).node?.returned === left;
 
@@ -128,7 +128,7 @@ function replaceLostMachine(name: string, address: string, input: DecisionInput)
   return asArchiveRestore(name, operation, input);
 }
 
-/** Turns a return into a restore from the archive. Any etcd member that the host still has is recorded as lost. */
+/** Makes a master's return restore it from its backup archive. Its old etcd member, if any, is recorded as lost. */
 function asArchiveRestore(name: string, operation: ReturnOperation, { world, change }: DecisionInput): ReturnOperation {
   const [lostMember] = clusterTraceOf(name, world, change).members;
   const machine = confirmedMachineId(name, world, change) ?? operation.machine;
@@ -143,7 +143,7 @@ function rolesOf(name: string, hadMember: boolean, { world, change }: DecisionIn
   return masterRoles.filter((role) => role !== "etcd" || needsMember);
 }
 
-/** Checks whether the host is in the cluster with a different member, Node or machine than the retirement recorded. */
+/** Checks whether the host's etcd member, Node or machine id differs from the one stored at its retirement. */
 function isReinstalled(name: string, stored: Identity, { world, change }: DecisionInput): boolean {
   if (isTraceUnknown(world, change)) return false;
   const { members, node } = clusterTraceOf(name, world, change);

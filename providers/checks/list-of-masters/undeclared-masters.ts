@@ -18,9 +18,9 @@ import {
 } from "./undeclared/verdicts.ts";
 
 /**
- * In the first run, each undeclared master is refused, noted or retired. Later runs only add a note, because the Pulumi
- * state may be outdated and cannot finish a retirement that it did not record. A retired master that reappears also
- * gets a note. An undeclared etcd member is always refused, here or by `checkMembers`.
+ * In the first run, an undeclared master is refused, reported in a note, or retired. Later runs only add a note,
+ * because the Pulumi state may be outdated, and a retirement that it does not record cannot be finished. A retired
+ * master that reappears also gets a note. An undeclared etcd member is always refused, here or by `checkMembers`.
  */
 export const checkUndeclaredMasters: PreflightCheck = (world, change, before) => {
   if (before !== undefined) return checkUnknownMasters(world, change, before);
@@ -70,7 +70,6 @@ const unknownMasters = (world: World, change: Change, before: HostAddresses): Un
 
 const isEtcdMember = ({ sightings }: UndeclaredHost): boolean => sightings.some(({ place }) => place === "member");
 
-/** Returns the name under which the host was retired. If only its address is known, the address is matched. */
 const retiredNameOf = ({ name, addresses }: UndeclaredHost, change: Change): string | undefined =>
   Object.entries(retiredMasters(change)).find(([retiredName, address]) =>
     name === "" ? addresses.includes(canonicalAddress(address)) : retiredName === name,

@@ -21,7 +21,7 @@ const comparedImages = (manifests: readonly string[]): string[] => [
   ),
 ];
 
-/** Collects each master's profile, as it will be once any pending restore of its files is done. Never throws. */
+/** Collects each master's certificates, secrets and versions, as they will be after any pending restore. Never throws. */
 export function collectProfiles(
   session: FactSource,
   world: World,

@@ -16,7 +16,6 @@ export interface MasterDifference {
   readonly details: readonly string[];
   /** All the files to copy together from a peer to fix the difference. Empty for images and packages. */
   readonly files: readonly string[];
-  /** True if the difference can break the cluster. */
   readonly harmful: boolean;
 }
 
@@ -85,7 +84,6 @@ interface MasterGroup {
   readonly profile: MasterProfile;
 }
 
-/** Groups the masters that have the same values for the compared item, with the largest group first. */
 function groupMasters({ entriesOf }: Comparison, profiles: Profiles): MasterGroup[] {
   const members = mapValues(profiles, (profile, name) => {
     const entries = entriesOf(profile);
@@ -146,7 +144,6 @@ export const compareWithPeers = (
     return isInSync ? [] : differenceBetween(comparison, own, largest, now);
   });
 
-/** Example output: `master-2 differs from master-0, master-1 in the session secrets (…), which can mean that …`. */
 export function formatDifference(difference: MasterDifference, subject = difference.masters.join(", ")): string {
   const { item, masters, peers, details, harmful } = difference;
   const itemInfo = comparedItems[item];

@@ -43,7 +43,7 @@ export const checkLeavingNodes: PreflightCheck = (world, change) => {
   return mergeCheckResults([...results, { notes: ignoresDestroySetting ? [credentialsNote] : [] }]);
 };
 
-/** Handles a host whose Node was deleted, or whose Node has neither the declared name nor the declared address. */
+/** Checks a leaving node for which no Node object has the declared name or address, for example after its deletion. */
 function checkMissingNode(name: string, world: World): Partial<PreflightResult> {
   const identity = ifReachable(world.hosts[name])?.identity;
   const [node] = identity ? nodesMatchingHostName(identity, world) : [];
@@ -86,7 +86,7 @@ function checkEtcdOnNode(name: string, facts: MasterFacts, change: Change): Part
   return runsEtcd(facts) ? { notes: [`${name} runs an etcd that is not declared: it is not switched off`] } : {};
 }
 
-/** Checks that each pool with a leaving node keeps a server that is UP, unless `lone-server` allows emptying it. */
+/** Checks that each haproxy pool with a leaving node keeps a server that is UP, unless `lone-server` is acknowledged. */
 export const checkPoolsOfNodes: PreflightCheck = (world, change) => {
   const emptied = poolsLeftEmpty(world, change);
   const transient = Object.entries(world.balancers).flatMap(([balancer, facts]) => {

@@ -30,11 +30,11 @@ import { type NodeIndex, bindDeclaredNodes, nodeIdentity, nodeIndexOf } from "./
 
 export interface NodeDecision {
   readonly operations: Operations<"node">;
-  /** For each node that is declared or has an operation, the Node object that it was matched to. */
+  /** For each declared or leaving node, the Node object that it was matched to. */
   readonly bindings: NodeBindings;
-  /** The leaving nodes whose Node objects still exist. */
+  /** The names of the leaving nodes whose Node objects still exist. */
   readonly present: readonly string[];
-  /** The nodes in `present` that were deleted from the configuration since the last `up`. */
+  /** The nodes in `presentNodes` that were deleted from the configuration since the last `up`. */
   readonly deleted: HostAddresses;
   readonly refusals: readonly Refusal[];
   readonly notes: readonly string[];
@@ -58,7 +58,7 @@ export function decideNodes(input: DecisionInput): NodeDecision {
   const etcdHosts = declaredHostsIn(ledger, "etcd");
   const verdicts = mapValues(candidates, (node, name): NodeVerdict => {
     if (!change.settings.retireNodes) return { is: "forgotten", why: "openshift-masters:retireNodes is not true" };
-    // A node that was already declared as an etcd host or a load balancer too does not count as moved to that list.
+    // A node has not moved to `etcd.hosts` or `loadBalancers` if it was already listed there before.
     const wasDeclaredIn = (role: string): boolean =>
       role === "etcd.hosts" ? name in etcdHosts : role === "loadBalancers" && keepsBalancer(name, change);
     const successor = [name, node.address, node.logIn?.sshAddress ?? name, node.node ?? name]
@@ -121,7 +121,6 @@ function forgottenNotes(verdicts: Readonly<Record<string, NodeVerdict>>): string
   });
 }
 
-/** Reports declared nodes whose Node is gone and whose address now belongs to another Node. */
 const staleNodeNotes = (declared: NodeBindings, index: NodeIndex | undefined): string[] =>
   Object.entries(declared).flatMap(([name, { node, address }]) => {
     const [otherNode] = node === undefined || index?.byName.has(node) !== false ? [] : index.at(address);
@@ -129,7 +128,6 @@ const staleNodeNotes = (declared: NodeBindings, index: NodeIndex | undefined): s
     return `the Node of ${name} is gone, and ${address} belongs to the Node ${escapeControls(realNodeName(otherNode))} now: rename the line to that, or delete it`;
   });
 
-/** Indexes the declared hosts by all their names and addresses, including their Node names. */
 function indexByAlias(change: Change, known: NodeBindings): Map<string, { name: string; role: string }[]> {
   const aliases = declaredEntries(change).flatMap(([role, name, { address = name, sshAddress = name }]) =>
     [name, address, sshAddress, known[name]?.node ?? nodeNameOf(name, change)].map((word) => ({ word, name, role })),
@@ -174,7 +172,6 @@ function decideNode(
   return replacedVerdict("its Node was registered anew since");
 }
 
-/** Returns the inventory group ([lb] or [nfs]) that the host is in, if it is no longer in [nodes]. */
 function otherRoleInInventory(name: string, { address }: NodeBinding, { inventory }: World): string | undefined {
   const isInGroup = (group: string): boolean =>
     isReachable(inventory) &&

@@ -29,7 +29,6 @@ export function nodeIndexOf({ cluster }: Pick<World, "cluster">): NodeIndex | un
   };
 }
 
-/** Returns the fields of a Node that are stored in the state. */
 export const nodeIdentity = (node: ClusterNode, index: NodeIndex): Omit<NodeBinding, "address" | "logIn"> => ({
   node: realNodeName(node),
   created: node.created ?? 0,

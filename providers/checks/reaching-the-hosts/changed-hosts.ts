@@ -28,8 +28,8 @@ import {
 const identityKinds = Object.keys(identityChangeRisks) as readonly IdentityKind[];
 
 /**
- * Refuses a different machine at a known address, and a replaced etcd member if any host leaves. The user can
- * acknowledge either on a remaining host. On a leaving host that is impossible, as it would retire the replacement.
+ * Refuses a different machine at a known address, and also a replaced etcd member if any host leaves. The user can
+ * acknowledge this for a remaining host, but not for a leaving host, since the replacement would then be retired.
  */
 export function checkChangedHosts(world: World, change: Change, lastUp: LastUp): PreflightResult {
   const { known, before } = lastUp;
@@ -82,7 +82,7 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUp):
 /** Matches the risks that apply to the removal of one host, and captures the host's name. */
 const removalRiskPattern = /^(?:host-gone|evict-bare-pods|local-data|lost-replicas):(.*)$/;
 
-/** Warns about removal risks that are acknowledged for a remaining host. They would pass unnoticed when it is retired. */
+/** Warns if a removal risk is acknowledged for a host that stays, since it would go unnoticed at a later retirement. */
 export const checkEarlyAcknowledgements: PreflightCheck = (_world, change) => ({
   notes: change.settings.acknowledge.flatMap((risk) => {
     const [, name = ""] = removalRiskPattern.exec(risk) ?? [];
@@ -128,7 +128,7 @@ function compareIdentity({ name, what, was, is }: ComparedIdentity, change: Chan
   return [new Refusal(code, text, { about: name, risks: [requiredRisk] })];
 }
 
-/** Explains how to retire the machine that has replaced a master. `what` lists the kinds of id that have changed. */
+/** Explains how to retire the machine that has replaced a master. */
 export function replacementRemedy(name: string, change: Change, what: readonly IdentityKind[]): string {
   const risks = what.map((kind) => `\`${identityRiskOf(kind, name)}\``).join(" and ");
   const upAdvice = `run \`pulumi up\`${risks === "" ? "" : ` with ${risks} acknowledged`}`;

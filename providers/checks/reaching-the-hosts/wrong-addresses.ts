@@ -33,7 +33,7 @@ export function refuseMixedUpAddresses({ hosts, cluster }: World, change: Change
     if (!isReachable(facts)) return [];
     const hasName = (other: string): boolean => hasHostName(facts.identity, other);
     if ([name, nodeNameOf(name, change)].some(hasName)) return [];
-    // Compare with Node names only if a Node has the declared name. Otherwise any Node may be this host's own.
+    // Compare with Node names only if the host's own Node is known. Otherwise its own Node could be taken for another.
     const other = [...hostNames, ...(nodes.has(name) ? nodes : [])].find(
       (candidate) => candidate !== name && hasName(candidate),
     );

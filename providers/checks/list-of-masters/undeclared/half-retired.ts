@@ -18,7 +18,6 @@ import type { UndeclaredHost } from "./hosts.ts";
 /** Checks whether the API's manifest is in `disabled/`. A retirement moves it there early in its work on the host. */
 export const isApiDisabled = (facts: MasterFacts): boolean => isManifestDisabled(facts, apiPod.manifest);
 
-/** Returns the haproxy load balancers whose API pool has no server line for this host. */
 export const balancersWithout = ({ sightings }: UndeclaredHost, world: World, change: Change): string[] =>
   Object.entries(world.balancers).flatMap(([name, facts]) => {
     const isListed = sightings.some(({ place, at }) => place === "server" && at === name);
@@ -31,8 +30,8 @@ const hasApiPool = (facts: BalancerFacts, change: Change): boolean =>
   );
 
 /**
- * Returns, for each load balancer, the backup copy of its configuration which shows that this program removed the host.
- * Every run keeps copies, so a line in a copy is not enough: the journal must show that the run retired the host.
+ * For each load balancer, finds a backup of its configuration that was saved when this program removed the host. Every
+ * run saves backups, so a server line in a backup is not enough: that run must also have retired the host.
  */
 export function findRemovalEvidence(undeclared: UndeclaredHost, world: World, change: Change): Record<string, string> {
   const aliases = new Set([undeclared.name, ...undeclared.addresses].map(canonicalAddress));
@@ -64,10 +63,7 @@ export const nodeOf = ({ name }: UndeclaredHost, world: World): ClusterNode | un
 export const hasLostMember = ({ sightings }: UndeclaredHost, host: MasterFacts): boolean =>
   !sightings.some(({ place }) => place === "member") && (host.etcdData || host.disabledPods.includes(etcdPod.manifest));
 
-/**
- * A retirement has begun if this program removed the host from a pool, or if its API is disabled and it is missing from
- * another place too. A cordon, a disabled server or a stopped API alone may be an administrator's change.
- */
+/** A cordon, a disabled haproxy server or a stopped API alone is not enough, since an administrator may have done it. */
 export function isRetirementBegun(
   undeclared: UndeclaredHost,
   host: MasterFacts,

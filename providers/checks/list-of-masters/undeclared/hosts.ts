@@ -37,7 +37,6 @@ const isSameHost = (sighting: Sighting, other: Sighting): boolean =>
 const namesAt = (group: readonly Sighting[], place: Sighting["place"]): string[] =>
   group.flatMap((sighting) => (sighting.place === place ? (sighting.name ?? []) : []));
 
-/** Returns the conflicting names or addresses that prevent identifying the host. Empty if there are none. */
 export function findContradictions({ sightings, addresses }: UndeclaredHost): string[] {
   const nameConflicts = (["node", "masters"] as const).flatMap((place) => {
     const names = [...new Set(namesAt(sightings, place))];
@@ -53,7 +52,6 @@ export function findContradictions({ sightings, addresses }: UndeclaredHost): st
   ];
 }
 
-/** Example output: `192.168.55.21 in the Nodes, the kubernetes service`. */
 const describeAlias = (sightings: readonly Sighting[], alias: string): string =>
   `${alias} in ${describeSightings(sightings.filter(({ name, address }) => name === alias || address === alias))}`;
 

@@ -54,7 +54,6 @@ const sightingAt = (
   };
 };
 
-/** Finds all references to hosts that match none of the `known` hosts by name or by address. */
 export function undeclaredSightings(world: World, change: Change, known: HostAddresses): Sighting[] {
   const all = { ...known, ...stayingEtcdHosts(change) };
   const knownAliases = new Set(
@@ -98,7 +97,6 @@ function clusterSightings({ cluster }: World): Sighting[] {
   ];
 }
 
-/** Finds the API servers in the haproxy sections that list the declared masters. */
 function balancerSightings(name: string, facts: BalancerFacts, change: Change): Sighting[] {
   const lines = stayingMasters(change).flatMap((host) =>
     apiLines(facts.config, identityAtBalancer(facts, host, change)),

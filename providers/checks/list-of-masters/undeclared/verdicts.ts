@@ -37,7 +37,7 @@ export interface UndeclaredVerdict {
   readonly refusal?: Refusal;
 }
 
-/** Returns the hosts that the cluster refers to, except those in `known`, which must include all declared hosts. */
+/** Returns the hosts that the cluster refers to, except `knownHosts`, which must include all declared hosts. */
 export const undeclaredHosts = (world: World, change: Change, known: HostAddresses): UndeclaredHost[] =>
   groupSightingsByHost(undeclaredSightings(world, change, known));
 
@@ -55,7 +55,7 @@ export const isListedAsMaster = (undeclared: UndeclaredHost): boolean =>
 export const isActiveInCluster = (undeclared: UndeclaredHost): boolean =>
   isSeenIn(undeclared, "member", "node", "endpoint");
 
-/** Checks whether the host was set up as an etcd member and the APIs still list it, although etcd does not. */
+/** Checks whether the host's etcd member was removed while the APIs still list it as an etcd endpoint. */
 export const isFormerMember = (undeclared: UndeclaredHost): boolean =>
   isSeenIn(undeclared, "client-url") &&
   isSeenIn(undeclared, "etcd", "initial-cluster") &&
@@ -76,7 +76,6 @@ export const mastersToQuery = (world: World, change: Change): HostAddresses =>
       .map((undeclared) => [undeclared.name, firstAddressOf(undeclared)]),
   );
 
-/** Returns the undeclared hosts whose retirement the first run finishes. */
 export const halfRetiredHosts = (world: World, change: Change): HostAddresses =>
   Object.fromEntries(
     classifyUndeclared(world, change)
@@ -161,7 +160,7 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
   );
 }
 
-/** Returns the declared masters that an inventory name without an address could be an alias for. */
+/** If an inventory entry has no address, returns the declared masters for which its name could be an alias. */
 function possibleMastersFor({ addresses, sightings }: UndeclaredHost, { inventory }: World, change: Change): string[] {
   const isBareName = addresses.length === 0 && sightings.every(({ place }) => place === "masters" || place === "etcd");
   return isBareName && isReachable(inventory) ? missingMasters(inventory, change) : [];
@@ -188,7 +187,6 @@ const staleReferenceNote = (undeclared: UndeclaredHost): string =>
 const isServerOfOtherRole = (undeclared: UndeclaredHost, change: Change): boolean =>
   !isSeenIn(undeclared, "member", "node", "endpoint", "masters") && findOtherRole(undeclared, change) !== undefined;
 
-/** Finds a declared load balancer, node or bastion that has the host's name or address. */
 function findOtherRole({ name, addresses }: UndeclaredHost, { settings }: Change): string | undefined {
   const others = [...Object.entries<object>(settings.loadBalancers), ...Object.entries<object>(settings.nodes)];
   const aliases = new Set([name, ...addresses].map(canonicalAddress));

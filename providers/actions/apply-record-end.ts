@@ -1,4 +1,4 @@
-/** Records on the masters that operations have finished. */
+/** Writes a marker on the masters for each finished operation, such as a retirement or a return. */
 import { maxFinishedOperations } from "../cluster/master/probe.ts";
 import { masterPaths } from "../cluster/paths.ts";
 import { finishedMarkers } from "../engine/ledger/finished-operations.ts";
@@ -10,7 +10,7 @@ import type { Step } from "../engine/model/step.ts";
 import { sh } from "../formats/text/quote.ts";
 import { messageOf } from "../formats/text/refusal.ts";
 
-/** Appends the lines to the file of finished operations, keeps only the newest, and replaces the file atomically. */
+/** Appends the lines to the file of finished operations, drops the oldest lines, and replaces the file atomically. */
 export const recordEndScript = (lines: readonly string[], path: string = masterPaths.finished): string =>
   sh`set -e; umask 077; f=${path}; mkdir -p "\${f%/*}"; rm -f "$f.new"
 { [ ! -f "$f" ] || tail -c 131072 "$f" | awk 1; printf '%s\n' ${lines}; } | awk '!seen[$0]++' | tail -n ${maxFinishedOperations} >"$f.new"
@@ -24,7 +24,7 @@ export const sshRecordWriter =
   async (host, lines) =>
     remoteHostOf(context, host).run(recordEndScript(lines), { what: "recording the end of the change", deadline: 30 });
 
-/** Writes to all masters, and throws only if every write fails: the next run reads the file on each master. */
+/** Writes the lines on all masters. One successful write is enough, because the next run reads every master's file. */
 export async function recordOnMasters(
   { change, log }: StepContext,
   lines: readonly string[],

@@ -6,15 +6,15 @@ import { stayingAs, stayingMasters } from "../engine/model/change-hosts.ts";
 import { messageOf } from "../formats/text/refusal.ts";
 
 /**
- * A stopped 3.11 API server remains in the Service for up to 25 s, and refuses the pods that are sent to it. This
- * function removes its lease and endpoint through other masters. Call it just before and just after the stop, because a
- * running API server restores both within 10 s. A failure is logged, not thrown.
+ * Removes an API server's lease and endpoint from the `kubernetes` Service, which would otherwise send pods to the
+ * stopped server for up to 25 s. Call this just before and just after the stop, because a running API server recreates
+ * both within 10 s. The commands run on other hosts. A failure is logged, not thrown.
  */
 export async function withdrawEndpoint(context: StepContext, name: string): Promise<void> {
   const { address } = remoteHostOf(context, name);
   const masters = stayingMasters(context.change).filter((other) => other !== name);
   const etcdHosts = Object.keys(stayingAs(context.change, "etcd"));
-  // Prefer a master that also runs etcd. There is none if etcd has its own hosts.
+  // Prefer a master that also runs etcd. No master does if etcd runs on dedicated hosts.
   const etcdMaster = masters.find((other) => etcdHosts.includes(other));
   const apiHost = etcdMaster ?? masters[0];
   const etcdHost = etcdMaster ?? etcdHosts.find((other) => other !== name) ?? etcdHosts[0];

@@ -1,7 +1,7 @@
 /**
- * Finds the hosts that hold the serial file of OpenShift's CA and the etcd CA, and the hosts that take them over.
- * - The highest serial wins. On a tie, the inventory's order decides, and a live host comes before an archive.
- * - The etcd CA goes to the first remaining etcd host. OpenShift's serial goes to all masters, as the vendor advises.
+ * Finds the hosts that hold the etcd CA and the serial file of OpenShift's CA, and the hosts that take them over.
+ * The copy with the highest serial is used. On a tie, the inventory's order decides, and live hosts precede archives.
+ * The etcd CA goes to the first remaining etcd host. OpenShift's serial goes to all masters, as the vendor advises.
  */
 import type { ArchivedCa, CaName } from "../cluster/archive/archived-ca.ts";
 import { caDetails } from "../cluster/master/ca-transfer.ts";
@@ -35,21 +35,21 @@ export interface CaCopy extends CaFacts {
 export interface CaHandover {
   readonly source: CaCopy;
   readonly target: string;
-  /** The target's current copy of the CA, if it has one. */
+  /** The target host's current copy of the CA, if it has one. */
   readonly replaces: CaCopy | undefined;
 }
 
-/** Where one CA is before a change, and where the change has to copy it. */
+/** The hosts that have one CA before a change, and the hosts to which the change must copy that CA. */
 export interface CaHolders {
   readonly name: CaName;
-  /** The declared hosts in the order of the inventory's group, followed by those that the group does not list. */
+  /** The host names, sorted as in the CA's Ansible inventory group. Hosts that the group does not list come last. */
   readonly order: readonly string[];
   /** The copies of the CA on reachable hosts. */
   readonly held: readonly CaCopy[];
   /** The copy of the CA with the highest serial. It may be in the backup archive of an unreachable host. */
   readonly holder: CaCopy | undefined;
   readonly handOvers: readonly CaHandover[];
-  /** The remaining host that takes over the CA from a leaving host, even if the copy has already been made. */
+  /** The remaining host that takes over the CA from a leaving host. It stays set after the CA has been copied. */
   readonly newHolder: string | undefined;
 }
 
@@ -69,7 +69,7 @@ const isUsableCopy = (copy: CaCopy): boolean => hasCertificateAndKey(copy) && se
 const isAsNewAs = (copy: CaCopy, other: CaCopy): boolean =>
   hasSameCertificate(copy.certificate, other.certificate) && serialOrLowest(copy) >= serialOrLowest(other);
 
-/** Keeps only the removals that affect this CA. A master that leaves only etcd still holds OpenShift's CA. */
+/** Limits the change to the hosts whose removal affects this CA. Leaving only etcd does not affect OpenShift's CA. */
 export const changeForCa = (change: Change, name: CaName): Change => onlyLeavingAs(change, caDetails[name].role);
 
 export function findCaHolders(world: World, fullChange: Change, name: CaName): CaHolders {
@@ -102,7 +102,7 @@ export function findCaHolders(world: World, fullChange: Change, name: CaName): C
 }
 export const caLostRisk = "authority-lost";
 
-/** Returns the unreachable leaving host that held the CA, if the user has acknowledged that the CA is lost. */
+/** Returns an unreachable leaving host, but only if the user has acknowledged that the CA is lost. */
 const findDeadHolder = (world: World, change: Change): string | undefined =>
   change.settings.acknowledge.includes(caLostRisk)
     ? leavingHostNames(change).find((host) => !isReachable(world.hosts[host]))
@@ -125,7 +125,6 @@ function generateSerial(world: World, change: Change): CaCopy[] {
   return [{ host: deadHost, path, serial, certificate: facts.trust.openshift, key: true, digest, made: true }];
 }
 
-/** Returns the CA copy with the highest serial, or the first such copy on a tie. */
 const newestCopy = (copies: readonly CaCopy[]): CaCopy | undefined =>
   copies.toSorted((a, b) => Number(serialOrLowest(b) - serialOrLowest(a)))[0];
 
@@ -135,11 +134,10 @@ const caCopiesOn = (world: World, host: string, name: CaName): CaCopy[] => {
   return facts.authority.filter((copy) => caDetails[name].serial.test(copy.path)).map((copy) => ({ ...copy, host }));
 };
 
-/** Checks that the archive is unencrypted, or that a decryption key is configured. */
 export const isReadableArchive = ({ stored }: ArchivedCa, change: Change): boolean =>
   stored === undefined || change.settings.backup.identity !== undefined;
 
-/** For an unreachable host, returns the copies of the CA in the newest readable archive that has any. */
+/** Returns an unreachable host's copies of the CA, taken from its newest readable archive that contains the CA. */
 function archivedCaCopies(world: World, change: Change, host: string, name: CaName): CaCopy[] {
   if (isReachable(world.hosts[host])) return [];
   const readable = (world.archives?.[host] ?? []).filter((archive) => isReadableArchive(archive, change));
@@ -171,7 +169,7 @@ interface FoundCaCopies {
   /** The copies of the CA on leaving hosts and in their backup archives. */
   readonly leaving: readonly CaCopy[];
   readonly holder: CaCopy;
-  /** True if the CA's serial file was lost. A serial that an interrupted run generated then goes to all masters. */
+  /** True if the CA's serial file was lost. All masters then get the generated serial, even after an interrupted run. */
   readonly isLost: boolean;
 }
 
@@ -213,7 +211,7 @@ export function caHolderAfter(world: World, change: Change, name: CaName): strin
   if (Object.keys(staying).some((host) => !isReachable(world.hosts[host]))) return undefined;
   const { order, handOvers } = findCaHolders(world, change, name);
   if (handOvers.length > 0) return order.find((host) => host in staying);
-  // An etcd host that is down may have a newer copy.
+  // An etcd host that is down may have a copy of the CA with a higher serial, so the holder is unknown.
   if (name === "etcd" && membersDown(change).length > 0) return undefined;
   return currentCaHolder(world, change, name) || undefined;
 }
@@ -222,14 +220,14 @@ export function caHolderAfter(world: World, change: Change, name: CaName): strin
 export const describeCaCopy = ({ host, path, archive, certificate }: CaCopy): string =>
   `${archive === undefined ? host : `${archive.archive} (of ${host})`}: ${path.replace(/\/serial$/, "")}, ${certificate[0] === undefined ? "no ca.crt" : `ca.crt ${certificate[0].slice(0, 12)}`}`;
 
-/** Returns a message that lists all copies of the CA if their certificates differ, and otherwise nothing. */
+/** If the hosts have different certificates for this CA, returns one message that lists every copy of the CA. */
 export function describeCaConflicts({ name, held }: CaHolders): string[] {
   const copies = held.filter(hasCertificateAndKey);
   if (copies.every((copy) => hasSameCertificate(copy.certificate, copies[0]?.certificate ?? []))) return [];
   return [`${caDetails[name].what} is not one but several: ${copies.map(describeCaCopy).join("; ")}`];
 }
 
-/** Describes drift that `pulumi up` cannot repair: the recorded CA host has lost the CA, or hosts have different CAs. */
+/** Reports CA problems that `pulumi up` cannot repair: a host has lost the CA that it held, or hosts' CAs differ. */
 export function caDriftNotes(world: World, change: Change, recorded: unknown): string[] {
   const recordedHosts = (recorded ?? {}) as Readonly<Partial<Record<CaName, string>>>;
   return (["openshift", "etcd"] as const).flatMap((name) => {

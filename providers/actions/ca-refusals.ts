@@ -1,4 +1,4 @@
-/** The reasons to refuse the handover of a CA. */
+/** Finds the reasons to refuse copying a CA from a leaving host to a remaining host. */
 import { caDetails } from "../cluster/master/ca-transfer.ts";
 import { isLeaving } from "../engine/model/change-hosts.ts";
 import { noHostLeaves } from "../engine/model/planner.ts";
@@ -18,7 +18,7 @@ import {
   serialNumberOf,
 } from "./ca-holders.ts";
 
-/** Returns the reasons not to hand over the CA. If no host leaves, the resource's `read` reports CA problems instead. */
+/** Returns the reasons not to hand over the CA. Empty if no host leaves, as a refresh then reports any CA problems. */
 export function refuseCaHandover(world: World, fullChange: Change, holders: CaHolders): Refusal[] {
   const change = changeForCa(fullChange, holders.name);
   return noHostLeaves(change) ? [] : dedupeRefusals([...handoverRefusals(world, change, holders)]);

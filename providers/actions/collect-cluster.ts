@@ -22,7 +22,7 @@ export async function probePdbs(
   change: KnownHosts,
   withJobs = false,
 ): Promise<PdbFacts | Unknown> {
-  // The limit is doubled because base64 encoding makes the output larger.
+  // The output limit is doubled, because base64 encoding makes the output larger.
   const options = { what: "asking for the disruption budgets", deadline: 90, limit: 2 * maxPdbOutputBytes };
   try {
     const { stdout } = await host.ask(pdbProbe(nodes, withJobs, nodeNamesByHost(nodes, change)), {
@@ -54,7 +54,6 @@ export async function collectPdbs(session: FactSource, world: World, change: Cha
   return { budgets: pdbs };
 }
 
-/** Collects `world.sdn` if the cluster uses OpenShift SDN. */
 export async function collectSdn(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const host = masterToQuery(session, world, change);
   const config = ifReachable(world.hosts[host?.name ?? ""])?.files.masterConfig?.text ?? "";
@@ -70,7 +69,7 @@ export async function collectCapacity(session: FactSource, world: World, change:
   return master === undefined ? {} : { room: await session.driver.probes.capacity(master) };
 }
 
-/** Collects `world.egress` if a Node leaves, or if a returning master had egress settings. */
+/** Collects the egress IPs (`world.egress`) if a Node leaves, or if a returning master had egress settings. */
 export async function collectEgress(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const isNeeded =
     Object.keys(leavingAs(change, "node")).length > 0 ||
@@ -79,7 +78,7 @@ export async function collectEgress(session: FactSource, world: World, change: C
   return host === undefined ? {} : { egress: await session.driver.probes.egress(host) };
 }
 
-/** Records Node heartbeats after the last restart. The final check needs newer ones, so recording early saves time. */
+/** Records each Node's heartbeat time after the last restart, so the final check waits less for a newer heartbeat. */
 export async function recordHeartbeats(context: StepContext): Promise<void> {
   const [host] = stayingMasters(context.change);
   if (host === undefined || Object.keys(context.session.sharedFacts.lastHeard).length > 0) return;

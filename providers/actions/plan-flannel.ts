@@ -4,7 +4,7 @@ import { flannelRestartCommand } from "../cluster/flannel-restart.ts";
 import type { ServiceFacts } from "../cluster/host/facts.ts";
 import type { Step } from "../engine/model/step.ts";
 
-/** Returns `edit`, if given, and then a restart of flanneld if this edit or an earlier one requires it. */
+/** Returns the `edit` step, if any, followed by a flanneld restart if flanneld would otherwise run with old settings. */
 export function flannelSteps(host: string, edit: Step | undefined, service: ServiceFacts | undefined): Step[] {
   const needsRestart = service !== undefined && (edit !== undefined ? service.active : service.stale);
   const spares = service?.requiredBy ?? [];

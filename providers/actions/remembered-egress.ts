@@ -8,7 +8,7 @@ import { mapValues } from "../formats/collections.ts";
 import { ifKnown } from "../formats/facts.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 
-/** Saves retiring masters' egress settings in the ledger. Empty ones are ignored, as the HostSubnet may be new. */
+/** Saves retiring masters' egress settings in the state. Empty settings are skipped: the HostSubnet may be recreated. */
 export function withRememberedEgress(ledger: Ledger, world: World, change: Change): Ledger {
   const subnets = ifKnown(world.egress)?.subnets ?? [];
   const operations = mapValues(operationsOn(ledger, "master"), (operation, name) => {
@@ -29,8 +29,8 @@ export interface EgressRestore {
 }
 
 /**
- * If a Node has `egressCIDRs`, the SDN assigns its IPs, so only the CIDRs are restored. An IP that another Node has
- * taken is not restored, because the SDN would then drop it from both Nodes.
+ * Plans to restore a returning Node's egress settings. With `egressCIDRs`, the SDN assigns the IPs, so only the CIDRs
+ * are restored. An IP that another Node has taken is skipped, because the SDN would drop it from both Nodes.
  */
 export function planEgressRestore(node: string, remembered: HostEgress, { subnets }: EgressFacts): EgressRestore {
   const { egressIPs = [], egressCIDRs = [] } = subnets.find(({ name }) => name === node) ?? {};

@@ -38,9 +38,8 @@ import { checkCounts, discardOnFailure, finalizeOnHost, parseHostOutput, storedC
 
 /** A backup whose local copy and host copy were both verified. */
 export interface BackupRecord extends LocalBackup {
-  /** The path of the copy on the host. */
   path: string;
-  /** The number of entries that are not folders. */
+  /** The number of archive entries that are not folders. */
   files: number;
   /** The time of the backup, in ISO 8601 (UTC). */
   takenAt: string;
@@ -60,10 +59,9 @@ export interface BackupOptions {
   log: (text: string) => void;
 }
 
-/** Timeout for counting files and listing packages. `rpm -qa` alone can take ten seconds. */
 const preparationSeconds = 300;
 
-/** `leftOut` lists the paths that were deliberately skipped. It is written to the manifest. */
+/** `leftOut` lists the paths that were deliberately not backed up. The list is written to the archive's manifest. */
 export interface ArchiveOptions extends BackupOptions {
   kind: Extract<BackupKind, "master" | "etcd-config">;
   content: ArchiveContent;
@@ -131,14 +129,12 @@ const fileTransferOf = (
 
 interface TarListing {
   readonly entries: number;
-  /** The number of entries that are not folders. */
   readonly files: number;
-  /** One JSON string per entry. Strings take a third of the memory that objects would. */
+  /** One JSON string per archive entry. Strings take a third of the memory that objects would. */
   readonly lines: readonly string[];
   readonly serials: Readonly<Record<string, string>>;
 }
 
-/** Lists the archive's entries while it is being downloaded. */
 function listWhileStreaming(compressed: boolean) {
   const tap = new PassThrough({ highWaterMark: 1 << 17 });
   const lines: string[] = [];
@@ -230,7 +226,6 @@ function manualRestoreCommands(place: BackupLocation, received: HashedCopy): str
   ];
 }
 
-/** Returns the options that all backups of this run share. */
 export const backupOptions = async ({ session, change, log }: StepContext): Promise<BackupOptions> => ({
   directory: change.settings.backup.directory,
   archive: session.archive,
@@ -240,7 +235,7 @@ export const backupOptions = async ({ session, change, log }: StepContext): Prom
   log,
 });
 
-/** Returns the backup set's name. A backup after a CA handover gets a new one, so it overwrites no verified file. */
+/** Returns the backup set's name. A backup after a CA handover starts a new set, so it overwrites no earlier backup. */
 export const backupSetNameOf = ({ session }: StepContext, step: Step<"backup">): string =>
   step.afterHandOver ? laterSetName(session.set, session.driver.clock.now()) : session.set;
 

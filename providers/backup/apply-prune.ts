@@ -26,7 +26,7 @@ export async function pruneBackups(request: PruneRequest): Promise<void> {
   }
 }
 
-/** Two resources can reach this step at the same time, so the calls are serialized. */
+/** Two resources can prune backups at the same time, so this limiter runs the calls one after another. */
 const oneAtATime = createLimiter(1);
 
 export function applyPrune(context: StepContext, { outOfService }: Step<"prune">): Promise<void> {

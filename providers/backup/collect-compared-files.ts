@@ -1,4 +1,4 @@
-/** Collects the files that are compared between masters. For a master to be restored, they come from its archive. */
+/** Collects the files that are compared between masters. A master that will be restored is read from its archive. */
 import { posix } from "node:path";
 import { summarizeCertificates } from "../cluster/master/certificate-summary.ts";
 import type { CertsAndSecrets } from "../cluster/master/configured-files.ts";
@@ -38,7 +38,7 @@ function resolveLinks(path: string, entries: ReadonlyMap<string, ArchiveEntry>, 
   return path;
 }
 
-/** Reads certificates and secrets' hashes from an archive. @throws Refusal if it is altered or cannot be decrypted */
+/** Reads certificates and hashes secret files in an archive. @throws Refusal if it is altered or cannot be decrypted */
 async function readArchivedContents(
   wanted: CertsAndSecrets,
   { archive, paths }: NonNullable<ComparisonQuery["restored"]>,
@@ -72,7 +72,7 @@ export async function probeProfile(
 ): Promise<ProfileFacts | Unknown> {
   const options = { what: "hashing the files that masters share", deadline: 180, limit: 2 ** 24 };
   const facts = await queryOrUnknown(host, profileProbe(query), options, (stdout) => parseProfile(stdout, query));
-  // The error quotes the last lines of output, which could contain hashes of secrets, so the quote is removed.
+  // The error message quotes the last lines of output. Remove them, because they may contain hashes of secrets.
   if ("unknown" in facts) return { unknown: withoutQuotedOutput(facts.unknown) };
   if (query.restored === undefined) return facts;
   return readArchivedContents(query, query.restored, settings).then(

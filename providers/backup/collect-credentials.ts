@@ -43,7 +43,7 @@ export async function collectCredentials(
   const host = session.host(name, address);
   const credentialTable = destroyableCredentials(name, session.settings.backup.directory);
   const isListed = credentialMatcher(credentialTable);
-  // A registry login is archived under its real path, which differs if /root or /var/lib/origin is a link.
+  // Match registry logins by suffix, as their archived path differs if /root or /var/lib/origin is a symbolic link.
   const isKnownPath = (path: string): boolean => isListed(path) || path.endsWith("/.docker/config.json");
   const folder = join(session.archive, name);
   const archives = (await archivesOfMaster(folder)).filter(({ machineId }) => machineId === machine);
@@ -76,7 +76,7 @@ export async function collectCredentials(
     : { unknown: `it lacks ${missingRequired.join(", ")}, and ${problem}` };
 }
 
-/** Returns the `items` that a script on the host selects. @throws RemoteError; Error if the output is incomplete */
+/** Runs a script on the host and returns the `items` that it selects. Throws if it fails or its output is incomplete. */
 async function selectOnHost<T>(host: RemoteHost, script: string, items: readonly T[], stdin?: Buffer): Promise<T[]> {
   const options = { what: "looking for credentials", deadline: 120, ok: "any", ...(stdin && { stdin }) } as const;
   const chosen = parseSelectedItems((await host.ask(script, options)).stdout, items);
@@ -84,7 +84,7 @@ async function selectOnHost<T>(host: RemoteHost, script: string, items: readonly
   return chosen;
 }
 
-/** Reads credentials from an archive. A file whose path is not a known credential path must contain a credential. */
+/** Reads credential files from an archive. A file at an unknown path is included only if its content is a credential. */
 async function readCredentials(
   archive: string,
   paths: readonly string[],
@@ -106,7 +106,7 @@ async function readCredentials(
 
 export const belongsInHome = ({ entry }: ArchivedFile): boolean => isHomeKubeconfig(`/${entry.path}`);
 
-/** Decides which credential files can be restored. @throws Refusal if one outside the home folders cannot be */
+/** Selects the restorable credential files. @throws Refusal if a file outside the home folders cannot be restored */
 async function planRestore(
   host: RemoteHost,
   archive: string,
@@ -132,10 +132,9 @@ async function planRestore(
 }
 
 /**
- * Resolves where the files belong on the host, and compares them with what is there. On Atomic Host, /root and /home
- * are links into /var. Only links directly in `/` are followed, because only root can create those.
- * @param root a prefix for every path, used by tests
- * @throws Refusal if a file cannot be restored there
+ * Resolves the archived files' paths on the host (on Atomic Host, /root and /home are links), and compares the files.
+ * Only links directly in `/` are followed, because only root can create those. Tests set `root` as a path prefix.
+ * @throws Refusal if a file cannot be restored at its path
  */
 export async function locateOnHost(
   host: RemoteHost,

@@ -1,4 +1,4 @@
-/** Decides which hosts are in service. Backing up any other host could expire the old archive that has its keys. */
+/** Finds the hosts that are in service. A backup of any other host may lack keys, yet replace an older good backup. */
 import { type MasterFacts, runsEtcd } from "../cluster/master/facts.ts";
 import { apiPod } from "../cluster/paths.ts";
 import { withStaying } from "../engine/model/change-edits.ts";
@@ -9,7 +9,7 @@ import { ifReachable, isReachable } from "../formats/facts.ts";
 import { type Role, withRole } from "../formats/roles.ts";
 import { Refusal } from "../formats/text/refusal.ts";
 
-/** Checks that the host runs this role. A backup of a reinstalled or retired host would expire its good backups. */
+/** Checks that the host runs this role. If it does not, a new backup could cause its good backups to be pruned. */
 const servesAs = (role: Role, facts: MasterFacts): boolean =>
   role === "master"
     ? facts.files.masterConfig !== undefined && facts.pods.includes(apiPod.manifest)
@@ -61,7 +61,7 @@ export function hostsInService(world: World, change: Change): { change: Change; 
   return { change: withStaying(change, inService), missed };
 }
 
-/** For each session, the hosts that were backed up after they took over the CAs. */
+/** For each session, the hosts that were backed up after they took over a CA from a leaving host. */
 const backedUpCaHosts = new WeakMap<object, readonly string[]>();
 
 export function noteBackupAfterHandOver(session: object, host: string): void {

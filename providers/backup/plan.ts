@@ -18,7 +18,7 @@ declare module "../engine/model/step.ts" {
       readonly mounted?: readonly string[];
       /** Mounted paths that are not backed up, each with the reason. */
       readonly leftOut?: readonly string[];
-      /** Whether to also save the credentials that will be destroyed. The step searches for them when it runs. */
+      /** Whether to also back up the credentials that the retirement will destroy. They are found when the step runs. */
       readonly withCredentials?: true;
       /** True if the host took over a CA after this run's first backups. The archive then starts a new backup set. */
       readonly afterHandOver?: true;

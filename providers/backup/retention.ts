@@ -1,4 +1,4 @@
-/** Decides which backups have expired. The same rules apply to the local copies and to those on the hosts. */
+/** Decides which backups have expired. The same rules apply to the local copies and to the copies on the hosts. */
 import type { Step } from "../engine/model/step.ts";
 import { groupBy } from "../formats/collections.ts";
 import type { Settings } from "../formats/settings.ts";
@@ -13,7 +13,7 @@ declare module "../engine/model/step.ts" {
   }
 }
 
-/** MasterBackup and EtcdSnapshot both end with this step. Only the one that finishes last has a complete backup set. */
+/** MasterBackup and EtcdSnapshot both end with this step. It prunes only after both have made their backups. */
 export const pruneStep = (
   { keep, drill }: Settings["backup"],
   outOfService: readonly string[] = [],
@@ -47,7 +47,7 @@ export interface RetentionPolicy {
 export const seriesOf = ({ kind, host }: ListedBackup): string =>
   kind === "etcd-snapshot" || kind === "etcd-v2" ? "snapshot" : `${kind} ${host}`;
 
-/** Returns the backup sets that must be kept in full, including the newest `keep` that are complete and verified. */
+/** Returns the backup sets to keep in full: this run's, `keptSets`, and the newest `keep` complete and verified sets. */
 export function backupSetsToKeep(
   copies: readonly BackupCopy[],
   { keep, current, now, keptSets }: RetentionPolicy,
@@ -59,9 +59,9 @@ export function backupSetsToKeep(
 }
 
 /**
- * Returns the files that have `keep` newer verified backups in their series (see `seriesOf`) and are not in
- * `backupSetsToKeep`. Nothing expires for a host that this run did not back up, or that is out of service. Backups dated in
- * the future are ignored, as their age is unknown. The caller must check that this run's backup set is complete.
+ * Returns the expired files. A file expires once its series (see `seriesOf`) has `keep` newer verified backups, unless
+ * it is in `backupSetsToKeep`. Nothing expires for a host that is out of service or was not backed up by this run.
+ * Future-dated backups are ignored, as their age is unknown. The caller must check that this run's set is complete.
  */
 export function expiredBackups<T extends BackupCopy>(copies: readonly T[], policy: RetentionPolicy): T[] {
   const keptSets = new Set(backupSetsToKeep(copies, policy));

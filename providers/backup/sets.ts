@@ -17,7 +17,6 @@ export interface ListedBackup {
 export interface BackupSet<T extends ListedBackup = ListedBackup> {
   readonly name: string;
   readonly files: readonly T[];
-  /** True if the backup set is dated in the future. */
   readonly isFutureDated: boolean;
 }
 
@@ -38,7 +37,7 @@ export function backupSetTime(name: string): number {
   return Date.UTC(numberAt(0, 4), numberAt(4) - 1, numberAt(6), numberAt(9), numberAt(11), numberAt(13));
 }
 
-/** Returns a backup set name for later backups of the same run. It sorts after `set`, and ends with the same id. */
+/** Returns the name for a second backup set of the same run. The name sorts after `set`, and ends with the same id. */
 export function laterSetName(set: string, now: number): string {
   const time = new Date(Math.max(now, backupSetTime(set) + 1000)).toISOString().replaceAll(/[-:]/g, "");
   return `${time.slice(0, 8)}-${time.slice(9, 15)}${set.slice(15)}`;
@@ -49,13 +48,13 @@ const clockTolerance = 3_600_000;
 
 export const isInFuture = (time: number, now: number): boolean => time > now + clockTolerance;
 
-/** Sorts backups newest first. Those dated in the future (by a wrong clock) come last, or they would hide new ones. */
+/** Sorts backups newest first. Backups dated in the future (by a wrong clock) come last, so they hide no real ones. */
 export const newestFirst = <T>(items: readonly T[], timeOf: (item: T) => number, now: number): T[] =>
   items.toSorted(
     (a, b) => Number(isInFuture(timeOf(a), now)) - Number(isInFuture(timeOf(b), now)) || timeOf(b) - timeOf(a),
   );
 
-/** Groups the files into backup sets, sorted as by `newestFirst`. */
+/** Groups the files into backup sets, newest first. Sets that are dated in the future come last. */
 export function backupSetsOf<T extends ListedBackup>(files: readonly T[], now: number): BackupSet<T>[] {
   const sets = [...groupBy(files, ({ set }) => set)]
     .map(([name, group]) => ({ name, files: group, isFutureDated: isInFuture(backupSetTime(name), now) }))
@@ -69,7 +68,7 @@ const requiredFiles = {
   "etcd-config": `archive of a member's ${masterPaths.etcdFolder}`,
 } as const;
 
-/** Describes the files that a backup set lacks for starting a cluster. Empty if it is complete. */
+/** Describes the files that a backup set would still need to start a cluster. Empty if the set is complete. */
 const describeGaps = ({ files }: Pick<BackupSet, "files">): string =>
   Object.entries(requiredFiles)
     .flatMap(([kind, label]) => (files.some((file) => file.kind === kind) ? [] : `no ${label}`))
@@ -79,10 +78,8 @@ const describeGaps = ({ files }: Pick<BackupSet, "files">): string =>
 export const isCompleteSet = (set: Pick<BackupSet, "files">): boolean => describeGaps(set) === "";
 
 /**
- * Chooses the newest complete backup set, or the named one, and reports each newer one that was skipped.
- * @param sets sorted newest first
- * @param wantedName a backup set's name, its run id, or one of its files
- * @throws Refusal if there is no such complete backup set
+ * Chooses the newest complete backup set from `sets` (sorted newest first), and reports each newer set that it skipped.
+ * `wantedName` selects a set by its name, its run id or one of its files. Throws a Refusal if no complete set matches.
  */
 export function chooseBackupSet(
   sets: readonly BackupSet[],

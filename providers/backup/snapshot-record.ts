@@ -2,9 +2,8 @@
 import type { LocalBackup } from "../formats/archive-entries.ts";
 import type { DrillSummary } from "./drill/report.ts";
 
-/** A file that exists both on the host and on the local machine. */
+/** A backup file that exists both on the host (at `path`) and on the local machine. */
 export interface StoredCopy extends LocalBackup {
-  /** The path of the copy on the host. */
   path: string;
 }
 
@@ -16,7 +15,7 @@ export type TestRestore =
       where: string;
       /** The version of etcd that restored the snapshot. */
       etcd: string;
-      /** The number of keys at `revision`, which matched the live cluster. */
+      /** The number of keys in the restored snapshot at `revision`. The live cluster had the same number. */
       keys: number;
       /** The etcd revision, as a decimal string. */
       revision: string;

@@ -8,21 +8,20 @@ interface PlacedPod {
   readonly node: CapacityNode;
 }
 
-/** The cached result for one anti-affinity term. */
 interface TermCache {
-  /** Append-only lists of the pods that may match the term. `read` counts the pods already examined. */
+  /** Append-only lists of the pods that may match the anti-affinity term, each with the number already examined. */
   readonly candidates: readonly { readonly pods: readonly PlacedPod[]; read: number }[];
   readonly taken: Set<string>;
 }
 
 export class PlacedPods {
-  /** The label keys that at least one term selects with the `In` operator. */
+  /** The label keys that at least one anti-affinity term selects with the `In` operator. */
   readonly #indexedKeys: ReadonlySet<string>;
   /** The pods, indexed both by namespace and by namespace and label. */
   readonly #podLists = new Map<string, PlacedPod[]>();
   readonly #terms = new Map<string, TermCache>();
 
-  /** @param moving the pods whose anti-affinity terms will be passed to `takenDomains` */
+  /** @param movingPods the pods whose anti-affinity terms will be passed to `takenDomains` */
   constructor(moving: readonly CapacityPod[]) {
     const rules = moving.flatMap(({ apart }) => apart.flatMap(({ from }) => from));
     this.#indexedKeys = new Set(rules.filter(({ operator }) => operator === "In").map(({ key }) => key));
@@ -35,7 +34,7 @@ export class PlacedPods {
       if (this.#indexedKeys.has(key)) this.#list(pod.namespace, key, value).push(placed);
   }
 
-  /** Returns the values of the term's topology label on the Nodes that run a matching pod. */
+  /** Returns the topology domains (such as zones or hosts) that already run a pod matching the anti-affinity term. */
   takenDomains(namespace: string, term: CapacityPod["apart"][number]): ReadonlySet<string> {
     const name = JSON.stringify([namespace, term]);
     const state = this.#terms.get(name) ?? { candidates: this.#candidates(namespace, term), taken: new Set<string>() };
@@ -51,7 +50,7 @@ export class PlacedPods {
     return state.taken;
   }
 
-  /** Returns the pods that match the term's most selective `In` rule, or all pods of the namespace if it has none. */
+  /** Narrows the search to the pods that match the term's most selective `In` rule, or else to the whole namespace. */
   #candidates(namespace: string, { from }: CapacityPod["apart"][number]): TermCache["candidates"] {
     const podCount = (lists: readonly PlacedPod[][]): number => sumOf(lists, ({ length }) => length);
     const [lists = [this.#list(namespace)]] = from

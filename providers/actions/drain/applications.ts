@@ -90,7 +90,6 @@ export function pinnedControllers(name: string, { cluster, room }: World): strin
   return [...new Set((ifReachable(cluster)?.pods[name] ?? []).map(controllerKey))].filter((key) => pinned.has(key));
 }
 
-/** Returns the pods that must be gone from a host before it counts as drained. */
 export function podsToMove(name: string, world: World): PodFacts[] {
   const pinned = pinnedControllers(name, world);
   const pods = ifReachable(world.cluster)?.pods[name] ?? [];
@@ -98,8 +97,8 @@ export function podsToMove(name: string, world: World): PodFacts[] {
 }
 
 /**
- * For each host, lists the controllers that must be ready before its drain: those that had pods evicted by an earlier
- * drain and belong to an application that also runs on this host. `hosts` must be in drain order.
+ * Lists the controllers that must be ready before each host is drained. A controller is listed if an earlier drain
+ * evicted some of its pods, and its application also runs on this host. `hosts` must be in drain order.
  */
 export function planAwaitedPods(
   hosts: readonly string[],
@@ -138,8 +137,8 @@ export function planAwaitedPods(
 }
 
 /**
- * Finds starting pods that may be replacements for pods that an interrupted run evicted. Pods older than
- * `drain.timeout` are ignored, because a pod that never becomes ready would block the retirement forever.
+ * Finds starting pods, which may be replacing pods that an interrupted run evicted. Pods older than `drain.timeout` are
+ * ignored, because a pod that never becomes ready would block the retirement forever.
  */
 function findStartingPods(pods: readonly CapacityPod[], { cluster, hosts }: World, change: Change): CapacityPod[] {
   const nodes = ifReachable(cluster)?.nodes ?? [];
@@ -148,7 +147,7 @@ function findStartingPods(pods: readonly CapacityPod[], { cluster, hosts }: Worl
   return pods.filter((pod) => !pod.ready && !pod.isUnschedulable && pod.created > now - change.settings.drain.timeout);
 }
 
-/** For each application that is already degraded, returns an unready pod and a ready pod that the change evicts. */
+/** Finds applications that already have an unready pod and would also lose a ready pod. Returns both pods for each. */
 export function findDegradedApplications(
   moving: readonly CapacityPod[],
   world: World,

@@ -13,7 +13,7 @@ export interface Workload {
   readonly name: string;
 }
 
-/** A scale-down that is needed because the remaining hosts can run only `to` of the workload's pods. */
+/** A scale-down of a workload, needed because the remaining hosts cannot run all of its replicas. */
 export interface Scaling {
   readonly workload: Workload;
   readonly from: number;
@@ -27,7 +27,7 @@ export interface ReschedulingResult extends Placement {
   readonly pending: readonly UnplacedPod[];
 }
 
-/** Recognizes a router as created by `oc adm router`, which openshift-ansible uses. */
+/** Recognizes the pods of a router that was created with `oc adm router`, as openshift-ansible does. */
 export const isRouterPod = ({ namespace, labels, images }: CapacityPod): boolean =>
   (namespace === "default" && labels.has("router")) || images.some((image) => /haproxy-router\b/.test(image));
 
@@ -45,18 +45,17 @@ function scalableWorkloadOf({ namespace, owner, controller, config, labels }: Ca
     : undefined;
 }
 
-/** Returns the scalable workload of a router or registry pod, and undefined for any other pod. */
 export const infraWorkloadOf = (pod: CapacityPod): Workload | undefined =>
   isRouterOrRegistryPod(pod) ? scalableWorkloadOf(pod) : undefined;
 
-/** Returns the name of the object to edit: the pod's DeploymentConfig, Deployment or controller, or the pod itself. */
+/** Returns the name of the pod's DeploymentConfig, Deployment or controller, or else the pod's own name. */
 export const workloadNameOf = (pod: CapacityPod): string =>
   scalableWorkloadOf(pod)?.name ?? (pod.controller || pod.name);
 
 export const workloadKey = (workload: Workload | undefined): string =>
   workload === undefined ? "" : `${workload.namespace}/${workload.kind}/${workload.name}`;
 
-/** Caches the prediction, which takes seconds on a large cluster. Preflight and the drain's plan both need it. */
+/** Caches the rescheduling prediction, which takes seconds on a large cluster and is needed more than once. */
 const predictionCache = new WeakMap<CapacityFacts, { readonly who: string; readonly result: ReschedulingResult }>();
 
 export function predictRescheduling(facts: CapacityFacts, change: Change): ReschedulingResult {
@@ -71,8 +70,8 @@ export function predictRescheduling(facts: CapacityFacts, change: Change): Resch
 }
 
 /**
- * Places the evicted pods, and scales down routers and registries that do not fit. Only workloads that can run on a
- * leaving non-master are scaled down, because a leaving master may return.
+ * Predicts where the evicted pods will run, and which routers and registries must be scaled down to fit. A master may
+ * return, so a workload is scaled down only if it can run on a leaving node that is not a master.
  */
 function placeAndScale(
   facts: CapacityFacts,

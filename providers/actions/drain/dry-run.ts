@@ -11,7 +11,7 @@ export const hasPodTerminated = ({ phase }: PodFacts): boolean => phase === "Suc
 
 export const isEvictable = (pod: PodFacts): boolean => !staysOnNode(pod) && !hasPodTerminated(pod);
 
-/** Checks whether a drain must remove the pod. Pods of `pinned` controllers (which set `nodeName`) are exempt. */
+/** Checks whether a drain must remove the pod. Pods are exempt if their controller pins them with `nodeName`. */
 export const mustMove = (pod: PodFacts, pinned: readonly string[]): boolean =>
   isEvictable(pod) && !pinned.includes(controllerKey(pod));
 
@@ -19,9 +19,8 @@ export const mustMove = (pod: PodFacts, pinned: readonly string[]): boolean =>
 export const isFinished = (pod: PodFacts): boolean => !staysOnNode(pod) && hasPodTerminated(pod);
 
 /**
- * Returns the finished pods that block a drain on 3.11. Its oc refuses a pod with an `emptyDir` unless all local data
- * may be deleted, and its eviction API counts finished pods against PDBs. Later releases do neither. If the PDBs are
- * unknown, all finished pods are returned.
+ * Returns the finished pods that block a drain on 3.11 (not on later releases), or all of them if the PDBs are unknown.
+ * On 3.11, oc refuses to drain pods with an `emptyDir` by default, and eviction counts finished pods against PDBs.
  */
 export function blockingFinishedPods(
   node: string,
@@ -33,7 +32,7 @@ export function blockingFinishedPods(
   return finished.filter((pod) => pod.localData || pdbsForPod(node, pod, facts)?.length !== 0);
 }
 
-/** An unfinished Job counts its succeeded pods. If they are deleted, the Job repeats their work. */
+/** Checks for a succeeded pod of an unfinished Job. If such a pod is deleted, the Job repeats the pod's work. */
 export const isCountedByJob = (pod: PodFacts, { jobs }: PdbFacts): boolean =>
   isFinished(pod) &&
   pod.phase === "Succeeded" &&
@@ -56,7 +55,7 @@ export interface MovingPod {
   readonly ending: boolean;
 }
 
-/** A PDB, and the pods on the drained Node that it selects. */
+/** A PDB, together with its pods on the Node that is being drained. */
 export interface PdbWithPods {
   readonly budget: Pdb;
   readonly pods: readonly PodFacts[];
@@ -72,7 +71,7 @@ export interface DrainDryRun {
   readonly slow: readonly PdbWithPods[];
 }
 
-/** Predicts which pods a drain evicts, and which PDBs get in its way. `pods` must be all pods on the Node. */
+/** Predicts which pods a drain evicts, and which PDBs block or slow the drain. `pods` must be all pods on the Node. */
 export function dryRunDrain(node: string, pods: readonly PodFacts[], facts: PdbFacts): DrainDryRun {
   const moves = pods.filter(isEvictable).map((pod): MovingPod => ({
     pod,
@@ -108,7 +107,6 @@ export function describePdb(pdb: Pdb): string {
   return `${namespacedName(pdb)}${rule === "" ? "" : ` (${rule})`} allows ${disruptions}: ${healthy} of ${expected} pods are healthy, ${desired} have to be`;
 }
 
-/** Lists the pods that are still on the Node, each with the reason if that is known. */
 export function describeRemainingPods(node: string, pods: readonly PodFacts[], facts: PdbFacts | Unknown): string {
   if ("unknown" in facts) {
     const names = pods.filter(isEvictable).map(namespacedName);

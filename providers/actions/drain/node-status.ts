@@ -17,7 +17,7 @@ export interface NodeServiceStatus {
 export function nodeServiceStatus(world: World, change: Change, node: string): NodeServiceStatus {
   const out: string[] = [];
   const unanswered: string[] = [];
-  // Skip the load balancers for a host that is only a node, since most nodes were never in a pool.
+  // Skip the load balancers for a plain (non-master) node, since most such nodes were never in a pool.
   const balancers = isLeavingNode(node, change) ? {} : change.settings.loadBalancers;
   for (const [balancer, { kind }] of Object.entries(balancers)) {
     const lines = kind === "command" ? 0 : countServerLines(world, change, balancer, node);

@@ -6,7 +6,6 @@ import { groupBy, sumOf } from "../../formats/collections.ts";
 import { PlacedPods } from "./anti-affinity.ts";
 import { staysOnNode } from "./dry-run.ts";
 
-/** A pod that fits on none of the remaining hosts. */
 export interface UnplacedPod {
   readonly pod: CapacityPod;
   readonly why: string;
@@ -16,9 +15,9 @@ export interface Placement {
   /** The pods that have to be scheduled on a remaining host. */
   readonly moving: readonly CapacityPod[];
   readonly unplaced: readonly UnplacedPod[];
-  /** The number of remaining hosts that any evicted pod may use, and their current free CPU and memory. */
+  /** The free CPU and memory of the remaining hosts that can run evicted pods, and the number of these hosts. */
   readonly free: ResourceAmounts & { readonly hosts: number };
-  /** The requested fraction of the usable hosts' memory: now (with the leaving hosts), and after the change. */
+  /** The fraction of the usable hosts' memory that pods request, before and after the leaving hosts are removed. */
   readonly memoryShare: readonly [now: number, afterwards: number];
 }
 

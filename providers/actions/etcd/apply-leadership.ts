@@ -18,17 +18,13 @@ import {
   runEtcdctl,
 } from "./apply-view.ts";
 
-/** The time, in seconds, within which the other members must elect a new leader. */
 const electionSeconds = 60;
 
 /** Transfers leadership to a healthy remaining member. If etcdctl lacks `move-leader`, stops the leader gracefully. */
 export const moveLeader = (context: StepContext, step: Step<"move-leader">): Promise<void> =>
   transferLeadership(context, step.host, step.member, step.to);
 
-/**
- * Transfers leadership away from `member`, which runs on `host`. Does nothing if that member is not the leader.
- * @param to the preferred new leader; if it has become unhealthy, another healthy member is chosen
- */
+/** Moves etcd's leadership away from `member`, if it leads. The member with id `to` takes over if it is healthy. */
 export async function transferLeadership(context: StepContext, host: string, member: string, to = ""): Promise<void> {
   await pollUntilDone(
     context,
@@ -43,7 +39,7 @@ export async function transferLeadership(context: StepContext, host: string, mem
       await requireChangeAllowed(context);
       const output = await requestLeaderMove(context, host, successor);
       if (!isUnsupportedCommand(output)) return { seen: `${describeLeaders(views)}; ${findEtcdctlError(output)}` };
-      // Stopping the leader costs a vote. If that would lose the quorum, skip it: the removal forces an election.
+      // Do not stop the leader if etcd would lose its quorum. Removing the member forces an election anyway.
       if (healthyViews(views).length < quorum(views[0]?.etcd?.members.length ?? 0)) return { done: true };
       context.log("move-leader is not offered there: stopping the leaving etcd gracefully instead");
       await disableEtcd(context, host);
@@ -63,7 +59,7 @@ const gracefulStopSeconds = 40;
 export const waitForStepDown = (context: StepContext, member: string): Promise<void> =>
   waitForOtherLeader(context, member, Date.now() + gracefulStopSeconds * 1000);
 
-/** Waits for a new leader. Throws after `electionSeconds`, but returns without an error at the time `giveUpAt`. */
+/** Waits for a new etcd leader. Throws if the election times out, unless the time `giveUpAt` is reached first. */
 async function waitForOtherLeader(context: StepContext, member: string, giveUpAt = Infinity): Promise<void> {
   await pollUntilDone(context, `another member than ${member} leads etcd`, electionSeconds, async () => {
     const { leader, seen } = await queryLeader(context);
@@ -89,10 +85,7 @@ async function requestLeaderMove(context: StepContext, host: string, to: string)
   }
 }
 
-/**
- * Stops the leaving leader, which makes etcd 3.2 transfer leadership, and waits for a new leader.
- * @throws Refusal if too few of the other members are healthy
- */
+/** Stops the leaving leader, so etcd 3.2 transfers leadership. @throws Refusal if too few other members are healthy */
 export async function stopLeader(context: StepContext, step: Step<"stop-leader">): Promise<void> {
   const { host, member } = step;
   const giveUpAt = Date.now() + etcdRetrySeconds * 1000;

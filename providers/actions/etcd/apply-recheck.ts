@@ -1,4 +1,4 @@
-/** Checks again that a member can be removed. The preview may be minutes old, and earlier removals change the facts. */
+/** Checks again that an etcd member can be removed, because the cluster may have changed since the preview. */
 import type { ObservedMember } from "../../cluster/etcd/quorum.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { observedMembers, stayingEtcd } from "../../engine/model/members.ts";
@@ -9,20 +9,18 @@ import { etcdRefusals } from "./health.ts";
 /** Seconds to wait for a temporary fault to clear. etcd reports `unhealthy cluster` for about 5 s after any restart. */
 export const etcdRetrySeconds = 90;
 
-/** Returns the pause before the next attempt: 1, 2, 4, 8 and then always 16 seconds. */
 export const backoffSeconds = (tries: number): number => Math.min(2 ** tries, 16);
 
 export interface RemovalCheck {
   readonly refusals: readonly Refusal[];
   /** True if waiting will not clear the refusals, because etcd has an alarm. */
   readonly isPermanent: boolean;
-  /** The members as listed by the first healthy remaining member. Empty if no such member exists. */
+  /** The etcd members, as listed by the first healthy remaining member. Empty if no remaining member is healthy. */
   readonly members: readonly ObservedMember[];
-  /** Whether the leaving host is reachable. */
   readonly reachable: boolean;
 }
 
-/** Checks that the removal is still safe, with fresh facts from every master and etcd host. */
+/** Checks that removing the etcd member is still safe, with fresh facts from every master and etcd host. */
 export async function recheckRemoval({ session, change: wanted }: StepContext, leaving: string): Promise<RemovalCheck> {
   session.forget("members");
   const { world, change } = await session.collectFacts(wanted, new Set(), ["survey"]);

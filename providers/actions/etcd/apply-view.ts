@@ -23,7 +23,7 @@ const memberViewScript = (address: string): string =>
 value via $via
 ${etcdQueries}`);
 
-/** Queries the member that runs on this host. Never throws. */
+/** Queries the etcd member that runs on this host. Never throws. */
 export async function queryMember(context: StepContext, host: string): Promise<MemberView> {
   const remote = remoteHostOf(context, host);
   const options = { what: "asking etcd", deadline: 60 };
@@ -36,7 +36,7 @@ export async function queryMember(context: StepContext, host: string): Promise<M
 export const queryStayingMembers = (context: StepContext): Promise<MemberView[]> =>
   Promise.all(Object.keys(stayingAs(context.change, "etcd")).map((host) => queryMember(context, host)));
 
-/** Lists etcd's member ids through the host `first`, or else another remaining host. Undefined if none responds. */
+/** Lists etcd's member ids, trying `firstHost` and then the other remaining hosts. Undefined if no host responds. */
 export async function listMemberIds(context: StepContext, first: string): Promise<string[] | undefined> {
   const others = Object.keys(stayingAs(context.change, "etcd")).filter((host) => host !== first);
   for (const host of [first, ...others]) {
@@ -46,7 +46,7 @@ export async function listMemberIds(context: StepContext, first: string): Promis
   return undefined;
 }
 
-/** Returns the leader that all members report, or undefined if they disagree or have no leader. */
+/** Returns the id of the leader that all etcd members report, or undefined if they disagree or have no leader. */
 export function agreedLeader(views: readonly MemberView[]): string | undefined {
   const leaders = new Set(views.map(({ etcd }) => etcd?.status?.leaderId ?? noLeader));
   const [leader = noLeader] = leaders;

@@ -1,4 +1,4 @@
-/** Removes an etcd member, verifies that the other members are healthy, and sets the removed member's data aside. */
+/** Removes an etcd member, verifies that the other members are healthy, and renames the removed member's data folder. */
 import { renameEtcdDataScript } from "../../cluster/etcd/shell.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
@@ -22,13 +22,13 @@ import {
 } from "./apply-view.ts";
 import { etcdManifest } from "./plan.ts";
 
-/** Matches etcdctl errors that are worth a retry. Only the member list shows whether the change took effect. */
+/** Matches etcdctl errors that are worth a retry. The command may have worked anyway, so check the member list first. */
 export const retryableEtcdErrors =
   /unhealthy cluster|too many learner|timeout|timed out|leader changed|no leader|deadline|unavailable|refused|reset|no answer|member not found|^$/i;
 
 /**
- * Removes a member by id, through a remaining member. Each attempt first repeats the safety checks on fresh facts, and
- * afterwards reads the member list, in case etcd's response was lost. Throws a Refusal if the removal is unsafe.
+ * Removes an etcd member. Each attempt first repeats the safety checks, and afterwards reads the member list, in case
+ * etcd's response was lost. Throws a Refusal if the removal is unsafe.
  */
 export async function removeMember(context: StepContext, step: Step<"remove-member">): Promise<void> {
   const deadline = Date.now() + etcdRetrySeconds * 1000;
@@ -104,7 +104,7 @@ export async function requestMemberChange(
   }
 }
 
-/** Waits for two checks, 2 s apart, in which all members are healthy, list exactly `memberIds` and agree on a leader. */
+/** Waits until all etcd members are healthy, list exactly `memberIds` and agree on a leader, in two checks 2 s apart. */
 export async function waitUntilSettled(context: StepContext, memberIds: readonly string[]): Promise<void> {
   let successes = 0;
   await pollUntilDone(

@@ -17,7 +17,7 @@ import { ifReachable } from "../../formats/facts.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
 
-/** The members' data counts as different only if it still differs after this many attempts. */
+/** The etcd members are reported as having different data only if their hashes still differ after this many queries. */
 const maxAttempts = 3;
 const retrySeconds = 2;
 
@@ -30,7 +30,7 @@ export async function surveyMembers(session: FactSource, world: World, change: C
     ([name]) => ifReachable(world.hosts[name])?.etcd?.healthy,
   );
   let bestSurvey: World["survey"];
-  // Try a second host if the first could not reach all remaining members.
+  // Try a second host if the first host could not reach all remaining etcd members.
   for (const [name, address] of healthyHosts.slice(0, 2)) {
     const survey = await session.driver.probes.members(session.host(name, address), members);
     if ("members" in survey && coversStayingMembers(survey, change)) return { survey };
@@ -42,7 +42,7 @@ export async function surveyMembers(session: FactSource, world: World, change: C
 const coversStayingMembers = ({ members }: MemberSurvey, change: Change): boolean =>
   Object.entries(members).every(([name, { status }]) => status !== undefined || !staysAs(name, change, "etcd"));
 
-/** Queries all members through one host, and retries while the result is inconclusive. @throws RemoteError */
+/** Queries all etcd members through one host, and retries until they agree or attempts run out. @throws RemoteError */
 export async function surveyFromHost(
   host: Pick<RemoteHost, "name" | "address" | "ask">,
   members: Readonly<Record<string, MemberAddress>>,

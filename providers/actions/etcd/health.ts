@@ -17,7 +17,7 @@ import { isReachable } from "../../formats/facts.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
-/** A certificate that expires within `minCertDays` causes a refusal. One that expires within `warnCertDays` causes a note. */
+/** A certificate causes a refusal if it expires within `minCertDays`, and a note if within `warnCertDays`. */
 const minCertDays = 7;
 const warnCertDays = 30;
 const daySeconds = 86_400;
@@ -45,15 +45,14 @@ export const checkEtcdHealth: PreflightCheck = (world, change) => {
     refusals: [...refusals, ...refuseDifferingData(survey, change)],
     transient: refuseUnresponsive(survey, world, change),
     notes: [...notes, ...noteMissingHashes(survey), ...noteUncomparedData(survey)],
-    // This note is expected on every 3.11 cluster, because its etcd version cannot hash its data.
+    // The note about missing data hashes is expected on every 3.11 cluster, whose etcd cannot hash its data.
     routine: noteMissingHashes(survey),
   };
 };
 
 /**
- * Returns every reason not to remove a member now, or nothing if no leaving host is still a member.
- * @param world facts that include each member's revision and data hash (`survey`)
- * @param planned the leaving hosts, in the order of the plan that is being applied
+ * Returns every reason not to remove a leaving host's etcd member now. `world` must include the members' revisions and
+ * data hashes (`survey`). `plannedOrder` lists the leaving hosts in the order of the plan that is being applied.
  */
 export function etcdRefusals(world: World, change: Change, planned?: readonly string[]): Refusal[] {
   const view = stayingEtcd(world, change);
@@ -71,7 +70,6 @@ interface CertificateExpiry {
   readonly host: string;
   /** The certificate's path. Empty if the message in `text` is about several certificates. */
   readonly path: string;
-  /** The days until expiry, if known. */
   readonly days?: number;
 }
 
@@ -90,7 +88,7 @@ const certificateRefusal = ({ text, host, path }: CertificateExpiry): Refusal =>
       );
 };
 
-/** Refuses expired or expiring certificates: etcd's if `ofEtcd` is set, the API's and controllers' if `ofApi` is. */
+/** Refuses expired or soon expiring certificates. The two flags select those of etcd, and of the API and controllers. */
 export const refuseExpiringCerts = (name: string, facts: MasterFacts, ofEtcd = true, ofApi = false): Refusal[] =>
   findExpiringCerts(name, facts, true)
     .filter(
@@ -141,7 +139,7 @@ function formatDays(seconds: number): string {
   return days === 0 ? "less than a day" : days === 1 ? "1 day" : `${days} days`;
 }
 
-/** Refuses if members hold different data, unless only members that leave etcd differ from an agreeing majority. */
+/** Refuses if etcd members hold different data. It is allowed if a majority agrees and all the others are leaving. */
 function refuseDifferingData(survey: MemberSurvey, change: Change): Refusal[] {
   const groups = groupsWithDifferentData(survey);
   const [kept, ...others] = groups.filter(({ names }) => names.some((name) => !leavingMembers(change).includes(name)));
@@ -195,7 +193,7 @@ function noteUncomparedData(survey: MemberSurvey): string[] {
   ];
 }
 
-/** Reports different patch versions. Different minor versions are refused by another check. */
+/** Reports etcd members that run different patch versions. Another check refuses different minor versions. */
 function notePatchVersions(observed: readonly ObservedMember[]): string[] {
   const withVersion = observed.filter(({ version }) => version !== "");
   if (hasMixedVersions(observed) || new Set(withVersion.map(({ version }) => version)).size <= 1) return [];

@@ -15,7 +15,7 @@ import { etcdConfOf, disableEtcdSteps, setAsideDataStep } from "./plan.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {
-    /** Starts the host's etcd pod, adds its member if that is missing, and waits until the member has caught up. */
+    /** Starts the host's etcd pod, adds the host as a member if necessary, and waits until the member has caught up. */
     "join-member": { readonly joining: NamedMember; readonly through: string };
   }
 }
@@ -33,7 +33,7 @@ export const planJoiningHosts: Planner = (world, change) => {
   });
 };
 
-/** Edits etcd.conf before moving the data away. With the old file and no data, etcd would create a new cluster. */
+/** Edits etcd.conf before moving the data away. With the old etcd.conf and no data, etcd would create a new cluster. */
 function prepareJoinSteps(host: string, members: readonly ListedMember[], world: World): Step[] {
   const facts = requireMasterFacts(world, host);
   const { file } = etcdConfOf(world, host);

@@ -1,4 +1,4 @@
-/** Steps and facts about an etcd host that several plans share. */
+/** Steps and helpers for an etcd host that are used by the plans of several resources. */
 import { unitCommand } from "../../cluster/commands.ts";
 import { clientUrl } from "../../cluster/etcd/shell.ts";
 import { type MasterFacts, etcdConfReader, hasEtcdService } from "../../cluster/master/facts.ts";
@@ -30,7 +30,7 @@ export const setAsideDataStep = (host: string): Step => ({
   commands: [`mv -T ${masterPaths.etcdData} ${masterPaths.etcdData}.removed-<run>`],
 });
 
-/** Returns the host's etcd.conf and how it is parsed. @throws FactsUnavailable if the file could not be read */
+/** Returns the host's etcd.conf and which kind of program reads it. @throws FactsUnavailable if it is unreadable */
 export function etcdConfOf(world: World, host: string): { file: FileFacts; reader: ConfReader } {
   const facts = requireMasterFacts(world, host);
   const file = facts.files.etcdConf;
@@ -42,8 +42,8 @@ export function etcdConfOf(world: World, host: string): { file: FileFacts; reade
 export const etcdManifest = `${masterPaths.pods}/${etcdPod.manifest}`;
 
 /**
- * Returns the etcd URL in the host's static pod manifest (`named` is then true), or else one with the host's address.
- * @throws Refusal if the manifest refers to another host
+ * Returns the etcd URL for taking a snapshot: from the static pod manifest (`named` is true), or else built from the
+ * host's address. Throws a Refusal if the manifest refers to another host.
  */
 export function snapshotEndpoint(host: string, world: World, change: Change): { endpoint: string; named: boolean } {
   const { manifest } = requireMasterFacts(world, host).files;

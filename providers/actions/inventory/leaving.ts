@@ -25,7 +25,6 @@ import { truncatedList } from "../../formats/text/quote.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type CaCopy, findCaHolders, hasSameCertificate, caHolderAfter } from "../ca-holders.ts";
 
-/** The maximum number of hosts or paths that a step's title lists. */
 export const maxNamesInTitle = 5;
 
 export const leavesAsNode = (name: string, change: KnownHosts): boolean =>
@@ -67,14 +66,13 @@ export function describeGroupRemoval(hosts: readonly LeavingIdentity[]): string 
   return `take ${phrases.join(" and ")}`;
 }
 
-/** The hosts that hold a CA move to the top of their inventory groups only if a master or an etcd member leaves. */
+/** Returns the CA hosts to list first in their inventory groups. Empty unless a master or an etcd member leaves. */
 export const caHostsToPutFirst = (
   names: readonly string[],
   change: KnownHosts,
   holders: readonly FirstOfGroup[],
 ): readonly FirstOfGroup[] => (names.every((name) => leavesAsNode(name, change)) ? [] : holders);
 
-/** Returns every name that the inventory uses for these hosts. */
 export function allInventoryNames(inventory: InventoryFacts, identities: readonly HostIdentity[]): Set<string> {
   const inventories = inventory.texts.read();
   return new Set(identities.flatMap((host) => [host.name, ...host.addresses, ...namesInInventory(inventories, host)]));
@@ -87,7 +85,7 @@ export function leavingHostVars(inventory: InventoryFacts, change: Change): stri
   return hostVarsOf(inventory, new Set([...names, ...aliasesByHostVars(inventory, change)]));
 }
 
-/** Returns inventory aliases that only a `host_vars` file identifies as a leaving host, even if no longer listed. */
+/** Finds the aliases of leaving hosts that are known only from `host_vars` files, even if the inventory omits them. */
 export function aliasesByHostVars({ texts }: InventoryFacts, change: Change): Set<string> {
   const { hosts } = texts.beside;
   if (hosts.size === 0) return new Set();
@@ -121,7 +119,7 @@ const caHostsAfterRemoval = (world: World, change: Change): readonly FirstOfGrou
 
 /**
  * Returns the CA hosts that must stay first in their inventory groups when a master returns. The returning master may
- * be first again, unless the CA has issued a certificate since it left, or this run also removes a host.
+ * become first again only if the CA has issued no certificate since it left, and this run removes no host.
  */
 export function caHostsAfterReturn(world: World, change: Change): readonly FirstOfGroup[] {
   const removalCaHosts = caHostsAfterRemoval(world, change);

@@ -7,11 +7,11 @@ import { remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-
 import { runWithProgress } from "../../remote/host/run-with-progress.ts";
 import { haproxySettings } from "./collect.ts";
 
-/** `servers` is empty if a reload has already removed them. `peers` has the `address:port` of each drained server. */
+/** The haproxy servers to drain (empty if a reload already removed them), and their `address:port` values (`peers`). */
 interface DrainedServers {
   readonly servers: readonly PoolServer[];
   readonly peers: readonly string[];
-  /** The haproxy runtime commands to send after the wait. */
+  /** The haproxy runtime commands to send after waiting for the connections to close. */
   readonly then: readonly string[];
 }
 
@@ -56,7 +56,7 @@ export async function drainServers(
 }
 const describeOpenCount = (n: string): string => (n === "1" ? "1 is open" : `${n} are open`);
 
-/** Puts drained servers back into service. A server that no longer exists is not an error. */
+/** Puts drained haproxy servers back into service. A server that no longer exists is not an error. */
 export async function undrainServers(
   context: StepContext,
   name: string,

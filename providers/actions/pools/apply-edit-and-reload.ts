@@ -28,11 +28,10 @@ import { serversNeedingUpPeer } from "./plan.ts";
 export const expectServers = (what: ExpectedServer["be"], servers: readonly PoolServer[]): ExpectedServer[] =>
   servers.map((server) => ({ server, be: what }));
 
-/** The servers that an edit removes (`gone`), and the servers that were drained before the edit. */
 interface DroppedServers {
   readonly gone: readonly PoolServer[];
   readonly drained: readonly PoolServer[];
-  /** Called as soon as haproxy stops sending new connections to these servers, before the others are verified. */
+  /** Called as soon as haproxy stops sending new connections to the removed servers, before the rest are verified. */
   readonly loaded?: () => void;
 }
 
@@ -48,7 +47,7 @@ export async function editAndReload(
   const appliedEdits: FileReplacement[] = [];
   try {
     for (const edit of edits) {
-      // Check again before each edit, because Pulumi may have exited during the preceding drain.
+      // Check before each edit that changes are still allowed, because Pulumi may have exited during the drain.
       await requireChangeAllowed(context);
       await validateAndEdit(context, name, facts, edit);
       appliedEdits.push(edit);
@@ -74,7 +73,7 @@ export async function editAndReload(
   }
 }
 
-/** Edits one file, after haproxy has validated it together with the other files that its systemd unit loads. */
+/** Edits one haproxy file, after haproxy has validated the new text together with its other configuration files. */
 function validateAndEdit(
   context: StepContext,
   name: string,
@@ -123,7 +122,7 @@ export async function loadAndVerify(
   );
 }
 
-/** Restores the old files, and returns a description of the state in which haproxy is left. */
+/** Rolls back the edits of haproxy's files, and returns a description of the state in which haproxy is left. */
 async function restoreOldFiles(
   context: StepContext,
   name: string,
@@ -147,7 +146,7 @@ async function restoreOldFiles(
   const wanted = expectServers("up", wereUp);
   try {
     await loadAndVerify(context, name, facts, wanted, "load");
-    await undrainServers(context, name, facts, drained); // haproxy's state file may keep them drained.
+    await undrainServers(context, name, facts, drained); // A reload may keep the servers drained.
     return "taken back, and the old configuration is loaded and proved again";
   } catch (error) {
     const reason = messageOf(error);
@@ -160,7 +159,7 @@ async function restoreOldFiles(
   }
 }
 
-/** Drains the servers if possible, then edits, reloads and verifies haproxy. Rolls back on failure. */
+/** Drains the leaving servers if possible, then edits, reloads and verifies haproxy. Rolls back on failure. */
 export async function editPools(context: StepContext, step: Step<"balance">): Promise<void> {
   const { host: name, on, drain, edits, peers } = step;
   const wanted = [...expectServers("gone", step.gone), ...expectServers("up", step.up)];

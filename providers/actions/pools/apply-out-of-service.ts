@@ -19,10 +19,7 @@ import { drainServers } from "./apply-drain.ts";
 import { editAndReload, expectServers, loadAndVerify } from "./apply-edit-and-reload.ts";
 import { waitForOthersUp, queryBalancer } from "./collect.ts";
 
-/**
- * Takes a master out of all haproxies, and waits on all of them at once for its connections to close.
- * @param meanwhile work to run concurrently; if it fails, the master is put back
- */
+/** Drains a master in all haproxies at once, while `sideTask` runs. If anything fails, the master is put back. */
 export async function takeOutOfPools(
   context: StepContext,
   names: readonly string[],
@@ -62,13 +59,12 @@ export async function takeOutOfPools(
       await reloadInBatches(context, reloads);
     });
   } catch (error) {
-    // The API will not be restarted, so the master goes back into service.
+    // After a failure the master's API will not be restarted, so put the master back into the pools.
     for (const name of changedBalancers) await tryPutBack(context, name, node);
     throw error;
   }
 }
 
-/** Reloads the load balancers batch by batch. `reloads` maps each name to the function that reloads it. */
 async function reloadInBatches(context: StepContext, reloads: ReadonlyMap<string, () => Promise<void>>): Promise<void> {
   for (const batch of balancerBatches([...reloads.keys()], context.change.settings)) {
     await requireChangeAllowed(context);
@@ -76,7 +72,7 @@ async function reloadInBatches(context: StepContext, reloads: ReadonlyMap<string
   }
 }
 
-/** Only logs a failure to put the master back, so that the original error is not hidden. The next run retries. */
+/** Puts the master back into the pools, but only logs a failure, so the original error is kept. The next run retries. */
 async function tryPutBack(context: StepContext, name: string, node: HostIdentity): Promise<void> {
   try {
     await requireChangeAllowed(context);
@@ -91,7 +87,7 @@ export async function putBackInPools(context: StepContext, name: string, node: H
   await returnToPools(context, name, await queryBalancer(context, name), node);
 }
 
-/** Puts a master back into all haproxies. Those that need a reload take turns, and the others run concurrently. */
+/** Puts a master back into all haproxies. The haproxies that need a reload go in batches, and the rest concurrently. */
 export async function putBackInAllPools(
   context: StepContext,
   names: readonly string[],

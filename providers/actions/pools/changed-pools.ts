@@ -56,9 +56,9 @@ export function withAdoptedServers(world: World, change: Change): World {
 }
 
 /**
- * Returns the titles of the haproxy sections that contain only leaving hosts and may become empty. A section may not
- * become empty if it receives the API port's traffic and no section with a remaining master receives it too.
- * @param config the haproxy configuration, including the server lines that the change adds first
+ * Returns the titles of the haproxy sections that contain only leaving hosts and are allowed to become empty. A section
+ * that serves the API port is allowed only if another section serves that port with a remaining master.
+ * @param config the haproxy configuration, including the server lines of adopted masters
  */
 export function emptiableSections(
   config: HaproxyConfig,

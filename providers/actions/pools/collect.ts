@@ -30,7 +30,7 @@ export async function queryBalancer(context: StepContext, name: string): Promise
   return facts;
 }
 
-/** Waits until each pool of a leaving server has another server UP. A leaving server that is DOWN needs no wait. */
+/** Waits until every leaving server has another server UP in its pool. Leaving servers that are DOWN are ignored. */
 export async function waitForOthersUp(
   context: StepContext,
   name: string,

@@ -39,7 +39,7 @@ export function describePoolRemoval(world: World, balancer: string, name: string
     .join("; ");
 }
 
-/** Returns the haproxies that would send clients to a reinstalled master's open port before its API is ready. */
+/** Returns the haproxies in which a reinstalled master must be disabled, as its port opens before its API is ready. */
 export function poolsToLeave(name: string, world: World, change: Change): string[] {
   const isApiOff = ifReachable(world.hosts[name])?.pods.includes(apiPod.manifest) === false;
   if (returningHosts(change)[name]?.anew !== true || !isApiOff) return [];
@@ -47,7 +47,7 @@ export function poolsToLeave(name: string, world: World, change: Change): string
   return Object.keys(haproxiesIn(change.settings)).filter((balancer) => {
     const facts = requireBalancerFacts(world, change, balancer);
     const lines = toggleableApiLines(facts.config, identityAtBalancer(facts, name, change));
-    // If haproxy has an unloaded edit, its reload comes first and undoes any drain set through the runtime socket.
+    // If haproxy needs a reload, that reload runs first and undoes any drain made through the runtime socket.
     return lines.length > 0 && !isOutOfPool(world, returnedChange, balancer, name, facts.needsReload);
   });
 }

@@ -58,7 +58,7 @@ declare module "../../engine/model/step.ts" {
   }
 }
 
-/** Returns the removed servers that may be removed only while another server in their pool is UP. */
+/** Returns the servers that the step removes from pools that must keep another server UP. */
 export const serversNeedingUpPeer = ({ gone, emptied = [] }: Step<"balance">): PoolServer[] =>
   gone.filter(({ section }) => !emptied.includes(section));
 
@@ -70,7 +70,7 @@ export function serversNotUp(step: Step<"balance">, world: World): string | unde
   return down.length === 0 ? undefined : `not seen UP: ${down.map(({ server }) => server).join(", ")}`;
 }
 
-/** Refuses a `server` host name that does not resolve and so may be the leaving master, if that has no other line. */
+/** Refuses an unresolvable `server` name if the pool has no line for the leaving master, as it may be that master. */
 function refuseUnknownNames(facts: BalancerFacts, change: Change): void {
   const masters = allWithRole(change, "master");
   const names = Object.keys(masters).map((name) => identityAtBalancer(facts, name, change));
@@ -98,7 +98,7 @@ function refuseUnknownNames(facts: BalancerFacts, change: Change): void {
     }
 }
 
-/** Refuses a `server` host name that resolves to a leaving host and to others. Keeping or removing it would be wrong. */
+/** Refuses a `server` host name that resolves to both a leaving host and other hosts, as no edit would be correct. */
 function refuseSharedNames(facts: BalancerFacts, change: Change): void {
   const lines = [...serverEntries(facts.config), ...findServerTemplates(facts.config)];
   for (const [name, address] of Object.entries(leavingAs(change, "master", "node"))) {
@@ -244,7 +244,7 @@ function mastersWithLostLines(world: World, change: Change, balancer: string, kn
   });
 }
 
-/** Returns the API server entries of the remaining masters, except those that are disabled or have weight 0. */
+/** Returns the haproxy servers for the remaining masters' APIs, except servers that are disabled or have weight 0. */
 const expectedUp = (config: HaproxyConfig, facts: BalancerFacts, change: Change): PoolServer[] =>
   stayingMasters(change).flatMap((name) =>
     apiLines(config, identityAtBalancer(facts, name, change))
@@ -252,7 +252,7 @@ const expectedUp = (config: HaproxyConfig, facts: BalancerFacts, change: Change)
       .map(serverOf),
   );
 
-/** Checks whether haproxy needs a reload: an edit is not loaded, or it has a server that its files do not list. */
+/** Checks whether haproxy needs a reload, because an edit is not loaded or it still runs a server that was removed. */
 function hasStaleServers(facts: BalancerFacts): boolean {
   if (facts.needsReload) return true;
   if (facts.config.files.some(({ text }) => /^\s*server-template\s/m.test(text))) return false;

@@ -18,7 +18,7 @@ const moveManifestScript = (manifest: string): string => {
   return sh`mkdir -p ${masterPaths.disabled} && if [ -e ${from} ]; then mv -T --backup=numbered ${from} ${to}; fi && [ ! -e ${from} ]`;
 };
 
-/** Moves the manifest and waits for the port to close. The kubelet notices within 20 s, and allows 30 s to stop. */
+/** Moves the manifest away and waits for the pod's port to close. The kubelet reacts in 20 s and allows 30 s to stop. */
 export async function disableManifest(
   context: StepContext,
   name: string,
@@ -68,7 +68,7 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
       const leader = leavingLeader(leases, context.change);
       return leader === undefined ? { done: leaseHolders(leases) } : { seen: leader };
     },
-    // A lease that is not released expires after 15 s, so poll slowly at first.
+    // A controller's lease takes 15 s to expire if it was not released, so poll slowly at first.
     (attempt) => (attempt < 4 ? 3 : 0.5),
   );
   context.log(`the controllers' lease is with ${holderNames.join(" and ")}`);

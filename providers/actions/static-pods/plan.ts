@@ -1,4 +1,4 @@
-/** Plans to stop the API servers of leaving masters, and provides the steps with which other plans stop static pods. */
+/** Plans to stop the API servers of leaving masters. Other plans use its steps to stop other static pods. */
 import { endpointRemovalCommands } from "../../cluster/api/change-scripts.ts";
 import { type Leases, describeHeldLeases } from "../../cluster/api/leases.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
@@ -20,7 +20,7 @@ declare module "../../engine/model/step.ts" {
   }
 }
 
-/** Returns a message if a leaving master still holds a controllers' lease that this step should have moved. */
+/** Returns a message if a leaving master still holds a controller's leader election lease after this step. */
 export function leaseNotHandedOver(
   step: Step<"disable-manifest">,
   { cluster }: World,
@@ -30,7 +30,7 @@ export function leaseNotHandedOver(
   return holder === undefined ? undefined : `the controllers' lease is with ${holder}`;
 }
 
-/** Describes the leaving master that may still lead the controllers. Undefined if other hosts hold all leases. */
+/** Describes a leaving master that may still hold a controller's leader election lease. Undefined if there is none. */
 export const leavingLeader = (leases: Leases, change: KnownHosts): string | undefined =>
   leavingMasters(change).flatMap((host) => describeHeldLeases(leases, host) ?? [])[0];
 

@@ -66,7 +66,7 @@ export function bootBackups(input: BootInput): Promise<BootResult> {
   const fileBytes = master.unpackedBytes + member.unpackedBytes + 2 * snapshot.bytes;
   requireMemory(fileBytes + 768 * mebibyte);
   const { addresses, hosts } = planSandboxNetwork(master, member, memberUrl);
-  // The extra space covers the 128 MiB that etcd preallocates for its log.
+  // The sandbox's extra space covers the 128 MiB that etcd preallocates for its log.
   return inSandbox({ bytes: fileBytes + 512 * mebibyte, addresses, programs: programs.files }, async (sandbox) => {
     const versions = await checkPrograms(sandbox, programs);
     const started = performance.now();
@@ -94,7 +94,6 @@ function requireMemory(neededBytes: number): void {
     );
 }
 
-/** Returns a timeout of `base` seconds, plus one second for every 5 MiB of the file. */
 const timeoutFor = (base: number, { bytes }: CheckedDrillFile): number => base + Math.ceil(bytes / (5 * mebibyte));
 
 /** Runs a script and returns its output. @throws Refusal with the last lines of output if the script fails */
@@ -135,7 +134,7 @@ async function unpackArchives(
   await runOrFail(sandbox, writeHostsFileScript(hosts), { what: "writing /etc/hosts", deadline: 60 });
 }
 
-/** Restores the snapshot, starts etcd, and returns its revision. */
+/** Restores the snapshot, starts etcd, and returns etcd's revision. */
 async function restoreEtcd(sandbox: Sandbox, input: BootInput): Promise<string> {
   const { master, member, memberUrl, snapshot } = input;
   const deadline = timeoutFor(120, snapshot);

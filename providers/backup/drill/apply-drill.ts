@@ -44,7 +44,7 @@ export interface DrillRequest extends ProgramSources {
 
 export interface DrillOutcome {
   readonly report: DrillReport;
-  /** The reason why the backup drill did not pass. The code links to a section of the manual. */
+  /** The reason why the backup drill did not pass, as a code that refers to a section of the manual. */
   readonly code?: RefusalCode;
 }
 
@@ -57,9 +57,9 @@ const notTriedCodes: readonly RefusalCode[] = ["drill-impossible", "backup-ident
  */
 export async function drillBackups(drill: DrillRequest): Promise<DrillOutcome> {
   const outcome = await chooseAndBoot(drill);
-  // A mistyped backup set or master name says nothing about the backups, so that result is not saved.
+  // A drill that failed on a mistyped backup set or master name did not test any backup, so its result is not saved.
   const isMistyped = outcome.code === "no-backup" && (drill.set ?? drill.master) !== undefined;
-  // Failing to save is only a warning, so that backups on read-only media can still be tested.
+  // A failure to save the result is only a warning, so that backups on read-only media can still be tested.
   if (!isMistyped && existsSync(drill.archive))
     await saveDrillResult(drill.archive, drillSummaryOf(outcome.report)).catch((error: unknown) =>
       drill.warn(`The result of this drill could not be saved for doctor and retention: ${messageOf(error)}`),
@@ -142,7 +142,7 @@ async function bootBackupSet(
   };
 }
 
-/** Chooses the master to boot and one of its etcd members: preferably on the same host, then on the snapshot's host. */
+/** Chooses the master and the etcd member to boot. It prefers a member on that master, then on the snapshot's host. */
 async function chooseHosts(
   { master: named, decryption }: DrillRequest,
   set: BackupSet,

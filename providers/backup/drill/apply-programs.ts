@@ -22,7 +22,6 @@ import { parseHostOutput } from "../store/verify-copy.ts";
 export interface FoundPrograms {
   /** Maps a name under /programs in the sandbox to a local file. */
   readonly files: Readonly<Record<string, string>>;
-  /** A description of where the programs came from. */
   readonly from: string;
 }
 
@@ -66,9 +65,8 @@ const cacheSchema = z.object({ program: z.string(), host: z.string(), sha256: z.
 type CachedProgram = z.infer<typeof cacheSchema> & { readonly path: string };
 
 /**
- * Returns the programs that the hosts currently run, and copies any that are not cached. If no host responds, returns
- * the last cached copies.
- * @throws Refusal if a program can be neither copied nor found in the cache
+ * Copies the binaries that the hosts run into a local cache, if necessary. If no host responds, the cache is used.
+ * @throws Refusal if a binary can be neither copied nor found in the cache
  */
 export async function programsOfCluster(sources: ProgramSources): Promise<FoundPrograms> {
   const cached: CachedProgram[] = [];
@@ -102,14 +100,14 @@ async function programOfCluster(name: DrillProgram, { archive, hosts, log }: Pro
   );
 }
 
-/** Lists the cached programs whose hash still matches. */
+/** Lists the cached binaries whose content still matches the SHA-256 in their file name. */
 async function cachedProgramsIn(folder: string): Promise<CachedProgram[]> {
   const cached: CachedProgram[] = [];
   for (const name of (await readdir(folder).catch(() => [])).filter((file) => /^[0-9a-f]{64}$/.test(file))) {
     const path = join(folder, name);
     const { data } = cacheSchema.safeParse(await readManifest(path));
     if (data?.sha256 !== name || (await hashFile(path)) !== name) continue;
-    // A run may have been killed before its chmod. Errors are ignored, as read-only media already have the mode.
+    // A killed run may have left the binary non-executable. Errors are ignored, as the cache may be read-only.
     await chmod(path, 0o700).catch(() => undefined);
     cached.push({ ...data, path });
   }

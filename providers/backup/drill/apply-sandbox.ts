@@ -32,7 +32,6 @@ export interface SandboxCommand {
 
 export type Sandbox = (script: string, command: SandboxCommand) => Promise<SandboxResult>;
 
-/** Timeout for starting the sandbox, and for stopping it. */
 const setupSeconds = 60;
 
 /**
@@ -93,7 +92,7 @@ class SandboxProcess {
     });
   }
 
-  /** Waits until the sandbox is ready. @throws Refusal with the error output if it does not start */
+  /** Waits until the sandbox is ready. @throws Refusal with the sandbox's error output if it does not start */
   async opened(): Promise<void> {
     if ((await this.#nextResult(setupSeconds)) !== undefined) return;
     await this.close();
@@ -140,7 +139,7 @@ class SandboxProcess {
   }
 }
 
-/** Yields lines, and stops at a line that is longer than any valid response. */
+/** Yields the stream's lines, and stops at a line that is longer than any valid response from the sandbox. */
 async function* boundedLines(source: Readable): AsyncGenerator<string, undefined> {
   let rest = "";
   for await (const text of source.setEncoding("latin1") as AsyncIterable<string>) {

@@ -1,4 +1,4 @@
-/** Stores the results of the latest backup drills in the backup folder, for `doctor` and for retention. */
+/** Stores the results of the latest backup drills in the backup folder. `doctor` and backup pruning read them. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";

@@ -26,7 +26,7 @@ export type CheckedDrillFile = ListedBackup & z.infer<typeof drillManifestSchema
 const damagedBackup = (archive: string, seen: string): Refusal =>
   new Refusal("backup-altered", `${archive} is damaged: ${seen}; take a fresh backup, and look at this machine's disk`);
 
-/** Checks a backup file's size and hash. @throws Refusal if they do not match its manifest */
+/** Checks a backup file's size and hash. @throws Refusal if they do not match the file's manifest */
 export async function verifyDrillFile(file: ListedBackup): Promise<CheckedDrillFile> {
   const { data } = drillManifestSchema.safeParse(await readManifest(file.archive));
   if (data === undefined)
@@ -41,7 +41,7 @@ export async function verifyDrillFile(file: ListedBackup): Promise<CheckedDrillF
   return { ...data, ...file };
 }
 
-/** Streams a decrypted backup. Fails unless it has the manifest's size, as the sandbox waits for that many bytes. */
+/** Streams a decrypted backup. Fails if its size differs from the manifest's, as the sandbox expects that many bytes. */
 export async function openDrillFile(
   { archive, bytes }: CheckedDrillFile,
   decryption: DecryptionOptions,
@@ -63,11 +63,9 @@ export async function openDrillFile(
 export interface OpenedArchive {
   readonly backup: CheckedDrillFile;
   readonly files: ArchivedFiles;
-  /** The bytes of memory that the archive needs when it is unpacked. */
   readonly unpackedBytes: number;
 }
 
-/** The limits in bytes for files that are kept in memory: per file, and in total. */
 const [maxFileSize, maxTotalSize] = [2 ** 20, 2 ** 26];
 const bootFilePattern = /\.(?:crt|cer|cert|pem|key|yaml|conf|kubeconfig)$|^packages\.txt$/;
 

@@ -79,7 +79,7 @@ export function drillSummaryOf({ made, set, result, cause = "", booted }: DrillR
   return { at: made, set, result, message };
 }
 
-/** Lists the certificates that the API and etcd start with, sorted by expiry date, earliest first. */
+/** Lists the expiry dates of the certificates that the API and etcd need to start, earliest first. */
 export const certificateExpiries = (master: ArchivedFiles, member: ArchivedFiles): BootedBackupSet["certificates"] =>
   certificatePaths
     .flatMap((path) => {
@@ -96,7 +96,6 @@ export interface RestoreGapSources {
   readonly set: BackupSet;
   /** The paths of the CA serial files in all archives of the backup set. */
   readonly serials: readonly string[];
-  /** The names of the currently declared masters. */
   readonly declared: readonly string[];
 }
 

@@ -16,7 +16,7 @@ import {
 import { type Unknown, isReachable } from "../../formats/facts.ts";
 import { type RemoteHost, queryHost, queryOrUnknown } from "../../remote/host/host.ts";
 
-/** Lists the archive's packages and images that the machine lacks. @throws Error if `host` does not respond */
+/** Lists the packages and images that the archived master had and the new machine lacks. Throws if it is unreachable. */
 export async function collectPrerequisites(
   host: RemoteHost,
   peers: readonly RemoteHost[],

@@ -24,10 +24,10 @@ import { type EntriesToRestore, type FileDifference, compareFiles, entriesToRest
 import { archivesOfMaster, readArchivedFiles, skippedArchives } from "../store/master-archives.ts";
 import { collectPrerequisites } from "./collect-prerequisites.ts";
 
-/** A restore keeps the machine's own copy, which it may need to boot from a SAN. openshift-ansible does the same. */
+/** A restore keeps the machine's own multipath.conf, as openshift-ansible does. It may be needed to boot from a SAN. */
 const multipathConf = "/etc/multipath.conf";
 
-/** Chooses the archive to restore and predicts the result. Never throws. `peers` are the other reachable masters. */
+/** Chooses the archive to restore on a new machine, and predicts the host's state after the restore. Never throws. */
 export async function collectNewMachine(
   session: ProbeContext,
   host: RemoteHost,
@@ -66,8 +66,8 @@ export async function collectNewMachine(
 }
 
 /**
- * Finds the newest intact archive by host name, because the master's machine may have been replaced more than once.
- * @throws Refusal if there is none, or if the newest is encrypted and cannot be decrypted
+ * Finds a master's newest intact archive. It searches by host name, as the machine id changes with each replacement.
+ * @throws Refusal if there is no intact archive, or if the newest is encrypted and cannot be decrypted
  */
 async function newestIntactArchive({ archive: all, settings }: ProbeContext, name: string) {
   const folder = join(all, name);
@@ -90,10 +90,7 @@ async function newestIntactArchive({ archive: all, settings }: ProbeContext, nam
   );
 }
 
-/**
- * Lists what a restore would change on the host, with each folder before its contents. Changes nothing.
- * @throws Refusal if one of the paths exists on the host with a different file type
- */
+/** Lists what a restore would change on the host, parents first. @throws Refusal if a path has another file type */
 export async function diffAgainstHost(
   host: RemoteHost,
   { folders, files }: Pick<EntriesToRestore, "folders" | "files">,

@@ -18,17 +18,17 @@ import { type FileDifference, type FileOnHost, bulletList, compareFiles, formatF
 import { cleanUpScript, statInput, statFilesScript, parseFileStats, restoreFileList, restoreScript } from "./script.ts";
 import { findArchiveProblems, isVolumeEntry } from "./validate.ts";
 
-/** An archive that was verified against its manifest or a given hash. */
+/** A backup archive whose hash matches its manifest, or the hash that the user gave. */
 export interface VerifiedBackup {
   readonly archive: string;
   /** The archive's entries, except those in pod volumes. */
   readonly entries: readonly ArchiveEntry[];
-  /** The number of entries in pod volumes. Releases before 0.13.0 included them in archives. */
+  /** The number of archive entries in pod volumes. Only archives made by releases before 0.13.0 have any. */
   readonly volumeEntries: number;
   /** The size of the decrypted archive, as it is sent to the host. */
   readonly bytes: number;
   readonly compressed: boolean;
-  /** The backed-up host. Like `machineId` and `takenAt`, it is undefined if the archive has no manifest. */
+  /** The name of the backed-up host. Undefined if the archive has no manifest, as are `machineId` and `takenAt`. */
   readonly host?: string;
   readonly machineId?: string;
   readonly takenAt?: string;
@@ -54,9 +54,8 @@ const manifestSchema = z.object({
 });
 
 /**
- * Verifies an archive. It is read twice: once for its hash, and once for its entries.
- * @param options.sha256 the expected hash of the decrypted archive, needed if it has no manifest
- * @throws Refusal that lists every problem found, or if the archive cannot be read
+ * Verifies an archive's hash and entries, in two passes. Without a manifest, `options.sha256` must give the hash of the
+ * decrypted archive. Throws a Refusal that lists every problem found, or if the archive cannot be read.
  */
 export async function readBackup(
   archive: string,
@@ -133,20 +132,20 @@ export interface RestoreRequest {
   readonly differences: readonly FileDifference[];
   /** The absolute path of the host's backup folder. */
   readonly folder: string;
-  /** The run id (`YYYYMMDD-HHMMSS-` and six hex digits). It is used in the names of the saved old files. */
+  /** The run id (`YYYYMMDD-HHMMSS-` and six hex digits). Replaced files are saved under names that contain it. */
   readonly run: string;
   /** A prefix for every path, used by tests. */
   readonly root?: string;
 }
 
-/** The time that a restore may take for checks and renames. The upload time at `minBytesPerSecond` is added to it. */
+/** The timeout for a restore's checks and renames. The upload time, computed from `minBytesPerSecond`, is added. */
 const restoreSeconds = 600;
 const minBytesPerSecond = 2_000_000;
 
 /**
  * Restores and verifies every file that is new or differs, and keeps each old file next to the new one. Nothing is
  * renamed until all files are uploaded, checked and staged. If a run is killed, the next one cleans up and finishes.
- * @throws RemoteError: with `failed`, nothing changed unless the message says so; with `unknown`, compare again
+ * @throws RemoteError. After outcome `failed`, nothing changed unless it says so. After `unknown`, compare again.
  */
 export async function restoreFiles(host: RemoteHost, options: RestoreRequest): Promise<void> {
   const { backup, root = "" } = options;

@@ -11,7 +11,7 @@ import { isAddedByBackup, isNonUtf8Name } from "./validate.ts";
 export interface RestoreChoice {
   /** The absolute paths of the files and folders to restore. An empty list means everything. */
   readonly files: readonly string[];
-  /** If true, links are skipped instead of causing a refusal. */
+  /** If true, symbolic and hard links in the archive are skipped. Otherwise, they cause a refusal. */
   readonly skipLinks: boolean;
 }
 
@@ -22,10 +22,7 @@ export interface ChosenEntries {
   readonly leftOut: readonly string[];
 }
 
-/**
- * Selects the entries to restore from an archive that passed `findArchiveProblems`.
- * @throws Refusal that lists every requested path that is missing, every link, and files that need a manual restore
- */
+/** Selects the entries to restore from a validated archive. @throws Refusal for missing, linked or unrestorable files */
 export function chooseEntries(archived: readonly ArchiveEntry[], choice: RestoreChoice): ChosenEntries {
   const entries = withoutSelfLinks(archived);
   const wanted = choice.files.map(toRelativePath);
@@ -70,7 +67,7 @@ export function chooseEntries(archived: readonly ArchiveEntry[], choice: Restore
   };
 }
 
-/** A home folder's owner could redirect root's writes with a link, so a general restore skips kubeconfigs there. */
+/** Detects a kubeconfig in a user's home folder. Restoring it is unsafe, as the user could redirect it with a link. */
 const isInUserHome = ({ path }: ArchiveEntry): boolean =>
   isHomeKubeconfig(`/${path}`) && !/^(?:root|var\/roothome)\/\.kube\//.test(path);
 
@@ -107,7 +104,6 @@ function restoreProblems(entry: ArchiveEntry): string[] {
   ];
 }
 
-/** The state of a chosen path on the host. */
 export type FileOnHost =
   | { readonly is: "absent" }
   /** `mode` is octal, without leading zeros. */
@@ -120,11 +116,11 @@ export interface FileDifference {
   readonly entry: ArchiveEntry;
   readonly state: "new" | "differs" | "same";
   readonly seen: Exclude<FileOnHost, { is: "other" }>;
-  /** What differs, with the host's values: `content`, `mode 0644`, `owner 0:0`. */
+  /** The attributes that differ from the archive, with the host's values, such as `content` or `mode 0644`. */
   readonly in: readonly string[];
 }
 
-/** Compares each entry with the host's file at the same index of `seen`. @throws Refusal if their types differ */
+/** Compares each archive entry with the host's file at the same index. @throws Refusal if their file types differ */
 export function compareFiles(chosen: readonly ArchiveEntry[], seen: readonly FileOnHost[]): FileDifference[] {
   const refused = chosen.flatMap((entry, n) => typeConflict(entry, seen[n] ?? { is: "absent" }));
   if (refused.length > 0)
@@ -158,11 +154,11 @@ export function formatFileDiff({ entry, state, in: changes }: FileDifference): s
 const daemonConfigFolders = /(^|\/)(pods|dnsmasq\.d|anchors|net\.d|network-scripts|[a-z]+\.d)$/;
 
 export interface RestoreFileNames {
-  /** The restored file's parent folder. Like the other two paths, it is relative to `/`. */
+  /** The restored file's parent folder. All paths in this type are relative to `/`. */
   readonly folder: string;
   /** The temporary path of the new file, without the run id that is appended to it. */
   readonly tempPrefix: string;
-  /** The path at which the old file is saved. */
+  /** The path at which the replaced file is saved. */
   readonly kept: string;
 }
 
@@ -191,7 +187,7 @@ const syntheticFolder = (path: string, mode = "0755"): ArchiveEntry => ({
 export interface EntriesToRestore {
   /** Folders that are not in the archive. They are created if the machine does not have them. */
   readonly folders: readonly ArchiveEntry[];
-  /** Files and folders, except the three static pod manifests. */
+  /** The files and folders to restore, except the three static pod manifests. */
   readonly files: readonly ArchiveEntry[];
   readonly links: readonly ArchiveEntry[];
 }

@@ -1,8 +1,4 @@
-/**
- * The host scripts of a restore. `statFilesScript` only reads. `restoreScript` receives a list and an archive, checks
- * everything, stages each file next to its target, and only then renames. File names are passed NUL-terminated on
- * stdin, never as part of the script.
- */
+/** The scripts that restore files on a host. File names are passed NUL-terminated on stdin, never inside a script. */
 import { tarAttributesShell } from "../../cluster/archive/shell.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { sh } from "../../formats/text/quote.ts";
@@ -14,9 +10,8 @@ import { type FileDifference, type FileOnHost, restoreFileNames } from "./compar
 export type RestoreRoot = string;
 
 /**
- * Runs the script in `$variable` for the list on stdin, which has `fields` values per entry. Each shell handles 20
- * entries, because one shell per entry would take a minute. With `-x`, xargs fails instead of splitting an entry. The
- * size limit allows five names of 4 KiB per entry.
+ * Runs the script in `$variable` on the entries from stdin, 20 per shell, as one shell per entry would take a minute.
+ * With `-x`, xargs fails instead of splitting an entry's fields. The size limit allows five names of 4 KiB per entry.
  */
 const xargsLoop = (fields: number, variable: string): string =>
   `xargs -0rx -s 1000000 -n ${fields * 20} sh -c "$${variable}" restore`;
@@ -56,7 +51,7 @@ export const statInput = (chosen: readonly ArchiveEntry[]): Buffer =>
 const nulTerminated = (rows: readonly (readonly string[])[]): Buffer =>
   Buffer.from(rows.map((row) => row.map((field) => `${field}\0`).join("")).join(""));
 
-/** Parses the output of `statFilesScript`. @throws Refusal if it does not cover all `count` entries */
+/** Parses the output of `statFilesScript`. @throws Refusal if the output has fewer than `count` entries */
 export function parseFileStats(stdout: string, count: number): { machineId: string; seen: FileOnHost[] } {
   const lines = stdout.split("\n");
   const machineId = /^machine ([0-9a-f]{32})$/m.exec(stdout)?.[1] ?? "";
@@ -82,12 +77,11 @@ export interface RestoreLocation {
   readonly root: RestoreRoot;
   /** The host's backup folder, in which the scratch folder is created. */
   readonly folder: string;
-  /** The run id, which has only letters, digits and dashes. */
   readonly run: string;
 }
 
 export interface RestoreInput extends RestoreLocation {
-  /** The entries that are new or differ. */
+  /** The archive entries that are missing on the host or differ from the host's files. */
   readonly changes: readonly FileDifference[];
   /** Whether the archive, which follows the file list on stdin, is gzipped. */
   readonly compressed: boolean;
@@ -107,7 +101,7 @@ export const restoreFileList = (options: RestoreInput): Buffer =>
     }),
   );
 
-/** Runs the statements for each entry, with its fields in shell variables. Exit code 255 makes xargs stop. */
+/** Builds a shell loop that runs the statements for each file to restore. Exit code 255 makes xargs stop. */
 const entryLoop = (statements: string): string => `set -u; umask 077
 no() { printf "%s\\n" "$*" >&2; exit 255; }
 ${sharedShell}
@@ -126,7 +120,7 @@ done`;
 
 const fileNamesLoop = `while [ $# -gt 0 ]; do [ "$1" != file ] || printf "%s\\0" "$2"; shift ${fieldsPerEntry}; done`;
 
-/** Checks every entry before anything is written. */
+/** Checks, before anything is restored, that each file arrived intact and that its target has not changed. */
 const checkLoop = entryLoop(`  ! through "$above" || no "$above is reached through a link"
   is_as_seen || no "$at is not what it was when it was listed; list again"
   [ "$kind" = folder ] || { [ -f "$new" ] && [ ! -L "$new" ] && [ "$(sum "$new")" = "$hash" ]; } || no "$at did not arrive as the manifest lists it"`);
@@ -151,8 +145,8 @@ const cleanupLoop = entryLoop(`  [ "$kind" != file ] || rm -f -- "$temp"
   [ -n "$renaming" ] || [ "$was" = absent ] || [ "$kind" = folder ] || rm -f -- "$kept"`);
 
 /**
- * Takes the host's restore lock, and deletes the scratch folder and staged files of a killed restore, but not the old
- * files that it saved. Sets $folder, $work, and a variable with the script of each phase.
+ * Takes the host's restore lock, and deletes the temporary files of a killed restore. Saved copies of replaced files
+ * are kept. Sets $folder, $work, and one variable for the script of each phase.
  */
 const restorePreamble = (options: RestoreLocation): string =>
   [
@@ -174,8 +168,8 @@ done`,
 export const cleanUpScript = (options: RestoreLocation): string => restorePreamble(options);
 
 /**
- * Reads the file list (of the given length and SHA-256) and then the archive from stdin. Prints `restored` on success,
- * or the reason as the last line of stderr. A failure before the first rename removes everything written.
+ * Reads the file list and then the archive from stdin. It checks and stages all files, and only then renames them. A
+ * failure before the renames removes everything written. Prints `restored`, or the error as the last line of stderr.
  */
 export function restoreScript(options: RestoreInput, list: { bytes: number; sha256: string; kib: number }): string {
   return [
@@ -213,7 +207,7 @@ if [ -s "$work/names" ]; then
   ${compressed ? "gzip -dc | " : ""}tar $kept -xpf - --numeric-owner --no-wildcards --no-unquote --no-recursion -C "$work/tree" --null -T "$work/names" || die "the archive did not arrive, or cannot be unpacked; is the disk of $folder full?"
 else cat >/dev/null; fi`;
 
-/** Creates each link, unless it is already correct. Anything else at its path is renamed first. */
+/** Creates each link, unless it is already correct. Any other file at the link's path is renamed first. */
 const linkLoop = `set -u
 ${sharedShell}
 aside() { { [ ! -e "$at" ] && [ ! -L "$at" ]; } || mv -T -- "$at" "$kept"; }
@@ -228,7 +222,7 @@ while [ $# -gt 0 ]; do
   esac || exit 255
 done`;
 
-/** Creates the links in `linksInput`, read from stdin, and gives the folders in it their default SELinux label. */
+/** Reads `linksInput` from stdin, creates the listed links, and gives the listed folders their default SELinux label. */
 export const linksScript = (root: RestoreRoot): string =>
   `${sh`root=${root}; export root; each=${linkLoop}`}\n${xargsLoop(6, "each")}`;
 

@@ -4,11 +4,10 @@ import { type ArchiveEntry, withoutSelfLinks } from "../../formats/archive-entri
 import { escapeControls } from "../../formats/text/quote.ts";
 
 export interface ArchiveFacts {
-  /** The entries as read from the archive itself. */
   readonly entries: readonly ArchiveEntry[];
   /** The absolute paths that were backed up. Entries outside these paths are not allowed. */
   readonly paths: readonly string[];
-  /** The entries that the manifest lists, or undefined if there is no manifest. */
+  /** The entries that the archive's manifest lists, or undefined if there is no manifest. */
   readonly listed: readonly ArchiveEntry[] | undefined;
 }
 

@@ -46,7 +46,7 @@ export async function findCaArchives(folder: string, host: string): Promise<Arch
   return verified;
 }
 
-/** Reads an archive's manifest. Returns undefined if it belongs to another host or lists no CA. */
+/** Finds the CAs in an archive's manifest. Returns undefined if there are none, or if the archive is another host's. */
 async function readCaArchive(archive: string, host: string): Promise<ArchivedCa | undefined> {
   const { data } = manifestSchema.safeParse(await readManifest(archive));
   if (data?.host !== host) return undefined;

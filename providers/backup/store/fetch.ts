@@ -10,9 +10,9 @@ import { type ReceivedFile, receiveFile } from "./receive.ts";
 import { finalizeOnHost, storedCopyOf } from "./verify-copy.ts";
 
 /**
- * Downloads a backup file whose size and hash on the host are given in `onHost`.
- * @param verify checks the copy and returns extra fields for its manifest. If it throws, the copy is discarded.
- * @throws RemoteError as `receiveFile` does, or if the size or hash differs; any error from `verify`
+ * Downloads a backup file. `expected` is its size and hash on the host. `verify` checks the local copy and returns
+ * extra manifest fields. If it throws, the copy is discarded.
+ * @throws RemoteError if the transfer fails, or if the size or hash differs; any error from `verify`
  */
 export async function fetchBackup(
   host: RemoteHost,

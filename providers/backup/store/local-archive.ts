@@ -7,7 +7,7 @@ import type { ArchiveState, LocalBackup } from "../../formats/archive-entries.ts
 /** Archives up to this size in bytes are hashed to detect changes. Larger ones are compared only by size. */
 const maxHashedBytes = 256 * 1024 * 1024;
 
-/** Checks that an archive exists with its recorded size and hash. @throws file system errors, except a missing file */
+/** Checks that an archive exists with its recorded size and hash. Throws on any file system error but a missing file. */
 export async function archiveState(record: LocalBackup): Promise<ArchiveState> {
   const { sha256, bytes } = record.stored ?? record;
   const stats = await lstat(record.archive).catch((error: unknown) => {
@@ -23,7 +23,7 @@ export async function archiveState(record: LocalBackup): Promise<ArchiveState> {
 /** Caches hashes, so that a file is not hashed again while its size, timestamps and inode are unchanged. */
 const knownHashes = new Map<string, string>();
 
-/** Checks that the stored file, encrypted or not, still has the size and hash that its manifest lists. */
+/** Checks that a local backup file, encrypted or not, still has the size and hash that its manifest lists. */
 export async function isUnaltered(candidate: Readonly<LocalBackup>, useCache = true): Promise<boolean> {
   const wanted = candidate.stored ?? candidate;
   const stats = await lstat(candidate.archive, { bigint: true }).catch(() => undefined);
@@ -35,7 +35,7 @@ export async function isUnaltered(candidate: Readonly<LocalBackup>, useCache = t
   return hash === wanted.sha256;
 }
 
-/** Returns one message for each recorded file that is missing or altered. */
+/** Returns one message for each of these backups whose local file is missing or altered. */
 export async function describeLostBackups(
   records: readonly LocalBackup[],
   remedy: string,
@@ -71,7 +71,6 @@ export async function makePrivateFolder(path: string): Promise<void> {
   await chmod(path, 0o700);
 }
 
-/** Returns the free disk space of a folder's file system. @throws if the folder does not exist */
 export async function freeBytes(folder: string): Promise<number> {
   const { bavail, bsize } = await statfs(folder);
   return bavail * bsize;
@@ -106,7 +105,6 @@ export async function writeManifest(archive: string, content: object, onWritten:
   await rename(tempPath, path);
 }
 
-/** A value that is already serialized as JSON. */
 export class RawJson {
   readonly json: string;
   constructor(json: string) {
@@ -122,7 +120,7 @@ function* formatJsonLines(content: object): Iterable<string> {
     yield `${at === 0 ? "{" : ","}\n  ${JSON.stringify(key)}: `;
     if (!Array.isArray(value) || value.length === 0) yield jsonOf(value);
     else {
-      // Write 1,000 entries at a time, because one write for each of 20,000 entries would take longer than the copy.
+      // Yield 1,000 entries at a time, because 20,000 separate writes would take longer than downloading the archive.
       for (let n = 0; n < value.length; n += 1000)
         yield `${n === 0 ? "[" : ","}\n    ${value
           .slice(n, n + 1000)

@@ -1,22 +1,22 @@
-/** Finds recorded archives that are missing or altered. Those of retired hosts cannot be created again. */
+/** Finds archives that are listed in the stack's state, but are missing or altered on disk. */
 import type { LocalProbes } from "../../engine/lifecycle/probes.ts";
 import type { StepRecord } from "../../engine/lifecycle/resource-definition.ts";
 import type { LocalBackup } from "../../formats/archive-entries.ts";
 import { filterKeys, mapValuesAsync } from "../../formats/collections.ts";
 import { describeLostBackups } from "./local-archive.ts";
 
-/** The recorded backup archive of each host, by host name. */
+/** Each host's backup archive as listed in the stack's state, by host name. */
 export type ArchiveRecords = Readonly<Record<string, LocalBackup>>;
 
-/** One message for each recorded archive that is missing or altered. */
+/** One message for each archive that is listed in the stack's state, but is missing or altered on disk. */
 export interface LostArchives {
-  /** Archives that the next `up` creates again. */
+  /** The messages about archives that the next `up` creates again. */
   readonly renewable: string[];
-  /** Archives of retired hosts, which are lost permanently. */
+  /** The messages about archives of retired hosts, which cannot be created again. */
   readonly final: string[];
 }
 
-/** Finds the recorded archives that are missing or altered. The keys of `retired` are the retired hosts. */
+/** Finds the archives in `records` that are missing or altered. `retiredHosts` is keyed by host name. */
 export async function findLostArchives(
   records: ArchiveRecords,
   retired: object,
@@ -36,7 +36,7 @@ const retiredRemedy = "its host has left, so it cannot be taken again, and `up` 
 export const lostArchiveNotes = ({ final }: LostArchives): { notes?: string[] } =>
   final.length === 0 ? {} : { notes: final };
 
-/** Drops the archives that a message in `pending` reports as lost, so that a refresh does not report them again. */
+/** Drops the records of archives that were already reported as lost, so that a refresh does not report them again. */
 export const withoutLostRecords = (records: ArchiveRecords, pending: readonly string[] = []): ArchiveRecords =>
   filterKeys(records, (_host, { archive }) => !pending.some((line) => line.startsWith(`${archive} is `)));
 

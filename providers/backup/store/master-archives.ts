@@ -31,7 +31,7 @@ export interface ListedArchive {
   readonly listed: readonly string[];
 }
 
-/** Lists the archives in a host's folder that contain master-config.yaml, newest first. */
+/** Lists the archives that contain master-config.yaml in one host's local backup folder, newest first. */
 export async function archivesOfMaster(folder: string): Promise<ListedArchive[]> {
   const all = await Promise.all(
     (await tarArchivesIn(folder)).map(async (archive) => {
@@ -46,7 +46,7 @@ export async function archivesOfMaster(folder: string): Promise<ListedArchive[]>
   return newestFirst(masterArchives, ({ takenAt }) => Date.parse(takenAt), Date.now());
 }
 
-/** Returns a message for each newer archive that was skipped because of an unusable manifest or a future date. */
+/** Explains why archives newer than the chosen archive were skipped: an unusable manifest, or a date in the future. */
 export async function skippedArchives(chosen: string): Promise<string[]> {
   const folder = dirname(chosen);
   const newer = backupFilesIn(await readdir(folder), folder, basename(folder)).filter(
@@ -78,7 +78,7 @@ export async function readArchivedFiles(
   return { backup, files: await readVerifiedFiles(backup, paths, settings) };
 }
 
-/** Like `readArchivedFiles`, for an archive that is already verified. Each file's hash is still checked. */
+/** Reads files from an already verified archive into memory, and checks each file's hash again. */
 export async function readVerifiedFiles(
   backup: VerifiedBackup,
   paths: readonly string[],

@@ -24,10 +24,7 @@ export const decryptionOptionsFor = (identity: string | undefined): DecryptionOp
 
 export const isGzipped = (path: string): boolean => /\.gz(\.age)?$/.test(path);
 
-/**
- * Streams the file as the host created it (`.tar`, `.tar.gz` or `.db`), and decrypts it if necessary.
- * @throws Refusal if the file is encrypted and the identity is missing or wrong
- */
+/** Streams a local backup file, decrypted but not decompressed. @throws Refusal if the age key is missing or wrong */
 export async function openArchive(path: string, options: DecryptionOptions = {}): Promise<Readable> {
   const fileStream = createReadStream(path, { highWaterMark: 1 << 18 });
   if (!(options.encrypted ?? path.endsWith(".age"))) return fileStream;
@@ -45,7 +42,7 @@ export async function openArchive(path: string, options: DecryptionOptions = {})
   }
 }
 
-/** age's error for a mistyped identity quotes the secret key, so it is not passed on, even as a cause. */
+/** Hides the error that age throws for a mistyped identity, because that error quotes the secret key. */
 function createDecrypter(path: string, identity: string, fileStream: Readable): Decrypter {
   const decrypter = new Decrypter();
   try {

@@ -25,7 +25,7 @@ export interface FileTransfer {
   readonly into: string;
   readonly encryption?: EncryptionKeys | undefined;
   readonly log: (text: string) => void;
-  /** A stream that also receives all the unencrypted bytes, and is ended after the last one. */
+  /** An extra stream that receives a copy of all unencrypted bytes, and is ended after the last byte. */
   readonly tap?: Writable;
 }
 
@@ -33,9 +33,9 @@ export interface FileTransfer {
 export interface ReceivedFile {
   /** The unencrypted size, which is the size on the host. */
   readonly bytes: number;
-  /** Returns the hash of the unencrypted bytes, computed from the local file or, if that is encrypted, in transit. */
+  /** Returns the hash of the unencrypted bytes. For an encrypted file, it was computed during the download. */
   readonly sha256: () => Promise<string>;
-  /** The final local path. */
+  /** The local path that the file gets once it is verified. */
   readonly archive: string;
   /** Size and hash of the encrypted file, if it is encrypted. */
   readonly stored?: { readonly bytes: number; readonly sha256: string };
@@ -47,7 +47,6 @@ export interface ReceivedFile {
 
 /** The download size is limited, so that a host cannot fill the local disk. */
 const maxAcceptedBytes = (announced: number): number => announced * 1.2 + 65_536;
-/** The local disk space that must always remain free. */
 const reservedBytes = 64 * 2 ** 20;
 /** Free disk space is checked again each time this many bytes have arrived. */
 const diskCheckBytes = 32 * 2 ** 20;
@@ -116,7 +115,7 @@ async function downloadToFile(
   const options = { what: transfer.what, deadline: Math.max(600, Math.ceil(transfer.announced / 1e6)), idle: 120 };
   const { stdout, done } = await host.stream(transfer.script, options);
   const { encryption } = transfer;
-  // An unencrypted copy is hashed from disk later. An encrypted copy has to be hashed in transit.
+  // An unencrypted file is hashed from disk later. If it is encrypted, its content must be hashed during the download.
   const plainCounter = byteCounter(encryption !== undefined);
   const diskCounter = byteCounter(true);
   const progress = progressReporter(transfer, host.name);
@@ -145,7 +144,7 @@ async function downloadToFile(
   const stream =
     encryption === undefined ? checkedChunks() : diskCounter.through(encryptBytes(checkedChunks(), encryption));
   const writing = writeFile(part, stream).finally(() => stdout.destroy());
-  // A local write error takes priority, because the host's command then fails only for lack of a reader.
+  // Wait for both results. A failed local write also makes the host's command fail, so it is the error to report.
   const [written, exitResult] = await Promise.allSettled([writing, done]);
   if (written.status === "rejected" || exitResult.status === "rejected" || exitResult.value.code !== 0)
     transfer.tap?.destroy(new Error("the transfer broke"));
@@ -175,16 +174,13 @@ async function downloadToFile(
   return { bytes: plainCounter.bytes(), sha256, archive, ...stored, open: openCopy, said: exitResult.value.stderr };
 }
 
-/** Checks that the write succeeded, or failed only because the host's stream ended. */
+/** Checks that the local write succeeded, or failed only because the host's stream ended. */
 const noLocalWriteError = (written: PromiseSettledResult<void>): boolean =>
   written.status === "fulfilled" ||
   written.reason instanceof RemoteError ||
   (written.reason as { code?: unknown }).code === "ERR_STREAM_PREMATURE_CLOSE";
 
-/**
- * Writes a new file (mode 0600) with two alternating buffers: one is filled while the other is written. This lets a
- * minor garbage collection free the 32 KiB chunks from SSH immediately.
- */
+/** Writes a new file (mode 0600). Copying the 32 KiB SSH chunks into two alternating buffers lets them be freed early. */
 async function writeFile(path: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
   const file = await open(path, "wx", 0o600);
   let [block, other] = [Buffer.allocUnsafe(blockSize), Buffer.allocUnsafe(blockSize)];
@@ -217,13 +213,11 @@ async function writeFile(path: string, pieces: AsyncIterable<Uint8Array>): Promi
 }
 const blockSize = 1 << 20;
 
-/** Writes a chunk to the second output stream, and returns whether its reader is ready for more. */
 function writeToTap(tap: Writable, chunk: Uint8Array): boolean {
   if (tap.destroyed) throw tap.errored ?? new Error("nobody reads the archive any more");
   return tap.write(chunk);
 }
 
-/** Waits until the stream's reader is ready for more data. @throws if the reader has stopped */
 async function waitForDrain(tap: Writable): Promise<void> {
   const abort = new AbortController();
   try {
@@ -238,7 +232,6 @@ async function waitForDrain(tap: Writable): Promise<void> {
   }
 }
 
-/** Counts bytes, and also hashes them if `hashing` is true. */
 function byteCounter(hashing: boolean) {
   const hash = createHash("sha256");
   let bytes = 0;
@@ -268,7 +261,6 @@ function progressReporter(transfer: FileTransfer, hostName: string): (size: numb
   };
 }
 
-/** Formats a size in bytes as `0.3 MB` or `120 MB`. */
 export function formatMB(bytes: number): string {
   return `${(bytes / 1e6).toFixed(bytes < 9.95e6 ? 1 : 0)} MB`;
 }

@@ -19,7 +19,6 @@ export interface PruneOptions extends RetentionPolicy {
   /** Returns the connection to a host. It is called only for hosts that this run has backed up. */
   readonly host: (name: string) => RemoteHost;
   readonly log: (text: string) => void;
-  /** Reports a problem that an administrator needs to investigate. */
   readonly warn: (text: string) => void;
 }
 
@@ -37,7 +36,7 @@ export async function removeExpiredBackups(options: PruneOptions): Promise<void>
   warnAboutIgnored(local, options);
   for (const { archive, hasManifestSize } of expiredBackups(local, options)) {
     if (!hasManifestSize) continue;
-    // Delete the archive first, because an archive without a manifest would never be deleted.
+    // Delete the archive before its manifest, because an archive without a manifest would never be deleted.
     await rm(archive, { force: true });
     await rm(manifestPath(archive), { force: true });
     options.log(`removed ${archive}`);
@@ -56,8 +55,8 @@ async function clusterIdOf(files: readonly ListedBackup[]): Promise<string | und
 }
 
 /**
- * Selects this cluster's backups, because two stacks may share `./backups`. A backup set is ours if it shares a host or
- * the etcd cluster id with this run. Either is enough, as hosts get replaced and a restore changes the id.
+ * Selects this cluster's backups, because two stacks may share `./backups`. A backup set matches if it has a host or
+ * the etcd cluster id in common with this run. Either is enough, as hosts get replaced and a restore changes the id.
  */
 async function ownClusterBackups(
   stored: readonly ListedBackup[],
@@ -105,7 +104,7 @@ function warnAboutIgnored(local: readonly CheckedBackup[], { current, now, archi
 
 /**
  * Lists the backups on a host. They are not hashed again, as that would load etcd's disk every night. A file counts as
- * verified unless its size has changed or the local copy is damaged.
+ * verified unless its size has changed or its local copy is damaged.
  */
 async function listHostCopies(
   host: RemoteHost,

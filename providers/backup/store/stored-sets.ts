@@ -40,9 +40,9 @@ export const storedFileSchema = hashAndSize.extend({
 });
 
 export interface CheckedBackup extends ListedBackup {
-  /** True if the file's hash matches its manifest. */
+  /** True if the backup file's hash matches the hash in its manifest. */
   readonly verified: boolean;
-  /** False if the file has no manifest or a different size. Such a file may not have been created by this program. */
+  /** True if the file has a manifest, and the size that it lists. Other files may not come from this program. */
   readonly hasManifestSize: boolean;
   /** The unencrypted size, according to the manifest. */
   readonly plainBytes: number | undefined;
@@ -81,10 +81,9 @@ export async function lastCompleteBackups(
 }
 
 /**
- * If a recorded backup is missing or altered, finds a replacement: the newest later backup that matches its manifest. A
- * snapshot can come from any etcd member, but other kinds must come from the same host.
- * @param schema the fields to read from the replacement's manifest
- * @param extraFiles additional files that belong to the recorded backup
+ * If a backup is missing or altered, finds the newest intact backup that was taken later. It must come from the same
+ * host, unless it is an etcd snapshot. `schema` selects the fields to read from that backup's manifest.
+ * @param extraFiles other files of the recorded backup, which must be intact too
  */
 export async function findReplacement<T extends z.infer<typeof storedFileSchema>>(
   recorded: LocalBackup,

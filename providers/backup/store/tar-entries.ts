@@ -8,7 +8,7 @@ import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { sumOf } from "../../formats/collections.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
-/** No master has this many files. The limit keeps a malicious archive from exhausting local memory. */
+/** No real master has this many files. The limit keeps a malicious archive from exhausting local memory. */
 const maxEntries = 1_000_000;
 /** Sparse files up to this size in bytes, including holes, are hashed. Larger ones are listed without a hash. */
 const maxSparseBytes = 2 ** 36;
@@ -89,8 +89,8 @@ async function readPlainBody(body: AsyncIterable<Buffer>, onChunk: (chunk: Buffe
 }
 
 /**
- * Reads GNU tar's sparse format 1.0: a map of decimal lines (the number of pieces, then each offset and size), padded
- * to whole blocks, and then the pieces. Returns whether the whole file, with holes as zeros, was passed to `take`.
+ * Reads a file in GNU tar's sparse format 1.0: a block-padded map (the piece count, then each offset and size, one per
+ * line), and then the pieces. Returns whether the whole file, with holes as zeros, was passed to `onChunk`.
  */
 async function readSparseBody(
   body: AsyncIterable<Buffer>,
@@ -144,7 +144,7 @@ async function readSparseBody(
 }
 const zeroBlock = Buffer.alloc(1 << 22);
 
-/** Parses the sparse map and the offset at which the data starts. Returns undefined until the map is complete. */
+/** Parses a sparse file's map of offsets and sizes, and finds where its data starts. Undefined if the map is cut off. */
 function parseSparseMap(mapBytes: Buffer): { map: number[]; end: number } | undefined {
   const lines = mapBytes.toString("latin1").split("\n");
   const pieces = Number(lines[0]);

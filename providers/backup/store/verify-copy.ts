@@ -1,4 +1,4 @@
-/** Compares the two copies of a backup, and gives the host's copy its final name. */
+/** Compares the local copy of a backup with the host's copy, and gives the host's copy its final name. */
 import { type ArchiveCounts, parseSizeAndHash } from "../../cluster/archive/script.ts";
 import { discardBackupScript, finalizeBackupScript, verifyBackupScript } from "../../cluster/archive/shell.ts";
 import type { LocalBackup } from "../../formats/archive-entries.ts";
@@ -8,7 +8,7 @@ import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import type { ReceivedFile } from "./receive.ts";
 
-/** If both copies have the same SHA-256, renames the host's copy and returns the hash. @throws RemoteError if not */
+/** Gives the host's copy its final name, and returns its SHA-256. @throws RemoteError if the local copy differs */
 export async function finalizeOnHost(host: RemoteHost, received: ReceivedFile, place: BackupLocation): Promise<string> {
   const what = `verifying ${place.path}`;
   // The timeout assumes that hashing runs at 100 MB/s or more, and is never less than two minutes.

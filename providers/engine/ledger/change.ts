@@ -1,4 +1,4 @@
-/** Builds a Change (what a run does to each host) from the open operations in the ledger. */
+/** Builds a Change (what a run does to each host) from the operations in the stored state. */
 import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { type ClusterHost, addressesOf, hasAnyRole } from "../../formats/roles.ts";
@@ -85,7 +85,7 @@ function uncleanedHostOf(record: HostRecord): UncleanedHost | undefined {
   return { id: removal.id, host: asHost(removal), ...(names && { names }), ...(logIn && { logIn }) };
 }
 
-/** Builds the Change for the ledger's open operations. @param masters replaces the configured list of masters */
+/** Builds the Change for the operations that this run works on. @param masters overrides the configured masters */
 export function changeOf(
   ledger: Ledger,
   { settings, removals, planners }: ChangeBasis,
@@ -129,7 +129,7 @@ export function changeOf(
 export const withoutOpenOperations = (ledger: Ledger): Ledger =>
   updateOperations(ledger, ({ operation }) => (operation.state === "open" ? { state: "waiting" } : undefined));
 
-/** Adds open retirements for these masters to the ledger, bypassing Preflight. Not to be used for a whole run. */
+/** Adds a retirement for each of these masters, without Preflight's checks. Do not use it to decide a whole run. */
 export const withRetirements = (ledger: Ledger, masters: HostAddresses): Ledger =>
   withOperations(ledger, "master", {
     ...operationsOn(ledger, "master"),
@@ -142,7 +142,7 @@ export const withRetirements = (ledger: Ledger, masters: HostAddresses): Ledger 
     })),
   });
 
-/** Records the aliases and SSH settings of the change's hosts in the ledger, and keeps those of retired hosts. */
+/** Stores the aliases and SSH settings of the change's hosts. Retired hosts keep the values stored earlier. */
 export function withRecordedNames(ledger: Ledger, change: Change): Ledger {
   const left = { ...retiredMasters(change), ...removedMembers(change) };
   const onlyRetired = <T>(all: Record<string, T>): Record<string, T> => filterKeys(all, (name) => name in left);

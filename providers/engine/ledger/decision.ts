@@ -1,4 +1,4 @@
-/** Preflight's decision about which operations (retire, return, adopt) a run performs, and the inputs to it. */
+/** The types for Preflight's decision about which hosts a run retires, brings back or adopts. */
 import type { Refusal } from "../../formats/text/refusal.ts";
 import type { PreflightResult } from "../model/check-result.ts";
 import type { Change, RemainingReference, World } from "../model/world.ts";
@@ -6,32 +6,31 @@ import { type Ledger, type Operation, type OperationRole, emptyLedger } from "./
 
 export interface DecisionFacts {
   readonly world: World;
-  /** The provisional change for which `world` was collected: see `preflight/collect.ts`. */
+  /** A first guess at the change, used to choose the hosts to query. See `preflight/collect.ts`. */
   readonly survey: Change;
   /** True if the local transcript shows that the last `up` did not finish. Only used when migrating an old state. */
   readonly wasInterrupted: boolean;
 }
 
 export interface Decision {
-  /** The ledger with the operations of this run. */
+  /** The stored state, updated with the operations of this run. */
   readonly ledger: Ledger;
-  /** The ledger as the last `up` stored it. */
   readonly stored: Ledger;
   /** The risks that were acknowledged at the last `up`. */
   readonly acknowledged: readonly string[];
   readonly refusals: readonly Refusal[];
-  /** Refusals about migrated operations that may be unfinished. They may explain why a change is refused. */
+  /** Refusals about work that an earlier release may have left unfinished. Shown if the change is refused anyway. */
   readonly migrationRefusals: readonly Refusal[];
   readonly remarks: Partial<Pick<PreflightResult, "notes" | "left">>;
   /** Leaving masters that are no longer in the cluster, with the places that still list them as masters. */
   readonly named: Readonly<Record<string, readonly RemainingReference[]>>;
-  /** Retired masters that this program no longer touches, as a map from name to reason. */
+  /** For each retired master that this program no longer acts on, the reason why. */
   readonly over: Readonly<Record<string, string>>;
   /** The leaving nodes whose Node objects still exist. */
   readonly presentNodes: readonly string[];
-  /** True if an earlier `up` has recorded the identities of the nodes. */
+  /** True if an earlier `up` has stored which Node and machine each declared node is. */
   readonly hadNodeRecords: boolean;
-  /** True if unreachable nodes, or hosts whose etcd members are down, may still need an edit. */
+  /** True if a node is unreachable or an etcd member is down, so its config files may have to be edited later. */
   readonly hasUnreachableHosts: boolean;
 }
 
@@ -49,19 +48,17 @@ export const noDecision: Decision = {
   hasUnreachableHosts: false,
 };
 
-/** The input to the functions that decide which hosts to retire, bring back or adopt. */
 export interface DecisionInput {
   readonly ledger: Ledger;
   readonly world: World;
-  /** The declared hosts. No master is marked as returning here until that has been decided. */
+  /** The hosts in the configuration. A master is marked as returning only after its return has been decided. */
   readonly change: Change;
-  /** True if the stack has no state yet, so the cluster is being adopted. */
+  /** True if the stack has no state yet, so this run takes over an existing cluster. */
   readonly isFirstRun: boolean;
   readonly hasUnreachableHosts: boolean;
-  /** Returns an operation id that has never been used. */
   readonly newId: (role: OperationRole, name: string) => string;
 }
 
-/** Marks an operation with no remaining steps as done, or as waiting if an unreachable host may need an edit. */
+/** Marks an operation as `done`, or as `waiting` if the files of an unreachable host may have to be edited later. */
 export const settleOperation = <T extends Operation>(operation: T, { hasUnreachableHosts }: DecisionInput): T =>
   hasUnreachableHosts ? { ...operation, state: "waiting", followUp: true } : { ...operation, state: "done" };

@@ -1,6 +1,6 @@
 /**
- * Records which operations have finished. Preflight runs first and cannot read the last resource's state, so the last
- * step writes their ids to a file on every master. The file may be missing, and never starts an operation.
+ * Records which operations (such as retirements) have finished. Preflight cannot read the state of later resources, so
+ * a run's last step writes the ids to a file on every master. The file is optional, and never starts an operation.
  */
 import { masterPaths } from "../../cluster/paths.ts";
 import { ifReachable } from "../../formats/facts.ts";
@@ -16,7 +16,7 @@ declare module "../model/step.ts" {
   }
 }
 
-/** Marks an operation as finished, except on hosts that were skipped until the next run. */
+/** The line that records an operation as finished on all hosts except those postponed to the next run. */
 const followUpMarker = (id: string): string => `${id}+follow-up`;
 
 export const etcHostsMarker = (id: string): string => `${id}+etc-hosts`;
@@ -32,11 +32,11 @@ export function planRecordFinished(change: Change): Step[] {
   return [{ do: "record-end", host, ids, title }];
 }
 
-/** Returns the lines of the file of finished operations, merged from all declared masters. */
+/** Returns the markers (mostly ids of finished operations) that are recorded in a file on any declared master. */
 export const recordedMarkers = ({ hosts }: World, { settings }: Change): Set<string> =>
   new Set(Object.keys(settings.masters).flatMap((name) => ifReachable(hosts[name])?.finished ?? []));
 
-/** Updates the ledger's operations that any declared master has recorded as finished. */
+/** Marks the stored operations as ended if a file on any declared master lists them as finished. */
 export function closeFinishedOperations(ledger: Ledger, world: World, change: Change): Ledger {
   const markers = recordedMarkers(world, change);
   return updateOperations(ledger, ({ operation: { id, state } }) => {

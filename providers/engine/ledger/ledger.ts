@@ -1,4 +1,4 @@
-/** The ledger stores each host's declaration, identity and operations in the Pulumi state. See docs/state.md. */
+/** The ledger is this program's record of each host in the Pulumi state. See docs/state.md. */
 import { z } from "zod";
 import { hostEgressSchema } from "../../cluster/api/egress.ts";
 import { labelsAndTaintsSchema } from "../../cluster/api/node-labels.ts";
@@ -6,7 +6,7 @@ import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { logInFields } from "../../formats/settings.ts";
 
-/** The version of the state format. Formats 1 and 2 had no ledger: see `migrate.ts`. */
+/** The version of the state format. `migrate.ts` converts formats 1 and 2. */
 export const ledgerVersion = 3;
 
 const hexId = z.string().regex(/^[0-9a-f]{1,64}$/);
@@ -47,28 +47,27 @@ export const logInSchema = z.object(logInFields);
 const operationFields = {
   id: z.string().regex(/^[\w-]{1,64}$/),
   address: z.string(),
-  /** The roles that the host loses or gains. */
   roles: rolesSchema,
   /**
    * - `open`: this run works on the operation
-   * - `waiting`: it is unfinished, but nothing can be done for it now
-   * - `done`: the cluster shows nothing left to do, but a resource that has not processed it yet still does so
-   * - `ended`: a run has recorded it as finished on the masters
-   * - `superseded`: another host has the name or address now, or an operation on the whole master includes it
+   * - `waiting`: the operation is unfinished, but nothing can be done for it now
+   * - `done`: the cluster needs no more changes, but each resource still has to process the operation once
+   * - `ended`: a run has recorded the operation as finished in a file on the masters
+   * - `superseded`: another host has the name or address now, or an operation on the whole master replaces this one
    */
   state: z.enum(["open", "waiting", "done", "ended", "superseded"]),
   /** Set if the operation was migrated from an old state format, which does not show whether it finished. */
   inherited: z.literal(true).optional(),
-  /** Set if the operation's own host is finished, but hosts that an earlier run skipped may still need an edit. */
+  /** Set if the host itself needs no more steps, but the files of hosts that a run skipped may still need editing. */
   followUp: z.literal(true).optional(),
-  /** Set if the operation only edits files on other hosts, and does not touch its own host. */
+  /** Set if the operation only updates the host lists on other hosts, and runs nothing on the host itself. */
   listsOnly: z.literal(true).optional(),
 };
 
 const removalSchema = z.object({
   ...operationFields,
   direction: z.literal("out"),
-  /** The time when a master's retirement began. The first releases did not record it. */
+  /** When a master's retirement began. Undefined in states that early releases wrote. */
   left: timeSchema.optional(),
   /** The labels and taints of the master's Node when the retirement began. */
   marks: labelsAndTaintsSchema.optional(),
@@ -79,18 +78,17 @@ const removalSchema = z.object({
   /** Set once the host's entries have been deleted from every /etc/hosts file that this program may edit. */
   hostsCleaned: z.literal(true).optional(),
   hadMember: z.literal(true).optional(),
-  /** The id of the lost machine's etcd member. It may still exist if the master is retired while being replaced. */
+  /** If the master is retired while its lost machine is being replaced, the id of the old machine's etcd member. */
   lostMember: z.string().optional(),
 });
 
-/** The data that is stored while a retired or lost master is brought back. */
 export const returnSchema = z.object({
   /**
-   * The time when the retirement began, or `0` if unknown. For a lost machine that was never retired, a number that no
-   * earlier return of this master used. The last step on the host writes it into an annotation of the Node.
+   * When the master's retirement began, or `0` if unknown. If the machine was lost without a retirement, a number that
+   * is unique to this return. The value is written to an annotation of the Node once the master is restored.
    */
   left: timeSchema,
-  /** True if the master had left etcd or, without an etcd member, had lost its Node. False if only half retired. */
+  /** True if the retirement had removed the master's etcd member (or its Node, if it had no member). */
   wasOut: z.boolean(),
   /** The content of the master's /etc/machine-id. Empty if it was never read. */
   machine: z.string(),
@@ -108,18 +106,18 @@ const adoptionSchema = z.object({ ...joinFields, source: z.literal("scale-up") }
 const rejoinSchema = z.object({ ...joinFields, source: z.literal("disk") });
 
 const hostRecordSchema = z.object({
-  /** The host's address in `masters` and in `etcd.hosts` at the last `up`. Nodes use `node` instead. */
+  /** The host's address in the settings `masters` and `etcd.hosts` at the last `up`. For a node, see `node`. */
   lines: z.object({ master: z.string().optional(), etcd: z.string().optional() }).optional(),
   /** The host's address in `loadBalancers`, if it was also declared in `masters` or `nodes`. */
   sharedBalancer: z.string().optional(),
-  /** The identity of a master, an etcd host or a load balancer. */
+  /** The ids that show whether a master, an etcd host or a load balancer is still the same machine. */
   identity: identitySchema.optional(),
   /** The Node and the machine that the host's entry in `nodes` refers to. */
   node: nodeBindingSchema.optional(),
   /** The host's aliases and SSH settings. They cannot be looked up once the host is gone or no longer declared. */
   names: namesSchema.optional(),
   logIn: logInSchema.optional(),
-  /** The latest operation on each role. A master's operation includes its etcd member and its Node. */
+  /** The host's latest operation (such as a retirement) for each role. `master` covers the etcd member and Node too. */
   operations: z
     .object({
       master: z.union([removalSchema, masterReturnSchema, adoptionSchema]).optional(),
@@ -156,11 +154,10 @@ export const isUnfinished = (operation: Operation | undefined): boolean =>
 export const isReturn = (operation: Operation | undefined): operation is ReturnOperation =>
   operation?.direction === "in" && "wasOut" in operation;
 
-/** True if the operation may have finished earlier. Starting a service could then undo a later change to the host. */
+/** True if the operation may have finished already, so someone may have stopped a service on purpose since then. */
 export const mustNotStartServices = ({ inherited, followUp }: Operation): boolean =>
   inherited === true || followUp === true;
 
-/** Returns one field of every host record that has it, by host name. */
 export const fieldByHost = <K extends keyof HostRecord>(
   { hosts }: Ledger,
   key: K,
@@ -172,7 +169,7 @@ export const operationsOn = <R extends OperationRole>({ hosts }: Ledger, role: R
 export const removalsOn = ({ hosts }: Ledger, role: OperationRole): Record<string, Removal> =>
   mapValues(hosts, ({ operations }) => (operations?.[role]?.direction === "out" ? operations[role] : undefined));
 
-/** Finds the operation that removes a host as a master, node or etcd host. Undefined if it is superseded. */
+/** Finds the host's retirement as a master, node or etcd host. Undefined if there is none, or it is `superseded`. */
 export function retirementIn({ operations = {} }: HostRecord): { role: OperationRole; removal: Removal } | undefined {
   const role = (["master", "node", "etcd"] as const).find((candidate) => operations[candidate]?.direction === "out");
   const removal = role && operations[role];
@@ -212,7 +209,7 @@ export function withField<K extends keyof HostRecord>(
   return { ...ledger, hosts: omitEmpty(hosts) };
 }
 
-/** Replaces all operations on one role. A host that is not in `operations` loses its operation. */
+/** Replaces every host's operation for one role. Hosts that are not in `operations` are left without one. */
 export const withOperations = <R extends OperationRole>(ledger: Ledger, role: R, operations: Operations<R>): Ledger =>
   withField(
     ledger,

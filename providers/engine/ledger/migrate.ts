@@ -1,4 +1,4 @@
-/** Derives a ledger from the keys of state format 1 (commit 3785390) and format 2 (commit b761816e). */
+/** Converts a stored state of format 1 (commit 3785390) or format 2 (commit b761816e) to the current format. */
 import { z } from "zod";
 import { labelsAndTaintsSchema } from "../../cluster/api/node-labels.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
@@ -51,7 +51,7 @@ export const legacyKeysSchema = z.object({
 
 type LegacyKeys = z.infer<typeof legacyKeysSchema>;
 
-/** All keys of the older state formats, including those that only described one run. An update removes them. */
+/** All keys of the older state formats, including temporary ones. An update deletes them from the state. */
 export const legacyKeys: readonly string[] = [
   ...Object.keys(legacyKeysSchema.shape),
   ...["leaving", "unfinished", "leavingMembers", "returning", "leavingNodes"],
@@ -62,7 +62,7 @@ export interface DeclaredAddresses {
   readonly etcdHosts: Readonly<Record<string, string>>;
 }
 
-/** Every resource derives the same id for the same operation, so the migration alone causes no update. */
+/** Builds an old operation's id and state. Every resource computes the same id, so migrating causes no update. */
 const migratedFields = (isUnfinished: boolean, ...idParts: readonly (string | number | undefined)[]) =>
   ({
     id: `inherited-${sha256Hex(idParts.join(" ")).slice(0, 16)}`,
@@ -71,7 +71,7 @@ const migratedFields = (isUnfinished: boolean, ...idParts: readonly (string | nu
   }) as const;
 
 function masterOperations(keys: LegacyKeys, { masters }: DeclaredAddresses): Operations<"master"> {
-  // The first releases list all retired masters, and do not record which retirements are unfinished.
+  // A state without `begun` does not show which retirements have finished, so all of them count as unfinished.
   const unfinished = keys.begun ?? keys.retired;
   const retirements = mapValues(keys.retired, (address, name): Operation<"master"> => {
     const { left, marks } = keys.known[name] ?? {};
@@ -125,7 +125,7 @@ const nodeOperations = ({ nodesOut }: LegacyKeys): Operations<"node"> =>
   }));
 
 export function migrateToLedger(keys: LegacyKeys, declared: DeclaredAddresses): Ledger {
-  // An etcd member id that was stored while a machine was being replaced may be the old machine's, so drop it.
+  // If a machine was being replaced, the stored etcd member id may belong to the old machine, so drop the id.
   const identities = mapValues(keys.known, ({ machine, member, node }, name) =>
     omitUndefined<Identity>({ machine, member: keys.begunReturns[name]?.anew === true ? undefined : member, node }),
   );

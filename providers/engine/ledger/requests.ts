@@ -1,4 +1,4 @@
-/** Compares the configuration with the ledger to find the requested operations. No host is queried. */
+/** Compares the configuration with the stored state to find what the user requests. No host is queried. */
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
@@ -9,21 +9,19 @@ import { sharedBalancerState } from "./shared-balancers.ts";
 
 type MasterSettings = Pick<Settings, "masters">;
 
-/** Returns the masters that were deleted from the configuration since the last `up`. */
 export const deletedMasters = (ledger: Ledger, { masters }: MasterSettings): HostAddresses =>
   filterKeys(declaredHostsIn(ledger, "master"), (name) => !(name in masters));
 
-/** Returns the masters whose retirement an earlier run began, and may not have finished. */
+/** Returns the masters whose retirement was started by an earlier run and may be unfinished. */
 export const begunRetirements = (ledger: Ledger, { masters }: MasterSettings): HostAddresses =>
   addressesOf(filterKeys(removalsOn(ledger, "master"), (name, removal) => isUnfinished(removal) && !(name in masters)));
 
-/** Returns the masters that were added to the configuration since the last `up`. */
 export function addedMasters(ledger: Ledger, { masters }: MasterSettings): string[] {
   const lastDeclared = declaredHostsIn(ledger, "master");
   return Object.keys(masters).filter((name) => !(name in lastDeclared));
 }
 
-/** Returns the masters whose `etcd: false` was deleted. Only a member that this program removed can rejoin etcd. */
+/** Returns the masters that may rejoin etcd: this program removed their member, and `etcd: false` is no longer set. */
 export const rejoinCandidates = (ledger: Ledger, settings: MasterSettings): string[] =>
   Object.keys(settings.masters).filter((name) => {
     const { lines, operations: { etcd } = {} } = ledger.hosts[name] ?? {};
@@ -39,7 +37,7 @@ export const deletedNodes = ({ hosts }: Ledger, { nodes }: Pick<Settings, "nodes
 export const deletedEtcdHosts = (ledger: Ledger, { etcd }: Pick<Settings, "etcd">): HostAddresses =>
   filterKeys(declaredHostsIn(ledger, "etcd"), (name) => !(name in etcd.hosts));
 
-/** Returns the machine id prefixes that `machine-changed` entries acknowledge for a host. */
+/** Returns the machine id prefixes from the host's `machine-changed` entries in the `acknowledge` setting. */
 export function acknowledgedMachines(name: string, { acknowledge }: Pick<Settings, "acknowledge">): string[] {
   const prefix = `machine-changed:${name}:`;
   return acknowledge.filter((entry) => entry.startsWith(prefix)).map((entry) => entry.slice(prefix.length));
@@ -50,7 +48,7 @@ export interface RequestedOperation {
   readonly kind: "retire" | "retire node" | "remove member" | "rejoin" | "return" | "replace" | "adopt";
 }
 
-/** Returns all operations that edits of the configuration have requested since the last `up`. */
+/** Returns the operations (retire, adopt, …) that the user requested by editing the settings since the last `up`. */
 export function requestsOf(ledger: Ledger, settings: Settings): RequestedOperation[] {
   const added = addedMasters(ledger, settings);
   const [retired, membersOut] = [removalsOn(ledger, "master"), removalsOn(ledger, "etcd")];
@@ -77,10 +75,7 @@ export function requestsOf(ledger: Ledger, settings: Settings): RequestedOperati
   );
 }
 
-/**
- * Omits deleted nodes that were only renamed, or moved to another key of the configuration. A node that was already
- * declared as an etcd host or a load balancer does not count as moved.
- */
+/** Omits the nodes that are now declared under a new name, or in a role that they did not have before. */
 function withoutMovedNodes(nodes: HostAddresses, ledger: Ledger, settings: Settings): string[] {
   const etcdHosts = declaredHostsIn(ledger, "etcd");
   const hadOtherRole = (name: string): boolean =>

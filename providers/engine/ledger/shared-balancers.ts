@@ -1,6 +1,6 @@
 /**
- * A shared load balancer runs on a master or a node. The ledger records it, because the configuration alone does not
- * show whether the host's entry in `masters` or `nodes` was deleted, or was moved to `loadBalancers`.
+ * A shared load balancer runs on a master or a node. It is recorded in the state, because the configuration alone does
+ * not show whether the host's entry in `masters` or `nodes` was deleted, or was moved to `loadBalancers`.
  */
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
@@ -8,10 +8,10 @@ import { type Settings, haproxiesIn } from "../../formats/settings.ts";
 import type { ChangeHost } from "../model/change-hosts.ts";
 import { type Ledger, fieldByHost, removalsOn, withField } from "./ledger.ts";
 
-/** The risk to acknowledge in order to stop managing a load balancer, whatever its pools still list. */
+/** The `acknowledge` entry that lets this program stop managing a load balancer whatever its pools still list. */
 export const forgottenBalancerRisk = (name: string): string => `balancer-forgotten:${name}`;
 
-/** Undefined if the ledger has no such load balancer, or another declared one has taken its name or address. */
+/** Checks whether a recorded load balancer is still declared. Undefined if unrecorded, or replaced by another one. */
 export function sharedBalancerState(name: string, ledger: Ledger, settings: Settings): ChangeHost["sharedBalancer"] {
   const address = ownValue(ledger.hosts, name)?.sharedBalancer;
   if (address === undefined) return undefined;
@@ -22,8 +22,8 @@ export function sharedBalancerState(name: string, ledger: Ledger, settings: Sett
 }
 
 /**
- * Records the load balancers that run on a master or a node. A record outlives that role's retirement, and outlives the
- * load balancer's deletion until that is acknowledged. The first run also counts undeclared, half-retired masters.
+ * Records the load balancers that run on a master or a node. The record is kept after that master or node is retired,
+ * and until the load balancer's deletion is acknowledged. In the first run, half-retired masters count as masters too.
  */
 export function withSharedBalancers(ledger: Ledger, settings: Settings, isFirstRun: boolean): Ledger {
   const stillRecorded = filterKeys(fieldByHost(ledger, "sharedBalancer"), (name) => {

@@ -17,13 +17,12 @@ export interface FreshPlan {
   readonly due: readonly Step[];
 }
 
-/** Returns the reason why the step does not count as done, or undefined if it does. */
 export const reasonNotDone = (step: Step, { world, change, due }: FreshPlan, chain: Chain): string | undefined =>
   isStillDue(step, due) ? "the hosts show it undone" : actionOf(step, chain).whyUnverified?.(step, world, change);
 
 /** Returns how long to wait for a step's effect, because a command may keep running after its connection is lost. */
 function settleSecondsOf(step: Step, error: unknown, chain: Chain): number {
-  // If the lost response came from a load balancer, no command is still running on the step's own host.
+  // If the lost response came from another host, such as a load balancer, nothing is still running on `step.host`.
   const isOnStepHost = unknownOutcomeErrors(error).some(({ host }) => host === step.host);
   return (isOnStepHost ? actionOf(step, chain).settleSeconds : undefined) ?? 10;
 }

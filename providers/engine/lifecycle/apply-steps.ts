@@ -18,7 +18,7 @@ import { requireChangeAllowed } from "./step-context.ts";
 
 /** Updated while the plan runs, so that the code that catches a failure knows which steps were done. */
 export interface StepProgress {
-  /** The start time of each step. A step that has started and is not done may have had a partial effect. */
+  /** When each step started. A step that started but did not finish may have had a partial effect. */
   readonly begun: Map<Step, number>;
   readonly done: Set<Step>;
   readonly records: StepRecord[];
@@ -33,7 +33,6 @@ export interface PlannedSteps {
   readonly refused: (step: Step) => Refusal | undefined;
   /** Reports progress: the step that starts (`2/3 master-0: …`), or the number of finished hosts. */
   readonly begin: (text: string, step?: Step) => void;
-  /** Called after a step is done and verified. */
   readonly note: (step: Step, took: string) => void;
 }
 
@@ -73,7 +72,7 @@ export async function applyPlannedSteps(
   }
 }
 
-/** Throws if the error must stop the whole run, and not only the work on one host. */
+/** Throws if the error must stop the whole run. Other errors only stop the work on one host. */
 async function throwIfFatal(context: StepContext, error: unknown): Promise<void> {
   // These two calls throw if pulumi has exited, the lock is lost or the audit record cannot be written.
   await requireChangeAllowed(context);
@@ -94,7 +93,6 @@ async function applyAndReportStep(
   context.log(`${position} done in ${took}`);
 }
 
-/** Runs a step, records it in `progress`, and returns its duration as text. */
 async function applyAndTimeStep(
   context: StepContext,
   { resource, steps, note }: PlannedSteps,

@@ -1,4 +1,4 @@
-/** Refuses a run if its plan or its files differ from the approved plan. */
+/** Refuses a run if its plan, or a file that the plan edits, has changed since the plan was approved. */
 import { readFileSync } from "node:fs";
 import { groupBy } from "../../formats/collections.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -10,7 +10,6 @@ import { type PlanDocument, planSchema } from "../pages/document.ts";
 /** The environment variable with the path to which a preview writes its plan as JSON. */
 export const planFileVariable = "OPENSHIFT_MASTERS_PLAN";
 
-/** Returns undefined if the plan's hash is the approved one, or if no approval is required. */
 export function refusalUnlessApproved(plan: string): Refusal | undefined {
   const approvedHash = process.env[approvedPlanEnvVar];
   return approvedHash === undefined || approvedHash === plan
@@ -21,7 +20,7 @@ export function refusalUnlessApproved(plan: string): Refusal | undefined {
       );
 }
 
-/** Returns a refusal for each file that the approved plan edits and that has changed since. */
+/** Returns a refusal for each file in the approved plan that has changed since the approval. */
 export function refusalsOfChangedFiles(world: World, change: Change): Refusal[] {
   const path = process.env[planFileVariable];
   if (process.env[approvedPlanEnvVar] === undefined || path === undefined) return [];
@@ -43,7 +42,7 @@ export function changedFiles({ parts }: Pick<PlanDocument, "parts">, world: Worl
   const plannedEdits = parts.flatMap(({ steps }) =>
     steps.flatMap(({ host, files }) => files.map(({ path, before }) => ({ where: `${host}: ${path}`, before }))),
   );
-  // Only a file's first edit is compared, because later edits start from its result.
+  // Only a file's first planned edit is compared with the current file, because later edits build on the first.
   const firstEdits = [...groupBy(plannedEdits, ({ where }) => where).values()].map(([edit]) => edit);
   return firstEdits.flatMap(({ where, before }) =>
     (currentFiles.get(where)?.sha256 ?? before) === before ? [] : where,

@@ -4,15 +4,15 @@ import { type Settings, haproxiesIn } from "../../formats/settings.ts";
 import { type Inputs, resourceLabel } from "../model/inputs.ts";
 import { balancerBatches } from "../model/schedule.ts";
 
-/** The part of a resource's definition that determines how it appears in a stack. */
+/** The part of a resource's definition that gives its type, name, inputs and position in the stack. */
 export interface DeclaredKind<I = object> {
   /** The last word of the resource's type, e.g. `LoadBalancerPool`. */
   readonly type: string;
   /** The resource's name in a stack. If undefined, there is one resource per load balancer, named after it. */
   readonly name?: string;
-  /** The type of the preceding resource, if the two run at the same time. The next resource waits for both. */
+  /** Set to the previous resource's type if both run in parallel. The next resource then waits for both. */
   readonly beside?: string;
-  /** The name of the input that maps host names to addresses (`https://a:2380`, `a:8443` or `a`). */
+  /** The name of the resource's input that maps host names to addresses (`https://a:2380`, `a:8443` or `a`). */
   readonly list: string;
   /** Returns the resource's additional inputs. They may override the default input, the list of masters. */
   inputs?(settings: Settings, name: string): I;
@@ -28,13 +28,13 @@ export interface DeclaredResource<Kind> {
   readonly inputs: Inputs;
 }
 
-/** Every resource gets the list of masters, so that deleting a master updates all of them. */
+/** Builds a resource's inputs. They include the list of masters, so that deleting a master updates every resource. */
 export const declaredInputs = (kind: DeclaredKind, settings: Settings, name: string): Inputs => ({
   [kind.list]: addressesOf(settings.masters),
   ...kind.inputs?.(settings, name),
 });
 
-/** Returns the stack's resources in the order in which they run, without load balancers of the kind `command`. */
+/** Returns the stack's resources in execution order. Of the load balancers, only the haproxies are included. */
 export function declaredResources<Kind extends DeclaredKind>(
   chain: StackResourceKinds<Kind>,
   settings: Settings,
@@ -49,10 +49,9 @@ export function declaredResources<Kind extends DeclaredKind>(
   );
 }
 
-/** Maps each resource's label to its direct dependencies, in execution order. Includes all load balancers. */
+/** Maps each resource's label to its direct dependencies, in execution order. Covers every kind of load balancer. */
 export function resourceDependencies(chain: StackResourceKinds, settings: Settings): Map<string, readonly string[]> {
   const dependencies = new Map<string, readonly string[]>();
-  // The dependencies of the previous resource, and the dependencies that the next resource will have.
   let [previousDeps, nextDeps]: [readonly string[], readonly string[]] = [[], []];
   for (const kind of chain.kinds(settings)) {
     const batches =

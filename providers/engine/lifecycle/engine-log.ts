@@ -1,4 +1,4 @@
-/** Sends messages to Pulumi's log, because Pulumi shows stdout twice. Outside Pulumi, messages are printed. */
+/** Sends messages to Pulumi's log, because Pulumi would show stdout twice. Without Pulumi, they go to stdout. */
 import { existsSync, readFileSync, readlinkSync } from "node:fs";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { type EngineLogger, connectEngineLog } from "../../remote/library-internals.ts";
@@ -27,10 +27,7 @@ export class EngineLog {
     return !this.hasEngine || this.command.diff;
   }
 
-  /**
-   * Shows progress in the resource's row, or as a log line in CI and with `--diff` (prefixed with `label`). The call is
-   * not awaited, so that a stopped engine does not block the work.
-   */
+  /** Shows progress in the resource's row or as a log line. Does not wait, so a stopped Pulumi cannot block the run. */
   now(urn: string | undefined, label: string, text: string): void {
     if (!this.hasEngine) printLines(label, text);
     else if (this.command.diff) void this.#log("", withLabel(label, text), false);
@@ -77,17 +74,15 @@ function printLines(label: string, text: string): void {
 
 /** The options of the `pulumi` command that started this process. */
 export interface EngineCommand {
-  /** True with `--diff` or machine-readable output. Every file and command is then shown. */
+  /** True with `--diff` or machine-readable output. The plan then shows every file edit and command. */
   readonly diff: boolean;
-  /** True for `pulumi refresh`, which makes no plan. */
   readonly isRefresh: boolean;
-  /** True for a preview or `up` with a refresh. The refresh then queries no host, as planning detects the drift. */
+  /** True for a preview or `up` with a refresh. That refresh queries no host, because the plan finds any drift. */
   readonly isRefreshedPlan: boolean;
-  /** True if the output goes to a terminal. Otherwise every progress line is kept in a log. */
   readonly terminal: boolean;
 }
 
-/** Returns undefined if this process was not started by Pulumi, or if /proc cannot be read. */
+/** Reads the options of the parent `pulumi` process. Undefined if there is none, or if /proc cannot be read. */
 function engineCommand(): EngineCommand | undefined {
   if (engineAddress() === undefined) return undefined;
   try {

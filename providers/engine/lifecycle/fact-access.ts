@@ -13,7 +13,7 @@ export interface FactSource extends ProbeContext {
   hosts(hosts: HostAddresses): Promise<Record<string, MasterFacts | Unreachable>>;
 }
 
-/** One collector for each kind of optional facts. It returns some fields of the World, and never throws. */
+/** For each kind of optional facts, the function that collects them. These functions never throw. */
 export type FactCollectors = Readonly<
   Record<
     ExtraFacts,
@@ -30,10 +30,9 @@ export function masterToQuery(session: FactSource, world: World, change: Change)
   return master && session.host(...master);
 }
 
-/** Limits concurrency, because there may be hundreds of nodes. */
+/** The number of hosts that are queried at once. It is limited because there may be hundreds of nodes. */
 export const maxParallelProbes = 20;
 
-/** Returns a host's facts as a master, a load balancer or a node. Undefined if the host was not queried. */
 export const factsInAnyRole = ({ hosts, balancers, nodes }: World, name: string): object | undefined =>
   hosts[name] ?? balancers[name] ?? nodes[name];
 

@@ -48,14 +48,14 @@ const cacheSeconds = 60;
 /** Facts about nodes are cached longer, because there may be hundreds and only a step on a node changes them. */
 const nodeCacheSeconds = 600;
 
-/** An unreachable host that is acknowledged as gone or down is retried rarely, as each attempt may take 10 s. */
+/** How long a host that is acknowledged as gone or down is not tried again, because each attempt may take 10 s. */
 const goneCacheSeconds = 300;
 
 /** The cached facts that a step invalidates. `members` means all masters and etcd hosts. */
 export type ChangedFacts =
   "nothing" | "host" | "cluster" | "host and cluster" | "host, cluster and balancers" | "members" | "everything";
 
-/** The origin of cached facts. `several` means that they are derived from other facts, or from several hosts. */
+/** Where cached facts came from. `several` means from several hosts, or computed from other facts. */
 interface FactOrigin {
   readonly of: "member" | "balancer" | "inventory" | "cluster" | "several";
   readonly host?: string;
@@ -63,10 +63,9 @@ interface FactOrigin {
 
 const clusterOrigin: FactOrigin = { of: "cluster" };
 const mixedOrigin: FactOrigin = { of: "several" };
-/** The optional facts that come only from the cluster's API. */
 const clusterExtras: readonly ExtraFacts[] = ["budgets", "storage", "egress", "sdn", "room"];
 
-/** For each value of `ChangedFacts`, the origins of the cached facts to drop. `several` is always dropped. */
+/** Maps what a step changes to the origins of the cached facts to drop. The origin `several` is always dropped. */
 const invalidatedSources: Record<Exclude<ChangedFacts, "nothing">, readonly (FactOrigin["of"] | "step's host")[]> = {
   host: ["step's host"],
   cluster: ["cluster"],
@@ -90,7 +89,6 @@ export class FactCache {
   readonly #collectors: FactCollectors;
   readonly #entries = new Map<string, { at: number; seen: Promise<object>; source: FactOrigin }>();
   readonly #nodeEntries = new Map<string, { at: number; facts: NodeFacts | Unreachable }>();
-  /** The cached results for unreachable hosts that are acknowledged as gone or down. */
   readonly #goneHosts = new Map<string, { at: number; facts: Unreachable }>();
   /** The inventory files as last read, kept so that unchanged files are not parsed again. */
   #inventoryTexts: InventoryTexts | undefined;
@@ -110,7 +108,6 @@ export class FactCache {
     return this.#session.driver.clock.now();
   }
 
-  /** Removes the cached facts that a step on this host invalidates. */
   forget(changes: ChangedFacts = "everything", host = ""): void {
     if (changes === "nothing") return;
     this.#invalidations += 1;
@@ -121,8 +118,8 @@ export class FactCache {
 
   /**
    * Collects the facts of every host in the change. A host that cannot be queried is reported as `unreachable`.
-   * @param halfRetired hosts whose retirement began earlier. To avoid a timeout on a machine that is off, they are queried
-   * only while the cluster still refers to them. Otherwise they are removed from the change.
+   * @param halfRetired hosts whose retirement began in an earlier run. They may be off, so to avoid a timeout they are
+   * queried only if the cluster still refers to them. Otherwise they are removed from the change.
    */
   async at(
     change: Change,
@@ -210,7 +207,7 @@ export class FactCache {
     return { hosts, balancers, inventory, cluster, local };
   }
 
-  /** Probes the half-retired hosts in `referenced`, and reads the archived CAs of all unreachable leaving hosts. */
+  /** Probes the given half-retired hosts, and looks for CAs in the backups of all unreachable leaving hosts. */
   async #withEarlierLeaving(
     change: Change,
     { hosts }: World,
@@ -254,10 +251,7 @@ export class FactCache {
     );
   }
 
-  /**
-   * There may be hundreds of nodes, so they are queried only when the cluster is adopted, when a host leaves or joins,
-   * or when a flanneld may still need a restart after an earlier change.
-   */
+  /** Nodes may be many, so they are probed only on request, while hosts change, or if flanneld may need a restart. */
   async #nodesFor(
     change: Change,
     extras: readonly ExtraFacts[],
@@ -269,7 +263,7 @@ export class FactCache {
       !hasNoOperations(change) ||
       (!noHostEverLeft(change) && usesFlannel(await observed));
     if (!needsNodes) return {};
-    // The nodes' probe also searches for references to the leaving hosts, so it needs the names that they report.
+    // The probe also searches each node for references to the leaving hosts, so it needs those hosts' aliases.
     const world = noHostLeaves(change) ? undefined : { ...(await observed), nodes: {} };
     const retiring = world ? leavingPatterns(world, withLeavingNodes(withObservedNames(world, change))) : [];
     return this.#nodes(extras.includes("nodes") ? cacheSeconds : nodeCacheSeconds, retiring);
@@ -326,12 +320,12 @@ export class FactCache {
     return this.#cached(`cluster ${hostsAsKey(change)}`, () => this.#probeCluster(change), clusterOrigin);
   }
 
-  /** Tries the remaining masters in order, until one returns complete facts. */
+  /** Queries the cluster through each remaining master in turn, until one returns complete facts. */
   async #probeCluster(change: Change): Promise<ClusterFacts | Unreachable> {
     let lastResult: ClusterFacts | Unreachable = { unreachable: "no master to ask" };
     const leaving = Object.keys(leavingAs(withLeavingNodes(change), "node"));
     const staying = stayingAs(change, "master");
-    // The only master may be marked as returning before that is decided, so fall back to the returning masters.
+    // If no master counts as staying, because the only one is provisionally marked as returning, query that one.
     const masters = Object.keys(staying).length > 0 ? staying : returningMasters(change);
     for (const [name, address] of Object.entries(masters)) {
       lastResult = await this.#probes.cluster(this.#session.host(name, address), leaving, change);

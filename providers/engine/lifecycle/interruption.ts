@@ -1,4 +1,4 @@
-/** Handles Ctrl-C. Pulumi sends its providers a cancel request, and the current resource stops after its step. */
+/** Handles Ctrl-C. Pulumi sends a cancel request, and the run stops once the running step has finished. */
 import { onCancelRequest } from "../../remote/library-internals.ts";
 import { engineAddress } from "../../remote/machine/engine.ts";
 
@@ -25,7 +25,6 @@ export class Interruption {
     });
   }
 
-  /** Called before each step. @throws Interrupted if the run was cancelled */
   require(): void {
     if (!this.#isCancelled) return;
     this.#onStop();

@@ -1,7 +1,7 @@
 /**
  * The lifecycle of all resources. `check` makes and shows the plan. `create` and `update` collect facts, plan, apply
- * and verify. A failed update stores `pending` steps, and `diff` reports a change while there are any. `read` adds the
- * drift to them, unless a plan follows that finds the drift itself. `delete` only removes the resource from the state.
+ * and verify. A failed update stores its remaining steps as `pending`, which makes `diff` report a change. `read` adds
+ * drift to `pending`, unless a plan follows and finds the drift. `delete` only removes the resource from the state.
  */
 import type * as pulumi from "@pulumi/pulumi";
 import { filterKeys, sortedKeysJson } from "../../formats/collections.ts";
@@ -70,7 +70,7 @@ const planOnlyFacts: readonly ExtraFacts[] = ["ansible", "sdn"];
 export class Lifecycle {
   readonly #kind: ResourceKind;
   readonly #session: () => Session;
-  /** The progress prefix of the running step, such as `2/3 `. */
+  /** The position of the running step, such as `2/3 `, which is put before progress messages. */
   #stepPrefix = "";
   constructor(kind: ResourceKind, session: () => Session) {
     this.#kind = kind;
@@ -143,8 +143,8 @@ export class Lifecycle {
       this.#pages.planned(kind, this.#label(news), steps, isDue);
       if (isDue && steps.length > 0)
         this.#pages.detail(this.#label(news), `to do, in this order:\n${renderSteps(steps)}`);
-      // Steps can be needed although the inputs are unchanged: after drift, or after a later resource has undone this
-      // one's work. For example, a blocked drain restores the haproxy server lines.
+      // Steps can be needed although the inputs are unchanged: after drift, or if a later resource undid this
+      // resource's work. For example, a blocked drain puts the node back into haproxy's configuration.
       const isUnchanged = kind.always !== true && !this.#needsUpdate(olds, inputs);
       const mayRepair =
         isUnchanged && (this.#pages.log.command.isRefreshedPlan || !hasNoOperations(changeToPlan(kind, change)));
@@ -166,7 +166,7 @@ export class Lifecycle {
     }
   }
 
-  /** Shows the final summary. New faults get time to clear, as controllers and health checks lag behind a restart. */
+  /** Shows the final summary. Waits for new faults to clear, as controllers and health checks lag after a restart. */
   async #showSummary(requested: Change, olds: Inputs, news: Inputs): Promise<void> {
     if (!this.#pages.hasSummary) return;
     const session = this.#session();
@@ -186,7 +186,7 @@ export class Lifecycle {
     }
   }
 
-  /** Returns this resource's ledger. Preflight decides the operations, and all other resources follow its decision. */
+  /** Returns the operations to plan, as a ledger. Preflight decides them, and the other resources follow it. */
   async #ledgerToCheck(olds: Inputs, news: Inputs): Promise<Ledger> {
     const [kind, session] = [this.#kind, this.#session()];
     if (kind.decide !== undefined) {
@@ -200,7 +200,7 @@ export class Lifecycle {
     return ledgerForResource({ kind, decision, removals, isLast: this.#isLastResource }, olds);
   }
 
-  /** Builds the `ledger` input, with the observed facts added. Preflight also shares it with later resources. */
+  /** Builds the `ledger` input, adding the observed host names and ids. Preflight shares it with later resources. */
   #ledgerInput(checked: Ledger, world: World, change: Change): Inputs {
     const session = this.#session();
     const { decision } = session.sharedFacts;
@@ -212,7 +212,7 @@ export class Lifecycle {
 
   #changeOf(ledger: Ledger, inputs: Inputs): Change {
     const { chain, settings, sharedFacts } = this.#session();
-    // Only Preflight's ledger has the hosts' identities, so other resources take them from the shared facts.
+    // Only Preflight stores the hosts' identities, so other resources take them from the facts that it shares.
     const withIdentities = withField(ledger, "identity", { ...sharedFacts.known, ...fieldByHost(ledger, "identity") });
     return changeOf(withIdentities, chain.changeBasis(settings), addressesOfInput(inputs[this.#kind.list]));
   }
@@ -221,7 +221,7 @@ export class Lifecycle {
     return this.#kind.plan(world, changeToPlan(this.#kind, change), inputs);
   }
 
-  /** Collects facts. If another machine has a leaving host's address, that host counts as unreachable. */
+  /** Collects facts. A leaving host counts as unreachable if a different machine now has its address. */
   async #collectFacts(
     requested: Change,
     moreExtras: readonly ExtraFacts[] = [],
@@ -235,7 +235,7 @@ export class Lifecycle {
     return { change, world: { ...withoutForeignMachines(world, change, known), knownLines: lines } };
   }
 
-  /** Collects facts and runs the checks. Retries for a while if all refusals are temporary. */
+  /** Collects facts and runs the checks. Retries for up to `maxWaitSeconds` if all refusals are temporary. */
   async #collectAndCheck(
     getLedger: () => Ledger | Promise<Ledger>,
     olds: Inputs,
@@ -266,13 +266,13 @@ export class Lifecycle {
     if (kind.checkChange === undefined) return emptyResult;
     const decision = this.#session().sharedFacts.decision ?? noDecision;
     const { refusals, over, remarks } = decision;
-    // If the decision itself was refused, skip the checks, because they could report on the wrong host.
+    // If Preflight refused to decide which hosts leave, skip the checks, because they could examine the wrong host.
     if (refusals.length > 0) return { ...emptyResult, refusals };
     const checked = kind.checkChange(world, change, before && withoutHosts(before, over), decision);
     return mergeCheckResults([remarks, checked, { notes: Object.values(over).filter((reason) => reason !== "") }]);
   }
 
-  /** Checks whether the inputs alone require an update, without considering pending steps. */
+  /** Checks whether the resource is new or its inputs have changed. Steps pending from a failed run are ignored. */
   #needsUpdate(olds: Inputs, news: Inputs): boolean {
     return !(this.#kind.list in olds) || this.#haveInputsChanged(olds, news);
   }
@@ -287,7 +287,7 @@ export class Lifecycle {
     return unprocessedOperations(this.#kind, storedLedger(this.#kind, news), olds);
   }
 
-  /** Returns this resource's hosts at its last update, plus retiring masters that were never among its inputs. */
+  /** Returns the hosts that this resource had at its last update, plus masters whose retirement it has not seen yet. */
   #hostsBefore(olds: Inputs, news: Inputs): HostAddresses | undefined {
     const { list } = this.#kind;
     if (!(list in olds)) return undefined;
@@ -300,18 +300,18 @@ export class Lifecycle {
   differs(olds: Outputs, news: Inputs): boolean {
     const pending = asStringList(olds["pending"]);
     const [before, current] = [storedLedger(this.#kind, olds), storedLedger(this.#kind, news)];
-    // If an operation was reversed, its pending steps will never run, so they are not shown.
+    // If the user reversed an operation (such as a retirement), its pending steps will never run, so hide them.
     const isReversed = openReturnsIn(current).length > 0 || hasReplacedOperation(before, current);
     if (pending.length > 0) this.#pages.isDue(this.#label(news), isReversed ? [] : pending);
     this.#showNotes(asStringList(olds["notes"]), current);
     return this.#haveInputsChanged(olds, news) || pending.length > 0 || asStringList(news["due"]).length > 0;
   }
 
-  /** Replaces the skipped refresh: shows drift that no update repairs, and compares outputs with the facts. */
+  /** Checks for outdated outputs and shows drift that no update repairs, because a plan's refresh skips both. */
   async hasOutdatedOutputs(olds: Outputs, news: Inputs): Promise<boolean> {
     const kind = this.#kind;
     if (!this.#pages.log.command.isRefreshedPlan || (kind.renewsOutputs ?? kind.notes) === undefined) return false;
-    // Pulumi also calls diff during the refresh, before any check.
+    // Pulumi also calls `diff` during a refresh, before `check` has run. Nothing is compared in that case.
     if (!this.#session().sharedFacts.checked.includes(this.#label(news))) return false;
     const willUpdate = this.differs(olds, news);
     if (willUpdate && !this.#pages.isPreview) return false;
@@ -329,7 +329,7 @@ export class Lifecycle {
     return facts.some(([key, value]) => sortedKeysJson(value) !== sortedKeysJson(olds[key]));
   }
 
-  /** Shows the notes, except those about a returning master, because its lost files are about to be restored. */
+  /** Shows notes about drift, except for a returning master, whose missing files are about to be restored. */
   #showNotes(notes: readonly string[], ledger: Ledger): void {
     const returned = openReturnsIn(ledger);
     for (const note of notes) if (!returned.some((name) => note.startsWith(`${name} `))) this.#pages.note(note);
@@ -339,12 +339,12 @@ export class Lifecycle {
   async applyUpdate(news: Inputs, olds: Outputs): Promise<Outputs> {
     const kind = this.#kind;
     const session = this.#session();
-    // An empty ledger is omitted from the inputs, so its absence does not mean that Preflight was skipped.
+    // An empty ledger is omitted from the inputs, so a missing `ledger` does not prove that Preflight was skipped.
     const isDecided = "ledger" in news || session.sharedFacts.decision !== undefined;
     const ledger = isDecided ? storedLedger(kind, news) : ledgerWithoutDecision(kind, olds, news);
     const requested = this.#changeOf(ledger, news);
     const earlier = structuredClone((olds["record"] ?? {}) as RetirementSteps);
-    // Include masters that have already returned: a killed run may not have updated this resource afterwards.
+    // Include masters whose return has finished, because a killed run may have left their retirement record here.
     const returned = listOperations(ledger).flatMap(({ name, operation }) => (isReturn(operation) ? [name] : []));
     const record = filterKeys(earlier, (name) => !returned.includes(name));
     const progress: StepProgress = { begun: new Map(), done: new Set(), records: [], left: new Map() };
@@ -438,7 +438,7 @@ export class Lifecycle {
           : await describeClusterAfterFailure(session, requested);
       const docsHint = error instanceof Refusal ? `\n\n${manualLinkOf(error)}` : "";
       const message = `${messageOf(error)}${describeRunningSteps(left, progress.begun)}${current}${docsHint}`;
-      // The report, and resources that retire nodes, must run again even if the next run finds the operation done.
+      // The report and a node's retirement must be retried, even if the next run finds the host already retired.
       const hasUnprocessedNode =
         kind.retiresNodes === "until done" && this.#unprocessed(olds, news).some(({ role }) => role === "node");
       const keepsInputs = this.#isLastResource || hasUnprocessedNode;
@@ -448,7 +448,7 @@ export class Lifecycle {
     }
   }
 
-  /** Computes outputs from the facts. An error must not stop a retirement, so the last values are then kept. */
+  /** Computes outputs from the facts. On an error, the old outputs are kept, so that the retirement continues. */
   async #liveOutputs(world: World, change: Change, inputs: Inputs, before: Outputs): Promise<Outputs> {
     try {
       return { ...this.#kind.liveOutputs?.(world, change, inputs, before) };
@@ -464,7 +464,7 @@ export class Lifecycle {
     );
   }
 
-  /** Refreshes the outputs and never throws. If a host is unreachable, it is listed and the last values are kept. */
+  /** Refreshes the outputs and never throws. If a host is unreachable, it is reported and the old outputs are kept. */
   async read(props: Outputs): Promise<Outputs> {
     try {
       const kind = this.#kind;
@@ -476,7 +476,7 @@ export class Lifecycle {
         pending: [...new Set([...asStringList(props["pending"]), ...lost, ...undone])],
       });
       if (this.#pages.log.command.isRefreshedPlan) return withPending([]);
-      // Retired hosts stay in the ledger, but nothing is planned for them.
+      // Retired hosts stay in the stored state, but a refresh must not plan any steps for them.
       const requested = this.#changeOf(withoutOpenOperations(storedLedger(kind, props)), props);
       const extras =
         kind.checkChange === undefined ? (kind.extraFacts ?? []).filter((extra) => !planOnlyFacts.includes(extra)) : [];
@@ -506,7 +506,7 @@ export class Lifecycle {
   }
 }
 
-/** Checks for an open return, rejoin or adoption. These may start services, so they must be closed once finished. */
+/** Checks whether a host is being returned, rejoined or adopted. That may start services, so its end is recorded. */
 const hasOpenJoin = (ledger: Ledger): boolean =>
   listOperations(ledger).some(
     ({ operation }) => operation.state === "open" && operation.direction === "in" && !mustNotStartServices(operation),
@@ -527,7 +527,7 @@ function hasReplacedOperation(before: Ledger, current: Ledger): boolean {
   return listOperations(before).some(({ operation }) => operation.state === "open" && !ids.has(operation.id));
 }
 
-/** Finds lost backup files, and only then looks for newer backups, because that search hashes all backups. */
+/** Finds lost backup files. Searches for newer backups only if one is lost, because the search hashes all backups. */
 async function checkBackupFiles(
   kind: ResourceKind,
   outputs: Outputs,

@@ -11,13 +11,12 @@ import type { Change } from "../model/world.ts";
 import { editsOfStep, stepLabel } from "../pages/steps.ts";
 import type { ResourceKind, StepRecord } from "./resource-definition.ts";
 
-/** With more hosts than this, only the total number of commands is shown. */
+/** If steps ran on more hosts than this, the log shows the total number of SSH commands instead of one per host. */
 const maxListedHosts = 20;
 
-/** The input keys that `check` adds, in this release or an earlier one. */
+/** The input keys that `check` adds to a resource, including those that earlier releases added. */
 export const keysAddedByCheck: readonly string[] = ["ledger", "due", "files", ...legacyKeys];
 
-/** The output keys that every update overwrites. */
 const overwrittenKeys = new Set<string>([
   ...keysAddedByCheck,
   "notes",
@@ -30,7 +29,7 @@ const overwrittenKeys = new Set<string>([
 /** The time and the completed steps of each host's retirement. */
 export type RetirementSteps = Record<string, { at: string; steps: object[] }>;
 
-/** Merges the new inputs into the last outputs. Inputs that are no longer declared are dropped. */
+/** Merges the new inputs into the previous outputs, and drops the inputs that are no longer declared. */
 export const mergedOutputs = (
   { updateOn = [] }: Pick<ResourceKind, "updateOn">,
   news: Inputs,
@@ -40,7 +39,7 @@ export const mergedOutputs = (
   ...news,
 });
 
-/** Describes how many SSH commands these steps' hosts were sent. `before` has the earlier count per host. */
+/** Describes how many SSH commands were sent to each host of these steps, since the counts in `before`. */
 export function describeCommandsSent(
   steps: readonly Step[],
   before: ReadonlyMap<string, number>,
@@ -56,7 +55,7 @@ export function describeCommandsSent(
   return `commands: ${counts}; ssh so far: ${stats.connections} connections, ${stats.commands} commands`;
 }
 
-/** Returns the hosts whose retirement records list this step. A step about a node is listed only for that node. */
+/** Returns the hosts whose retirement this step is part of. A step about one node counts only for that node. */
 export function hostsRetiredBy(kind: ResourceKind, step: Step, change: Change): string[] {
   const subjectHost = "node" in step && typeof step.node === "string" ? step.node : step.host;
   if (kind.retiresNodes === undefined) return retiringHosts(change);
@@ -91,7 +90,7 @@ interface FailedUpdate {
   readonly keepsInputs: boolean;
 }
 
-/** Builds the error for Pulumi. It stores the old host list and the unfinished steps for the next run's diff. */
+/** Builds the error of a failed update. It makes Pulumi store the old host list and the steps that are still to do. */
 export function errorForPulumi(
   kind: ResourceKind,
   text: string,
@@ -100,7 +99,7 @@ export function errorForPulumi(
   const message = escapeControls(text, true);
   // Pulumi stores no resource after a failed create, so the next run creates it again.
   if (!(kind.list in olds)) return new Error(message);
-  // Return a plain error, because Pulumi stores the new inputs if the error has `properties`.
+  // Return a plain error to keep the old inputs. Pulumi would store the new inputs if the error had `properties`.
   if (keepsInputs) return new Error(message);
   const properties = {
     ...mergedOutputs(kind, news, olds),
@@ -135,7 +134,6 @@ export function hostsLeftBehind(
   return mapValues(all, (reason) => escapeControls(withoutQuotedOutput(reason).replace(/\n[^]*/, "")));
 }
 
-/** Lists the steps that the next run must do on the hosts that this run skipped. */
 export function pendingSteps(left: Readonly<Record<string, string>>, steps: readonly Step[]): string[] {
   const skippedSteps = steps.filter(({ host }) => host in left);
   const hostsWithoutSteps = Object.keys(left).filter((name) => !skippedSteps.some(({ host }) => host === name));
@@ -145,14 +143,14 @@ export function pendingSteps(left: Readonly<Record<string, string>>, steps: read
   ];
 }
 
-/** Returns the hash of each file before its edit. A file that is edited twice has both hashes. */
+/** Returns the SHA-256 that each file must have before its edit. A file that is edited twice has two hashes. */
 export function plannedFileHashes(steps: readonly Step[]): Record<string, string> {
   const edits = steps.flatMap((step) => editsOfStep(step).map(({ before }) => ({ host: step.host, ...before })));
   const byFile = groupBy(edits, ({ host, path }) => `${host}:${path}`);
   return Object.fromEntries([...byFile].map(([file, group]) => [file, group.map(({ sha256 }) => sha256).join(" ")]));
 }
 
-/** Refuses a file edit that was not in the plan shown to the user, or whose file has changed since. */
+/** Refuses to edit a file that was not in the plan shown to the user, or that has changed since the plan was shown. */
 export function refusalOfUnshownEdit(step: Step, inputs: Inputs): Refusal | undefined {
   const files = asStringMap(inputs["files"]);
   for (const edit of editsOfStep(step)) {

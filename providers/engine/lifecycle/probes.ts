@@ -1,4 +1,4 @@
-/** The interface through which a run collects every fact. A session's `Driver` implements it. */
+/** The read-only queries (probes) with which a run collects facts. A session's `Driver` implements them. */
 import type { CapacityFacts } from "../../cluster/api/capacity-facts.ts";
 import type { PdbFacts } from "../../cluster/api/disruption-budgets.ts";
 import type { EgressFacts } from "../../cluster/api/egress.ts";
@@ -44,42 +44,41 @@ export interface HostProbes {
   /** Probes a master, an etcd host, or a node that is being retired. */
   master(host: RemoteHost, backupDirectory: string): Promise<MasterFacts | Unreachable>;
   node(host: RemoteHost): Promise<NodeFacts | Unreachable>;
-  /** Collects a node's facts and searches its files for the retiring hosts, in one SSH command. */
   searchedNode(host: RemoteHost, retiring: readonly SearchTarget[]): Promise<NodeWithLeftovers | Unreachable>;
   /** @param api the API's `host:port`, if an endpoint other than the configured or default one is being tried */
   balancer(host: RemoteHost, probe: BalancerProbeOptions, api?: string): Promise<BalancerFacts | Unreachable>;
-  /** Reads the newest copy of each of these files that an earlier run saved before editing it. */
+  /** Reads the newest saved copy of each file. A run saves a copy of a file before it edits the file. */
   savedBalancerFiles(host: RemoteHost, paths: readonly string[]): Promise<FileCopy[]>;
-  /** Reads the copies of these files that earlier runs saved before editing them, if they match `pattern`. */
+  /** Reads the saved copies of these files that match `pattern`. A run saves a copy before it edits a file. */
   savedCopies(host: RemoteHost, paths: readonly string[], pattern: string): Promise<CopyTexts | Unknown>;
-  /** Finds the files that still refer to the hosts being retired. */
+  /** Finds the files on `host` that still refer to the hosts being retired. */
   hostLeftovers(host: RemoteHost, retiring: readonly SearchTarget[]): Promise<HostLeftovers | Unreachable>;
   machine(host: RemoteHost): Promise<MachineProbeResult>;
   credentials(host: RemoteHost, credentialTable: readonly Credential[]): Promise<CredentialFacts | Unreachable>;
   hostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable>;
-  /** Finds the credentials that a retired master lacks, and the archive that has them. */
+  /** Finds the credential files that a retired master no longer has, and the backup archive that contains them. */
   missingCredentials(
     context: ProbeContext,
     name: string,
     master: ReturningMaster,
   ): Promise<ArchivedCredentials | Unknown | undefined>;
-  /** Finds the backup for a freshly installed machine, and computes the machine's facts after the restore. */
+  /** Finds the backup to restore on a reinstalled master, and computes what `facts` will be after that restore. */
   newMachine(
     context: ProbeContext,
     host: RemoteHost,
     facts: MasterFacts,
     peers: readonly RemoteHost[],
   ): Promise<NewMachineFacts>;
-  /** Collects the properties by which a master is compared with the other masters. */
+  /** Collects a master's profile: the properties that are compared between masters to find differences. */
   profile(context: ProbeContext, host: RemoteHost, query: ComparisonQuery): Promise<ProfileFacts | Unknown>;
   hostCertificates(host: RemoteHost, extraPaths: readonly string[]): Promise<CertificateList | Unknown>;
 }
 
 export interface ClusterProbes {
-  /** @param nodes the hosts whose pods are listed; `known` has the names of their Nodes */
+  /** Queries the cluster through `host`. @param nodes the hosts whose pods are listed; `known` has their Node names */
   cluster(host: RemoteHost, nodes: readonly string[], known: KnownHosts): Promise<ClusterFacts | Unreachable>;
   budgets(host: RemoteHost, nodes: readonly string[], known: KnownHosts, addJobs: boolean): Promise<PdbFacts | Unknown>;
-  /** @param capacity the facts that already list the volumes; if undefined, a separate query lists them */
+  /** Lists the volumes. @param capacity facts that already include the volumes, which saves a query */
   storage(host: RemoteHost, capacity: CapacityFacts | undefined): Promise<StorageFacts | Unknown>;
   egress(host: RemoteHost): Promise<EgressFacts | Unknown>;
   sdn(host: RemoteHost): Promise<SdnFacts | Unknown>;
@@ -92,29 +91,29 @@ export interface ClusterProbes {
 }
 
 export interface InventoryProbes {
-  /** Reads the inventory, and searches the vars files for `pattern`. Files unchanged from `earlier` are not parsed. */
+  /** Reads the inventory and searches its vars files for `pattern`. Reuses `previousTexts` for unchanged files. */
   inventory(
     machine: ScriptRunner,
     path: string,
     pattern: string,
     earlier?: InventoryTexts,
   ): Promise<InventoryFacts | Unreachable>;
-  /** Adds to `facts` the copies of the inventory that earlier runs saved before editing it. */
+  /** Adds the inventory's saved copies to `facts`. A run saves a copy before it edits the inventory. */
   inventoryCopies(machine: ScriptRunner, facts: InventoryFacts): Promise<InventoryFacts>;
   git(facts: InventoryFacts): Promise<InventoryFacts>;
-  /** Checks a planned edit with `ansible-inventory`. @throws RemoteError if the machine is unreachable */
+  /** Checks a planned inventory edit with `ansible-inventory`. @throws RemoteError if the machine is unreachable */
   ansible(machine: ScriptRunner, check: AnsibleCheck): Promise<AnsibleVerdict>;
 }
 
 /** Facts about the machine that runs pulumi, and about the backups on it. */
 export interface LocalProbes {
   local(context: ProbeContext): Promise<LocalFacts>;
-  /** Finds a host's verified archives that contain a CA, newest first. */
+  /** Finds the host's intact backup archives that contain a CA, newest first. */
   archivedCas(folder: string, host: string): Promise<ArchivedCa[]>;
-  /** Reads the transcript of earlier runs in `folder`, to find out whether the last `up` finished. */
+  /** Reads the log of earlier runs in `folder`, to find out whether the last `up` finished. */
   wasLastRunInterrupted(folder: string): Promise<boolean>;
   archiveState(file: LocalBackup): Promise<ArchiveState>;
-  /** Returns `record` if its file is intact, and otherwise a later backup of the same host if there is one. */
+  /** Returns this backup if its file is intact, and otherwise a later backup of the same host if there is one. */
   intactOrLaterBackup(record: LocalBackup, kind: "master" | "etcd-config"): Promise<LocalBackup>;
   intactOrLaterSnapshot(record: StoredSnapshot): Promise<StoredSnapshot>;
 }

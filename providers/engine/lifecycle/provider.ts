@@ -1,6 +1,6 @@
 /**
  * Wraps a resource as a Pulumi provider. Internal properties are stored with the prefix `__`, which hides them from
- * Pulumi's diffs. The rest of the program, and the states of the first releases, use the names without the prefix.
+ * Pulumi's diffs. The rest of the program uses the names without the prefix, and so do states from early releases.
  */
 import type * as pulumi from "@pulumi/pulumi";
 import { readSettings } from "../../formats/settings.ts";
@@ -24,7 +24,7 @@ export function unhideProperties(properties: Properties): Properties {
   ]);
 }
 
-/** Text from a host must not look like a Pulumi colour tag, because the engine crashes on an unknown tag. */
+/** Escapes text from a host that looks like a Pulumi colour tag, because Pulumi crashes on an unknown tag. */
 function escapeColorTags<T>(value: T): T {
   if (typeof value === "string") return value.replaceAll("<{%", "<{ %") as T;
   if (Array.isArray(value)) return value.map(escapeColorTags) as T;
@@ -59,7 +59,7 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
       if (error instanceof Error && "properties" in error) error.properties = hidden(error.properties as Outputs);
       throw error;
     });
-  // Leaves a property unprefixed if an earlier release stored it that way, or the diff would show it as deleted.
+  // Adds no `__` prefix to a property that is already stored without one, because the diff would show it as deleted.
   const hideAsBefore = (properties: Outputs, before: Outputs): Outputs =>
     hideProperties(
       properties,
@@ -80,7 +80,7 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
     diff: async (_id, stored: Outputs, checked: Inputs) => {
       const [olds, news] = [unhideProperties(stored), unhideProperties(checked)];
       if (await provider.hasOutdatedOutputs(olds, news)) return { changes: true };
-      // `check` refuses an unreadable state. `diff` must not, or the refresh before `destroy` would fail.
+      // `diff` must not refuse an unreadable state as `check` does, or the refresh before `destroy` would fail.
       return { changes: undefinedIfRefused(() => provider.differs(olds, news)) ?? true };
     },
     create: async (inputs: Inputs) => ({
@@ -97,7 +97,6 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
   } satisfies pulumi.dynamic.ResourceProvider;
 }
 
-/** Creates one provider for each resource type. All providers share one session. */
 export function createProviders(
   kinds: readonly ResourceKind[],
   chain: Chain,
@@ -126,7 +125,7 @@ interface CheckOutcome {
   readonly failures?: pulumi.dynamic.CheckFailure[];
 }
 
-/** Only Preflight shows the list of masters in its diff. The other resources hide their inputs. */
+/** Returns the keys to hide from Pulumi's diff. Only Preflight shows its inputs, such as the list of masters. */
 const hiddenKeys = (kind: ResourceKind): readonly string[] => [
   ...internalKeys,
   ...(kind.checkChange === undefined ? [kind.list, ...(kind.updateOn ?? [])] : []),

@@ -1,4 +1,4 @@
-/** Detects whether Pulumi refreshes before it plans. Providers are not informed, so this repeats Pulumi's rules. */
+/** Detects whether Pulumi refreshes before it plans. Providers are not told, so this file copies Pulumi's rules. */
 import { parse } from "yaml";
 import { z } from "zod";
 
@@ -12,10 +12,10 @@ function alwaysRefreshes(projectFile: string): boolean {
   }
 }
 
-/** With these `pulumi` options, an update that only refreshes a resource's outputs would make the run fail. */
+/** The `pulumi` options that forbid unexpected updates, even an update that only refreshes a resource's outputs. */
 const noUpdateOption = /^--(?:expect-no-changes|plan|save-plan)(?:=|$)/;
 
-/** True for a preview or `up` with a refresh. False if in doubt, because that only makes the refresh slower. */
+/** True for a preview or `up` that also refreshes. If in doubt it returns false, which only makes the run slower. */
 export function isRefreshedPlan(
   args: readonly string[],
   environment: Readonly<Record<string, string | undefined>>,

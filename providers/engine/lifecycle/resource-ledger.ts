@@ -1,4 +1,4 @@
-/** Each resource stores its own copy of the ledger, which shows the operations that the resource has processed. */
+/** Each resource stores its own copy of the ledger (the record of all hosts), to track which work it has done. */
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { withoutOpenOperations, withRetirements } from "../ledger/change.ts";
 import type { Decision } from "../ledger/decision.ts";
@@ -10,20 +10,19 @@ import type { ResourceKind } from "./resource-definition.ts";
 
 type LedgerOwner = Pick<ResourceKind, "type" | "list" | "retiresNodes" | "always">;
 
-/** Reads the ledger from a resource's inputs or outputs. @throws Refusal if it is invalid */
 export const storedLedger = ({ list }: Pick<LedgerOwner, "list">, properties: Inputs): Ledger =>
   parseLedger(properties, {
     masters: addressesOfInput(properties[list]),
     etcdHosts: addressesOfInput(properties["etcdHosts"]),
   });
 
-/** Returns the operations in this ledger that concern the resource, and that it has not processed yet. */
+/** Returns the operations (such as retirements) that concern this resource and are not in its stored state yet. */
 export function unprocessedOperations(kind: LedgerOwner, ledger: Ledger, olds: Inputs): ListedOperation[] {
   if (!(kind.list in olds)) return [];
   const processed = new Set(listOperations(storedLedger(kind, olds)).map(({ operation }) => operation.id));
   return listOperations(ledger).filter(({ name, role, operation }) => {
     if (processed.has(operation.id) || (role === "node" && kind.retiresNodes === undefined)) return false;
-    // Before the ledger existed, a resource did not store retirements that happened before it was created.
+    // In old state formats, a resource has no record of masters that were retired before it was created. Skip those.
     const isOldRetirement = operation.inherited === true && role === "master" && operation.direction === "out";
     return !isOldRetirement || name in addressesOfInput(olds[kind.list]);
   });
@@ -40,9 +39,9 @@ function shouldProcess({ name, role, operation }: ListedOperation, isNew: boolea
   const { kind, decision, removals, isLast } = run;
   const { state, direction } = operation;
   if (state === "superseded") return false;
-  // Repeat the report if a run was killed after it marked the operation finished, but before Pulumi saved the report.
+  // Repeat the report if a run was killed after the retirement had finished, but before Pulumi saved the report.
   if (state === "ended") return isLast && isNew && direction === "out";
-  // A master's etcd rejoin that was interrupted after its last edit must still be verified and recorded as finished.
+  // If a run was interrupted just after a master rejoined etcd, the rejoin must still be verified and recorded.
   const isUnverified = isLast && isNew && role === "etcd" && state === "done" && operation.inherited !== true;
   if (direction === "in") return state === "open" || isUnverified;
   if (role === "node") return decision.presentNodes.includes(name) || (isNew && kind.retiresNodes === "until done");
@@ -50,11 +49,11 @@ function shouldProcess({ name, role, operation }: ListedOperation, isNew: boolea
   const references = decision.named[name];
   const onlyIfListedIn = removals.find(({ type }) => type === kind.type)?.onlyIfListedIn;
   if (onlyIfListedIn !== undefined) return state === "open" && (references?.includes(onlyIfListedIn) ?? true);
-  // A master that has left the cluster is only removed from files. Its backup and report are not repeated.
+  // A master that has already left the cluster is only removed from config files. It gets no second backup or report.
   return isNew || (state === "open" && (kind.always !== true || references === undefined));
 }
 
-/** Copies Preflight's ledger without identities and declarations. Only this resource's operations are `open`. */
+/** Copies Preflight's ledger, without host identities. Only the operations that this resource works on are `open`. */
 export function ledgerForResource(run: ResourceRun, olds: Inputs): Ledger {
   const { ledger } = run.decision;
   const newIds = new Set(unprocessedOperations(run.kind, ledger, olds).map(({ operation }) => operation.id));
@@ -67,7 +66,7 @@ export function ledgerForResource(run: ResourceRun, olds: Inputs): Ledger {
   });
 }
 
-/** Builds the ledger if a run skips Preflight. The leaving masters are those deleted from the resource's inputs. */
+/** Builds the ledger for a run that skips Preflight. Masters deleted from the resource's inputs count as leaving. */
 export const ledgerWithoutDecision = (kind: LedgerOwner, olds: Inputs, news: Inputs): Ledger =>
   withRetirements(
     withField(withoutOpenOperations(storedLedger(kind, olds)), "lines", {}),

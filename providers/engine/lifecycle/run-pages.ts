@@ -38,7 +38,6 @@ import { planFileVariable, refusalUnlessApproved } from "./approval.ts";
 import { EngineLog, type RunLog, withLabel } from "./engine-log.ts";
 import { loadStepEstimator } from "./step-durations.ts";
 
-/** A resource's steps, and whether they will be run. */
 interface ResourcePlan extends PlannedResource {
   readonly label: string;
   due: boolean;
@@ -55,7 +54,6 @@ export class RunPages {
   readonly #notes = new Set<string>();
   readonly #followUp = new Set<string>();
   #capacity: readonly string[] = [];
-  /** The faults that Preflight found before the first step. */
   #degraded: readonly MasterFault[] = [];
   readonly #doneSteps: { label: string; step: Step }[] = [];
   readonly #leftBehind: Record<string, string> = {};
@@ -63,7 +61,6 @@ export class RunPages {
   readonly #troubles: string[] = [];
   readonly #findings = new Set<string>();
   #startedAt = 0;
-  /** The start time of each running step. */
   readonly #running = new Map<Step, number>();
 
   constructor(archive: string, log: RunLog = new EngineLog()) {
@@ -90,7 +87,7 @@ export class RunPages {
     this.#notes.add(text);
   }
 
-  /** Records a resource's plan. @param due whether the steps will run; `isDue` may set this later for backups */
+  /** Records a resource's plan. @param due whether the steps will run; for backups, `markPending` may set it later */
   planned(
     { type, beside, summarize }: Pick<PlannedResource, "type" | "beside" | "summarize">,
     label: string,
@@ -108,7 +105,7 @@ export class RunPages {
     });
   }
 
-  /** Marks a resource as needing an update because it has pending steps, although its inputs are unchanged. */
+  /** Marks a resource as needing an update because an earlier run left steps unfinished. */
   isDue(label: string, open: readonly string[]): void {
     for (const part of this.#resourcePlans) {
       if (part.label !== label || part.open.length > 0) continue;
@@ -123,18 +120,17 @@ export class RunPages {
     else if (this.log.command.diff) this.#details.push({ label, text });
   }
 
-  /** Records drift since the last `up`. Only `pulumi refresh` shows it, because a plan has steps for it instead. */
+  /** Records drift since the last `up`. Only `pulumi refresh` shows it, because a plan shows the repair instead. */
   changed(label: string, text: string): void {
     if (!this.log.hasEngine) this.log.now(undefined, label, text);
     else this.#drift.push(`[${label}] ${text}`);
   }
 
-  /** Called after the last resource of `pulumi refresh`. */
   async showDrift(): Promise<void> {
     if (this.log.hasEngine && this.log.command.isRefresh) await this.log.page(this.#drift.splice(0).join("\n"));
   }
 
-  /** Prints a preview's plan, or returns a refusal if it is not the approved one. `labels` orders the resources. */
+  /** Prints a preview's plan, with resources in the order of `labels`. Refuses it if a different plan was approved. */
   async showPlan(
     world: World,
     change: Change,
@@ -177,7 +173,7 @@ export class RunPages {
     this.#running.set(step, Date.now());
   }
 
-  /** After Ctrl-C, reports which running step must finish first: the one with the most time remaining. */
+  /** After Ctrl-C, reports the running step that has the most time remaining, because the run waits for it. */
   async interrupted(): Promise<void> {
     const running = [...this.#running];
     const secondsOf = await loadStepEstimator(this.#archive);
@@ -198,12 +194,11 @@ export class RunPages {
   leftBehind(host: string, reason: string): void {
     this.#leftBehind[host] = reason;
   }
-  /** Records a finding that does not stop the run. It is also shown immediately, since the run may not finish. */
+  /** Records a problem that does not stop the run. It is also shown immediately, because the run may not finish. */
   found(note: string): void {
     if (!this.#findings.has(note)) void this.log.page(`note: ${note}`);
     this.#findings.add(note);
   }
-  /** Records the result of a report or verification step, for the final summary. */
   recordStepResult(step: Step, record: object): void {
     if (step.do === "report") this.#reports.push({ findings: step.findings, record: record as RetirementRecord });
     else if (step.do === "prove-cluster") this.#troubles.push(...(record as ClusterVerification).troubles);

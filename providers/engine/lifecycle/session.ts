@@ -40,32 +40,28 @@ import { RunPages } from "./run-pages.ts";
 /** An SSH connection that is unused for this long is closed. */
 const idleSeconds = 120;
 
-/**
- * A run collects every fact and applies every step through its driver. The code that calls the driver makes all
- * decisions: which hosts to query, Preflight's checks, plans, scheduling, verification and output.
- */
+/** Performs all queries and steps of a run. It makes no decisions: planning and checking are left to its callers. */
 export interface Driver {
   readonly clock: Clock;
   readonly probes: Probes;
   apply(context: StepContext, step: Step): Promise<unknown>;
-  /** @param warn reports that a host's journal cannot be written */
+  /** Creates the SSH connection pool. @param warn called if a host's journal cannot be written */
   connect(settings: Settings["ssh"], warn: (text: string) => void): HostConnections;
-  /** Takes the lock on all of these hosts, or on none. @throws Refusal if another run holds it */
+  /** Takes the cluster lock on all of these hosts, or on none. @throws Refusal if another run holds the lock */
   lock(hosts: readonly RemoteHost[], run: string): Promise<ClusterLock>;
-  /** @param warn reports that the audit record cannot be written */
+  /** Opens this run's audit record. @param warn called if the record cannot be written */
   openRecord(archive: string, run: string, warn: (text: string) => void): AuditRecord;
 }
 
-/** The interface through which the engine uses all resources. `resources/chain.ts` implements it. */
+/** The resources and their step implementations, as the engine sees them. `resources/chain.ts` provides them. */
 export interface Chain extends StackResourceKinds {
   readonly actions: StepActions;
   readonly collectors: FactCollectors;
   changeBasis(settings: Settings): ChangeBasis;
-  /** Cleans up after the last node drains if some failed, and returns the error text. `blocked` has each reason. */
+  /** Cleans up after failed node drains, and returns the error message. `blocked` maps each node to its failure. */
   endBlockedDrains(context: StepContext, steps: readonly Step[], blocked: ReadonlyMap<string, string>): Promise<string>;
 }
 
-/** Implements one kind of step. */
 export interface StepAction<Name extends keyof Steps> {
   /**
    * Applies the step and verifies its effect. A returned object, such as a backup's record, is stored in the outputs.
@@ -74,9 +70,9 @@ export interface StepAction<Name extends keyof Steps> {
   readonly apply: (context: StepContext, step: Step<Name>) => Promise<unknown>;
   /** The cached facts that the step invalidates. The default is all of them. */
   readonly changes?: ChangedFacts | ((step: Step<Name>) => ChangedFacts);
-  /** If a command's response was lost, repeats the checks of `apply` that replanning omits. Returns any problem. */
+  /** Verifies the step after a lost response, in addition to planning again. Returns the problem, if there is one. */
   readonly whyUnverified?: (step: Step<Name>, world: World, change: Change) => string | undefined;
-  /** If a command's response was lost, how long to wait for the step's effect on its host. The default is 10. */
+  /** How long to wait for the step to take effect if the response to its command was lost. The default is 10. */
   readonly settleSeconds?: number;
 }
 
@@ -130,7 +126,7 @@ export class Session {
   #lock: Promise<ClusterLock> | undefined;
   readonly #onceResults = new Map<string, Promise<unknown>>();
   readonly #only: AffectedHosts["only"];
-  /** The SSH settings of hosts that were deleted from the configuration. */
+  /** The SSH settings from the stored state, for hosts that were deleted from the configuration. */
   readonly #logIns: Record<string, LogInSettings> = {};
   #runningSteps = 0;
   readonly #engineWatch: NodeJS.Timeout;
@@ -253,7 +249,7 @@ export class Session {
   /** Runs a step and invalidates the facts that it changes. If pulumi is killed, the step still finishes. */
   async step<T>(work: () => Promise<T>, host: string, changes: ChangedFacts = "everything"): Promise<T> {
     this.#runningSteps += 1;
-    // Only steps that may change everything start with an empty cache. Other steps must request fresh facts.
+    // The cache is cleared first only if the step may change everything. Other steps must ask for fresh facts.
     if (changes === "everything") this.#factCache.forget(changes, host);
     try {
       return await work();
@@ -276,7 +272,6 @@ export class Session {
     }, 2000).unref();
   }
 
-  /** Closes the audit record, releases the lock and closes the connections. */
   async close(): Promise<void> {
     clearInterval(this.#engineWatch);
     this.record.end();

@@ -1,4 +1,4 @@
-/** Cached probes for `doctor`, which checks the retirement of every master but sends each query only once. */
+/** Caches probes for `doctor`, so that it can check the retirement of every master without repeating any query. */
 import type { MemberSurvey } from "../../cluster/etcd/member-survey.ts";
 import type { SearchTarget } from "../../cluster/leftovers/host-files.ts";
 import { filterKeys } from "../../formats/collections.ts";
@@ -19,7 +19,7 @@ function createQueryCache() {
     if (!results.has(key)) results.set(key, query());
     return results.get(key) as Promise<T>;
   };
-  /** Shares the result of the first master that is queried. If it is incomplete, each master is queried separately. */
+  /** Caches the first master's response for all callers. If that is incomplete, queries the caller's master instead. */
   const fromCluster = async <T extends object>(key: string, through: string, query: () => Promise<T>): Promise<T> => {
     const queryThisMaster = () => once(`${key} through ${through}`, query);
     const firstResult = await once(key, queryThisMaster);
@@ -33,7 +33,7 @@ export function sharedFactProbes(probes: Probes, masters: readonly string[]): Pa
   const { once, fromCluster } = createQueryCache();
   return {
     cluster: async (host, nodes, known) => {
-      // The Node names are in the cache key, so that the query is repeated if other names are discovered.
+      // The Node names are part of the cache key, so that the query is repeated if a master's Node name is corrected.
       const key = `cluster ${JSON.stringify(nodeNamesByHost(masters, known))}`;
       const facts = await fromCluster(key, host.name, () => probes.cluster(host, masters, known));
       return isReachable(facts) ? { ...facts, pods: filterKeys(facts.pods, (name) => nodes.includes(name)) } : facts;

@@ -20,12 +20,12 @@ export function remoteHostOf(context: StepContext, name: string): RemoteHost {
   return context.session.host(name, address);
 }
 
-/** Must be called before every change on a host. Checks that pulumi is running and that this run holds the lock. */
+/** Call this before every change on a host. Throws unless pulumi is still running and this run holds the lock. */
 export const requireChangeAllowed = (context: StepContext): Promise<void> =>
   context.session.requirePermission(context.change);
 
 /**
- * Polls until the result is `done`, reports `seen` every 15 s, and throws after `seconds`.
+ * Polls until `poll` returns `done`, and throws after `timeoutSeconds`. The status in `seen` is logged every 15 s.
  * @param interval the seconds between two polls, or a function of the number of pauses so far
  */
 export async function pollUntilDone<T>(
@@ -51,17 +51,15 @@ export async function pollUntilDone<T>(
   }
 }
 
-/** The poll interval in seconds for a cheap query that all later steps wait for. */
+/** The short poll interval, for cheap queries that hold up all later steps. */
 export const fastPollSeconds = 0.25;
 
-/** Where a file is saved before an edit. The run's id keeps one run from overwriting the copy of another. */
+/** The path of the copy that is saved before a file is edited. It includes the run's id, so no copy is overwritten. */
 export const savedCopyPath = (context: StepContext, path: string): string => `${path}.before-${context.session.run}`;
 
-/** Lists the cluster's Nodes by running a query on `host`. Throws if the query fails. */
 export const queryNodes = async (context: StepContext, host: string): Promise<ClusterFacts["nodes"]> =>
   (await queryCluster(context, host, nodeListProbe(), "nodes")).nodes;
 
-/** Lists the endpoints of the `kubernetes` Service. Throws if the query fails. */
 export const queryEndpoints = async (context: StepContext, host: string): Promise<ClusterFacts["endpoints"]> =>
   (await queryCluster(context, host, endpointsProbe(), "endpoints")).endpoints;
 
@@ -106,7 +104,7 @@ export async function disableService(context: StepContext, name: string, unit: s
     throw new Error(`${name}: ${unit} is still ${stdout.trim().replace("\n", " and ")}`);
 }
 
-/** Returns the stdout of a read-only script, whatever its exit status. @param deadline in seconds */
+/** Returns the stdout of a read-only script, whatever its exit status. @param deadline the timeout in seconds */
 export async function queryOutput(
   context: StepContext,
   host: string,

@@ -4,7 +4,7 @@ import type { RecordEntry } from "../../remote/record/entries.ts";
 import type { Step } from "../model/step.ts";
 import { readTranscriptTail } from "./transcript-end.ts";
 
-/** Typical durations; other steps take 1 s. `leases` is how long the controllers take to fail over once stopped. */
+/** Typical duration of each kind of step; the default is 1 s. `leases` is the failover time of the controllers. */
 const measuredSeconds: Partial<Record<Step["do"] | "leases", number>> = {
   backup: 4,
   snapshot: 6,

@@ -4,12 +4,12 @@ import { join } from "node:path";
 import { runOrigin } from "../../remote/record/origin.ts";
 import { type RecordedRun, parseRecord } from "../../remote/record/read.ts";
 
-/** The resource that ran last in the releases from before the ledger existed. */
+/** The resource that ends a run in older releases, whose runs the transcript may list. */
 const lastResource = "RetirementReport";
 
 const maxTranscriptBytes = 2 ** 21;
 
-/** True for an `up` of this stack that started work. Backups, `restore` and other stacks share the transcript. */
+/** True for an `up` of this stack that started work. The transcript also lists backups, restores and other stacks. */
 function isUpOfThisStack({ begin, steps, resources }: RecordedRun): boolean {
   if (begin === undefined || begin.only !== undefined) return false;
   const { stack } = runOrigin();
@@ -20,11 +20,10 @@ function isUpOfThisStack({ begin, steps, resources }: RecordedRun): boolean {
   return resourceTypes.some((type) => type !== "restore");
 }
 
-/** Returns true only if the transcript shows that the last `up` did not finish. */
 export async function wasLastRunInterrupted(archive: string): Promise<boolean> {
   const { runs } = parseRecord((await readTranscriptTail(archive)).split("\n"));
   const last = runs.findLast(isUpOfThisStack);
-  // A run can succeed without the last resource, if that resource had nothing to do.
+  // A successful run may have no entry for the last resource, if that resource had nothing to do.
   if (last === undefined || last.end?.result === "done") return false;
   return !last.resources.some(({ resource, result }) => resource === lastResource && result === "done");
 }

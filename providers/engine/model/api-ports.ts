@@ -9,8 +9,8 @@ import { type KnownHosts, allWithRole, returningMasters, stayingMasters } from "
 import { identityAtBalancer } from "./pools.ts";
 
 /**
- * Probes the API through a haproxy: at the configured or default port, then its `bind` addresses, then its SNI names. A
- * response from this haproxy is preferred to one from its failover partner, and a bound address to an unbound one.
+ * Probes the API through a haproxy. Tries the configured or default port, then the `bind` addresses, then SNI names.
+ * Prefers a response from this haproxy over its failover partner's, and an address that haproxy binds over any other.
  * @param query receives `host:port`, or undefined for the first try
  */
 export async function probeBalancerApi<T extends BalancerFacts | Unreachable>(
@@ -36,7 +36,7 @@ export async function probeBalancerApi<T extends BalancerFacts | Unreachable>(
     otherResults.push(other);
   }
   const notReady = bindsDefault ? firstTry : otherResults.find(({ listening }) => listening);
-  // On a master, a response at a port that haproxy does not bind comes from the master's own API.
+  // If haproxy runs on a master, a response on a port that haproxy does not bind comes directly from the API.
   const fallback = isOnMaster ? (otherResults[0] ?? { ...firstTry, listening: false }) : firstTry;
   return otherResults.find(isApiReady) ?? notReady ?? fallback;
 }

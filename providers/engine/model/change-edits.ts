@@ -45,13 +45,13 @@ const editOperation = <K extends keyof HostOperations>(kind: K): HostsEdit<HostO
 const editLostRole = <K extends keyof LostRoles>(role: K): HostsEdit<LostRoles[K]> =>
   editHosts<LostRoles[K]>((host, value) => withValue(host, "lost", withValue(host?.lost, role, value)));
 
-/** Wraps one of these edit functions so that it takes a list of host names, and sets the same value for each. */
+/** Adapts an edit function so that it takes a list of host names, and sets the same value for each host. */
 const withSameValue =
   <V>(withValues: HostsEdit<V>, value: NonNullable<V>) =>
   <T extends KnownHosts>(change: T, names: readonly string[]): T =>
     withValues(change, Object.fromEntries(names.map((name) => [name, value])));
 
-/** Sets the staying hosts, and moves them to the front in the given order. */
+/** Sets the hosts that remain in the cluster, and moves them to the front of `hosts` in the given order. */
 export function withStaying<T extends KnownHosts>(change: T, staying: ClusterHosts): T {
   const edited = editField("keeps")(change, staying);
   return { ...edited, hosts: { ...staying, ...edited.hosts } };
@@ -77,7 +77,7 @@ export const withRejoining = <T extends KnownHosts>(change: T, names: readonly s
 export const withMembersMarkedDown = <T extends KnownHosts>(change: T, names: readonly string[]): T =>
   withSameValue(editField("isMemberDown"), true)(dropEtcdRole(change, names), names);
 
-/** Returns a copy of the change in which only the hosts that give up this role are leaving. */
+/** Returns a copy of the change that keeps only the removals of hosts that lose this role. */
 export const onlyLeavingAs = <T extends KnownHosts>(change: T, role: Role): T =>
   withLeaving(
     change,

@@ -16,32 +16,32 @@ export interface ChangeHost {
   /** The host's address and remaining roles. Undefined if the host is not declared, or is a returning master. */
   readonly keeps?: ClusterHost;
   readonly operations?: HostOperations;
-  /** The roles that the host has lost, in this change or earlier. This field causes no action on the host. */
+  /** The roles that the host has lost, in this change or earlier. For information only: it causes no steps. */
   readonly lost?: LostRoles;
-  /** For a load balancer that was also a master or a node: whether it is still in `loadBalancers`. */
+  /** Set for a load balancer that was also a master or a node. Shows whether it is still in `loadBalancers`. */
   readonly sharedBalancer?: "declared" | "deleted";
   /** Descriptions of what depends on a host that is being retired, as recorded by Preflight. */
   readonly dependents?: readonly string[];
-  /** Set if `etcHosts` is `clean`, and the host is retired (now or earlier) but may still be listed in /etc/hosts. */
+  /** Set if a retired or leaving host may still be listed in /etc/hosts files, and `etcHosts` is `clean`. */
   readonly uncleaned?: UncleanedHost;
   /** Set if the host's etcd member is acknowledged as down. The host then lacks the role `etcd`. */
   readonly isMemberDown?: true;
   readonly isAdoptedLater?: true;
-  /** The machine id of a host that is being retired, to detect another machine at its address. */
+  /** The stored machine id of a host that is being retired, used to detect a different machine at its address. */
   readonly machine?: string;
   readonly names?: HostNames;
   readonly logIn?: LogInSettings;
 }
 
 export interface HostOperations {
-  /** The roles that the host gives up. If there are none, the host has left already and is only removed from files. */
+  /** The host's address and the roles it gives up. No roles means that it has left, but config files still list it. */
   readonly removal?: ClusterHost;
   /** Set if the host was deleted from `nodes`. Only resources that retire nodes treat this as a removal. */
   readonly nodeRemoval?: ClusterHost;
   readonly return?: ReturningMaster;
   /** Set if the host's member rejoins etcd. Until then, the host lacks the role `etcd`. */
   readonly rejoin?: true;
-  /** Set for a running master that is missing from pools or config files after a scale-up or an interrupted return. */
+  /** Set if a running master must be added to haproxy or config files, after a scale-up or an interrupted return. */
   readonly adoption?: { readonly after: "scale-up" | "return" };
 }
 
@@ -63,7 +63,7 @@ export interface UncleanedHost {
 export interface HostNames {
   /** The name of the host's Node, if it differs from the declared name. */
   readonly node?: string | undefined;
-  /** Other names and addresses that no other declared host has. */
+  /** The host's other names and addresses, without those that another declared host has too. */
   readonly others: readonly string[];
   /** The port of the host's API. Undefined means 8443. */
   readonly apiPort?: number | undefined;
@@ -81,7 +81,7 @@ export interface ReturningMaster extends ClusterHost {
   readonly lostMember?: string | undefined;
 }
 
-/** Builds a function that returns one field of every host. Results are cached, as planners call it for every node. */
+/** Builds a function that maps each host to one of its fields. It is cached, as planners call it for every node. */
 function selector<T>(select: (host: ChangeHost) => T | undefined): (change: KnownHosts) => Readonly<Record<string, T>> {
   const cache = new WeakMap<KnownHosts["hosts"], Record<string, T>>();
   return ({ hosts }) => {
@@ -97,7 +97,7 @@ function nameSelector(select: (host: ChangeHost) => unknown): (change: KnownHost
 }
 
 export const stayingHosts = selector(({ keeps }) => keeps);
-/** A leaving host that keeps another role, such as `balancer`, is also in `stayingHosts`. */
+/** Returns the hosts that give up a role. One that keeps another role, such as `balancer`, is in `stayingHosts` too. */
 export const leavingHosts = selector(({ operations }) => operations?.removal);
 export const leavingNodes = selector(({ operations }) => operations?.nodeRemoval);
 export const returningHosts = selector(({ operations }) => operations?.return);
@@ -123,17 +123,15 @@ export function hasOperation({ hosts }: KnownHosts, ...kinds: readonly (keyof Ho
   return kinds.some((kind) => openKinds.has(kind));
 }
 
-/** Returns a host's address. If a new host has reused a leaving host's name, the leaving host's address wins. */
+/** Returns a host's address. If a new host has reused a leaving host's name, returns the leaving host's address. */
 export function addressInChange(name: string, { hosts }: KnownHosts): string | undefined {
   const { keeps, operations = {} } = ownValue(hosts, name) ?? {};
   return (operations.removal ?? keeps ?? operations.return ?? operations.nodeRemoval)?.address;
 }
 
-/** Returns the addresses, by name, of the hosts that keep one of the roles. */
 export const stayingAs = (change: KnownHosts, ...roles: readonly Role[]): HostAddresses =>
   withRole(stayingHosts(change), ...roles);
 
-/** Returns the addresses, by name, of the hosts that give up one of the roles. */
 export const leavingAs = (change: KnownHosts, ...roles: readonly Role[]): HostAddresses =>
   withRole(leavingHosts(change), ...roles);
 
@@ -143,7 +141,7 @@ export const staysAs = (name: string, change: KnownHosts, ...roles: readonly Rol
 export const leavesAs = (name: string, change: KnownHosts, ...roles: readonly Role[]): boolean =>
   hasRole(leavingHosts(change), name, ...roles);
 
-/** True if the host is declared as a haproxy too, which keeps running when its master or node is retired. */
+/** True if the host is also declared as a haproxy, which keeps running after the host is retired as master or node. */
 export const keepsBalancer = (name: string, { hosts }: KnownHosts): boolean =>
   ownValue(hosts, name)?.sharedBalancer === "declared";
 
@@ -151,7 +149,6 @@ export const leavingHostNames = (change: KnownHosts): string[] => Object.keys(le
 
 export const isLeaving = (name: string, change: KnownHosts): boolean => Object.hasOwn(leavingHosts(change), name);
 
-/** Returns the names of the remaining masters, in the declared order. */
 export const stayingMasters = (change: KnownHosts): string[] => Object.keys(stayingAs(change, "master"));
 
 export const leavingMasters = (change: KnownHosts): string[] => Object.keys(leavingAs(change, "master"));
@@ -174,7 +171,7 @@ export const fullyLeavingHosts = (change: KnownHosts): string[] =>
     (name) => (leavesAs(name, change, "master") && !keepsBalancer(name, change)) || !(name in stayingHosts(change)),
   );
 
-/** Returns the addresses, by name, of the staying and then the leaving hosts that have one of the roles. */
+/** Returns the address of each host that has one of the roles, with staying hosts before leaving hosts. */
 export function allWithRole(change: KnownHosts, ...roles: readonly Role[]): HostAddresses {
   const staying = stayingAs(change, ...roles);
   // If a staying host has reused the name of a leaving host, the staying host takes precedence.

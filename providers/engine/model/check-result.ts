@@ -10,11 +10,11 @@ export interface PreflightResult {
   readonly notes: readonly string[];
   /** The notes that only `--diff` shows, because they report nothing unusual or are already in the plan. */
   readonly routine?: readonly string[];
-  /** Short descriptions of manual follow-up for the administrator. */
+  /** Short descriptions of the tasks that the administrator must do manually. */
   readonly left?: readonly string[];
   /** Describes the capacity that the evicted pods request, and which of them would stay Pending. */
   readonly room?: readonly string[];
-  /** One sentence for each thing that depends on the retiring hosts, and for each check that could not be made. */
+  /** Messages about what depends on the retiring hosts (such as volumes), and about checks that could not be made. */
   readonly dependents?: readonly string[];
   readonly degraded?: readonly MasterFault[];
 }
@@ -55,7 +55,6 @@ export type HealthComponent = (typeof healthComponents)[number];
 export interface MasterFault {
   readonly master: string;
   readonly part: HealthComponent;
-  /** A sentence that describes the fault and includes the master's name. */
   readonly problem: string;
   readonly fix: string;
 }

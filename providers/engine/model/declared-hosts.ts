@@ -1,4 +1,4 @@
-/** Protects declared hosts: retiring another host never removes a name or address that a declared host uses. */
+/** Ensures that retiring a host never removes a name or address that another host in the configuration now uses. */
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { withRole } from "../../formats/roles.ts";
@@ -43,7 +43,7 @@ export function declaredEntries(change: Change): [role: string, name: string, De
   );
 }
 
-/** Finds the declared host that now has this host's name or address, other than the same host in another role. */
+/** Finds the declared host that now uses this leaving host's name or address. A second role of the host is ignored. */
 export function successorOf(name: string, change: Change): Successor | undefined {
   const addresses = new Set(
     [leavingHosts(change)[name]?.address ?? name, loginsOf(change)[name]?.sshAddress ?? name].map(canonicalAddress),
@@ -67,7 +67,7 @@ function onlyLeavesEtcd(name: string, declared: string | undefined, change: Chan
   return isSameAddress && !(name in stayingEtcdHosts(change));
 }
 
-/** Omits leaving hosts whose name or address a declared host now uses, because their steps would affect that host. */
+/** Omits each leaving host whose name or address was reused, because its steps would affect the new host. */
 function withoutReplacedHosts(change: Change): Change {
   const stillLeaving = filterKeys(leavingHosts(change), (name) => successorOf(name, change) === undefined);
   return Object.keys(stillLeaving).length === leavingHostNames(change).length
@@ -81,7 +81,7 @@ export function changeToPlan({ retiresNodes }: { readonly retiresNodes?: string 
   return retiresNodes === undefined ? hosts : withLeavingNodes(hosts);
 }
 
-/** Returns a warning to append when advising to shut a host down. Empty unless a declared haproxy runs on it. */
+/** Returns a warning to add to any advice to shut this host down. Empty unless a declared haproxy runs on the host. */
 export const balancerWarning = (name: string, { settings }: Pick<Change, "settings">): string =>
   settings.loadBalancers[name]?.kind === "haproxy"
     ? `. ${name} also runs a declared load balancer: move its clients to another one first`

@@ -2,9 +2,9 @@
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 
 export interface Dependent {
-  /** A sentence about the host without its subject, such as `serves the NFS volume pv-1 (demo/data)`. */
+  /** How the host is used, as text that follows its name, such as `serves the NFS volume pv-1 (demo/data)`. */
   readonly relation: string;
-  /** Set if retiring the host loses something, because no other host has the data or provides the service. */
+  /** Set if retiring the host would lose data or a service that no other host provides. */
   readonly loss?: Loss;
   /** The manual step that remains if the host is retired anyway. */
   readonly followUp?: string;
@@ -12,15 +12,14 @@ export interface Dependent {
 
 export interface Loss {
   readonly code: RefusalCode;
-  /** The risk to acknowledge in order to accept the loss. */
+  /** The entry to add to the `acknowledge` setting in order to accept the loss. */
   readonly risk: string;
-  /** An instruction on how to avoid the loss. */
   readonly remedy: string;
 }
 
 export interface SkippedCheck {
   readonly text: string;
-  /** Set if the change must not start until this check succeeds or the risk is acknowledged. */
+  /** Set if the change is refused until this check can be made, or until the possible loss is acknowledged. */
   readonly loss?: Loss;
 }
 

@@ -1,4 +1,4 @@
-/** Detects that a different machine has a leaving host's address, and finds that host's traces in the cluster. */
+/** Detects that a different machine has a leaving host's address, and finds what the cluster still has of a host. */
 import type { ClusterNode } from "../../cluster/api/facts.ts";
 import { type IdentityFacts, hasHostName } from "../../cluster/host/facts.ts";
 import { type MasterFacts, isFreshInstall } from "../../cluster/master/facts.ts";
@@ -12,7 +12,7 @@ import { hasMember, matchingMembers, stayingEtcd } from "./members.ts";
 import { isLeavingNode, leavingNodeNames } from "./nodes.ts";
 import type { Change, KnownIdentities, World } from "./world.ts";
 
-/** Marks a leaving host as unreachable if another machine has its address, or if it now runs something else. */
+/** Marks a leaving host as unreachable if another machine has its address, or if the host has been repurposed. */
 export function withoutForeignMachines(world: World, change: Change, known: KnownIdentities): World {
   const foreignHosts = [...retiringHosts(change), ...leavingNodeNames(change)].flatMap((name) => {
     const unreachable = whyForeignMachine(name, world, change, known);
@@ -36,7 +36,7 @@ function whyForeignMachine(name: string, world: World, change: Change, known: Kn
       facts.etcd?.healthy === true && hasMember(name, world, change) === false && !isOurEtcd(facts, world, change);
     return isOtherCluster ? `the machine at ${address} runs the etcd of another cluster` : undefined;
   }
-  // Clones of one image share their machine id, so an equal id does not prove that this is the same machine.
+  // An equal machine id does not prove that this is the same machine, because clones of one image share their id.
   if (isFreshInstall(facts) && facts.listeners.length > 0)
     return `the machine at ${address} has no master's files, and runs other services on a master's ports`;
   return areServicesStopped(facts) || isKnownToCluster(name, world, change)
@@ -47,18 +47,17 @@ function whyForeignMachine(name: string, world: World, change: Change, known: Kn
 const isOurEtcd = ({ etcd }: MasterFacts, world: World, change: Change): boolean =>
   etcd?.status?.clusterId === stayingEtcd(world, change)?.etcd.status?.clusterId;
 
-/** Checks whether the master's services are stopped, as they are after a retirement. */
 const areServicesStopped = ({ pods, listeners, nodeService }: MasterFacts): boolean =>
   !pods.includes(apiPod.manifest) && listeners.length === 0 && nodeService?.active !== true;
 
-/** True if the host has an etcd member, a Node or an endpoint. Also true if unknown, as no step runs in that case. */
+/** True if the host has an etcd member, a Node or an API endpoint. If unknown, true is safe, because no step runs. */
 function isKnownToCluster(name: string, world: World, change: Change): boolean {
   if (isTraceUnknown(world, change)) return true;
   const { members, node, serves } = clusterTraceOf(name, world, change);
   return members.length > 0 || node !== undefined || serves;
 }
 
-/** The machine at a leaving node's address must have the recorded machine id, and must not match another Node. */
+/** Explains why the machine at a leaving node's address is not that node: its machine id or host name differs. */
 function whyForeignNode(name: string, { identity }: MasterFacts, world: World, change: Change): string | undefined {
   const prefix = `at ${leavingNodes(change)[name]?.address ?? name} answers another machine`;
   const idChange = describeMachineChange(identity.machineId, retiredNodeBindings(change)[name]?.machine);
@@ -76,7 +75,6 @@ export interface ClusterTrace {
   /** The ids of the etcd members that match the host. */
   readonly members: readonly string[];
   readonly node: ClusterNode | undefined;
-  /** True if the host's API is an endpoint of the `kubernetes` Service. */
   readonly serves: boolean;
 }
 
@@ -98,6 +96,5 @@ export const isTraceUnknown = (world: World, change: Change): boolean =>
 
 export const realNodeName = ({ called, name }: ClusterNode): string => called ?? name;
 
-/** Returns the Nodes whose name is one of the host names that this machine reports. */
 export const nodesMatchingHostName = (identity: IdentityFacts, { cluster }: World): ClusterNode[] =>
   (ifReachable(cluster)?.nodes ?? []).filter((node) => hasHostName(identity, realNodeName(node)));

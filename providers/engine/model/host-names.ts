@@ -28,10 +28,7 @@ import { type Change, type World, memberDownRisk } from "./world.ts";
 
 type HostsAndCluster = Pick<World, "hosts" | "cluster">;
 
-/**
- * Adds the aliases and addresses of the change's hosts, except those that two hosts share. The Nodes in `world` may
- * have their real names, or may already be renamed by `withDeclaredNames`.
- */
+/** Adds each host's unique aliases and addresses to the change. Works before and after `withDeclaredNames`. */
 export function withObservedNames(world: HostsAndCluster, change: Change): Change {
   const { nodes, loadBalancers } = change.settings;
   const hosts = { ...allWithRole(change, "master", "etcd"), ...allEtcdHosts(change), ...returningMasters(change) };
@@ -62,7 +59,6 @@ export function withObservedNames(world: HostsAndCluster, change: Change): Chang
   return withMembersDown(world, withNamesOfNodes(withRoles, Object.fromEntries(namesByHost)));
 }
 
-/** Marks the remaining etcd members that are unhealthy and acknowledged as down. */
 function withMembersDown({ hosts }: HostsAndCluster, change: Change): Change {
   const downMembers = Object.keys(stayingAs(change, "etcd")).filter(
     (name) =>
@@ -71,7 +67,7 @@ function withMembersDown({ hosts }: HostsAndCluster, change: Change): Change {
   return downMembers.length === 0 ? change : withMembersMarkedDown(change, [...membersDown(change), ...downMembers]);
 }
 
-/** Removes the role `etcd` from masters that run no etcd while others do, or whose member is removed or down. */
+/** Removes the role `etcd` from a master if its member is removed or down, or if etcd runs only on other hosts. */
 function withEtcdRoles(world: HostsAndCluster, change: Change): ClusterHosts {
   const masters = stayingAs(change, "master");
   const withoutEtcd = Object.keys(masters).filter((name) => !canHaveEtcd(world.hosts[name]));
@@ -97,7 +93,7 @@ export const canHaveEtcd = (facts: World["hosts"][string] | undefined): boolean 
   facts.pods.includes(etcdPod.manifest) ||
   facts.listeners.some(({ port }) => port === etcdPod.port);
 
-/** Rejects names that every host has, such as localhost. */
+/** False for names that every host has, such as localhost. */
 export const isIdentifyingName = (name: string): boolean =>
   /^[\x21-\x7e]+$/.test(name) && !/^(?:localhost\b.*|127\..*|::1)$/i.test(name);
 
@@ -107,7 +103,7 @@ interface ObservedNames {
   readonly apiPort: number;
 }
 
-/** Returns a host's facts, unless its address now belongs to another machine or to a freshly installed master. */
+/** Returns a host's facts, unless a different machine has its address or the master was freshly reinstalled. */
 function factsIfSameMachine({ hosts }: HostsAndCluster, change: Change, name: string): MasterFacts | undefined {
   const facts = ifReachable(hosts[name]);
   if (facts === undefined) return undefined;

@@ -4,7 +4,6 @@ import type { HostAddresses } from "../../formats/facts.ts";
 import { withRole } from "../../formats/roles.ts";
 import { type KnownHosts, addressInChange, allWithRole, leavingAs, returningHosts, stayingAs } from "./change-hosts.ts";
 
-/** Returns all names and addresses of a host. */
 export function identityOf(name: string, change: KnownHosts): HostIdentity {
   const { node = name, others = [], apiPort } = ownValue(change.hosts, name)?.names ?? {};
   const address = addressInChange(name, change) ?? name;
@@ -12,7 +11,7 @@ export function identityOf(name: string, change: KnownHosts): HostIdentity {
   return { name, addresses: [...new Set(all)], ...(apiPort !== undefined && { apiPort }) };
 }
 
-/** Hosts that have or will get an etcd member, although they lack the role `etcd` for now. */
+/** Returns the hosts whose etcd member is down or about to join, so they do not have the role `etcd` for now. */
 const inactiveEtcdHosts = (change: KnownHosts): HostAddresses => ({
   ...mapValues(change.hosts, ({ keeps, operations, isMemberDown }) =>
     (operations?.rejoin ?? isMemberDown) ? keeps?.address : undefined,

@@ -26,11 +26,9 @@ export type PoolsOutput = Record<string, Record<string, string>>;
 
 /** The stack outputs that change when a master returns. */
 export interface OutputsAfterReturn {
-  /** The host that holds each CA. */
   certificateAuthorities: { openshift: string; etcd: string };
   etcd: { members: Record<string, { id: string; peerURL: string }>; leader: string; faultTolerance: number };
   /** The `address:port` of each endpoint of the `kubernetes` Service. */
   endpoints: { https: string[]; dns: string[] };
-  /** The haproxy pools, keyed by load balancer. */
   pools: Record<string, PoolsOutput>;
 }

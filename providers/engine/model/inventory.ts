@@ -28,7 +28,7 @@ export const namesOfEntries = (entries: readonly MissingEntry[]): string[] => [
   ...new Set(entries.map(({ name }) => name)),
 ];
 
-/** True if the master is meant to have no etcd member. Its roles cannot show this: a down member lacks `etcd` too. */
+/** True if the master is meant to have no etcd member. A master whose member is merely down does not count. */
 export const isWithoutMember = (name: string, change: DeclaredHosts): boolean =>
   (change.settings !== undefined && mastersWithoutEtcd(change.settings).includes(name)) ||
   (Object.hasOwn(returningHosts(change), name) && !hasRole(returningHosts(change), name, "etcd"));

@@ -26,7 +26,7 @@ import { type ListEditor, editOfHostFile, fileEditStep, requireMasterFacts } fro
 import type { Step } from "./step.ts";
 import type { Change, World } from "./world.ts";
 
-/** Reads a host's etcd member from its etcd.conf. @throws Refusal if the file is missing or is for another host */
+/** Reads a host's member name and URLs from its etcd.conf. @throws Refusal if that is missing or for another host */
 export function joiningMember(name: string, world: World, change: Change): NamedMember {
   const conf = requireMasterFacts(world, name).files.etcdConf;
   return withRefusalContext(`${name}: ${masterPaths.etcdConf}`, () => {
@@ -40,8 +40,8 @@ export function joiningMember(name: string, world: World, change: Change): Named
 }
 
 /**
- * Returns the etcd client URL to add to `urls` for a host, with a name or an address like the existing URLs. Undefined
- * if the host is already listed, or if no member is listed, which means that etcd is reached in another way.
+ * Returns a host's etcd client URL in the style of `urls` (by name or by address). Undefined if `urls` already lists
+ * the host, or if it lists no etcd member at all, which means that clients reach etcd in another way.
  */
 export function clientUrlToAdd(
   urls: readonly string[],
@@ -60,13 +60,13 @@ export function clientUrlToAdd(
   return `https://${isByName ? memberName : bracketIpv6(stayingHosts(change)[name]?.address ?? name)}:${example.port || etcdPod.port}`;
 }
 
-/** Returns the masters whose etcd members must be added to other hosts' lists of etcd members. */
+/** Returns the rejoining and adopted masters that must be added to other hosts' lists of etcd members. */
 export const incomingMembers = (change: Change): string[] => [
   ...rejoiningMasters(change),
   ...adoptedMasters(change).filter((name) => staysAs(name, change, "etcd")),
 ];
 
-/** Returns the remaining masters, without those that this change adopts. */
+/** Returns the remaining masters, except those that this change newly adds to the stack. */
 export const establishedMasters = (change: Change): HostAddresses =>
   filterKeys(stayingAs(change, "master"), (name) => !adoptedMasters(change).includes(name));
 
@@ -74,7 +74,7 @@ export const establishedMasters = (change: Change): HostAddresses =>
 function namesByKind(name: string, change: Change) {
   const [address = name] = identityOf(name, change).addresses;
   const node = nodeNameOf(name, change);
-  // A reported name is not stored in `others` if it equals the Node's name, declared name or address, so try those.
+  // `others` omits a name that equals the Node's name, the declared name or the address, so fall back to those three.
   const reportedNames = (isOfKind: (value: string) => boolean): string[] => {
     const others = (hostNamesOf(change)[name]?.others ?? []).filter(isOfKind);
     return others.length > 0 ? others : [node, name, address].filter(isOfKind).slice(0, 1);
@@ -89,7 +89,7 @@ function namesByKind(name: string, change: Change) {
   };
 }
 
-/** Returns a master's entries to add to NO_PROXY, in each form (FQDN, address, …) in which all others are listed. */
+/** Returns a master's missing NO_PROXY entries. It needs each form (FQDN, address, …) that all other masters have. */
 export function noProxyItems(items: readonly string[], name: string, change: Change): string[] {
   const staying = establishedMasters(change);
   const masters = Object.keys(Object.keys(staying).length > 0 ? staying : leavingAs(change, "master"));
@@ -103,16 +103,16 @@ export function noProxyItems(items: readonly string[], name: string, change: Cha
   return [...new Set(lacking)];
 }
 
-/** True once a returning master's Node is restored. Later differences are treated as the administrator's changes. */
+/** True once a returning master's Node has been restored. The Node is then left alone, even if someone edits it. */
 export const isNodeRestored = (name: string, { cluster }: World, change: Change): boolean =>
   ifReachable(cluster)?.nodes.some(
     (node) => node.name === name && node.returned === (returningHosts(change)[name]?.left ?? ""),
   ) === true;
 
 /**
- * Undoes a retirement's edit of a file, using the newest saved copy that lists the hosts. Returns that copy if nothing
- * else has changed. Otherwise patches the deleted lines into `current`, or returns `current` if the patch fails.
- * @param copies the saved copies, newest first
+ * Undoes a retirement's edit of a file, using the newest saved copy that lists the retired hosts. Returns that copy if
+ * the file has no other edits. Otherwise adds the deleted lines to `fileText`, or leaves it as is if that fails.
+ * @param copies the copies that runs saved before editing the file, newest first
  * @param removeHosts applies the retirement's edit
  */
 export function restoreFromSavedCopy(
@@ -132,7 +132,7 @@ export function restoreFromSavedCopy(
   return current;
 }
 
-/** Returns the copies of a file that earlier runs saved, newest first. @throws FactsUnavailable if unreadable */
+/** Returns the copies that earlier runs saved of a file, newest first. @throws FactsUnavailable if unreadable */
 export function savedCopiesOf(host: string, path: string, { returnFacts }: World): readonly string[] {
   const kept = returnFacts?.kept[host];
   if (kept === undefined || "texts" in kept) return kept?.texts[path] ?? [];
@@ -144,7 +144,6 @@ export interface ReturnListEditor extends ListEditor {
   /** The name of the list, for the step's title. */
   readonly where: string;
   readonly role: "master" | "etcd";
-  /** An edit that is applied to the file and to its saved copies before the masters are added. */
   readonly prepare?: (text: string) => string;
 }
 
@@ -167,7 +166,7 @@ export function planListRestore(
   return edit && fileEditStep(host, edit, title, []);
 }
 
-/** The input for updating the host lists in a returning master's own config files, which are outdated by now. */
+/** The input for updating the lists of hosts in a returning master's config files, which became outdated meanwhile. */
 export interface OwnListsInput {
   readonly name: string;
   /** A remaining master whose config files are up to date. */
@@ -179,11 +178,11 @@ export interface OwnListsInput {
 
 const hostOfUrl = (url: string): string => hostAndPort(url)?.host ?? "";
 
-/** Compares a master's etcd URLs with a peer's. `lacking` has the URLs to add, and `stale` the hosts to remove. */
+/** Compares a master's etcd URLs with another master's. Returns the URLs to add (`lacking`) and hosts to remove. */
 export function urlDifferences(own: readonly string[], peerValues: readonly string[], { name, change }: OwnListsInput) {
   const members = Object.keys(stayingEtcdHosts(change)).map((member) => identityOf(member, change));
   const memberAt = (url: string) => members.find((member) => isAddressOf(member, hostOfUrl(url)))?.name;
-  // If a list of URLs has no etcd member, etcd is reached in another way, so the lists are not compared.
+  // If either list has no URL of an etcd member, that master reaches etcd in another way, so nothing is compared.
   if (![own, peerValues].every((urls) => urls.some((url) => memberAt(url) !== undefined)))
     return { lacking: [], stale: [] };
   const isListed = (url: string): boolean => own.some((other) => memberAt(other) === memberAt(url));

@@ -14,7 +14,7 @@ import { type KnownHosts, leavingAs, leavingMembers, membersDown, stayingAs } fr
 import { allEtcdHosts, stayingEtcdHosts, identityOf } from "./identity.ts";
 import type { Change, World } from "./world.ts";
 
-/** Returns the etcd members whose status is to be queried: the started members of staying and leaving hosts. */
+/** Returns the id and client URL of each started etcd member that belongs to a staying or leaving host. */
 export function membersToQuery(world: World, change: Change): Record<string, MemberAddress> {
   const listed = stayingEtcd(world, change)?.etcd.members ?? [];
   const hosts = { ...leavingAs(change, "etcd"), ...stayingAs(change, "etcd") };
@@ -24,7 +24,7 @@ export function membersToQuery(world: World, change: Change): Record<string, Mem
   });
 }
 
-/** Returns the etcd facts of the first staying host, in the declared order, whose member is healthy. */
+/** Returns the first remaining host with a healthy etcd member, and the etcd facts that this host reported. */
 export function stayingEtcd(world: World, change: Change): { host: string; etcd: EtcdFacts } | undefined {
   for (const host of Object.keys(stayingAs(change, "etcd"))) {
     const facts = world.hosts[host];
@@ -33,7 +33,7 @@ export function stayingEtcd(world: World, change: Change): { host: string; etcd:
   return undefined;
 }
 
-/** Finds the members that match a host by the host part of a peer URL or, if there are none, by name. */
+/** Finds the etcd members whose peer URL points to this host or, if there are none, that are named after the host. */
 export function matchingMembers(name: string, change: KnownHosts, members: readonly ListedMember[]): ListedMember[] {
   const identity = identityOf(name, change);
   const byUrl = members.filter((member) =>
@@ -42,7 +42,6 @@ export function matchingMembers(name: string, change: KnownHosts, members: reado
   return byUrl.length > 0 ? byUrl : members.filter((member) => [name, ...identity.addresses].includes(member.name));
 }
 
-/** Finds a host's etcd member. @throws Refusal if several members match the host */
 export function memberOfHost(
   name: string,
   change: KnownHosts,
@@ -72,7 +71,7 @@ export function stayingMembers(world: World, change: Change): Record<string, { i
   });
 }
 
-/** Returns every member with the health that its host reports, under the host's declared name if there is one. */
+/** Returns every etcd member with its health. A member is named after its declared host, if it has one. */
 export function observedMembers(world: World, change: Change, etcd: EtcdFacts): ObservedMember[] {
   const hosts = allEtcdHosts(change);
   const nameById = new Map(
@@ -96,7 +95,7 @@ export function observedMembers(world: World, change: Change, etcd: EtcdFacts): 
       learner: member.learner,
       alarms: etcd.alarms.filter((alarm) => alarm.memberId === member.id).map((alarm) => alarm.alarm),
       version: versionOf(status ?? (isReachable(facts) ? facts.etcd?.status : undefined)),
-      // Use only revisions that were queried at the same moment. On a busy cluster, others are not comparable.
+      // Use only revisions from the simultaneous query of all members, because a busy cluster's revision keeps rising.
       revision: revisionOf(status),
     };
   });
@@ -110,6 +109,5 @@ export const memberRemovalInput = (members: readonly ObservedMember[], change: C
     leavingMembers(change).length > 0 || mastersWithoutEtcd(change.settings).length > 0 ? "etcd member" : "master",
 });
 
-/** Returns the member's etcd version, or an empty string if the reported value does not look like a version. */
 const versionOf = (status: EndpointStatus | undefined): string =>
   /^\d+\.\d+[\w.+-]{0,40}$/.test(status?.version ?? "") ? (status?.version ?? "") : "";

@@ -1,4 +1,4 @@
-/** Adds the leaving nodes to a change's leaving hosts, or removes them, depending on what a resource needs. */
+/** Includes or excludes the leaving nodes among a change's leaving hosts, as only some resources retire nodes. */
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import type { NodeBinding } from "../ledger/ledger.ts";
 import { withHostNames, withLeaving } from "./change-edits.ts";
@@ -17,7 +17,6 @@ export const leavingNodeNames = (change: KnownHosts): string[] => Object.keys(le
 
 export const isLeavingNode = (name: string, change: KnownHosts): boolean => Object.hasOwn(leavingNodes(change), name);
 
-/** Adds the leaving nodes to the leaving hosts, with only the role `node`. */
 export const withLeavingNodes = <T extends KnownHosts>(change: T): T =>
   hasOperation(change, "nodeRemoval")
     ? withLeaving(change, { ...leavingHosts(change), ...leavingNodes(change) })

@@ -12,7 +12,7 @@ export type RemovalSteps = readonly { type: string; steps: readonly Step[] }[];
 export const planRemovals = (world: World, change: Change): RemovalSteps =>
   change.removals.map(({ type, plan }) => ({ type, steps: undefinedIfRefused(() => plan(world, change)) ?? [] }));
 
-/** Finds the resource that edits a file, and the lines that no longer match the pattern after that edit. */
+/** Finds the resource that plans to edit this file, and the lines matching `pattern` that its edit removes. */
 export function plannedRemoval(
   plans: RemovalSteps,
   host: string,

@@ -19,7 +19,7 @@ import { hasMember } from "./members.ts";
 import type { Step } from "./step.ts";
 import { type Change, type Planner, type World, isAcknowledgedGone } from "./world.ts";
 
-/** Computes the edit of a host's file, without writing it. If `edit` refuses, the message gets the host and path. */
+/** Computes the edit of a host's file without writing it. Adds the host and path to any refusal that `edit` throws. */
 export function editOfHostFile(
   host: string,
   file: FileFacts,
@@ -52,11 +52,11 @@ export interface ListEditor {
 export interface EditedList {
   readonly edit: FileReplacement;
   readonly added: readonly string[];
-  /** The hosts that were removed. It may be empty, because a file can change without listing any leaving host. */
+  /** The leaving hosts that were removed from the list. It may be empty even though the file has changed. */
   readonly dropped: readonly string[];
 }
 
-/** Adds the incoming hosts to a file, then removes the leaving hosts. Undefined if the file does not change. */
+/** Adds the hosts in `toAdd` to a list in a file, then removes the leaving hosts. Undefined if nothing changes. */
 export function editedList(
   host: string,
   file: FileFacts,
@@ -98,7 +98,7 @@ function requireFacts<T extends object>(name: string, facts: T | Unreachable | u
 
 export const requireMasterFacts = (world: World, name: string): MasterFacts => requireFacts(name, world.hosts[name]);
 
-/** Returns a leaving host's facts. Undefined if it is unreachable, and acknowledged as gone or out of the cluster. */
+/** Returns a leaving host's facts. If it is unreachable, throws unless it is acknowledged as gone or has left. */
 export function leavingMasterFacts(world: World, change: Change, name: string): MasterFacts | undefined {
   const facts = world.hosts[name];
   if (isReachable(facts)) return facts;
@@ -135,11 +135,11 @@ export const hasNoOperations = (change: Change): boolean =>
   [...rejoiningMasters(change), ...adoptedMasters(change)].length === 0 &&
   !hasOperation(change, "return");
 
-/** True if no host has ever left and none is changing now, so no service has an edited file to reload. */
+/** True if no host was ever removed and none is being changed, so no service needs a restart to load an edited file. */
 export const noHostEverLeft = (change: Change): boolean =>
   hasNoOperations(change) && Object.keys({ ...retiredMasters(change), ...removedMembers(change) }).length === 0;
 
-/** Returns the removal plans that do not depend on what is running on the leaving hosts. */
+/** Returns the planners that remove the leaving hosts from the cluster, and need no facts from those hosts. */
 export const clusterPlanners = (change: Change): Planner[] =>
   change.removals.flatMap(({ from, plan }) => (from === "the cluster" ? [plan] : []));
 
@@ -152,7 +152,7 @@ export const isStillReferenced = (world: World, change: Change): boolean =>
     const steps = undefinedIfRefused(() =>
       plan(world, withRetiredNodes(withNodesLeaving(withAdopted(withRejoining(change, []), []), {}), {})),
     );
-    // Ignore re-enabling a server (an administrator may have disabled it) and restarts (the file is already edited).
+    // Two kinds of steps do not count: re-enabling a haproxy server, and restarts (their file is already edited).
     return (
       steps === undefined ||
       steps.some((step) => !["put-back", "restart-master", "restart-flannel"].includes(step.do) && !removesNoHost(step))

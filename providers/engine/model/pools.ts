@@ -30,7 +30,7 @@ import { leavingNodeNames } from "./nodes.ts";
 import { requireBalancerFacts, hasNoOperations } from "./planner.ts";
 import type { Change, World } from "./world.ts";
 
-/** Returns a host's identity, plus the aliases that this load balancer resolves only to the host's addresses. */
+/** Returns a host's names and addresses, plus any names that resolve only to this host on the load balancer. */
 export function identityAtBalancer(facts: BalancerFacts, name: string, change: KnownHosts): HostIdentity {
   const { addresses, ...known } = identityOf(name, change);
   const hostAddresses = new Set(addresses.flatMap((address) => [...addressesAtBalancer(facts, address)]));
@@ -40,7 +40,7 @@ export function identityAtBalancer(facts: BalancerFacts, name: string, change: K
   return { ...known, addresses: [...new Set([...addresses, ...hostAddresses, ...names])] };
 }
 
-/** Returns the haproxy sections in which the host stays enabled during a restart (`lone-server` is acknowledged). */
+/** Returns the haproxy sections where this host is the only server, and that risk (`lone-server`) is acknowledged. */
 export const loneServerSections = (
   facts: BalancerFacts,
   node: HostIdentity,
@@ -91,7 +91,7 @@ export function poolsOfLeavingNodes(facts: BalancerFacts, change: Change): { sec
 
 /**
  * Checks whether the host's haproxy servers are disabled, either in the files (by this program) or at run time.
- * @param onlyMarked ignores the runtime state, which an administrator may have set
+ * @param filesOnly ignores the runtime state, which an administrator may have set
  */
 export function isOutOfPool(world: World, change: Change, balancer: string, name: string, onlyMarked = false): boolean {
   const facts = requireBalancerFacts(world, change, balancer);

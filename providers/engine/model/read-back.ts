@@ -4,7 +4,7 @@ import { isReachable } from "../../formats/facts.ts";
 import type { Step } from "./step.ts";
 import type { World } from "./world.ts";
 
-/** Checks whether a newer plan still has this step. Titles are not compared, because they may differ. */
+/** Checks whether a newly computed plan still has this step. Titles are not compared, because they may change. */
 export const isStillDue = (step: Step, due: readonly Step[]): boolean =>
   due.some((other) => stepKey(other) === stepKey(step));
 
@@ -21,12 +21,12 @@ function stepKey(step: Step): string {
     "authority" in step ? step.authority : "",
     "workload" in step ? step.workload : "",
     "unit" in step ? step.unit : "",
-    // One step may add a master to a load balancer, and the next step may remove another.
+    // Distinguishes a step that adds a master to a load balancer from one that removes a master from it.
     step.do === "balance" && step.gone.length > 0,
   ]);
 }
 
-/** Runs a check on a master's facts. An unreachable master counts as a fault. */
+/** Returns the problem that `check` finds in a master's facts. An unreachable master counts as a problem. */
 export function faultOnMaster(
   world: World,
   host: string,

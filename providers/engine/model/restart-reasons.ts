@@ -22,13 +22,13 @@ export const isApiOlderThanConfig = (facts: MasterFacts): boolean =>
 /** The start time of a process is only accurate to about a second. */
 const toleranceSeconds = 2;
 
-/** True if an interrupted run has edited the manifest, so the kubelet may stop this API at any moment. */
+/** True if an interrupted run has requested a restart of this API, so the kubelet may stop it at any moment. */
 export const isRestartUnderWay = (facts: MasterFacts): boolean =>
   (apiStartOf(facts) ?? Infinity) + toleranceSeconds < (facts.restartRequested ?? 0);
 
 /**
- * True if the API is connected to so few etcd members that a failure which etcd survives could cut it off. A running
- * API never picks up new etcd endpoints. `isEdited` means that this run adds members to the API's configuration.
+ * True if the API uses so few etcd members that it could lose all of them while etcd still has quorum. A running API
+ * never picks up new etcd endpoints. `isEdited` means that this run adds members to the API's configuration.
  */
 export function knowsTooFewMembers(facts: MasterFacts, change: Change, isEdited: boolean): boolean {
   const configuredUrls = () => undefinedIfRefused(() => clientUrls(facts.files.masterConfig?.text ?? ""));
@@ -43,7 +43,7 @@ export function knowsTooFewMembers(facts: MasterFacts, change: Change, isEdited:
   return knownCount > 0 && knownCount <= faultTolerance(members.length);
 }
 
-/** Returns the masters whose pending API restart waits for the next run, because this run brings back a master. */
+/** Returns the masters whose API needs a restart that is postponed, because this run brings back a retired master. */
 export const mastersRestartedAfterReturn = (world: World, change: Change): string[] =>
   hasOperation(change, "return") && change.settings.restart === "now" && !noHostEverLeft(afterReturn(change))
     ? stayingMasters(change).filter((host) => {
@@ -52,7 +52,7 @@ export const mastersRestartedAfterReturn = (world: World, change: Change): strin
       })
     : [];
 
-/** Returns the masters whose running APIs still list a removed host, because `restart` is `later`. */
+/** Returns the masters whose running API still uses a removed host, because the setting `restart` is `later`. */
 export function mastersAwaitingRestart(world: World, change: Change): string[] {
   if (change.settings.restart === "now") return [];
   const restartingNow = { ...change, settings: { ...change.settings, restart: "now" as const } };

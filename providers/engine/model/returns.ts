@@ -12,21 +12,21 @@ import type { Change, World } from "./world.ts";
 export const formatRetirementDate = (left = "0"): string =>
   left === "0" ? "earlier" : `on ${new Date(Number(left) * 1000).toISOString().slice(0, 10)}`;
 
-/** Returns the change in which the returning masters are ordinary staying masters. */
+/** Returns a copy of the change in which the returning masters are already back, as ordinary masters. */
 export function afterReturn(change: Change): Change {
   const returned = mapValues(returningHosts(change), ({ address, roles }) => ({ address, roles }));
   return withStaying(withReturning(change, {}), { ...stayingHosts(change), ...returned });
 }
 
-/** Returns the change in which the returning masters are staying masters that still have to rejoin etcd. */
+/** Returns a copy of the change in which the returning masters are back, but still have to rejoin etcd. */
 export const asRejoining = (change: Change): Change =>
   withRejoining(afterReturn(change), Object.keys(withRole(returningHosts(change), "etcd")));
 
-/** Returns the archive that still has to be restored on this host. */
+/** Returns the backup archive that still has to be restored on this host. */
 export const pendingArchive = (name: string, { returnFacts }: World): MasterArchive | undefined =>
   ifKnown(returnFacts?.archives?.[name]);
 
-/** Returns the id of the old machine's etcd member, as long as etcd lists it. */
+/** Returns the id of the etcd member of the master's lost machine. Undefined once etcd no longer lists that member. */
 export function lostMemberOf(name: string, world: World, change: Change): string | undefined {
   const lostMemberId = returningHosts(change)[name]?.lostMember;
   return stayingEtcd(world, change)?.etcd.members.find(({ id }) => id === lostMemberId)?.id;
@@ -43,7 +43,7 @@ export function withoutLostMember(name: string, world: World, change: Change): W
   return { ...world, hosts };
 }
 
-/** Returns the change that removes a lost machine's etcd member. The size risks are accepted, as it is replaced. */
+/** Returns a change that removes a lost machine's etcd member. Any member count is allowed, as it is replaced. */
 export function lostMemberRemoval(name: string, change: Change): Change {
   const acknowledge = [...change.settings.acknowledge, "below-three-masters", "even-members"];
   const leavingMember = asEtcdMembers(filterKeys(returningMasters(change), (other) => other === name));

@@ -5,9 +5,8 @@ import type { Step } from "./step.ts";
 /** A group of step sequences (`chains`) that may run in parallel. The next stage waits for all of them. */
 export interface ScheduleStage {
   readonly chains: readonly (readonly Step[])[];
-  /** The maximum number of step sequences that run at the same time. */
   readonly atOnce: number;
-  /** True if each sequence is for one host, and a failure only postpones that host to the next run. */
+  /** True if each sequence of steps is for one host, and a failure only postpones that host to the next run. */
   readonly apart: boolean;
 }
 

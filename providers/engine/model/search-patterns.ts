@@ -12,13 +12,12 @@ export const keepsAnotherRole = (name: string, { cluster }: World, change: Chang
   !leavesAs(name, change, "master", "node") &&
   (name in stayingHosts(change) || (isReachable(cluster) && cluster.nodes.some((node) => node.name === name)));
 
-/** Returns the patterns with which to search for each leaving host. Hosts that are not in `world` are omitted. */
 export function leavingPatterns(world: World, change: Change): { name: string; words: HostPatterns }[] {
   const { settings } = change;
   const otherHosts = Object.fromEntries(
     Object.keys({ ...stayingHosts(change), ...settings.loadBalancers }).map((name) => [name, ""]),
   );
-  // Skip a retired node that keeps its etcd member or its load balancer, as references to it are still correct.
+  // Skip a retired node that remains an etcd host or a load balancer, because references to it are still correct.
   return Object.keys(leavingAs(change, "master", "etcd", "node"))
     .filter((name) => name in world.hosts && !(isLeavingNode(name, change) && name in stayingHosts(change)))
     .map((name) => {

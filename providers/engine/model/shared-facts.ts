@@ -5,13 +5,11 @@ import type { Decision } from "../ledger/decision.ts";
 import type { KnownIdentities } from "./world.ts";
 
 export interface SharedFacts {
-  /** The operations of this run. Undefined until Preflight has decided on them. */
+  /** Which hosts this run retires, brings back or adopts. Undefined until Preflight has decided. */
   readonly decision: Decision | undefined;
-  /** True if a resource has postponed a host's steps to the next run. */
   readonly hasSkippedHosts: boolean;
-  /** The identities of the hosts at the last `up`. */
   readonly known: KnownIdentities;
-  /** The current or former positions of the haproxy server lines, by load balancer. */
+  /** Where each haproxy server line is, or was before its removal, by load balancer. */
   readonly lines: Readonly<Record<string, RecordedLines>>;
   /** The cluster's state when this run first queried it. */
   readonly before: InitialClusterState;

@@ -14,11 +14,11 @@ export interface StepBase {
   /** The commands that will be run, as far as they are known in advance. */
   readonly commands?: readonly string[];
   readonly notes?: readonly string[];
-  /** The step runs in parallel with other hosts' steps. If it fails, the run continues without its host. */
+  /** The step runs in parallel with other hosts' steps. If it fails, only its host is postponed to the next run. */
   readonly apart?: true;
   /** The step is skipped if the work on any host of the plan was postponed to the next run. */
   readonly needsAllHosts?: true;
-  /** Nodes of the same wave are drained in parallel. If one drain fails, the other nodes are still drained. */
+  /** The group of nodes (wave) that is drained in parallel. If one drain fails, the other nodes are still drained. */
   readonly wave?: { readonly number: number; readonly node: string };
   /** Starts the step in parallel with the previous step. */
   readonly beside?: true;

@@ -25,7 +25,7 @@ import type { OutputsAfterReturn } from "./inputs.ts";
 import { isLeavingNode } from "./nodes.ts";
 import type { Step } from "./step.ts";
 
-/** All facts at one point in time. An optional field is undefined if it was not requested or is not needed. */
+/** Everything that was read from the hosts and the cluster. Optional fields are collected only when needed. */
 export interface World {
   /** The facts of the masters, the etcd hosts and the leaving nodes. */
   readonly hosts: Readonly<Record<string, MasterFacts | Unreachable>>;
@@ -34,24 +34,23 @@ export interface World {
   readonly nodes: Readonly<Record<string, NodeFacts | Unreachable>>;
   readonly inventory: InventoryFacts | Unreachable;
   readonly cluster: ClusterFacts | Unreachable;
-  /** The CAs in the verified archives of each unreachable leaving host, newest first. */
+  /** The CAs found in the intact backup archives of each unreachable leaving host, newest first. */
   readonly archives?: Readonly<Record<string, readonly ArchivedCa[]>>;
   /** The PodDisruptionBudgets, and the pods on the leaving hosts that they may select. */
   readonly budgets?: PdbFacts | Unknown;
   readonly storage?: StorageFacts | Unknown;
-  /** The egress IPs of Nodes and projects. */
   readonly egress?: EgressFacts | Unknown;
   /** The `sdn` pods, if the cluster uses OpenShift SDN. */
   readonly sdn?: SdnFacts | Unknown;
   /** The resource requests of pods and the capacity of Nodes, if any pods are evicted. */
   readonly room?: CapacityFacts | Unknown;
-  /** The current or former positions of the haproxy server lines, by load balancer. */
+  /** Where each haproxy server line is, or was before its removal, by load balancer. */
   readonly knownLines?: Readonly<Record<string, RecordedLines>>;
-  /** The places that still refer to the leaving hosts. */
+  /** The files and cluster objects that still refer to the leaving hosts. */
   readonly leftovers?: Leftovers;
   /** The /etc/hosts files of the declared hosts, if retired hosts still have to be removed from them. */
   readonly hostsCleanup?: HostsCleanupFacts;
-  /** The /etc/hosts files from which a cleanup may have deleted a returning master's entries. */
+  /** The /etc/hosts files from which this program may have deleted the entries of a master that now returns. */
   readonly hostsRestore?: Readonly<Record<string, RestorableHostsFile | Unreachable>>;
   /** The status of all etcd members, queried at the same moment, if a member is to be removed. */
   readonly survey?: MemberSurvey | Unknown;
@@ -59,13 +58,12 @@ export interface World {
   readonly ansible?: AnsibleVerdict;
   readonly undeclared?: UndeclaredFacts;
   readonly returnFacts?: ReturnFacts;
-  /** The properties by which a returning master is compared with the other masters. */
+  /** For each master, the properties that are compared to find how a returning master differs from the others. */
   readonly profiles?: Readonly<Record<string, MasterProfile | Unknown>>;
   readonly local: LocalFacts;
 }
 
 export interface LocalFacts {
-  /** The free bytes in the local backup folder. Undefined if unknown. */
   readonly freeBackupBytes: number | undefined;
   /** The reason why the key in `backup.encrypt` is unusable, if it is. */
   readonly keyProblem: string | undefined;
@@ -73,7 +71,7 @@ export interface LocalFacts {
   readonly drillProblem?: string;
 }
 
-/** Facts that are collected only on request. `allNodes` forces a query of the nodes; `nodes` asks for fresher facts. */
+/** Facts that are collected only on request. `allNodes` forces a query of the nodes; `nodes` shortens their caching. */
 export type ExtraFacts =
   | "leftovers"
   | "hostsCleanup"
@@ -97,9 +95,9 @@ export type ExtraFacts =
 /** Lets one collector request the optional facts of another collector. The result may come from the cache. */
 export type CollectFacts = (extra: ExtraFacts) => Promise<Partial<World>>;
 
-/** What a run does to each host. It is derived from the ledger: see `changeOf`. */
+/** What a run does to each host. `changeOf` derives it from the configuration and the stored state. */
 export interface Change extends KnownHosts {
-  /** The ids of the operations that this change works on. */
+  /** The ids of the operations (such as retirements) that this change works on. */
   readonly operationIds?: readonly string[];
   readonly settings: Settings;
   readonly removals: readonly RemovalPlan[];
@@ -115,9 +113,9 @@ export interface SharedPlanners {
   readonly masterReturn: Planner;
   /** Adds the missing masters to the inventory, as if no host were leaving. */
   readonly inventoryReturn: Planner;
-  /** Explains why missing masters cannot be added to the inventory. */
+  /** Explains why some declared masters cannot be added to the inventory. */
   readonly inventoryNotes: (world: World, change: Change) => string[];
-  /** The planners of the other resources, for their steps in bringing a master back. */
+  /** The planners with which MasterReturn does the other resources' share of bringing a master back. */
   readonly returnPlanners: Readonly<
     Record<"hostsFile" | "etcdConf" | "masterConfig" | "flannel" | "pools" | "restarts", Planner>
   >;
@@ -135,9 +133,9 @@ export type RemainingReference = "server" | "group";
 
 export interface RemovalPlan {
   readonly type: string;
-  /** What the plan cleans up. Traces on the leaving host disappear with it; those in the cluster must be removed. */
+  /** Where the plan cleans up. Cleanup on the leaving host is not needed if that host is gone. */
   readonly from: "the cluster" | "the host";
-  /** If the host has already left the cluster, this plan applies only while the host is still listed in this place. */
+  /** Once the host has left the cluster, the plan runs only if haproxy (`server`) or the inventory (`group`) lists it. */
   readonly onlyIfListedIn?: RemainingReference;
   readonly plan: Planner;
 }
@@ -146,12 +144,12 @@ export interface RemovalPlan {
 export const isAcknowledgedGone = (name: string, world: World, change: Change): boolean =>
   !isReachable(world.hosts[name]) && change.settings.acknowledge.includes(`host-gone:${name}`);
 
-/** A host that is gone is not drained, unless it is a node whose kubelet still works. */
+/** True for a host that is acknowledged as gone, unless it is a node whose kubelet still reports Ready. */
 export const cannotBeDrained = (name: string, world: World, change: Change): boolean =>
   isAcknowledgedGone(name, world, change) &&
   !(isLeavingNode(name, change) && ifReachable(world.cluster)?.nodes.some((node) => node.name === name && node.ready));
 
-/** The risk to acknowledge so that a run continues although a remaining etcd member is down. */
+/** The `acknowledge` entry that lets a run continue although a remaining etcd member is down. */
 export const memberDownRisk = (name: string): string => `member-down:${name}`;
 
 /** The identities of the hosts at the last `up`. */
@@ -160,6 +158,6 @@ export type KnownIdentities = Readonly<Record<string, Identity>>;
 export interface UndeclaredFacts {
   /** The facts of the masters that the cluster refers to, but that the configuration does not declare. */
   readonly hosts: Readonly<Record<string, MasterFacts | Unreachable>>;
-  /** The newest copy of each haproxy configuration file that an earlier run saved, keyed by load balancer. */
+  /** The newest saved copy of each haproxy config file, by load balancer. Runs save a copy before each edit. */
   readonly kept: Readonly<Record<string, readonly FileCopy[]>>;
 }

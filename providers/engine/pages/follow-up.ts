@@ -10,7 +10,7 @@ export interface HostReport {
   readonly record: RetirementRecord;
 }
 
-/** Returns the credentials that need more than a disk wipe. Records of earlier releases have no `handling`. */
+/** Returns the credentials for which wiping the disk is not enough. Records from older releases have no `handling`. */
 export const credentialsToHandle = ({ credentials }: RetirementRecord): StoredCredential[] =>
   credentials.filter(({ handling, rotation }) =>
     handling === undefined ? rotation !== "All of it" : handling !== "wipe",
@@ -60,19 +60,19 @@ export interface RetirementRecord {
   /** The time of the report, in ISO 8601. */
   readonly at: string;
   readonly reachable: boolean;
-  /** The reason why the host was not inspected, or only in part. */
+  /** The reason why the retired host could not be inspected completely. */
   readonly seen?: string;
   /** Places that still refer to the host, each with the action to take. */
   readonly stillNamed: readonly string[];
   /** References to the host that a resource should have removed, but did not. */
   readonly notMended: readonly string[];
-  /** Places that could not be searched. */
+  /** The places that could not be searched for references to the host. */
   readonly notSwept: readonly string[];
-  /** The credentials found on the host. If it is unreachable, those that must be assumed to be there. */
+  /** The credentials found on the host. For an unreachable host, the credentials that it probably has. */
   readonly credentials: readonly StoredCredential[];
   /** The commands that destroy the credentials, to be run on the host in this order. */
   readonly destroy: readonly string[];
-  /** Set if this run has destroyed all credentials that it was allowed to. `credentials` then lists the rest. */
+  /** Set if the run destroyed every credential that it was allowed to. `credentials` then lists the remaining ones. */
   readonly destroyed?: true;
   /** The role in which the host was retired. Undefined for a master. */
   readonly as?: RetiredRole;

@@ -6,7 +6,7 @@ export const pageColumns = 75;
 /** Splits text into words. A command in backticks stays in one piece, so that it can be copied. */
 const splitWords = (text: string): string[] => text.match(/(?:`[^`]*`|\S)+/g) ?? [];
 
-/** Wraps text to `width`. A longer word or command gets a line of its own. */
+/** Wraps text to `width` columns. A word or command that is longer than that gets a line of its own. */
 export function wrapText(text: string, width: number): string[] {
   const lines: string[] = [];
   for (const piece of splitWords(text)) {
@@ -17,7 +17,6 @@ export function wrapText(text: string, width: number): string[] {
   return lines;
 }
 
-/** Truncates to `limit` lines, and ends the last line with an ellipsis if any were dropped. */
 export function truncateLines(lines: readonly string[], limit: number, width: number): string[] {
   if (lines.length <= limit) return [...lines];
   const last = splitWords(lines[limit - 1] ?? "");
@@ -25,7 +24,7 @@ export function truncateLines(lines: readonly string[], limit: number, width: nu
   return [...lines.slice(0, limit - 1), [...last, "…"].join(" ")];
 }
 
-/** Prints a label with items to its right, at most `limit` lines each. A line that is too long is indented less. */
+/** Formats a label with items to its right, each cut to `limit` lines. An overlong line is indented less, to fit. */
 export function labelledItems(label: string, items: readonly string[], limit = Infinity): string[] {
   const [margin, hanging] = [18, 2];
   const width = pageColumns - margin - hanging;
@@ -63,6 +62,5 @@ export const wrapBullets = (items: readonly string[], indent: number): string[] 
     wrapText(item, pageColumns - indent - 2).map((part, at) => `${" ".repeat(indent)}${at === 0 ? "-" : " "} ${part}`),
   );
 
-/** Truncates a list, and adds a count of the omitted items. @param whereToFind where the full list can be found */
 export const truncateItems = (items: readonly string[], limit: number, whereToFind: string): string[] =>
   items.length <= limit ? [...items] : [...items.slice(0, limit), `and ${items.length - limit} more: ${whereToFind}`];

@@ -27,7 +27,7 @@ import { type Change, type World, isAcknowledgedGone } from "../model/world.ts";
 import { describeStatusAfter, nodesInChange } from "./cluster-status.ts";
 import { pluralize, shortNames } from "./layout.ts";
 
-/** A resource's row in the plan summary: its action in a word or two (`what`), and the target (`on`). */
+/** A resource's row in the plan summary: a short action (`what`), and the hosts or objects that it acts on (`on`). */
 export interface RowSummary {
   readonly what: string;
   readonly on: string;
@@ -41,7 +41,7 @@ export interface PlannedResource {
   readonly steps: readonly Step[];
   /** Descriptions of pending work that has no steps, such as the work on a host that is still unreachable. */
   readonly open?: readonly string[];
-  /** Summarizes the steps of all resources of this type. By default, the first step's title is shown. */
+  /** Summarizes the steps of all resources of this type for the plan summary. The default is the first step's title. */
   readonly summarize?: (steps: readonly Step[], world: World, change: Change) => RowSummary;
 }
 
@@ -52,9 +52,9 @@ export interface Plan {
   readonly before: HostAddresses | undefined;
   readonly parts: readonly PlannedResource[];
   readonly notes: readonly string[];
-  /** Manual follow-up for the administrator. */
+  /** The tasks that the administrator must do manually. */
   readonly left: readonly string[];
-  /** The capacity that evicted pods need: see `PreflightResult.room`. */
+  /** Messages on whether the remaining nodes have capacity for the evicted pods. */
   readonly room?: readonly string[];
   /** The faults of the remaining masters, each with its fix. */
   readonly degraded?: readonly string[];
@@ -77,11 +77,11 @@ export interface Outline {
   readonly standing: string;
   readonly parts: readonly OutlineRow[];
   readonly seconds: number;
-  /** The number of the row that removes an etcd member, counted from 1. That member's data cannot be recovered. */
+  /** The number (from 1) of the plan row that removes an etcd member. From then on, that member's data is lost. */
   readonly restoreFrom: number | undefined;
   /** How to undo the change. Empty if no host leaves or returns. */
   readonly goingBack: string;
-  /** The acknowledged risks. Empty if they cannot matter to this change. */
+  /** The entries of the `acknowledge` setting. Empty unless a host leaves, returns or rejoins etcd. */
   readonly accepted: readonly string[];
 }
 
@@ -105,7 +105,7 @@ export function outlineOf(plan: Plan): Outline {
   };
 }
 
-/** Warns if most nodes are retired, because wrong YAML indentation can cause that. Small clusters are not exempt. */
+/** Warns if more than half of the nodes are retired, even in a small cluster. A YAML indentation error can do that. */
 function nodeWarnings({ world, change }: Plan): string[] {
   const { nodes, retired } = nodesInChange(world, change);
   if (retired * 2 <= nodes) return [];
@@ -137,7 +137,6 @@ export const newlyLeavingHosts = (change: Change, before: HostAddresses | undefi
   ...leavingMembers(change),
 ];
 
-/** Returns the masters that this change adds to an existing stack. */
 export const newlyAdoptedMasters = (change: Change, before: HostAddresses | undefined): string[] =>
   stayingMasters(change).filter((name) => adoptedMasters(change).includes(name) || (before && !(name in before)));
 
@@ -155,7 +154,7 @@ export const goneMasterWarnings = ({ world, change }: Pick<Plan, "world" | "chan
         `start ${name} on the cluster's network: its API and its controllers would work again (docs/retired-host.md)`,
     );
 
-/** Describes the hosts that were retired earlier and that this plan still removes from other hosts' files. */
+/** Describes the hosts that an earlier run retired, but that this plan still has to remove from config files. */
 export function describeEarlierLeftovers({
   change,
   before,
@@ -205,11 +204,10 @@ function headline({ change, before }: Plan, leaving: readonly string[]): string 
   return "Mend what is not as it was left";
 }
 
-/** The maximum number of nodes that a headline lists. */
 const maxNodesListed = 40;
 const maxNodeListChars = 450;
 
-/** Lists the retired nodes. Those whose Node has another name come first, as they may match the wrong Node. */
+/** Builds the headline for retired nodes. Nodes with a different Node name come first, as the match may be wrong. */
 function nodesHeadline(change: Change): string[] {
   const isRenamed = (name: string): boolean => nodeNameOf(name, change) !== name;
   const names = leavingNodeNames(change).toSorted((a, b) => Number(isRenamed(b)) - Number(isRenamed(a)));
@@ -252,7 +250,7 @@ function groupIntoRows(parts: readonly PlannedResource[]): (readonly PlannedReso
   return [...groupBy(part.steps, ({ line }) => line).values()].map((steps) => [{ ...part, steps, open: [] }]);
 }
 
-/** Estimates the duration for all resources of one type. Only load balancers have several, which run in batches. */
+/** Estimates the duration for all resources of one type. Several load balancers are worked on in parallel batches. */
 function secondsForType(
   parts: readonly PlannedResource[],
   { change, secondsOf }: Pick<Plan, "change" | "secondsOf">,

@@ -19,10 +19,10 @@ function hashInputOf({ steps, open }: OutlineRow): object {
       editsOfStep(step).map(({ before, after }) => [before.path, before.sha256, sha256Hex(after)]),
     ]),
   );
-  // The order of API restarts is ignored, because it depends on which master leads the controllers.
+  // The order of API restarts is not hashed, because it depends on which master is the controllers' current leader.
   return [open, steps.some((step) => step.do === "restart-master") ? stepKeys.toSorted() : stepKeys];
 }
 
-/** Masks etcd's revision, which changes with every write. */
+/** Hides etcd's revision in a snapshot step's text, because the revision changes with every write. */
 const stableText = (step: Step, text: string): string =>
   step.do === "snapshot" ? text.replaceAll(step.revision, "…") : text;

@@ -57,7 +57,7 @@ export function renderPlan(plan: Plan, footer?: string): string {
   const freeLinesBelow = (lines: readonly string[]): number => 35 - header.length - lines.length - requiredItems.length;
   const table = freeLinesBelow(renderRows(2)) < -1 ? renderRows(1) : renderRows(2);
   const freeLines = freeLinesBelow(table);
-  // Each optional item gets as many lines as still fit on one screen.
+  // Shorten each optional item (such as a note) until the whole plan fits on one screen.
   const optionalLines =
     [Infinity, 4, 3, 2].map(optionalItems).find((lines) => lines.length <= freeLines) ?? optionalItems(1);
   const fittingLines =

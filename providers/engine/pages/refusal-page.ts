@@ -2,10 +2,10 @@
 import { type Refusal, acknowledgeLine, manualLinkOf, missingRisks, refusalTexts } from "../../formats/text/refusal.ts";
 import { pluralize } from "./layout.ts";
 
-/** One cause may produce hundreds of refusals. Those that can be acknowledged are shown beyond this limit too. */
+/** How many refusals are shown, because one cause may produce hundreds. Those with a risk to accept are always shown. */
 const maxReasons = 12;
 
-/** `reasons` are in the order in which to fix them. `acknowledged` has the risks that are already accepted. */
+/** Lists the refusals, which must be in the order in which to fix them. `acceptedRisks` are those already accepted. */
 export function renderRefusals(reasons: readonly Refusal[], acknowledged: readonly string[] = []): string {
   // Show every refusal that has a risk, because the suggested `acknowledge` line accepts all of these risks.
   const shown = reasons.filter(({ risks }, at) => at < maxReasons || risks.length > 0);

@@ -16,7 +16,6 @@ export interface RunSummaryInput {
   readonly returned?: readonly string[];
   readonly steps: number;
   readonly seconds: number;
-  /** The current status of the cluster, in one line. */
   readonly standing: string;
   /** The faults of the masters, each with its fix. */
   readonly degraded?: readonly string[];
@@ -24,18 +23,15 @@ export interface RunSummaryInput {
   readonly troubles: readonly string[];
   /** Problems that steps noticed, but that did not stop the run. */
   readonly notes?: readonly string[];
-  /** The folder of the backups, if this run has taken any. */
   readonly backups: string | undefined;
   readonly reports: readonly HostReport[];
   /** The hosts whose steps are postponed to the next `up`, each with the reason. */
   readonly leftBehind: Readonly<Record<string, string>>;
-  /** Actions that must never be taken on a retired host. */
+  /** Warnings about what must never be done with a retired host. */
   readonly never: readonly string[];
-  /** Descriptions of what depends on the retired hosts. */
   readonly dependents?: readonly string[];
 }
 
-/** The maximum number of items that each list shows. Further items are only counted. */
 const maxListItems = 2;
 
 export function renderRunSummary(summary: RunSummaryInput): string {

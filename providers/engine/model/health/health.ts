@@ -1,7 +1,4 @@
-/**
- * Defines a healthy master, for Preflight, the summary and `doctor`. Faults are only reported, never repaired, because
- * an administrator may have disabled a component on purpose.
- */
+/** Finds the masters' faults. They are never repaired, as an administrator may have disabled a component on purpose. */
 import type { ClusterFacts } from "../../../cluster/api/facts.ts";
 import { sdnNamespace } from "../../../cluster/api/sdn.ts";
 import { masterLogsCommand } from "../../../cluster/commands.ts";
@@ -35,7 +32,7 @@ function faultsOfMaster(master: string, world: World, change: Change): MasterFau
     return asMasterFaults("host", [{ problem: `${master} cannot be reached`, fix: "repair SSH to it" }]);
   const subject = { master, facts, world, change };
   const node = nodeFaults(subject);
-  // The pool and endpoint checks need a ready API, and the sdn check needs a healthy Node.
+  // The pool and endpoint checks are skipped unless the API is ready, and the sdn check unless the Node is healthy.
   const isServing = facts.readiness.ready;
   return [
     ...asMasterFaults("api", isServing ? [] : [apiFault(subject)]),
@@ -78,7 +75,7 @@ function memberFaults({ master, facts, world, change }: CheckedMaster): Componen
   return [{ problem: `the etcd member of ${master} is not healthy`, fix }];
 }
 
-/** Returns the cluster's facts, or undefined if `query` failed, because its result would look like an empty list. */
+/** Returns the cluster's facts, or undefined if `query` failed, so that a failure is not mistaken for an empty list. */
 function factsIfQueried({ cluster }: World, query: "nodes" | "endpoints"): ClusterFacts | undefined {
   return isReachable(cluster) && !cluster.unknown.some((reason) => reason.startsWith(`${query}:`))
     ? cluster

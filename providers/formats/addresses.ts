@@ -28,17 +28,17 @@ export function canonicalAddress(address: string): string {
 /** Checks for an exact match with the host's name or one of its addresses (10.0.0.12 does not match 10.0.0.120). */
 export const isAddressOf = (host: HostIdentity, address: string): boolean => addressMatcher(host)(address);
 
-/** Returns a test like `isAddressOf` that normalizes the host's addresses only once. */
+/** Returns a function that works like `isAddressOf` for one host, but normalizes its addresses only once. */
 export function addressMatcher({ name, addresses }: HostIdentity): (address: string) => boolean {
   const hostAddresses = new Set([name, ...addresses].map(canonicalAddress));
   hostAddresses.delete("");
   return (address) => hostAddresses.has(canonicalAddress(address));
 }
 
-/** Puts an IPv6 address in brackets, as is required before a port or in a URL. */
+/** Puts an IPv6 address in brackets, which are required before a port and in a URL. */
 export const bracketIpv6 = (address: string): string => (address.includes(":") ? `[${address}]` : address);
 
-/** Maps each host name to `address:port`. */
+/** Maps each host name to the host's `address:port`. */
 export const withPort = (hosts: HostAddresses, port: number): Record<string, string> =>
   Object.fromEntries(Object.entries(hosts).map(([name, address]) => [name, `${bracketIpv6(address)}:${port}`]));
 

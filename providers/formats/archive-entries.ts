@@ -1,4 +1,4 @@
-/** This file defines what is recorded about a backup: its local file, and the entries in its manifest. */
+/** These types describe a backup archive: the local file, and the list of the files that it contains. */
 
 export interface ArchiveEntry {
   /** The path relative to `/`, e.g. `etc/origin/master/ca.crt`. Bytes that are not valid UTF-8 become U+FFFD. */
@@ -10,12 +10,12 @@ export interface ArchiveEntry {
   readonly gid: number;
   /** The file's size in bytes, including the holes of a sparse file. */
   readonly size: number;
-  /** The file's hash in hex. It is missing for sparse files larger than 64 GiB. */
+  /** The hash of the file's content, in hex. It is not computed for sparse files larger than 64 GiB. */
   readonly sha256?: string;
   readonly target?: string;
 }
 
-/** Drops hard links that point to their own path. tar writes one if a file is archived twice, via overlapping paths. */
+/** Drops hard links that point to their own path. tar writes such a link if it is given the same file twice. */
 export function withoutSelfLinks<
   T extends Pick<ArchiveEntry, "type" | "path"> & { readonly target?: string | undefined },
 >(entries: readonly T[]): T[] {
@@ -27,16 +27,15 @@ export function withoutSelfLinks<
   });
 }
 
-/** The serial number files of the CAs. They are not secret, and show which backup has the newest CA state. */
+/** The serial number files of the CAs. They are not secret, and show which backup has the newest copy of a CA. */
 export const caSerialFiles: readonly string[] = [
   "etc/origin/master/ca.serial.txt",
   "etc/etcd/ca/serial",
   "etc/origin/master/etc/etcd/ca/serial",
 ];
 
-/** A local backup file. `sha256` and `bytes` describe the plaintext, and `stored` describes the encrypted file. */
+/** A backup on this machine. `sha256` and `bytes` describe the plaintext, and `stored` the encrypted file. */
 export interface LocalBackup {
-  /** The local path of the file. */
   archive: string;
   sha256: string;
   bytes: number;

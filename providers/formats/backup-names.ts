@@ -1,9 +1,9 @@
 /** Builds the file names of backups. No part of a name is taken from a host's output. */
 import { Refusal } from "./text/refusal.ts";
 
-/** Identifies a backup set, which is the backups taken by one run. */
+/** Identifies the backups that one run of this program takes. */
 export interface BackupRun {
-  /** An absolute path on the host, e.g. `/backup`. As in Red Hat's guide, backups go into `<directory>/<host name>`. */
+  /** An absolute path on the host, e.g. `/backup`. As in Red Hat's guide, backups go into `<directory>/<host>`. */
   readonly directory: string;
   /** The id of the run (`[a-z0-9-]+`). It makes the file names of two runs on the same day differ. */
   readonly run: string;
@@ -19,7 +19,7 @@ export interface BackupLocation {
   readonly folder: string;
   readonly file: string;
   readonly path: string;
-  /** The temporary path that the file has until it is complete and verified. */
+  /** The temporary path under which the backup is written. It is renamed once it is complete and verified. */
   readonly part: string;
   /** The folder for temporary files. It is removed when the run finishes. */
   readonly work: string;
@@ -27,10 +27,10 @@ export interface BackupLocation {
   readonly stamp: string;
 }
 
-/** A master's archive has no prefix, to match the file name in Red Hat's guide. */
+/** Returns the prefix of a backup's file name. A master's archive has none, as in Red Hat's guide. */
 const filePrefixOf = (kind: BackupKind): string => (kind === "master" ? "" : `${kind}-`);
 
-/** @throws Refusal if a part of the path could escape the folder, or is special to a shell or a terminal */
+/** @throws Refusal if a name could lead outside the backup folder, or is unsafe for a shell or a terminal */
 export function backupLocation(
   kind: BackupKind,
   hostName: string,
@@ -57,10 +57,7 @@ export function backupLocation(
 
 const defaultExtension = (kind: BackupKind): BackupExtension => (kind === "etcd-snapshot" ? "db" : "tar.gz");
 
-/**
- * Returns a regular expression for the names of this program's finished backups of one kind and host. Files with other
- * names were not written by this program, and are never counted or removed.
- */
+/** Returns a regex for the names of this program's finished backups. Other files are never counted or removed. */
 export function backupNamePattern(kind: BackupKind, hostName: string): string {
   const extension = kind === "etcd-snapshot" ? "db" : "tar(\\.gz)?";
   return `${filePrefixOf(kind)}${hostName.replaceAll(".", "\\.")}-[0-9]{8}-[0-9]{6}-[0-9a-f]{6}\\.${extension}`;

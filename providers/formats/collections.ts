@@ -26,7 +26,7 @@ function setKey<T>(map: Record<string, T>, key: string, value: T): void {
   else map[key] = value;
 }
 
-/** Transforms each value with an async function. All calls run concurrently. */
+/** Transforms the values of a record with an async function. All calls run concurrently. */
 export async function mapValuesAsync<T, U>(
   map: ByName<T>,
   transform: (value: T, key: string) => Promise<U>,

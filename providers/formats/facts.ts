@@ -1,7 +1,7 @@
-/** This file defines basic types for query results: a file read from a host, an unreachable host, a failed query. */
+/** These are the basic results of querying a host: a file's content, an unreachable host, a failed query. */
 import { sha256Hex } from "./text/sha256.ts";
 
-/** The result of a failed query. `unknown` holds the reason. */
+/** The result of a query that failed. The field `unknown` holds the reason for the failure. */
 export interface Unknown {
   readonly unknown: string;
 }
@@ -26,7 +26,7 @@ export interface Unreachable {
 export interface FileReplacement {
   readonly before: FileFacts;
   readonly after: string;
-  /** If set, the file keeps its modification time, which later runs use to decide whether a service needs a restart. */
+  /** If set, the file keeps its modification time. Later runs use that time to decide whether to restart a service. */
   readonly keepsTime?: true;
 }
 
@@ -51,7 +51,7 @@ export const fileFromBytes = (path: string, bytes: Uint8Array): FileFacts => ({
   sha256: sha256Hex(bytes),
 });
 
-/** Returns the `FileFacts` that the file will have once `text` is written to it in the file's current encoding. */
+/** Returns the path, text and hash that the file will have after `text` is written in its current encoding. */
 export function fileWithText(file: FileFacts, text: string): FileFacts {
   if (text === file.text) return file;
   const isUtf8 = sha256Hex(Buffer.from(file.text)) === file.sha256;

@@ -1,7 +1,4 @@
-/**
- * Adds or removes a host's etcd endpoint in `/etc/sysconfig/flanneld`, which exists on every host that runs flannel.
- * openshift-ansible writes FLANNEL_ETCD_ENDPOINTS and older releases read FLANNEL_ETCD, so both keys are edited.
- */
+/** Edits `/etc/sysconfig/flanneld`. openshift-ansible sets FLANNEL_ETCD_ENDPOINTS; old flannel reads FLANNEL_ETCD. */
 import { type HostIdentity, isAddressOf } from "./addresses.ts";
 import { hostAndPort } from "./etcd/conf.ts";
 import { appendItem, dropItems, effectiveAssignment, splitItems } from "./shell-assignments.ts";
@@ -35,7 +32,7 @@ export function dropEndpoint(conf: string, host: HostIdentity): { text: string; 
   return { text, dropped };
 }
 
-/** Appends the URL that `urlToAdd` returns to each of flannel's endpoint lists. @throws Refusal as `dropEndpoint` */
+/** Appends the URL from `pickUrlToAdd` to flannel's lists of etcd endpoints. @throws Refusal for an unsafe edit */
 export const addEndpoint = (conf: string, urlToAdd: (urls: readonly string[]) => string | undefined): string =>
   ENDPOINT_KEYS.reduce((text, key) => {
     const assignment = effectiveAssignment(text, key);
@@ -43,7 +40,7 @@ export const addEndpoint = (conf: string, urlToAdd: (urls: readonly string[]) =>
     return assignment === undefined || url === undefined ? text : appendItem(text, assignment, url);
   }, conf);
 
-/** Returns the URLs in FLANNEL_ETCD_ENDPOINTS and FLANNEL_ETCD. @throws Refusal as `dropEndpoint` does */
+/** Returns the URLs in FLANNEL_ETCD_ENDPOINTS and FLANNEL_ETCD. @throws Refusal if a value is not a plain literal */
 export const parseFlannelEndpoints = (conf: string): string[] => [
   ...new Set(ENDPOINT_KEYS.flatMap((key) => splitItems(effectiveAssignment(conf, key)?.value ?? ""))),
 ];

@@ -36,7 +36,7 @@ export function withoutEntries(text: string, entries: readonly HostsEntry[]): st
 
 const entryKey = ({ address, names }: HostsEntry): string => [address, ...names].map(canonicalAddress).join(" ");
 
-/** Restores a host's entries from `backups`, the copies of the file from before they were deleted, newest first. */
+/** Restores a host's deleted entries in /etc/hosts. `backupTexts` are earlier copies of the file, newest first. */
 export function withRestoredEntries(
   text: string,
   backups: readonly string[],
@@ -47,11 +47,11 @@ export function withRestoredEntries(
     const missing = findDeletedEntries(current, parseHostsEntries(copy), belongsToHost);
     return missing.length === 0 ? [] : [{ copy, result: insertLines(text, copy, missing) }];
   });
-  // Prefer a result that equals its backup. After several removals, only an older backup has the original order.
+  // Prefer a result that equals its backup. After several removals, only an older backup has the original line order.
   return (restored.find(({ copy, result }) => copy === result) ?? restored[0])?.result ?? text;
 }
 
-/** Finds the host's entries that the backup has and the file now lacks. Returns none if a new entry reuses a name. */
+/** Finds the host's entries that only the backup has. Returns none if a newer entry uses one of their host names. */
 function findDeletedEntries(
   current: readonly HostsEntry[],
   backupEntries: readonly HostsEntry[],
@@ -66,7 +66,7 @@ function findDeletedEntries(
   return isReplaced ? [] : missing;
 }
 
-/** Inserts entries from the backup `copy` into `text`, each after the nearest preceding line that `text` still has. */
+/** Inserts entries from a backup into `text`. Each goes after the nearest preceding line that is still in `text`. */
 function insertLines(text: string, copy: string, entries: readonly HostsEntry[]): string {
   const lines = linesWithEndings(text);
   const positions = groupBy(lines.keys(), (at) => withoutNewline(lines[at] ?? ""));

@@ -1,7 +1,6 @@
 /**
- * Edits `etcdClientInfo.urls` and `kubernetesMasterConfig.masterCount` in `/etc/origin/master/master-config.yaml`, and
- * NO_PROXY in master.env. The `yaml` package is only used to find positions. The text is edited in place, so that all
- * other comments, quotes and line endings are preserved.
+ * Edits `etcdClientInfo.urls` and `masterCount` in master-config.yaml, and NO_PROXY in master.env. The `yaml` package
+ * only finds positions. The text is edited in place, so that comments, quotes and line endings are preserved.
  */
 import {
   type CST,
@@ -50,9 +49,8 @@ interface ClientUrl {
 
 /**
  * Removes the host's URLs from `etcdClientInfo.urls`, and updates `masterCount` if that key exists.
- * @param others the names of the other hosts; a short name that one of them shares does not match the host
- * @throws Refusal with the line number for invalid YAML, anything but a single mapping, a duplicate of an edited key,
- * an alias or merge key in its path, an anchored URL, removal of the last URL, or a layout that is unsafe to edit
+ * @param otherHostNames a URL without a domain does not match the host if one of these has the same short name
+ * @throws Refusal for invalid YAML, removal of the last URL, or an unsafe layout (duplicate keys, aliases, anchors)
  */
 export function dropMaster(
   yaml: string,
@@ -68,7 +66,7 @@ export function dropMaster(
   return { text, dropped: [...urls.dropped, ...count] };
 }
 
-/** Updates `masterCount` if that key exists. @throws Refusal as `dropMaster` does */
+/** Updates `masterCount` if that key exists. @throws Refusal if the YAML is invalid or unsafe to edit */
 export function withMasterCount(yaml: string, masterCount: number): string {
   const count = countNode(yaml);
   if (count === undefined || count.value === masterCount) return yaml;
@@ -77,7 +75,7 @@ export function withMasterCount(yaml: string, masterCount: number): string {
   return `${yaml.slice(0, start)}${quote}${masterCount}${quote}${yaml.slice(end)}`;
 }
 
-/** Appends a URL to `etcdClientInfo.urls`, in the style of the last item. @throws Refusal as `dropMaster` does */
+/** Appends a URL to `etcdClientInfo.urls`, in the style of the last item. @throws Refusal for an unsafe edit */
 export function addClientUrl(yaml: string, url: string): string {
   const sequence = urlSequence(yaml);
   const last = urlsOf(yaml, sequence).at(-1);
@@ -93,20 +91,17 @@ export function addClientUrl(yaml: string, url: string): string {
   return `${yaml.slice(0, lineEnd)}${yaml.includes("\r\n") ? "\r\n" : "\n"}${indent}- ${item}${yaml.slice(lineEnd)}`;
 }
 
-/** Returns `etcdClientInfo.urls`, or an empty list if the key is absent. @throws Refusal as `dropMaster` does */
+/** Returns `etcdClientInfo.urls`, or an empty list if the key is absent. @throws Refusal for unsupported YAML */
 export function clientUrls(yaml: string): string[] {
   return urlsOf(yaml, urlSequence(yaml)).map(({ url }) => url);
 }
 
-/** Returns `masterCount`, or undefined if the key is absent. @throws Refusal as `dropMaster` does */
+/** Returns `masterCount`, or undefined if the key is absent. @throws Refusal for unsupported YAML */
 export function masterCountOf(yaml: string): number | undefined {
   return countNode(yaml)?.value;
 }
 
-/**
- * Removes exact matches of the host's name and addresses from NO_PROXY and no_proxy in a shell file (master.env). The
- * value may become empty. @throws Refusal if a line cannot be edited safely
- */
+/** Removes the host's exact name and addresses from NO_PROXY and no_proxy. @throws Refusal for an unsafe edit */
 export function dropNoProxy(env: string, host: HostIdentity): EditResult<{ key: string; value: string }> {
   let text = env;
   const dropped = NO_PROXY_KEYS.flatMap((key) => {
@@ -120,7 +115,7 @@ export function dropNoProxy(env: string, host: HostIdentity): EditResult<{ key: 
   return { text, dropped };
 }
 
-/** Appends the items that `findMissing` returns to NO_PROXY and no_proxy. @throws Refusal as `dropNoProxy` does */
+/** Appends the items from `findMissingItems` to NO_PROXY and no_proxy. @throws Refusal for an unsafe edit */
 export const addNoProxy = (
   env: string,
   findMissing: (items: readonly string[], key: string) => readonly string[],
@@ -173,7 +168,7 @@ function dropUrls(yaml: string, host: HostIdentity, others: readonly string[]): 
   return { text: rest.text, dropped: [{ path: URLS_KEY, value: url }, ...rest.dropped] };
 }
 
-/** Checks whether a URL's host is this host. The name without domain also matches, unless another host or URL has it. */
+/** Checks whether a URL points to this host. A name without domain matches only if no other host or URL has it. */
 function urlMatchesHost(
   host: HostIdentity,
   urlHost: string,
@@ -192,7 +187,7 @@ function urlMatchesHost(
 
 const shortHostName = (name: string): string => name.toLowerCase().split(".")[0] ?? "";
 
-/** Returns the range of a `- url` item's lines, with its trailing comment. Comments on separate lines are kept. */
+/** Returns the offsets of a `- url` item's lines, with its trailing comment. Other comment lines are excluded. */
 function blockItemRange(yaml: string, sequence: YAMLSeq, index: number, { range }: RangedNode): [number, number] {
   const { items } = sequence.srcToken as CST.BlockSequence;
   const dashes = items.flatMap(({ start }) => start.filter((token) => token.type === "seq-item-ind"));
@@ -206,7 +201,7 @@ function blockItemRange(yaml: string, sequence: YAMLSeq, index: number, { range 
   throw refusalAt(yaml, dash, "urls-beside-others", text);
 }
 
-/** Returns the range of an item of `[a, b]` with one comma, or its whole line if the item is alone on the line. */
+/** Returns the offsets of an item of `[a, b]` with one comma, or of its whole line if it is alone on the line. */
 function flowItemRange(yaml: string, urls: readonly ClientUrl[], index: number): [number, number] {
   const [start, end] = urls[index]?.node.range ?? [0, 0];
   const commaAfter = /^[ \t]*,[ \t]*/.exec(yaml.slice(end))?.[0];
@@ -305,7 +300,7 @@ interface ConfigOfHost {
 /** These keys differ between masters by design: they list the etcd members and patterns of the host's own names. */
 const perHostKeys = ["etcdClientInfo", "corsAllowedOrigins"];
 
-/** Lists the top-level keys in which two masters' configs differ, ignoring per-host values. Empty if one is invalid. */
+/** Lists the top-level keys that differ between two masters' configs, except per-host values. Empty for bad YAML. */
 export function differingSettings(first: ConfigOfHost, second: ConfigOfHost): string[] {
   const matchers = [first, second].map(({ host }) => addressMatcher(host));
   const [firstConfig, secondConfig] = [first, second].map(({ text }) => parseMasterSettings(text));

@@ -32,7 +32,6 @@ export const withoutEtcdRole = (hosts: ClusterHosts, names: readonly string[]): 
 export const hasAnyRole = ({ roles }: ClusterHost, wanted: readonly Role[]): boolean =>
   wanted.some((role) => roles.includes(role));
 
-/** Checks whether `hosts` contains the named host with at least one of the roles. */
 export function hasRole(hosts: ClusterHosts, name: string, ...wanted: readonly Role[]): boolean {
   const host = Object.hasOwn(hosts, name) ? hosts[name] : undefined;
   return host !== undefined && hasAnyRole(host, wanted);

@@ -65,7 +65,7 @@ export type LogInSettings = z.infer<z.ZodObject<typeof logInFields>>;
 const host = z.strictObject({ address, ...logInFields });
 
 const masterEntry = host.extend({
-  // If false, the host leaves etcd but remains a master. Removing the key makes it rejoin etcd as a new member.
+  // If false, the host leaves etcd but remains a master. Deleting this setting makes it rejoin etcd as a new member.
   etcd: z.boolean().optional(),
 });
 
@@ -79,7 +79,7 @@ const haproxyEntry = z.strictObject({
       error: "expected a systemd unit's name, without .service",
     })
     .default("haproxy"),
-  // Seconds to wait for a haproxy server's sessions to close. By default up to 60, or less if they stop closing.
+  // Seconds to wait for a server's connections to close. By default, up to 60 while their number keeps falling.
   drain: z.int().min(0).max(3600).optional(),
   restart: z.boolean().default(false),
   // The API endpoint on this load balancer. The default is the load balancer's address with port 8443.
@@ -94,14 +94,14 @@ const commandBalancer = z.strictObject({
   kind: z.literal("command"),
   set: oneLineText,
   verify: oneLineText,
-  // The masters' API port. It is part of the pool description that is passed to the user's commands.
+  // The masters' API port. It is passed to the user's commands along with the list of servers.
   apiPort: port.default(8443),
   environment: z
     .record(envVariableName, z.string().regex(/^[^\0]*$/, { error: "expected text (in YAML, in quotes), without NUL" }))
     .default({}),
 });
 
-/** A separate host on which to test the restore of an etcd snapshot. The error text lists the key's other forms too. */
+/** A separate host on which to test the restore of an etcd snapshot. The setting may also be true or false. */
 const testRestoreHost = z.strictObject(
   { host: hostName, address },
   {
@@ -141,7 +141,7 @@ export const settingsSchema = z.strictObject({
     address: address.optional(),
     // If true, a retired host's host_vars are moved to the folder retired-<run>. Otherwise they are only reported.
     moveHostVars: z.boolean().default(false),
-    // If true and the inventory is in a local git work tree, this program's edit is committed, and nothing else.
+    // If true and the inventory is in a local git work tree, this program commits its own edit, and no other change.
     commit: z.boolean().default(false),
   }),
   /** Where backups and snapshots are stored, how many are kept, and for which recipients they are encrypted. */
@@ -153,24 +153,24 @@ export const settingsSchema = z.strictObject({
     encrypt: oneLineText.optional(),
     identity: oneLineText.optional(),
     rehearsal: z.union([z.boolean(), testRestoreHost]).default(true),
-    // If true, a test control plane is booted on this machine from each new backup set. The run stops if that fails.
+    // If true, each run boots a test control plane from its new backups on this machine, and stops if that fails.
     drill: z.boolean().default(false),
-    // A folder with openshift, oc, etcd and etcdctl for the backup drill. By default they are copied from the hosts.
+    // A folder with openshift, oc, etcd and etcdctl to test-boot backups. By default they come from the hosts.
     programs: oneLineText.optional(),
   }),
   drain: z
     .strictObject({
       // The time limit for draining one host, in seconds.
       timeout: z.int().min(10).max(86_400).default(300),
-      // How many nodes may be drained at once, provided that they share no PDB and no application.
+      // How many nodes may be drained at once, provided that they share no PodDisruptionBudget and no application.
       atOnce: z.int().min(1).max(20).default(1),
-      // Whether the load balancers and the Node are left as they are, or restored, when a drain is blocked.
+      // What to do with the load balancers and the Node if a drain is blocked: leave them as they are, or restore them.
       blocked: z.enum(["leave", "put-back"]).default("leave"),
     })
     .prefault({}),
   etcd: z
     .strictObject({
-      // etcd hosts that are not masters. With these, masters need not run etcd. Deleting an entry retires that host.
+      // Dedicated etcd hosts. If there are any, the masters need not run etcd. Deleting an entry retires that host.
       hosts: z.record(hostName, host).default({}),
       // If true, a removed member's data is renamed to /var/lib/etcd/member.removed-<run>, so that etcd cannot start
       // from it again. The data is never deleted.
@@ -183,9 +183,9 @@ export const settingsSchema = z.strictObject({
       atOnce: z.int().min(1).max(100).default(10),
     })
     .prefault({}),
-  /** When to restart the remaining masters' API servers after a config edit. `later` waits until this is set to `now`. */
+  /** When to restart the API servers after master-config.yaml is edited. With `later`, nothing is restarted yet. */
   restart: z.enum(["now", "later"]).default("now"),
-  /** With `destroy`, a retirement ends by destroying the host's credentials, provided that an off-host backup has them. */
+  /** With `destroy`, a retired host's keys and credentials are destroyed, provided that a backup elsewhere has them. */
   credentials: z.enum(["keep", "destroy"]).default("keep"),
   /** With `clean`, the entries of retired hosts are deleted from /etc/hosts on the declared hosts. */
   etcHosts: z.enum(["keep", "clean"]).default("keep"),
@@ -256,7 +256,7 @@ export function refuseUnknownKeys(keys: readonly string[]): void {
     throw new Refusal("settings", `there is no key ${unknown.join(", ")}; there are ${settingKeys.join(", ")}`);
 }
 
-/** Parses a value as JSON. Invalid JSON is returned as text, so that a refusal can quote it. */
+/** Parses a configuration value as JSON. Invalid JSON is returned as text, so that an error can quote it. */
 export function parseConfigValue(text: string | undefined): unknown {
   if (text === undefined || text === "") return undefined;
   try {
@@ -367,14 +367,14 @@ function duplicateHostErrors(settings: Settings): string[] {
   return problems;
 }
 
-/** Leaves out the hosts that are also among `others`, with the same name and address. */
+/** Leaves out the hosts that `otherHosts` also contains with the same name and address. */
 const notDeclaredIn = (hosts: HostMap, others: HostMap): HostMap =>
   filterKeys(hosts, (name, { address }) => !isSameHost(address, ownValue(others, name)));
 
 const isSameHost = (address: string, other: HostMap[string] | undefined): boolean =>
   other !== undefined && canonicalAddress(other.address) === canonicalAddress(address);
 
-/** A host has one SSH connection for all of its roles, so its entries must have the same SSH settings. */
+/** Reports hosts whose two entries differ in SSH settings. A host has one SSH connection for all of its roles. */
 const conflictingLogins = (settings: Settings): string[] =>
   Object.entries(haproxiesIn(settings)).flatMap(([name, balancer]) =>
     (["masters", "nodes"] as const).flatMap((group) => {
@@ -411,7 +411,7 @@ const inventoryErrors = ({ inventory: { host: remoteHost, ...inventory } }: Sett
     : []),
 ];
 
-/** Returns the load balancers that are managed over SSH. */
+/** Returns the haproxy load balancers, which this program manages over SSH. */
 export const haproxiesIn = ({ loadBalancers }: Pick<Settings, "loadBalancers">): Record<string, HaproxySettings> =>
   mapValues(loadBalancers, (entry) => (entry.kind === "haproxy" ? entry : undefined));
 
@@ -419,7 +419,7 @@ export const haproxiesIn = ({ loadBalancers }: Pick<Settings, "loadBalancers">):
 export const mastersWithoutEtcd = ({ masters }: Pick<Settings, "masters">): string[] =>
   Object.keys(masters).filter((name) => masters[name]?.etcd === false);
 
-/** Returns every declared host with its roles. @param masters overrides the masters of the configuration */
+/** Returns every configured host with its roles. @param masters used instead of the configured masters */
 export function declaredHosts(
   settings: Settings,
   masters: HostAddresses = addressesOf(settings.masters),

@@ -31,7 +31,7 @@ interface Token {
   readonly column: number;
 }
 
-/** One physical line, with the parser state that it inherits from earlier lines. */
+/** One line of a shell file, with the parser's state (open quotes, nesting) from the lines before it. */
 interface ScannedLine {
   readonly number: number;
   readonly offset: number;
@@ -59,21 +59,18 @@ const RESERVED_WORDS = new Set([
   ...". : [ [[ ]] alias builtin cd command coproc declare enable eval exec exit export getopts in let local".split(" "),
   ..."mapfile printf read readarray readonly return set shift shopt source time trap typeset unset wait".split(" "),
 ]);
-/** Matches function definitions, `alias`, `set -e` and the like. After one, an unknown command is no longer harmless. */
+/** Matches function definitions, `alias`, `set -e` and the like. After these, a mistyped command can do harm. */
 const ALTERS_SHELL =
   /\(\s*\)|(?:^|[;&|{]|\bthen|\belse)\s*(?:(?:function|alias|trap|source|eval|\.)\s|set\s.*(?:-\w*e|errexit))/;
 
-/** Returns a file's lines, except harmless comments that lack a `#`. It caches, as the same files are read often. */
+/** Returns a file's lines, except harmless comments that lack their `#`. The result is cached per text. */
 const commandLines = memoizeRecent(64, (text): readonly ScannedLine[] => {
   const lines = scanLines(text);
   const comments = new Set(plainTextLines(lines).filter(isHarmlessText));
   return lines.filter((line) => !comments.has(line));
 });
 
-/**
- * Returns the last assignment of `key`, or undefined if no line assigns it.
- * @throws Refusal with the line number if the last line that could set the key is not a plain `KEY=value`
- */
+/** Returns the last assignment of `key`, if any. @throws Refusal if that line is not a plain `KEY=value` */
 export function effectiveAssignment(text: string, key: string): Assignment | undefined {
   const last = commandLines(text).findLast((line) => maySetKey(line, key));
   if (last === undefined) return undefined;
@@ -111,14 +108,14 @@ function plainTextLines(lines: readonly ScannedLine[]): ScannedLine[] {
 /** Checks for a keyword that is a syntax error outside a conditional or loop, like `do` in the line `do not edit`. */
 const isStrayKeyword = (word: Token | undefined): boolean => /^(?:do|done|then|else|in)$/.test(word?.raw ?? "");
 
-/** Checks that a word may start plain text: it is not special to the shell, nor an assignment, not even `KEY = x`. */
+/** Checks whether a word could start plain text: it is not shell syntax or an assignment (even `KEY = x`). */
 function beginsPlainText(tokens: readonly Token[], at: number): boolean {
   const word = tokens[at];
   if (word?.kind !== "word" || RESERVED_WORDS.has(word.raw.replace(/['"\\]/g, ""))) return false;
   return !/[$`{]|[\w\]]\+?=/.test(word.raw) && !/^\+?=/.test(tokens[at + 1]?.raw ?? "");
 }
 
-/** Checks that the shell would only try to run the line as external commands, which cannot change its variables. */
+/** Checks that the shell would treat a line of prose as external commands, which cannot change its variables. */
 const isHarmlessText = ({ open, code, tokens }: ScannedLine): boolean =>
   open === "" &&
   beginsPlainText(tokens, 0) &&
@@ -164,7 +161,7 @@ export function setValue(text: string, key: string, value: string): string {
   return text.slice(0, assignment.start) + quote + value + quote + text.slice(assignment.end);
 }
 
-/** Returns whether to keep each character of a list. A dropped item loses its comma, and no trailing comma remains. */
+/** Returns one flag per character of a list: whether to keep it. A dropped item is removed with one comma. */
 function keptCharacters(items: readonly string[], isDropped: readonly boolean[]): boolean[] {
   const lastKept = isDropped.lastIndexOf(false);
   return items.flatMap((item, index) => {
@@ -186,7 +183,7 @@ function renderPieces(pieces: readonly ValuePart[], kept: readonly boolean[]): s
   return written.length > 0 ? written.join("") : (pieces[0]?.quote ?? "").repeat(2);
 }
 
-/** Checks whether the line could assign to `key`. `export KEY` cannot, nor can a mention in another key's value. */
+/** Checks whether the line could assign a value to `key`. `export KEY` and `OTHER=$KEY` do not. */
 function maySetKey(line: ScannedLine, key: string): boolean {
   if (!line.code.includes(key) || !new RegExp(`(?<![A-Za-z0-9_])${key}(?![A-Za-z0-9_])`).test(line.code)) return false;
   if (line.carried || line.open !== "" || line.tokens.some((token) => token.kind === "operator")) return true;
@@ -196,7 +193,6 @@ function maySetKey(line: ScannedLine, key: string): boolean {
   return assignedNames.some((name) => name === undefined || name === key);
 }
 
-/** Returns the reason why the line cannot be edited, or undefined if it is a plain assignment. */
 function whyNotEditable(line: ScannedLine, key: string): string | undefined {
   const { raw = "" } = assignmentWord(line) ?? {};
   const expandable = line.code.replace(QUOTED_STRING, (quoted) => (quoted.startsWith("'") ? "" : quoted));
@@ -212,7 +208,7 @@ function whyNotEditable(line: ScannedLine, key: string): string | undefined {
   return undefined;
 }
 
-/** Returns the line's only word, not counting a leading `export`. Returns undefined if the line has more. */
+/** Returns the line's only word, ignoring a leading `export`. Returns undefined if the line has several words. */
 function assignmentWord(line: ScannedLine): Token | undefined {
   const [first, second] = line.tokens;
   if (line.tokens.length === 1) return first;
@@ -257,7 +253,7 @@ function scanLines(text: string): ScannedLine[] {
   return lines;
 }
 
-/** Splits a line into tokens, up to a comment or an unclosed quote. The other arguments are state from earlier lines. */
+/** Splits a line into tokens, up to a comment or an unclosed quote. The other arguments describe the previous line. */
 function scanLine(line: string, open: string, previousChar: string): Pick<ScannedLine, "tokens" | "code" | "open"> {
   const tokens: Token[] = [];
   let at = open === "" || open === "\\" ? 0 : columnAfterQuote(line, open);
@@ -282,7 +278,7 @@ function columnAfterQuote(line: string, quote: string): number {
   return closingPattern.exec(line)?.[0].length ?? -1;
 }
 
-/** Returns the nesting depth after a line. It is infinite once a here-document starts, since these are not parsed. */
+/** Returns the nesting depth after a line. After a here-document starts it is infinite, as these are not parsed. */
 function depthAfter(tokens: readonly Token[], before: number): number {
   let depth = before;
   let atCommandStart = true;

@@ -48,10 +48,7 @@ function findLastValue(text: string, key: string): { written: string; from: numb
   return lastValue;
 }
 
-/**
- * Returns the last assignment of `key`, or undefined if no line assigns it.
- * @throws Refusal with the line number unless the value is on one line, and is unquoted or in one pair of quotes
- */
+/** Returns the last assignment of `key`, if any. @throws Refusal for a value with a backslash or partial quotes */
 export function systemdAssignment(text: string, key: string): Assignment | undefined {
   const lastValue = findLastValue(text, key);
   if (lastValue === undefined) return undefined;

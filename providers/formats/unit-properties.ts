@@ -3,7 +3,7 @@ import { parse } from "ini";
 
 export type UnitProperties = ReadonlyMap<string, string>;
 
-/** Keeps values exactly as printed, and ignores lines without `Name=`. If a property is repeated, the last value wins. */
+/** Parses `systemctl show`. Values are kept exactly, other lines are ignored, and the last duplicate wins. */
 export function parseUnitProperties(output: string): UnitProperties {
   // systemctl prints values literally. Quote them, or the ini parser would unescape them and cut them at `;` or `#`.
   const lines = [...output.matchAll(/^(\w+)=(.*)$/gm)].map(

@@ -1,7 +1,4 @@
-/**
- * Reads `/etc/etcd/etcd.conf`, and adds or removes members in ETCD_INITIAL_CLUSTER (`name=peerURL,…`). Only the
- * assignment that takes effect is changed. etcd does not need a restart for this edit.
- */
+/** Reads `/etc/etcd/etcd.conf`, and edits the member list in ETCD_INITIAL_CLUSTER, which needs no etcd restart. */
 import { canonicalAddress } from "../addresses.ts";
 import { mapValues } from "../collections.ts";
 import { appendItem, dropItems, effectiveAssignment, splitItems, setValue } from "../shell-assignments.ts";
@@ -22,13 +19,12 @@ export interface InitialMember {
   readonly url: string;
 }
 
-/** A member as it appears in etcd's own member list. */
 export interface NamedMember {
   readonly name: string;
   readonly peerURLs: readonly string[];
 }
 
-/** Parses the normalized host (IPv6 without brackets) and the port. Returns undefined if the text is not a URL. */
+/** Parses a URL's normalized host (IPv6 without brackets) and port. Returns undefined for an invalid URL. */
 export function hostAndPort(url: string): { host: string; port: string } | undefined {
   const match = /^(?:[a-z][a-z0-9+.-]*:\/\/)?(?:\[([0-9a-f:.]+)\]|([^\s:/?#@[\]]+))(?::(\d+))?(?:[/?#]\S*)?$/i.exec(
     url,
@@ -37,10 +33,7 @@ export function hostAndPort(url: string): { host: string; port: string } | undef
   return host === undefined ? undefined : { host: canonicalAddress(host), port: match?.[3] ?? "" };
 }
 
-/**
- * Returns the entries of ETCD_INITIAL_CLUSTER in file order, or an empty list if it is not set.
- * @throws Refusal with the line number if an entry is not `name=url`
- */
+/** Returns the entries of ETCD_INITIAL_CLUSTER, or none if unset. @throws Refusal if one is not `name=url` */
 export function parseInitialCluster(conf: string, reader: ConfReader = "shell"): InitialMember[] {
   const assignment = confReaders[reader](conf, CLUSTER_KEY);
   return splitItems(assignment?.value ?? "").map((item) => parseInitialMember(item, assignment?.line ?? 0));
@@ -96,7 +89,7 @@ export function parseOwnMember(conf: string): NamedMember {
   return { name: requiredValue("ETCD_NAME"), peerURLs: splitItems(requiredValue("ETCD_INITIAL_ADVERTISE_PEER_URLS")) };
 }
 
-/** Edits a master's etcd.conf so that it joins `others` as a new member. @throws Refusal as `dropMember` does */
+/** Edits a master's etcd.conf so that it joins the cluster of `otherMembers`. @throws Refusal for an unsafe edit */
 export const confForJoining = (conf: string, others: readonly NamedMember[]): string =>
   setValue(
     setValue(conf, CLUSTER_KEY, [...others, parseOwnMember(conf)].flatMap(formatEntries).join(",")),
@@ -104,7 +97,7 @@ export const confForJoining = (conf: string, others: readonly NamedMember[]): st
     "existing",
   );
 
-/** Appends a member to ETCD_INITIAL_CLUSTER, unless that is unset or lists it. @throws Refusal as `dropMember` does */
+/** Appends a member to ETCD_INITIAL_CLUSTER if the variable is set and lacks it. @throws Refusal for an unsafe edit */
 export function addInitialMember(conf: string, member: NamedMember, reader: ConfReader): string {
   const assignment = confReaders[reader](conf, CLUSTER_KEY);
   if (assignment === undefined || parseInitialCluster(conf, reader).some(({ name }) => name === member.name))
@@ -112,7 +105,7 @@ export function addInitialMember(conf: string, member: NamedMember, reader: Conf
   return appendItem(conf, assignment, formatEntries(member).join(","));
 }
 
-/** Formats a member as `name=url` entries. They are validated, since they come from hosts and a shell executes them. */
+/** Formats a member as `name=url` entries. The values come from hosts and a shell reads them, so they are checked. */
 const formatEntries = ({ name, peerURLs }: NamedMember): string[] =>
   peerURLs.map((url) => {
     if (/^[\w.-]+$/.test(name) && /^https?:\/\/[\w.:[\]-]+\/?$/.test(url)) return `${name}=${url}`;

@@ -36,28 +36,27 @@ export interface EndpointStatus {
 /** One element of `endpoint hashkv -w json` (etcd 3.3 and later). */
 export interface EndpointHash {
   readonly endpoint: string;
-  /** The member id in hex. */
   readonly memberId: string;
-  /** The member's newest revision, as a decimal number. */
+  /** The newest revision of the member's key-value store, as a decimal number. */
   readonly revision: string;
   /** The hash of the data between the last compaction and the requested revision, as a decimal number. */
   readonly hash: string;
-  /** The revision of the last compaction, or "-1" if there was none. Hashes are comparable only if this is equal. */
+  /** The revision of the last compaction, or "-1". Two members' hashes are comparable only at the same compaction. */
   readonly compactRevision: string;
 }
 
-/** One line of v3 `endpoint health`. */
+/** One line of the output of `etcdctl endpoint health` (API v3). */
 export interface EndpointHealth {
   readonly endpoint: string;
   readonly healthy: boolean;
   readonly detail: string;
 }
 
-/** The output of `snapshot status`. `size` is as printed: bytes in JSON, rounded ("25 MB") in the simple format. */
+/** The output of `etcdctl snapshot status`. `size` is in bytes in JSON, and rounded ("25 MB") otherwise. */
 export interface SnapshotStatus {
   /** The snapshot's hash in lower-case hex. */
   readonly hash: string;
-  /** The revision as a decimal number. */
+  /** The etcd revision at which the snapshot was taken, as a decimal number. */
   readonly revision: string;
   readonly keys: number;
   readonly size: string;
@@ -163,10 +162,7 @@ export function parseHashKv(json: string): EndpointHash[] {
   });
 }
 
-/**
- * Parses v3 `endpoint health` from stdout and stderr combined, because etcdctl 3.2 to 3.4 prints it on stderr. Log
- * lines are ignored. An endpoint that has no line must be treated as unhealthy.
- */
+/** Parses v3 `endpoint health`, which etcdctl prints on stderr. Treat an endpoint without a line as unhealthy. */
 export function parseHealth(output: string): EndpointHealth[] {
   return trimmedLines(output).flatMap((line) => {
     const [, endpoint, state, detail = ""] = /^(\S+) is (healthy|unhealthy): ?(.*)$/.exec(line) ?? [];
@@ -219,11 +215,11 @@ export function parseKeyCount(stdout: string): { revision: string; count: number
 /** Finds the line with a JSON list in output that may also contain warnings. Returns "[]" if there is none. */
 export const findJsonList = (output: string): string => output.split("\n").find((line) => line.startsWith("[")) ?? "[]";
 
-/** Checks whether etcdctl or the etcd server lacks the command. etcdctl 3.2 prints its help in that case. */
+/** Checks whether the output shows that etcdctl or etcd lacks a command. etcdctl 3.2 prints its help then. */
 export const isUnsupportedCommand = (output: string): boolean =>
   /unknown (?:command|flag)|Endpoint related commands|code = Unimplemented|unknown (?:method|service)/i.test(output);
 
-/** Finds why etcdctl failed: its last error, or else its last line that is not part of the JSON log. */
+/** Extracts the reason why etcdctl failed: its last `Error` line, or else its last line that is not JSON. */
 export function findEtcdctlError(output: string): string {
   const lines = output.split("\n").filter((line) => line.trim() !== "" && !/^(?:[[{]|null$)/.test(line));
   const reason = lines.findLast((line) => line.startsWith("Error")) ?? lines.at(-1) ?? "no answer";

@@ -18,7 +18,7 @@ export function livenessEndpoints(yaml: string): string[] {
   });
 }
 
-/** Returns the words of the liveness probe's command. A shell command (`sh -c "etcdctl …"`) is split at whitespace. */
+/** Returns the words of the command of etcd's liveness probe. A shell command (`sh -c "…"`) is split at spaces. */
 const livenessCommand = memoizeRecent(16, (yaml): readonly string[] => {
   const containers = arrayOrEmpty(propertyOf(propertyOf(parseManifest(yaml), "spec"), "containers"));
   const etcdContainer = containers.find((container) => propertyOf(container, "name") === "etcd") ?? containers[0];

@@ -1,4 +1,4 @@
-/** Works out which `bind` addresses lead to which backend and listen sections. */
+/** Finds which of haproxy's `bind` addresses send clients to which backend and listen sections. */
 import { type HostIdentity, bracketIpv6, canonicalAddress } from "../addresses.ts";
 import { groupBy } from "../collections.ts";
 import { escapeControls } from "../text/quote.ts";
@@ -8,7 +8,6 @@ import { addressPart, portPart, serversOfHost } from "./servers.ts";
 
 /** One address that haproxy listens on. */
 export interface Bind {
-  /** The path of the configuration file that declares this address. */
   readonly file: string;
   readonly section: string;
   /** The 1-based line number. */
@@ -20,9 +19,8 @@ export interface Bind {
 }
 
 /**
- * Returns the TCP addresses through which clients reach the hosts, in file order. These belong to listen sections that
- * contain a host's server, and to sections that lead to one by `default_backend` (also inherited from `defaults`) or by
- * `use_backend` with a literal name. @throws Refusal as `serversOfHost` does
+ * Returns the TCP addresses at which haproxy accepts clients for the hosts, in file order. It follows listen sections,
+ * `default_backend` (also from `defaults`) and literal `use_backend`. @throws Refusal for an ambiguous server line
  */
 export const bindsFor = (config: HaproxyConfig, hosts: readonly HostIdentity[]): Bind[] =>
   linesLeadingTo(config, hosts).flatMap(parseBinds);
@@ -31,7 +29,7 @@ export const allBinds = ({ lines }: HaproxyConfig): Bind[] => lines.flatMap(pars
 
 export const bindsEveryAddress = ({ address }: Bind): boolean => /^(?:\*|[0.:]*)$/.test(address);
 
-/** Checks whether a request to `host:port` arrives at this bind. Names are not resolved through DNS. */
+/** Checks whether a request to the endpoint (`host:port`) arrives at this bind address. DNS is not consulted. */
 export const isBoundAt = (bind: Bind, endpoint: string): boolean =>
   bind.port === portPart(endpoint) &&
   (bindsEveryAddress(bind) || canonicalAddress(bind.address) === canonicalAddress(addressPart(endpoint)));
@@ -40,7 +38,7 @@ export const isBoundAt = (bind: Bind, endpoint: string): boolean =>
 export const describeBind = ({ address, port, file, line }: Bind): string =>
   `${escapeControls(bracketIpv6(address))}:${port ?? ""} in ${file} line ${line}`;
 
-/** Returns the TLS server names (SNI) that appear in the conditions of the frontends leading to the hosts. */
+/** Returns the TLS server names (SNI) that haproxy tests for in the frontends that send clients to the hosts. */
 export function sniNamesFor(config: HaproxyConfig, hosts: readonly HostIdentity[]): string[] {
   const lines = linesLeadingTo(config, hosts);
   const sectionsWithBinds = new Set(lines.filter((line) => parseBinds(line).length > 0).map(({ section }) => section));
@@ -52,7 +50,6 @@ export function sniNamesFor(config: HaproxyConfig, hosts: readonly HostIdentity[
   return [...new Set(names)];
 }
 
-/** Returns the lines of the frontend and listen sections through which clients reach the hosts. */
 function linesLeadingTo({ lines, servers }: HaproxyConfig, hosts: readonly HostIdentity[]): ConfigLine[] {
   const hostSections = new Set(hosts.flatMap((host) => serversOfHost(servers, host)).map(({ section }) => section));
   const names = new Set([...hostSections].map(({ name }) => name));
@@ -64,7 +61,7 @@ function linesLeadingTo({ lines, servers }: HaproxyConfig, hosts: readonly HostI
   return lines.filter(({ section }) => frontends.has(section));
 }
 
-/** Returns a function that lists the ports at which clients reach a section. Ports and backends must be literal. */
+/** Returns a function that lists the ports at which clients reach a haproxy section. Only literal values count. */
 export function clientPorts(lines: readonly ConfigLine[]): (section: ConfigSection) => number[] {
   let ports: Map<ConfigSection | string, Set<number | undefined>> | undefined;
   return (section) => {
@@ -74,7 +71,7 @@ export function clientPorts(lines: readonly ConfigLine[]): (section: ConfigSecti
   };
 }
 
-/** Maps each section object to the ports it binds, and each backend name to the ports of the frontends that use it. */
+/** Maps each haproxy section to the ports that it binds, and each backend name to the ports of its frontends. */
 function portsBySection(lines: readonly ConfigLine[]): Map<ConfigSection | string, Set<number | undefined>> {
   const bindLines = groupBy(
     lines.filter((line) => parseBinds(line).length > 0),

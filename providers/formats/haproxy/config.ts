@@ -15,12 +15,12 @@ export class HaproxyConfig<T extends ConfigFile = ConfigFile> {
     return (this.#lines ??= parseConfigLines(this.files));
   }
 
-  /** All `server` lines in file order. @throws Refusal on every access if one has an open quote or no address */
+  /** All `server` lines in file order. @throws Refusal if a server line has an unclosed quote or no address */
   get servers(): readonly ServerLine[] {
     return (this.#servers ??= serverLines(this.lines));
   }
 
-  /** Returns a configuration with each file's text replaced. Whatever is unchanged is returned as the same object. */
+  /** Returns a configuration with each file's text replaced. Unchanged files and configurations are not copied. */
   withTexts(textOf: (file: ConfigFile) => string): HaproxyConfig {
     const files = this.files.map((file): ConfigFile => {
       const text = textOf(file);

@@ -29,7 +29,7 @@ export interface ServerFileLocation extends ServerLocation {
 export interface ServerFileEntry extends ServerEntry {
   readonly file: string;
   readonly port: number | undefined;
-  /** The ports that clients connect to, which a server without its own port uses too. Empty if they are unknown. */
+  /** The frontend ports that clients connect to. A server without a port is contacted on these. Empty if unknown. */
   readonly clientPorts: readonly number[];
   /** Whether this program disabled the server. A server that an administrator disabled must never be enabled. */
   readonly marked: boolean;
@@ -38,13 +38,11 @@ export interface ServerFileEntry extends ServerEntry {
 }
 
 /**
- * Removes a host's `server` lines from every backend and listen section, and preserves everything else. Unchanged
- * files, and an unchanged configuration, are returned as the same objects. Source: OpenShift 3.11 Day Two Operations
- * Guide, "Decommissioning a master host".
- * @param acknowledged the accepted risks; `lone-server:<section name>` allows that section to be left without a server
- * @param emptiable titles of the sections to which that risk applies; by default, those that only this host serves
- * @throws Refusal if a section would have no active server, another line refers to the server or sends traffic to the
- * host, or a line is ambiguous
+ * Removes a host's `server` lines from every backend and listen section, and preserves everything else. Unchanged files
+ * are not copied. Source: OpenShift 3.11 Day Two Operations Guide, "Decommissioning a master host".
+ * @param acceptedRisks the risk `lone-server:<section name>` allows that section to be left without a server
+ * @param emptiablePools the titles of the sections that may be emptied; by default, those that only this host serves
+ * @throws Refusal if a section would have no active server, another line refers to the host, or a line is ambiguous
  */
 export function dropHostServers(
   config: HaproxyConfig,
@@ -67,21 +65,20 @@ export function serverEntries({ lines, servers }: HaproxyConfig): ServerFileEntr
   return servers.map(entryBuilder(lines));
 }
 
-/** Returns one host's servers, in file order. @throws Refusal as `serversOfHost` does */
+/** Returns the haproxy servers that point to one host, in file order. @throws Refusal for an ambiguous line */
 export function hostServerEntries({ lines, servers }: HaproxyConfig, host: HostIdentity): ServerFileEntry[] {
   return serversOfHost(servers, host).map(entryBuilder(lines));
 }
 
-/** The text added to a server line to disable it. The `#` comment shows that no administrator disabled the server. */
+/** The text that is appended to a server line to disable it. The comment shows that this program added it. */
 const disabledMark = " disabled #openshift-masters";
 const isDisabledByUs = ({ line }: ServerLine): boolean => line.body.includes(disabledMark);
 
 export const withoutDisabledMark = (body: string): string => body.replace(disabledMark, "");
 
 /**
- * Adds or removes this program's `disabled` mark on a host's server lines. This drains a server through a reload when
- * the stats socket has no admin level. Removing the mark restores the original bytes. Lines that an administrator
- * disabled stay disabled.
+ * Adds or removes this program's `disabled` mark on a host's server lines, to drain them by a reload if the stats
+ * socket has no admin level. Removing the mark restores the original bytes. An administrator's `disabled` is kept.
  * @param isSelected selects some of the host's server lines, e.g. those of one port
  * @throws Refusal if a section would have no enabled server, or a line is ambiguous
  */
@@ -135,7 +132,6 @@ function withEditedLines(config: HaproxyConfig, edits: ReadonlyMap<ConfigLine, s
   return config.withTexts((file) => (editedFiles.has(file) ? editedText(file, linesIn(file), edits) : file.text));
 }
 
-/** Returns the file's text with the edits applied. Unedited lines are copied from the original text. */
 function editedText(
   { text }: ConfigFile,
   lines: readonly ConfigLine[],
@@ -160,7 +156,7 @@ function withDisabledMark(body: string): string {
   return `${body.slice(0, end)}${disabledMark}${body.slice(end)}`;
 }
 
-/** Returns the server lines for the host's API port. Lines for its other services stay enabled during API restarts. */
+/** Returns the host's server lines for its API port. Its other server lines stay enabled during API restarts. */
 export const apiLines = (config: HaproxyConfig, node: HostIdentity): ServerFileEntry[] =>
   hostServerEntries(config, node).filter((entry) => isApiLine(entry, node));
 

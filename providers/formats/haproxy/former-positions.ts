@@ -8,25 +8,25 @@ import { Refusal } from "../text/refusal.ts";
 import { type ConfigLine, configLineAt } from "./lines.ts";
 import { type ServerLine, lineLocation } from "./servers.ts";
 
-/** A haproxy section in two versions: as recorded while it listed the host (`lines`), and as it is now (`present`). */
+/** A haproxy section in two versions: as saved before the host was removed (`lines`), and as it is now. */
 export interface RecordedSection {
   readonly path: string;
   readonly lines: readonly ConfigLine[];
-  /** The recorded lines after which the original file may have had further lines that were not recorded. */
+  /** The saved lines after which the original file may have had more lines. Only part of a section is saved. */
   readonly gaps: ReadonlySet<ConfigLine>;
-  /** The host's server lines among the recorded lines. */
+  /** The host's server lines in the saved version of the section. */
   readonly servers: readonly ServerLine[];
-  /** The section's current lines. Empty if the section no longer exists. */
+  /** The section's lines in the current file. Empty if the section no longer exists. */
   readonly present: readonly ConfigLine[];
 }
 
-/** A recorded server that is missing from its section. If its name is now taken, `name` and `body` use a new name. */
+/** A saved server that its section now lacks. If another server took its name, `name` and `body` use a new name. */
 export interface MissingServer extends ServerLine {
   /** The text of the server line to restore. */
   readonly body: string;
 }
 
-/** A server to restore. `put` is its new server line, which is inserted after the existing line `anchor`. */
+/** A server to restore. `put` is its new server line, and `anchor` is the existing line that will precede it. */
 export interface RestoredLine {
   readonly server: ServerLine;
   readonly put: ConfigLine;
@@ -39,11 +39,9 @@ export function lineIdentity(line: ConfigLine): string {
 }
 
 /**
- * Finds a position for each missing server: after the nearest preceding line that still exists, or else before the
- * nearest following line, or else after the section's last server.
- * @param fileLines all lines of the section's file
- * @param keyOf maps a current line to the `lineIdentity` of its recorded version
- * @throws Refusal if the position is between `.if` and `.endif`
+ * Finds where to insert each missing server line: after the nearest preceding line that still exists, or else before
+ * the nearest following line, or else after the last server. @throws Refusal if that is between `.if` and `.endif`
+ * @param keyOf maps a line of the current file to the `lineIdentity` of its saved version
  */
 export function placeMissingServers(
   section: RecordedSection,
@@ -66,10 +64,10 @@ export function placeMissingServers(
   });
 }
 
-/** A sentinel line, appended to the recorded and the current section so that their ends are aligned. */
+/** A sentinel line. It is appended to the saved and the current version of a section, so that their ends match. */
 const SECTION_END = "\n";
 
-/** Finds each recorded line in the current section. The section header is skipped, as it indicates no position. */
+/** Finds each saved line in the current section. The header is skipped, as it does not show where a server was. */
 function matchCurrentLines(
   { lines, gaps, present }: RecordedSection,
   missing: readonly ServerLine[],
@@ -104,7 +102,7 @@ function keyByAddress(
   };
 }
 
-/** Returns the current line after which the recorded line at index `at` is inserted. */
+/** Returns the line of the current file after which to insert the saved line with the given index. */
 function insertionAnchor(
   at: number,
   currentLines: readonly (ConfigLine | undefined)[],

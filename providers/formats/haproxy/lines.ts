@@ -13,9 +13,9 @@ export interface ConfigLine extends TextLine {
   readonly section: ConfigSection;
   /** Whether the line is between `.if` and `.endif`, so that haproxy decides at startup whether to use it. */
   readonly conditional: boolean;
-  /** The first word, or "" if the line has none. */
+  /** The line's first word, or "" if the line has none. */
   readonly keyword: string;
-  /** The words with quotes and escapes removed. Use `haproxyWords` to get their positions. */
+  /** The line's words, with quotes and escapes removed. Use `haproxyWords` to get their offsets. */
   readonly words: readonly string[];
   /** Whether the line has an unclosed quote. haproxy rejects such a file, and `words` is unreliable. */
   readonly hasOpenQuote: boolean;
@@ -26,7 +26,7 @@ export interface ConfigSection {
   readonly kind: string;
   readonly name: string;
   readonly title: string;
-  /** The 0-based index among sections with the same title in all files. haproxy 1.5 only warns about duplicates. */
+  /** Numbers the sections that have the same title, from 0. haproxy 1.5 only warns about such duplicates. */
   readonly occurrence: number;
   /** The `defaults` section from which this section inherits its settings. */
   readonly defaults: ConfigSection | undefined;
@@ -65,7 +65,7 @@ export function parseConfigLines(files: readonly ConfigFile[]): ConfigLine[] {
 
 type LinePosition = Pick<ConfigLine, "file" | "number" | "section">;
 
-/** A line that is split into words on each access. With 20,000 lines, storing the words is slower than that. */
+/** A line that is split into words on each access. In a file of 20,000 lines, that is faster than storing them. */
 class ParsedLine implements ConfigLine {
   readonly body: string;
   readonly eol: string;
@@ -100,11 +100,10 @@ class ParsedLine implements ConfigLine {
   }
 }
 
-/** Parses a single line as if it were at the given position. */
 export const configLineAt = (line: TextLine, position: LinePosition): ConfigLine =>
   new ParsedLine(line.body, line.eol, position, keywordOf(line.body), false);
 
-/** Returns a parser for section headers. A section inherits the `defaults` named after `from`, or else the latest. */
+/** Returns a parser for section headers. A section inherits the `defaults` that `from` names, or else the latest. */
 function sectionParser(): (words: readonly string[]) => ConfigSection {
   const titleCounts = new Map<string, number>();
   const namedDefaults = new Map<string, ConfigSection>();

@@ -52,7 +52,7 @@ function serversInCalls(text: string): string[] {
   return [...calls].map(([, fetched, converted]) => fetched ?? converted ?? "");
 }
 
-/** Returns the values that a haproxy ACL compares a fetch with, as in `acl x srv_name m1 m2` or `{ srv_id 3 }`. */
+/** Returns the values that an ACL compares with, e.g. `m1` and `m2` in `acl x srv_name m1 m2`. */
 function comparedValues(words: readonly string[], fetchName: string): string[] {
   return words.flatMap((word, at) => {
     if (word !== fetchName && !word.startsWith(`${fetchName},`)) return [];
@@ -61,7 +61,7 @@ function comparedValues(words: readonly string[], fetchName: string): string[] {
   });
 }
 
-/** Returns the server ids that a line tests, as in `acl x srv_id 3`. A range or `gt 2` gives `[undefined]`. */
+/** Returns the server ids that a line tests, as in `acl x srv_id 3`. For a range or `gt 2`, returns `[undefined]`. */
 export function testedServerIds(line: ConfigLine): (number | undefined)[] {
   if (!line.body.includes("srv_id")) return [];
   const operands = comparedValues(line.words, "srv_id");

@@ -13,8 +13,8 @@ import { haproxyWordValues, haproxyWords } from "./tokens.ts";
 const serverSpecificOption = /^(?:id|cookie|addr|agent-addr|track|redir|verifyhost|disabled)$/;
 
 /**
- * Adds the host to each API pool that contains all of the `others`, after the last of their lines. The first address of
- * each host must be its declared address. @throws Refusal if the new line cannot be derived with certainty
+ * Adds a server line for the host to each API pool that contains all the other masters, after their last line. Each
+ * host's first address must be its declared address. @throws Refusal if no existing line is safe to copy
  */
 export function addHostServers(
   config: HaproxyConfig,
@@ -50,7 +50,7 @@ export function addHostServers(
 
 const manualFixHint = "add its server line by hand, and reload haproxy";
 
-/** Another master's server line, which is copied to create the new line. `of` is the master that it points to. */
+/** Another master's server line, copied to create the new master's line. `of` is the other master. */
 interface ModelLine {
   readonly server: ServerLine;
   readonly of: HostIdentity;
@@ -83,7 +83,7 @@ function requireUsableModel(poolModels: readonly ModelLine[], { server, of }: Mo
     throw refusal(`reaches ${of.name} by another address than the declared one`);
 }
 
-/** Builds the host's server line with the model line's spacing, port and options. Its address avoids DNS lookups. */
+/** Builds the host's server line by copying another line's spacing, port and options. It uses an address, not DNS. */
 function lineFromModel({ server, of }: ModelLine, host: HostIdentity, pool: readonly ServerLine[]): string {
   const body = withoutDisabledMark(server.line.body);
   const { words } = haproxyWords(body);
@@ -98,7 +98,7 @@ function lineFromModel({ server, of }: ModelLine, host: HostIdentity, pool: read
   ].join("");
 }
 
-/** Picks an unused server name in the style of the name `model`: either the host's name, or the next free number. */
+/** Picks an unused server name in the style of another server's name: the host's name, or the next free number. */
 export function freeServerName(
   model: string,
   of: HostIdentity,

@@ -5,10 +5,7 @@ import type { HaproxyConfig } from "./config.ts";
 import type { ConfigLine } from "./lines.ts";
 import { type ServerLine, addressPart, lineRefusal } from "./servers.ts";
 
-/**
- * Refuses if haproxy would still contact the host after its server lines are removed: through a `server-template`,
- * `dispatch` or `set-dst`, or through the health check of a remaining server.
- */
+/** Refuses if a `server-template`, `dispatch`, `set-dst` or another server's health check still uses the host. */
 export function refuseOtherRoutes(
   lines: readonly ConfigLine[],
   leaving: readonly ServerLine[],

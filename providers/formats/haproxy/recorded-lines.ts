@@ -1,4 +1,4 @@
-/** Records enough of haproxy's configuration in the Pulumi state to restore a removed server line, but no secrets. */
+/** Saves enough of haproxy's configuration in the Pulumi state to restore a removed server line, but no secrets. */
 import { hash } from "node:crypto";
 import type { HostIdentity } from "../addresses.ts";
 import { groupBy } from "../collections.ts";
@@ -30,16 +30,16 @@ import {
 import { haproxyWords } from "./tokens.ts";
 
 /**
- * The recorded lines of the sections in which the hosts have servers. The key is `<path> <section title>`, plus ` #2`
- * for a repeated title. The value is the lines, joined by newlines. Server lines are stored as they are. Nearby lines
- * are stored as `~` and four hex digits of their hash, which is enough to find them but not to guess a secret.
+ * The saved lines of the haproxy sections that list the hosts, joined by newlines and keyed by `<path> <section title>`
+ * (plus ` #2` for a repeated title). Server lines are saved as text. A nearby line is saved as `~` and four hex digits
+ * of its hash, which is enough to find it but not to guess a secret.
  */
 export type RecordedLines = Readonly<Record<string, string>>;
 
-/** The number of lines that are recorded above and below each server line. */
+/** The number of neighboring lines that are saved above and below each server line. */
 const CONTEXT_LINES = 3;
 
-/** Records the hosts' server lines and nearby lines, deterministically. @throws Refusal as `serversOfHost` does */
+/** Returns the hosts' server lines and their neighbors, to be saved. @throws Refusal for an ambiguous line */
 export function recordServerLines({ lines, servers }: HaproxyConfig, hosts: readonly HostIdentity[]): RecordedLines {
   const hostSections = new Set(hosts.flatMap((host) => serversOfHost(servers, host)).map(({ section }) => section));
   const hashLine = lineHasher();
@@ -51,11 +51,9 @@ export function recordServerLines({ lines, servers }: HaproxyConfig, hosts: read
 }
 
 /**
- * Restores a host's missing server lines at their former positions, with the line ending of their neighbors. A line
- * that is recorded only as a hash cannot be restored. If another host now has the server's name, the next free name is
- * used. If nothing is missing, the same configuration object is returned.
- * @throws Refusal if the section no longer exists, another server has the line's `id` or `cookie`, or the position is
- * now between `.if` and `.endif`
+ * Restores a host's missing server lines at their former positions, unless they were saved only as a hash. If another
+ * host took a server's name, the next free name is used. If nothing is missing, `config` itself is returned.
+ * @throws Refusal if the section is gone, another server has the line's `id` or `cookie`, or the position is in `.if`
  */
 export function restoreHostServers(
   config: HaproxyConfig,
@@ -127,7 +125,7 @@ function findMissingServers(
     .filter((server) => !present.some((entry) => entry.name === server.name || entry.address === server.address))
     .map((server) => {
       const isRenamed = namesOfOthers.has(server.name);
-      // Servers may share a `cookie` on purpose. But if another host took this server's name, the cookie is its own.
+      // Servers may share a `cookie` on purpose. But a host that took this server's name needs another cookie.
       refuseSharedOptions(server, others, isRenamed ? ["id", "cookie"] : ["id"], host);
       const { body } = server.line;
       if (!isRenamed) return { ...server, body };
@@ -183,7 +181,7 @@ function sectionsByTitle(lines: readonly ConfigLine[]): Map<string, ConfigLine[]
   );
 }
 
-/** Returns a section's lines in recorded form. A server that this program disabled is recorded as enabled. */
+/** Converts a section's lines to the form that is saved. A server that this program disabled is saved as enabled. */
 function recordSection(section: readonly ConfigLine[], hashLine: (body: string) => string): string[] {
   const isNearServer = new Uint8Array(section.length);
   section.forEach((line, at) => {
@@ -197,7 +195,7 @@ function recordSection(section: readonly ConfigLine[], hashLine: (body: string) 
 const isServer = (line: ConfigLine): boolean => line.keyword === "server";
 const isStoredAsText = (line: ConfigLine): boolean => isServer(line) && maskLine(line.body) === line.body;
 
-/** Returns a function that hashes a line to e.g. `~3f0a`. It caches, since a line may repeat thousands of times. */
+/** Returns a function that hashes a line, e.g. to `~3f0a`. Hashes are cached, as lines repeat thousands of times. */
 function lineHasher(): (body: string) => string {
   const cache = new Map<string, string>();
   return (body) => {
@@ -207,7 +205,7 @@ function lineHasher(): (body: string) => string {
   };
 }
 
-/** Parses a recorded section. Its real line numbers are unknown, so error messages say that a line is a recorded one. */
+/** Parses a saved section. Its real line numbers are unknown, so messages say that the line is from a saved copy. */
 function parseRecordedSection(
   of: string,
   text: string,
@@ -221,8 +219,8 @@ function parseRecordedSection(
 }
 
 /**
- * Finds the recorded lines after which lines may have been left out, as only three lines on each side of a server are
- * recorded. A server line with a secret is stored as a hash too, so more than six hashes may appear in a row.
+ * Finds the saved lines that may be followed by unsaved lines, since only three lines are saved on each side of a
+ * server. A server line with a secret is saved as a hash too, so more than six hashes may appear in a row.
  */
 function findGaps(lines: readonly ConfigLine[]): Set<ConfigLine> {
   const gaps = new Set<ConfigLine>();

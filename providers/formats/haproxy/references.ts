@@ -5,10 +5,7 @@ import type { ConfigLine } from "./lines.ts";
 import { mentionedServers, staleServerIds, testedServerIds } from "./mentions.ts";
 import { type ServerLine, bySection, lineLocation, lineRefusal, relativeLocation } from "./servers.ts";
 
-/**
- * Refuses if another line refers to a leaving server by name or id. Without that server, haproxy would fail to start,
- * or a rule would silently change its meaning.
- */
+/** Refuses if another line refers to a leaving server by name or id. haproxy would fail or change its behavior. */
 export function refuseReferences(
   lines: readonly ConfigLine[],
   servers: readonly ServerLine[],

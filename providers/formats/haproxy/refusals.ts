@@ -3,7 +3,7 @@ import type { RefusalCode } from "../text/refusal-codes.ts";
 import { Refusal } from "../text/refusal.ts";
 import { type ServerLine, bySection, lineLocation, lineRefusal, optionsOf, sectionKey } from "./servers.ts";
 
-/** Refuses if a line cannot be edited on its own, because it is conditional or ends with a backslash. */
+/** Refuses if a server line cannot be edited safely, because it is inside `.if` or ends with a backslash. */
 export function refuseUneditable(servers: readonly ServerLine[], host: HostIdentity): void {
   for (const { line } of servers) {
     const refusal = (code: RefusalCode, reason: string): Refusal =>
@@ -18,9 +18,8 @@ export function refuseUneditable(servers: readonly ServerLine[], host: HostIdent
 export const loneServerRisk = (pool: string): string => `lone-server:${pool}`;
 
 /**
- * Refuses if a section would lose its last server that takes traffic. Disabled, backup and weight-0 servers do not
- * count. Nor does a `server-template`, because its servers come from DNS.
- * @param emptiable titles of the sections that `lone-server` may empty; by default, those that only this host serves
+ * Refuses if a section would lose its last active server. Disabled, backup, weight-0 and DNS template servers are
+ * inactive. @param emptiablePools the sections that may be emptied; by default, those that only this host serves
  */
 export function refuseEmptyPool(
   servers: readonly ServerLine[],
@@ -71,7 +70,6 @@ function affectedSections(
 
 const takesTraffic = (server: ServerLine): boolean => !server.disabled && !isWeightless(server);
 
-/** A server with `weight 0` takes no new traffic. */
 export function isWeightless(server: ServerLine): boolean {
   const options = optionsOf(server);
   const weightIndex = options.indexOf("weight");

@@ -4,14 +4,13 @@ import type { RefusalCode } from "../text/refusal-codes.ts";
 import { Refusal } from "../text/refusal.ts";
 import type { ConfigLine, ConfigSection } from "./lines.ts";
 
-/** A `server` line of a `backend` or `listen` section. */
 export interface ServerLine {
   readonly line: ConfigLine;
   readonly section: ConfigSection;
   readonly name: string;
   /** The address without quotes: `192.168.55.12:8443`, `[fd00::12]:8443`, `ipv4@master-1.example.com:8443`. */
   readonly address: string;
-  /** The address without its family prefix, brackets and port. Empty for a socket. */
+  /** The address without its family prefix, brackets and port. Empty for a Unix socket. */
   readonly machine: string;
   /** Whether the server is disabled, by its own `disabled` option or by an earlier `default-server` line. */
   readonly disabled: boolean;
@@ -21,7 +20,7 @@ const FAMILY_PREFIX = /^(?:stream\+|dgram\+)?(?:ipv[46]|(?:mp)?tcp[46]?|udp[46]?
 /** Server options that take the next word as their value. In `cookie disabled`, `disabled` is only a cookie value. */
 const OPTION_WITH_VALUE =
   /^(?:cookie|track|redir|name|sni|id|observe|on-error|on-marked-down|on-marked-up|agent-send|namespace)$/;
-/** The server names that openshift-ansible (roles/openshift_loadbalancer) generates. They give a position, not a host. */
+/** Matches the server names that openshift-ansible generates (master0, …). The number does not identify a host. */
 const DEFAULT_SERVER_NAME = /^master\d+$/;
 
 /** Parses all `server` lines in file order. @throws Refusal if one has an unclosed quote or no address */
@@ -71,7 +70,7 @@ export function relativeLocation(from: ConfigLine, { file, number }: ConfigLine)
   return file.path === from.file.path ? `line ${number}` : `${file.path} line ${number}`;
 }
 
-/** Returns a key that is unique among the sections of all files. */
+/** Returns a key that identifies a section uniquely, across all of haproxy's configuration files. */
 export function sectionKey(section: ConfigSection): string {
   return `${section.title}\n${section.occurrence}`;
 }
@@ -79,10 +78,10 @@ export function sectionKey(section: ConfigSection): string {
 export const bySection = (servers: readonly ServerLine[]): Map<string, ServerLine[]> =>
   groupBy(servers, ({ section }) => sectionKey(section));
 
-/** Returns the words after the server's name and address. */
+/** Returns a server line's options, which are the words after its name and address. */
 export const optionsOf = ({ line }: ServerLine): string[] => line.words.slice(3);
 
-/** Checks whether the options, which start at index `from`, disable a server. The last `enabled` or `disabled` wins. */
+/** Checks whether the words from index `from` on disable a server. The last `enabled` or `disabled` wins. */
 function isDisabled(words: readonly string[], inherited: boolean, from: number): boolean {
   for (let at = words.length - 1; at >= from; at--) {
     if (words[at] === "enabled") return false;
@@ -108,7 +107,7 @@ export function portPart(addressText: string): number | undefined {
 }
 
 /**
- * Finds the host's server lines by address, or by server name unless the line has another machine's IP address.
+ * Finds the host's server lines by address. A line with the host's name counts too, unless it has another IP address.
  * @throws Refusal if name and address contradict each other, or an address comes from an environment variable
  */
 export function serversOfHost(servers: readonly ServerLine[], host: HostIdentity): ServerLine[] {
@@ -145,7 +144,7 @@ function refuseContradictions(
   }
 }
 
-/** Refuses if an API pool lacks the host but has an address from an environment variable, which may be the host's. */
+/** Refuses if an API pool seems to lack the host but has a `$VARIABLE` as an address, which may be the host's. */
 function refuseEnvAddresses(
   servers: readonly ServerLine[],
   matching: ReadonlySet<ServerLine>,

@@ -5,7 +5,7 @@ export interface ServerStats {
   readonly backend: string;
   readonly server: string;
   readonly status: string;
-  /** The number of open sessions (`scur`). */
+  /** The number of open connections to the server (column `scur`). */
   readonly sessions: number;
   /** The result of the last health check, e.g. `L4OK`. It is `INI` before the first result, and "" without checks. */
   readonly check: string;

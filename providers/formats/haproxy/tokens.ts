@@ -18,7 +18,6 @@ const ESCAPE_SEQUENCES: Record<string, string> = {
   t: "\t",
 };
 
-/** Returns the first word of a line, or "" if the line has none. */
 export function keywordOf(body: string): string {
   let start = 0;
   while (start < body.length && isSpace(body.charCodeAt(start))) start++;
@@ -29,7 +28,7 @@ export function keywordOf(body: string): string {
     : body.slice(start, end);
 }
 
-/** Matches the character codes of both quotes, the backslash and `#`. */
+/** Checks whether a character code is a single quote, a double quote, a backslash or `#`. */
 const isSpecial = (code: number): boolean => code === 34 || code === 39 || code === 92 || code === 35;
 
 /** Splits a line as haproxy does. A `#` outside quotes starts a comment, even in the middle of a word. */

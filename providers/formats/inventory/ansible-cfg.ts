@@ -7,7 +7,7 @@ import { Refusal } from "../text/refusal.ts";
 
 const inventoryPathHint = "name a file or folder in openshift-masters:inventory.path";
 
-/** Returns `inventory` in `[defaults]`, if set. @throws Refusal if the file is invalid or has no single inventory */
+/** Returns the inventory path that ansible.cfg sets, if any. @throws Refusal for an invalid file or several paths */
 export function parseInventoryOption(text: string, path: string): string | undefined {
   const inventoryOptions = parseCfgOptions(text, path).filter(({ key }) => key === "inventory");
   const inDefaults = inventoryOptions.filter(({ section }) => section === "defaults");
@@ -26,7 +26,7 @@ export function parseInventoryOption(text: string, path: string): string | undef
   return value === undefined ? undefined : singleInventory(value, path);
 }
 
-/** Each login variable, with the ansible.cfg option and the environment variable that provide its default. */
+/** Each Ansible login variable, with the ansible.cfg option and the environment variable that give its default. */
 const loginSources = [
   ["ansible_user", "defaults remote_user", "ANSIBLE_REMOTE_USER"],
   ["ansible_port", "defaults remote_port", "ANSIBLE_REMOTE_PORT"],
@@ -42,7 +42,7 @@ const variableOfOption = new Map<string, string>(loginSources.map(([variable, op
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Like `loginFromAnsibleCfg`, but reads the environment, which overrides the file. */
+/** Returns the SSH login settings from Ansible's environment variables. They override those in ansible.cfg. */
 export const loginFromEnvironment = (environment: Environment): Map<string, string> =>
   new Map(
     loginSources.flatMap(([variable, , name]): [string, string][] => {
@@ -62,7 +62,7 @@ export const expandVariables = (path: string, environment: Environment): string 
 /** Checks whether an expanded path still contains an unset variable or another user's home (`~user`). */
 export const isUnexpandedPath = (path: string): boolean => /^~[^/]|\$[\w{]/.test(path);
 
-/** Returns the login settings, keyed by inventory variable name. @throws Refusal if Ansible could not read the file */
+/** Returns the SSH login settings in ansible.cfg, keyed by Ansible variable. @throws Refusal for an invalid file */
 export const loginFromAnsibleCfg = (text: string, path: string): Map<string, string> =>
   new Map(
     parseCfgOptions(text, path).flatMap(({ section, key, value }): [string, string][] => {

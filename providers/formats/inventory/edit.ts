@@ -18,7 +18,6 @@ import { type KeptGroup, etcdOnlyGroups, groupsToKeep, verifyKeptGroups, verifyL
 import { findMoveToFront } from "./model/move-to-front.ts";
 import { restoreToYaml } from "./yaml/restore.ts";
 
-/** A host that must be listed first in a group. */
 export interface FirstOfGroup {
   readonly group: string;
   readonly host: HostIdentity;
@@ -31,14 +30,14 @@ export interface LeavingIdentity extends HostIdentity {
   readonly keeps?: readonly KeptGroup[];
 }
 
-/** The inventory names of the leaving hosts, split by whether they leave all groups, only `[etcd]`, or all but some. */
+/** The inventory names of the leaving hosts. They leave all groups (`wholly`), only `[etcd]`, or all but `keeps`. */
 export interface LeavingNames {
   readonly wholly: ReadonlySet<string>;
   readonly onlyEtcd: ReadonlySet<string>;
   readonly keeps: ReadonlyMap<string, readonly KeptGroup[]>;
 }
 
-/** Finds the leaving hosts' inventory names, and which groups each name keeps. @throws Refusal as `namesOfHost` does */
+/** Finds the leaving hosts' inventory names, and the groups that they stay in. @throws Refusal if one is ambiguous */
 export function leavingNamesIn(all: Inventories, leaving: readonly LeavingIdentity[]): LeavingNames {
   const names = { wholly: new Set<string>(), onlyEtcd: new Set<string>(), keeps: new Map<string, KeptGroup[]>() };
   for (const host of leaving)
@@ -52,7 +51,7 @@ export function leavingNamesIn(all: Inventories, leaving: readonly LeavingIdenti
 
 export interface InventoryEdit {
   readonly text: string;
-  /** Whether a leaving host was removed from the text. */
+  /** Whether the edit removed a leaving host from this inventory file. */
   readonly dropped: boolean;
   /** The hosts that were moved to the front of a group. */
   readonly moved: readonly FirstOfGroup[];
@@ -65,7 +64,6 @@ export interface FileEdit extends InventoryEdit {
 export interface EditedInventories {
   /** One edit for each changed file, in the order in which the files must be written. */
   readonly edits: readonly FileEdit[];
-  /** The whole inventory after the edits. */
   readonly after: Inventories;
 }
 
@@ -84,8 +82,8 @@ export function editInventory(
 }
 
 /**
- * Like `editInventory`, for several files. A file that maps a name to an address is written last, so that the next run
- * can still identify the host and complete an interrupted edit. @throws Refusal as `editInventory` does
+ * Removes hosts from an inventory of several files. Files that map a name to an address are written last, so that an
+ * interrupted edit can still identify the host. @throws Refusal as `editInventory` does
  */
 export function editInventories(
   before: Inventories,
@@ -159,7 +157,7 @@ function removeFromEtcd(before: Inventories, names: ReadonlySet<string>): Invent
   return after;
 }
 
-/** Removes a host from all groups except `groups`. @throws Refusal as `verifyKeptGroups` does */
+/** Removes a host from all groups except `groups`. @throws Refusal if it would lose one of these, or a variable */
 function keepOnlyInGroups(before: Inventories, name: string, groups: readonly KeptGroup[]): Inventories {
   const kept = groupsToKeep(before.resolved, groups);
   const groupsToLeave = new Set([...before.resolved.groups.keys()].filter((group) => !kept.has(group)));
@@ -193,11 +191,9 @@ export interface RestoredText {
 }
 
 /**
- * Restores all names of a host to the groups that it had in `previous`, except groups that already have it. A line is
- * inserted after the nearest earlier line that both files share, or else before the nearest later one, or else after
- * the group's last host. A range, flow mapping or YAML anchor is restored only if its surrounding lines are unchanged.
- * @param isWanted selects the groups to which the host may be restored
- * @throws Refusal if the position no longer exists or has changed, or a line cannot be parsed
+ * Puts a host back into the groups that it had in `formerText`, next to the lines that were its neighbors, or else at
+ * the group's end. A range, flow mapping or YAML anchor is restored only if the lines around it are unchanged.
+ * @throws Refusal if the host's former position no longer exists or has changed, or a line cannot be parsed
  */
 export function restoreNames(
   inventory: string,
@@ -221,7 +217,7 @@ export function restoreNames(
   }
 }
 
-/** Returns the `previous` YAML inventory with the host removed from the groups to which it must not be restored. */
+/** Returns the former YAML inventory, with the host removed from the groups that it must not rejoin. */
 function withoutUnwantedGroups(
   inventory: string,
   previous: string,

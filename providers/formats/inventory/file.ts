@@ -14,15 +14,14 @@ export interface InventoryFile {
   /** The hosts and groups that result from this file alone. @throws Refusal for an undeclared group or a cycle */
   readonly resolved: ResolvedInventory;
   /**
-   * Removes the names from `groups`, or from all groups by default, and preserves everything else. A range is split:
-   * `m[1:3]` without m2 becomes `m1` and `m3`, both with the range's variables. Source: OpenShift 3.11 Day Two
-   * Operations Guide, "Decommissioning a master host".
+   * Removes the named hosts from `groups` (default: all), and preserves everything else. `m[1:3]` without m2 becomes
+   * `m1` and `m3`, both with its variables. Source: OpenShift 3.11 Day Two guide, "Decommissioning a master host".
    */
   drop(names: ReadonlySet<string>, groups?: ReadonlySet<string>): { text: string; dropped: GroupLocation[] };
   toFront(move: MoveToFront): string;
 }
 
-/** @throws Refusal with the number of the line that cannot be parsed */
+/** Parses one inventory file. @throws Refusal with the number of the line that cannot be parsed */
 export function readInventory(text: string, format: InventoryFormat): InventoryFile {
   if (format === "ini") {
     const lines = readIni(text);

@@ -18,7 +18,7 @@ export function compareAnsibleOrder(a: Pick<FileText, "path">, b: Pick<FileText,
   return first && second ? Buffer.compare(first, second) : 0;
 }
 
-/** One file of an inventory. It cannot be resolved alone, because its groups may be declared in another file. */
+/** One file of an inventory. Its hosts' groups are not resolved, because they may be declared in another file. */
 export type InventoryPart = Omit<InventoryFile, "resolved"> & { readonly path: string };
 
 export interface Inventories {
@@ -30,7 +30,7 @@ export interface Inventories {
   readonly beside: VarsFiles;
 }
 
-/** @throws Refusal with the line number, and with the path if there are several files */
+/** Parses the files as one inventory. @throws Refusal with the location of a line that cannot be parsed */
 export const readInventories = (texts: readonly FileText[], varsFiles: VarsFiles = noVarsFiles): Inventories =>
   joinInventories(
     texts.map((text) => readInventoryPart(text, texts.length > 1)),
@@ -66,14 +66,11 @@ export function joinInventories(files: Inventories["files"], varsFiles: VarsFile
   };
 }
 
-/** Returns the names under which the inventory lists the host. See `namesOfHost`. */
+/** Returns the names under which the inventory lists the host: its own name or address, and any aliases. */
 export const namesInInventory = ({ inventory, resolved }: Inventories, host: HostIdentity): Set<string> =>
   namesOfHost(inventory, resolved, host);
 
-/**
- * Sorts the hosts by their order in an inventory group, and leaves out hosts that are not in the group.
- * @throws Refusal as `namesOfHost` does
- */
+/** Returns those hosts that are in an inventory group, in the group's order. @throws Refusal if one is ambiguous */
 export function hostsInGroupOrder(all: Inventories, group: string, hosts: readonly HostIdentity[]): string[] {
   const groupHosts = all.resolved.groups.get(group)?.hosts ?? [];
   return hosts

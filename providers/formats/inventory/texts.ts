@@ -16,7 +16,7 @@ export class InventoryTexts<File extends FileText = FileText> {
   readonly beside: VarsFiles;
   readonly #cache: InventoryCache;
 
-  /** @param previous an earlier instance, whose cache is reused if its files are identical */
+  /** @param oldTexts an earlier instance; its parsed result is reused if it has the same files */
   constructor(files: readonly File[], previous?: InventoryTexts, varsFiles = previous?.beside ?? noVarsFiles) {
     this.beside = varsFiles;
     this.files = files;
@@ -27,15 +27,12 @@ export class InventoryTexts<File extends FileText = FileText> {
     this.#cache = hasSameFiles ? previous.#cache : {};
   }
 
-  /** @throws Refusal as `readInventories` does */
+  /** Parses the inventory, or returns the cached result. @throws Refusal if a line cannot be parsed */
   read(): Inventories {
     return (this.#cache.read ??= readInventories(this.files, this.beside));
   }
 
-  /**
-   * Returns the inventory without these hosts. The last result is cached, because the planners and checks all request
-   * the same edit. @throws Refusal as `editInventories` does
-   */
+  /** Plans the hosts' removal. The last result is cached, as every check needs it. @throws Refusal if unsafe */
   edited(leaving: readonly LeavingIdentity[], firsts: readonly FirstOfGroup[]): EditedInventories {
     const cacheKey = JSON.stringify([leaving, firsts]);
     if (this.#cache.edit?.asked !== cacheKey)
@@ -43,7 +40,7 @@ export class InventoryTexts<File extends FileText = FileText> {
     return this.#cache.edit.made;
   }
 
-  /** Returns an instance for other files, e.g. the inventory as committed in git. The last such instance is cached. */
+  /** Returns an instance for another version of the files, e.g. the one committed in git. The last one is cached. */
   other<Other extends FileText>(files: readonly Other[]): InventoryTexts<Other> {
     const other = new InventoryTexts(files, this.#cache.other, this.beside);
     this.#cache.other = other;

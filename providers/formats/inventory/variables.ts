@@ -30,7 +30,7 @@ export const usedVariableNames: ReadonlySet<string> = new Set([
 /** A placeholder for a value that only Ansible can read, such as one encrypted with ansible-vault. */
 export const opaqueValue: VariableValue = { form: "yaml", text: "!vault" };
 
-/** Keeps only the variables that this program uses. A password is replaced by a placeholder. */
+/** Keeps only the Ansible variables that this program uses. A password is replaced by a placeholder. */
 export const usedVariables = (all: Iterable<readonly [string, VariableValue]>): Variables =>
   new Map(
     [...all]

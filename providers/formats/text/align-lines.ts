@@ -7,9 +7,8 @@ type Alignment = (number | undefined)[];
 const MAX_TABLE_SIZE = 2_000_000;
 
 /**
- * Finds each line of `before` in `after`. Repeated lines, such as blank ones, keep their order. If there are several
- * matches, the one that keeps adjacent lines adjacent is preferred.
- * @param gaps indexes in `before` after which lines may be missing, so that the next line need not be adjacent
+ * Finds each old line among the new lines, keeping their order. It prefers matches that keep adjacent lines adjacent.
+ * @param gapIndexes the old lines after which lines may be missing, so that the next line need not be adjacent
  */
 export function alignLines(
   before: readonly string[],
@@ -70,7 +69,7 @@ function uniqueLineIndexes(keys: readonly string[]): Map<string, number | undefi
   return indexes;
 }
 
-/** Finds the longest subsequence of the pairs (sorted by `i`) in which `j` increases, using patience sorting. */
+/** Finds the longest series of line matches that is in order in both texts, using patience sorting. */
 function longestIncreasing(pairs: readonly LineMatch[]): LineMatch[] {
   const piles: { pair: LineMatch; under: number }[][] = [];
   for (const pair of pairs) {
@@ -92,8 +91,8 @@ function longestIncreasing(pairs: readonly LineMatch[]): LineMatch[] {
 }
 
 /**
- * `best[i][j]` is the best score for the lines from i and j onward. `scoreIfMatched[i][j]` is that score if line i is
- * matched with line j. Adjacent matches earn a bonus of 1, and one more match always outweighs all bonuses.
+ * `bestScores[i][j]` is the best score for the lines from i and j onward. `matchScores[i][j]` is that score if line i
+ * is matched with line j. Adjacent matches earn a bonus of 1, and one more match always outweighs all bonuses.
  */
 function alignByTable(before: readonly string[], after: readonly string[], gaps: ReadonlySet<number>): Alignment {
   const width = after.length + 1;

@@ -1,4 +1,4 @@
-/** Returns e.g. `0.4 s`, `12 s` or `4 min 27 s`. An estimate has one unit and no decimals: `95 s`, `3 min`. */
+/** Formats seconds as `0.4 s`, `12 s` or `4 min 27 s`. An estimate is rounded to one unit: `95 s`, `3 min`. */
 export function formatDuration(seconds: number, precision: "measured" | "estimate" = "measured"): string {
   const rounded = Math.round(seconds);
   if (precision === "estimate") return rounded < 100 ? `${Math.max(1, rounded)} s` : `${Math.round(seconds / 60)} min`;

@@ -38,7 +38,7 @@ function insertLine(lines: readonly TextLine[], at: number, line: TextLine): Tex
   );
 }
 
-/** An edit that replaces `replaced` lines (possibly 0) with `lines`, starting at the 0-based index `at`. */
+/** An edit that replaces `deleteCount` lines (possibly 0) with `lines`, starting at the 0-based `index`. */
 export interface Insertion {
   readonly at: number;
   readonly replaced: number;

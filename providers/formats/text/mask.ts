@@ -9,10 +9,7 @@ const secretAssignment = new RegExp(
   "gi",
 );
 
-/**
- * Masks likely secrets but keeps their keys. It covers `bindPassword: x`, `stats auth u:p`, `key='x'`, passwords in
- * URLs and long base64 strings. When in doubt, it masks too much rather than too little.
- */
+/** Masks likely secrets (`bindPassword: x`, passwords in URLs, long base64). It errs toward masking too much. */
 export function maskLine(line: string): string {
   if (/-----BEGIN|^[+\- ]?\s*[A-Za-z0-9+/=]{60,}$/.test(line)) return `${line.slice(0, 1)}[masked]`;
   return line

@@ -3,7 +3,7 @@
 /** Whether this program runs from a git checkout (TypeScript sources) rather than from the npm package (JavaScript). */
 export const isCheckout = import.meta.filename.endsWith(".ts");
 
-/** The parent folder of `providers`. No other file in `providers` may use its own path, since bundling changes it. */
+/** The folder that contains `providers`. Other files must not rely on their own path, since bundling changes it. */
 export const codeFolder = import.meta.filename.split("/").slice(0, -4).join("/");
 
 /** The root of the checkout or of the installed package. The package keeps its compiled files in a subfolder. */
@@ -18,7 +18,6 @@ export const cliCommand = (verb: string, ...words: readonly string[]): string =>
 export interface ManualLocation {
   /** The path of the documentation file, relative to the root of the package. */
   readonly page: string;
-  /** A heading in that documentation file. */
   readonly section?: string;
 }
 

@@ -29,8 +29,7 @@ const controlChars = /[\0-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2
 
 /**
  * Makes text from a host safe for a terminal: control characters become `\xNN`, and bidi overrides `\uNNNN`. `<{%` gets
- * a space, because it starts a Pulumi color tag, may occur in templates, and an unknown tag crashes `pulumi`.
- * @param keepLayout whether to leave newlines and tabs unescaped
+ * a space, as Pulumi reads it as a color tag and may crash. With `keepLayout`, newlines and tabs are kept.
  */
 export function escapeControls(text: string, keepLayout = false): string {
   return text.replaceAll("<{%", "<{ %").replace(controlChars, (c) => {
@@ -47,7 +46,7 @@ export const truncatedList = (all: readonly string[], maxItems: number): string 
 /** Longer lines of output are truncated, so that a JSON document on one line does not fill the screen. */
 const maxLineChars = 400;
 
-/** Returns the last `n` lines, ignoring trailing blank lines. Each line is truncated to 400 characters. */
+/** Returns the last lines of a text, ignoring trailing blank lines. Each line is truncated to 400 characters. */
 export function lastLines(text: string, n: number): string[] {
   const lines = text.trimEnd().split(/\r?\n/);
   if (lines.length === 1 && lines[0] === "") return [];

@@ -237,7 +237,7 @@ const drillFailureDocs = { page: "docs/drill.md", section: "It does not boot" } 
 const refusedStateDocs = { page: "docs/state.md", section: "The state is refused" } as const;
 const refusalDocs = { page: "docs/refusals.md" } as const;
 
-/** The manual's location for each refusal code about the run itself, its configuration or the CLI commands. */
+/** Maps each refusal code about the run, the configuration or the CLI to the manual page that explains it. */
 const otherCodeLocations = {
   settings: { page: "docs/configure.md" },
   usage: { page: "README.md" },

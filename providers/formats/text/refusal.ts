@@ -32,7 +32,7 @@ export class Refusal extends Error {
     return new Refusal(code, prefix + refusalTexts(reasons).join("; "), { risks });
   }
 
-  /** Returns a copy with a location, such as a host or a file, prefixed to both the message and `about`. */
+  /** Returns a copy of this refusal with a location, such as a host or a file, prefixed to its message and `about`. */
   at(location: string): Refusal {
     const about = this.about === "" ? location : `${location}: ${this.about}`;
     return new Refusal(this.code, `${location}: ${this.message}`, { about, risks: this.risks });
@@ -56,7 +56,6 @@ export const manualLinkOf = ({ code }: Refusal): string => manualLink(manualLoca
 
 export const refusalTexts = (refusals: readonly Refusal[]): string[] => refusals.map(({ message }) => message);
 
-/** Removes duplicate refusals, keeping the first of each. */
 export const dedupeRefusals = (refusals: readonly Refusal[]): Refusal[] =>
   refusals.filter((refusal, at) => !refusals.slice(0, at).some((earlier) => earlier.isSameAs(refusal)));
 

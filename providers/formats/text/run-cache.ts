@@ -1,7 +1,7 @@
 /** A cache folder on each remaining master, shared by the commands of one run. */
 import { sh } from "./quote.ts";
 
-/** This folder is never deleted, like the lock file. On some hosts, any user could otherwise recreate it in /run/lock. */
+/** This folder is never deleted. Otherwise, on some hosts, any user could create it again in /run/lock and own it. */
 const cacheRoot = "/run/lock/openshift-masters.cache";
 const ownsCacheRootTest = sh`[ ! -L ${cacheRoot} ] && [ -O ${cacheRoot} ]`;
 
@@ -11,6 +11,6 @@ export const runCachePath = `${cacheRoot}/run`;
 /** A shell test that succeeds if the cache folder exists and no other user can have created it. */
 export const runCacheCheck = `${ownsCacheRootTest} && ${sh`[ -d ${runCachePath} ]`}`;
 
-/** Shell functions that delete and create the cache, run by the process that holds the lock. A failure only costs time. */
+/** Shell functions with which the lock's holder deletes and creates the cache. If they fail, the run is only slower. */
 export const runCacheShell = `drop_cache() { ${ownsCacheRootTest} && ${sh`rm -rf ${runCachePath}`}; }
 new_cache() { ${sh`mkdir ${cacheRoot}; drop_cache && mkdir ${runCachePath}`}; }`;

@@ -8,7 +8,7 @@ const signalTraps = Object.entries(signalExitCodes).map(
   ([signal, code]) => `trap '${ignoreSignals}; exit ${code}' ${signal}`,
 );
 
-/** Returns traps that run `cleanup` (no single quotes) on exit, with signals ignored and the exit code in $code. */
+/** Returns shell traps that run `cleanup` on exit, with signals ignored. It may use $code, but no single quotes. */
 export const cleanupOnExit = (cleanup: string): string =>
   [`trap 'code=$?; ${ignoreSignals}; ${cleanup}' EXIT`, ...signalTraps].join("; ");
 

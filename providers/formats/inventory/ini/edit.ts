@@ -4,13 +4,13 @@ import type { MoveToFront } from "../model/move-to-front.ts";
 import { patternsWithout } from "../model/ranges.ts";
 import type { IniHost, IniLine, IniSection } from "./read.ts";
 
-/** An inventory line that lists the host. `rest` replaces it: no lines, or the remaining parts of a host range. */
+/** An inventory line that lists a leaving host, and its replacement: no lines, or the rest of a host range. */
 export interface IniEdit {
   readonly line: IniLine;
   readonly rest: readonly string[];
 }
 
-/** Removes the named hosts from an INI inventory, as described at `InventoryFile.drop`. */
+/** Removes the named hosts from an INI inventory, and preserves everything else. */
 export function dropFromIni(
   lines: readonly IniLine[],
   names: ReadonlySet<string>,
@@ -39,7 +39,7 @@ export const planIniEdits = (lines: readonly IniLine[], names: ReadonlySet<strin
     .filter((line) => line.host?.names.some((name) => names.has(name)))
     .map((line) => ({ line, rest: iniLineWithout(line, names) }));
 
-/** Returns what remains of a host line after the named hosts are removed. @throws Refusal if a range cannot be split */
+/** Removes the named hosts from a line, and returns the remaining lines. @throws Refusal for a range with quotes */
 function iniLineWithout(line: IniLine, names: ReadonlySet<string>): string[] {
   const { host, body } = line;
   if (!host || host.names.every((name) => names.has(name))) return [];
@@ -86,7 +86,7 @@ export function inventoryOfIni(lines: readonly IniLine[]): Inventory {
 const declarationsOf = ({ names, port, variables }: IniHost, group: string, line: number): HostDeclaration[] =>
   names.map((name) => ({ group, name, line, at: line, variables, port }));
 
-/** Moves a host's line and the comments above it to the front of its group. @throws Refusal as `iniLineWithout` */
+/** Moves a host's line and its comments to the front of its group. @throws Refusal if a range cannot be split */
 export function toFrontOfIni(lines: readonly IniLine[], { owner, name }: MoveToFront): string {
   const groupLines = lines.filter((line) => line.host && line.section.group === owner);
   const first = groupLines[0];

@@ -9,7 +9,7 @@ export interface IniSection {
   readonly kind: "hosts" | "children" | "vars";
   /** The 1-based line number of the header, or 0 for the lines above the first header. */
   readonly line: number;
-  /** The 0-based index among sections of the same group and kind. A group may be split over several sections. */
+  /** Numbers the sections of the same group and kind, from 0. A group may be split over several sections. */
   readonly occurrence: number;
 }
 
@@ -20,7 +20,7 @@ export interface IniHost extends HostPattern {
   /** The start and end offsets of the host name or range within the line. */
   readonly start: number;
   readonly end: number;
-  /** Whether the host name is written with inner quotes or escapes, so that the written text differs from `pattern`. */
+  /** Whether the host name has quotes or escapes inside it, so that its text in the file differs from `pattern`. */
   readonly quoted: boolean;
 }
 
@@ -142,7 +142,6 @@ function readIniHost(body: string, line: number): IniHost {
   }
 }
 
-/** Parses the `key=value` words after the host name. */
 function readHostVariables(words: readonly InventoryWord[]): Variables {
   const variables = new Map<string, VariableValue>();
   for (let n = 1; n < words.length; n += 1) {

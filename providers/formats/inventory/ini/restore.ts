@@ -9,13 +9,13 @@ interface GroupInsertion extends Insertion {
   readonly group: string;
 }
 
-/** A line of the section as it was right after the host's removal. `key` is undefined where the host's line was. */
+/** A line of the inventory just after the host was removed. An undefined `key` marks where the host's line was. */
 interface FormerLine {
   readonly key: string | undefined;
   readonly edit?: IniEdit;
 }
 
-/** Restores a removed host to an INI inventory, as described at `restoreNames`. */
+/** Puts a removed host back into an INI inventory, at the positions that it had in `formerText`. */
 export function restoreToIni(
   text: string,
   previous: string,
@@ -61,7 +61,7 @@ function formerLines({ line }: IniEdit, edits: readonly IniEdit[], before: reado
   });
 }
 
-/** Returns the lines that remain of a host range after the host is removed: those before it, and those after it. */
+/** Splits what is left of a host range, such as `m[1:5]` without m3, into the lines before and after the host. */
 function splitAroundHost({ line, rest }: IniEdit): [FormerLine[], FormerLine[]] {
   const rangeNames = line.host?.names ?? [];
   const lines = rest.flatMap((body) => readIni(body));

@@ -12,7 +12,7 @@ export interface InventoryWord {
  */
 export const splitHostLine = (body: string): InventoryWord[] => splitOrdinaryLine(body) ?? splitAnyLine(body);
 
-/** Matches ordinary characters, optionally followed by one quoted part that ends the word. */
+/** Matches a word without escapes or `#`. The word may end with one quoted part, as in `key="a b"`. */
 const SIMPLE_WORD = /[^ \t"'\\#]*(?:"[^"\\]*"|'[^']*')?(?=[ \t]|$)/y;
 
 /** Quickly splits a line that has no comment, no escapes and only simple quotes. Returns undefined for other lines. */
@@ -69,7 +69,7 @@ function splitAnyLine(body: string): InventoryWord[] {
 
 const SPECIAL_CHAR = /[ \t"'\\#]/g;
 
-/** Returns the index of the next character that has a special meaning, or the length of the line. */
+/** Returns the index of the next space, tab, quote, backslash or `#`, or else the length of the line. */
 function endOfPlainText(body: string, from: number): number {
   SPECIAL_CHAR.lastIndex = from;
   return SPECIAL_CHAR.exec(body)?.index ?? body.length;

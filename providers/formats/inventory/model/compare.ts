@@ -6,18 +6,14 @@ import type { ResolvedGroup, ResolvedHost, ResolvedInventory } from "./resolve.t
 
 /** The differences that an edit is allowed to make. */
 export interface IntendedChange {
-  /** The hosts that are removed from the inventory. */
   readonly leaving: ReadonlySet<string>;
-  /** The hosts that move to the front of a group. Their position is ignored in the comparison. */
+  /** The hosts that move to the front of a group. Their position is ignored when the inventories are compared. */
   readonly moved?: ReadonlySet<string>;
-  /** The hosts that leave only some of their groups. They are ignored in the comparison. */
+  /** The hosts that leave only some of their groups. They are ignored when the inventories are compared. */
   readonly partlyLeaving?: ReadonlySet<string>;
 }
 
-/**
- * Verifies that the leaving hosts are gone and nothing else has changed: not the groups and variables of other hosts,
- * nor the variables, parents and host order of groups. @throws Refusal describing the first difference
- */
+/** Verifies that the leaving hosts are gone and nothing else changed. @throws Refusal with the first difference */
 export function verifyInventoryEdit(
   before: ResolvedInventory,
   after: ResolvedInventory,
@@ -31,7 +27,7 @@ export function verifyInventoryEdit(
     );
 }
 
-/** Describes the first unintended difference, or returns undefined if there is none. */
+/** Describes the first unintended difference in hosts, groups, variables or order. Undefined if there is none. */
 export function inventoryDifference(
   before: ResolvedInventory,
   after: ResolvedInventory,
@@ -58,7 +54,7 @@ export function inventoryDifference(
   return undefined;
 }
 
-/** @param knownEqual caches inherited variables that were found equal, because most hosts share the same objects */
+/** @param equalPairCache the group variables that were already found equal; most hosts share the same objects */
 function hostDifference(
   before: ResolvedHost,
   after: ResolvedHost,
@@ -95,7 +91,6 @@ function groupDifference(
 const isSameOrder = (a: readonly string[], b: readonly string[]): boolean =>
   a.length === b.length && a.every((each, at) => each === b[at]);
 
-/** Finds a key whose value differs between the two sets of variables. */
 export function findDifferingKey(before: Variables, after: Variables): string | undefined {
   if (before === after) return undefined;
   const addedKey = [...after.keys()].find((key) => !before.has(key));
@@ -104,6 +99,6 @@ export function findDifferingKey(before: Variables, after: Variables): string | 
   return undefined;
 }
 
-/** Compares two values and the mappings they override, which matter if Ansible's `hash_behaviour` is `merge`. */
+/** Compares two values and the earlier mappings that they override, since Ansible may be set to merge mappings. */
 const isSameValue = (a: VariableValue | undefined, b: VariableValue | undefined): boolean =>
   a === b || (a !== undefined && a.text === b?.text && a.form === b.form && isSameValue(a.over, b.over));

@@ -5,10 +5,9 @@ import type { HostDeclaration, Inventory, Variables } from "./inventory.ts";
 import { type ResolvedHost, type ResolvedInventory, variableOf } from "./resolve.ts";
 
 /**
- * Returns the names under which the inventory lists the host: its name or address, and every alias whose `ansible_host`
- * (from a host line, a group or `host_vars`) is one of these. Templates (`{{ … }}`) never match.
- * @throws Refusal if two aliases have the same address but different ports, or get it from the same range or group,
- * because they are then different machines behind one address
+ * Returns the host's names in the inventory: its name or address, and every alias whose `ansible_host` is one of these.
+ * Templates (`{{ … }}`) never match. @throws Refusal if two aliases share the address but differ in port, or get the
+ * address from the same range or group. They are then different machines behind one address.
  */
 export function namesOfHost(
   inventory: Pick<Inventory, "hosts">,
@@ -83,7 +82,7 @@ export function declarationsOfName({ hosts }: Pick<Inventory, "hosts">, name: st
   return index.get(name) ?? [];
 }
 
-/** Returns a test for whether an address belongs to any of the hosts. */
+/** Returns a function that checks whether an address belongs to any of the hosts. */
 export const anyHostMatcher = (hosts: readonly HostIdentity[]): ((address: string) => boolean) =>
   addressMatcher({ name: "", addresses: hosts.flatMap(({ name, addresses }) => [name, ...addresses]) });
 

@@ -6,7 +6,7 @@ export interface HostPattern {
   readonly pattern: string;
   /** The port that follows the name, as in `host:2222`. */
   readonly port: string | undefined;
-  /** The offset of `pattern` in the written host entry: 1 after an opening bracket, and otherwise 0. */
+  /** The offset of `pattern` in the entry's text. It is 1 in `[fd00::1]:22`, because of the bracket, and else 0. */
   readonly at: number;
   /** The host names that the pattern expands to, in Ansible's order. */
   readonly names: readonly string[];

@@ -10,12 +10,12 @@ export interface GroupLocation {
 
 export type InventoryFormat = "ini" | "yaml";
 
-/** A variable's value as written. Within one format, equal texts mean equal values in every version of Ansible. */
+/** A variable's value as written in the inventory. Values with the same format and text are equal for Ansible. */
 export interface VariableValue {
   readonly form: InventoryFormat;
   /** For INI, the text after `=` without a host line's quotes. For YAML, the value as one line in flow style. */
   readonly text: string;
-  /** The variable's earlier mapping value. Ansible replaces it, or merges both if `hash_behaviour` is `merge`. */
+  /** The earlier mapping that this value overrides. Ansible merges both if its `hash_behaviour` is `merge`. */
   readonly over?: VariableValue;
 }
 
@@ -23,13 +23,13 @@ export type Variables = ReadonlyMap<string, VariableValue>;
 
 /** The address and login variables from the `group_vars` and `host_vars` folders next to an inventory. */
 export interface VarsFiles {
-  /** A hash of the `group_vars` and `host_vars` files and of the inventory's own files. */
+  /** A hash over the inventory's files and all of its `group_vars` and `host_vars` files. */
   readonly digest: string;
   readonly groups: ReadonlyMap<string, Variables>;
   readonly hosts: ReadonlyMap<string, Variables>;
-  /** Each host's variables from `ansible-inventory`. Undefined until that command has run, and empty without a result. */
+  /** Each host's variables from `ansible-inventory`. Undefined until that is run, and empty without a result. */
   readonly byAnsible?: ReadonlyMap<string, Variables>;
-  /** The files whose variables could not be read, each with the reason. */
+  /** The `group_vars` and `host_vars` files that could not be read, each with the reason. */
   readonly unread: readonly string[];
   /** For each vars file, the numbers of the lines that set a variable a second time. */
   readonly repeated: readonly { readonly path: string; readonly lines: readonly number[] }[];
@@ -48,7 +48,7 @@ export interface HostDeclaration {
   readonly group: string;
   readonly name: string;
   readonly line: number;
-  /** A number that orders the file's hosts and groups as Ansible reads them. `Inventory.known` uses the same scale. */
+  /** The position in the order in which Ansible reads the file's hosts and groups. `mentionedGroups` uses it too. */
   readonly at: number;
   readonly variables: Variables;
   /** The port that follows the name, as in `host:2222`. */
@@ -67,19 +67,19 @@ export interface GroupChild {
 /** The contents of an INI or YAML inventory file, in the order in which Ansible reads them. */
 export interface Inventory {
   readonly hosts: readonly HostDeclaration[];
-  /** Maps each group to the position in the file where a `[g]` or `[g:children]` header or a YAML key declares it. */
+  /** Maps each group to the position in the file of its `[name]` or `[name:children]` header, or its YAML key. */
   readonly declared: ReadonlyMap<string, number>;
-  /** Maps each group to the position in the file where it first appears, counting `[g:vars]` headers too. */
+  /** Maps each group to the position in the file where it first appears, even in a `[name:vars]` header. */
   readonly known: ReadonlyMap<string, number>;
   readonly children: readonly GroupChild[];
   readonly variables: readonly { readonly group: string; readonly key: string; readonly value: VariableValue }[];
-  /** The groups that have a `[g:vars]` section, with the header's line number. */
+  /** The groups that have a `[name:vars]` section, with the line number of its header. */
   readonly varsSections: readonly { readonly group: string; readonly line: number }[];
-  /** The YAML lines that set a variable, or a key within a variable, a second time. */
+  /** The numbers of the YAML lines that set a variable, or a key inside a variable, a second time. */
   readonly repeated?: readonly number[];
 }
 
-/** Like Ansible, picks YAML if the extension (`.yml`, `.yaml`, `.json` or none) and the content both fit. */
+/** Chooses YAML if both the content and the extension (`.yml`, `.yaml`, `.json`, none) allow it, as Ansible does. */
 export function detectInventoryFormat({ path, text }: Readonly<Record<"path" | "text", string>>): InventoryFormat {
   const hasYamlExtension = /\.(?:ya?ml|json)$/.test(path);
   if (!hasYamlExtension && /\.[^./]*$/.test(path)) return "ini";

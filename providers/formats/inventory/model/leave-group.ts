@@ -1,4 +1,4 @@
-/** Verifies partial removals, in which a host leaves only `[etcd]`, or stays only in the groups of some roles. */
+/** Verifies inventory edits in which a host leaves only some groups, e.g. only `[etcd]`, or all but `[lb]`. */
 import { Refusal } from "../../text/refusal.ts";
 import { findDifferingKey } from "./compare.ts";
 import { declarationsOfName } from "./host-names.ts";
@@ -14,7 +14,7 @@ interface ParsedInventory {
 /** The openshift-ansible groups that give a host a role other than etcd. */
 const otherRoleGroups = ["masters", "nodes", "lb", "nfs", "glusterfs", "glusterfs_registry"];
 
-/** Returns `[etcd]` and those of its descendant groups that give a host no other role. */
+/** Returns `[etcd]` and its subgroups, except subgroups that also belong to another role, such as `[masters]`. */
 export function etcdOnlyGroups(resolved: ResolvedInventory): Set<string> {
   const otherRoleTree = new Set(otherRoleGroups.flatMap((group) => groupWithDescendants(resolved, group)));
   return new Set(
@@ -22,7 +22,7 @@ export function etcdOnlyGroups(resolved: ResolvedInventory): Set<string> {
   );
 }
 
-/** Returns the groups that list the host, except `[etcd]` and those of its descendants that give no other role. */
+/** Returns the groups that list the host, except `[etcd]` and the subgroups that belong only to `[etcd]`. */
 export const nonEtcdGroups = ({ inventory, resolved }: ParsedInventory, name: string): string[] => {
   const own = etcdOnlyGroups(resolved);
   return declarationsOfName(inventory, name).flatMap(({ group }) => (own.has(group) ? [] : [group]));
@@ -56,7 +56,7 @@ export type KeptGroup = "etcd" | "lb";
 /** Returns e.g. `[etcd] and [lb]`. */
 export const formatGroups = (groups: readonly string[]): string => groups.map((group) => `[${group}]`).join(" and ");
 
-/** Returns the groups from which a host must not be removed: the `kept` groups, their descendants and ancestors. */
+/** Returns the groups that a host must stay in: the `keptGroups`, their subgroups and their parent groups. */
 export function groupsToKeep(resolved: ResolvedInventory, kept: readonly KeptGroup[]): Set<string> {
   const ancestors = new Set<string>(kept);
   for (const group of ancestors) for (const parent of resolved.groups.get(group)?.parents ?? []) ancestors.add(parent);
@@ -64,20 +64,20 @@ export function groupsToKeep(resolved: ResolvedInventory, kept: readonly KeptGro
   return new Set(kept.length === 0 ? [] : ["ungrouped", ...ancestors, ...descendants]);
 }
 
-/** For each role, a test for whether the role needs a variable that is set on the host's own lines. */
+/** For each role, a function that checks whether a host in that role needs an inventory variable. */
 const isNeededBy: Readonly<Record<KeptGroup, (key: string) => boolean>> = {
   etcd: (key) => !/^(?:openshift_node_|openshift_kubelet_|openshift_schedulable$|glusterfs_)/.test(key),
   lb: (key) => /^(?:ansible_|(?:r_)?openshift_loadbalancer_|openshift_(?:public_)?(?:ip|hostname)$)/.test(key),
 };
 
-/** Returns the host's own variables that the `kept` groups need, and the `ansible_*` variables that it inherits. */
+/** Returns the host's own variables that its remaining roles need, and the `ansible_*` variables of its groups. */
 const neededVariables = ({ own, inherited }: ResolvedHost, kept: readonly KeptGroup[]): Variables =>
   new Map([
     ...[...inherited].filter(([key]) => key.startsWith("ansible_")),
     ...[...own].filter(([key]) => kept.some((group) => isNeededBy[group](key))),
   ]);
 
-/** Verifies that the host is still in the `kept` groups with their variables, and in no other role. @throws Refusal */
+/** Verifies that the host is still in `keptGroups` with its variables, and has no other role. @throws Refusal */
 export function verifyKeptGroups(
   before: ResolvedInventory,
   after: ResolvedInventory,

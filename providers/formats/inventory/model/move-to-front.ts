@@ -1,4 +1,4 @@
-/** Moves a host to the front of a group. openshift-ansible assumes that the first host holds the CA. */
+/** Moves a host to the front of an inventory group. openshift-ansible assumes that the first host holds the CA. */
 import type { HostIdentity } from "../../addresses.ts";
 import { Refusal } from "../../text/refusal.ts";
 import { namesOfHost } from "./host-names.ts";

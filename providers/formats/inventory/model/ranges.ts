@@ -20,7 +20,7 @@ export function expandPattern(pattern: string): string[] {
   return range.values.flatMap((value) => tails.map((tail) => range.head + value + tail));
 }
 
-/** Removes hosts from a pattern by splitting its ranges as little as possible: `m[1:4]` minus m2 is `m1`, `m[3:4]`. */
+/** Removes hosts from a pattern, with as few splits as possible: `m[1:4]` without m2 gives `m1` and `m[3:4]`. */
 export function patternsWithout(pattern: string, isRemoved: (name: string) => boolean, prefix = ""): string[] {
   const range = firstRange(pattern);
   if (!range) return isRemoved(prefix + pattern) ? [] : [prefix + pattern];
@@ -35,7 +35,7 @@ export function patternsWithout(pattern: string, isRemoved: (name: string) => bo
   });
 }
 
-/** Splits a range's values into runs of consecutive unaffected values. Each affected value forms a run of its own. */
+/** Groups a range's consecutive values into lists. A value that `isAffected` selects gets a list of its own. */
 function runsOf(values: readonly string[], isAffected: (value: string) => boolean): string[][] {
   const runs: string[][] = [];
   let isRunOpen = false;

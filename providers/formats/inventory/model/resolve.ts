@@ -25,7 +25,6 @@ export interface ResolvedGroup {
 export interface ResolvedHost {
   /** The host's groups, sorted and including `all`. */
   readonly groups: readonly string[];
-  /** The variables set on the host's own lines. */
   readonly own: Variables;
   /** The merged variables of the host's groups. Hosts with the same groups share one object. */
   readonly inherited: Variables;
@@ -41,10 +40,7 @@ export interface ResolvedInventory {
 export const variableOf = (host: ResolvedHost, key: string): VariableValue | undefined =>
   host.beside.get(key) ?? host.own.get(key) ?? host.inherited.get(key);
 
-/**
- * Resolves files that are given in Ansible's reading order.
- * @throws Refusal for an undeclared group, a cycle of groups, or a group priority that is not a number
- */
+/** Resolves files given in Ansible's order. @throws Refusal for an undeclared group, a cycle or a bad priority */
 export function resolveInventory(files: readonly Inventory[], varsFiles: VarsFiles = noVarsFiles): ResolvedInventory {
   const graph = buildGroupGraph(files);
   const ownVariables = ownVariablesOf(files, graph);
@@ -128,7 +124,7 @@ function refuseUndeclared(
   );
 }
 
-/** If a child group is listed before it is declared, Ansible attaches it to its parent only at the declaration. */
+/** Sorts the parent-child links in Ansible's order. A link to a group that is declared later is made only then. */
 function sortChildEdges({ children, known, declared }: Inventory, seenGroups: GroupGraph["parents"]): GroupChild[] {
   const position = ({ child, at }: GroupChild): number =>
     seenGroups.has(child) || (known.get(child) ?? 0) < at ? at : (declared.get(child) ?? at);
@@ -178,7 +174,7 @@ interface OwnVariables {
   readonly groups: ReadonlyMap<string, Map<string, VariableValue>>;
 }
 
-/** Collects the variables set directly on hosts and groups. A "host" named like a known group counts as that group. */
+/** Collects the variables set directly on hosts and groups. A host named like a group counts as that group. */
 function ownVariablesOf(files: readonly Inventory[], { parents }: GroupGraph): OwnVariables {
   const hosts = new Map<string, Variables>();
   const groups = new Map([...parents.keys()].map((name) => [name, new Map<string, VariableValue>()]));

@@ -22,7 +22,7 @@ export function relocateAnchors(file: YamlInventory, pair: HostPair, leaving: re
   return moveAnchor(file, pair, node, firstAlias);
 }
 
-/** Returns the YAML aliases of the named anchors in file order, except those in host entries that are being removed. */
+/** Returns the YAML aliases of the named anchors in file order, except those in host entries that are removed. */
 function aliasesOf({ document }: YamlInventory, names: readonly string[], leaving: readonly HostPair[]): Alias[] {
   const removedNodes = new Set(leaving.flatMap(({ written }) => (written ? nodesOfPair(written.pair) : [])));
   const aliases: Alias[] = [];
@@ -65,7 +65,7 @@ function moveAnchor({ text }: YamlInventory, pair: HostPair, node: AnchoredNode,
   ];
 }
 
-/** Changes a line's indentation. Returns undefined if the line is not indented enough for that. */
+/** Changes a line's indentation by a number of columns. Returns undefined if it has too few leading spaces. */
 function shiftIndent(line: string, by: number): string | undefined {
   if (line.trim() === "") return line;
   if (by >= 0) return " ".repeat(by) + line;

@@ -27,15 +27,15 @@ export interface HostPair extends HostPattern {
   readonly group: string;
   /** The 1-based line number of the key. */
   readonly line: number;
-  /** A number that orders the file's hosts and groups as Ansible reads them. */
+  /** The position in the order in which Ansible reads the file's hosts and groups. */
   readonly readOrder: number;
   readonly variables: Variables;
   /** The offsets where the entry starts (including quotes) and ends (excluding trailing space and comments). */
   readonly start: number;
   readonly endOffset: number;
-  /** The offset of the host name or range in the file. Undefined if it has escapes, or for the form `hosts: name`. */
+  /** The offset of the host name or range in the file. Undefined if it has escapes, or is written as `hosts: name`. */
   readonly patternAt: number | undefined;
-  /** The YAML key-value pair of this entry, with its mapping. Undefined for the form `hosts: name`. */
+  /** The parsed YAML key and value of this host entry. Undefined if the host is written as `hosts: name`. */
   readonly written: MappingPair | undefined;
 }
 
@@ -62,10 +62,7 @@ interface YamlParseState extends ParsedYaml {
   count: number;
 }
 
-/**
- * Parses YAML 1.1 like Ansible's `yaml` inventory plugin. Every top-level key is a group, with `hosts`, `children` and
- * `vars`. @throws Refusal with the line number for invalid YAML, an invalid group or an encrypted file
- */
+/** Parses YAML 1.1 like Ansible's `yaml` inventory plugin. @throws Refusal for an invalid or encrypted file */
 export function readYamlPairs(text: string): YamlInventory {
   const state: YamlParseState = {
     ...parseAsAnsible(text),
@@ -96,7 +93,7 @@ export function readYamlPairs(text: string): YamlInventory {
   };
 }
 
-/** Parses the variables that this program uses from a `host_vars` or `group_vars` file. @throws Refusal if invalid */
+/** Parses a `host_vars` or `group_vars` file, and keeps the variables that are used here. @throws Refusal */
 export function readVariableFile(text: string): { variables: Variables; repeated: readonly number[] } {
   // This program never edits vars files, so their line endings need not be preserved.
   const parsed = parseAsAnsible(text.replace(/\r\n?/g, "\n"));
@@ -160,7 +157,7 @@ function readHosts(state: YamlParseState, group: string, node: unknown, at: numb
       readOrder: state.count++,
       variables: readVariables(state, value, line, "a host's variables"),
       start,
-      // A host name that comes from a YAML alias is written elsewhere and may be shared, so its text range is empty.
+      // A host name from a YAML alias is written elsewhere and may be shared, so it has no text here to edit.
       endOffset: written ? pairEndOffset(text, written) : key === node && isScalar(key) ? (key.range?.[1] ?? 0) : start,
       patternAt: written && quoteLength !== undefined ? start + quoteLength + parsed.at : undefined,
       written,
@@ -203,7 +200,7 @@ function readMappingEntries(state: YamlParseState, node: unknown, line: number, 
   });
 }
 
-/** Rejects a duplicate host or group key. Ansible uses the last one, so removing that would activate the first. */
+/** Rejects a duplicate host or group key. Ansible uses the last one, so removing it would activate the first. */
 function refuseRepeatedKey({ value }: Scalar): never {
   throw new SyntaxError(`the key ${String(value)} twice`);
 }
@@ -260,7 +257,7 @@ function readVariables(
 
 const keyText = ({ value, source }: Scalar): string => (typeof value === "string" ? value : (source ?? ""));
 
-/** Returns the end offset of a pair's last value. A block mapping's own end is not used, as it may include comments. */
+/** Returns the offset where a YAML entry's last value ends. The parser's end offset may include comments. */
 function pairEndOffset(text: string, { pair }: MappingPair): number {
   const leaves = nodesOfPair(pair).filter((node) => !isCollection(node) || node.flow);
   const end = Math.max(...leaves.map((node) => node.range?.[1] ?? 0));
@@ -269,7 +266,6 @@ function pairEndOffset(text: string, { pair }: MappingPair): number {
   return colon && !isCollection(pair.value) ? contentEnd + colon[0].length : contentEnd;
 }
 
-/** Returns all YAML nodes in a pair's key and value. */
 export function nodesOfPair(pair: Pair): Node[] {
   const nodes: Node[] = [];
   for (const part of [pair.key, pair.value])

@@ -6,7 +6,6 @@ import { anchorsOfPair, relocateAnchors } from "./anchors.ts";
 import type { HostPair, YamlInventory } from "./read.ts";
 import { type Splice, applySplices, eolOfText, lineEnd, lineStart } from "./splice.ts";
 
-/** Removes the named hosts from a YAML inventory, as described at `InventoryFile.drop`. */
 export function dropFromYaml(
   file: YamlInventory,
   names: ReadonlySet<string>,
@@ -23,10 +22,7 @@ export function dropFromYaml(
   return { text: applySplices(file.text, splices), dropped };
 }
 
-/**
- * Returns the edits that remove the named hosts from one entry. Each remaining part of a range keeps the variables.
- * @throws Refusal if the edit would change anything that does not belong to the host
- */
+/** Returns the edits that remove hosts from one YAML entry. @throws Refusal if anything else would change */
 export function removeFromPair(
   file: YamlInventory,
   pair: HostPair,
@@ -93,7 +89,6 @@ export function rangeOfPair({ text }: YamlInventory, { written, start, endOffset
   return { from, to: lineEnd(text, endOffset), flow: false };
 }
 
-/** Returns the text of a host entry with its host name or range replaced. */
 export const pairWithPattern = (
   text: string,
   { from, to }: PairRange,
@@ -142,7 +137,7 @@ function commaBefore(text: string, from: number): number | undefined {
   }
 }
 
-/** Refuses if a remaining part of a split host range equals another key of the mapping, as keys must be unique. */
+/** Refuses if splitting a host range would create a key that the YAML mapping already has. */
 function refuseDuplicateKey({ written, line, pattern }: HostPair, rest: readonly string[]): void {
   const existingKeys = (written?.map.items ?? []).map(({ key }) => (isScalar(key) ? key.value : undefined));
   const duplicate = rest.find((each) => each !== pattern && existingKeys.includes(each));

@@ -1,7 +1,6 @@
 /**
- * Restores a host to a YAML inventory by undoing its removal. The removal is repeated on the former file, and each
- * resulting change is applied in reverse to the current file, at the lines with the same keys. This restores pairs,
- * ranges, flow mappings and anchors byte for byte.
+ * Restores a host to a YAML inventory. Its removal is repeated on the former file, and each resulting change is undone
+ * in the current file. This restores entries, ranges, flow mappings and anchors byte for byte.
  */
 import { alignLines } from "../../text/align-lines.ts";
 import { type Insertion, type TextLine, joinLines, splitLines, withInsertions } from "../../text/lines.ts";
@@ -13,7 +12,6 @@ import { type HostPair, type YamlInventory, readYamlPairs } from "./read.ts";
 import { joinPairs, pairWithPattern, rangeOfPair, removeFromPair } from "./remove.ts";
 import { type Splice, applySplices, lineEnd, lineStart } from "./splice.ts";
 
-/** Restores a removed host to a YAML inventory, as described at `restoreNames`. */
 export function restoreToYaml(
   text: string,
   previous: string,
@@ -36,10 +34,10 @@ export function restoreToYaml(
   }
 }
 
-/** A host entry in the former inventory that lists the host in a group from which the host is now missing. */
+/** A host's entry in the former inventory, for a group that no longer contains the host. */
 interface MissingPair {
   readonly pair: HostPair;
-  /** The restored host's names among the names that the entry lists. */
+  /** The names of the host being restored that this entry lists. */
   readonly names: ReadonlySet<string>;
   /** The patterns that remain of the entry's host range after the host is removed. */
   readonly rest: readonly string[];
@@ -75,11 +73,11 @@ function undoRemoval(text: string, former: YamlInventory, missing: readonly Miss
   return joinLines(withInsertions(splitLines(text), insertions));
 }
 
-/** Three versions of the inventory: before the host's removal (`then`), right after it (`base`), and now (`lines`). */
+/** The inventory before the host's removal (`formerLines`), right after it (`baseLines`), and now (`lines`). */
 interface AlignedTexts {
   readonly base: readonly KeyedLine[];
   readonly lines: readonly KeyedLine[];
-  /** For each line of `base`, its index in `lines`. */
+  /** For each line of `baseLines`, its index in `lines`. */
   readonly aligned: readonly (number | undefined)[];
   readonly then: readonly KeyedLine[];
 }
@@ -99,7 +97,7 @@ function insertionOf(hunk: Hunk, texts: AlignedTexts): Insertion {
 /** Returns only the YAML key of a line for use in a message, because the value may be a secret. */
 const keyOfLine = (body = ""): string => /^\s*([^:{[]*)/.exec(body)?.[1]?.trimEnd() ?? "";
 
-/** Finds where to restore lines: after the nearest earlier host that still exists, before a later one, or at the end. */
+/** Finds where to insert a host's lines: after its former predecessor, before its successor, or at the end. */
 function findInsertIndex({ from, at }: Hunk, { base, lines, aligned, then: formerLines }: AlignedTexts): number {
   const first = formerLines[from];
   if (first === undefined) return lines.length;
@@ -132,7 +130,7 @@ function findInsertIndex({ from, at }: Hunk, { base, lines, aligned, then: forme
   return endOfBlock(lines, neighbor.now, first.indent - (neighbor === header ? 1 : 0));
 }
 
-/** Returns the index of the line after a block. The block is the lines below `from` that are indented over `indent`. */
+/** Returns the index after the block that follows line `from`. The block's lines are indented more than `indent`. */
 function endOfBlock(lines: readonly KeyedLine[], from: number, indent: number): number {
   let end = from + 1;
   for (let at = end; at < lines.length; at += 1) {
@@ -197,7 +195,7 @@ function readRestoredText(text: string): YamlInventory {
   }
 }
 
-/** A line together with its enclosing keys, which is enough to find it in another version of the file. */
+/** A YAML line with its parent keys, which are enough to find the line in another version of the file. */
 export interface KeyedLine {
   readonly body: string;
   /** The indentation, or -1 for a blank line. */
@@ -206,7 +204,7 @@ export interface KeyedLine {
   readonly path: string;
   /** The `path` of the lines nested under this line. Undefined if this line has no key. */
   readonly childPath: string | undefined;
-  /** A comparison key that stays the same when the line's value or comment changes. */
+  /** A key for matching this line in another version of the file. It ignores the line's value and comment. */
   readonly key: string;
 }
 
@@ -232,10 +230,10 @@ function parseKeyedLines(text: string): KeyedLine[] {
 
 /** A changed region of a text: `lines` are the original lines, and `rest` are the lines that replace them. */
 export interface Hunk {
-  /** The 0-based line index in the original text. */
+  /** The 0-based index of the hunk's first line in the original text. */
   readonly from: number;
   readonly lines: readonly TextLine[];
-  /** The 0-based line index in the changed text. */
+  /** The 0-based index of the hunk's first line in the changed text. */
   readonly at: number;
   readonly rest: readonly TextLine[];
 }

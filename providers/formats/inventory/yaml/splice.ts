@@ -11,10 +11,9 @@ export const applySplices = (text: string, splices: readonly Splice[]): string =
     .toSorted((a, b) => b.from - a.from || b.to - a.to)
     .reduce((result, { from, to, text: inserted }) => result.slice(0, from) + inserted + result.slice(to), text);
 
-/** Returns the line ending to use for a new line of this text. */
 export const eolOfText = (text: string): string => (text.includes("\r\n") ? "\r\n" : "\n");
 
-/** Returns the offset after the line ending of the line that contains `at`. */
+/** Returns the offset at which the next line starts, after the line that contains the given offset. */
 export const lineEnd = (text: string, at: number): number => {
   const newline = text.indexOf("\n", at);
   return newline < 0 ? text.length : newline + 1;

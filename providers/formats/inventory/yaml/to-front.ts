@@ -1,4 +1,4 @@
-/** Moves a host to the front of a group in a YAML inventory, like `toFrontOfIni`. */
+/** Moves a host to the front of a group in a YAML inventory. */
 import { refuseLine } from "../model/inventory.ts";
 import type { MoveToFront } from "../model/move-to-front.ts";
 import { patternsWithout } from "../model/ranges.ts";
@@ -49,7 +49,7 @@ function movePairToFront(file: YamlInventory, first: HostPair, from: HostPair, n
   return [{ from: at, to: at, text: inserted }, ...removePair(text, { ...span, from: start })];
 }
 
-/** Returns the offset of the comment lines directly above the line that starts at offset `at`. */
+/** Returns the offset of the comment lines directly above the line that starts at `offset`. */
 function commentsAbove(text: string, at: number): number {
   let start = at;
   while (start > 0 && /^[ \t]*#/.test(text.slice(lineStart(text, start - 1), start)))
@@ -57,7 +57,7 @@ function commentsAbove(text: string, at: number): number {
   return start;
 }
 
-/** Returns where to insert a new first host: above the old first host's comments, unless they follow `hosts:` directly. */
+/** Returns where to insert a group's new first host. Comments directly below `hosts:` stay above it. */
 function frontOffset(text: string, at: number): number {
   const start = commentsAbove(text, at);
   return start > 0 && text.slice(lineStart(text, start - 1), start).trim() === "" ? start : at;

@@ -22,7 +22,6 @@ export interface MappingPair {
   readonly map: YAMLMap;
 }
 
-/** Called for each duplicate key. */
 export type OnRepeatedKey = (key: Scalar) => void;
 
 /** @throws SyntaxError for anything that PyYAML rejects; the caller adds the line number */
@@ -54,7 +53,7 @@ export function pairsOfMapping(
 
 const isMergeKey = (key: Scalar): boolean => key.source === "<<" && key.type === "PLAIN";
 
-/** Returns the pairs merged in by `<<`. The mappings are reversed, as YAML prefers the first and callers the last. */
+/** Returns the pairs that a `<<` key merges in, in reverse order: in YAML the first wins, for callers the last. */
 function mergedPairs(
   document: Document,
   value: unknown,
@@ -74,7 +73,7 @@ function mergedPairs(
 export const resolveAlias = (document: Document, node: unknown): unknown =>
   isAlias(node) ? node.resolve(document) : node;
 
-/** Formats a node as one line of flow-style YAML. Equal texts mean equal values in Ansible. */
+/** Formats a node as one line of flow-style YAML. Two values with the same text are equal for Ansible. */
 export function formatOnOneLine(document: Document, node: unknown, onRepeated: OnRepeatedKey): string {
   const target = resolveAlias(document, node);
   if (!isNode(target)) return "null";

@@ -60,7 +60,7 @@ async function takeBackupSet(
   await session.requirePermission(first.change);
   // Collect the facts again, because another run may have finished while this one was acquiring the lock.
   const { world, change, missed } = await collectDeclaredHosts(session);
-  const progress: StepProgress = { begun: new Map(), done: new Set(), records: [], left: new Map() };
+  const progress: StepProgress = { startTimes: new Map(), doneSteps: new Set(), records: [], postponed: new Map() };
   const context = { session, change, sharedFacts: session.sharedFacts, log: () => undefined };
   const note = (step: Step, took: string): void => log(`${step.host}: ${backupKindOf(step)}, ${took}`);
   const runSteps = async (resource: string, plan: () => Step[]): Promise<string[]> => {
@@ -79,7 +79,7 @@ async function takeBackupSet(
     runSteps(etcdSnapshot.type, () => planSnapshot(world, change)),
   ]);
   failures.push(await runSteps("retention", () => [pruneStep(session.settings.backup)]));
-  return { done: [...progress.done], troubles: [...new Set([...missed, ...failures.flat()])] };
+  return { done: [...progress.doneSteps], troubles: [...new Set([...missed, ...failures.flat()])] };
 }
 
 async function collectDeclaredHosts(session: Session): Promise<{ world: World; change: Change; missed: string[] }> {

@@ -51,8 +51,9 @@ async function showLockOf(host: RemoteHost): Promise<LockReport> {
 async function clearLockOf(host: RemoteHost): Promise<LockReport> {
   const before = formatLock(await probeHostLock(host), localMachineFacts());
   const cleared = await clearHostLock(host, localMachineFacts);
-  if (cleared.did === "free") return { good: true, lines: ["free"] };
-  if (cleared.did === "kept") return { good: false, lines: [...before.slice(0, -1), `  not cleared: ${cleared.why}`] };
+  if (cleared.outcome === "free") return { good: true, lines: ["free"] };
+  if (cleared.outcome === "kept")
+    return { good: false, lines: [...before.slice(0, -1), `  not cleared: ${cleared.why}`] };
   const message = `  cleared: ${cleared.proof}; its holder was ended, ${lockPath} itself stays`;
   return { good: true, lines: [...before.slice(0, -1), message] };
 }

@@ -89,17 +89,17 @@ export async function showRecordCommand(args: readonly string[]): Promise<number
   if (transcript === undefined && options.archive !== undefined && !options.journals)
     throw new Refusal("usage", `there is no record ${path}: check the folder that --archive names`);
   const lines = transcript ?? [];
-  const { runs, unread } = summarizeRecord(lines);
+  const { runs, invalidLineCount } = summarizeRecord(lines);
   const wanted = options.run === undefined ? "" : (findRun(runs, options.run)?.run ?? options.run);
   const journals = settings && options.journals ? await readJournals(settings, wanted) : undefined;
   const others = journals === undefined ? { runs: [], lines: [] } : runsOnlyInJournals(runs, journals);
   const all = [...others.runs, ...runs];
-  if (all.length === 0 && unread > 0)
+  if (all.length === 0 && invalidLineCount > 0)
     throw new Refusal(
       "usage",
-      `ALTERED: none of the ${unread} lines of ${path} can be read; --journals reads the hosts' copies`,
+      `ALTERED: none of the ${invalidLineCount} lines of ${path} can be read; --journals reads the hosts' copies`,
     );
-  const sources = { lines: concatLines(others.lines, lines), runs: all, unread, archive, journals };
+  const sources = { lines: concatLines(others.lines, lines), runs: all, unread: invalidLineCount, archive, journals };
   const chosen = options.run === undefined ? undefined : (findRun(all, options.run) ?? refuseUnknownRun(options.run));
   if (options.html) {
     const newest = runs.findLast(({ begin }) => begin?.only === undefined) ?? all.at(-1);
@@ -113,7 +113,7 @@ export async function showRecordCommand(args: readonly string[]): Promise<number
   const shown = chosen === undefined ? newestRuns(all, options) : linesOfRun(withDetails(chosen, runLines), options);
   for (const line of shown) console.log(line);
   const verification = verifyRecord(chosen === undefined ? lines : chosen.fromJournals ? [] : runLines, journals);
-  for (const line of [...describeUnreadLines(unread), ...verification.lines]) console.log(line);
+  for (const line of [...describeUnreadLines(invalidLineCount), ...verification.lines]) console.log(line);
   return verification.good ? 0 : 1;
 }
 

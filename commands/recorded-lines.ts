@@ -85,19 +85,19 @@ export interface RecordVerification {
 
 /** Checks the seals of the transcript's `lines`, and compares the lines with the journals if those were queried. */
 export function verifyRecord(lines: Iterable<string>, journals?: JournalLines): RecordVerification {
-  const { broken, unsealed, sealed } = checkSeals(lines);
+  const { problems, unsealedRunIds, sealedRunCount } = checkSeals(lines);
   const { same, others } =
     journals === undefined ? { same: 0, others: [] } : compareWithJournals(lines, journals.lines);
   return {
-    sealed: sealed > 0 && unsealed.length === 0,
-    good: broken.length === 0 && others.length === 0,
+    sealed: sealedRunCount > 0 && unsealedRunIds.length === 0,
+    good: problems.length === 0 && others.length === 0,
     lines: [
-      ...limitedList("ALTERED: the record is not as it was written; lines were changed, taken out or added", broken),
+      ...limitedList("ALTERED: the record is not as it was written; lines were changed, taken out or added", problems),
       ...limitedList(
         "DIFFERENT: the journals of the hosts have what the record does not have, or has otherwise",
         others,
       ),
-      ...(unsealed.length === 0 ? [] : [describeUnsealed(unsealed)]),
+      ...(unsealedRunIds.length === 0 ? [] : [describeUnsealed(unsealedRunIds)]),
       ...(journals === undefined ? [] : [describeMatches(same, journals)]),
       ...Object.entries(journals?.silent ?? {}).map(
         ([host, reason]) => `the journal of ${host} could not be read: ${escapeControls(reason.split("\n")[0] ?? "")}`,

@@ -3,7 +3,7 @@ import { Provider } from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
 import { resourceDependencies } from "../providers/engine/lifecycle/declared-resources.ts";
 import { resourceLabel } from "../providers/engine/model/inputs.ts";
-import { withPort } from "../providers/formats/addresses.ts";
+import { endpointsAtPort } from "../providers/formats/addresses.ts";
 import { addressesOf } from "../providers/formats/roles.ts";
 import type { Settings } from "../providers/formats/settings.ts";
 import { type resourceChain, retirementChain } from "../providers/resources/chain.ts";
@@ -104,7 +104,7 @@ export class ControlPlane extends pulumi.ComponentResource {
       const label = resourceLabel(loadBalancerPool, { loadBalancer: balancer });
       if (entry.kind === "haproxy")
         return [balancer, addToChain(label, (options) => new LoadBalancerPool(balancer, settings, options)).pools];
-      const servers = withPort(addressesOf(settings.masters), entry.apiPort);
+      const servers = endpointsAtPort(addressesOf(settings.masters), entry.apiPort);
       return [
         balancer,
         createInOrder(label, (options) => new CommandPool(balancer, { ...entry, servers }, { ...options, ...commands }))

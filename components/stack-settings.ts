@@ -34,11 +34,11 @@ export function stackSettings(given: ControlPlaneSettings): {
   const missing = missingCommandPlugin(settings, process.env);
   if (missing?.cannotDownload === true)
     throw refusal(
-      `${missing.told}. The engine may not fetch it by itself (PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION). Nothing was touched.`,
+      `${missing.message}. The engine may not fetch it by itself (PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION). Nothing was touched.`,
       { page: "docs/load-balancers.md", section: "The plugin" },
     );
   if (missing !== undefined)
-    void pulumi.log.warn(`${missing.told}. The engine tries to fetch it now; if it cannot, nothing is touched.`);
+    void pulumi.log.warn(`${missing.message}. The engine tries to fetch it now; if it cannot, nothing is touched.`);
   return { settings, read };
 }
 

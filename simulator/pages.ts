@@ -7,19 +7,19 @@ import type { Refusal } from "../providers/formats/text/refusal.ts";
 
 class CapturedLog implements RunLog {
   readonly hasEngine = true;
-  readonly showsAll = false;
+  readonly isVerbose = false;
   readonly command: EngineCommand;
   readonly pages: string[] = [];
 
   constructor(command: Partial<EngineCommand>) {
-    this.command = { diff: false, isRefresh: false, isRefreshedPlan: false, terminal: false, ...command };
+    this.command = { showsDiff: false, isRefresh: false, isRefreshedPlan: false, isTty: false, ...command };
   }
 
-  now(): void {
+  progress(): void {
     // Progress lines are not captured.
   }
 
-  page(text: string): Promise<void> {
+  print(text: string): Promise<void> {
     this.pages.push(text);
     return Promise.resolve();
   }
@@ -53,8 +53,8 @@ export class CapturedPages extends RunPages {
     super.addPreflightResult(label, result);
   }
 
-  override planned(...[kind, label, steps, due]: Parameters<RunPages["planned"]>): void {
+  override addPlan(...[kind, label, steps, due]: Parameters<RunPages["addPlan"]>): void {
     this.plans.set(label, steps);
-    super.planned(kind, label, steps, due);
+    super.addPlan(kind, label, steps, due);
   }
 }

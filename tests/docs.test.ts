@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { z } from "zod";
 import { helpByName } from "../commands/help.ts";
-import { logInFields, settingsSchema } from "../providers/formats/settings.ts";
+import { loginFields, settingsSchema } from "../providers/formats/settings.ts";
 import type { ManualLocation } from "../providers/formats/text/own-command.ts";
 import { manualLocationByCode } from "../providers/formats/text/refusal-codes.ts";
 import { faultSummary, readFaultRecord } from "./grid/fault-record.ts";
@@ -184,7 +184,7 @@ function keysOf({ properties, additionalProperties, anyOf }: JsonSchema, path: r
 
 /** The per-host login keys are documented once for all kinds of hosts. */
 const ofAnyHost = (key: string): string =>
-  key.replace(/^(?:\w+\.)+<name>\.(\w+).*$/, (whole, name: string) => (name in logInFields ? `<host>.${name}` : whole));
+  key.replace(/^(?:\w+\.)+<name>\.(\w+).*$/, (whole, name: string) => (name in loginFields ? `<host>.${name}` : whole));
 
 test("the configuration page has every key, and no other", () => {
   const messages = firstCells(sectionOf(read("docs/configure.md"), "Every key")).flatMap(codeIn);

@@ -46,7 +46,7 @@ export type DriftAndCertificates = z.infer<typeof findingsSchema>;
 
 export function driftAndCertificates(
   profiles: NonNullable<World["profiles"]>,
-  { expiring, requests, unchecked }: CertificateReport,
+  { expiringCerts, requests, failedChecks: unchecked }: CertificateReport,
   made: Date,
 ): DriftAndCertificates {
   const uncompared = Object.entries(profiles).flatMap(([name, profile]) =>
@@ -57,11 +57,11 @@ export function driftAndCertificates(
       item: difference.item,
       masters: [...difference.masters],
       peers: [...difference.peers],
-      harmful: difference.harmful,
+      harmful: difference.isHarmful,
       problem: formatDifference(difference),
       fix: formatDifferenceFix(difference),
     })),
-    expiringCertificates: expiring.map(({ host, path, subject, expires }) => ({
+    expiringCertificates: expiringCerts.map(({ host, path, subject, expires }) => ({
       ...(host !== undefined && { host }),
       path,
       subject,

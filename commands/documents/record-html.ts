@@ -69,8 +69,8 @@ function runSection(run: RecordedRun, isAlive: boolean): Markup {
   const { begin, end } = run;
   const facts: (readonly [string, string])[] = [
     ["Who", describeRunUser(run)],
-    ["Began", formatTime(begin?.at ?? run.last)],
-    ["Ended", `${formatTime(end?.at ?? run.last)}: ${describeRunEnd(run, isAlive)}`],
+    ["Began", formatTime(begin?.at ?? run.lastLineAt)],
+    ["Ended", `${formatTime(end?.at ?? run.lastLineAt)}: ${describeRunEnd(run, isAlive)}`],
     ["Approved plan", begin?.plan ?? "none was named"],
     ["Program", begin?.program ?? "unknown"],
     ...changesOfRun(run).map(({ what, hosts }) => [capitalized(what), formatNames(hosts)] as const),

@@ -28,7 +28,7 @@ export async function findRoutes(hosts: readonly InventoryHost[], settings: SshS
   const routes = new SshRoutes(settings);
   const routed = await runConcurrently(hosts, initConcurrency, async (host) => ({
     host,
-    route: await routes.to(ansibleSshTarget(host)),
+    route: await routes.routeTo(ansibleSshTarget(host)),
   }));
   return Promise.all(
     routed.map(async ({ host, route }) => {
@@ -38,7 +38,7 @@ export async function findRoutes(hosts: readonly InventoryHost[], settings: SshS
       // Keep Ansible's name for the host, because the ssh configuration matches on that name.
       if (settings.config !== undefined) return { ...host, route, ssh };
       const resolved = { ...host, reached: ssh, ssh };
-      return { ...resolved, route: await routes.to(ansibleSshTarget(resolved)) };
+      return { ...resolved, route: await routes.routeTo(ansibleSshTarget(resolved)) };
     }),
   );
 }
@@ -89,8 +89,8 @@ export async function collectHostAddresses(routed: readonly RoutedHost[], settin
 
 /** Checks that the host's name and cluster address give the same route as Ansible's, so `sshAddress` is not needed. */
 async function hasSameRoute(host: RoutedHost, address: string, routes: SshRoutes): Promise<boolean> {
-  const plain = await routes.to({ name: host.name, address, logIn: host.logIn });
-  const ansibleRoute = await routes.to(ansibleSshTarget(host));
+  const plain = await routes.routeTo({ name: host.name, address, logIn: host.logIn });
+  const ansibleRoute = await routes.routeTo(ansibleSshTarget(host));
   if (isDeepStrictEqual(plain, ansibleRoute)) return true;
   const isResolvedName = ansibleRoute.address === host.name && plain.address === host.ssh;
   return (

@@ -32,7 +32,7 @@ export async function confirmedKeys(
 ): Promise<string | undefined> {
   const hops = [...new Map(routes.flatMap(hopsOf).map((hop) => [hopsOf(hop).map(entryNames).join(" "), hop])).values()];
   const checks = await runConcurrently(hops, initConcurrency, (hop) => knownKeysOf(hop));
-  if (checks.every(({ types }) => types.length > 0)) return undefined;
+  if (checks.every(({ keyTypes }) => keyTypes.length > 0)) return undefined;
   const folder = mkdtempSync(join(tmpdir(), "openshift-masters-init-"));
   const confirmed = join(folder, "known_hosts");
   const connections = new ConnectionPool({ become: false });
@@ -76,7 +76,7 @@ async function scanHostKey(connections: ConnectionPool, route: SshRoute, check: 
     return [{ route, key, verdict: check.accepts(key) ? "match" : (check.refused()?.verdict ?? "mismatch") }];
   } catch (error) {
     console.log(`${describeHop(route)} showed no host key: ${escapeControls(messageOf(error))}`);
-    return check.keys.filter((key) => check.accepts(key)).map((key) => ({ route, key, verdict: "match" }));
+    return check.knownKeys.filter((key) => check.accepts(key)).map((key) => ({ route, key, verdict: "match" }));
   }
 }
 

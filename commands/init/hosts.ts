@@ -2,7 +2,7 @@
 import { dirname, resolve } from "node:path";
 import { groupBy } from "../../providers/formats/collections.ts";
 import type { Inventories } from "../../providers/formats/inventory/files.ts";
-import { ansibleHostIn, declarationsOfName } from "../../providers/formats/inventory/model/host-names.ts";
+import { ansibleHostValue, declarationsOfName } from "../../providers/formats/inventory/model/host-names.ts";
 import { variableOf } from "../../providers/formats/inventory/model/resolve.ts";
 import { valueAsText } from "../../providers/formats/inventory/variables.ts";
 import { truncatedList } from "../../providers/formats/text/quote.ts";
@@ -73,7 +73,7 @@ export function hostsOfInventory(
       return text && renderTemplates(text, magicVariables, environment);
     };
     const kinds = kindsToDeclare(entries.map(({ kind }) => kind));
-    const ansibleHost = ansibleHostIn(new Map([...host.inherited, ...host.own, ...host.beside]));
+    const ansibleHost = ansibleHostValue(new Map([...host.inherited, ...host.ownVariables, ...host.hostVars]));
     return [{ kinds, name: declarableName(name), listedAs: name, ansibleHost, ...ansibleAccess(name, valueOf) }];
   });
 }

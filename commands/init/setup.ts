@@ -67,7 +67,7 @@ async function listHosts(path: string, report: (notes: readonly string[]) => voi
   const facts = await probeInventory(localRunner, path);
   if (!isReachable(facts)) throw new Refusal("inventory-unread", facts.unreachable);
   const all = facts.texts.read();
-  report([...repeatedVariableNotes(all), ...unreadVariableNotes(all.beside), ...scaleUpNotes(all)]);
+  report([...repeatedVariableNotes(all), ...unreadVariableNotes(all.varsFiles), ...scaleUpNotes(all)]);
   let defaults: ReadonlyMap<string, string> | undefined;
   try {
     defaults = defaultLoginSettings(path);
@@ -92,7 +92,7 @@ function notesOnHosts<Host extends { readonly name: string }>(
 }
 
 function ignoredOnRoute(route: SshRoute): string[] {
-  const options = [...new Set(hopsOf(route).flatMap(({ ignored }) => ignored))];
+  const options = [...new Set(hopsOf(route).flatMap(({ ignoredOptions }) => ignoredOptions))];
   return options.length === 0 ? [] : [`not taken over from ssh's configuration: ${options.join(", ")}`];
 }
 

@@ -93,7 +93,7 @@ async function withSshConfig(
   try {
     const routed = await runConcurrently(hosts, initConcurrency, async (host) => ({
       host,
-      route: await routes.to(ansibleSshTarget(host)),
+      route: await routes.routeTo(ansibleSshTarget(host)),
     }));
     const isConfigured = routed.some(({ route }) => hopsOf(route).some((hop) => hop.usesSshConfig));
     if (!isConfigured && !(await needsSshKeyLookup(hosts))) return undefined;

@@ -28,28 +28,28 @@ export const sshRecordWriter =
 export async function recordOnMasters(
   { change, log }: StepContext,
   lines: readonly string[],
-  write: EndRecordWriter,
+  writeRecord: EndRecordWriter,
 ): Promise<void> {
   const masters = stayingMasters(afterReturn(change));
-  const results = await Promise.allSettled(masters.map((host) => write(host, lines)));
+  const results = await Promise.allSettled(masters.map((host) => writeRecord(host, lines)));
   const errors = results.flatMap((result) => (result.status === "rejected" ? [messageOf(result.reason)] : []));
   if (errors.length === masters.length)
     throw new Error(`could not write ${masterPaths.finished} on any master: ${errors.join("; ")}`);
   for (const error of errors) log(`the other masters have the record: ${error}`);
 }
 
-export function recordEndWith(
+export function recordEndWithWriter(
   context: StepContext,
   { ids }: Step<"record-end">,
-  write: EndRecordWriter,
+  writeRecord: EndRecordWriter,
 ): Promise<void> {
   const { decision, hasSkippedHosts } = context.session.sharedFacts;
   return recordOnMasters(
     context,
     finishedMarkers(ids, hasSkippedHosts || decision?.hasUnreachableHosts === true),
-    write,
+    writeRecord,
   );
 }
 
 export const recordEnd = (context: StepContext, step: Step<"record-end">): Promise<void> =>
-  recordEndWith(context, step, sshRecordWriter(context));
+  recordEndWithWriter(context, step, sshRecordWriter(context));

@@ -10,23 +10,23 @@ import { messageOf } from "../formats/text/refusal.ts";
  * stopped server for up to 25 s. Call this just before and just after the stop, because a running API server recreates
  * both within 10 s. The commands run on other hosts. A failure is logged, not thrown.
  */
-export async function withdrawEndpoint(context: StepContext, name: string): Promise<void> {
-  const { address } = remoteHostOf(context, name);
-  const masters = stayingMasters(context.change).filter((other) => other !== name);
+export async function withdrawEndpoint(context: StepContext, masterName: string): Promise<void> {
+  const { address } = remoteHostOf(context, masterName);
+  const masters = stayingMasters(context.change).filter((otherHost) => otherHost !== masterName);
   const etcdHosts = Object.keys(stayingAs(context.change, "etcd"));
   // Prefer a master that also runs etcd. No master does if etcd runs on dedicated hosts.
-  const etcdMaster = masters.find((other) => etcdHosts.includes(other));
+  const etcdMaster = masters.find((otherHost) => etcdHosts.includes(otherHost));
   const apiHost = etcdMaster ?? masters[0];
-  const etcdHost = etcdMaster ?? etcdHosts.find((other) => other !== name) ?? etcdHosts[0];
+  const etcdHost = etcdMaster ?? etcdHosts.find((otherHost) => otherHost !== masterName) ?? etcdHosts[0];
   if (apiHost === undefined || etcdHost === undefined) return;
-  const deleteLease = deleteLeaseScript(remoteHostOf(context, etcdHost).address, address);
-  const dropEndpoint = removeEndpointScript(address);
+  const leaseScript = deleteLeaseScript(remoteHostOf(context, etcdHost).address, address);
+  const endpointScript = removeEndpointScript(address);
   const what = `taking ${address} out of the kubernetes service`;
   const run = (host: string, script: string) => remoteHostOf(context, host).run(script, { what, deadline: 40 });
   try {
-    if (etcdMaster === undefined) await run(etcdHost, deleteLease);
-    await run(apiHost, etcdMaster === undefined ? dropEndpoint : `${deleteLease}\n${dropEndpoint}`);
+    if (etcdMaster === undefined) await run(etcdHost, leaseScript);
+    await run(apiHost, etcdMaster === undefined ? endpointScript : `${leaseScript}\n${endpointScript}`);
   } catch (error) {
-    context.log(`pods may be sent to the API of ${name} for up to 25 s after its end: ${messageOf(error)}`);
+    context.log(`pods may be sent to the API of ${masterName} for up to 25 s after its end: ${messageOf(error)}`);
   }
 }

@@ -43,9 +43,9 @@ export interface CaHandover {
 export interface CaHolders {
   readonly name: CaName;
   /** The host names, sorted as in the CA's Ansible inventory group. Hosts that the group does not list come last. */
-  readonly order: readonly string[];
+  readonly hostOrder: readonly string[];
   /** The copies of the CA on reachable hosts. */
-  readonly held: readonly CaCopy[];
+  readonly liveCopies: readonly CaCopy[];
   /** The copy of the CA with the highest serial. It may be in the backup archive of an unreachable host. */
   readonly holder: CaCopy | undefined;
   readonly handOvers: readonly CaHandover[];
@@ -58,7 +58,7 @@ export const eligibleCaHosts = (change: Change, name: CaName): HostAddresses => 
 
 export const serialNumberOf = ({ serial }: CaFacts): bigint | undefined =>
   /^[0-9a-f]{1,128}$/i.test(serial) ? BigInt(`0x${serial}`) : undefined;
-const serialOrLowest = (copy: CaFacts): bigint => serialNumberOf(copy) ?? -1n;
+const serialForSorting = (copy: CaFacts): bigint => serialNumberOf(copy) ?? -1n;
 
 export const hasSameCertificate = (a: readonly string[], b: readonly string[]): boolean =>
   a.some((hash) => b.includes(hash));
@@ -67,43 +67,46 @@ export const hasCertificateAndKey = ({ certificate, key }: CaFacts): boolean => 
 export const hasValidDigest = ({ digest }: CaFacts): boolean => /^[0-9a-f]{64}$/.test(digest);
 const isUsableCopy = (copy: CaCopy): boolean => hasCertificateAndKey(copy) && serialNumberOf(copy) !== undefined;
 const isAsNewAs = (copy: CaCopy, other: CaCopy): boolean =>
-  hasSameCertificate(copy.certificate, other.certificate) && serialOrLowest(copy) >= serialOrLowest(other);
+  hasSameCertificate(copy.certificate, other.certificate) && serialForSorting(copy) >= serialForSorting(other);
 
 /** Limits the change to the hosts whose removal affects this CA. Leaving only etcd does not affect OpenShift's CA. */
 export const changeForCa = (change: Change, name: CaName): Change => onlyLeavingAs(change, caDetails[name].role);
 
 export function findCaHolders(world: World, fullChange: Change, name: CaName): CaHolders {
   const change = changeForCa(fullChange, name);
-  const eligible = eligibleCaHosts(change, name);
-  const order = caHostOrder(world, change, name);
-  const held = order.flatMap((host) => caCopiesOn(world, host, name));
-  const stayingCopies = held.filter(({ host }) => host in eligible);
-  const usableCopies = held.filter(isUsableCopy);
-  const archived = leavingHostNames(change).flatMap((host) => archivedCaCopies(world, change, host, name));
+  const eligibleHosts = eligibleCaHosts(change, name);
+  const hostOrder = caHostOrder(world, change, name);
+  const liveCopies = hostOrder.flatMap((host) => caCopiesOn(world, host, name));
+  const stayingCopies = liveCopies.filter(({ host }) => host in eligibleHosts);
+  const usableCopies = liveCopies.filter(isUsableCopy);
+  const backupCopies = leavingHostNames(change).flatMap((host) => archivedCaCopies(world, change, host, name));
   // An archive is outdated if its CA certificate differs from the one on the remaining hosts.
-  const validArchived = archived.filter(
+  const validBackups = backupCopies.filter(
     (copy) =>
       !stayingCopies.some(isUsableCopy) ||
       stayingCopies.some((other) => isUsableCopy(other) && hasSameCertificate(copy.certificate, other.certificate)),
   );
-  const newest = newestCopy([...usableCopies, ...validArchived.filter(isUsableCopy)]);
-  const isLost = validArchived.length === 0 && findDeadHolder(world, change) !== undefined;
-  const made = isLost && held.length === 0 && name === "openshift" ? generateSerial(world, change) : [];
-  const holder = newest ?? made[0];
-  const leaving = [...held.filter(({ host }) => isLeaving(host, change)), ...validArchived, ...made].filter(
-    isUsableCopy,
-  );
-  const handOvers = holder === undefined ? [] : planHandovers(change, name, { order, held, leaving, holder, isLost });
+  const newest = newestCopy([...usableCopies, ...validBackups.filter(isUsableCopy)]);
+  const isLost = validBackups.length === 0 && findDeadCaHost(world, change) !== undefined;
+  const newCopies = isLost && liveCopies.length === 0 && name === "openshift" ? generateSerial(world, change) : [];
+  const holder = newest ?? newCopies[0];
+  const leavingCopies = [
+    ...liveCopies.filter(({ host }) => isLeaving(host, change)),
+    ...validBackups,
+    ...newCopies,
+  ].filter(isUsableCopy);
+  const handOvers =
+    holder === undefined ? [] : planHandovers(change, name, { hostOrder, liveCopies, leavingCopies, holder, isLost });
   const hasNewHolder =
     holder !== undefined &&
-    (isLost || isLeaving(order[0] ?? "", change) || leaving.some((copy) => isAsNewAs(copy, holder)));
-  const newHolder = hasNewHolder ? order.find((host) => host in eligible) : undefined;
-  return { name, order, held, holder, handOvers, newHolder };
+    (isLost || isLeaving(hostOrder[0] ?? "", change) || leavingCopies.some((copy) => isAsNewAs(copy, holder)));
+  const newHolder = hasNewHolder ? hostOrder.find((host) => host in eligibleHosts) : undefined;
+  return { name, hostOrder, liveCopies, holder, handOvers, newHolder };
 }
 export const caLostRisk = "authority-lost";
 
 /** Returns an unreachable leaving host, but only if the user has acknowledged that the CA is lost. */
-const findDeadHolder = (world: World, change: Change): string | undefined =>
+const findDeadCaHost = (world: World, change: Change): string | undefined =>
   change.settings.acknowledge.includes(caLostRisk)
     ? leavingHostNames(change).find((host) => !isReachable(world.hosts[host]))
     : undefined;
@@ -116,7 +119,7 @@ function generateSerial(world: World, change: Change): CaCopy[] {
   const facts = stayingMasters(change)
     .map((host) => world.hosts[host])
     .find(isReachable<MasterFacts>);
-  const deadHost = findDeadHolder(world, change);
+  const deadHost = findDeadCaHost(world, change);
   if (facts === undefined || deadHost === undefined) return [];
   const epochDay = Math.floor(facts.identity.time / 86_400);
   const serial = (epochDay * 2 ** 20).toString(16).toUpperCase().padStart(10, "0");
@@ -126,7 +129,7 @@ function generateSerial(world: World, change: Change): CaCopy[] {
 }
 
 const newestCopy = (copies: readonly CaCopy[]): CaCopy | undefined =>
-  copies.toSorted((a, b) => Number(serialOrLowest(b) - serialOrLowest(a)))[0];
+  copies.toSorted((a, b) => Number(serialForSorting(b) - serialForSorting(a)))[0];
 
 const caCopiesOn = (world: World, host: string, name: CaName): CaCopy[] => {
   const facts = world.hosts[host];
@@ -140,12 +143,12 @@ export const isReadableArchive = ({ stored }: ArchivedCa, change: Change): boole
 /** Returns an unreachable host's copies of the CA, taken from its newest readable archive that contains the CA. */
 function archivedCaCopies(world: World, change: Change, host: string, name: CaName): CaCopy[] {
   if (isReachable(world.hosts[host])) return [];
-  const readable = (world.archives?.[host] ?? []).filter((archive) => isReadableArchive(archive, change));
-  for (const archive of readable) {
+  const readableArchives = (world.archives?.[host] ?? []).filter((archive) => isReadableArchive(archive, change));
+  for (const archive of readableArchives) {
     const caCopies = archive.places.filter(
       (copy) => caDetails[name].serial.test(copy.path) && hasCertificateAndKey(copy),
     );
-    if (caCopies.length > 0) return caCopies.map((place) => ({ ...place, host, archive }));
+    if (caCopies.length > 0) return caCopies.map((caFacts) => ({ ...caFacts, host, archive }));
   }
   return [];
 }
@@ -154,8 +157,8 @@ function archivedCaCopies(world: World, change: Change, host: string, name: CaNa
 function caHostOrder(world: World, change: Change, name: CaName): string[] {
   const { role, group } = caDetails[name];
   const hosts = [...Object.keys(allWithRole(change, role)), ...(name === "etcd" ? membersDown(change) : [])];
-  const listed = inInventoryOrder(world, group, hosts, change);
-  return [...listed, ...hosts.filter((host) => !listed.includes(host))];
+  const listedHosts = inInventoryOrder(world, group, hosts, change);
+  return [...listedHosts, ...hosts.filter((host) => !listedHosts.includes(host))];
 }
 function inInventoryOrder({ inventory }: World, group: string, hosts: readonly string[], change: Change): string[] {
   if (!isReachable(inventory)) return [];
@@ -164,10 +167,10 @@ function inInventoryOrder({ inventory }: World, group: string, hosts: readonly s
 }
 
 interface FoundCaCopies {
-  readonly order: readonly string[];
-  readonly held: readonly CaCopy[];
+  readonly hostOrder: readonly string[];
+  readonly liveCopies: readonly CaCopy[];
   /** The copies of the CA on leaving hosts and in their backup archives. */
-  readonly leaving: readonly CaCopy[];
+  readonly leavingCopies: readonly CaCopy[];
   readonly holder: CaCopy;
   /** True if the CA's serial file was lost. All masters then get the generated serial, even after an interrupted run. */
   readonly isLost: boolean;
@@ -176,26 +179,26 @@ interface FoundCaCopies {
 function planHandovers(
   change: Change,
   name: CaName,
-  { order, held, leaving, holder, isLost }: FoundCaCopies,
+  { hostOrder, liveCopies, leavingCopies, holder, isLost }: FoundCaCopies,
 ): CaHandover[] {
-  const eligible = eligibleCaHosts(change, name);
-  const staying = order.filter((host) => host in eligible);
-  const firstStaying = staying[0];
-  if (firstStaying === undefined || noHostLeaves(change)) return [];
-  const newest = (host: string) => newestCopy(held.filter((copy) => copy.host === host && isUsableCopy(copy)));
-  const isAsNew = (copy: CaCopy | undefined) => copy !== undefined && isAsNewAs(copy, holder);
-  const hasNewest = (host: string) => isAsNew(newest(host));
+  const eligibleHosts = eligibleCaHosts(change, name);
+  const remainingHosts = hostOrder.filter((host) => host in eligibleHosts);
+  const firstHost = remainingHosts[0];
+  if (firstHost === undefined || noHostLeaves(change)) return [];
+  const newest = (host: string) => newestCopy(liveCopies.filter((copy) => copy.host === host && isUsableCopy(copy)));
+  const isUpToDate = (copy: CaCopy | undefined) => copy !== undefined && isAsNewAs(copy, holder);
+  const hasNewestCopy = (host: string) => isUpToDate(newest(host));
   const copyTo = (target: string): CaHandover => ({ source: holder, target, replaces: newest(target) });
-  const isFirstLeaving = isLeaving(order[0] ?? "", change);
+  const isFirstHostLeaving = isLeaving(hostOrder[0] ?? "", change);
   if (name === "openshift") {
     // Check the leaving hosts' copies too, so that a handover that was interrupted halfway is completed.
-    const isNeeded = isLost || leaving.some(isAsNew) || (isFirstLeaving && !hasNewest(firstStaying));
-    return isNeeded ? staying.filter((host) => !hasNewest(host)).map(copyTo) : [];
+    const isNeeded = isLost || leavingCopies.some(isUpToDate) || (isFirstHostLeaving && !hasNewestCopy(firstHost));
+    return isNeeded ? remainingHosts.filter((host) => !hasNewestCopy(host)).map(copyTo) : [];
   }
   const hasSameFiles =
-    holder.host in eligible || !hasValidDigest(holder) || newest(firstStaying)?.digest === holder.digest;
-  return (isLeaving(holder.host, change) || isFirstLeaving) && !(hasNewest(firstStaying) && hasSameFiles)
-    ? [copyTo(firstStaying)]
+    holder.host in eligibleHosts || !hasValidDigest(holder) || newest(firstHost)?.digest === holder.digest;
+  return (isLeaving(holder.host, change) || isFirstHostLeaving) && !(hasNewestCopy(firstHost) && hasSameFiles)
+    ? [copyTo(firstHost)]
     : [];
 }
 
@@ -207,10 +210,10 @@ export function currentCaHolder(world: World, change: Change, name: CaName): str
 
 /** Returns the remaining host that will hold the CA after the change, or undefined if that is unknown. */
 export function caHolderAfter(world: World, change: Change, name: CaName): string | undefined {
-  const staying = eligibleCaHosts(change, name);
-  if (Object.keys(staying).some((host) => !isReachable(world.hosts[host]))) return undefined;
-  const { order, handOvers } = findCaHolders(world, change, name);
-  if (handOvers.length > 0) return order.find((host) => host in staying);
+  const remainingHosts = eligibleCaHosts(change, name);
+  if (Object.keys(remainingHosts).some((host) => !isReachable(world.hosts[host]))) return undefined;
+  const { hostOrder, handOvers } = findCaHolders(world, change, name);
+  if (handOvers.length > 0) return hostOrder.find((host) => host in remainingHosts);
   // An etcd host that is down may have a copy of the CA with a higher serial, so the holder is unknown.
   if (name === "etcd" && membersDown(change).length > 0) return undefined;
   return currentCaHolder(world, change, name) || undefined;
@@ -221,23 +224,23 @@ export const describeCaCopy = ({ host, path, archive, certificate }: CaCopy): st
   `${archive === undefined ? host : `${archive.archive} (of ${host})`}: ${path.replace(/\/serial$/, "")}, ${certificate[0] === undefined ? "no ca.crt" : `ca.crt ${certificate[0].slice(0, 12)}`}`;
 
 /** If the hosts have different certificates for this CA, returns one message that lists every copy of the CA. */
-export function describeCaConflicts({ name, held }: CaHolders): string[] {
-  const copies = held.filter(hasCertificateAndKey);
+export function describeCaConflicts({ name, liveCopies }: CaHolders): string[] {
+  const copies = liveCopies.filter(hasCertificateAndKey);
   if (copies.every((copy) => hasSameCertificate(copy.certificate, copies[0]?.certificate ?? []))) return [];
   return [`${caDetails[name].what} is not one but several: ${copies.map(describeCaCopy).join("; ")}`];
 }
 
 /** Reports CA problems that `pulumi up` cannot repair: a host has lost the CA that it held, or hosts' CAs differ. */
-export function caDriftNotes(world: World, change: Change, recorded: unknown): string[] {
-  const recordedHosts = (recorded ?? {}) as Readonly<Partial<Record<CaName, string>>>;
+export function caDriftNotes(world: World, change: Change, storedHolders: unknown): string[] {
+  const recordedHosts = (storedHolders ?? {}) as Readonly<Partial<Record<CaName, string>>>;
   return (["openshift", "etcd"] as const).flatMap((name) => {
     const holders = findCaHolders(world, withLeaving(change, {}), name);
     const host = recordedHosts[name] ?? "";
     const wasQueried = host in eligibleCaHosts(change, name) && isReachable(world.hosts[host]);
-    const isLost = wasQueried && !holders.held.some((copy) => copy.host === host && hasCertificateAndKey(copy));
-    const whereNow = holders.holder === undefined ? "no declared master has it" : `it is on ${holders.holder.host} now`;
+    const isLost = wasQueried && !holders.liveCopies.some((copy) => copy.host === host && hasCertificateAndKey(copy));
+    const location = holders.holder === undefined ? "no declared master has it" : `it is on ${holders.holder.host} now`;
     return [
-      ...(isLost ? [`${host} held ${caDetails[name].what} and has it no more: ${whereNow}`] : []),
+      ...(isLost ? [`${host} held ${caDetails[name].what} and has it no more: ${location}`] : []),
       ...describeCaConflicts(holders),
     ];
   });

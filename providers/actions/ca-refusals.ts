@@ -25,9 +25,9 @@ export function refuseCaHandover(world: World, fullChange: Change, holders: CaHo
 }
 
 function* handoverRefusals(world: World, change: Change, holders: CaHolders): Generator<Refusal> {
-  const leavingCopies = holders.held.filter(({ host }) => isLeaving(host, change));
-  for (const what of describeCaConflicts(holders))
-    yield new Refusal("authority-doubled", `${what}; move away what is not the cluster's`, { about: holders.name });
+  const leavingCopies = holders.liveCopies.filter(({ host }) => isLeaving(host, change));
+  for (const text of describeCaConflicts(holders))
+    yield new Refusal("authority-doubled", `${text}; move away what is not the cluster's`, { about: holders.name });
   yield* refuseUntrustedCa(world, change, holders);
   for (const copy of leavingCopies)
     if (hasCertificateAndKey(copy) && serialNumberOf(copy) === undefined) yield refuseInvalidSerial(holders, copy);
@@ -45,22 +45,26 @@ function* handoverRefusals(world: World, change: Change, holders: CaHolders): Ge
 }
 
 /** Refuses a CA that some remaining host does not trust, because such a CA probably belongs to another cluster. */
-export function refuseUntrustedCa(world: World, change: Change, { name, held, holder }: CaHolders): Refusal[] {
-  const { what, trust } = caDetails[name];
+export function refuseUntrustedCa(
+  world: World,
+  change: Change,
+  { name, liveCopies: held, holder }: CaHolders,
+): Refusal[] {
+  const { what: text, trust } = caDetails[name];
   const copies = [...held, ...(holder?.archive === undefined ? [] : [holder])].filter(hasCertificateAndKey);
   const distinctCas = copies.filter(
     (copy, n) => !copies.slice(0, n).some((other) => hasSameCertificate(copy.certificate, other.certificate)),
   );
   return distinctCas.flatMap((copy) => {
-    const distrustingHosts = Object.keys(eligibleCaHosts(change, name)).flatMap((host) => {
+    const hostsWithOtherCa = Object.keys(eligibleCaHosts(change, name)).flatMap((host) => {
       const facts = world.hosts[host];
       if (!isReachable(facts) || hasSameCertificate(copy.certificate, facts.trust[name])) return [];
       return [`${host} (${facts.trust[name][0]?.slice(0, 12) ?? "not there"})`];
     });
-    if (distrustingHosts.length === 0) return [];
+    if (hostsWithOtherCa.length === 0) return [];
     return new Refusal(
       "authority-distrusted",
-      `${what} is not the cluster's: found ${describeCaCopy(copy)}; ${trust} is another on ${distrustingHosts.join(", ")}; move away what is not the cluster's`,
+      `${text} is not the cluster's: found ${describeCaCopy(copy)}; ${trust} is another on ${hostsWithOtherCa.join(", ")}; move away what is not the cluster's`,
       { about: describeCaCopy(copy) },
     );
   });

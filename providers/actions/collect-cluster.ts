@@ -20,12 +20,12 @@ export async function probePdbs(
   host: RemoteHost,
   nodes: readonly string[],
   change: KnownHosts,
-  withJobs = false,
+  needsJobs = false,
 ): Promise<PdbFacts | Unknown> {
   // The output limit is doubled, because base64 encoding makes the output larger.
   const options = { what: "asking for the disruption budgets", deadline: 90, limit: 2 * maxPdbOutputBytes };
   try {
-    const { stdout } = await host.ask(pdbProbe(nodes, withJobs, nodeNamesByHost(nodes, change)), {
+    const { stdout } = await host.ask(pdbProbe(nodes, needsJobs, nodeNamesByHost(nodes, change)), {
       ...options,
       ok: "any",
     });
@@ -44,11 +44,11 @@ export async function collectPdbs(session: FactSource, world: World, change: Cha
       (cluster.pods[name] ?? []).some((pod) => isEvictable(pod) || isFinished(pod)) &&
       !cannotBeDrained(name, world, change),
   );
-  const withJobs = nodes.some((name) => cluster.pods[name]?.some((pod) => isFinished(pod) && pod.owner === "Job"));
+  const needsJobs = nodes.some((name) => cluster.pods[name]?.some((pod) => isFinished(pod) && pod.owner === "Job"));
   if (nodes.length === 0) return {};
   let pdbs: PdbFacts | Unknown = { unknown: "no master to ask" };
   for (const [name, address] of Object.entries(stayingAs(change, "master"))) {
-    pdbs = await session.driver.probes.budgets(session.host(name, address), nodes, change, withJobs);
+    pdbs = await session.driver.probes.budgets(session.host(name, address), nodes, change, needsJobs);
     if (!("unknown" in pdbs)) break;
   }
   return { budgets: pdbs };
@@ -81,9 +81,9 @@ export async function collectEgress(session: FactSource, world: World, change: C
 /** Records each Node's heartbeat time after the last restart, so the final check waits less for a newer heartbeat. */
 export async function recordHeartbeats(context: StepContext): Promise<void> {
   const [host] = stayingMasters(context.change);
-  if (host === undefined || Object.keys(context.session.sharedFacts.lastHeard).length > 0) return;
+  if (host === undefined || Object.keys(context.session.sharedFacts.heartbeats).length > 0) return;
   const { nodes } = await queryVerificationFacts(context, host);
-  context.session.shareFacts({ lastHeard: Object.fromEntries(nodes.map(({ name, lastHeard }) => [name, lastHeard])) });
+  context.session.shareFacts({ heartbeats: Object.fromEntries(nodes.map(({ name, lastHeard }) => [name, lastHeard])) });
 }
 
 export async function queryVerificationFacts(context: StepContext, host: string): Promise<VerificationFacts> {

@@ -7,11 +7,11 @@ import type { Step } from "../engine/model/step.ts";
 /** Returns the `edit` step, if any, followed by a flanneld restart if flanneld would otherwise run with old settings. */
 export function flannelSteps(host: string, edit: Step | undefined, service: ServiceFacts | undefined): Step[] {
   const needsRestart = service !== undefined && (edit !== undefined ? service.active : service.stale);
-  const spares = service?.requiredBy ?? [];
+  const dependentUnits = service?.requiredBy ?? [];
   const edits = edit ? [edit] : [];
   if (!needsRestart) return edits;
   const step = { do: "restart-flannel", host, title: "restart flanneld, proved active" } as const;
-  if (spares.length === 0) return [...edits, { ...step, commands: [unitCommand("restart", "flanneld")] }];
-  const notes = [`without ${spares.join(", ")}, which systemd would restart with it: proved to run on`];
-  return [...edits, { ...step, spares, commands: [flannelRestartCommand], notes }];
+  if (dependentUnits.length === 0) return [...edits, { ...step, commands: [unitCommand("restart", "flanneld")] }];
+  const notes = [`without ${dependentUnits.join(", ")}, which systemd would restart with it: proved to run on`];
+  return [...edits, { ...step, spares: dependentUnits, commands: [flannelRestartCommand], notes }];
 }

@@ -9,7 +9,7 @@ import { ifKnown } from "../formats/facts.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 
 /** Saves retiring masters' egress settings in the state. Empty settings are skipped: the HostSubnet may be recreated. */
-export function withRememberedEgress(ledger: Ledger, world: World, change: Change): Ledger {
+export function withSavedEgress(ledger: Ledger, world: World, change: Change): Ledger {
   const subnets = ifKnown(world.egress)?.subnets ?? [];
   const operations = mapValues(operationsOn(ledger, "master"), (operation, name) => {
     const { egressIPs = [], egressCIDRs = [] } = subnets.find((entry) => entry.name === nodeNameOf(name, change)) ?? {};
@@ -32,19 +32,21 @@ export interface EgressRestore {
  * Plans to restore a returning Node's egress settings. With `egressCIDRs`, the SDN assigns the IPs, so only the CIDRs
  * are restored. An IP that another Node has taken is skipped, because the SDN would drop it from both Nodes.
  */
-export function planEgressRestore(node: string, remembered: HostEgress, { subnets }: EgressFacts): EgressRestore {
+export function planEgressRestore(node: string, savedEgress: HostEgress, { subnets }: EgressFacts): EgressRestore {
   const { egressIPs = [], egressCIDRs = [] } = subnets.find(({ name }) => name === node) ?? {};
   // If there are no HostSubnets at all, the cluster no longer uses OpenShift SDN.
   if (subnets.length === 0 || egressCIDRs.length > 0) return { patch: undefined, taken: [] };
-  if (remembered.egressCIDRs.length > 0)
-    return { patch: egressIPs.length > 0 ? undefined : { egressCIDRs: remembered.egressCIDRs }, taken: [] };
-  const taken = remembered.egressIPs.flatMap((ip) => {
+  if (savedEgress.egressCIDRs.length > 0)
+    return { patch: egressIPs.length > 0 ? undefined : { egressCIDRs: savedEgress.egressCIDRs }, taken: [] };
+  const taken = savedEgress.egressIPs.flatMap((ip) => {
     const ownerSubnet = subnets.find(
       (subnet) => subnet.name !== node && [subnet.hostIP, ...subnet.egressIPs].includes(ip),
     );
     return ownerSubnet === undefined ? [] : [{ ip, node: ownerSubnet.name }];
   });
-  const freeIps = remembered.egressIPs.filter((ip) => !egressIPs.includes(ip) && !taken.some((used) => used.ip === ip));
+  const freeIps = savedEgress.egressIPs.filter(
+    (ip) => !egressIPs.includes(ip) && !taken.some((used) => used.ip === ip),
+  );
   return { patch: freeIps.length === 0 ? undefined : { egressIPs: [...egressIPs, ...freeIps] }, taken };
 }
 

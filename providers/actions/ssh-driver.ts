@@ -23,7 +23,7 @@ import {
   probeSecretCertificates,
 } from "../cluster/host/collect.ts";
 import { maxFileBytes } from "../cluster/host/framed-output.ts";
-import { probeInventory, addGitFacts, compareInAnsible, readKeptCopies } from "../cluster/inventory/collect.ts";
+import { probeInventory, addGitFacts, verifyWithAnsible, readInventoryBackups } from "../cluster/inventory/collect.ts";
 import { probeClusterLeftovers, probeHostLeftovers, probeNodeWithLeftovers } from "../cluster/leftovers/collect.ts";
 import { parseMasterFacts, parseNodeFacts } from "../cluster/master/facts.ts";
 import { masterProbe, nodeProbe } from "../cluster/master/probe.ts";
@@ -64,7 +64,7 @@ const probes: Probes = {
   master: (host, backupDirectory) =>
     runProbe(host, masterProbe({ address: host.address, backupDirectory }), parseMasterFacts),
   node: (host) => runProbe(host, nodeProbe(), parseNodeFacts),
-  searchedNode: probeNodeWithLeftovers,
+  searchNode: probeNodeWithLeftovers,
   balancer: (host, probe, api) =>
     runProbe(host, balancerProbe(probe), (stdout) => parseBalancerFacts(stdout, probe.config, api)),
   savedBalancerFiles: probeNewestCopies,
@@ -78,8 +78,8 @@ const probes: Probes = {
   profile: probeProfile,
   hostCertificates: probeHostCertificates,
 
-  cluster: (host, nodes, known) =>
-    runProbe(host, clusterProbe(nodes, nodeNamesByHost(nodes, known)), parseClusterFacts),
+  cluster: (host, nodes, knownHosts) =>
+    runProbe(host, clusterProbe(nodes, nodeNamesByHost(nodes, knownHosts)), parseClusterFacts),
   budgets: probePdbs,
   storage: probeStorage,
   egress: probeEgress,
@@ -91,9 +91,9 @@ const probes: Probes = {
   clusterLeftovers: probeClusterLeftovers,
 
   inventory: probeInventory,
-  inventoryCopies: readKeptCopies,
+  inventoryCopies: readInventoryBackups,
   git: addGitFacts,
-  ansible: compareInAnsible,
+  ansible: verifyWithAnsible,
 
   local: probeThisMachine,
   archivedCas: findCaArchives,

@@ -59,7 +59,7 @@ export interface BackupOptions {
   log: (text: string) => void;
 }
 
-const preparationSeconds = 300;
+const prepareTimeoutSeconds = 300;
 
 /** `leftOut` lists the paths that were deliberately not backed up. The list is written to the archive's manifest. */
 export interface ArchiveOptions extends BackupOptions {
@@ -79,7 +79,7 @@ export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Pr
   const what = `preparing ${initialPlace.path}`;
   const { stdout } = await host.run(prepareArchiveScript(initialPlace, options.content), {
     what,
-    deadline: preparationSeconds,
+    deadline: prepareTimeoutSeconds,
     limit: 2 ** 24,
   });
   const prepared = parseHostOutput(host, what, () => parsePreparedArchive(stdout));
@@ -94,7 +94,7 @@ export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Pr
       host,
       fileTransferOf(host, options, place, prepared, listing.tap),
       async (download) => {
-        const hostCounts = parseHostOutput(host, `packing ${place.path}`, () => parseArchiveCounts(download.said));
+        const hostCounts = parseHostOutput(host, `packing ${place.path}`, () => parseArchiveCounts(download.stderr));
         for (const note of hostCounts.notes) options.log(`${host.name}: ${note}`);
         const tarListing = await listing.done;
         checkCounts(host, place, tarListing, hostCounts);
@@ -135,15 +135,15 @@ interface TarListing {
   readonly serials: Readonly<Record<string, string>>;
 }
 
-function listWhileStreaming(compressed: boolean) {
+function listWhileStreaming(isCompressed: boolean) {
   const tap = new PassThrough({ highWaterMark: 1 << 17 });
   const lines: string[] = [];
   let files = 0;
   const serials: Record<string, string> = {};
-  const plain = compressed ? tap.pipe(createGunzip()) : tap;
-  if (plain !== tap) tap.once("error", (error) => plain.destroy(error));
+  const tarStream = isCompressed ? tap.pipe(createGunzip()) : tap;
+  if (tarStream !== tap) tap.once("error", (error) => tarStream.destroy(error));
   let parseError: unknown;
-  const done: Promise<TarListing> = readEntries(plain, {
+  const listingDone: Promise<TarListing> = readEntries(tarStream, {
     each: (entry) => {
       if (entry.type !== "folder") files += 1;
       lines.push(JSON.stringify(entry));
@@ -151,14 +151,14 @@ function listWhileStreaming(compressed: boolean) {
     capture: (path) => caSerialFiles.includes(path),
     captured: (path, text) => (serials[path] = text.trim().slice(0, 200)),
   }).then(() => ({ entries: lines.length, files, lines, serials }));
-  done.catch((error: unknown) => {
+  listingDone.catch((error: unknown) => {
     parseError ??= error;
     tap.destroy(error instanceof Error ? error : new Error(String(error)));
   });
   /** Returns the error to report: the tar parser's error if that caused the failure, or else `error`. */
-  const failure = async (host: RemoteHost, place: BackupLocation, error: unknown): Promise<unknown> => {
+  const errorToReport = async (host: RemoteHost, place: BackupLocation, error: unknown): Promise<unknown> => {
     tap.destroy(new Error("the transfer broke"));
-    await done.catch(() => undefined);
+    await listingDone.catch(() => undefined);
     const isParseError = error === parseError || (error instanceof RemoteError && error.cause === parseError);
     if (parseError === undefined || !isParseError) return error;
     return new RemoteError({
@@ -170,7 +170,7 @@ function listWhileStreaming(compressed: boolean) {
       cause: parseError,
     });
   };
-  return { tap, done, failure };
+  return { tap, done: listingDone, failure: errorToReport };
 }
 
 type HashedCopy = Omit<ReceivedFile, "sha256"> & { readonly sha256: string };
@@ -269,7 +269,7 @@ export async function backUp(context: StepContext, step: Step<"backup">): Promis
   return record;
 }
 
-const archiveManifest = storedFileSchema.extend({ files: z.number() });
+const laterArchiveSchema = storedFileSchema.extend({ files: z.number() });
 
 export const intactOrLaterArchive = async (record: LocalBackup, kind: ArchiveOptions["kind"]): Promise<LocalBackup> =>
-  (await findReplacement(record, kind, archiveManifest)) ?? record;
+  (await findReplacement(record, kind, laterArchiveSchema)) ?? record;

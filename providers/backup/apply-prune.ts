@@ -15,24 +15,24 @@ export interface PruneRequest extends Omit<PruneOptions, "keptSets"> {
 /** Deletes expired backups. The new backups are already safe, so a failure is only a warning and is never thrown. */
 export async function pruneBackups(request: PruneRequest): Promise<void> {
   try {
-    const { passed, damaged } = await lastDrillsIn(request.archive);
-    if (request.drill && passed?.set !== request.current)
+    const { passed: passedDrill, damaged: readProblem } = await lastDrillsIn(request.archive);
+    if (request.drill && passedDrill?.set !== request.current)
       request.log("this run's set has not booted yet, so no old backup is removed");
-    else if (damaged !== undefined)
-      request.warn(`Old backups were not removed, because the last set that booted is unknown: ${damaged}`);
-    else await removeExpiredBackups({ ...request, keptSets: passed === undefined ? [] : [passed.set] });
+    else if (readProblem !== undefined)
+      request.warn(`Old backups were not removed, because the last set that booted is unknown: ${readProblem}`);
+    else await removeExpiredBackups({ ...request, keptSets: passedDrill === undefined ? [] : [passedDrill.set] });
   } catch (error) {
     request.warn(`Old backups were not removed: ${messageOf(error)}`);
   }
 }
 
 /** Two resources can prune backups at the same time, so this limiter runs the calls one after another. */
-const oneAtATime = createLimiter(1);
+const pruneLimiter = createLimiter(1);
 
 export function applyPrune(context: StepContext, { outOfService }: Step<"prune">): Promise<void> {
   const { session, change, log } = context;
   const { directory, keep, drill } = change.settings.backup;
-  return oneAtATime(() =>
+  return pruneLimiter(() =>
     pruneBackups({
       archive: session.archive,
       directory,

@@ -27,20 +27,20 @@ import { decryptionOptionsFor } from "./store/open-archive.ts";
 const maxLinkDepth = 20;
 
 /** Resolves the archive's symbolic links in any component of the path. */
-function resolveLinks(path: string, entries: ReadonlyMap<string, ArchiveEntry>, remaining = maxLinkDepth): string {
+function resolveLinks(path: string, entries: ReadonlyMap<string, ArchiveEntry>, linksLeft = maxLinkDepth): string {
   const segments = path.split("/");
-  for (let depth = 2; depth <= segments.length && remaining > 0; depth += 1) {
+  for (let depth = 2; depth <= segments.length && linksLeft > 0; depth += 1) {
     const link = segments.slice(0, depth).join("/");
     const { type, target = "" } = entries.get(link) ?? {};
     if (type === "symlink")
-      return resolveLinks(posix.resolve(posix.dirname(link), target, ...segments.slice(depth)), entries, remaining - 1);
+      return resolveLinks(posix.resolve(posix.dirname(link), target, ...segments.slice(depth)), entries, linksLeft - 1);
   }
   return path;
 }
 
 /** Reads certificates and hashes secret files in an archive. @throws Refusal if it is altered or cannot be decrypted */
 async function readArchivedContents(
-  wanted: CertsAndSecrets,
+  wantedFiles: CertsAndSecrets,
   { archive, paths }: NonNullable<ComparisonQuery["restored"]>,
   settings: Settings,
 ): Promise<FileContents> {
@@ -52,9 +52,9 @@ async function readArchivedContents(
     Object.fromEntries(
       list
         .map((path) => [path, resolveLinks(posix.normalize(path), entries)] as const)
-        .filter(([, to]) => isRestored(to)),
+        .filter(([, target]) => isRestored(target)),
     );
-  const [certificates, secrets] = [archivePathsOf(wanted.certificates), archivePathsOf(wanted.secrets)];
+  const [certificates, secrets] = [archivePathsOf(wantedFiles.certificates), archivePathsOf(wantedFiles.secrets)];
   const files = await readVerifiedFiles(backup, Object.values({ ...certificates, ...secrets }), settings);
   const contents = new Map(files.map(({ entry, bytes }) => [`/${entry.path}`, bytes]));
   const bytesOf = (source: string): Buffer => contents.get(source) ?? Buffer.alloc(0);

@@ -42,9 +42,9 @@ export async function collectCredentials(
 ): Promise<ArchivedCredentials | Unknown | undefined> {
   const host = session.host(name, address);
   const credentialTable = destroyableCredentials(name, session.settings.backup.directory);
-  const isListed = credentialMatcher(credentialTable);
+  const isCredentialPath = credentialMatcher(credentialTable);
   // Match registry logins by suffix, as their archived path differs if /root or /var/lib/origin is a symbolic link.
-  const isKnownPath = (path: string): boolean => isListed(path) || path.endsWith("/.docker/config.json");
+  const isKnownPath = (path: string): boolean => isCredentialPath(path) || path.endsWith("/.docker/config.json");
   const folder = join(session.archive, name);
   const archives = (await archivesOfMaster(folder)).filter(({ machineId }) => machineId === machine);
   const requiredPaths = [
@@ -55,33 +55,33 @@ export async function collectCredentials(
     (path) => (isKnownPath(path) || isSearchedPath(credentialTable, path)) && !/[\0-\x1f\ufffd]/.test(path),
   );
   const stdin = Buffer.from(candidates.map((path) => `${path}\n`).join(""));
-  const missing = await selectOnHost(host, missingFilesScript(root), candidates, stdin).catch(messageOf);
-  if (typeof missing === "string") return { unknown: `its credentials could not be listed (${missing})` };
+  const missingPaths = await selectOnHost(host, missingFilesScript(root), candidates, stdin).catch(messageOf);
+  if (typeof missingPaths === "string") return { unknown: `its credentials could not be listed (${missingPaths})` };
   let problem = `no archive of this machine in ${folder} has them`;
   for (const { archive, listed } of archives) {
-    const paths = listed.filter((path) => missing.includes(path));
+    const paths = listed.filter((path) => missingPaths.includes(path));
     if (paths.length === 0) break;
     try {
       const files = await readCredentials(archive, paths, isKnownPath, session.settings);
-      const restorable = await planRestore(host, archive, files, root);
-      if (restorable.paths.length === 0) break;
-      return restorable;
+      const restorableFiles = await planRestore(host, archive, files, root);
+      if (restorableFiles.paths.length === 0) break;
+      return restorableFiles;
     } catch (error) {
       problem = messageOf(error);
     }
   }
-  const missingRequired = await findMissing(host, requiredPaths, root);
-  return missingRequired.length === 0
+  const missingRequiredPaths = await findMissing(host, requiredPaths, root);
+  return missingRequiredPaths.length === 0
     ? undefined
-    : { unknown: `it lacks ${missingRequired.join(", ")}, and ${problem}` };
+    : { unknown: `it lacks ${missingRequiredPaths.join(", ")}, and ${problem}` };
 }
 
 /** Runs a script on the host and returns the `items` that it selects. Throws if it fails or its output is incomplete. */
 async function selectOnHost<T>(host: RemoteHost, script: string, items: readonly T[], stdin?: Buffer): Promise<T[]> {
   const options = { what: "looking for credentials", deadline: 120, ok: "any", ...(stdin && { stdin }) } as const;
-  const chosen = parseSelectedItems((await host.ask(script, options)).stdout, items);
-  if (chosen === undefined) throw new Error("no whole answer");
-  return chosen;
+  const selectedItems = parseSelectedItems((await host.ask(script, options)).stdout, items);
+  if (selectedItems === undefined) throw new Error("no whole answer");
+  return selectedItems;
 }
 
 /** Reads credential files from an archive. A file at an unknown path is included only if its content is a credential. */
@@ -93,18 +93,18 @@ async function readCredentials(
 ): Promise<ArchivedFile[]> {
   const backup = await readBackup(archive, decryptionOptionsFor(settings.backup.identity));
   const entries = new Map(backup.entries.map((entry) => [`/${entry.path}`, entry]));
-  const wanted = paths.filter((path) => {
+  const wantedPaths = paths.filter((path) => {
     const entry = entries.get(path);
     const { size = Infinity } = (entry?.type === "link" ? entries.get(`/${entry.target ?? ""}`) : entry) ?? {};
     return isRestorable(path, size) && (isKnownPath(path) || size <= maxSearchedFileBytes);
   });
-  const files = await readVerifiedFiles(backup, wanted, settings, maxCredentialBytes);
+  const files = await readVerifiedFiles(backup, wantedPaths, settings, maxCredentialBytes);
   return files.filter(
     ({ entry, bytes }) => isKnownPath(`/${entry.path}`) || hasCredentialContent(bytes.toString("latin1")),
   );
 }
 
-export const belongsInHome = ({ entry }: ArchivedFile): boolean => isHomeKubeconfig(`/${entry.path}`);
+export const isHomeFolderFile = ({ entry }: ArchivedFile): boolean => isHomeKubeconfig(`/${entry.path}`);
 
 /** Selects the restorable credential files. @throws Refusal if a file outside the home folders cannot be restored */
 async function planRestore(
@@ -113,9 +113,9 @@ async function planRestore(
   files: readonly ArchivedFile[],
   root: string,
 ): Promise<ArchivedCredentials> {
-  const clusterFiles = files.filter((file) => !belongsInHome(file));
+  const clusterFiles = files.filter((file) => !isHomeFolderFile(file));
   if (clusterFiles.length > 0) await locateOnHost(host, clusterFiles, root);
-  const homeFiles = files.filter(belongsInHome).map(({ entry }) => entry);
+  const homeFiles = files.filter(isHomeFolderFile).map(({ entry }) => entry);
   const usableHomeFiles =
     homeFiles.length === 0 ? [] : await selectOnHost(host, usableHomesScript(homeFiles, root), homeFiles);
   const fileFactsOf = (path: string): FileFacts | undefined => {
@@ -138,17 +138,17 @@ async function planRestore(
  */
 export async function locateOnHost(
   host: RemoteHost,
-  archived: readonly ArchivedFile[],
+  archivedFiles: readonly ArchivedFile[],
   root = "",
 ): Promise<{ machineId: string; files: ArchivedFile[]; differences: FileDifference[] }> {
   const topFolderOf = ({ entry }: ArchivedFile): string => entry.path.replace(/\/.*/s, "");
-  const script = sh`cd ${`${root}/`} && for top in ${[...new Set(archived.map(topFolderOf))]}; do
+  const script = sh`cd ${`${root}/`} && for top in ${[...new Set(archivedFiles.map(topFolderOf))]}; do
   [ ! -L "$top" ] || printf '%s %s\\n' "$top" "$(readlink -e -- "$top")"
 done`;
   const { stdout } = await host.ask(script, { what: "resolving links in /", deadline: 30, limit: 65_536 });
   const links = stdout.replaceAll(` ${root}/`, " /").matchAll(/^(\w+) \/(\w[\w-]*(?:\/\w[\w-]*)*)$/gm);
   const targets = new Map([...links].map(([, topFolder, target]) => [topFolder, target]));
-  const files = archived.map((file) => {
+  const files = archivedFiles.map((file) => {
     const topFolder = topFolderOf(file);
     return {
       ...file,

@@ -10,16 +10,16 @@ import { type Role, withRole } from "../formats/roles.ts";
 import { Refusal } from "../formats/text/refusal.ts";
 
 /** Checks that the host runs this role. If it does not, a new backup could cause its good backups to be pruned. */
-const servesAs = (role: Role, facts: MasterFacts): boolean =>
+const runsRole = (role: Role, facts: MasterFacts): boolean =>
   role === "master"
     ? facts.files.masterConfig !== undefined && facts.pods.includes(apiPod.manifest)
     : role === "etcd" && facts.files.etcdConf !== undefined && runsEtcd(facts);
 
 /** Lists reachable leaving hosts that are out of service. They may have lost keys, so their old archives are kept. */
-export const leavingOutOfService = (world: World, change: Change): string[] =>
+export const inactiveLeavingHosts = (world: World, change: Change): string[] =>
   Object.keys(leavingAs(change, "master", "etcd")).filter((name) => {
     const facts = world.hosts[name];
-    return isReachable(facts) && !servesAs(leavesAs(name, change, "master") ? "master" : "etcd", facts);
+    return isReachable(facts) && !runsRole(leavesAs(name, change, "master") ? "master" : "etcd", facts);
   });
 
 /** Detects a freshly installed machine, or a master whose credentials were destroyed. Neither is worth backing up. */
@@ -32,25 +32,25 @@ export const lacksMasterFiles = (facts: MasterFacts): boolean =>
  * @throws Refusal if the members belong to different etcd clusters
  */
 export function hostsInService(world: World, change: Change): { change: Change; missed: string[] } {
-  const missed: string[] = [];
-  const declared = stayingAs(change, "master", "etcd");
-  const inService = mapValues(stayingHosts(change), (host, name) => {
+  const skipMessages: string[] = [];
+  const declaredHosts = stayingAs(change, "master", "etcd");
+  const liveHosts = mapValues(stayingHosts(change), (host, name) => {
     const facts = world.hosts[name];
-    if (!(name in declared)) return undefined;
-    const roles = isReachable(facts) ? host.roles.filter((role) => servesAs(role, facts)) : [];
+    if (!(name in declaredHosts)) return undefined;
+    const roles = isReachable(facts) ? host.roles.filter((role) => runsRole(role, facts)) : [];
     const mainRole = host.roles.includes("master") ? "master" : "etcd";
     const reason =
       mainRole === "master"
         ? "it has no master-config.yaml, or no static pod of the API"
         : "it has no etcd.conf, or runs no etcd";
     if (!roles.includes(mainRole))
-      missed.push(
+      skipMessages.push(
         `${name} is not backed up: ${isReachable(facts) ? reason : (facts?.unreachable ?? "it was not looked at")}`,
       );
     return roles.length === 0 ? undefined : { ...host, roles };
   });
   const clusterIds = Object.entries(
-    mapValues(withRole(inService, "etcd"), (_address, name) => ifReachable(world.hosts[name])?.etcd?.status?.clusterId),
+    mapValues(withRole(liveHosts, "etcd"), (_address, name) => ifReachable(world.hosts[name])?.etcd?.status?.clusterId),
   );
   const foreignMember = clusterIds.find(([, id]) => id !== clusterIds[0]?.[1]);
   if (foreignMember !== undefined)
@@ -58,7 +58,7 @@ export function hostsInService(world: World, change: Change): { change: Change; 
       "backup-foreign",
       `nothing was backed up: ${clusterIds[0]?.[0] ?? ""} and ${foreignMember[0]} are members of different clusters of etcd; declare the hosts of one cluster`,
     );
-  return { change: withStaying(change, inService), missed };
+  return { change: withStaying(change, liveHosts), missed: skipMessages };
 }
 
 /** For each session, the hosts that were backed up after they took over a CA from a leaving host. */

@@ -1,4 +1,4 @@
-import { masterArchiveContent, tarExcludeVolumes } from "../cluster/archive/script.ts";
+import { masterArchiveContent, excludeVolumesOption } from "../cluster/archive/script.ts";
 import { destroyableCredentials } from "../cluster/credentials/table.ts";
 import { mountsOf, pathsOutside } from "../cluster/master/pod-mounts.ts";
 import { masterPaths } from "../cluster/paths.ts";
@@ -45,25 +45,25 @@ export const etcdConfigBackupStep = (host: string): Step<"backup"> => ({
 
 export function masterBackupStep(host: string, world: World, change: Change): Step<"backup"> {
   const facts = world.hosts[host];
-  const { saved, leftOut } = mountsOf(isReachable(facts) ? facts.manifests : []);
+  const { saved: mountsToSave, leftOut } = mountsOf(isReachable(facts) ? facts.manifests : []);
   const { directory, archive, encrypt } = change.settings.backup;
   // Credentials are destroyed only if an archive contains them, so this backup has to include them.
-  const willDestroy = change.settings.credentials === "destroy" && leavesAs(host, change, "master");
-  const files = willDestroy ? destroyableCredentials(host, directory).flatMap(({ files = [] }) => files) : [];
-  const mounted = pathsOutside(masterArchiveContent.paths, saved);
-  const extraFiles = pathsOutside([...masterArchiveContent.paths, ...mounted], files);
+  const destroysCredentials = change.settings.credentials === "destroy" && leavesAs(host, change, "master");
+  const files = destroysCredentials ? destroyableCredentials(host, directory).flatMap(({ files = [] }) => files) : [];
+  const mountedPaths = pathsOutside(masterArchiveContent.paths, mountsToSave);
+  const extraFiles = pathsOutside([...masterArchiveContent.paths, ...mountedPaths], files);
   const encryptionNote = encrypt === undefined ? "" : `, encrypted to the key in ${encrypt}`;
   return {
     do: "backup",
     what: "master",
     host,
-    mounted,
+    mounted: mountedPaths,
     leftOut,
-    ...(willDestroy && { withCredentials: true }),
+    ...(destroysCredentials && { withCredentials: true }),
     title: `back up the master's files to ${directory}/${host}/ and, at the same time, to ${archive}/${host}/ here${encryptionNote}; verify both`,
     commands: [
-      `tar -cf - ${tarExcludeVolumes} -C / ${[...masterArchiveContent.paths, ...mounted].map((path) => path.slice(1)).join(" ")}   # those that are there`,
-      ...(willDestroy
+      `tar -cf - ${excludeVolumesOption} -C / ${[...masterArchiveContent.paths, ...mountedPaths].map((path) => path.slice(1)).join(" ")}   # those that are there`,
+      ...(destroysCredentials
         ? [`# also those of ${extraFiles.join(" ")} that will be destroyed; ~ is every home folder`]
         : []),
       ...leftOut.map((path) => `# not saved though a static pod mounts it: ${path}`),

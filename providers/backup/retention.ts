@@ -65,16 +65,16 @@ export function backupSetsToKeep(
  */
 export function expiredBackups<T extends BackupCopy>(copies: readonly T[], policy: RetentionPolicy): T[] {
   const keptSets = new Set(backupSetsToKeep(copies, policy));
-  const replaceable = copies.filter(
+  const prunableCopies = copies.filter(
     (copy) => seriesOf(copy) === "snapshot" || policy.outOfService?.includes(copy.host) !== true,
   );
-  return [...groupBy(replaceable, seriesOf).values()].flatMap((series) => {
+  return [...groupBy(prunableCopies, seriesOf).values()].flatMap((series) => {
     const validSets = backupSetsOf(series, policy.now).filter(
       ({ isFutureDated, files }) =>
         !isFutureDated && files.every(({ verified }) => verified) && files.some(({ kind }) => kind !== "etcd-v2"),
     );
-    const oldestKept = validSets[policy.keep - 1];
-    if (oldestKept === undefined || !validSets.some(({ name }) => name === policy.current)) return [];
-    return series.filter(({ set }) => set < oldestKept.name && !keptSets.has(set));
+    const oldestKeptSet = validSets[policy.keep - 1];
+    if (oldestKeptSet === undefined || !validSets.some(({ name }) => name === policy.current)) return [];
+    return series.filter(({ set }) => set < oldestKeptSet.name && !keptSets.has(set));
   });
 }

@@ -33,7 +33,7 @@ export const backupFilesIn = (names: readonly string[], folder: string, host: st
 
 /** Returns the time in a backup set's name (the start of its run), in milliseconds since the epoch. */
 export function backupSetTime(name: string): number {
-  const numberAt = (from: number, length = 2): number => Number(name.slice(from, from + length));
+  const numberAt = (offset: number, length = 2): number => Number(name.slice(offset, offset + length));
   return Date.UTC(numberAt(0, 4), numberAt(4) - 1, numberAt(6), numberAt(9), numberAt(11), numberAt(13));
 }
 
@@ -44,9 +44,9 @@ export function laterSetName(set: string, now: number): string {
 }
 
 /** Milliseconds by which the clocks of two machines that share backups may differ. */
-const clockTolerance = 3_600_000;
+const clockToleranceMs = 3_600_000;
 
-export const isInFuture = (time: number, now: number): boolean => time > now + clockTolerance;
+export const isInFuture = (time: number, now: number): boolean => time > now + clockToleranceMs;
 
 /** Sorts backups newest first. Backups dated in the future (by a wrong clock) come last, so they hide no real ones. */
 export const newestFirst = <T>(items: readonly T[], timeOf: (item: T) => number, now: number): T[] =>
@@ -69,13 +69,13 @@ const requiredFiles = {
 } as const;
 
 /** Describes the files that a backup set would still need to start a cluster. Empty if the set is complete. */
-const describeGaps = ({ files }: Pick<BackupSet, "files">): string =>
+const describeMissingFiles = ({ files }: Pick<BackupSet, "files">): string =>
   Object.entries(requiredFiles)
     .flatMap(([kind, label]) => (files.some((file) => file.kind === kind) ? [] : `no ${label}`))
     .join(", ");
 
 /** A backup set is complete if a cluster can be started from it. It can still lack a host that was down. */
-export const isCompleteSet = (set: Pick<BackupSet, "files">): boolean => describeGaps(set) === "";
+export const isCompleteSet = (set: Pick<BackupSet, "files">): boolean => describeMissingFiles(set) === "";
 
 /**
  * Chooses the newest complete backup set from `sets` (sorted newest first), and reports each newer set that it skipped.
@@ -86,22 +86,22 @@ export function chooseBackupSet(
   folder: string,
   wantedName?: string,
 ): { set: BackupSet; passedOver: string[] } {
-  const isNamed = ({ name }: BackupSet): boolean =>
+  const hasWantedName = ({ name }: BackupSet): boolean =>
     [name, name.slice(9)].includes(parseBackupSetId(wantedName ?? "") || (wantedName ?? ""));
-  const candidates = wantedName === undefined ? sets : sets.filter(isNamed);
+  const candidates = wantedName === undefined ? sets : sets.filter(hasWantedName);
   const index = candidates.findIndex(isCompleteSet);
-  const incomplete = (index < 0 ? candidates : candidates.slice(0, index)).map(
-    (set) => `${set.name} has ${describeGaps(set)}`,
+  const gapMessages = (index < 0 ? candidates : candidates.slice(0, index)).map(
+    (set) => `${set.name} has ${describeMissingFiles(set)}`,
   );
   const set = candidates[index];
   const futureSets = candidates
     .slice(index + 1)
     .flatMap(({ name, isFutureDated }) => (isFutureDated ? `${name} is dated in the future` : []));
-  if (set !== undefined) return { set, passedOver: [...incomplete, ...(set.isFutureDated ? [] : futureSets)] };
-  const complete = sets.filter(isCompleteSet).map(({ name }) => name);
-  const wanted = wantedName === undefined ? "complete set of backups" : `complete set "${escapeControls(wantedName)}"`;
-  const details = incomplete[0] === undefined ? "" : ` (${incomplete[0]})`;
+  if (set !== undefined) return { set, passedOver: [...gapMessages, ...(set.isFutureDated ? [] : futureSets)] };
+  const setNames = sets.filter(isCompleteSet).map(({ name }) => name);
+  const subject = wantedName === undefined ? "complete set of backups" : `complete set "${escapeControls(wantedName)}"`;
+  const details = gapMessages[0] === undefined ? "" : ` (${gapMessages[0]})`;
   const remedy =
-    complete.length > 0 ? `name one of ${truncatedList(complete, 7)}` : "take one with `openshift-masters backup`";
-  throw new Refusal("no-backup", `there is no ${wanted} in ${folder}${details}: ${remedy}`);
+    setNames.length > 0 ? `name one of ${truncatedList(setNames, 7)}` : "take one with `openshift-masters backup`";
+  throw new Refusal("no-backup", `there is no ${subject} in ${folder}${details}: ${remedy}`);
 }

@@ -10,23 +10,23 @@ const formatMebibytes = (bytes: number) => `${Math.ceil(bytes / 2 ** 20)} MiB`;
 /** Requires twice the estimated backup size to be free, on each host and on this machine, which stores all backups. */
 export const checkBackupSpace: PreflightCheck = (world, change) => {
   const { archive, directory } = change.settings.backup;
-  const hostNeeds = Object.keys(allWithRole(change, "master", "etcd")).flatMap((name) => {
+  const hostSizes = Object.keys(allWithRole(change, "master", "etcd")).flatMap((name) => {
     const facts = world.hosts[name];
     if (!isReachable(facts)) return [];
     const dbSize = facts.etcd?.status?.dbSize ?? 0;
     return [{ name, free: facts.freeForBackup, files: facts.backupBytes, dbSize }];
   });
-  const localBytes =
-    2 * (sumOf(hostNeeds, (host) => host.files) + Math.max(0, ...hostNeeds.map((host) => host.dbSize)));
+  const neededLocalBytes =
+    2 * (sumOf(hostSizes, (host) => host.files) + Math.max(0, ...hostSizes.map((host) => host.dbSize)));
   const { freeBackupBytes, keyProblem, drillProblem } = world.local;
   const refusals: Refusal[] = [];
   const requireSpace = (name: string, folder: string, free: number | undefined, need: number, hint = ""): void => {
     if (free === undefined || free >= need) return;
-    const shortage = `${formatMebibytes(free)} are free for backups below ${folder} and ${formatMebibytes(need)} are needed`;
-    refusals.push(new Refusal("no-room", `${name}: ${shortage}: make room first${hint}`, { about: name }));
+    const shortageText = `${formatMebibytes(free)} are free for backups below ${folder} and ${formatMebibytes(need)} are needed`;
+    refusals.push(new Refusal("no-room", `${name}: ${shortageText}: make room first${hint}`, { about: name }));
   };
-  for (const { name, free, files, dbSize } of hostNeeds) requireSpace(name, directory, free, 2 * (files + dbSize));
-  requireSpace("this machine", archive, freeBackupBytes, localBytes, ", or name another backup.archive");
+  for (const { name, free, files, dbSize } of hostSizes) requireSpace(name, directory, free, 2 * (files + dbSize));
+  requireSpace("this machine", archive, freeBackupBytes, neededLocalBytes, ", or name another backup.archive");
   if (keyProblem !== undefined) refusals.push(new Refusal("backup-encrypt", keyProblem));
   if (drillProblem !== undefined) refusals.push(new Refusal("drill-impossible", drillProblem));
   return { refusals };

@@ -8,20 +8,23 @@ import { hasSeparateEtcd } from "../formats/roles.ts";
 import { missingRisks, undefinedIfRefused } from "../formats/text/refusal.ts";
 
 export interface BrokenHosts {
-  readonly silent: ReadonlySet<string>;
+  readonly unreachable: ReadonlySet<string>;
   /** Hosts that are unreachable, or whose etcd member does not respond or cannot commit. */
-  readonly etcd: ReadonlySet<string>;
+  readonly withEtcdDown: ReadonlySet<string>;
   /** Masters that are unreachable, or whose API is not ready. */
-  readonly api: ReadonlySet<string>;
+  readonly withApiDown: ReadonlySet<string>;
 }
 
 export function findBrokenHosts(world: World, change: Change): BrokenHosts {
-  const findBroken = (hosts: HostAddresses, isBroken: (facts: World["hosts"][string] | undefined) => boolean) =>
+  const namesOfBroken = (hosts: HostAddresses, isBroken: (facts: World["hosts"][string] | undefined) => boolean) =>
     new Set(Object.keys(hosts).filter((name) => isBroken(world.hosts[name])));
   return {
-    silent: findBroken(stayingAs(change, "master", "etcd"), (facts) => !isReachable(facts)),
-    etcd: findBroken(stayingAs(change, "etcd"), (facts) => !isReachable(facts) || facts.etcd?.healthy !== true),
-    api: findBroken(stayingAs(change, "master"), (facts) => !isReachable(facts) || !facts.readiness.ready),
+    unreachable: namesOfBroken(stayingAs(change, "master", "etcd"), (facts) => !isReachable(facts)),
+    withEtcdDown: namesOfBroken(
+      stayingAs(change, "etcd"),
+      (facts) => !isReachable(facts) || facts.etcd?.healthy !== true,
+    ),
+    withApiDown: namesOfBroken(stayingAs(change, "master"), (facts) => !isReachable(facts) || !facts.readiness.ready),
   };
 }
 
@@ -36,8 +39,8 @@ const memberCountRisks = ["below-three-masters", "even-members"];
 
 /** Returns ", or retire <hosts> instead", to append to repair advice. Empty if the broken masters cannot be retired. */
 export function retireInsteadAdvice(world: World, change: Change, previousMasters: HostAddresses | undefined): string {
-  const broken = findBrokenHosts(world, change);
-  const brokenNames = [...broken.etcd];
+  const brokenHosts = findBrokenHosts(world, change);
+  const brokenNames = [...brokenHosts.withEtcdDown];
   const etcdSource = stayingEtcd(world, change);
   const members = etcdSource && undefinedIfRefused(() => observedMembers(world, change, etcdSource.etcd));
   if (
@@ -46,17 +49,19 @@ export function retireInsteadAdvice(world: World, change: Change, previousMaster
     brokenNames.some((name) => previousMasters?.[name] === undefined)
   )
     return "";
-  const refusalsGiven = (acknowledge: readonly string[]) =>
-    decideRemovals({ members, leaving: brokenNames, acknowledge }).reasons;
-  if (brokenNames.length === 0 || refusalsGiven(memberCountRisks).length > 0) return "";
-  const hostGoneRisks = brokenNames.filter((name) => broken.silent.has(name)).map((name) => `host-gone:${name}`);
-  const risks = [...missingRisks(refusalsGiven([])), ...hostGoneRisks].map((risk) => `\`${risk}\``);
+  const removalRefusals = (acceptedRisks: readonly string[]) =>
+    decideRemovals({ members, leaving: brokenNames, acknowledge: acceptedRisks }).reasons;
+  if (brokenNames.length === 0 || removalRefusals(memberCountRisks).length > 0) return "";
+  const hostGoneRisks = brokenNames
+    .filter((name) => brokenHosts.unreachable.has(name))
+    .map((name) => `host-gone:${name}`);
+  const risks = [...missingRisks(removalRefusals([])), ...hostGoneRisks].map((risk) => `\`${risk}\``);
   const riskHint = risks.length === 0 ? "" : `, which asks for ${risks.join(" and ")}`;
   return `, or${hostGoneRisks.length === 0 ? "" : ", if the machine is lost for good,"} retire ${brokenNames.join(" and ")} instead${riskHint}`;
 }
 
 /** Returns advice on how to continue without a host's etcd member. The text is empty if the host has no member. */
-export function skipMemberAdvice(name: string, world: World, change: Change): { text: string; risks: string[] } {
+export function memberDownAdvice(name: string, world: World, change: Change): { text: string; risks: string[] } {
   if (hasMember(name, world, change) !== true) return { text: "", risks: [] };
   const removalHint = staysAs(name, change, "master")
     ? "`etcd: false` in its line takes the member alone out"

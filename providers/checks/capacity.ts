@@ -20,45 +20,48 @@ export const checkCapacity: PreflightCheck = (world, change) => {
     return { transient: [new Refusal("room-unanswered", `${text}; make \`oc get pods --all-namespaces\` work first`)] };
   }
   const prediction = predictRescheduling(facts, change);
-  if (prediction.moving.length === 0) return {};
-  const pendingNotes = prediction.pending.map(
+  if (prediction.movingPods.length === 0) return {};
+  const pendingNotes = prediction.pendingPods.map(
     ({ pod, why }) => `${namespacedName(pod)} would stay Pending: ${escapeControls(why)}`,
   );
-  const degradedNotes = findDegradedApplications(prediction.moving, world).map(
+  const degradedNotes = findDegradedApplications(prediction.movingPods, world).map(
     ({ down, evicted }) =>
       `${namespacedName(down)} is not ready, and this change evicts ${namespacedName(evicted)} of the same application`,
   );
   return {
-    room: [describeCapacity(prediction), ...describePending(prediction.pending)],
+    room: [describeCapacity(prediction), ...describePending(prediction.pendingPods)],
     notes: [...degradedNotes, ...pendingNotes],
     routine: pendingNotes,
   };
 };
 
 /** Capacity is tight if evicted pods need over 50% of the free CPU or memory, or if 80% of all memory is requested. */
-const tightLimits = { shareOfFree: 0.5, shareOfMemory: 0.8 };
+const warningLimits = { shareOfFree: 0.5, shareOfMemory: 0.8 };
 
-function describeCapacity({ moving, free, memoryShare, pending }: ReschedulingResult): string {
+function describeCapacity({ movingPods, freeCapacity, memoryShare, pendingPods }: ReschedulingResult): string {
   const formatAmounts = ({ cpu, memory }: ResourceAmounts): string => `${formatCpu(cpu)}, ${formatMemory(memory)}`;
-  const totalOf = (resource: keyof ResourceAmounts): number => sumOf(moving, ({ asks }) => asks[resource]);
-  const requestedText = `${pluralize(moving.length, "pod asks", "pods ask")} for ${formatAmounts({ cpu: totalOf("cpu"), memory: totalOf("memory") })}`;
-  if (free.hosts === 0) return `${requestedText}; no host that stays takes ${moving.length === 1 ? "it" : "them"}`;
+  const totalOf = (resource: keyof ResourceAmounts): number => sumOf(movingPods, ({ asks }) => asks[resource]);
+  const requestSummary = `${pluralize(movingPods.length, "pod asks", "pods ask")} for ${formatAmounts({ cpu: totalOf("cpu"), memory: totalOf("memory") })}`;
+  if (freeCapacity.hosts === 0)
+    return `${requestSummary}; no host that stays takes ${movingPods.length === 1 ? "it" : "them"}`;
   const isTight =
-    pending.length > 0 ||
-    memoryShare[1] >= tightLimits.shareOfMemory ||
-    (["cpu", "memory"] as const).some((resource) => totalOf(resource) > tightLimits.shareOfFree * free[resource]);
-  if (!isTight) return moving.length === 1 ? "the evicted pod fits" : `the ${moving.length} evicted pods fit`;
+    pendingPods.length > 0 ||
+    memoryShare[1] >= warningLimits.shareOfMemory ||
+    (["cpu", "memory"] as const).some(
+      (resource) => totalOf(resource) > warningLimits.shareOfFree * freeCapacity[resource],
+    );
+  if (!isTight) return movingPods.length === 1 ? "the evicted pod fits" : `the ${movingPods.length} evicted pods fit`;
   const [current, afterwards] = memoryShare.map((share) => `${Math.round(100 * share)} %`);
-  const freeText = `${pluralize(free.hosts, "host has", "hosts have")} ${formatAmounts(free)} free`;
-  return `${requestedText}; ${freeText}; memory asked for: ${current ?? ""} → ${afterwards ?? ""}${pending.length === 0 ? "; none stays Pending" : ""}`;
+  const capacitySummary = `${pluralize(freeCapacity.hosts, "host has", "hosts have")} ${formatAmounts(freeCapacity)} free`;
+  return `${requestSummary}; ${capacitySummary}; memory asked for: ${current ?? ""} → ${afterwards ?? ""}${pendingPods.length === 0 ? "; none stays Pending" : ""}`;
 }
 
 /** The plan summary shows at most this many reasons why pods would stay Pending. `--diff` lists every pod. */
 const maxPendingReasons = 2;
 
-function describePending(pending: readonly UnplacedPod[]): string[] {
-  const groups = [...groupBy(pending, ({ why }) => why)];
-  const omittedPods = sumOf(groups.slice(maxPendingReasons), ([, pods]) => pods.length);
+function describePending(pendingPods: readonly UnplacedPod[]): string[] {
+  const groups = [...groupBy(pendingPods, ({ why }) => why)];
+  const omittedPodCount = sumOf(groups.slice(maxPendingReasons), ([, pods]) => pods.length);
   return [
     ...groups.slice(0, maxPendingReasons).map(([why, pods]) => {
       const names = truncatedList(
@@ -67,6 +70,6 @@ function describePending(pending: readonly UnplacedPod[]): string[] {
       );
       return `would stay Pending: ${names}, since ${escapeControls(why)}`;
     }),
-    ...(omittedPods === 0 ? [] : [`and ${pluralize(omittedPods, "pod")} for other reasons: --diff`]),
+    ...(omittedPodCount === 0 ? [] : [`and ${pluralize(omittedPodCount, "pod")} for other reasons: --diff`]),
   ];
 }

@@ -28,56 +28,64 @@ export const checkCaHandOver: PreflightCheck = (world, fullChange) => {
     };
   });
   const { refusals, notes } = mergeCheckResults(results);
-  const followUps = notes.includes(newCaNote)
+  const followUps = notes.includes(lostEtcdCaNote)
     ? ["a new authority for etcd: openshift-ansible's playbooks/openshift-etcd/redeploy-ca.yml"]
     : [];
   return { refusals, notes, left: followUps };
 };
 
 /** Refuses the change if no reachable host has the CA, and an unreachable leaving host may have had it. */
-function refuseLostCa(world: World, change: Change, { name, held, holder, order }: CaHolders): Refusal[] {
+function refuseLostCa(
+  world: World,
+  change: Change,
+  { name, liveCopies: held, holder, hostOrder }: CaHolders,
+): Refusal[] {
   if (holder !== undefined || held.length > 0 || isLossAccepted(change)) return [];
   // The etcd CA is on the first host of the [etcd] group. If that host is only down temporarily, the CA is not lost.
-  if (name === "etcd" && membersDown(change).includes(order[0] ?? "")) return [];
+  if (name === "etcd" && membersDown(change).includes(hostOrder[0] ?? "")) return [];
   const { what } = caDetails[name];
   const archiveDirOf = (host: string) => `${change.settings.backup.archive}/${host}`;
   return leavingHostNames(change)
     .filter((host) => !isReachable(world.hosts[host]) && isStillInCluster(host, world, change, undefined))
     .map((host) => {
       const isEncrypted = (world.archives?.[host] ?? []).some((archive) => archive.stored !== undefined);
-      const lacksKey = isEncrypted && change.settings.backup.identity === undefined;
-      const remedy = lacksKey
+      const isKeyMissing = isEncrypted && change.settings.backup.identity === undefined;
+      const remedy = isKeyMissing
         ? `archives in ${archiveDirOf(host)} are encrypted: name the file of their identity in openshift-masters:backup.identity`
         : `no verified archive of it in ${archiveDirOf(host)} on this machine holds that either: bring ${host} back, put an archive there with the manifest beside it, or acknowledge \`${caLostRisk}\``;
       return new Refusal(
-        lacksKey ? "archive-encrypted" : "authority-lost",
+        isKeyMissing ? "archive-encrypted" : "authority-lost",
         `${host} cannot be asked and no ${leavesAs(host, change, "master") ? "master" : "host of etcd"} that stays holds ${what}, without which no node or member can ever be added; ${remedy}`,
-        { about: `${host} ${name}`, risks: lacksKey ? [] : [caLostRisk] },
+        { about: `${host} ${name}`, risks: isKeyMissing ? [] : [caLostRisk] },
       );
     });
 }
 
 const isLossAccepted = ({ settings }: Change): boolean => settings.acknowledge.includes(caLostRisk);
 
-const newCaNote =
+const lostEtcdCaNote =
   "etcd has no certificate authority any more: until there is a new one, no member can be added and no certificate of etcd renewed";
 
 function caHolderNotes(world: World, change: Change, holders: CaHolders): string[] {
-  const { order, holder, name } = holders;
+  const { hostOrder, holder, name } = holders;
   const eligibleHosts = eligibleCaHosts(change, name);
   const { what, group } = caDetails[name];
   const isNoHostLeaving = noHostLeaves(change);
-  const [first, firstStaying] = [order[0] ?? "", order.find((host) => host in eligibleHosts)];
-  const deadFirstHost = leavingHostNames(change).find((host) => !isReachable(world.hosts[host]) && host === first);
+  const [firstHost, firstStayingHost] = [hostOrder[0] ?? "", hostOrder.find((host) => host in eligibleHosts)];
+  const deadFirstHost = leavingHostNames(change).find((host) => !isReachable(world.hosts[host]) && host === firstHost);
   const isCaLost =
-    name === "etcd" && holder === undefined && holders.held.length === 0 && !isNoHostLeaving && isLossAccepted(change);
-  const notes = isCaLost ? [newCaNote] : [];
+    name === "etcd" &&
+    holder === undefined &&
+    holders.liveCopies.length === 0 &&
+    !isNoHostLeaving &&
+    isLossAccepted(change);
+  const notes = isCaLost ? [lostEtcdCaNote] : [];
   if (isNoHostLeaving)
     notes.push(...describeCaConflicts(holders), ...refusalTexts(refuseUntrustedCa(world, change, holders)));
   if (holder === undefined) return notes;
-  if (holder.host in eligibleHosts && !isLeaving(first, change) && holder.host !== firstStaying)
+  if (holder.host in eligibleHosts && !isLeaving(firstHost, change) && holder.host !== firstStayingHost)
     notes.push(
-      `${holder.host} holds ${what} with the highest serial and is not the first of [${group}] in the inventory, which is ${firstStaying ?? "nobody"}`,
+      `${holder.host} holds ${what} with the highest serial and is not the first of [${group}] in the inventory, which is ${firstStayingHost ?? "nobody"}`,
     );
   const isCaOnHost = holder.made === undefined && holder.archive === undefined;
   if (deadFirstHost !== undefined && isCaOnHost && isStillInCluster(deadFirstHost, world, change, undefined))

@@ -20,10 +20,10 @@ export interface ExpiringCertificate extends StoredCertificate {
 
 export interface CertificateReport {
   /** The certificates that expire soon or have already expired, earliest first. */
-  readonly expiring: readonly ExpiringCertificate[];
+  readonly expiringCerts: readonly ExpiringCertificate[];
   readonly requests: readonly PendingRequest[];
   /** One message for each host or query whose certificates could not be checked, with the reason. */
-  readonly unchecked: readonly string[];
+  readonly failedChecks: readonly string[];
 }
 
 async function listCertificatesOf(
@@ -45,10 +45,10 @@ export async function collectCertificateReport(session: FactSource, world: World
   const { masters, etcd, nodes } = session.settings;
   const hosts = Object.entries(addressesOf({ ...nodes, ...etcd.hosts, ...masters }));
   const readyMaster = hosts.find(([name]) => name in masters && ifReachable(world.hosts[name])?.readiness.ready);
-  const noApiResult = { unknown: "no master's API is ready" };
+  const noApiFailure = { unknown: "no master's API is ready" };
   const [secrets, pending, hostLists] = await Promise.all([
-    readyMaster ? probes.secretCertificates(session.host(...readyMaster)) : noApiResult,
-    readyMaster ? probes.pendingRequests(session.host(...readyMaster)) : noApiResult,
+    readyMaster ? probes.secretCertificates(session.host(...readyMaster)) : noApiFailure,
+    readyMaster ? probes.pendingRequests(session.host(...readyMaster)) : noApiFailure,
     runConcurrently(hosts, maxParallelHosts, async ([host, address]) => ({
       what: `the certificates of ${host}`,
       place: { host },
@@ -56,14 +56,14 @@ export async function collectCertificateReport(session: FactSource, world: World
     })),
   ]);
   const sources = [...hostLists, { what: "the certificates of the router and the registry", place: {}, list: secrets }];
-  const warnUntil = clock.now() / 1000 + expiryWarningDays * 86_400;
+  const warningCutoff = clock.now() / 1000 + expiryWarningDays * 86_400;
   return {
-    expiring: sources
+    expiringCerts: sources
       .flatMap(({ place, list }) => ("unknown" in list ? [] : list.certificates.map((cert) => ({ ...cert, ...place }))))
-      .filter(({ expires }) => expires <= warnUntil)
+      .filter(({ expires }) => expires <= warningCutoff)
       .toSorted((a, b) => a.expires - b.expires),
     requests: "unknown" in pending ? [] : pending.requests,
-    unchecked: [...sources, { what: "certificate requests", list: pending }].flatMap(({ what, list }) =>
+    failedChecks: [...sources, { what: "certificate requests", list: pending }].flatMap(({ what, list }) =>
       "unknown" in list ? `${what}: ${escapeControls(list.unknown)}` : [],
     ),
   };

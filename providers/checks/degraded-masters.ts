@@ -50,10 +50,10 @@ function checkRemainingControllers(
 
 /** Advises uncordoning each cordoned master. If all masters are cordoned, that is taken to be intentional. */
 export const checkCordonedMasters: PreflightCheck = (world, change) => {
-  const cordoned = cordonedMasters(world, change);
-  if (cordoned.length === stayingMasters(change).length) return {};
+  const cordonedNames = cordonedMasters(world, change);
+  if (cordonedNames.length === stayingMasters(change).length) return {};
   return {
-    left: cordoned.map(
+    left: cordonedNames.map(
       (name) => `${name} is cordoned: to schedule pods on it, run \`${uncordonCommand(nodeNameOf(name, change))}\``,
     ),
   };

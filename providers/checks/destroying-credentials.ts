@@ -12,9 +12,9 @@ import { escapeControls } from "../formats/text/quote.ts";
 export interface DestructionFacts {
   readonly world: World;
   readonly change: Change;
-  readonly known: KnownIdentities;
+  readonly lastUpIdentities: KnownIdentities;
   /** The machine id of the computer that runs this program, or empty if it has none. */
-  readonly here: string;
+  readonly localMachineId: string;
 }
 
 export function findReasonNotToDestroy(name: string, context: DestructionFacts): string | undefined {
@@ -40,37 +40,37 @@ function balancerProblem(name: string, { world }: DestructionFacts): string | un
 function machineProblem(
   name: string,
   { identity }: MasterFacts,
-  { world, change, known, here }: DestructionFacts,
+  { world, change, lastUpIdentities: known, localMachineId }: DestructionFacts,
 ): string | undefined {
   const storedId = known[name]?.machine;
   if (storedId === undefined)
     return "its machine id was never seen, so nobody can tell whether it is the master that left";
   if (identity.machineId !== storedId)
     return `another machine answers there: its machine id is ${escapeControls(identity.machineId)}, and was ${storedId}`;
-  if (storedId === here) return "pulumi runs on it, so its archive is not off the host";
+  if (storedId === localMachineId) return "pulumi runs on it, so its archive is not off the host";
   const successor = successorOf(name, change);
   if (successor !== undefined)
-    return `${successor.by} belongs to ${successor.name}, which is declared below openshift-masters:${successor.role}`;
+    return `${successor.sharedText} belongs to ${successor.name}, which is declared below openshift-masters:${successor.role}`;
   const allHostFacts = [
     ...Object.entries<object>(world.hosts),
     ...Object.entries<object>(world.balancers),
     ...Object.entries<object>(world.nodes),
   ];
-  const duplicate = allHostFacts.find(
+  const hostWithSameId = allHostFacts.find(
     ([other, facts]) =>
       !isLeaving(other, change) && "identity" in facts && (facts.identity as typeof identity).machineId === storedId,
   );
-  return duplicate === undefined
+  return hostWithSameId === undefined
     ? undefined
-    : `${duplicate[0]} has the same machine id, so nobody can tell which of the two answers`;
+    : `${hostWithSameId[0]} has the same machine id, so nobody can tell which of the two answers`;
 }
 
 function clusterProblem(name: string, { world, change }: DestructionFacts): string | undefined {
   if (isTraceUnknown(world, change)) return "no master that stays could say whether the cluster still has it";
-  const { members, node, serves } = clusterTraceOf(name, world, change);
+  const { members, node, isApiEndpoint } = clusterTraceOf(name, world, change);
   if (members[0] !== undefined) return `it is still the etcd member ${members[0]}`;
   if (node !== undefined) return "its Node is still there";
-  return serves ? "its API is still among the addresses of the kubernetes service" : undefined;
+  return isApiEndpoint ? "its API is still among the addresses of the kubernetes service" : undefined;
 }
 
 const controlPlaneManifests = [apiPod.manifest, controllersPod.manifest, etcdPod.manifest];

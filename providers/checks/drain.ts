@@ -28,18 +28,18 @@ export const checkDrains: PreflightCheck = (world, change) => {
   const results = Object.keys(leavingAs(change, "node")).flatMap((name): PreflightResult[] => {
     const pods = isReachable(world.cluster) ? (world.cluster.pods[name] ?? []) : [];
     const evictable = pods.filter(isEvictable);
-    const podRisks = {
+    const podRiskResult = {
       refusals: refuseRiskyPods(name, evictable, change.settings.acknowledge),
       transient: [],
       notes: [],
     };
     // Another check refuses an unreachable host. Report its pods too, so the user can acknowledge all risks at once.
-    if (!isReachable(world.hosts[name]) && !isAcknowledgedGone(name, world, change)) return [podRisks];
+    if (!isReachable(world.hosts[name]) && !isAcknowledgedGone(name, world, change)) return [podRiskResult];
     const nodes = isReachable(world.cluster) ? world.cluster.nodes : [];
     const deletesPods = pods.some(isFinished) && nodes.some((node) => node.name === name && !node.unschedulable);
-    if ((evictable.length === 0 && !deletesPods) || cannotBeDrained(name, world, change)) return [podRisks];
+    if ((evictable.length === 0 && !deletesPods) || cannotBeDrained(name, world, change)) return [podRiskResult];
     const result = checkDrainDryRun(name, pods, world, change);
-    return [podRisks, hasDrainableNode && isLeavingNode(name, change) ? withBlockersAsNotes(result) : result];
+    return [podRiskResult, hasDrainableNode && isLeavingNode(name, change) ? withBlockersAsNotes(result) : result];
   });
   return mergeCheckResults(results);
 };
@@ -53,9 +53,9 @@ function withBlockersAsNotes({ transient, notes, ...result }: PreflightResult): 
   };
 }
 
-function refuseRiskyPods(name: string, evictable: readonly PodFacts[], acknowledged: readonly string[]): Refusal[] {
+function refuseRiskyPods(name: string, evictable: readonly PodFacts[], acceptedRisks: readonly string[]): Refusal[] {
   const refuse = (code: RefusalCode, risk: string, pods: readonly PodFacts[], problem: string, remedy: string) => {
-    if (pods.length === 0 || acknowledged.includes(risk)) return [];
+    if (pods.length === 0 || acceptedRisks.includes(risk)) return [];
     const text = `${name} runs pods ${problem} (${pods.map(namespacedName).join(", ")}): ${remedy} or let them end, or acknowledge \`${risk}\``;
     return [new Refusal(code, text, { about: name, risks: [risk] })];
   };
@@ -83,13 +83,13 @@ function checkDrainDryRun(name: string, pods: readonly PodFacts[], world: World,
     return result;
   }
   const jobPods = pods.filter((pod) => isCountedByJob(pod, facts));
-  const { moves: evictable, withManyPdbs, blocking, slow } = dryRunDrain(name, pods, facts);
-  const unlabeled = evictable.filter(({ budgets }) => budgets === undefined).map(({ pod }) => namespacedName(pod));
-  for (const { pod, budgets = [] } of withManyPdbs) {
+  const { moves, multiPdbPods, blockingPdbs, slowPdbs } = dryRunDrain(name, pods, facts);
+  const unlabeledPods = moves.filter(({ budgets }) => budgets === undefined).map(({ pod }) => namespacedName(pod));
+  for (const { pod, budgets = [] } of multiPdbPods) {
     const text = `the drain of ${name} would be blocked for ever: ${namespacedName(pod)} is selected by ${budgets.length} budgets (${listFirstFive(budgets.map(namespacedName))}), and the eviction API refuses such a pod; change their selectors so that one is left${cordonNote}`;
     refusals.push(new Refusal("drain-blocked-for-ever", text, { about: `${name} ${namespacedName(pod)}` }));
   }
-  for (const { budget, pods: held } of blocking) {
+  for (const { budget, pods: held } of blockingPdbs) {
     const text = `the drain of ${name} would be blocked: the budget ${describePdb(budget)}${emptySelectorNote(budget)}, and it selects ${listFirstFive(held.map(namespacedName))} there; ${pdbRemedy(budget)}${cordonNote}`;
     transient.push(new Refusal("drain-blocked", text, { about: `${name} ${namespacedName(budget)}` }));
   }
@@ -97,11 +97,11 @@ function checkDrainDryRun(name: string, pods: readonly PodFacts[], world: World,
     const text = `the drain of ${name} would make Jobs do again what is done: ${listFirstFive(jobPods.map(namespacedName))} there succeeded, and a Job that is not over yet counts its pods; wait until it is over, or delete them yourself${cordonNote}`;
     transient.push(new Refusal("jobs-repeated", text, { about: name }));
   }
-  if (unlabeled.length > 0) {
-    const text = `the drain of ${name} cannot be rehearsed: the labels of ${listFirstFive(unlabeled)} were not seen; run this again${cordonNote}`;
+  if (unlabeledPods.length > 0) {
+    const text = `the drain of ${name} cannot be rehearsed: the labels of ${listFirstFive(unlabeledPods)} were not seen; run this again${cordonNote}`;
     transient.push(new Refusal("labels-unseen", text, { about: name }));
   }
-  for (const { budget, pods: held } of slow)
+  for (const { budget, pods: held } of slowPdbs)
     notes.push(
       `${name}: the budget ${describePdb(budget)}; ${held.length} pods under it have to move, so they go one after the other, as the earlier ones become ready elsewhere`,
     );
@@ -113,17 +113,17 @@ function checkDrainDryRun(name: string, pods: readonly PodFacts[], world: World,
   return result;
 }
 
-function describeDrain(pods: readonly PodFacts[], moving: readonly PodFacts[]): string {
-  const listPods = (items: readonly PodFacts[]) =>
+function describeDrain(pods: readonly PodFacts[], movingPods: readonly PodFacts[]): string {
+  const formatPodList = (items: readonly PodFacts[]) =>
     items.length === 0 ? "" : ` (${listFirstFive(items.map(namespacedName))})`;
-  const finished = pods.filter(isFinished);
+  const finishedPods = pods.filter(isFinished);
   const deletesPods =
-    finished.length === 0
+    finishedPods.length === 0
       ? ""
-      : ` and deletes ${finished.length} that ended${listPods(finished)}, with logs and local data`;
+      : ` and deletes ${finishedPods.length} that ended${formatPodList(finishedPods)}, with logs and local data`;
   const daemonPodCount = pods.filter((pod) => pod.owner === "DaemonSet").length;
   const staticPodCount = pods.filter((pod) => pod.mirror || pod.owner === "Node").length;
-  return `moves ${formatPodCount(moving.length)}${listPods(moving)}${deletesPods}; it leaves ${formatPodCount(daemonPodCount)} of daemon sets and ${formatPodCount(staticPodCount, "static pod")} where they are`;
+  return `moves ${formatPodCount(movingPods.length)}${formatPodList(movingPods)}${deletesPods}; it leaves ${formatPodCount(daemonPodCount)} of daemon sets and ${formatPodCount(staticPodCount, "static pod")} where they are`;
 }
 
 const hasEvictablePod = (namespace: string, pods: readonly PodFacts[]): boolean =>

@@ -38,15 +38,15 @@ export const identityRiskOf = (what: IdentityKind, name: string): string => `${i
 /**
  * Checks whether a host's new machine id or member id is acknowledged. An acknowledgement without an id is valid for
  * one `up` only. An acknowledgement that ends with an id prefix accepts only that id, and stays valid.
- * @param usedRisks the risks that were already acknowledged at the last `up`
+ * @param earlierRisks the risks that were already acknowledged at the last `up`
  */
-export function isChangeAccepted(
+export function isNewIdAccepted(
   { settings }: Change,
   { what, name, is: observed }: { readonly what: IdentityKind; readonly name: string; readonly is: string | undefined },
-  usedRisks: readonly string[],
+  earlierRisks: readonly string[],
 ): boolean {
   const risk = identityRiskOf(what, name);
-  if (settings.acknowledge.includes(risk) && !usedRisks.includes(risk)) return true;
+  if (settings.acknowledge.includes(risk) && !earlierRisks.includes(risk)) return true;
   return settings.acknowledge.some(
     (entry) => entry.startsWith(`${risk}:`) && observed?.startsWith(entry.slice(risk.length + 1)),
   );
@@ -57,15 +57,15 @@ export function confirmedMachineId(name: string, { hosts }: World, { settings }:
   return acknowledgedMachines(name, settings).some((prefix) => id.startsWith(prefix)) ? id : undefined;
 }
 
-export const undeclaredBalancers = (world: World, change: Change, known: KnownIdentities): string[] => [
-  ...new Set([...undeclaredBalancerHosts(world, change, known), ...deletedSharedBalancers(change)]),
+export const undeclaredBalancers = (world: World, change: Change, storedIds: KnownIdentities): string[] => [
+  ...new Set([...undeclaredBalancerHosts(world, change, storedIds), ...deletedSharedBalancers(change)]),
 ];
 
 /** Returns the dedicated load balancer hosts that were deleted from the configuration. Renamed hosts are left out. */
-function undeclaredBalancerHosts(world: World, change: Change, known: KnownIdentities): string[] {
+function undeclaredBalancerHosts(world: World, change: Change, storedIds: KnownIdentities): string[] {
   const { settings } = change;
   const machineIds = new Set(Object.values(currentIdentities(world, change)).map(({ machine }) => machine));
-  return Object.keys(known).filter(
+  return Object.keys(storedIds).filter(
     (name) =>
       ![
         stayingAs(change, "master"),
@@ -76,8 +76,8 @@ function undeclaredBalancerHosts(world: World, change: Change, known: KnownIdent
         settings.loadBalancers,
       ].some((hosts) => name in hosts) &&
       // A stored etcd member id shows that the host was not just a load balancer.
-      known[name]?.member === undefined &&
-      !machineIds.has(known[name]?.machine),
+      storedIds[name]?.member === undefined &&
+      !machineIds.has(storedIds[name]?.machine),
   );
 }
 
@@ -106,11 +106,11 @@ export function currentIdentities(world: World, change: Change): KnownIdentities
   );
 }
 
-export interface LastUp {
-  readonly known: KnownIdentities;
+export interface LastUpState {
+  readonly identities: KnownIdentities;
   /** The masters at the last `up`. Undefined in the first run, which adopts the cluster. */
   readonly before?: HostAddresses | undefined;
-  readonly acknowledged: readonly string[];
+  readonly acknowledgedRisks: readonly string[];
 }
 
 /**
@@ -120,25 +120,26 @@ export interface LastUp {
 export function identitiesToKeep(
   world: World,
   change: Change,
-  { known, before, acknowledged }: LastUp,
+  { identities: storedIds, before, acknowledgedRisks }: LastUpState,
 ): KnownIdentities {
-  const current = currentIdentities(world, change);
+  const currentIds = currentIdentities(world, change);
   const { acknowledge } = change.settings;
-  const forgottenBalancers = undeclaredBalancerHosts(world, change, known).filter((name) =>
+  const forgottenBalancers = undeclaredBalancerHosts(world, change, storedIds).filter((name) =>
     acknowledge.includes(forgottenBalancerRisk(name)),
   );
-  const names = Object.keys({ ...known, ...current }).filter((name) => !forgottenBalancers.includes(name));
+  const names = Object.keys({ ...storedIds, ...currentIds }).filter((name) => !forgottenBalancers.includes(name));
   const identities = names.map((name): [string, Identity] => {
     // A returning or rejoining host may still get a new etcd member and Node, so only its machine id is stored now.
-    const isArriving = name in returningHosts(change) || rejoiningMasters(change).includes(name);
-    const observed = isArriving ? { machine: current[name]?.machine } : (current[name] ?? {});
-    const stored = isNewMaster(name, change, before) ? {} : (known[name] ?? {});
+    const isJoining = name in returningHosts(change) || rejoiningMasters(change).includes(name);
+    const observed = isJoining ? { machine: currentIds[name]?.machine } : (currentIds[name] ?? {});
+    const storedIdentity = isNewMaster(name, change, before) ? {} : (storedIds[name] ?? {});
     const idToStore = (what: IdentityKind) =>
-      stored[what] === undefined || isChangeAccepted(change, { what, name, is: observed[what] }, acknowledged)
-        ? (observed[what] ?? stored[what])
-        : stored[what];
+      storedIdentity[what] === undefined ||
+      isNewIdAccepted(change, { what, name, is: observed[what] }, acknowledgedRisks)
+        ? (observed[what] ?? storedIdentity[what])
+        : storedIdentity[what];
     const isRetired = leavesAs(name, change, "master");
-    const node = isRetired ? (stored.node ?? observed.node) : (observed.node ?? stored.node);
+    const node = isRetired ? (storedIdentity.node ?? observed.node) : (observed.node ?? storedIdentity.node);
     return [name, validIdentity({ machine: idToStore("machine"), member: idToStore("member"), node })];
   });
   return Object.fromEntries(identities);

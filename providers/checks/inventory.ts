@@ -19,7 +19,7 @@ import type { Change, World } from "../engine/model/world.ts";
 import { canonicalAddress } from "../formats/addresses.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../formats/facts.ts";
 import { type Inventories, hostsInGroupOrder, namesInInventory, scaleUpRemedy } from "../formats/inventory/files.ts";
-import { templatedHosts } from "../formats/inventory/model/host-names.ts";
+import { hostsWithTemplatedAddress } from "../formats/inventory/model/host-names.ts";
 import { escapeControls, truncatedList } from "../formats/text/quote.ts";
 import { Refusal, refusalTexts, undefinedIfRefused } from "../formats/text/refusal.ts";
 
@@ -42,43 +42,43 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
     listedMasters = hostsInGroupOrder(texts.read(), "masters", identities);
   }).map((reason) => reason.at(`the inventory is not understood (${location})`));
   if (parseRefusals.length > 0) return { refusals: parseRefusals };
-  const unreadNotes = unreadVariableNotes(texts.beside);
-  const missingRefusals = stayingMasters(change)
+  const unreadFileNotes = unreadVariableNotes(texts.varsFiles);
+  const unlistedRefusals = stayingMasters(change)
     .filter((name) => !listedMasters.includes(name))
     .map((name) => {
-      const remedy = scaleUpRemedy(texts.read(), identityOf(name, change)) ?? unreadNotes[0];
+      const remedy = scaleUpRemedy(texts.read(), identityOf(name, change)) ?? unreadFileNotes[0];
       const text = `${name} is declared and not in [masters] of the inventory (${location})${remedy === undefined ? "" : `: ${escapeControls(remedy)}`}`;
       return new Refusal("master-not-listed", text, { about: name });
     });
-  const withHostPrefix = (note: string) => `${host ?? "this machine"}: ${escapeControls(note)}`;
-  const ansibleResults = ansibleNotes(world).map(withHostPrefix);
-  const notFound = undefinedIfRefused(() => hiddenHostNotes(texts.read(), world, change, before ?? {})) ?? [];
+  const withHostPrefix = (text: string) => `${host ?? "this machine"}: ${escapeControls(text)}`;
+  const ansibleMessages = ansibleNotes(world).map(withHostPrefix);
+  const unlistedHosts = undefinedIfRefused(() => hiddenHostNotes(texts.read(), world, change, before ?? {})) ?? [];
   // Unread inventory files are a low-priority note, because any message about a missing host lists them again.
-  const routine = [
-    ...unreadNotes.map(withHostPrefix),
-    ...(world.ansible !== undefined && "agrees" in world.ansible ? ansibleResults : []),
+  const routineNotes = [
+    ...unreadFileNotes.map(withHostPrefix),
+    ...(world.ansible !== undefined && "agrees" in world.ansible ? ansibleMessages : []),
   ];
   const notes = [
     ...[
       ...inventoryFileNotes(world.inventory, world, change),
       ...repeatedVariableNotes(texts.read()),
-      ...unreadNotes,
-      ...notFound,
+      ...unreadFileNotes,
+      ...unlistedHosts,
       ...(hasOperation(change, "rejoin", "return") ? change.planners.inventoryNotes(world, change) : []),
     ].map(withHostPrefix),
-    ...ansibleResults,
+    ...ansibleMessages,
   ];
   // A new master that the inventory lacks is refused only in the first run, or if another master leaves.
   const isRefused = ({ about }: Refusal): boolean =>
     before === undefined || (!(about in before) && leavingMasters(change).some((name) => name in before));
-  const missingNotes = refusalTexts(missingRefusals.filter((refusal) => !isRefused(refusal)));
-  return { refusals: missingRefusals.filter(isRefused), notes: [...missingNotes, ...notes], routine };
+  const unlistedNotes = refusalTexts(unlistedRefusals.filter((refusal) => !isRefused(refusal)));
+  return { refusals: unlistedRefusals.filter(isRefused), notes: [...unlistedNotes, ...notes], routine: routineNotes };
 };
 
 function* inventoryFileNotes(inventory: InventoryFacts, world: World, change: Change): Generator<string> {
   const { notRead = [], named = [], unreadableFiles = [], through } = inventory;
   const varsPaths = noHostLeaves(change) ? [] : (undefinedIfRefused(() => leavingHostVars(inventory, change)) ?? []);
-  const isLeavingVars = (path: string): boolean =>
+  const isLeavingHostVars = (path: string): boolean =>
     varsPaths.some((vars) => path === vars || path.startsWith(`${vars}/`));
   if (through !== undefined) yield `the inventory is ${inventoryPathOf(inventory)}, ${through}`;
   yield* undefinedIfRefused(() => strayFileNotes(inventory)) ?? [];
@@ -98,7 +98,7 @@ function* inventoryFileNotes(inventory: InventoryFacts, world: World, change: Ch
   );
   yield* limitNotes(
     named
-      .filter(({ path }) => !isLeavingVars(path))
+      .filter(({ path }) => !isLeavingHostVars(path))
       .map(
         ({ path, lines }) =>
           `${path} names a host that leaves (line ${truncatedList(lines.map(String), 10)}): look whether that is still right`,
@@ -110,19 +110,19 @@ function* inventoryFileNotes(inventory: InventoryFacts, world: World, change: Ch
 const maxNotesOfKind = 10;
 
 /** Replaces surplus notes with a line such as "3 more files". The count is at least 2, so `pluralText` is a plural. */
-const limitNotes = (notes: readonly string[], others: string): readonly string[] =>
+const limitNotes = (notes: readonly string[], pluralText: string): readonly string[] =>
   notes.length <= maxNotesOfKind + 1
     ? notes
-    : [...notes.slice(0, maxNotesOfKind), `${notes.length - maxNotesOfKind} more ${others}`];
+    : [...notes.slice(0, maxNotesOfKind), `${notes.length - maxNotesOfKind} more ${pluralText}`];
 
 /** Warns about backups and other stray files from which the next playbook would read retired hosts again. */
 function strayFileNotes(inventory: InventoryFacts): string[] {
   const strayFiles = ignoredFilesWithHosts(inventory);
   if (strayFiles.length === 0) return [];
-  const hostsOnlyInStrays = [...new Set(strayFiles.flatMap((file) => file.alone))];
+  const strayOnlyHosts = [...new Set(strayFiles.flatMap((file) => file.alone))];
   const paths = strayFiles.map(({ path }) => path);
   return [
-    `openshift-ansible's playbooks read ${truncatedList(paths, 4)} too, though a bare ansible does not${hostsOnlyInStrays.length === 0 ? "" : `, and with that ${truncatedList(hostsOnlyInStrays, 4)}, which no other file has`}: if that is no inventory, rename it with \`${renameCommand(paths.slice(0, 4))}\``,
+    `openshift-ansible's playbooks read ${truncatedList(paths, 4)} too, though a bare ansible does not${strayOnlyHosts.length === 0 ? "" : `, and with that ${truncatedList(strayOnlyHosts, 4)}, which no other file has`}: if that is no inventory, rename it with \`${renameCommand(paths.slice(0, 4))}\``,
   ];
 }
 
@@ -153,38 +153,41 @@ function notesAfterEdit(inventory: InventoryFacts, world: World, change: Change)
 
 /** Returns a quick test of whether the text may contain a given host name or IPv4 address, to avoid full searches. */
 function mentionFilter(text: string): (word: string) => boolean {
-  const unescaped = text.replaceAll(/\\[nrt]/gi, " ").replaceAll(/\\(?=[.-])/g, "");
-  const words = new Set(unescaped.match(/[\w.-]+/g)?.map(canonicalAddress));
+  const plainText = text.replaceAll(/\\[nrt]/gi, " ").replaceAll(/\\(?=[.-])/g, "");
+  const words = new Set(plainText.match(/[\w.-]+/g)?.map(canonicalAddress));
   return (word) => !/^[\w.-]*\w$/.test(word) || words.has(canonicalAddress(word));
 }
 
 /** A leaving host that is not found in the inventory may be hidden behind a template or in a file that was not read. */
 function hiddenHostNotes(inventories: Inventories, world: World, change: Change, before: HostAddresses): string[] {
-  const notFound = [
+  const unlistedHosts = [
     ...leavingMasters(change).filter((name) => name in before),
     ...leavingHostNames(change).filter((name) => leavesAsNode(name, change)),
   ].filter((name) => namesInInventory(inventories, identityOf(name, change)).size === 0);
-  if (notFound.length === 0) return [];
-  const note = (names: readonly string[], reason: string): string =>
+  if (unlistedHosts.length === 0) return [];
+  const formatNote = (names: readonly string[], reason: string): string =>
     `the inventory has ${truncatedList(names, 10)} by no name or address, and ${reason}`;
-  const templateHosts = templatedHosts(inventories.resolved);
+  const templateHosts = hostsWithTemplatedAddress(inventories.resolved);
   const templateReason = `the ansible_host of ${truncatedList(templateHosts, 10)} is a template ({{ … }}) or encrypted, which is not resolved: if one of them is meant, take it out by hand`;
-  const reasons = [...(templateHosts.length === 0 ? [] : [templateReason]), ...unreadVariableNotes(inventories.beside)];
-  if (reasons.length > 0) return reasons.map((reason) => note(notFound, reason));
+  const reasons = [
+    ...(templateHosts.length === 0 ? [] : [templateReason]),
+    ...unreadVariableNotes(inventories.varsFiles),
+  ];
+  if (reasons.length > 0) return reasons.map((reason) => formatNote(unlistedHosts, reason));
   // A retirement deletes the Node before it edits the inventory, so a host without a Node may rightly be missing.
   const nodeNames = new Set(ifReachable(world.cluster)?.nodes.map(({ name }) => name));
-  const nodes = notFound.filter((name) => leavesAsNode(name, change) && nodeNames.has(name));
+  const nodes = unlistedHosts.filter((name) => leavesAsNode(name, change) && nodeNames.has(name));
   const remedy = "so no line goes for that: if one stands there under another name, take it out by hand";
-  return nodes.length === 0 ? [] : [note(nodes, remedy)];
+  return nodes.length === 0 ? [] : [formatNote(nodes, remedy)];
 }
 
 function ansibleNotes({ ansible }: World): string[] {
   if (ansible === undefined || "difference" in ansible) return [];
-  const what =
+  const editSummary =
     ansible.back === undefined
       ? "the leaving hosts would leave the inventory"
       : `${ansible.back.join(", ")} would come back into the inventory${ansible.alsoRemovesHosts ? ", and the leaving hosts would leave it" : ""}`;
   return "agrees" in ansible
-    ? [`ansible-inventory, asked on copies, agrees that nothing but ${what}`]
+    ? [`ansible-inventory, asked on copies, agrees that nothing but ${editSummary}`]
     : [`ansible-inventory was not asked (${ansible.unanswered}): our own resolver alone proves the inventory's edit`];
 }

@@ -17,7 +17,7 @@ import type { Change, World } from "../engine/model/world.ts";
 import type { HostIdentity } from "../formats/addresses.ts";
 import { groupBy } from "../formats/collections.ts";
 import { ifReachable, isReachable } from "../formats/facts.ts";
-import { type Bind, bindsFor, describeBind, isBoundAt } from "../formats/haproxy/binds.ts";
+import { type Bind, bindsReachingHosts, describeBind, isBoundAt } from "../formats/haproxy/binds.ts";
 import { type ServerFileEntry, apiLines } from "../formats/haproxy/edit.ts";
 import { loneServerRisk } from "../formats/haproxy/refusals.ts";
 import { escapeControls } from "../formats/text/quote.ts";
@@ -27,9 +27,9 @@ import { findBrokenHosts } from "./broken-hosts.ts";
 import { checkSharedBalancer } from "./shared-balancers.ts";
 
 export const checkLoadBalancers: PreflightCheck = (world, change) => {
-  const { api } = findBrokenHosts(world, change);
+  const { withApiDown } = findBrokenHosts(world, change);
   const results = Object.entries(world.balancers).map(([name, facts]) => {
-    if (isReachable(facts)) return checkLoadBalancer(name, facts, change, api);
+    if (isReachable(facts)) return checkLoadBalancer(name, facts, change, withApiDown);
     const text = `the load balancer ${name} cannot be reached: ${facts.unreachable}`;
     return { refusals: [new Refusal("balancer-unreachable", text, { about: name })] };
   });
@@ -91,11 +91,11 @@ function checkLoadBalancer(
   const serverLinesOf = (hosts: readonly HostIdentity[]) =>
     hosts.flatMap((host) => undefinedIfRefused(() => apiLines(facts.config, host)) ?? []);
   const entries = serverLinesOf(identities);
-  const workingLines = serverLinesOf(identities.filter((host) => !brokenMasters.has(host.name)));
+  const healthyServerLines = serverLinesOf(identities.filter((host) => !brokenMasters.has(host.name)));
   const downServers = (facts.stats ?? []).filter(
-    (row) => /^DOWN/.test(row.status) && workingLines.some((entry) => isStatsRowOf(row, entry)),
+    (row) => /^DOWN/.test(row.status) && healthyServerLines.some((entry) => isStatsRowOf(row, entry)),
   );
-  const api = apiThroughBalancer(settings, facts);
+  const apiAddress = apiThroughBalancer(settings, facts);
   const refusals: Refusal[] = [];
   if (!facts.valid) {
     const text = `${name}: haproxy does not accept its own configuration ${facts.config.files.map(({ path }) => path).join(", ")} as it is now: ${facts.checkOutput}; repair it first`;
@@ -109,43 +109,43 @@ function checkLoadBalancer(
         { about: `${name} ${row.backend}/${row.server}` },
       ),
   );
-  const binds = (undefinedIfRefused(() => bindsFor(facts.config, identities)) ?? []).filter(
+  const binds = (undefinedIfRefused(() => bindsReachingHosts(facts.config, identities)) ?? []).filter(
     ({ port }) => port !== undefined,
   );
   if (!facts.listening || (!facts.through.ready && brokenMasters.size !== identities.length))
-    transient.push(new Refusal("api-not-through", describeNoResponse(name, facts, binds, api), { about: name }));
+    transient.push(new Refusal("api-not-through", describeNoResponse(name, facts, binds, apiAddress), { about: name }));
   const notes = [
     ...standbyNotes(name, facts),
-    ...runtimeDisabledNotes(name, facts, entries),
+    ...disabledServerNotes(name, facts, entries),
     ...reloadNotes(name, facts),
   ];
   return { refusals, transient, notes };
 }
 
-function describeNoResponse(name: string, facts: BalancerFacts, binds: readonly Bind[], api: string): string {
+function describeNoResponse(name: string, facts: BalancerFacts, binds: readonly Bind[], withApiDown: string): string {
   const answer = facts.listening ? `${facts.through.asked}: ${facts.through.seen}` : "nothing listens on that port";
-  const bindsElsewhere = binds.length > 0 && !binds.some((bind) => isBoundAt(bind, api));
-  const bindsText = bindsElsewhere || facts.api !== undefined ? `; it binds ${binds.map(describeBind).join(", ")}` : "";
-  const summary = `${name}: the API does not answer through it at ${api} (${answer}${bindsText})`;
+  const hasOtherBind = binds.length > 0 && !binds.some((bind) => isBoundAt(bind, withApiDown));
+  const bindsText = hasOtherBind || facts.api !== undefined ? `; it binds ${binds.map(describeBind).join(", ")}` : "";
+  const summary = `${name}: the API does not answer through it at ${withApiDown} (${answer}${bindsText})`;
   if (facts.standbyFor !== undefined)
     return `${summary}: this host does not hold ${facts.standbyFor}; look at keepalived, and at the load balancer that should hold it`;
   const settingAdvice = `name where it does in openshift-masters:loadBalancers.${name}.api`;
-  return bindsElsewhere && facts.listening
+  return hasOtherBind && facts.listening
     ? `${summary}: ${settingAdvice}, or repair it if it answers nowhere`
     : `${summary}: repair it first, or ${settingAdvice}`;
 }
 
 function standbyNotes(name: string, { standbyFor, stats }: BalancerFacts): string[] {
   if (standbyFor === undefined) return [];
-  const verification =
+  const verificationText =
     stats === undefined
       ? "without a stats socket that answers, it is only proved to run and listen"
       : "it is proved by its statistics";
-  return [`${name} is the standby for ${standbyFor}, so the API cannot be asked through it: ${verification}`];
+  return [`${name} is the standby for ${standbyFor}, so the API cannot be asked through it: ${verificationText}`];
 }
 
 /** A reload puts servers that were disabled at runtime back into service, unless the file also marks them `disabled`. */
-const runtimeDisabledNotes = (
+const disabledServerNotes = (
   name: string,
   { stats = [] }: BalancerFacts,
   entries: readonly ServerFileEntry[],
@@ -161,8 +161,8 @@ function* reloadNotes(name: string, facts: BalancerFacts): Generator<string> {
   // In haproxy 2.6, workers keep the sockets on reload without `expose-fd listeners`. Older versions are untested.
   const hasLine = (line: RegExp) => facts.config.files.some(({ text }) => line.test(text));
   const hasWorkers = facts.isMasterWorker || hasLine(/^\s*master-worker\b/m);
-  const workersKeepSockets = hasWorkers && /^(?:2\.(?:[6-9]|\d\d)|[3-9]|\d\d)\b/.test(facts.version);
-  const keepsSockets = workersKeepSockets || hasLine(/^\s*stats\s+socket\s.*\bexpose-fd\s+listeners\b/m);
+  const canWorkersKeepSockets = hasWorkers && /^(?:2\.(?:[6-9]|\d\d)|[3-9]|\d\d)\b/.test(facts.version);
+  const keepsSockets = canWorkersKeepSockets || hasLine(/^\s*stats\s+socket\s.*\bexpose-fd\s+listeners\b/m);
   if (facts.stats === undefined && facts.standbyFor === undefined)
     yield `${name}: haproxy's statistics cannot be read (no stats socket that answers), so UP is proved by the API through it alone`;
   if (/^1\.[0-7]\b/.test(facts.version))
@@ -193,10 +193,10 @@ function loneServersIn(world: World, change: Change): LoneServer[] {
     return [];
   return Object.entries(withAdoptedServers(world, change).balancers).flatMap(([balancer, facts]) => {
     if (!isReachable(facts)) return [];
-    const leaving = leavingMasters(change).map((name) => identityAtBalancer(facts, name, change));
+    const leavingIdentities = leavingMasters(change).map((name) => identityAtBalancer(facts, name, change));
     return stayingMasters(change).flatMap((name) => {
       const node = identityAtBalancer(facts, name, change);
-      const sections = undefinedIfRefused(() => sectionsServedOnlyBy(facts.config, node, leaving)) ?? [];
+      const sections = undefinedIfRefused(() => sectionsServedOnlyBy(facts.config, node, leavingIdentities)) ?? [];
       return sections.map((section) => ({ balancer, name, section, risk: loneServerRisk(backendOf(section)) }));
     });
   });

@@ -13,7 +13,7 @@ import {
   retiringHosts,
 } from "../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../engine/model/check-result.ts";
-import { mastersAwaitingRestart, mastersRestartedAfterReturn } from "../engine/model/restart-reasons.ts";
+import { mastersAwaitingRestart, restartsAfterReturn } from "../engine/model/restart-reasons.ts";
 import { type Change, type World, isAcknowledgedGone } from "../engine/model/world.ts";
 import { formatHosts } from "../engine/pages/outline.ts";
 import { isReachable } from "../formats/facts.ts";
@@ -27,34 +27,34 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
       const facts = world.hosts[name];
       const reason = isReachable(facts) ? "" : escapeControls(facts?.unreachable ?? "it was not looked at");
       if (!leavesAs(name, change, "master"))
-        return `${name} is gone (${reason}), as acknowledged, so this is skipped: the backup of its ${masterPaths.etcdFolder}, ${skippedCaHandOver(world, change, name)}, switching its etcd off. Should the machine come back, the others refuse its etcd: \`systemctl disable --now ${etcdUnit}\` there`;
+        return `${name} is gone (${reason}), as acknowledged, so this is skipped: the backup of its ${masterPaths.etcdFolder}, ${describeSkippedCaHandOver(world, change, name)}, switching its etcd off. Should the machine come back, the others refuse its etcd: \`systemctl disable --now ${etcdUnit}\` there`;
       const skippedSteps = [
         "its backup",
         "its drain",
-        skippedCaHandOver(world, change, name),
+        describeSkippedCaHandOver(world, change, name),
         "moving controller.yaml, apiserver.yaml and etcd.yaml to disabled/",
         ...(change.settings.etcd.purge ? [`renaming ${masterPaths.etcdData}`] : []),
         "stopping and disabling its node service",
       ];
-      return `${name} is gone (${reason}), as acknowledged, so this is skipped: ${skippedSteps.join(", ")}. ${restartWarning}`;
+      return `${name} is gone (${reason}), as acknowledged, so this is skipped: ${skippedSteps.join(", ")}. ${goneHostWarning}`;
     }),
 });
 
-const restartWarning =
+const goneHostWarning =
   "Should the machine come back, do not start it on the cluster's network: its member is removed, so its etcd is told to shut down, but its API answers " +
   "as before, with the etcd endpoints of before, and its controllers want their lease. Off the network, first " +
   `\`systemctl disable --now\` ${nodeServiceUnits.join(" or ")}, then move these manifests out of ${masterPaths.pods} (docs/retired-host.md)`;
 
-function skippedCaHandOver(world: World, change: Change, name: string): string {
-  const fromArchives = (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((ca) => {
+function describeSkippedCaHandOver(world: World, change: Change, name: string): string {
+  const archivedCas = (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((ca) => {
     const { handOvers } = findCaHolders(world, change, ca);
     const archives = handOvers.flatMap(({ source }) => (source.host === name ? (source.archive ?? []) : []));
     return archives
       .slice(0, 1)
       .map((copy) => ({ what: caDetails[ca].what, from: `${copy.archive} of ${copy.takenAt}` }));
   });
-  if (fromArchives.length === 0) return "handing over what it holds of the certificate authorities";
-  return `handing over the certificate authorities it holds (${fromArchives.map(({ what, from }) => `${what} comes from the archive ${from}`).join("; ")})`;
+  if (archivedCas.length === 0) return "handing over what it holds of the certificate authorities";
+  return `handing over the certificate authorities it holds (${archivedCas.map(({ what, from }) => `${what} comes from the archive ${from}`).join("; ")})`;
 }
 
 /** Reports which master holds the controllers' lease. If that master leaves, the run waits for another to take it. */
@@ -73,23 +73,23 @@ export const checkControllersLease: PreflightCheck = (world, change) => {
       ],
     };
   }
-  const leavingHolder = leavingMasters(change).find((name) => describeHeldLeases(leases, name) !== undefined);
+  const leavingLeaseHolder = leavingMasters(change).find((name) => describeHeldLeases(leases, name) !== undefined);
   const note =
-    leavingHolder === undefined
+    leavingLeaseHolder === undefined
       ? `the controllers' lease is held by ${holders.join(" and ")}, which ${holders.length === 1 ? "stays" : "stay"}`
-      : isReachable(world.hosts[leavingHolder])
-        ? `the controllers' lease is held by ${leavingHolder}, which leaves: once its controllers are off, another master must hold it before the next step`
-        : `the controllers' lease is held by ${leavingHolder}, which leaves and cannot be asked: another takes it when it has run out`;
+      : isReachable(world.hosts[leavingLeaseHolder])
+        ? `the controllers' lease is held by ${leavingLeaseHolder}, which leaves: once its controllers are off, another master must hold it before the next step`
+        : `the controllers' lease is held by ${leavingLeaseHolder}, which leaves and cannot be asked: another takes it when it has run out`;
   return { notes: [note], routine: [note] };
 };
 
 /** With `restart: later` the APIs keep the removed etcd endpoints, so this warns not to start etcd on those hosts. */
 export const checkWaitingRestarts: PreflightCheck = (world, change) => {
-  const restartedLater = mastersRestartedAfterReturn(world, change);
-  if (restartedLater.length > 0)
+  const mastersToRestart = restartsAfterReturn(world, change);
+  if (mastersToRestart.length > 0)
     return {
       left: [
-        `run \`pulumi up\` again afterwards: it restarts the API of ${formatHosts(restartedLater, change)}, whose configuration was edited by an interrupted run`,
+        `run \`pulumi up\` again afterwards: it restarts the API of ${formatHosts(mastersToRestart, change)}, whose configuration was edited by an interrupted run`,
       ],
     };
   const hosts = undefinedIfRefused(() => mastersAwaitingRestart(world, change)) ?? [];

@@ -69,11 +69,11 @@ export const checkUnmarkedComments: PreflightCheck = ({ hosts }, change) => {
 
 /** Tries every edit in memory on the hosts' current files, so that a failing edit is refused before anything changes. */
 export const checkEdits: PreflightCheck = (world, change) => {
-  const acceptedChange = withLoneServersAccepted(world, change);
+  const changeWithRisksAccepted = withLoneServersAccepted(world, change);
   // Other checks report unreachable hosts, quorum problems, and pools with a single server.
   return {
     refusals: clusterPlanners(change)
-      .flatMap((plan) => catchRefusals(() => plan(world, acceptedChange)))
+      .flatMap((plan) => catchRefusals(() => plan(world, changeWithRisksAccepted)))
       .filter(({ code }) => code !== "removal-unsafe"),
   };
 };

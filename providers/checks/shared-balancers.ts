@@ -47,15 +47,15 @@ function apiPortProblems(name: string, { api }: HaproxySettings, facts: Balancer
     : [];
 }
 
-const isLoopback = ({ machine }: ServerLine): boolean => /^(?:127\.|::1$|localhost(?:\.|$))/i.test(machine);
+const isLoopback = ({ bareHost }: ServerLine): boolean => /^(?:127\.|::1$|localhost(?:\.|$))/i.test(bareHost);
 
 /** Finds the haproxy server lines with a loopback address that use the API's port or share a pool with other hosts. */
 function loopbackServers({ config }: BalancerFacts, apiPort: number | undefined): ServerLine[] {
   const servers = undefinedIfRefused(() => config.servers) ?? [];
   return servers.filter(isLoopback).filter(({ section, address }) => {
     const port = portPart(address);
-    const isRemotePeer = (other: ServerLine): boolean =>
-      other.section === section && !isLoopback(other) && portPart(other.address) === port;
-    return (port !== undefined && port === apiPort) || servers.some(isRemotePeer);
+    const isOtherHostInPool = (otherServer: ServerLine): boolean =>
+      otherServer.section === section && !isLoopback(otherServer) && portPart(otherServer.address) === port;
+    return (port !== undefined && port === apiPort) || servers.some(isOtherHostInPool);
   });
 }

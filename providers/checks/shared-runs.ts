@@ -48,7 +48,7 @@ const conflicts: readonly Conflict[] = [
   [["return", "replacement"], ["return", "replacement"], "return-not-alone"],
   [returnKinds, ["retirement", "member removal", ...rejoinKinds, "completion"], "return-not-alone"],
   // A returning master would not be added to the files of a half-retired master. A replaced master is still in them.
-  [["return", "replacement"], ["reversal"], "return-not-alone", isListedReplacement],
+  [["return", "replacement"], ["reversal"], "return-not-alone", isReplacementInEtcdUrls],
   [["rejoin"], ["rejoin"], "join-not-alone"],
   [rejoinKinds, ["retirement", "member removal"], "join-not-alone"],
   [[...returnKinds, ...rejoinKinds], ["node retirement"], "node-not-alone"],
@@ -63,68 +63,72 @@ interface RunOperation extends ListedOperation {
   readonly isNew: boolean;
 }
 
-export interface SharedRun {
+export interface CombinedOperations {
   readonly ledger: Ledger;
   readonly refusals: readonly Refusal[];
-  readonly left: readonly string[];
+  readonly manualSteps: readonly string[];
 }
 
 /** Checks which retirements and returns can share this run. `presentNodes` lists leaving nodes that still have a Node. */
-export function combineOperations(decided: Ledger, input: DecisionInput, presentNodes: readonly string[]): SharedRun {
-  const present = new Set(presentNodes);
-  const operations = listOperations(decided)
-    .filter(({ name, role, operation }) => operation.state === "open" && (role !== "node" || present.has(name)))
-    .map((listed) => asRunOperation(listed, input));
+export function combineOperations(
+  decidedLedger: Ledger,
+  input: DecisionInput,
+  presentNodes: readonly string[],
+): CombinedOperations {
+  const presentNodeSet = new Set(presentNodes);
+  const operations = listOperations(decidedLedger)
+    .filter(({ name, role, operation }) => operation.state === "open" && (role !== "node" || presentNodeSet.has(name)))
+    .map((entry) => asRunOperation(entry, input));
   const hasKind = (...kinds: readonly OperationKind[]): boolean => operations.some(({ kind }) => kinds.includes(kind));
   const hasOtherWork = operations.some(({ kind, operation }) => kind !== "completion" || !isReturn(operation));
   const hasReturn = operations.some(({ operation }) => isReturn(operation) && operation.followUp !== true);
   const updates = new Map<string, OperationUpdate>();
   const left: string[] = [];
   for (const { name, kind, operation } of operations) {
-    const followsReturn = hasReturn && operation.followUp === true;
-    if (kind !== "completion" || !(hasOtherWork || followsReturn)) continue;
+    const isAfterReturn = hasReturn && operation.followUp === true;
+    if (kind !== "completion" || !(hasOtherWork || isAfterReturn)) continue;
     const hasWork = !isReturn(operation) || isMissingFromLists(name, input) || isDisabledInPools(name, input);
     // The master already works, so adding it to host lists and pools can wait until the more urgent work is done.
-    const mustWait = hasKind("replacement") || followsReturn;
+    const mustWait = hasKind("replacement") || isAfterReturn;
     if (!hasWork) updates.set(operation.id, settleOperation(operation, input));
     else if (mustWait) updates.set(operation.id, { state: "waiting" });
     else if (isReturn(operation) && !hasKind(...returnKinds)) updates.set(operation.id, { listsOnly: true });
     if (hasWork && mustWait) left.push(`run \`pulumi up\` again afterwards: it adds ${name} to the lists that lack it`);
   }
-  for (const { name } of operations.filter((item) => staysListedAsMember(item, input)))
+  for (const { name } of operations.filter((item) => hasStaleEtcdEntry(item, input)))
     left.push(`run \`pulumi up\` again afterwards: it removes ${name} from the lists of etcd members`);
-  const inThisRun = operations.filter(({ operation }) => (updates.get(operation.id)?.state ?? "open") === "open");
+  const openOperations = operations.filter(({ operation }) => (updates.get(operation.id)?.state ?? "open") === "open");
   return {
-    ledger: updateOperations(decided, ({ operation }) => updates.get(operation.id)),
+    ledger: updateOperations(decidedLedger, ({ operation }) => updates.get(operation.id)),
     refusals: [
-      ...refuseConflict(inThisRun, input),
-      ...refuseTwiceOnOneHost(inThisRun, input),
-      ...refuseManyNodes(present.size),
+      ...refuseConflict(openOperations, input),
+      ...refuseSameHostConflict(openOperations, input),
+      ...refuseTooManyNodes(presentNodeSet.size),
     ],
-    left,
+    manualSteps: left,
   };
 }
 
-const staysListedAsMember = ({ name, operation }: RunOperation, input: DecisionInput): boolean =>
+const hasStaleEtcdEntry = ({ name, operation }: RunOperation, input: DecisionInput): boolean =>
   isReturn(operation) && !operation.roles.includes("etcd") && isListedAsMember(name, input);
 
-function isListedReplacement({ name, kind }: RunOperation, input: DecisionInput): boolean {
+function isReplacementInEtcdUrls({ name, kind }: RunOperation, input: DecisionInput): boolean {
   return kind === "replacement" && isListedAsMember(name, input);
 }
 
 const isListedAsMember = (name: string, { world, change }: DecisionInput): boolean =>
   stayingMasters(change).some((master) => listsEtcdHost(world.hosts[master], identityOf(name, change)));
 
-function asRunOperation(listed: ListedOperation, input: DecisionInput): RunOperation {
-  const { name, role, operation } = listed;
-  const kind = kindOf(listed, input);
-  const before = input.ledger.hosts[name]?.operations?.[role];
-  const hasStarted = before?.state === "open" || before?.id === operation.id;
+function asRunOperation(entry: ListedOperation, input: DecisionInput): RunOperation {
+  const { name, role, operation } = entry;
+  const kind = kindOf(entry, input);
+  const storedOperation = input.ledger.hosts[name]?.operations?.[role];
+  const hasStarted = storedOperation?.state === "open" || storedOperation?.id === operation.id;
   // In the first run, any retirement was begun by an earlier run whose Pulumi state is lost, so it is not new.
   const isNew = !hasStarted && !input.isFirstRun && operation.listsOnly !== true;
   const facts = input.world.hosts[name];
   const isLost = role === "master" && (!isReachable(facts) || isFreshInstall(facts));
-  return { ...listed, kind, isNew: isNew && !isLost && kind !== "replacement" && kind !== "completion" };
+  return { ...entry, kind, isNew: isNew && !isLost && kind !== "replacement" && kind !== "completion" };
 }
 
 function kindOf({ name, role, operation }: ListedOperation, { world, change }: DecisionInput): OperationKind {
@@ -149,25 +153,25 @@ const kindTitles: Readonly<Record<OperationKind, string>> = {
   completion: "the adoption",
 };
 
-const namesOf = (items: readonly RunOperation[]): string =>
+const namesOf = (operations: readonly RunOperation[]): string =>
   truncatedList(
-    items.map(({ name }) => name),
+    operations.map(({ name }) => name),
     3,
   );
 
-const describeOperations = (items: readonly RunOperation[]): string =>
-  [...groupBy(items, ({ kind }) => kindTitles[kind])]
+const describeOperations = (operations: readonly RunOperation[]): string =>
+  [...groupBy(operations, ({ kind }) => kindTitles[kind])]
     .map(([title, group]) => `${title} of ${namesOf(group)}`)
     .join(" and ");
 
 /** Only the first conflict is reported, because resolving it may resolve the others too. */
 function refuseConflict(operations: readonly RunOperation[], input: DecisionInput): Refusal[] {
   for (const [kinds, otherKinds, code, unless] of conflicts) {
-    const arrivals = operations.filter((each) => kinds.includes(each.kind) && unless?.(each, input) !== true);
-    const others = operations.filter((each) => otherKinds.includes(each.kind) && each !== arrivals[0]);
-    if (arrivals.length === 0 || others.length === 0) continue;
-    const first = arrivals.filter((each) => !others.includes(each));
-    const text = `${describeOperations(first)} cannot share a run with ${describeOperations(others)}. ${conflictAdvice(arrivals, others, input)}`;
+    const arrivals = operations.filter((item) => kinds.includes(item.kind) && unless?.(item, input) !== true);
+    const otherOperations = operations.filter((item) => otherKinds.includes(item.kind) && item !== arrivals[0]);
+    if (arrivals.length === 0 || otherOperations.length === 0) continue;
+    const firstOperations = arrivals.filter((item) => !otherOperations.includes(item));
+    const text = `${describeOperations(firstOperations)} cannot share a run with ${describeOperations(otherOperations)}. ${conflictAdvice(arrivals, otherOperations, input)}`;
     return [new Refusal(code, text)];
   }
   return [];
@@ -175,12 +179,12 @@ function refuseConflict(operations: readonly RunOperation[], input: DecisionInpu
 
 function conflictAdvice(
   arrivals: readonly RunOperation[],
-  others: readonly RunOperation[],
+  otherOperations: readonly RunOperation[],
   { isFirstRun, change }: DecisionInput,
 ): string {
-  const postponed = [others, arrivals].find((items) => items.every(({ isNew }) => isNew));
-  if (postponed !== undefined)
-    return `Do one at a time: undo the change to the line of ${namesOf(postponed)}, run \`pulumi up\`, and then make that change again`;
+  const postponableGroup = [otherOperations, arrivals].find((operations) => operations.every(({ isNew }) => isNew));
+  if (postponableGroup !== undefined)
+    return `Do one at a time: undo the change to the line of ${namesOf(postponableGroup)}, run \`pulumi up\`, and then make that change again`;
   const lostMasters = arrivals.filter(({ kind }) => kind === "replacement");
   // The first run retires an undeclared master only if it is unreachable, so the machine must be powered off.
   const powerOffAdvice = isFirstRun ? "power it off, " : "";
@@ -191,7 +195,7 @@ function conflictAdvice(
   return `Finish what has begun first: ${undo} of ${namesOf(arrivals)}, run \`pulumi up\`, and then undo that edit`;
 }
 
-function refuseTwiceOnOneHost(operations: readonly RunOperation[], { change }: DecisionInput): Refusal[] {
+function refuseSameHostConflict(operations: readonly RunOperation[], { change }: DecisionInput): Refusal[] {
   const members = new Set(operations.flatMap(({ name, kind }) => (kind === "member removal" ? [name] : [])));
   return operations.flatMap(({ name, kind, operation }) => {
     if (kind === "node retirement" && members.has(name)) {
@@ -205,7 +209,7 @@ function refuseTwiceOnOneHost(operations: readonly RunOperation[], { change }: D
   });
 }
 
-export function refuseManyNodes(count: number): Refusal[] {
+export function refuseTooManyNodes(count: number): Refusal[] {
   const text = `${count} nodes would leave, and one change takes ${maxLeavingNodes} at most: put the lines of the others back for a later one`;
   return count > maxLeavingNodes ? [new Refusal("nodes-too-many", text)] : [];
 }

@@ -28,9 +28,9 @@ const refusalByClient: Readonly<Record<ApiClientKind, { readonly code: RefusalCo
 const describeWithAdvice = (findings: readonly Finding[]): string[] =>
   describeFindings(findings, (outcome) => (needsManualFix(outcome) ? outcome.left : ""));
 
-const refuseClients = (all: readonly Finding[]): Refusal[] =>
+const refuseClients = (allFindings: readonly Finding[]): Refusal[] =>
   Object.entries(refusalByClient).flatMap(([client, { code, what }]) =>
-    describeWithAdvice(all.filter(({ asks }) => asks === client)).map(
+    describeWithAdvice(allFindings.filter(({ asks }) => asks === client)).map(
       (places) => new Refusal(code, `${what}: ${places}`, { about: places }),
     ),
   );
@@ -38,45 +38,45 @@ const refuseClients = (all: readonly Finding[]): Refusal[] =>
 /** Refuses if cluster queries fail because `oc` points to a leaving master. Any other error would follow from this. */
 export function refuseOcOnLeavingMaster(world: World, change: Change): Refusal[] {
   if (isReachable(world.cluster) && world.cluster.unknown.length === 0) return [];
-  const all = leftoverFindings(world, change);
-  return all.some(({ asks }) => asks === "oc") ? refuseClients(all) : [];
+  const allFindings = leftoverFindings(world, change);
+  return allFindings.some(({ asks }) => asks === "oc") ? refuseClients(allFindings) : [];
 }
 
 /** Reports references to leaving hosts. It refuses only if a client would lose the API, not for a stale reference. */
 export const checkLeftovers: PreflightCheck = (world, change) => {
   if (world.leftovers === undefined || noHostLeaves(change)) return {};
-  const all = leftoverFindings(world, change);
-  const unsearched = unsearchedPlaces(world);
-  const removals = leavingHostNames(change).flatMap((leaving) => describeRemovals(leaving, all));
-  const routine = [...removals, ...describeUnfixed(all)];
+  const allFindings = leftoverFindings(world, change);
+  const searchGaps = unsearchedPlaces(world);
+  const removals = leavingHostNames(change).flatMap((leaving) => describeRemovals(leaving, allFindings));
+  const routineNotes = [...removals, ...describeRemainingFindings(allFindings)];
   return {
-    refusals: refuseClients(all),
+    refusals: refuseClients(allFindings),
     notes: [
-      ...routine,
-      ...(unsearched.length === 0 ? [] : [`not looked at for who names the leaving hosts: ${unsearched.join("; ")}`]),
+      ...routineNotes,
+      ...(searchGaps.length === 0 ? [] : [`not looked at for who names the leaving hosts: ${searchGaps.join("; ")}`]),
     ],
-    routine,
-    left: describeManualFixes(all),
+    routine: routineNotes,
+    left: describeManualFixes(allFindings),
   };
 };
 
-function describeManualFixes(all: readonly Finding[]): string[] {
-  const manualFixes = all.filter(({ outcome, isHarmless }) => needsManualFix(outcome) && !isHarmless);
+function describeManualFixes(allFindings: readonly Finding[]): string[] {
+  const manualFixes = allFindings.filter(({ outcome, isHarmless }) => needsManualFix(outcome) && !isHarmless);
   return [...groupBy(manualFixes, ({ what }) => what)].map(([what, group]) => {
     const hosts = [...new Set(group.map(({ on }) => on))];
     const lines = [...new Set(group.flatMap((finding) => finding.lines))].map(String);
-    const where = hosts.length === 1 ? (hosts[0] ?? "") : `${hosts.length} hosts`;
-    const subject = [...new Set(group.map(({ leaving }) => leaving))];
-    return `${what} names ${truncatedList(subject, 2)} on ${where}${lines.length === 0 ? "" : ` (line ${truncatedList(lines, 3)})`}`;
+    const hostsText = hosts.length === 1 ? (hosts[0] ?? "") : `${hosts.length} hosts`;
+    const hostNames = [...new Set(group.map(({ leaving }) => leaving))];
+    return `${what} names ${truncatedList(hostNames, 2)} on ${hostsText}${lines.length === 0 ? "" : ` (line ${truncatedList(lines, 3)})`}`;
   });
 }
 
-function describeRemovals(leaving: string, all: readonly Finding[]): string[] {
-  const group = all.filter((finding) => finding.leaving === leaving);
-  const types = [...new Set(group.flatMap(({ outcome }) => (needsManualFix(outcome) ? [] : [outcome.fixedBy])))];
+function describeRemovals(leaving: string, allFindings: readonly Finding[]): string[] {
+  const ownFindings = allFindings.filter((finding) => finding.leaving === leaving);
+  const types = [...new Set(ownFindings.flatMap(({ outcome }) => (needsManualFix(outcome) ? [] : [outcome.fixedBy])))];
   const fixSummaries = types.map((type) => {
-    const removed = group.filter(({ outcome }) => !needsManualFix(outcome) && outcome.fixedBy === type);
-    const places = [...groupBy(removed, ({ what }) => what)].map(([what, findings]) => {
+    const fixedFindings = ownFindings.filter(({ outcome }) => !needsManualFix(outcome) && outcome.fixedBy === type);
+    const places = [...groupBy(fixedFindings, ({ what }) => what)].map(([what, findings]) => {
       const on = [...new Set(findings.map((finding) => finding.on))];
       return on[0] === "the cluster" ? what : `${what} on ${on.length === 1 ? (on[0] ?? "") : `${on.length} hosts`}`;
     });
@@ -85,8 +85,8 @@ function describeRemovals(leaving: string, all: readonly Finding[]): string[] {
   return fixSummaries.length === 0 ? [] : [`${leaving} is named by what this change mends: ${fixSummaries.join("; ")}`];
 }
 
-function describeUnfixed(all: readonly Finding[]): string[] {
-  const manualFixes = all.filter(({ outcome }) => needsManualFix(outcome));
+function describeRemainingFindings(allFindings: readonly Finding[]): string[] {
+  const manualFixes = allFindings.filter(({ outcome }) => needsManualFix(outcome));
   const names = [...new Set(manualFixes.map(({ leaving }) => leaving))];
   const subject = `${truncatedList(names, 3)} ${names.length === 1 ? "is" : "are"}`;
   return describeWithAdvice(manualFixes).map((place) => `${subject} named in a place that is left to you: ${place}`);

@@ -39,35 +39,35 @@ export interface RestartVerdict {
 }
 
 export function evaluateFlannelRestart(stdout: string, units: readonly string[]): RestartVerdict {
-  const parts = parseFramedOutput(stdout);
-  const text = (name: string) => partUtf8(parts.get(name));
-  const [before, after] = [parseUnitStates(text("before")), parseUnitStates(text("after"))];
-  const missingUnits = units.filter((unit) => !before.has(unit) || !after.has(unit));
+  const sections = parseFramedOutput(stdout);
+  const sectionText = (name: string) => partUtf8(sections.get(name));
+  const [unitsBefore, unitsAfter] = [parseUnitStates(sectionText("before")), parseUnitStates(sectionText("after"))];
+  const missingUnits = units.filter((unit) => !unitsBefore.has(unit) || !unitsAfter.has(unit));
   if (missingUnits.length > 0)
     return {
       harm: `flanneld was restarted alone, and the host does not tell whether ${missingUnits.join(", ")} ran on. Look there before the next \`pulumi up\` goes on with the other hosts`,
     };
-  const hasChanged = (unit: string) => !hasSameProperties(before.get(unit), after.get(unit));
-  const disrupted = units.filter(hasChanged);
-  if (disrupted.length > 0)
+  const hasChanged = (unit: string) => !hasSameProperties(unitsBefore.get(unit), unitsAfter.get(unit));
+  const restartedUnits = units.filter(hasChanged);
+  if (restartedUnits.length > 0)
     return {
-      harm: `${disrupted.join(", ")} did not run on while flanneld was restarted alone: its containers were stopped. Find out why (\`journalctl -u flanneld -u ${disrupted.join(" -u ")}\`) before the next \`pulumi up\` goes on with the other hosts`,
+      harm: `${restartedUnits.join(", ")} did not run on while flanneld was restarted alone: its containers were stopped. Find out why (\`journalctl -u flanneld -u ${restartedUnits.join(" -u ")}\`) before the next \`pulumi up\` goes on with the other hosts`,
     };
-  const [oldSubnet, newSubnet] = [text("subnet:before").trim(), text("subnet:after").trim()];
+  const [oldSubnet, newSubnet] = [sectionText("subnet:before").trim(), sectionText("subnet:after").trim()];
   if (oldSubnet !== "" && newSubnet !== "" && oldSubnet !== newSubnet)
     return {
       harm: `flannel gave the host another subnet, ${escapeControls(newSubnet)} for ${escapeControls(oldSubnet)}: its containers are out of reach of other hosts until docker is restarted, which is left to you (it stops them all). Find out why before the next \`pulumi up\` goes on with the other hosts`,
     };
-  const restart = parts.get("restart");
-  const lastLinesOf = (name: string) => escapeControls(lastLines(text(name), 3).join(" / "));
-  if (restart === undefined)
+  const restartResult = sections.get("restart");
+  const lastLinesOf = (name: string) => escapeControls(lastLines(sectionText(name), 3).join(" / "));
+  if (restartResult === undefined)
     return {
       failed: `flanneld was not restarted: its unit did not take Restart=no for that time (${lastLinesOf("once")})`,
     };
-  const state = after.get("flanneld.service")?.get("ActiveState") ?? "unknown";
-  if (restart.state === 0 && hasChanged("flanneld.service") && state === "active") return {};
+  const flannelState = unitsAfter.get("flanneld.service")?.get("ActiveState") ?? "unknown";
+  if (restartResult.state === 0 && hasChanged("flanneld.service") && flannelState === "active") return {};
   return {
-    failed: `flanneld did not come back (${escapeControls(state)}; ${lastLinesOf("restart")}); ${units.join(", ")} and all containers run on. See \`journalctl -u flanneld\`, and mend it before docker is restarted: docker does not start without it`,
+    failed: `flanneld did not come back (${escapeControls(flannelState)}; ${lastLinesOf("restart")}); ${units.join(", ")} and all containers run on. See \`journalctl -u flanneld\`, and mend it before docker is restarted: docker does not start without it`,
   };
 }
 

@@ -14,14 +14,14 @@ const IPV6_GROUPS = 8;
 
 /** Normalizes an address: `FD00:0::1` equals `fd00::1`, and a name is lower-cased and loses its final dot. */
 export function canonicalAddress(address: string): string {
-  const lowerCase = address.toLowerCase();
-  if (!lowerCase.includes(":") || !/^[0-9a-f:]*$/.test(lowerCase))
-    return lowerCase.endsWith(".") ? lowerCase.slice(0, -1) : lowerCase;
-  const halves = lowerCase.split("::").map((half) => half.split(":").filter((hextet) => hextet !== ""));
-  const [head = [], tail] = halves;
-  const omittedGroups = tail === undefined ? 0 : IPV6_GROUPS - head.length - tail.length;
-  if (halves.length > 2 || omittedGroups < 0) return lowerCase;
-  const hextets = [...head, ...Array.from({ length: omittedGroups }, () => "0"), ...(tail ?? [])];
+  const lowerAddress = address.toLowerCase();
+  if (!lowerAddress.includes(":") || !/^[0-9a-f:]*$/.test(lowerAddress))
+    return lowerAddress.endsWith(".") ? lowerAddress.slice(0, -1) : lowerAddress;
+  const ipv6Halves = lowerAddress.split("::").map((half) => half.split(":").filter((hextet) => hextet !== ""));
+  const [head = [], tail] = ipv6Halves;
+  const omittedCount = tail === undefined ? 0 : IPV6_GROUPS - head.length - tail.length;
+  if (ipv6Halves.length > 2 || omittedCount < 0) return lowerAddress;
+  const hextets = [...head, ...Array.from({ length: omittedCount }, () => "0"), ...(tail ?? [])];
   return hextets.map((hextet) => Number.parseInt(hextet, 16).toString(16)).join(":");
 }
 
@@ -39,7 +39,7 @@ export function addressMatcher({ name, addresses }: HostIdentity): (address: str
 export const bracketIpv6 = (address: string): string => (address.includes(":") ? `[${address}]` : address);
 
 /** Maps each host name to the host's `address:port`. */
-export const withPort = (hosts: HostAddresses, port: number): Record<string, string> =>
+export const endpointsAtPort = (hosts: HostAddresses, port: number): Record<string, string> =>
   Object.fromEntries(Object.entries(hosts).map(([name, address]) => [name, `${bracketIpv6(address)}:${port}`]));
 
 export function isIpLiteral(address: string): boolean {

@@ -42,8 +42,8 @@ export function backupLocation(
   requireMatch("date", run.date, /^\d{8}$/);
   requireMatch("backup directory", run.directory, /^(\/(?!\.{1,2}(\/|$))[^/\0-\x1f]+)+\/?$/);
   const folder = `${run.directory.replace(/\/$/, "")}/${hostName}`;
-  const stamp = `${run.date}-${run.run}`;
-  const baseName = `${filePrefixOf(kind)}${hostName}-${stamp}`;
+  const dateAndRunId = `${run.date}-${run.run}`;
+  const baseName = `${filePrefixOf(kind)}${hostName}-${dateAndRunId}`;
   const file = `${baseName}.${extension}`;
   return {
     folder,
@@ -51,7 +51,7 @@ export function backupLocation(
     path: `${folder}/${file}`,
     part: `${folder}/${file}.part`,
     work: `${folder}/${baseName}.work`,
-    stamp,
+    stamp: dateAndRunId,
   };
 }
 

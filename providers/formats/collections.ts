@@ -1,10 +1,10 @@
 /** This file has helpers for records and arrays that JavaScript lacks. All of them preserve the order of items. */
 
-type ByName<T> = Readonly<Record<string, T>>;
+type StringMap<T> = Readonly<Record<string, T>>;
 
 /** Transforms each value. A key whose new value is undefined is left out. */
 export function mapValues<T, U>(
-  map: ByName<T>,
+  map: StringMap<T>,
   transform: (value: T, key: string) => U | undefined,
 ): Record<string, U> {
   const result: Record<string, U> = {};
@@ -16,7 +16,7 @@ export function mapValues<T, U>(
 }
 
 /** Looks up a key but ignores inherited properties, because a host may be called `constructor`. */
-export const ownValue = <T>(map: ByName<T>, key: string): T | undefined =>
+export const ownValue = <T>(map: StringMap<T>, key: string): T | undefined =>
   Object.hasOwn(map, key) ? map[key] : undefined;
 
 /** Sets an own property even if the key is `__proto__`, for which a plain assignment would set the prototype. */
@@ -28,21 +28,21 @@ function setKey<T>(map: Record<string, T>, key: string, value: T): void {
 
 /** Transforms the values of a record with an async function. All calls run concurrently. */
 export async function mapValuesAsync<T, U>(
-  map: ByName<T>,
+  map: StringMap<T>,
   transform: (value: T, key: string) => Promise<U>,
 ): Promise<Record<string, U>> {
   const entries = Object.entries(map).map(async ([key, value]) => [key, await transform(value, key)] as const);
   return Object.fromEntries(await Promise.all(entries));
 }
 
-export function filterKeys<T>(map: ByName<T>, shouldKeep: (key: string, value: T) => boolean): Record<string, T> {
+export function filterKeys<T>(map: StringMap<T>, shouldKeep: (key: string, value: T) => boolean): Record<string, T> {
   const result: Record<string, T> = {};
   for (const key of Object.keys(map)) if (shouldKeep(key, map[key] as T)) setKey(result, key, map[key] as T);
   return result;
 }
 
-export const sumOf = <T>(items: readonly T[], amount: (item: T) => number): number =>
-  items.reduce((sum, item) => sum + amount(item), 0);
+export const sumOf = <T>(items: readonly T[], amountOf: (item: T) => number): number =>
+  items.reduce((sum, item) => sum + amountOf(item), 0);
 
 /** A replacement for `Map.groupBy`, which Node 20 lacks. */
 export function groupBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, [T, ...T[]]> {
@@ -58,10 +58,10 @@ export function groupBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K,
 
 /** Serializes to JSON with sorted keys, so that objects can be compared regardless of key order. */
 export const sortedKeysJson = (value: unknown): string =>
-  JSON.stringify(value ?? null, (_key, nested: unknown) =>
-    typeof nested === "object" && nested !== null && !Array.isArray(nested)
-      ? Object.fromEntries(Object.entries(nested).toSorted(([a], [b]) => (a < b ? -1 : 1)))
-      : nested,
+  JSON.stringify(value ?? null, (_key, nestedValue: unknown) =>
+    typeof nestedValue === "object" && nestedValue !== null && !Array.isArray(nestedValue)
+      ? Object.fromEntries(Object.entries(nestedValue).toSorted(([a], [b]) => (a < b ? -1 : 1)))
+      : nestedValue,
   );
 
 /** For an even number of values, returns the greater of the two middle values. */
@@ -75,11 +75,11 @@ export function memoizeRecent<T extends object>(maxEntries: number, compute: (te
     const result = cache.get(text) ?? compute(text);
     cache.delete(text);
     cache.set(text, result);
-    const [oldest = text] = cache.keys();
-    if (cache.size > maxEntries) cache.delete(oldest);
+    const [oldestKey = text] = cache.keys();
+    if (cache.size > maxEntries) cache.delete(oldestKey);
     return result;
   };
 }
 
-export const inChunks = <T>(items: readonly T[], size: number): T[][] =>
+export const splitIntoChunks = <T>(items: readonly T[], size: number): T[][] =>
   Array.from({ length: Math.ceil(items.length / size) }, (_, n) => items.slice(n * size, (n + 1) * size));

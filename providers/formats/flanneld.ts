@@ -18,25 +18,25 @@ export interface FlannelEndpoint {
  */
 export function dropEndpoint(conf: string, host: HostIdentity): { text: string; dropped: FlannelEndpoint[] } {
   let text = conf;
-  const dropped = ENDPOINT_KEYS.flatMap((key) => {
+  const droppedEndpoints = ENDPOINT_KEYS.flatMap((key) => {
     const assignment = effectiveAssignment(text, key);
     if (assignment === undefined) return [];
-    const after = dropItems(text, assignment, (url) => isAddressOf(host, hostAndPort(url)?.host ?? ""));
-    if (after.dropped.length > 0 && after.left.length === 0) {
+    const editResult = dropItems(text, assignment, (url) => isAddressOf(host, hostAndPort(url)?.host ?? ""));
+    if (editResult.dropped.length > 0 && editResult.remainingItems.length === 0) {
       const message = `refusing to leave ${key} empty: ${host.name} is the only endpoint it names`;
       throw new Refusal("last-endpoint", message).at(`line ${assignment.line}`);
     }
-    text = after.text;
-    return after.dropped.map((url) => ({ key, url }));
+    text = editResult.text;
+    return editResult.dropped.map((url) => ({ key, url }));
   });
-  return { text, dropped };
+  return { text, dropped: droppedEndpoints };
 }
 
 /** Appends the URL from `pickUrlToAdd` to flannel's lists of etcd endpoints. @throws Refusal for an unsafe edit */
-export const addEndpoint = (conf: string, urlToAdd: (urls: readonly string[]) => string | undefined): string =>
+export const addEndpoint = (conf: string, pickUrlToAdd: (urls: readonly string[]) => string | undefined): string =>
   ENDPOINT_KEYS.reduce((text, key) => {
     const assignment = effectiveAssignment(text, key);
-    const url = assignment && urlToAdd(splitItems(assignment.value));
+    const url = assignment && pickUrlToAdd(splitItems(assignment.value));
     return assignment === undefined || url === undefined ? text : appendItem(text, assignment, url);
   }, conf);
 

@@ -27,12 +27,12 @@ const COUNT_KEY = "kubernetesMasterConfig.masterCount";
 const NO_PROXY_KEYS = ["NO_PROXY", "no_proxy"];
 
 /** A setting that was removed or replaced. `value` is its old value. */
-export interface DroppedSetting {
+export interface RemovedSetting {
   readonly path: string;
   readonly value: string;
 }
 
-export const isEtcdUrl = ({ path }: DroppedSetting): boolean => path === URLS_KEY;
+export const isEtcdUrl = ({ path }: RemovedSetting): boolean => path === URLS_KEY;
 
 interface EditResult<Dropped> {
   readonly text: string;
@@ -52,15 +52,15 @@ interface ClientUrl {
  * @param otherHostNames a URL without a domain does not match the host if one of these has the same short name
  * @throws Refusal for invalid YAML, removal of the last URL, or an unsafe layout (duplicate keys, aliases, anchors)
  */
-export function dropMaster(
+export function dropMasterFromConfig(
   yaml: string,
   host: HostIdentity,
   masterCount: number,
-  others: readonly string[] = [],
-): EditResult<DroppedSetting> {
+  otherHostNames: readonly string[] = [],
+): EditResult<RemovedSetting> {
   if (!Number.isInteger(masterCount) || masterCount < 1)
     throw new Refusal("master-count-impossible", `${COUNT_KEY} cannot become ${masterCount}`);
-  const urls = dropUrls(yaml, host, others);
+  const urls = dropUrls(yaml, host, otherHostNames);
   const text = withMasterCount(urls.text, masterCount);
   const count = text === urls.text ? [] : [{ path: COUNT_KEY, value: String(masterCountOf(urls.text)) }];
   return { text, dropped: [...urls.dropped, ...count] };
@@ -68,7 +68,7 @@ export function dropMaster(
 
 /** Updates `masterCount` if that key exists. @throws Refusal if the YAML is invalid or unsafe to edit */
 export function withMasterCount(yaml: string, masterCount: number): string {
-  const count = countNode(yaml);
+  const count = findMasterCount(yaml);
   if (count === undefined || count.value === masterCount) return yaml;
   const [start, end] = count.node.range;
   const quote = /^["']/.exec(yaml.slice(start, end))?.[0] ?? "";
@@ -98,31 +98,31 @@ export function clientUrls(yaml: string): string[] {
 
 /** Returns `masterCount`, or undefined if the key is absent. @throws Refusal for unsupported YAML */
 export function masterCountOf(yaml: string): number | undefined {
-  return countNode(yaml)?.value;
+  return findMasterCount(yaml)?.value;
 }
 
 /** Removes the host's exact name and addresses from NO_PROXY and no_proxy. @throws Refusal for an unsafe edit */
 export function dropNoProxy(env: string, host: HostIdentity): EditResult<{ key: string; value: string }> {
   let text = env;
-  const dropped = NO_PROXY_KEYS.flatMap((key) => {
+  const droppedItems = NO_PROXY_KEYS.flatMap((key) => {
     if (refersToOtherKey(text, key)) return [];
     const assignment = effectiveAssignment(text, key);
     if (assignment === undefined) return [];
-    const after = dropItems(text, assignment, (item) => isAddressOf(host, item));
-    text = after.text;
-    return after.dropped.map((value) => ({ key, value }));
+    const editResult = dropItems(text, assignment, (item) => isAddressOf(host, item));
+    text = editResult.text;
+    return editResult.dropped.map((value) => ({ key, value }));
   });
-  return { text, dropped };
+  return { text, dropped: droppedItems };
 }
 
 /** Appends the items from `findMissingItems` to NO_PROXY and no_proxy. @throws Refusal for an unsafe edit */
 export const addNoProxy = (
   env: string,
-  findMissing: (items: readonly string[], key: string) => readonly string[],
+  findMissingItems: (items: readonly string[], key: string) => readonly string[],
 ): string =>
   NO_PROXY_KEYS.reduce((text, key) => {
     const assignment = refersToOtherKey(text, key) ? undefined : effectiveAssignment(text, key);
-    const items = assignment === undefined ? [] : findMissing(splitItems(assignment.value), key);
+    const items = assignment === undefined ? [] : findMissingItems(splitItems(assignment.value), key);
     return assignment === undefined || items.length === 0 ? text : appendItem(text, assignment, items.join(","));
   }, env);
 
@@ -131,8 +131,8 @@ export const addNoProxy = (
  * items of that variable. @throws Refusal as `dropNoProxy` does
  */
 export function noProxyList(env: string, key: string): string[] {
-  for (const each of new Set([key, ...NO_PROXY_KEYS])) {
-    const assignment = refersToOtherKey(env, each) ? undefined : effectiveAssignment(env, each);
+  for (const candidateKey of new Set([key, ...NO_PROXY_KEYS])) {
+    const assignment = refersToOtherKey(env, candidateKey) ? undefined : effectiveAssignment(env, candidateKey);
     if (assignment !== undefined) return splitItems(assignment.value);
   }
   return [];
@@ -146,25 +146,25 @@ function refersToOtherKey(env: string, key: string): boolean {
 }
 
 /** Removes one URL at a time and parses the text again, because each removal shifts the offsets. */
-function dropUrls(yaml: string, host: HostIdentity, others: readonly string[]): EditResult<DroppedSetting> {
+function dropUrls(yaml: string, host: HostIdentity, otherHostNames: readonly string[]): EditResult<RemovedSetting> {
   const sequence = urlSequence(yaml);
   const urls = urlsOf(yaml, sequence);
-  const index = urls.findIndex(({ url }) => urlMatchesHost(host, hostAndPort(url)?.host ?? "", urls, others));
-  const leaving = urls[index];
-  if (sequence === undefined || leaving === undefined) return { text: yaml, dropped: [] };
-  const { url, node } = leaving;
-  const where = `line ${lineNumberAt(yaml, node.range[0])}`;
+  const index = urls.findIndex(({ url }) => urlMatchesHost(host, hostAndPort(url)?.host ?? "", urls, otherHostNames));
+  const leavingUrl = urls[index];
+  if (sequence === undefined || leavingUrl === undefined) return { text: yaml, dropped: [] };
+  const { url, node } = leavingUrl;
+  const location = `line ${lineNumberAt(yaml, node.range[0])}`;
   if (urls.length === 1)
-    throw new Refusal("last-url", `refusing to leave ${URLS_KEY} empty: ${url} is the only URL left`).at(where);
+    throw new Refusal("last-url", `refusing to leave ${URLS_KEY} empty: ${url} is the only URL left`).at(location);
   if (node.anchor !== undefined || node.tag !== undefined) {
     throw new Refusal(
       "url-anchored",
       `${URLS_KEY} puts an anchor or tag before ${url}, which other lines may refer to; write it plainly`,
-    ).at(where);
+    ).at(location);
   }
   const [start, end] =
     sequence.flow === true ? flowItemRange(yaml, urls, index) : blockItemRange(yaml, sequence, index, node);
-  const rest = dropUrls(yaml.slice(0, start) + yaml.slice(end), host, others);
+  const rest = dropUrls(yaml.slice(0, start) + yaml.slice(end), host, otherHostNames);
   return { text: rest.text, dropped: [{ path: URLS_KEY, value: url }, ...rest.dropped] };
 }
 
@@ -173,15 +173,15 @@ function urlMatchesHost(
   host: HostIdentity,
   urlHost: string,
   urls: readonly ClientUrl[],
-  others: readonly string[],
+  otherHostNames: readonly string[],
 ): boolean {
   if (isAddressOf(host, urlHost)) return true;
   const shortName = shortHostName(host.name);
-  const sameShortName = urls.filter(({ url }) => shortHostName(hostAndPort(url)?.host ?? "") === shortName);
+  const sameNameUrls = urls.filter(({ url }) => shortHostName(hostAndPort(url)?.host ?? "") === shortName);
   return (
     urlHost.toLowerCase() === shortName &&
-    sameShortName.length === 1 &&
-    !others.some((other) => shortHostName(other) === shortName)
+    sameNameUrls.length === 1 &&
+    !otherHostNames.some((other) => shortHostName(other) === shortName)
   );
 }
 
@@ -190,24 +190,24 @@ const shortHostName = (name: string): string => name.toLowerCase().split(".")[0]
 /** Returns the offsets of a `- url` item's lines, with its trailing comment. Other comment lines are excluded. */
 function blockItemRange(yaml: string, sequence: YAMLSeq, index: number, { range }: RangedNode): [number, number] {
   const { items } = sequence.srcToken as CST.BlockSequence;
-  const dashes = items.flatMap(({ start }) => start.filter((token) => token.type === "seq-item-ind"));
-  const dash = dashes[index]?.offset ?? range[0];
-  const lineStart = yaml.lastIndexOf("\n", dash - 1) + 1;
+  const dashTokens = items.flatMap(({ start }) => start.filter((token) => token.type === "seq-item-ind"));
+  const dashOffset = dashTokens[index]?.offset ?? range[0];
+  const lineStart = yaml.lastIndexOf("\n", dashOffset - 1) + 1;
   const lineEnd = yaml.indexOf("\n", range[1]);
-  if (dashes.length === sequence.items.length && /^[ \t]*$/.test(yaml.slice(lineStart, dash))) {
+  if (dashTokens.length === sequence.items.length && /^[ \t]*$/.test(yaml.slice(lineStart, dashOffset))) {
     return [lineStart, lineEnd < 0 ? yaml.length : lineEnd + 1];
   }
   const text = `${URLS_KEY} is laid out in a way that cannot be cut safely; put each URL on its own line`;
-  throw refusalAt(yaml, dash, "urls-beside-others", text);
+  throw refusalAt(yaml, dashOffset, "urls-beside-others", text);
 }
 
 /** Returns the offsets of an item of `[a, b]` with one comma, or of its whole line if it is alone on the line. */
 function flowItemRange(yaml: string, urls: readonly ClientUrl[], index: number): [number, number] {
   const [start, end] = urls[index]?.node.range ?? [0, 0];
-  const commaAfter = /^[ \t]*,[ \t]*/.exec(yaml.slice(end))?.[0];
-  if (commaAfter !== undefined) return expandToLine(yaml, start, end + commaAfter.length);
-  const before = urls[index - 1]?.node.range[1] ?? start;
-  if (index === urls.length - 1 && /^\s*,\s*$/.test(yaml.slice(before, start))) return [before, end];
+  const trailingComma = /^[ \t]*,[ \t]*/.exec(yaml.slice(end))?.[0];
+  if (trailingComma !== undefined) return expandToLine(yaml, start, end + trailingComma.length);
+  const previousEnd = urls[index - 1]?.node.range[1] ?? start;
+  if (index === urls.length - 1 && /^\s*,\s*$/.test(yaml.slice(previousEnd, start))) return [previousEnd, end];
   const text = `${URLS_KEY} has comments between its items; put each URL on its own "- url" line`;
   throw refusalAt(yaml, start, "urls-with-comments", text);
 }
@@ -215,8 +215,8 @@ function flowItemRange(yaml: string, urls: readonly ClientUrl[], index: number):
 function expandToLine(yaml: string, start: number, end: number): [number, number] {
   const lineStart = yaml.lastIndexOf("\n", start - 1) + 1;
   const rest = /^(?:#[^\n]*)?\r?\n/.exec(yaml.slice(end))?.[0];
-  const startsLine = lineStart > 0 && /^[ \t]*$/.test(yaml.slice(lineStart, start));
-  return startsLine && rest !== undefined ? [lineStart, end + rest.length] : [start, end];
+  const isAtLineStart = lineStart > 0 && /^[ \t]*$/.test(yaml.slice(lineStart, start));
+  return isAtLineStart && rest !== undefined ? [lineStart, end + rest.length] : [start, end];
 }
 
 function urlsOf(yaml: string, sequence: YAMLSeq | undefined): ClientUrl[] {
@@ -236,7 +236,7 @@ function urlSequence(yaml: string): YAMLSeq | undefined {
   throw refusalAt(yaml, node.range[0], "urls-not-listed", `${URLS_KEY} is not a list of URLs`);
 }
 
-function countNode(yaml: string): { value: number; node: RangedNode } | undefined {
+function findMasterCount(yaml: string): { value: number; node: RangedNode } | undefined {
   const node = nodeAt(yaml, ["kubernetesMasterConfig", "masterCount"]);
   if (node === undefined) return undefined;
   // A quoted number is accepted too. It does no harm, because OpenShift 3.11 no longer reads `masterCount`.
@@ -292,7 +292,7 @@ function lineNumberAt(text: string, offset: number): number {
   return text.slice(0, offset).split("\n").length;
 }
 
-interface ConfigOfHost {
+interface HostAndConfig {
   readonly text: string;
   readonly host: HostIdentity;
 }
@@ -301,9 +301,9 @@ interface ConfigOfHost {
 const perHostKeys = ["etcdClientInfo", "corsAllowedOrigins"];
 
 /** Lists the top-level keys that differ between two masters' configs, except per-host values. Empty for bad YAML. */
-export function differingSettings(first: ConfigOfHost, second: ConfigOfHost): string[] {
-  const matchers = [first, second].map(({ host }) => addressMatcher(host));
-  const [firstConfig, secondConfig] = [first, second].map(({ text }) => parseMasterSettings(text));
+export function differingSettings(firstMaster: HostAndConfig, secondMaster: HostAndConfig): string[] {
+  const matchers = [firstMaster, secondMaster].map(({ host }) => addressMatcher(host));
+  const [firstConfig, secondConfig] = [firstMaster, secondMaster].map(({ text }) => parseMasterSettings(text));
   if (firstConfig === undefined || secondConfig === undefined) return [];
   const normalize = (value: unknown): string =>
     sortedKeysJson(value)

@@ -29,17 +29,17 @@ export const withoutEtcdRole = (hosts: ClusterHosts, names: readonly string[]): 
     names.includes(name) ? { ...host, roles: host.roles.filter((role) => role !== "etcd") } : host,
   );
 
-export const hasAnyRole = ({ roles }: ClusterHost, wanted: readonly Role[]): boolean =>
-  wanted.some((role) => roles.includes(role));
+export const hasAnyRole = ({ roles }: ClusterHost, wantedRoles: readonly Role[]): boolean =>
+  wantedRoles.some((role) => roles.includes(role));
 
-export function hasRole(hosts: ClusterHosts, name: string, ...wanted: readonly Role[]): boolean {
+export function hasRole(hosts: ClusterHosts, name: string, ...wantedRoles: readonly Role[]): boolean {
   const host = Object.hasOwn(hosts, name) ? hosts[name] : undefined;
-  return host !== undefined && hasAnyRole(host, wanted);
+  return host !== undefined && hasAnyRole(host, wantedRoles);
 }
 
 /** Returns the names and addresses of the hosts that have at least one of the roles, in their original order. */
-export const withRole = (hosts: ClusterHosts, ...wanted: readonly Role[]): HostAddresses =>
-  mapValues(hosts, (host) => (hasAnyRole(host, wanted) ? host.address : undefined));
+export const withRole = (hosts: ClusterHosts, ...wantedRoles: readonly Role[]): HostAddresses =>
+  mapValues(hosts, (host) => (hasAnyRole(host, wantedRoles) ? host.address : undefined));
 
 /** Checks whether some master has no etcd member, or some etcd member runs on a host that is not a master. */
 export const hasSeparateEtcd = (hosts: ClusterHosts): boolean =>

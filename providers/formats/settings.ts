@@ -51,7 +51,7 @@ const bastion = z.strictObject({
 });
 
 /** The SSH settings that a host can set to override the shared `ssh` section. */
-export const logInFields = {
+export const loginFields = {
   // The address for SSH, if it differs from the address that the cluster uses.
   sshAddress: addressOrAlias.optional(),
   user: oneLineText.optional(),
@@ -60,9 +60,9 @@ export const logInFields = {
   privateKeyPath: oneLineText.optional(),
   bastion: z.union([z.literal(false), bastion], { error: "expected false, or a host: { host, user, … }" }).optional(),
 };
-export type LogInSettings = z.infer<z.ZodObject<typeof logInFields>>;
+export type LogInSettings = z.infer<z.ZodObject<typeof loginFields>>;
 
-const host = z.strictObject({ address, ...logInFields });
+const host = z.strictObject({ address, ...loginFields });
 
 const masterEntry = host.extend({
   // If false, the host leaves etcd but remains a master. Deleting this setting makes it rejoin etcd as a new member.
@@ -72,7 +72,7 @@ const masterEntry = host.extend({
 const haproxyEntry = z.strictObject({
   kind: z.literal("haproxy").default("haproxy"),
   address,
-  ...logInFields,
+  ...loginFields,
   config: absolutePath.default("/etc/haproxy/haproxy.cfg"),
   service: oneLineText
     .regex(/^(?!.*\.service$)[A-Za-z0-9@_][A-Za-z0-9@._-]*$/, {
@@ -222,11 +222,11 @@ export const settingKeys = Object.keys(settingsSchema.shape) as readonly (keyof 
 
 /**
  * Reads and validates the stack's configuration.
- * @param get returns the JSON text of a key under `openshift-masters:`, or undefined or "" if the key is not set
+ * @param getConfigText returns the JSON text of a key under `openshift-masters:`, or undefined or "" if the key is not set
  * @throws Refusal with one line for each problem
  */
-export const readSettings = (get: (key: string) => string | undefined): Settings =>
-  checkSettings(Object.fromEntries(settingKeys.map((key) => [key, parseConfigValue(get(key))])));
+export const readSettings = (getConfigText: (key: string) => string | undefined): Settings =>
+  checkSettings(Object.fromEntries(settingKeys.map((key) => [key, parseConfigValue(getConfigText(key))])));
 
 /** Finds unknown keys under `openshift-masters:`, so that a typo does not silently select a default. */
 export const unknownKeys = (keys: readonly string[]): string[] =>
@@ -236,7 +236,7 @@ export const unknownKeys = (keys: readonly string[]): string[] =>
     .filter((key) => !(settingKeys as readonly string[]).includes(key));
 
 /** Finds valid keys under a misspelled `openshift-masters` namespace, which would be silently ignored. */
-export const misspeltKeys = (keys: readonly string[]): string[] =>
+export const findMisspelledKeys = (keys: readonly string[]): string[] =>
   keys.filter((key) => {
     const [prefix = "", name = ""] = key.split(":");
     const isMisspelled = /^open[-_]?shift[-_]?master/i.test(prefix) && prefix !== "openshift-masters";
@@ -245,15 +245,15 @@ export const misspeltKeys = (keys: readonly string[]): string[] =>
 
 /** Checks the stack's config keys (`namespace:name`). @throws Refusal for a key that would be silently ignored */
 export function refuseUnknownKeys(keys: readonly string[]): void {
-  const misspelt = misspeltKeys(keys);
-  if (misspelt.length > 0)
+  const misspelledKeys = findMisspelledKeys(keys);
+  if (misspelledKeys.length > 0)
     throw new Refusal(
       "settings",
-      `nothing reads ${misspelt.join(", ")}: the keys of this program begin with openshift-masters:, not otherwise`,
+      `nothing reads ${misspelledKeys.join(", ")}: the keys of this program begin with openshift-masters:, not otherwise`,
     );
-  const unknown = unknownKeys(keys).map((key) => `openshift-masters:${maskedKey(key)}`);
-  if (unknown.length > 0)
-    throw new Refusal("settings", `there is no key ${unknown.join(", ")}; there are ${settingKeys.join(", ")}`);
+  const unknownKeyNames = unknownKeys(keys).map((key) => `openshift-masters:${maskedKey(key)}`);
+  if (unknownKeyNames.length > 0)
+    throw new Refusal("settings", `there is no key ${unknownKeyNames.join(", ")}; there are ${settingKeys.join(", ")}`);
 }
 
 /** Parses a configuration value as JSON. Invalid JSON is returned as text, so that an error can quote it. */
@@ -267,13 +267,13 @@ export function parseConfigValue(text: string | undefined): unknown {
 }
 
 /** Validates the value of each key and fills in the defaults. @throws Refusal with one line for each problem */
-export function checkSettings(raw: Readonly<Record<string, unknown>>): Settings {
-  const nonNull = filterKeys(raw, (_key, value) => value !== undefined && value !== null);
+export function checkSettings(rawValues: Readonly<Record<string, unknown>>): Settings {
+  const definedValues = filterKeys(rawValues, (_key, value) => value !== undefined && value !== null);
   const rawConfig: Record<string, unknown> = {
     ssh: {},
     backup: {},
-    ...nonNull,
-    etcd: withoutEmptyHosts(nonNull["etcd"]),
+    ...definedValues,
+    etcd: normalizeEtcdHosts(definedValues["etcd"]),
   };
   const result = settingsSchema.safeParse(rawConfig);
   const problems = result.success
@@ -293,7 +293,7 @@ export function checkSettings(raw: Readonly<Record<string, unknown>>): Settings 
 }
 
 /** Treats `etcd.hosts` without a value as no hosts. That is what remains when the user deletes its last entry. */
-const withoutEmptyHosts = (etcd: unknown): unknown =>
+const normalizeEtcdHosts = (etcd: unknown): unknown =>
   typeof etcd === "object" && etcd !== null && "hosts" in etcd && (etcd.hosts === null || etcd.hosts === "")
     ? { ...etcd, hosts: {} }
     : etcd;
@@ -311,10 +311,10 @@ function describeIssue(issue: Issue, rawConfig: unknown): string[] {
     return issue.keys.map(
       (key) => `${location}${location.endsWith(":") ? "" : "."}${maskedKey(key)}: there is no such key`,
     );
-  const actualValue = issue.path.some(isSecret) ? "" : `, got ${maskedValue(valueAt(rawConfig, issue.path))}`;
+  const valueSuffix = issue.path.some(isSecret) ? "" : `, got ${maskedValue(valueAt(rawConfig, issue.path))}`;
   const inner = issue.code === "invalid_key" ? issue.issues.map((cause) => cause.message).join(", ") : issue.message;
   return [
-    `${location}: ${inner}${issue.code === "invalid_key" ? `, got ${maskedValue(issue.path.at(-1))}` : actualValue}`,
+    `${location}: ${inner}${issue.code === "invalid_key" ? `, got ${maskedValue(issue.path.at(-1))}` : valueSuffix}`,
   ];
 }
 
@@ -343,24 +343,24 @@ function maskedValue(value: unknown): string {
 
 type HostMap = Settings["nodes"];
 
-const sharedHostHint = ". For haproxy on a master or a node, use the same name and address in both lines";
+const colocationHint = ". For haproxy on a master or a node, use the same name and address in both lines";
 
 function duplicateHostErrors(settings: Settings): string[] {
-  const keyPathsSeen = new Map<string, string>();
+  const keyPathByIdentity = new Map<string, string>();
   const problems: string[] = [];
   const { masters, nodes } = settings;
   // One host may have two entries: haproxy may run on a master or a node, and etcd on a node or a load balancer.
-  const loadBalancers = notDeclaredIn(haproxiesIn(settings), { ...nodes, ...masters });
-  const etcdHosts = notDeclaredIn(settings.etcd.hosts, { ...nodes, ...loadBalancers });
+  const loadBalancers = withoutSharedHosts(haproxiesIn(settings), { ...nodes, ...masters });
+  const etcdHosts = withoutSharedHosts(settings.etcd.hosts, { ...nodes, ...loadBalancers });
   for (const [group, hosts] of Object.entries({ masters, loadBalancers, nodes, "etcd.hosts": etcdHosts }))
     for (const [name, { address, sshAddress = address }] of Object.entries<HostMap[string]>(hosts)) {
       const keyPath = `openshift-masters:${group}.${name}`;
       for (const nameOrAddress of new Set([canonicalAddress(address), canonicalAddress(sshAddress), `name ${name}`])) {
-        const other = keyPathsSeen.get(nameOrAddress);
-        if (other === undefined) keyPathsSeen.set(nameOrAddress, keyPath);
+        const other = keyPathByIdentity.get(nameOrAddress);
+        if (other === undefined) keyPathByIdentity.set(nameOrAddress, keyPath);
         else
           problems.push(
-            `${keyPath}: ${nameOrAddress.startsWith("name ") ? "the name" : `the address ${nameOrAddress}`} is already that of ${other}; every host needs its own${group === "loadBalancers" || other.includes(":loadBalancers.") ? sharedHostHint : ""}`,
+            `${keyPath}: ${nameOrAddress.startsWith("name ") ? "the name" : `the address ${nameOrAddress}`} is already that of ${other}; every host needs its own${group === "loadBalancers" || other.includes(":loadBalancers.") ? colocationHint : ""}`,
           );
       }
     }
@@ -368,8 +368,8 @@ function duplicateHostErrors(settings: Settings): string[] {
 }
 
 /** Leaves out the hosts that `otherHosts` also contains with the same name and address. */
-const notDeclaredIn = (hosts: HostMap, others: HostMap): HostMap =>
-  filterKeys(hosts, (name, { address }) => !isSameHost(address, ownValue(others, name)));
+const withoutSharedHosts = (hosts: HostMap, otherHosts: HostMap): HostMap =>
+  filterKeys(hosts, (name, { address }) => !isSameHost(address, ownValue(otherHosts, name)));
 
 const isSameHost = (address: string, other: HostMap[string] | undefined): boolean =>
   other !== undefined && canonicalAddress(other.address) === canonicalAddress(address);
@@ -380,7 +380,7 @@ const conflictingLogins = (settings: Settings): string[] =>
     (["masters", "nodes"] as const).flatMap((group) => {
       const other = ownValue<HostMap[string]>(settings[group], name);
       if (!isSameHost(balancer.address, other)) return [];
-      return (Object.keys(logInFields) as (keyof LogInSettings)[])
+      return (Object.keys(loginFields) as (keyof LogInSettings)[])
         .filter((key) => JSON.stringify(balancer[key]) !== JSON.stringify(other?.[key]))
         .map(
           (key) =>
@@ -427,8 +427,8 @@ export function declaredHosts(
   const hosts: Record<string, ClusterHost> = { ...withoutEtcdRole(asMasters(masters), mastersWithoutEtcd(settings)) };
   const addRole = (role: Role, entries: readonly (readonly [string, { readonly address: string }])[]): void => {
     for (const [name, { address }] of entries) {
-      const { roles, ...known } = hosts[name] ?? { address, roles: [] };
-      hosts[name] = { ...known, roles: [...new Set([...roles, role])] };
+      const { roles, ...hostFields } = hosts[name] ?? { address, roles: [] };
+      hosts[name] = { ...hostFields, roles: [...new Set([...roles, role])] };
     }
   };
   addRole("etcd", Object.entries(settings.etcd.hosts));
@@ -443,6 +443,6 @@ export function hostLoginSettings(
   name: string,
 ): LogInSettings | undefined {
   const entry: object = masters[name] ?? loadBalancers[name] ?? nodes[name] ?? etcd.hosts[name] ?? {};
-  const login = filterKeys({ ...entry }, (key) => key in logInFields);
+  const login = filterKeys({ ...entry }, (key) => key in loginFields);
   return Object.keys(login).length === 0 ? undefined : login;
 }

@@ -39,7 +39,7 @@ interface ScannedLine {
   /** The line without its comment and line ending. */
   readonly code: string;
   /** Whether the line begins inside a quoted value, or continues the previous line. */
-  readonly carried: boolean;
+  readonly isContinuation: boolean;
   /** The quote that is still open at the end of the line, or `\` if the line is continued. */
   readonly open: string;
   /** The number of enclosing conditionals, loops, functions and here-documents. */
@@ -60,7 +60,7 @@ const RESERVED_WORDS = new Set([
   ..."mapfile printf read readarray readonly return set shift shopt source time trap typeset unset wait".split(" "),
 ]);
 /** Matches function definitions, `alias`, `set -e` and the like. After these, a mistyped command can do harm. */
-const ALTERS_SHELL =
+const SHELL_ALTERING_CODE =
   /\(\s*\)|(?:^|[;&|{]|\bthen|\belse)\s*(?:(?:function|alias|trap|source|eval|\.)\s|set\s.*(?:-\w*e|errexit))/;
 
 /** Returns a file's lines, except harmless comments that lack their `#`. The result is cached per text. */
@@ -72,16 +72,16 @@ const commandLines = memoizeRecent(64, (text): readonly ScannedLine[] => {
 
 /** Returns the last assignment of `key`, if any. @throws Refusal if that line is not a plain `KEY=value` */
 export function effectiveAssignment(text: string, key: string): Assignment | undefined {
-  const last = commandLines(text).findLast((line) => maySetKey(line, key));
-  if (last === undefined) return undefined;
-  const reason = whyNotEditable(last, key);
+  const lastLine = commandLines(text).findLast((line) => canSetKey(line, key));
+  if (lastLine === undefined) return undefined;
+  const reason = uneditableReason(lastLine, key);
   if (reason !== undefined) {
     throw new Refusal(
       "assignment-not-plain",
       `cannot tell what ${key} is set to: ${reason}; write it as one plain ${key}=value line`,
-    ).at(`line ${last.number}`);
+    ).at(`line ${lastLine.number}`);
   }
-  return parseAssignment(last, key);
+  return parseAssignment(lastLine, key);
 }
 
 /** A line of ordinary text that was meant as a comment but lacks the `#`. */
@@ -96,12 +96,12 @@ export const findUnmarkedComments = (text: string): UnmarkedComment[] =>
   plainTextLines(scanLines(text)).map((line) => ({ line: line.number, isHarmless: isHarmlessText(line) }));
 
 function plainTextLines(lines: readonly ScannedLine[]): ScannedLine[] {
-  const end = lines.findIndex(({ code }) => ALTERS_SHELL.test(code));
+  const end = lines.findIndex(({ code }) => SHELL_ALTERING_CODE.test(code));
   return lines
     .slice(0, end < 0 ? undefined : end)
     .filter(
-      ({ carried, depth, tokens }) =>
-        !carried && depth === 0 && (beginsPlainText(tokens, 0) || isStrayKeyword(tokens[0])),
+      ({ isContinuation, depth, tokens }) =>
+        !isContinuation && depth === 0 && (beginsPlainText(tokens, 0) || isStrayKeyword(tokens[0])),
     );
 }
 
@@ -109,10 +109,10 @@ function plainTextLines(lines: readonly ScannedLine[]): ScannedLine[] {
 const isStrayKeyword = (word: Token | undefined): boolean => /^(?:do|done|then|else|in)$/.test(word?.raw ?? "");
 
 /** Checks whether a word could start plain text: it is not shell syntax or an assignment (even `KEY = x`). */
-function beginsPlainText(tokens: readonly Token[], at: number): boolean {
-  const word = tokens[at];
+function beginsPlainText(tokens: readonly Token[], index: number): boolean {
+  const word = tokens[index];
   if (word?.kind !== "word" || RESERVED_WORDS.has(word.raw.replace(/['"\\]/g, ""))) return false;
-  return !/[$`{]|[\w\]]\+?=/.test(word.raw) && !/^\+?=/.test(tokens[at + 1]?.raw ?? "");
+  return !/[$`{]|[\w\]]\+?=/.test(word.raw) && !/^\+?=/.test(tokens[index + 1]?.raw ?? "");
 }
 
 /** Checks that the shell would treat a line of prose as external commands, which cannot change its variables. */
@@ -120,12 +120,14 @@ const isHarmlessText = ({ open, code, tokens }: ScannedLine): boolean =>
   open === "" &&
   beginsPlainText(tokens, 0) &&
   !/[$`]/.test(code) &&
-  tokens.every(({ kind, raw }, at) => kind === "word" || (!"()".includes(raw) && beginsPlainText(tokens, at + 1)));
+  tokens.every(
+    ({ kind, raw }, index) => kind === "word" || (!"()".includes(raw) && beginsPlainText(tokens, index + 1)),
+  );
 
 export interface DroppedItems {
   readonly text: string;
   readonly dropped: readonly string[];
-  readonly left: readonly string[];
+  readonly remainingItems: readonly string[];
 }
 
 /** Splits a comma-separated value into trimmed items. Blank items, as after a trailing comma, are left out. */
@@ -142,15 +144,15 @@ export function dropItems(text: string, assignment: Assignment, shouldDrop: (ite
   const isDropped = items.map((item) => item.trim() !== "" && shouldDrop(item.trim()));
   const dropped = items.filter((_, index) => isDropped[index]).map((item) => item.trim());
   const left = splitItems(items.filter((_, index) => !isDropped[index]).join(","));
-  if (dropped.length === 0) return { text, dropped, left };
-  const value = renderPieces(assignment.pieces, keptCharacters(items, isDropped));
-  return { text: text.slice(0, assignment.start) + value + text.slice(assignment.end), dropped, left };
+  if (dropped.length === 0) return { text, dropped, remainingItems: left };
+  const value = renderValueParts(assignment.pieces, characterKeepFlags(items, isDropped));
+  return { text: text.slice(0, assignment.start) + value + text.slice(assignment.end), dropped, remainingItems: left };
 }
 
 /** Appends an item inside the value's last quotes. The item itself must not need quoting. */
 export function appendItem(text: string, { end, value, pieces }: Assignment, item: string): string {
-  const at = end - (pieces.at(-1)?.quote.length ?? 0);
-  return `${text.slice(0, at)}${/(?:^|,)\s*$/.test(value) ? "" : ","}${item}${text.slice(at)}`;
+  const index = end - (pieces.at(-1)?.quote.length ?? 0);
+  return `${text.slice(0, index)}${/(?:^|,)\s*$/.test(value) ? "" : ","}${item}${text.slice(index)}`;
 }
 
 /** Replaces a key's value and keeps its quotes, or appends a new line. The value must not need quoting. */
@@ -162,49 +164,49 @@ export function setValue(text: string, key: string, value: string): string {
 }
 
 /** Returns one flag per character of a list: whether to keep it. A dropped item is removed with one comma. */
-function keptCharacters(items: readonly string[], isDropped: readonly boolean[]): boolean[] {
-  const lastKept = isDropped.lastIndexOf(false);
+function characterKeepFlags(items: readonly string[], isDropped: readonly boolean[]): boolean[] {
+  const lastKeptIndex = isDropped.lastIndexOf(false);
   return items.flatMap((item, index) => {
-    const keep = isDropped[index] !== true;
-    const comma = index < items.length - 1 ? [keep && index !== lastKept] : [];
-    return [...new Array<boolean>(item.length).fill(keep), ...comma];
+    const isKept = isDropped[index] !== true;
+    const commaFlag = index < items.length - 1 ? [isKept && index !== lastKeptIndex] : [];
+    return [...new Array<boolean>(item.length).fill(isKept), ...commaFlag];
   });
 }
 
 /** Rebuilds a value from its kept characters. Emptied pairs of quotes are removed, unless the whole value is empty. */
-function renderPieces(pieces: readonly ValuePart[], kept: readonly boolean[]): string {
+function renderValueParts(pieces: readonly ValuePart[], keepFlags: readonly boolean[]): string {
   let offset = 0;
   const parts = pieces.map(({ quote, text }) => {
-    const rest = text.replace(/[^]/g, (char, index: number) => (kept[offset + index] === true ? char : ""));
+    const keptText = text.replace(/[^]/g, (char, index: number) => (keepFlags[offset + index] === true ? char : ""));
     offset += text.length;
-    return { quote, rest, emptied: rest === "" && text !== "" };
+    return { quote, rest: keptText, emptied: keptText === "" && text !== "" };
   });
-  const written = parts.filter((part) => !part.emptied).map(({ quote, rest }) => quote + rest + quote);
-  return written.length > 0 ? written.join("") : (pieces[0]?.quote ?? "").repeat(2);
+  const sourceText = parts.filter((part) => !part.emptied).map(({ quote, rest: keptText }) => quote + keptText + quote);
+  return sourceText.length > 0 ? sourceText.join("") : (pieces[0]?.quote ?? "").repeat(2);
 }
 
 /** Checks whether the line could assign a value to `key`. `export KEY` and `OTHER=$KEY` do not. */
-function maySetKey(line: ScannedLine, key: string): boolean {
+function canSetKey(line: ScannedLine, key: string): boolean {
   if (!line.code.includes(key) || !new RegExp(`(?<![A-Za-z0-9_])${key}(?![A-Za-z0-9_])`).test(line.code)) return false;
-  if (line.carried || line.open !== "" || line.tokens.some((token) => token.kind === "operator")) return true;
+  if (line.isContinuation || line.open !== "" || line.tokens.some((token) => token.kind === "operator")) return true;
   const words = line.tokens.map((token) => token.raw);
   if (words[0] === "export" && words.slice(1).every((word) => word === key)) return false;
   const assignedNames = (words[0] === "export" ? words.slice(1) : words).map((word) => /^(\w+)\+?=/.exec(word)?.[1]);
   return assignedNames.some((name) => name === undefined || name === key);
 }
 
-function whyNotEditable(line: ScannedLine, key: string): string | undefined {
+function uneditableReason(line: ScannedLine, key: string): string | undefined {
   const { raw = "" } = assignmentWord(line) ?? {};
-  const expandable = line.code.replace(QUOTED_STRING, (quoted) => (quoted.startsWith("'") ? "" : quoted));
-  if (line.carried) return "it stands in a value or command that began on an earlier line";
-  const withoutExport = line.code.trimStart().replace(/^export[ \t]+/, "");
-  if (withoutExport.startsWith(`${key}+=`)) return `${key}+= appends to an earlier value`;
+  const shellText = line.code.replace(QUOTED_STRING, (quoted) => (quoted.startsWith("'") ? "" : quoted));
+  if (line.isContinuation) return "it stands in a value or command that began on an earlier line";
+  const bareCommand = line.code.trimStart().replace(/^export[ \t]+/, "");
+  if (bareCommand.startsWith(`${key}+=`)) return `${key}+= appends to an earlier value`;
   if (line.open === "\\") return "a backslash continues it on the next line";
   if (line.open !== "") return `its quotes (${line.open}) are not balanced`;
-  if (/[$`]/.test(expandable)) return "it holds a shell expansion ($ or backtick)";
+  if (/[$`]/.test(shellText)) return "it holds a shell expansion ($ or backtick)";
   if (!raw.startsWith(`${key}=`)) return "the line holds more than one command or word";
   if (line.depth > 0) return "it stands inside a conditional, loop, function or here-document";
-  if (expandable.includes("\\")) return "its value holds a backslash";
+  if (shellText.includes("\\")) return "its value holds a backslash";
   return undefined;
 }
 
@@ -218,14 +220,14 @@ function assignmentWord(line: ScannedLine): Token | undefined {
 function parseAssignment(line: ScannedLine, key: string): Assignment | undefined {
   const word = assignmentWord(line);
   if (word === undefined) return undefined;
-  const written = word.raw.slice(key.length + 1);
+  const sourceText = word.raw.slice(key.length + 1);
   const start = line.offset + word.column + key.length + 1;
-  const pieces = [...written.matchAll(/(['"])([^]*?)\1|[^'"]+/g)].map(([all, quote = "", inner]) => ({
+  const pieces = [...sourceText.matchAll(/(['"])([^]*?)\1|[^'"]+/g)].map(([all, quote = "", inner]) => ({
     quote,
     text: inner ?? all,
   }));
   const value = pieces.map((piece) => piece.text).join("");
-  return { key, line: line.number, start, end: start + written.length, value, pieces };
+  return { key, line: line.number, start, end: start + sourceText.length, value, pieces };
 }
 
 function scanLines(text: string): ScannedLine[] {
@@ -236,19 +238,19 @@ function scanLines(text: string): ScannedLine[] {
   /** If the previous line ends with a backslash, this is the character before that backslash. */
   let previousChar = "";
   for (const [index, rawLine] of text.split("\n").entries()) {
-    const written = rawLine.replace(/\r$/, "");
+    const sourceText = rawLine.replace(/\r$/, "");
     const line: ScannedLine = {
       number: index + 1,
       offset,
-      carried: open !== "",
+      isContinuation: open !== "",
       depth,
-      ...scanLine(written, open, previousChar),
+      ...scanLine(sourceText, open, previousChar),
     };
     lines.push(line);
     offset += rawLine.length + 1;
     open = line.open;
-    previousChar = open === "\\" ? (previousChar + written.slice(0, -1)).slice(-1) : "";
-    depth = depthAfter(line.tokens, depth);
+    previousChar = open === "\\" ? (previousChar + sourceText.slice(0, -1)).slice(-1) : "";
+    depth = depthAfterLine(line.tokens, depth);
   }
   return lines;
 }
@@ -256,18 +258,18 @@ function scanLines(text: string): ScannedLine[] {
 /** Splits a line into tokens, up to a comment or an unclosed quote. The other arguments describe the previous line. */
 function scanLine(line: string, open: string, previousChar: string): Pick<ScannedLine, "tokens" | "code" | "open"> {
   const tokens: Token[] = [];
-  let at = open === "" || open === "\\" ? 0 : columnAfterQuote(line, open);
-  if (at < 0) return { tokens, code: line, open };
-  while (at < line.length) {
-    const char = line.charAt(at);
-    SHELL_WORD.lastIndex = at;
-    if (char === "#" && !/[^ \t;&|()<>]/.test(line.charAt(at - 1) || previousChar))
-      return { tokens, code: line.slice(0, at), open: "" };
+  let index = open === "" || open === "\\" ? 0 : columnAfterQuote(line, open);
+  if (index < 0) return { tokens, code: line, open };
+  while (index < line.length) {
+    const char = line.charAt(index);
+    SHELL_WORD.lastIndex = index;
+    if (char === "#" && !/[^ \t;&|()<>]/.test(line.charAt(index - 1) || previousChar))
+      return { tokens, code: line.slice(0, index), open: "" };
     const word = ";&|()<>".includes(char) ? null : SHELL_WORD.exec(line);
-    if (word !== null) tokens.push({ kind: "word", raw: word[0], column: at });
+    if (word !== null) tokens.push({ kind: "word", raw: word[0], column: index });
     else if (/['"\\]/.test(char)) return { tokens, code: line, open: char };
-    else if (!/[ \t]/.test(char)) tokens.push({ kind: "operator", raw: char, column: at });
-    at += word?.[0].length ?? 1;
+    else if (!/[ \t]/.test(char)) tokens.push({ kind: "operator", raw: char, column: index });
+    index += word?.[0].length ?? 1;
   }
   return { tokens, code: line, open: "" };
 }
@@ -279,16 +281,16 @@ function columnAfterQuote(line: string, quote: string): number {
 }
 
 /** Returns the nesting depth after a line. After a here-document starts it is infinite, as these are not parsed. */
-function depthAfter(tokens: readonly Token[], before: number): number {
-  let depth = before;
-  let atCommandStart = true;
+function depthAfterLine(tokens: readonly Token[], initialDepth: number): number {
+  let depth = initialDepth;
+  let isCommandStart = true;
   for (const [index, { kind, raw }] of tokens.entries()) {
     if (raw === "<" && tokens[index + 1]?.raw === "<") return Infinity;
-    const opens = raw === "(" || (atCommandStart && BLOCK_OPENERS.has(raw));
-    const closes =
-      (raw === ")" && tokens.some((token) => token.raw === "(")) || (atCommandStart && BLOCK_CLOSERS.has(raw));
-    depth = Math.max(0, depth + (opens ? 1 : 0) - (closes ? 1 : 0));
-    atCommandStart = COMMAND_PREFIXES.has(raw) || (atCommandStart && kind === "word" && /^\w+\+?=/.test(raw));
+    const opensBlock = raw === "(" || (isCommandStart && BLOCK_OPENERS.has(raw));
+    const closesBlock =
+      (raw === ")" && tokens.some((token) => token.raw === "(")) || (isCommandStart && BLOCK_CLOSERS.has(raw));
+    depth = Math.max(0, depth + (opensBlock ? 1 : 0) - (closesBlock ? 1 : 0));
+    isCommandStart = COMMAND_PREFIXES.has(raw) || (isCommandStart && kind === "word" && /^\w+\+?=/.test(raw));
   }
   return depth;
 }

@@ -18,7 +18,7 @@ const patterns = {
 };
 
 /** Returns the position after all consecutive matches of the pattern. */
-function skip(pattern: RegExp, text: string, from: number): number {
+function skipPast(pattern: RegExp, text: string, from: number): number {
   let at = from;
   for (pattern.lastIndex = from; pattern.test(text);) at = pattern.lastIndex;
   return at;
@@ -26,20 +26,20 @@ function skip(pattern: RegExp, text: string, from: number): number {
 
 /** Returns the offset where a value ends. Quotes count only at its start or after a quoted part, and may span lines. */
 function endOfValue(text: string, from: number): number {
-  let at = skip(patterns.blanks, text, from);
+  let at = skipPast(patterns.blanks, text, from);
   while (text[at] === "'" || text[at] === '"') {
-    const closingQuote = skip(text[at] === "'" ? patterns.singleQuoted : patterns.doubleQuoted, text, at + 1);
-    at = skip(patterns.blanks, text, closingQuote + 1);
+    const closingQuote = skipPast(text[at] === "'" ? patterns.singleQuoted : patterns.doubleQuoted, text, at + 1);
+    at = skipPast(patterns.blanks, text, closingQuote + 1);
   }
-  return skip(patterns.restOfLine, text, at);
+  return skipPast(patterns.restOfLine, text, at);
 }
 
 function findLastValue(text: string, key: string): { written: string; from: number } | undefined {
   let lastValue;
   for (let at = 0; at < text.length;) {
-    const start = skip(patterns.whitespace, text, at);
+    const start = skipPast(patterns.whitespace, text, at);
     const isComment = text[start] === "#" || text[start] === ";";
-    at = skip(isComment ? patterns.restOfLine : patterns.name, text, start);
+    at = skipPast(isComment ? patterns.restOfLine : patterns.name, text, start);
     if (text[at] !== "=") continue;
     const [name, from] = [text.slice(start, at).trim(), at + 1];
     at = endOfValue(text, from);
@@ -55,13 +55,13 @@ export function systemdAssignment(text: string, key: string): Assignment | undef
   const { written, from } = lastValue;
   const start = from + written.length - written.trimStart().length;
   const line = text.slice(0, from).split("\n").length;
-  const simpleValue = /^(?:'([^'\\\r\n]*)'|"([^"\\\r\n]*)"|([^'"\\\r\n]*))$/.exec(written.trim());
-  if (simpleValue === null)
+  const valueMatch = /^(?:'([^'\\\r\n]*)'|"([^"\\\r\n]*)"|([^'"\\\r\n]*))$/.exec(written.trim());
+  if (valueMatch === null)
     throw new Refusal(
       "assignment-not-plain",
       `cannot tell what systemd sets ${key} to: its value holds a backslash, or quotes that are not one pair around all of it; write it as one plain ${key}=value line`,
     ).at(`line ${line}`);
-  const value = simpleValue[1] ?? simpleValue[2] ?? simpleValue[3] ?? "";
-  const quote = simpleValue[3] === undefined ? simpleValue[0].charAt(0) : "";
-  return { key, line, start, end: start + simpleValue[0].length, value, pieces: [{ quote, text: value }] };
+  const value = valueMatch[1] ?? valueMatch[2] ?? valueMatch[3] ?? "";
+  const quote = valueMatch[3] === undefined ? valueMatch[0].charAt(0) : "";
+  return { key, line, start, end: start + valueMatch[0].length, value, pieces: [{ quote, text: value }] };
 }

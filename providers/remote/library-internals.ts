@@ -4,16 +4,16 @@ import type { Resource } from "@pulumi/pulumi";
 import type { Client } from "ssh2";
 
 /** Logs a message for the resource `urn`, or else for the stack. An ephemeral message disappears after the run. */
-export type EngineLogger = (urn: string, text: string, ephemeral: boolean) => Promise<void>;
+export type EngineLogger = (urn: string, text: string, isEphemeral: boolean) => Promise<void>;
 
 /** Connects the Pulumi SDK's logger to the engine. In a provider process, the SDK does not know the address. */
 export async function connectEngineLog(address: string): Promise<EngineLogger> {
   const { runtime, getProject, log, output } = await import("@pulumi/pulumi");
   runtime.resetOptions(getProject(), "", -1, address, "", false, "");
-  return async (urn, text, ephemeral) => {
+  return async (urn, text, isEphemeral) => {
     // The SDK reads only the URN of this fake resource. An invalid URN is left out, as it would crash the engine.
     const resource = { urn: output(urn.startsWith("urn:pulumi:") ? urn : "") } as unknown as Resource;
-    await log.info(text, resource, 0, ephemeral);
+    await log.info(text, resource, 0, isEphemeral);
   };
 }
 
@@ -21,12 +21,12 @@ export async function connectEngineLog(address: string): Promise<EngineLogger> {
 export async function onCancelRequest(listener: () => void): Promise<void> {
   const { Server } = await import("@grpc/grpc-js");
   const server = Server.prototype as unknown as { _retrieveHandler?: (path: string) => unknown };
-  const originalRetrieve = server._retrieveHandler;
+  const originalMethod = server._retrieveHandler;
   // Without this private gRPC method, a cancelled run still stops, but only after the current resource.
-  if (typeof originalRetrieve !== "function") return;
+  if (typeof originalMethod !== "function") return;
   server._retrieveHandler = function (path) {
     if (path === "/pulumirpc.ResourceProvider/Cancel") listener();
-    return originalRetrieve.call(this, path);
+    return originalMethod.call(this, path);
   };
 }
 

@@ -1,7 +1,7 @@
 /** Builds a table that shows where each master is listed before and after the retirement. */
 import { type LabHosts, isMasterName, qualifiedName } from "../../lab/cluster.ts";
 import { inventoryGroups, readInventories } from "../../providers/formats/inventory/files.ts";
-import { alignedColumns } from "../../providers/remote/record/show.ts";
+import { alignColumns } from "../../providers/remote/record/show.ts";
 
 export interface MasterMentions {
   /** The output of `etcdctl member list`. */
@@ -47,5 +47,5 @@ export function comparisonTable(before: MastersByPlace, after: MastersByPlace): 
       return oldValue === newValue ? (newValue ?? "") : `${oldValue} → ${newValue}`;
     }),
   ]);
-  return alignedColumns([["", ...places], ...rows]).join("\n");
+  return alignColumns([["", ...places], ...rows]).join("\n");
 }

@@ -1,5 +1,5 @@
 /** The `Driver` that runs the product against the simulated cluster. It opens no connections and writes no files. */
-import { recordEndWith, recordOnMasters } from "../../providers/actions/apply-record-end.ts";
+import { recordEndWithWriter, recordOnMasters } from "../../providers/actions/apply-record-end.ts";
 import type { AuditRecord, Driver, HostConnections } from "../../providers/engine/lifecycle/session.ts";
 import type { Step, Steps } from "../../providers/engine/model/step.ts";
 import type { Cluster } from "../model/cluster.ts";
@@ -22,7 +22,7 @@ const steps: SimulatedSteps<keyof Steps> = {
   ...nodeSteps,
   ...poolSteps,
   "record-cleanup": (scope, { lines }) => recordOnMasters(scope.context, lines, appendFinished(scope)),
-  "record-end": (scope, step) => recordEndWith(scope.context, step, appendFinished(scope)),
+  "record-end": (scope, step) => recordEndWithWriter(scope.context, step, appendFinished(scope)),
 };
 
 /** `within` means that some of the step's effects have happened. `error` means that the step itself threw an error. */
@@ -52,9 +52,9 @@ function simulatedConnections(cluster: Cluster): HostConnections {
       return { name, address: isOpen ? address : "", ask: refuse, run: refuse, stream: refuse, hold: refuse };
     },
     setGuard: noop,
-    rest: noop,
+    closeIdle: noop,
     flushJournals: resolved,
-    cut: resolved,
+    dropConnection: resolved,
     close: resolved,
   };
 }
@@ -77,7 +77,7 @@ const simulatedRecord = (cluster: Cluster, run: string): AuditRecord => ({
   },
   leftBehind: noop,
   readBack: noop,
-  booted: noop,
+  recordBackupDrill: noop,
   interrupt: noop,
   end: noop,
 });

@@ -106,10 +106,10 @@ export const fileSteps: SimulatedSteps<
     const seen = machine && credentialFactsOn(machine, credentialsOf(host, backupDirectory, as));
     return retirementRecord({
       name: host,
-      at: new Date(scope.cluster.now * 1000).toISOString(),
+      reportedAt: new Date(scope.cluster.now * 1000).toISOString(),
       findings,
       notSwept,
-      seen: gone === undefined && seen ? seen : { unreachable: gone ?? sshTimeoutMessage(host) },
+      credentialFacts: gone === undefined && seen ? seen : { unreachable: gone ?? sshTimeoutMessage(host) },
       backupDirectory,
       destroyed: destroyed === true,
       as,

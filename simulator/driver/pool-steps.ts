@@ -1,5 +1,5 @@
 /** Simulates the steps that change a load balancer, using the product's own code to edit haproxy.cfg. */
-import { serversNeedingUpPeer } from "../../providers/actions/pools/plan.ts";
+import { serversNeedingFailover } from "../../providers/actions/pools/plan.ts";
 import {
   backendOf,
   canSetServerState,
@@ -47,7 +47,7 @@ export const poolSteps: SimulatedSteps<"balance" | "put-back" | "take-out" | "re
     const machine = scope.connect(host);
     const rows = serverStatsOf(scope.cluster, machine);
     const others = rows.filter((row) => isServing(row) && !gone.some((server) => isStatsRowOf(row, server)));
-    const last = serversNeedingUpPeer(step).find(
+    const last = serversNeedingFailover(step).find(
       (server) => isServerUp(rows, server) && !others.some(({ backend }) => backend === backendOf(server.section)),
     );
     if (last !== undefined) throw new Error(`${host}: ${last.server} is the only one of ${last.section}`);

@@ -82,7 +82,7 @@ export function credentialFactsOn({ files }: Machine, table: readonly Credential
 const hostProbes = (cluster: Cluster): HostProbes => ({
   master: (host) => onHost(cluster, host, (machine) => masterFactsOf(cluster, machine)),
   node: (host) => onHost(cluster, host, (machine) => nodeFactsOf(cluster, machine)),
-  searchedNode: (host, retiring) =>
+  searchNode: (host, retiring) =>
     onHost(cluster, host, (machine) => ({
       ...nodeFactsOf(cluster, machine),
       search: { retiring, found: { named: mentionsOn(machine, retiring), unread: [], cut: "" } },
@@ -204,8 +204,8 @@ const clusterProbes = (cluster: Cluster): ClusterProbes => ({
       name: node.name,
       labels: nodeLabels(node),
       taints: [],
-      offers: { cpu: 4, memory: 8 * 2 ** 30, pods: 250 },
-      takesPods: !node.unschedulable && cluster.isReady(node),
+      allocatable: { cpu: 4, memory: 8 * 2 ** 30, pods: 250 },
+      canRunPods: !node.unschedulable && cluster.isReady(node),
     }));
     const read = () => ({
       nodes,

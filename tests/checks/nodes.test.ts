@@ -1,7 +1,7 @@
 /** Tests the checks of leaving nodes that the simulated cluster cannot trigger. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { refuseManyNodes } from "../../providers/checks/shared-runs.ts";
+import { refuseTooManyNodes } from "../../providers/checks/shared-runs.ts";
 import { withNodesLeaving } from "../../providers/engine/model/change-edits.ts";
 import { asNodes } from "../../providers/formats/roles.ts";
 import { refusalTexts } from "../../providers/formats/text/refusal.ts";
@@ -10,7 +10,7 @@ import { workerAddresses, worldWithWorkers } from "../support/nodes-world.ts";
 import { changeWithout, mastersOf } from "../support/world.ts";
 
 it("more than a hundred nodes in one change are refused", () => {
-  const refused = (count: number): string[] => refuseManyNodes(count).map(({ code }) => code);
+  const refused = (count: number): string[] => refuseTooManyNodes(count).map(({ code }) => code);
   assert.deepEqual([refused(100), refused(101)], [[], ["nodes-too-many"]]);
 });
 

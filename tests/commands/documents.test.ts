@@ -195,7 +195,7 @@ describe("the doctor command", () => {
       standing: describeCurrentStatus(seen, unchanged),
       hosts: hostStates(seen, unchanged, { "master-1.example.com": (probedAt - 3 * 86_400) * 1000 }),
       masters: answers,
-      ...driftAndCertificates({}, { expiring: [], requests: [], unchecked: [] }, made),
+      ...driftAndCertificates({}, { expiringCerts: [], requests: [], failedChecks: [] }, made),
     };
   };
   it("reports which masters could be retired, and lists the risks to accept", () => {

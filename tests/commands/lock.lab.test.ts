@@ -154,8 +154,8 @@ if flock -n 9; then printf '%s\n' ${line} >${lockPath}; echo locked; cat >/dev/n
       /held by run old of ops@desk, process 1.*\n.*process \d+ \(sh\), \d+ \(cat\).*\n {2}not cleared: an earlier version/,
     );
     const collectFacts = await probeHostLock(host);
-    assert.ok(collectFacts.state === "held" && collectFacts.link !== undefined);
-    const stopped = await stopSshd(collectFacts.link.peer);
+    assert.ok(collectFacts.state === "held" && collectFacts.connection !== undefined);
+    const stopped = await stopSshd(collectFacts.connection.peer);
     try {
       await theirs.close();
       const { code, output } = await runLockCli("clear");

@@ -1,5 +1,5 @@
 /** Generates the record lines of a fake run, for the tests and the benchmark of `record`. */
-import { sealOf } from "../../providers/remote/record/entries.ts";
+import { auditLineHash } from "../../providers/remote/record/entries.ts";
 
 /** Returns a run's sealed lines. `commands` is the number of commands, each 2,000 characters long. */
 export function sealedRun(run: string, day: number, begin: object = {}, commands = 1): string[] {
@@ -29,7 +29,7 @@ export function sealedRun(run: string, day: number, begin: object = {}, commands
   const lines: string[] = [];
   for (const content of contents) {
     const before = lines.at(-1);
-    lines.push(JSON.stringify({ at, run, ...(before !== undefined && { after: sealOf(before) }), ...content }));
+    lines.push(JSON.stringify({ at, run, ...(before !== undefined && { after: auditLineHash(before) }), ...content }));
   }
   return lines;
 }

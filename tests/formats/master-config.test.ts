@@ -6,7 +6,7 @@ import { parse } from "yaml";
 import {
   addClientUrl,
   clientUrls,
-  dropMaster,
+  dropMasterFromConfig,
   dropNoProxy,
   masterCountOf,
 } from "../../providers/formats/master-config.ts";
@@ -16,7 +16,7 @@ const stock = fixture("master-config.yaml");
 const host = { name: "master-3.example.com", addresses: ["192.168.55.21"] };
 
 test("removes the URL and sets the count in the default file, and changes nothing else", () => {
-  const { text, dropped } = dropMaster(stock, host, 3);
+  const { text, dropped } = dropMasterFromConfig(stock, host, 3);
   assert.equal(
     text,
     stock.replace("  - https://master-3.example.com:2379\n", "").replace("masterCount: 4", "masterCount: 3"),
@@ -25,13 +25,16 @@ test("removes the URL and sets the count in the default file, and changes nothin
     { path: "etcdClientInfo.urls", value: "https://master-3.example.com:2379" },
     { path: "kubernetesMasterConfig.masterCount", value: "4" },
   ]);
-  assert.deepEqual(dropMaster(text, host, 3), { text, dropped: [] });
+  assert.deepEqual(dropMasterFromConfig(text, host, 3), { text, dropped: [] });
   assert.deepEqual([clientUrls(text).length, masterCountOf(text)], [3, 3]);
 });
 
 test("preserves CRLF line endings", () => {
   const crlf = stock.replaceAll("\n", "\r\n");
-  assert.equal(dropMaster(crlf, host, 3).text, dropMaster(stock, host, 3).text.replaceAll("\n", "\r\n"));
+  assert.equal(
+    dropMasterFromConfig(crlf, host, 3).text,
+    dropMasterFromConfig(stock, host, 3).text.replaceAll("\n", "\r\n"),
+  );
 });
 
 const urls = (list: string): string => `etcdClientInfo:\n  urls:${list}\nlast: 1 # end\n`;
@@ -81,28 +84,28 @@ const CASES: [what: string, before: string, after: string][] = [
   ["no list", "", ""],
 ];
 for (const [what, before, after] of CASES) {
-  test(what, () => assert.equal(dropMaster(urls(before), host, 3).text, urls(after)));
+  test(what, () => assert.equal(dropMasterFromConfig(urls(before), host, 3).text, urls(after)));
 }
 
 test("ignores duplicates of keys that it does not edit", () => {
   const twice = (text: string) => `admissionConfig: {}\n${urls(text)}admissionConfig:\n  pluginConfig: {}\n`;
   assert.equal(
-    dropMaster(twice("\n  - https://a:1\n  - https://192.168.55.21:2379"), host, 3).text,
+    dropMasterFromConfig(twice("\n  - https://a:1\n  - https://192.168.55.21:2379"), host, 3).text,
     twice("\n  - https://a:1"),
   );
 });
 
 test("removes a URL with the host's short name, unless another host has the same short name", () => {
   assert.equal(
-    dropMaster(urls("\n  - https://master-0:2379\n  - https://master-3:2379"), host, 3).text,
+    dropMasterFromConfig(urls("\n  - https://master-0:2379\n  - https://master-3:2379"), host, 3).text,
     urls("\n  - https://master-0:2379"),
   );
   const alike = urls("\n  - https://master-3.other.example.com:2379\n  - https://master-3:2379");
-  assert.equal(dropMaster(alike, host, 3).text, alike);
+  assert.equal(dropMasterFromConfig(alike, host, 3).text, alike);
   // Here the other host is listed by its short name, and this host by its address.
   const both = urls("\n  - https://master-3:2379\n  - https://192.168.55.21:2379");
   assert.equal(
-    dropMaster(both, host, 3, ["master-0.example.com", "master-3.other.example.com"]).text,
+    dropMasterFromConfig(both, host, 3, ["master-0.example.com", "master-3.other.example.com"]).text,
     urls("\n  - https://master-3:2379"),
   );
 });
@@ -119,28 +122,28 @@ test("edits a file that is written as JSON", () => {
   const json =
     '{"etcdClientInfo": {"urls": ["https://a:1","https://192.168.55.21:2379"]}, "kubernetesMasterConfig": {"masterCount": 4}}';
   assert.equal(
-    dropMaster(json, host, 3).text,
+    dropMasterFromConfig(json, host, 3).text,
     '{"etcdClientInfo": {"urls": ["https://a:1"]}, "kubernetesMasterConfig": {"masterCount": 3}}',
   );
 });
 
 test("removes the last item of a file without a final newline", () => {
   assert.equal(
-    dropMaster("etcdClientInfo:\n  urls:\n  - https://a:1\n  - https://192.168.55.21:1", host, 3).text,
+    dropMasterFromConfig("etcdClientInfo:\n  urls:\n  - https://a:1\n  - https://192.168.55.21:1", host, 3).text,
     "etcdClientInfo:\n  urls:\n  - https://a:1\n",
   );
 });
 
 test("keeps the anchor and comment of masterCount, and does not add the key if it is absent", () => {
   assert.equal(
-    dropMaster("kubernetesMasterConfig:\n  masterCount: &n 4 # four\n", host, 3).text,
+    dropMasterFromConfig("kubernetesMasterConfig:\n  masterCount: &n 4 # four\n", host, 3).text,
     "kubernetesMasterConfig:\n  masterCount: &n 3 # four\n",
   );
   assert.equal(
-    dropMaster('kubernetesMasterConfig:\n  masterCount: "4" # four\n', host, 3).text,
+    dropMasterFromConfig('kubernetesMasterConfig:\n  masterCount: "4" # four\n', host, 3).text,
     'kubernetesMasterConfig:\n  masterCount: "3" # four\n',
   );
-  assert.deepEqual(dropMaster("kubernetesMasterConfig: {}\n", host, 3).dropped, []);
+  assert.deepEqual(dropMasterFromConfig("kubernetesMasterConfig: {}\n", host, 3).dropped, []);
   assert.equal(masterCountOf("a: 1\n"), undefined);
   assert.equal(masterCountOf("kubernetesMasterConfig:\n"), undefined);
 });
@@ -178,7 +181,7 @@ const REFUSED: [what: string, yaml: string, message: RegExp][] = [
   ["a count by alias", "n: &n 4\nkubernetesMasterConfig:\n  masterCount: *n\n", /line 3: masterCount is an alias/],
 ];
 for (const [what, yaml, message] of REFUSED) {
-  test(`refuses ${what}`, () => assert.throws(() => dropMaster(yaml, host, 3), { name: "Refusal", message }));
+  test(`refuses ${what}`, () => assert.throws(() => dropMasterFromConfig(yaml, host, 3), { name: "Refusal", message }));
 }
 
 test("for any layout, removes only the URL, keeps the other lines, and is idempotent", () => {
@@ -194,7 +197,7 @@ test("for any layout, removes only the URL, keeps the other lines, and is idempo
         const file = (all: readonly string[]): string =>
           stock.replace(/ urls:\n(?: {2}- .*\n)+/, ` urls:${laidOut(all, form)}\n`).replaceAll("\n", eol);
         const all = ["https://a:1", ...list];
-        const { text } = dropMaster(file(all), host, count);
+        const { text } = dropMasterFromConfig(file(all), host, count);
         assert.equal(
           text,
           file(all.filter((each) => each !== "https://192.168.55.21:2379")).replace(
@@ -203,7 +206,7 @@ test("for any layout, removes only the URL, keeps the other lines, and is idempo
           ),
         );
         assert.deepEqual(clientUrls(text), (parse(text) as { etcdClientInfo: { urls: string[] } }).etcdClientInfo.urls);
-        assert.deepEqual(dropMaster(text, host, count), { text, dropped: [] });
+        assert.deepEqual(dropMasterFromConfig(text, host, count), { text, dropped: [] });
       },
     ),
     { numRuns: 500 },

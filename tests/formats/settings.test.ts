@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import { apiThroughBalancer } from "../../providers/cluster/haproxy/server-state.ts";
-import { checkSettings, misspeltKeys, settingKeys } from "../../providers/formats/settings.ts";
+import { checkSettings, findMisspelledKeys, settingKeys } from "../../providers/formats/settings.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { mastersOf, settingsWith } from "../support/world.ts";
 
@@ -601,5 +601,5 @@ it("accepts every IPv4 address, and none with a number above 255", () =>
 
 it("finds a valid key under a misspelled namespace", () => {
   const keys = ["openshift-master:backup", "openshiftMasters:masters", "openshift-masters:masters", "aws:region"];
-  assert.deepEqual(misspeltKeys(keys), keys.slice(0, 2));
+  assert.deepEqual(findMisspelledKeys(keys), keys.slice(0, 2));
 });

@@ -33,8 +33,8 @@ export const capacityNodeOf = (name: string, overrides: Partial<CapacityNode> = 
   name,
   labels: new Map([...roleOf(name), ["host", name]]),
   taints: [],
-  offers: { cpu: 4, memory: 8 * 2 ** 30, pods: 250 },
-  takesPods: true,
+  allocatable: { cpu: 4, memory: 8 * 2 ** 30, pods: 250 },
+  canRunPods: true,
   ...overrides,
 });
 

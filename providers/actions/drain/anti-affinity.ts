@@ -22,16 +22,16 @@ export class PlacedPods {
   readonly #terms = new Map<string, TermCache>();
 
   /** @param movingPods the pods whose anti-affinity terms will be passed to `takenDomains` */
-  constructor(moving: readonly CapacityPod[]) {
-    const rules = moving.flatMap(({ apart }) => apart.flatMap(({ from }) => from));
+  constructor(movingPods: readonly CapacityPod[]) {
+    const rules = movingPods.flatMap(({ apart }) => apart.flatMap(({ from }) => from));
     this.#indexedKeys = new Set(rules.filter(({ operator }) => operator === "In").map(({ key }) => key));
   }
 
   add(pod: CapacityPod, node: CapacityNode): void {
-    const placed = { pod, node };
-    this.#list(pod.namespace).push(placed);
+    const placedPod = { pod, node };
+    this.#podList(pod.namespace).push(placedPod);
     for (const [key, value] of pod.labels)
-      if (this.#indexedKeys.has(key)) this.#list(pod.namespace, key, value).push(placed);
+      if (this.#indexedKeys.has(key)) this.#podList(pod.namespace, key, value).push(placedPod);
   }
 
   /** Returns the topology domains (such as zones or hosts) that already run a pod matching the anti-affinity term. */
@@ -53,15 +53,15 @@ export class PlacedPods {
   /** Narrows the search to the pods that match the term's most selective `In` rule, or else to the whole namespace. */
   #candidates(namespace: string, { from }: CapacityPod["apart"][number]): TermCache["candidates"] {
     const podCount = (lists: readonly PlacedPod[][]): number => sumOf(lists, ({ length }) => length);
-    const [lists = [this.#list(namespace)]] = from
+    const [lists = [this.#podList(namespace)]] = from
       .filter(({ operator }) => operator === "In")
-      .map(({ key, values }) => values.map((value) => this.#list(namespace, key, value)))
+      .map(({ key, values }) => values.map((value) => this.#podList(namespace, key, value)))
       .sort((a, b) => podCount(a) - podCount(b));
     return lists.map((pods) => ({ pods, read: 0 }));
   }
 
-  #list(...path: readonly string[]): PlacedPod[] {
-    const name = path.join("\0");
+  #podList(...keyParts: readonly string[]): PlacedPod[] {
+    const name = keyParts.join("\0");
     const list = this.#podLists.get(name) ?? [];
     this.#podLists.set(name, list);
     return list;

@@ -25,33 +25,33 @@ const isReplica = (pod: Pick<PodFacts, "owner" | "mirror">): boolean =>
   pod.owner !== "" && pod.owner !== "Job" && !staysOnNode(pod);
 
 /** Returns a key that is the same for all pods of one application. */
-type ApplicationOf = (pod: ControlledPod) => string;
+type ApplicationKeyFn = (pod: ControlledPod) => string;
 
 /** Caches the grouping of pods into applications, which Preflight and the drain's plan need several times. */
 const applicationCache = new WeakMap<
   CapacityFacts,
-  { readonly pdbs: readonly Pdb[] | undefined; readonly applicationOf: ApplicationOf }
+  { readonly pdbs: readonly Pdb[] | undefined; readonly applicationOf: ApplicationKeyFn }
 >();
 
 /** Pods that share a controller, DeploymentConfig, PDB or Service, even indirectly, form one application. */
-function findApplications({ room, budgets: pdbFacts }: World): ApplicationOf {
+function findApplications({ room, budgets: pdbFacts }: World): ApplicationKeyFn {
   const [facts, pdbs] = [ifKnown(room), ifKnown(pdbFacts)?.budgets];
   if (facts === undefined) return controllerKey;
-  const cached = applicationCache.get(facts);
-  if (cached !== undefined && cached.pdbs === pdbs) return cached.applicationOf;
+  const cacheEntry = applicationCache.get(facts);
+  if (cacheEntry !== undefined && cacheEntry.pdbs === pdbs) return cacheEntry.applicationOf;
   const applicationOf = groupApplications(facts, pdbs ?? []);
   applicationCache.set(facts, { pdbs, applicationOf });
   return applicationOf;
 }
 
-function groupApplications(facts: CapacityFacts, pdbs: readonly Pdb[]): ApplicationOf {
+function groupApplications(facts: CapacityFacts, pdbs: readonly Pdb[]): ApplicationKeyFn {
   const replicas = facts.pods.filter(isReplica);
   const services = facts.services
     .filter(({ selector }) => selector.size > 0)
     .map(({ namespace, selector }) => ({ namespace, selector: { labels: selector, requirements: [] } }));
-  const dcPods = replicas.filter(({ config }) => config !== "");
+  const deploymentConfigPods = replicas.filter(({ config }) => config !== "");
   const groups = [
-    ...groupBy(dcPods, ({ namespace, config }) => `${namespace}/${config}`).values(),
+    ...groupBy(deploymentConfigPods, ({ namespace, config }) => `${namespace}/${config}`).values(),
     ...[...services, ...pdbs].map(indexPodsByLabel(replicas)),
   ];
   // Merge the controllers of each group with a union-find structure.
@@ -64,36 +64,36 @@ function groupApplications(facts: CapacityFacts, pdbs: readonly Pdb[]): Applicat
     return root;
   };
   for (const pods of groups) {
-    const [root = "", ...others] = new Set(pods.map((pod) => rootOf(controllerKey(pod))));
-    for (const other of others) parents.set(other, root);
+    const [root = "", ...otherRoots] = new Set(pods.map((pod) => rootOf(controllerKey(pod))));
+    for (const otherRoot of otherRoots) parents.set(otherRoot, root);
   }
   return (pod) => rootOf(controllerKey(pod));
 }
 
 /** Returns a function that finds a selector's pods. It uses an index, as a namespace may have thousands of Services. */
-function indexPodsByLabel(pods: readonly CapacityPod[]): (by: Pick<Pdb, "namespace" | "selector">) => CapacityPod[] {
+function indexPodsByLabel(pods: readonly CapacityPod[]): (query: Pick<Pdb, "namespace" | "selector">) => CapacityPod[] {
   const entries = pods.flatMap((pod) =>
     [[], ...pod.labels].map((label) => ({ pod, key: [pod.namespace, ...label].join("\0") })),
   );
   const index = groupBy(entries, ({ key }) => key);
-  return (by) => {
-    const [shortestList = []] = [[], ...(by.selector?.labels ?? [])]
-      .map((label) => index.get([by.namespace, ...label].join("\0")) ?? [])
+  return (query) => {
+    const [shortestList = []] = [[], ...(query.selector?.labels ?? [])]
+      .map((label) => index.get([query.namespace, ...label].join("\0")) ?? [])
       .sort((a, b) => a.length - b.length);
-    return shortestList.map(({ pod }) => pod).filter((pod) => selectsPod(by, pod, pod.labels));
+    return shortestList.map(({ pod }) => pod).filter((pod) => selectsPod(query, pod, pod.labels));
   };
 }
 
 /** Returns the controllers whose pod template sets `nodeName` to this Node. Their evicted pods come straight back. */
 export function pinnedControllers(name: string, { cluster, room }: World): string[] {
-  const pinned = new Set((ifKnown(room)?.pods ?? []).filter((pod) => pod.pinned).map(controllerKey));
-  return [...new Set((ifReachable(cluster)?.pods[name] ?? []).map(controllerKey))].filter((key) => pinned.has(key));
+  const pinnedKeys = new Set((ifKnown(room)?.pods ?? []).filter((pod) => pod.pinned).map(controllerKey));
+  return [...new Set((ifReachable(cluster)?.pods[name] ?? []).map(controllerKey))].filter((key) => pinnedKeys.has(key));
 }
 
 export function podsToMove(name: string, world: World): PodFacts[] {
-  const pinned = pinnedControllers(name, world);
+  const pinnedKeys = pinnedControllers(name, world);
   const pods = ifReachable(world.cluster)?.pods[name] ?? [];
-  return pods.filter((pod) => mustMove(pod, pinned));
+  return pods.filter((pod) => mustMove(pod, pinnedKeys));
 }
 
 /**
@@ -108,30 +108,30 @@ export function planAwaitedPods(
   const facts = ifKnown(world.room);
   if (facts === undefined) return new Map();
   const applicationOf = findApplications(world);
-  const unplaced = new Set(predictRescheduling(facts, change).unplaced.map(({ pod }) => pod));
-  const pods = facts.pods.filter((pod) => isReplica(pod) && !pod.ending && !unplaced.has(pod));
-  const starting = new Set(findStartingPods(pods, world, change));
-  const readyOrStarting = pods.filter((pod) => pod.ready || starting.has(pod));
-  const podsByController = groupBy(readyOrStarting, controllerKey);
-  const evicted = new Map<string, Map<string, AwaitedController>>();
-  const addEvicted = (pod: ControlledPod): void => {
+  const unplacedPods = new Set(predictRescheduling(facts, change).unplacedPods.map(({ pod }) => pod));
+  const pods = facts.pods.filter((pod) => isReplica(pod) && !pod.ending && !unplacedPods.has(pod));
+  const startingPods = new Set(findStartingPods(pods, world, change));
+  const countedPods = pods.filter((pod) => pod.ready || startingPods.has(pod));
+  const podsByController = groupBy(countedPods, controllerKey);
+  const evictedByApp = new Map<string, Map<string, AwaitedController>>();
+  const recordEviction = (pod: ControlledPod): void => {
     const { namespace, owner, controller } = pod;
     const [application, key] = [applicationOf(pod), controllerKey(pod)];
     const ready = podsByController.get(key)?.length ?? 0;
-    const controllers = evicted.get(application) ?? new Map<string, AwaitedController>();
-    if (ready > 0) evicted.set(application, controllers.set(key, { namespace, owner, controller, ready }));
+    const controllers = evictedByApp.get(application) ?? new Map<string, AwaitedController>();
+    if (ready > 0) evictedByApp.set(application, controllers.set(key, { namespace, owner, controller, ready }));
   };
-  for (const pod of starting) addEvicted(pod);
+  for (const pod of startingPods) recordEviction(pod);
   return new Map(
     hosts.map((name) => {
       const hostPods = (ifReachable(world.cluster)?.pods[name] ?? []).filter(
         (pod) => isEvictable(pod) && isReplica(pod),
       );
-      const awaited = [...new Set(hostPods.map(applicationOf))].flatMap((key) => [
-        ...(evicted.get(key)?.values() ?? []),
+      const awaitedControllers = [...new Set(hostPods.map(applicationOf))].flatMap((key) => [
+        ...(evictedByApp.get(key)?.values() ?? []),
       ]);
-      for (const pod of hostPods) addEvicted(pod);
-      return [name, awaited];
+      for (const pod of hostPods) recordEviction(pod);
+      return [name, awaitedControllers];
     }),
   );
 }
@@ -149,16 +149,16 @@ function findStartingPods(pods: readonly CapacityPod[], { cluster, hosts }: Worl
 
 /** Finds applications that already have an unready pod and would also lose a ready pod. Returns both pods for each. */
 export function findDegradedApplications(
-  moving: readonly CapacityPod[],
+  movingPods: readonly CapacityPod[],
   world: World,
 ): { down: CapacityPod; evicted: CapacityPod }[] {
   const applicationOf = findApplications(world);
-  const readyReplicas = moving.filter((pod) => pod.ready && isReplica(pod));
-  const evicted = groupBy(readyReplicas, applicationOf);
-  const notReady = (ifKnown(world.room)?.pods ?? []).filter((pod) => isReplica(pod) && !pod.ready && !pod.ending);
-  return [...groupBy(notReady, applicationOf)].flatMap(([application, [down]]) => {
-    const [pod] = evicted.get(application) ?? [];
-    return pod === undefined ? [] : [{ down, evicted: pod }];
+  const readyReplicas = movingPods.filter((pod) => pod.ready && isReplica(pod));
+  const replicasByApp = groupBy(readyReplicas, applicationOf);
+  const unreadyPods = (ifKnown(world.room)?.pods ?? []).filter((pod) => isReplica(pod) && !pod.ready && !pod.ending);
+  return [...groupBy(unreadyPods, applicationOf)].flatMap(([application, [unreadyPod]]) => {
+    const [pod] = replicasByApp.get(application) ?? [];
+    return pod === undefined ? [] : [{ down: unreadyPod, evicted: pod }];
   });
 }
 
@@ -182,9 +182,11 @@ export function nodesToDrain(world: World, change: Change): NodeToDrain[] {
     if (unschedulable && podsToMove(name, world).length === 0) return [];
     const dryRun = pdbFacts && dryRunDrain(name, pods, pdbFacts);
     // Pods whose PDBs are unknown are assumed to share a PDB.
-    const pdbNames = pods.flatMap((_pod, at) => dryRun?.moves[at]?.budgets?.map(namespacedName) ?? ["unknown"]);
+    const pdbNames = pods.flatMap((_pod, index) => dryRun?.moves[index]?.budgets?.map(namespacedName) ?? ["unknown"]);
     const podGroups = new Set([...pdbNames, ...pods.filter(isReplica).map(applicationOf)]);
-    return [{ name, isSchedulable: !unschedulable, pods, podGroups, isBlocked: (dryRun?.blocking.length ?? 0) > 0 }];
+    return [
+      { name, isSchedulable: !unschedulable, pods, podGroups, isBlocked: (dryRun?.blockingPdbs.length ?? 0) > 0 },
+    ];
   });
   return candidates.toSorted((a, b) => Number(a.isBlocked) - Number(b.isBlocked));
 }

@@ -24,7 +24,7 @@ export interface Scaling {
 export interface ReschedulingResult extends Placement {
   readonly scalings: readonly Scaling[];
   /** The pods that fit on no host and are not removed by a scale-down. */
-  readonly pending: readonly UnplacedPod[];
+  readonly pendingPods: readonly UnplacedPod[];
 }
 
 /** Recognizes the pods of a router that was created with `oc adm router`, as openshift-ansible does. */
@@ -61,11 +61,11 @@ const predictionCache = new WeakMap<CapacityFacts, { readonly who: string; reado
 export function predictRescheduling(facts: CapacityFacts, change: Change): ReschedulingResult {
   const nonMasters = leavingNodeNames(change).map((name) => nodeNameOf(name, change));
   const leavingNames = nodesBeingRemoved(change);
-  const who = JSON.stringify([nonMasters, [...leavingNames]]);
-  const cached = predictionCache.get(facts);
-  if (cached?.who === who) return cached.result;
+  const cacheKey = JSON.stringify([nonMasters, [...leavingNames]]);
+  const cacheEntry = predictionCache.get(facts);
+  if (cacheEntry?.who === cacheKey) return cacheEntry.result;
   const result = placeAndScale(facts, new Set(nonMasters), leavingNames);
-  predictionCache.set(facts, { who, result });
+  predictionCache.set(facts, { who: cacheKey, result });
   return result;
 }
 
@@ -76,7 +76,7 @@ export function predictRescheduling(facts: CapacityFacts, change: Change): Resch
 function placeAndScale(
   facts: CapacityFacts,
   nonMasters: ReadonlySet<string>,
-  leaving: ReadonlySet<string>,
+  leavingNames: ReadonlySet<string>,
 ): ReschedulingResult {
   const leavingNodes = facts.nodes.filter(({ name }) => nonMasters.has(name));
   const scalablePods = new Set(
@@ -84,15 +84,19 @@ function placeAndScale(
       (pod) => !pod.ending && infraWorkloadOf(pod) && leavingNodes.some((node) => matchesNodeLabels(pod, node)),
     ),
   );
-  const placement = placePods(facts, leaving, (pod) => scalablePods.has(pod));
+  const placement = placePods(facts, leavingNames, (pod) => scalablePods.has(pod));
   const keyOf = (pod: CapacityPod): string => workloadKey(infraWorkloadOf(pod));
-  const unplaced = placement.unplaced.filter(({ pod }) => scalablePods.has(pod));
-  const scalings = [...groupBy(unplaced, ({ pod }) => keyOf(pod))].flatMap(([key, pods]): Scaling[] => {
+  const unplacedPods = placement.unplacedPods.filter(({ pod }) => scalablePods.has(pod));
+  const scalings = [...groupBy(unplacedPods, ({ pod }) => keyOf(pod))].flatMap(([key, pods]): Scaling[] => {
     const [{ pod, why }] = pods;
     const workload = infraWorkloadOf(pod);
     const replicas = facts.pods.filter((other) => !other.ending && keyOf(other) === key).length;
     return workload === undefined ? [] : [{ workload, from: replicas, to: replicas - pods.length, why }];
   });
-  const scaledKeys = new Set(scalings.filter(({ to }) => to > 0).map(({ workload }) => workloadKey(workload)));
-  return { ...placement, scalings, pending: placement.unplaced.filter(({ pod }) => !scaledKeys.has(keyOf(pod))) };
+  const scaledWorkloads = new Set(scalings.filter(({ to }) => to > 0).map(({ workload }) => workloadKey(workload)));
+  return {
+    ...placement,
+    scalings,
+    pendingPods: placement.unplacedPods.filter(({ pod }) => !scaledWorkloads.has(keyOf(pod))),
+  };
 }

@@ -12,8 +12,8 @@ export const hasPodTerminated = ({ phase }: PodFacts): boolean => phase === "Suc
 export const isEvictable = (pod: PodFacts): boolean => !staysOnNode(pod) && !hasPodTerminated(pod);
 
 /** Checks whether a drain must remove the pod. Pods are exempt if their controller pins them with `nodeName`. */
-export const mustMove = (pod: PodFacts, pinned: readonly string[]): boolean =>
-  isEvictable(pod) && !pinned.includes(controllerKey(pod));
+export const mustMove = (pod: PodFacts, pinnedKeys: readonly string[]): boolean =>
+  isEvictable(pod) && !pinnedKeys.includes(controllerKey(pod));
 
 /** Checks whether the pod has terminated and would be deleted by a drain. */
 export const isFinished = (pod: PodFacts): boolean => !staysOnNode(pod) && hasPodTerminated(pod);
@@ -27,9 +27,9 @@ export function blockingFinishedPods(
   pods: readonly PodFacts[],
   facts: PdbFacts | Unknown | undefined,
 ): readonly PodFacts[] {
-  const finished = pods.filter(isFinished);
-  if (facts === undefined || "unknown" in facts) return finished;
-  return finished.filter((pod) => pod.localData || pdbsForPod(node, pod, facts)?.length !== 0);
+  const finishedPods = pods.filter(isFinished);
+  if (facts === undefined || "unknown" in facts) return finishedPods;
+  return finishedPods.filter((pod) => pod.localData || pdbsForPod(node, pod, facts)?.length !== 0);
 }
 
 /** Checks for a succeeded pod of an unfinished Job. If such a pod is deleted, the Job repeats the pod's work. */
@@ -64,11 +64,11 @@ export interface PdbWithPods {
 export interface DrainDryRun {
   readonly moves: readonly MovingPod[];
   /** Pods that several PDBs select. The eviction API always refuses to evict such pods. */
-  readonly withManyPdbs: readonly MovingPod[];
+  readonly multiPdbPods: readonly MovingPod[];
   /** PDBs that currently allow no disruption. */
-  readonly blocking: readonly PdbWithPods[];
+  readonly blockingPdbs: readonly PdbWithPods[];
   /** PDBs that allow some disruptions, but fewer than the number of pods to evict. */
-  readonly slow: readonly PdbWithPods[];
+  readonly slowPdbs: readonly PdbWithPods[];
 }
 
 /** Predicts which pods a drain evicts, and which PDBs block or slow the drain. `pods` must be all pods on the Node. */
@@ -86,9 +86,11 @@ export function dryRunDrain(node: string, pods: readonly PodFacts[], facts: PdbF
     .filter((entry) => entry.pods.length > 0);
   return {
     moves,
-    withManyPdbs: moves.filter(({ budgets = [] }) => budgets.length > 1),
-    blocking: affectedPdbs.filter(({ budget: pdb }) => pdb.allowed === 0),
-    slow: affectedPdbs.filter(({ budget: pdb, pods: selected }) => pdb.allowed > 0 && pdb.allowed < selected.length),
+    multiPdbPods: moves.filter(({ budgets = [] }) => budgets.length > 1),
+    blockingPdbs: affectedPdbs.filter(({ budget: pdb }) => pdb.allowed === 0),
+    slowPdbs: affectedPdbs.filter(
+      ({ budget: pdb, pods: selected }) => pdb.allowed > 0 && pdb.allowed < selected.length,
+    ),
   };
 }
 
@@ -98,7 +100,7 @@ export const namespacedName = ({ namespace, name }: { readonly namespace: string
   return escapeControls(fullName.length > 300 ? `${fullName.slice(0, 300)}…` : fullName);
 };
 
-export const listFirstFive = (all: readonly string[]): string => truncatedList(all, 5);
+export const listFirstFive = (items: readonly string[]): string => truncatedList(items, 5);
 
 /** Formats a PDB as `demo/web (minAvailable 2) allows 0 disruptions: 2 of 2 pods are healthy, 2 have to be`. */
 export function describePdb(pdb: Pdb): string {

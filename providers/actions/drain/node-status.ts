@@ -20,9 +20,9 @@ export function nodeServiceStatus(world: World, change: Change, node: string): N
   // Skip the load balancers for a plain (non-master) node, since most such nodes were never in a pool.
   const balancers = isLeavingNode(node, change) ? {} : change.settings.loadBalancers;
   for (const [balancer, { kind }] of Object.entries(balancers)) {
-    const lines = kind === "command" ? 0 : countServerLines(world, change, balancer, node);
-    if (lines === undefined) unanswered.push(balancer);
-    else if (lines === 0) out.push(balancer);
+    const lineCount = kind === "command" ? 0 : countServerLines(world, change, balancer, node);
+    if (lineCount === undefined) unanswered.push(balancer);
+    else if (lineCount === 0) out.push(balancer);
   }
   const nodes = isReachable(world.cluster) ? world.cluster.nodes : [];
   return { out, unanswered, unschedulable: nodes.some(({ name, unschedulable }) => name === node && unschedulable) };
@@ -47,6 +47,6 @@ export function describeNodeStatus({ out, unanswered, unschedulable }: NodeServi
     ...(unschedulable ? ["unschedulable"] : []),
   ].join(" and ");
   if (unanswered.length === 0) return text;
-  const unknown = `whether ${unanswered.join(", ")} has it could not be asked`;
-  return text === "" ? unknown : `${text} (${unknown})`;
+  const unknownText = `whether ${unanswered.join(", ")} has it could not be asked`;
+  return text === "" ? unknownText : `${text} (${unknownText})`;
 }

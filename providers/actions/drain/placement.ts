@@ -13,10 +13,10 @@ export interface UnplacedPod {
 
 export interface Placement {
   /** The pods that have to be scheduled on a remaining host. */
-  readonly moving: readonly CapacityPod[];
-  readonly unplaced: readonly UnplacedPod[];
+  readonly movingPods: readonly CapacityPod[];
+  readonly unplacedPods: readonly UnplacedPod[];
   /** The free CPU and memory of the remaining hosts that can run evicted pods, and the number of these hosts. */
-  readonly free: ResourceAmounts & { readonly hosts: number };
+  readonly freeCapacity: ResourceAmounts & { readonly hosts: number };
   /** The fraction of the usable hosts' memory that pods request, before and after the leaving hosts are removed. */
   readonly memoryShare: readonly [now: number, afterwards: number];
 }
@@ -35,58 +35,60 @@ const cpuTolerance = 1e-6;
 
 /** @param hasPriority selects the pods to place first, including those that are already pending */
 export function placePods(
-  { nodes, pods: all, volumes }: CapacityFacts,
+  { nodes, pods: allPods, volumes }: CapacityFacts,
   leaving: ReadonlySet<string>,
   hasPriority: (pod: CapacityPod) => boolean,
 ): Placement {
-  const pods = all.filter(({ ending }) => !ending);
+  const pods = allPods.filter(({ ending }) => !ending);
   const podsByNode = groupBy(pods, ({ node }) => node);
-  const moving = pods.filter((pod) => (leaving.has(pod.node) ? isRecreated(pod) : pod.node === "" && hasPriority(pod)));
+  const movingPods = pods.filter((pod) =>
+    leaving.has(pod.node) ? isRecreated(pod) : pod.node === "" && hasPriority(pod),
+  );
   const hosts = nodes
-    .filter(({ name, takesPods }) => takesPods && !leaving.has(name))
+    .filter(({ name, canRunPods }) => canRunPods && !leaving.has(name))
     .map((node) => candidateHost(node, podsByNode.get(node.name) ?? []));
   const usableHosts = hosts.filter(({ node }) =>
-    moving.some((pod) => matchesNodeLabels(pod, node) && toleratesTaints(pod, node)),
+    movingPods.some((pod) => matchesNodeLabels(pod, node) && toleratesTaints(pod, node)),
   );
   const totalFree = (what: keyof ResourceAmounts): number => sumOf(usableHosts, (host) => Math.max(0, host[what]));
-  const free = { hosts: usableHosts.length, cpu: totalFree("cpu"), memory: totalFree("memory") };
-  const staying = usableHosts.map(({ node }) => node);
-  const memoryFraction = (onNodes: readonly CapacityNode[], extraPods: readonly CapacityPod[]): number => {
-    const countedPods = [...onNodes.flatMap(({ name }) => podsByNode.get(name) ?? []), ...extraPods];
-    const allocatable = sumOf(onNodes, ({ offers }) => offers.memory);
-    return sumOf(countedPods, ({ asks }) => asks.memory) / Math.max(1, allocatable);
+  const freeCapacity = { hosts: usableHosts.length, cpu: totalFree("cpu"), memory: totalFree("memory") };
+  const usableNodes = usableHosts.map(({ node }) => node);
+  const memoryFraction = (countedNodes: readonly CapacityNode[], extraPods: readonly CapacityPod[]): number => {
+    const countedPods = [...countedNodes.flatMap(({ name }) => podsByNode.get(name) ?? []), ...extraPods];
+    const allocatableMemory = sumOf(countedNodes, ({ allocatable }) => allocatable.memory);
+    return sumOf(countedPods, ({ asks }) => asks.memory) / Math.max(1, allocatableMemory);
   };
 
-  const placed = new PlacedPods(moving);
+  const placedPods = new PlacedPods(movingPods);
   for (const node of nodes)
-    if (!leaving.has(node.name)) for (const pod of podsByNode.get(node.name) ?? []) placed.add(pod, node);
-  const sortedPods = moving.toSorted(
+    if (!leaving.has(node.name)) for (const pod of podsByNode.get(node.name) ?? []) placedPods.add(pod, node);
+  const sortedPods = movingPods.toSorted(
     (a, b) => Number(hasPriority(b)) - Number(hasPriority(a)) || b.asks.memory - a.asks.memory,
   );
   const affinityByClaim = new Map(volumes.map(({ claim, affinity }) => [claim, affinity]));
-  const unplaced = sortedPods.flatMap((pod): UnplacedPod[] => {
+  const unplacedPods = sortedPods.flatMap((pod): UnplacedPod[] => {
     const volumeTerms = pod.volumes.claims.map(({ name }) => affinityByClaim.get(name) ?? []);
     const host = pod.pinned
       ? "its template ties it to its host by nodeName"
-      : chooseHost(pod, volumeTerms, hosts, placed);
+      : chooseHost(pod, volumeTerms, hosts, placedPods);
     if (typeof host === "string") return [{ pod, why: host }];
     assignPod(host, pod);
-    placed.add(pod, host.node);
+    placedPods.add(pod, host.node);
     return [];
   });
   const leavingNodes = nodes.filter(({ name }) => leaving.has(name));
   return {
-    moving,
-    unplaced,
-    free,
-    memoryShare: [memoryFraction([...staying, ...leavingNodes], []), memoryFraction(staying, moving)],
+    movingPods,
+    unplacedPods,
+    freeCapacity,
+    memoryShare: [memoryFraction([...usableNodes, ...leavingNodes], []), memoryFraction(usableNodes, movingPods)],
   };
 }
 
 const isRecreated = (pod: CapacityPod): boolean => pod.owner !== "" && !staysOnNode(pod);
 
 function candidateHost(node: CapacityNode, pods: readonly CapacityPod[]): CandidateHost {
-  const host = { node, ports: new Set<string>(), ...node.offers };
+  const host = { node, ports: new Set<string>(), ...node.allocatable };
   for (const pod of pods) assignPod(host, pod);
   return host;
 }
@@ -103,16 +105,16 @@ function chooseHost(
   pod: CapacityPod,
   volumeTerms: readonly NodeAffinity[],
   hosts: readonly CandidateHost[],
-  placed: PlacedPods,
+  placedPods: PlacedPods,
 ): CandidateHost | string {
   const { cpu, memory } = pod.asks;
-  const takenByTerm = pod.apart.map((term) => ({ by: term.by, values: placed.takenDomains(pod.namespace, term) }));
+  const takenDomains = pod.apart.map((term) => ({ by: term.by, values: placedPods.takenDomains(pod.namespace, term) }));
   const meetsAntiAffinity = ({ node }: CandidateHost): boolean =>
-    takenByTerm.every(({ by, values }) => !node.labels.has(by) || !values.has(node.labels.get(by) ?? ""));
-  const wanted = [...pod.selector].map((label) => label.join("=")).join(", ");
+    takenDomains.every(({ by, values }) => !node.labels.has(by) || !values.has(node.labels.get(by) ?? ""));
+  const wantedLabels = [...pod.selector].map((label) => label.join("=")).join(", ");
   const rules: readonly (readonly [why: string, fits: (host: CandidateHost) => boolean])[] = [
     ["no host that stays is Ready and schedulable", () => true],
-    [`no host that stays has ${wanted}`, ({ node }) => hasLabels(node, pod.selector)],
+    [`no host that stays has ${wantedLabels}`, ({ node }) => hasLabels(node, pod.selector)],
     ["no host that stays meets its node affinity", ({ node }) => matchesNodeLabels(pod, node)],
     [
       "no host that stays meets the node affinity of its volume",
@@ -133,11 +135,11 @@ function chooseHost(
     candidates = candidates.filter(fits);
     if (candidates.length === 0) return reason;
   }
-  return candidates.reduce((best, host) => (host.memory > best.memory ? host : best));
+  return candidates.reduce((bestHost, host) => (host.memory > bestHost.memory ? host : bestHost));
 }
 
-const hasLabels = ({ labels }: CapacityNode, wanted: Labels): boolean =>
-  [...wanted].every(([key, value]) => labels.get(key) === value);
+const hasLabels = ({ labels }: CapacityNode, wantedLabels: Labels): boolean =>
+  [...wantedLabels].every(([key, value]) => labels.get(key) === value);
 
 /** Checks whether the pod's node selector and node affinity allow this Node. */
 export const matchesNodeLabels = ({ selector, nodeAffinity }: CapacityPod, node: CapacityNode): boolean =>

@@ -18,7 +18,7 @@ import {
   runEtcdctl,
 } from "./apply-view.ts";
 
-const electionSeconds = 60;
+const electionTimeoutSeconds = 60;
 
 /** Transfers leadership to a healthy remaining member. If etcdctl lacks `move-leader`, stops the leader gracefully. */
 export const moveLeader = (context: StepContext, step: Step<"move-leader">): Promise<void> =>
@@ -29,7 +29,7 @@ export async function transferLeadership(context: StepContext, host: string, mem
   await pollUntilDone(
     context,
     `another member than ${member} leads etcd`,
-    electionSeconds,
+    electionTimeoutSeconds,
     async () => {
       const views = await queryStayingMembers(context);
       const leader = agreedLeader(views);
@@ -61,7 +61,7 @@ export const waitForStepDown = (context: StepContext, member: string): Promise<v
 
 /** Waits for a new etcd leader. Throws if the election times out, unless the time `giveUpAt` is reached first. */
 async function waitForOtherLeader(context: StepContext, member: string, giveUpAt = Infinity): Promise<void> {
-  await pollUntilDone(context, `another member than ${member} leads etcd`, electionSeconds, async () => {
+  await pollUntilDone(context, `another member than ${member} leads etcd`, electionTimeoutSeconds, async () => {
     const { leader, seen } = await queryLeader(context);
     return (leader !== noLeader && leader !== member) || Date.now() >= giveUpAt ? { done: true } : { seen };
   });
@@ -69,9 +69,9 @@ async function waitForOtherLeader(context: StepContext, member: string, giveUpAt
 
 const healthyViews = (views: readonly MemberView[]): MemberView[] => views.filter(({ etcd }) => etcd?.healthy === true);
 
-function chooseNextLeader(views: readonly MemberView[], preferred: string): string | undefined {
+function chooseNextLeader(views: readonly MemberView[], preferredId: string): string | undefined {
   const ids = healthyViews(views).flatMap(({ etcd }) => etcd?.status?.memberId ?? []);
-  return ids.includes(preferred) ? preferred : ids[0];
+  return ids.includes(preferredId) ? preferredId : ids[0];
 }
 
 /** Runs `etcdctl move-leader`. Returns its output, or "no answer" if the remote command failed. */
@@ -96,8 +96,8 @@ export async function stopLeader(context: StepContext, step: Step<"stop-leader">
     async () => {
       const { refusals: current, isPermanent, members } = await recheckRemoval(context, host);
       const healthyOthers = quorumState(members.filter(({ id }) => id !== member)).healthy;
-      const { members: voters, quorum: needed } = quorumState(members);
-      const quorumMessage = `without it ${healthyOthers} of ${voters} members are healthy, and a quorum needs ${needed}`;
+      const { members: memberCount, quorum: needed } = quorumState(members);
+      const quorumMessage = `without it ${healthyOthers} of ${memberCount} members are healthy, and a quorum needs ${needed}`;
       const allRefusals =
         current.length === 0 && healthyOthers < needed ? [new Refusal("quorum-lost", quorumMessage)] : current;
       return allRefusals.length === 0 || isPermanent || Date.now() >= giveUpAt

@@ -9,7 +9,7 @@ import { etcdRefusals } from "./health.ts";
 /** Seconds to wait for a temporary fault to clear. etcd reports `unhealthy cluster` for about 5 s after any restart. */
 export const etcdRetrySeconds = 90;
 
-export const backoffSeconds = (tries: number): number => Math.min(2 ** tries, 16);
+export const backoffSeconds = (attempt: number): number => Math.min(2 ** attempt, 16);
 
 export interface RemovalCheck {
   readonly refusals: readonly Refusal[];
@@ -17,11 +17,11 @@ export interface RemovalCheck {
   readonly isPermanent: boolean;
   /** The etcd members, as listed by the first healthy remaining member. Empty if no remaining member is healthy. */
   readonly members: readonly ObservedMember[];
-  readonly reachable: boolean;
+  readonly isHostReachable: boolean;
 }
 
 /** Checks that removing the etcd member is still safe, with fresh facts from every master and etcd host. */
-export async function recheckRemoval({ session, change: wanted }: StepContext, leaving: string): Promise<RemovalCheck> {
+export async function recheckRemoval({ session, change: wanted }: StepContext, host: string): Promise<RemovalCheck> {
   session.forget("members");
   const { world, change } = await session.collectFacts(wanted, new Set(), ["survey"]);
   const etcdView = stayingEtcd(world, change);
@@ -29,9 +29,9 @@ export async function recheckRemoval({ session, change: wanted }: StepContext, l
   const alarms = Object.values(world.hosts).flatMap((facts) => (isReachable(facts) ? (facts.etcd?.alarms ?? []) : []));
   return {
     // This also checks the planned order of removals. If a member has died since, another order may be safer.
-    refusals: etcdRefusals(world, change, [leaving]),
+    refusals: etcdRefusals(world, change, [host]),
     isPermanent: alarms.length > 0,
     members,
-    reachable: isReachable(world.hosts[leaving]),
+    isHostReachable: isReachable(world.hosts[host]),
   };
 }

@@ -37,9 +37,9 @@ export const queryStayingMembers = (context: StepContext): Promise<MemberView[]>
   Promise.all(Object.keys(stayingAs(context.change, "etcd")).map((host) => queryMember(context, host)));
 
 /** Lists etcd's member ids, trying `firstHost` and then the other remaining hosts. Undefined if no host responds. */
-export async function listMemberIds(context: StepContext, first: string): Promise<string[] | undefined> {
-  const others = Object.keys(stayingAs(context.change, "etcd")).filter((host) => host !== first);
-  for (const host of [first, ...others]) {
+export async function listMemberIds(context: StepContext, firstHost: string): Promise<string[] | undefined> {
+  const otherHosts = Object.keys(stayingAs(context.change, "etcd")).filter((host) => host !== firstHost);
+  for (const host of [firstHost, ...otherHosts]) {
     const { etcd } = await queryMember(context, host);
     if (etcd !== undefined) return etcd.members.map(({ id }) => id);
   }
@@ -78,8 +78,8 @@ export async function queryLeader(context: StepContext): Promise<{ leader: strin
       : { leader: noLeader, seen: `${host}: ${answer.unreachable}` };
   });
   const results = await Promise.all(queries);
-  const [first = noLeader, ...others] = new Set(results.map(({ leader }) => leader));
-  return { leader: others.length === 0 ? first : noLeader, seen: results.map(({ seen }) => seen).join("; ") };
+  const [firstHost = noLeader, ...otherHosts] = new Set(results.map(({ leader }) => leader));
+  return { leader: otherHosts.length === 0 ? firstHost : noLeader, seen: results.map(({ seen }) => seen).join("; ") };
 }
 
 /** Runs etcdctl (v3) against the host's own member. Ignores the exit status, which `master-exec` does not pass on. */

@@ -33,8 +33,8 @@ export const retryableEtcdErrors =
 export async function removeMember(context: StepContext, step: Step<"remove-member">): Promise<void> {
   const deadline = Date.now() + etcdRetrySeconds * 1000;
   let memberIds: string[] = [];
-  let triedTransfer = false;
-  let hasWaited = false;
+  let hasTriedTransfer = false;
+  let hasAwaitedStepDown = false;
   const refusals = await pollUntilDone(
     context,
     `etcd member ${step.member} removed`,
@@ -50,14 +50,14 @@ export async function removeMember(context: StepContext, step: Step<"remove-memb
           ? { done: check.refusals }
           : { seen: refusalTexts(check.refusals).join("; ") };
       const member = check.members.find(({ id }) => id === step.member);
-      if (member?.leader === true && !member.healthy && !hasWaited) {
-        hasWaited = true;
+      if (member?.leader === true && !member.healthy && !hasAwaitedStepDown) {
+        hasAwaitedStepDown = true;
         await waitForStepDown(context, step.member);
         return { seen: "it led, and did not serve any more" };
       }
       // The member may have been elected leader since the plan was made.
-      if (member?.leader === true && member.healthy && check.reachable && !triedTransfer) {
-        triedTransfer = true;
+      if (member?.leader === true && member.healthy && check.isHostReachable && !hasTriedTransfer) {
+        hasTriedTransfer = true;
         await transferLeadership(context, step.of, step.member);
         return { seen: "it led, and was asked to hand over" };
       }
@@ -82,7 +82,7 @@ export async function removeMember(context: StepContext, step: Step<"remove-memb
       refusals,
       `refused, etcd member ${step.member} of ${step.of} was not removed; seen just before: `,
     );
-  await waitUntilSettled(context, memberIds);
+  await waitForStableEtcd(context, memberIds);
 }
 
 /** Runs `etcdctl member` with these arguments. Returns its output, or "no answer" if the response was lost. */
@@ -105,8 +105,8 @@ export async function requestMemberChange(
 }
 
 /** Waits until all etcd members are healthy, list exactly `memberIds` and agree on a leader, in two checks 2 s apart. */
-export async function waitUntilSettled(context: StepContext, memberIds: readonly string[]): Promise<void> {
-  let successes = 0;
+export async function waitForStableEtcd(context: StepContext, memberIds: readonly string[]): Promise<void> {
+  let healthyChecks = 0;
   await pollUntilDone(
     context,
     `every surviving etcd member is healthy and lists ${memberIds.length} members, twice`,
@@ -117,8 +117,8 @@ export async function waitUntilSettled(context: StepContext, memberIds: readonly
       const leader = agreedLeader(views);
       if (problems.length === 0 && (leader === undefined || !memberIds.includes(leader)))
         problems.push(`they do not agree on a leader that stays (${leader ?? "none"})`);
-      successes = problems.length === 0 ? successes + 1 : 0;
-      return successes >= 2 ? { done: true } : { seen: problems.join("; ") || "healthy once" };
+      healthyChecks = problems.length === 0 ? healthyChecks + 1 : 0;
+      return healthyChecks >= 2 ? { done: true } : { seen: problems.join("; ") || "healthy once" };
     },
     2,
   );
@@ -152,8 +152,8 @@ export async function setAsideData(context: StepContext, step: Step<"set-aside-d
       throw new Refusal("member-kept", `etcd's data on ${host} stays: ${peer} still lists its member ${member.id}`);
   }
   await requireChangeAllowed(context);
-  const asidePath = `${masterPaths.etcdData}.removed-${context.session.run}`;
-  const script = renameEtcdDataScript({ from: masterPaths.etcdData, to: asidePath, manifest: etcdManifest });
+  const renamedPath = `${masterPaths.etcdData}.removed-${context.session.run}`;
+  const script = renameEtcdDataScript({ from: masterPaths.etcdData, to: renamedPath, manifest: etcdManifest });
   await remoteHostOf(context, host).run(script, { what: "setting etcd's data aside", deadline: 30 });
-  context.log(`${host}: etcd's data is ${asidePath} now`);
+  context.log(`${host}: etcd's data is ${renamedPath} now`);
 }

@@ -4,10 +4,10 @@ import {
   type MemberSurvey,
   type SurveyedMember,
   commonRevision,
-  membersAgree,
+  areMembersInSync,
   queryMembersScript,
-  withHashes,
-  withStatus,
+  addMemberHashes,
+  addMemberStatuses,
 } from "../../cluster/etcd/member-survey.ts";
 import type { FactSource } from "../../engine/lifecycle/fact-access.ts";
 import { leavingHostNames, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
@@ -33,13 +33,13 @@ export async function surveyMembers(session: FactSource, world: World, change: C
   // Try a second host if the first host could not reach all remaining etcd members.
   for (const [name, address] of healthyHosts.slice(0, 2)) {
     const survey = await session.driver.probes.members(session.host(name, address), members);
-    if ("members" in survey && coversStayingMembers(survey, change)) return { survey };
+    if ("members" in survey && hasAllStayingMembers(survey, change)) return { survey };
     if (bestSurvey === undefined || "unknown" in bestSurvey) bestSurvey = survey;
   }
   return bestSurvey === undefined ? {} : { survey: bestSurvey };
 }
 
-const coversStayingMembers = ({ members }: MemberSurvey, change: Change): boolean =>
+const hasAllStayingMembers = ({ members }: MemberSurvey, change: Change): boolean =>
   Object.entries(members).every(([name, { status }]) => status !== undefined || !staysAs(name, change, "etcd"));
 
 /** Queries all etcd members through one host, and retries until they agree or attempts run out. @throws RemoteError */
@@ -48,9 +48,9 @@ export async function surveyFromHost(
   members: Readonly<Record<string, MemberAddress>>,
   seconds = retrySeconds,
 ): Promise<MemberSurvey> {
-  for (let looks = 1; ; looks += 1) {
-    const survey = { ...(await surveyOnce(host, members)), through: host.name, looks };
-    if (looks === maxAttempts || membersAgree(survey)) return survey;
+  for (let attempts = 1; ; attempts += 1) {
+    const survey = { ...(await surveyOnce(host, members)), through: host.name, looks: attempts };
+    if (attempts === maxAttempts || areMembersInSync(survey)) return survey;
     await waitSeconds(seconds);
   }
 }
@@ -63,14 +63,14 @@ async function surveyOnce(
     const urls = Object.values(members).map(({ url }) => url);
     return (await host.ask(queryMembersScript(host.address, urls, revision), { what, deadline: 60, ok: "any" })).stdout;
   };
-  const members = withStatus(addresses, await query(addresses, "asking all etcd members for their status"));
+  const members = addMemberStatuses(addresses, await query(addresses, "asking all etcd members for their status"));
   const revision = commonRevision(members);
-  const withAnswer = Object.entries(members).filter(([, { status }]) => status !== undefined);
-  if (revision === "" || withAnswer.length === 0) return { revision: "", members };
-  const responding: Record<string, SurveyedMember> = Object.fromEntries(withAnswer);
-  const hashedMembers = withHashes(
-    responding,
-    await query(responding, "asking all etcd members for the hash of their data", revision),
+  const answeredEntries = Object.entries(members).filter(([, { status }]) => status !== undefined);
+  if (revision === "" || answeredEntries.length === 0) return { revision: "", members };
+  const respondingMembers: Record<string, SurveyedMember> = Object.fromEntries(answeredEntries);
+  const hashedMembers = addMemberHashes(
+    respondingMembers,
+    await query(respondingMembers, "asking all etcd members for the hash of their data", revision),
   );
   return { revision, members: { ...members, ...hashedMembers } };
 }

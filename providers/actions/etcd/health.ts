@@ -20,22 +20,22 @@ import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 /** A certificate causes a refusal if it expires within `minCertDays`, and a note if within `warnCertDays`. */
 const minCertDays = 7;
 const warnCertDays = 30;
-const daySeconds = 86_400;
+const secondsPerDay = 86_400;
 
 /** Checks etcd's health. It refuses only if a member is still to be removed, but always reports expiring certificates. */
 export const checkEtcdHealth: PreflightCheck = (world, change) => {
   const view = stayingEtcd(world, change);
-  const observed = view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));
-  const expiring = Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) =>
+  const members = view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));
+  const expiries = Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) =>
     findExpiringCerts(name, world.hosts[name], staysAs(name, change, "etcd")),
   );
-  const urgent = expiring.filter(({ days }) => days !== undefined && days < minCertDays);
-  const notUrgent = expiring.filter(({ days }) => days === undefined || days >= minCertDays).map(({ text }) => text);
-  if (observed?.some(({ name }) => isLeaving(name, change)) !== true)
-    return { notes: [...urgent.map(({ text }) => text), ...notUrgent] };
+  const urgentCerts = expiries.filter(({ days }) => days !== undefined && days < minCertDays);
+  const warnings = expiries.filter(({ days }) => days === undefined || days >= minCertDays).map(({ text }) => text);
+  if (members?.some(({ name }) => isLeaving(name, change)) !== true)
+    return { notes: [...urgentCerts.map(({ text }) => text), ...warnings] };
   const { survey } = world;
-  const refusals = urgent.map(certificateRefusal);
-  const notes = [...notUrgent, ...notePatchVersions(observed)];
+  const refusals = urgentCerts.map(certificateRefusal);
+  const notes = [...warnings, ...notePatchVersions(members)];
   if (survey === undefined) return { refusals, transient: [], notes, routine: [] };
   if (!hasSurveyResult(survey)) {
     const text = `how far the etcd members are, and whether they hold the same, could not be asked (${escapeControls(survey.unknown)}): run this again`;
@@ -54,13 +54,13 @@ export const checkEtcdHealth: PreflightCheck = (world, change) => {
  * Returns every reason not to remove a leaving host's etcd member now. `world` must include the members' revisions and
  * data hashes (`survey`). `plannedOrder` lists the leaving hosts in the order of the plan that is being applied.
  */
-export function etcdRefusals(world: World, change: Change, planned?: readonly string[]): Refusal[] {
+export function etcdRefusals(world: World, change: Change, plannedOrder?: readonly string[]): Refusal[] {
   const view = stayingEtcd(world, change);
   if (view === undefined) return [new Refusal("etcd-down", "no master that stays could say who the etcd members are")];
-  const matchRefusals = catchRefusals(() => observedMembers(world, change, view.etcd));
-  if (matchRefusals.length > 0) return matchRefusals;
+  const lookupRefusals = catchRefusals(() => observedMembers(world, change, view.etcd));
+  if (lookupRefusals.length > 0) return lookupRefusals;
   const members = observedMembers(world, change, view.etcd);
-  const { reasons } = decideRemovals({ ...memberRemovalInput(members, change), planned });
+  const { reasons } = decideRemovals({ ...memberRemovalInput(members, change), planned: plannedOrder });
   const { refusals = [], transient = [] } = checkEtcdHealth(world, change, undefined);
   return [...reasons, ...refusals, ...transient];
 }
@@ -110,12 +110,12 @@ function findExpiringCerts(
     return [
       unknownExpiry(`${name}: its clock could not be asked, so whether etcd's certificates have ended is not known`),
     ];
-  const unknownPaths = (hasMember ? etcdCertificatePaths : []).filter(
+  const unknownExpiryPaths = (hasMember ? etcdCertificatePaths : []).filter(
     (path) => certificates.find((certificate) => certificate.path === path)?.ends === undefined,
   );
   return [
     ...certificates.flatMap(({ path, ends }) => {
-      if (ends === undefined || ends - identity.time >= warnCertDays * daySeconds) return [];
+      if (ends === undefined || ends - identity.time >= warnCertDays * secondsPerDay) return [];
       const secondsLeft = ends - identity.time;
       const date = new Date(ends * 1000).toISOString().slice(0, 16);
       const expiry = secondsLeft <= 0 ? `expired on ${date}Z` : `expires on ${date}Z, in ${formatDays(secondsLeft)},`;
@@ -124,18 +124,18 @@ function findExpiringCerts(
           text: `${name}: ${path} ${expiry} by the clock of that host`,
           host: name,
           path,
-          days: secondsLeft / daySeconds,
+          days: secondsLeft / secondsPerDay,
         },
       ];
     }),
-    ...(unknownPaths.length > 0
-      ? [unknownExpiry(`${name}: when ${unknownPaths.join(", ")} ends could not be told`)]
+    ...(unknownExpiryPaths.length > 0
+      ? [unknownExpiry(`${name}: when ${unknownExpiryPaths.join(", ")} ends could not be told`)]
       : []),
   ];
 }
 
 function formatDays(seconds: number): string {
-  const days = Math.floor(seconds / daySeconds);
+  const days = Math.floor(seconds / secondsPerDay);
   return days === 0 ? "less than a day" : days === 1 ? "1 day" : `${days} days`;
 }
 
@@ -173,9 +173,9 @@ const respondingMembers = ({ members }: MemberSurvey) =>
 
 function noteMissingHashes(survey: MemberSurvey): string[] {
   const all = respondingMembers(survey);
-  const unhashed = all.filter(([, { hash }]) => hash === "none").map(([name]) => name);
-  if (unhashed.length === 0) return [];
-  const subject = unhashed.length === all.length ? "this etcd" : `the etcd of ${truncatedList(unhashed, 4)}`;
+  const unhashedHosts = all.filter(([, { hash }]) => hash === "none").map(([name]) => name);
+  if (unhashedHosts.length === 0) return [];
+  const subject = unhashedHosts.length === all.length ? "this etcd" : `the etcd of ${truncatedList(unhashedHosts, 4)}`;
   return [`${subject} has no hash of its data (it came with 3.3): that all members hold the same is not proved`];
 }
 
@@ -194,10 +194,10 @@ function noteUncomparedData(survey: MemberSurvey): string[] {
 }
 
 /** Reports etcd members that run different patch versions. Another check refuses different minor versions. */
-function notePatchVersions(observed: readonly ObservedMember[]): string[] {
-  const withVersion = observed.filter(({ version }) => version !== "");
-  if (hasMixedVersions(observed) || new Set(withVersion.map(({ version }) => version)).size <= 1) return [];
+function notePatchVersions(members: readonly ObservedMember[]): string[] {
+  const versionedMembers = members.filter(({ version }) => version !== "");
+  if (hasMixedVersions(members) || new Set(versionedMembers.map(({ version }) => version)).size <= 1) return [];
   return [
-    `the etcd members run different versions: ${withVersion.map(({ name, version }) => `${name} ${version}`).join(", ")}`,
+    `the etcd members run different versions: ${versionedMembers.map(({ name, version }) => `${name} ${version}`).join(", ")}`,
   ];
 }

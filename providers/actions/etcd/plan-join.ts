@@ -7,7 +7,7 @@ import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
 import { editOfHostFile, fileEditStep, requireMasterFacts } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Planner, World } from "../../engine/model/world.ts";
-import { type NamedMember, confForJoining } from "../../formats/etcd/conf.ts";
+import { type EtcdPeer, editConfForJoin } from "../../formats/etcd/conf.ts";
 import type { ListedMember } from "../../formats/etcd/etcdctl-output.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { FactsUnavailable } from "../../formats/text/refusal.ts";
@@ -16,7 +16,7 @@ import { etcdConfOf, disableEtcdSteps, setAsideDataStep } from "./plan.ts";
 declare module "../../engine/model/step.ts" {
   interface Steps {
     /** Starts the host's etcd pod, adds the host as a member if necessary, and waits until the member has caught up. */
-    "join-member": { readonly joining: NamedMember; readonly through: string };
+    "join-member": { readonly joining: EtcdPeer; readonly through: string };
   }
 }
 
@@ -28,8 +28,8 @@ export const planJoiningHosts: Planner = (world, change) => {
     const facts = requireMasterFacts(world, host);
     const member = memberOfHost(host, change, view.etcd.members);
     if (member?.started === true && facts.etcd?.healthy === true && facts.pods.includes(etcdPod.manifest)) return [];
-    const join = joinStep(host, joiningMember(host, world, change), view.host, member);
-    return member === undefined ? [...prepareJoinSteps(host, view.etcd.members, world), join] : [join];
+    const memberStep = joinStep(host, joiningMember(host, world, change), view.host, member);
+    return member === undefined ? [...prepareJoinSteps(host, view.etcd.members, world), memberStep] : [memberStep];
   });
 };
 
@@ -37,7 +37,7 @@ export const planJoiningHosts: Planner = (world, change) => {
 function prepareJoinSteps(host: string, members: readonly ListedMember[], world: World): Step[] {
   const facts = requireMasterFacts(world, host);
   const { file } = etcdConfOf(world, host);
-  const edit = editOfHostFile(host, file, (text) => confForJoining(text, members));
+  const edit = editOfHostFile(host, file, (text) => editConfForJoin(text, members));
   const title = "today's members in ETCD_INITIAL_CLUSTER, and ETCD_INITIAL_CLUSTER_STATE=existing";
   return [
     ...disableEtcdSteps(facts, host),
@@ -46,14 +46,14 @@ function prepareJoinSteps(host: string, members: readonly ListedMember[], world:
   ];
 }
 
-function joinStep(host: string, joining: NamedMember, through: string, member: ListedMember | undefined): Step {
+function joinStep(host: string, joining: EtcdPeer, through: string, member: ListedMember | undefined): Step {
   const peerUrls = joining.peerURLs.join();
   const startCommand = enableManifestCommand(etcdPod.manifest);
   const addCommands = member === undefined ? [sh`etcdctl member add ${joining.name} ${`--peer-urls=${peerUrls}`}`] : [];
-  const what =
+  const description =
     member === undefined
       ? `add its etcd member (${joining.name}, ${peerUrls}) through ${through}, judged anew right before, and start it`
       : `start its etcd member ${member.id}`;
-  const title = `${what}; then wait until it is as far as the others`;
+  const title = `${description}; then wait until it is as far as the others`;
   return { do: "join-member", host, joining, through, title, commands: [startCommand, ...addCommands] };
 }

@@ -16,9 +16,9 @@ import { afterReturn } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
 import { groupBy } from "../../formats/collections.ts";
-import type { EditedInventories, FirstOfGroup, LeavingIdentity } from "../../formats/inventory/edit.ts";
+import type { EditedInventories, GroupFirstHost, LeavingIdentity } from "../../formats/inventory/edit.ts";
 import { type Inventories, joinInventories, namesInInventory } from "../../formats/inventory/files.ts";
-import { ansibleHostIn, anyHostMatcher } from "../../formats/inventory/model/host-names.ts";
+import { ansibleHostValue, anyHostMatcher } from "../../formats/inventory/model/host-names.ts";
 import { noVarsFiles } from "../../formats/inventory/model/inventory.ts";
 import { type KeptGroup, formatGroups, nonEtcdGroups } from "../../formats/inventory/model/leave-group.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
@@ -36,11 +36,11 @@ export const leavingIdentities = (change: KnownHosts): LeavingIdentity[] =>
     const identity = identityOf(name, change);
     if (!leavesAs(name, change, "master", "node")) return { ...identity, onlyEtcd: true };
     const isStaying = leavesAsNode(name, change) && Object.hasOwn(stayingHosts(change), name);
-    const keeps: KeptGroup[] = [
+    const keptGroups: KeptGroup[] = [
       ...(isStaying && name in stayingEtcdHosts(change) ? (["etcd"] as const) : []),
       ...(keepsBalancer(name, change) ? (["lb"] as const) : []),
     ];
-    return keeps.length === 0 ? identity : { ...identity, keeps };
+    return keptGroups.length === 0 ? identity : { ...identity, keeps: keptGroups };
   });
 
 /** Returns the leaving hosts that will have no line left in the inventory. */
@@ -52,16 +52,16 @@ const fullyRemovedHosts = (inventories: Inventories, change: KnownHosts): Leavin
       : host.keeps === undefined,
   );
 
-const describeLeftGroups = ({ onlyEtcd, keeps }: LeavingIdentity): string =>
-  onlyEtcd ? "[etcd]" : keeps ? `every group but ${formatGroups(keeps)}` : "every group";
+const describeGroupsToLeave = ({ onlyEtcd, keeps: keptGroups }: LeavingIdentity): string =>
+  onlyEtcd ? "[etcd]" : keptGroups ? `every group but ${formatGroups(keptGroups)}` : "every group";
 
 /** Returns a title such as `take a out of every group and b out of [etcd]`. */
 export function describeGroupRemoval(hosts: readonly LeavingIdentity[]): string {
-  const rank = ({ onlyEtcd, keeps = [] }: LeavingIdentity): number => (onlyEtcd ? 3 : keeps.length);
-  const sorted = hosts.toSorted((a, b) => rank(a) - rank(b));
-  const phrases = [...groupBy(sorted, describeLeftGroups)].map(([where, members]) => {
+  const rank = ({ onlyEtcd, keeps: keptGroups = [] }: LeavingIdentity): number => (onlyEtcd ? 3 : keptGroups.length);
+  const sortedHosts = hosts.toSorted((a, b) => rank(a) - rank(b));
+  const phrases = [...groupBy(sortedHosts, describeGroupsToLeave)].map(([groupsText, members]) => {
     const names = members.map(({ name }) => name);
-    return `${truncatedList(names, maxNamesInTitle)} out of ${where}`;
+    return `${truncatedList(names, maxNamesInTitle)} out of ${groupsText}`;
   });
   return `take ${phrases.join(" and ")}`;
 }
@@ -70,8 +70,8 @@ export function describeGroupRemoval(hosts: readonly LeavingIdentity[]): string 
 export const caHostsToPutFirst = (
   names: readonly string[],
   change: KnownHosts,
-  holders: readonly FirstOfGroup[],
-): readonly FirstOfGroup[] => (names.every((name) => leavesAsNode(name, change)) ? [] : holders);
+  caHosts: readonly GroupFirstHost[],
+): readonly GroupFirstHost[] => (names.every((name) => leavesAsNode(name, change)) ? [] : caHosts);
 
 export function allInventoryNames(inventory: InventoryFacts, identities: readonly HostIdentity[]): Set<string> {
   const inventories = inventory.texts.read();
@@ -82,52 +82,56 @@ export function allInventoryNames(inventory: InventoryFacts, identities: readonl
 export function leavingHostVars(inventory: InventoryFacts, change: Change): string[] {
   if ((inventory.hostVars ?? []).length === 0) return [];
   const names = allInventoryNames(inventory, fullyRemovedHosts(inventory.texts.read(), change));
-  return hostVarsOf(inventory, new Set([...names, ...aliasesByHostVars(inventory, change)]));
+  return hostVarsOf(inventory, new Set([...names, ...findHostVarsAliases(inventory, change)]));
 }
 
 /** Finds the aliases of leaving hosts that are known only from `host_vars` files, even if the inventory omits them. */
-export function aliasesByHostVars({ texts }: InventoryFacts, change: Change): Set<string> {
-  const { hosts } = texts.beside;
+export function findHostVarsAliases({ texts }: InventoryFacts, change: Change): Set<string> {
+  const { hosts } = texts.varsFiles;
   if (hosts.size === 0) return new Set();
   const inventories = texts.read();
-  const withoutVars = joinInventories(inventories.files, noVarsFiles);
-  const unlisted = [...hosts].filter(
+  const bareInventories = joinInventories(inventories.files, noVarsFiles);
+  const unlistedHosts = [...hosts].filter(
     ([name]) => !inventories.resolved.hosts.has(name) && !(name in stayingHosts(change)),
   );
-  const leaving = fullyRemovedHosts(inventories, change);
-  const isLeavingHost = anyHostMatcher(leaving);
+  const removedHosts = fullyRemovedHosts(inventories, change);
+  const isLeavingHost = anyHostMatcher(removedHosts);
   return new Set([
-    ...leaving.flatMap((host) => {
-      const namesWithoutVars = undefinedIfRefused(() => namesInInventory(withoutVars, host));
+    ...removedHosts.flatMap((host) => {
+      const namesWithoutVars = undefinedIfRefused(() => namesInInventory(bareInventories, host));
       return [...namesInInventory(inventories, host)].filter((name) => namesWithoutVars?.has(name) !== true);
     }),
-    ...unlisted.filter(([, variables]) => isLeavingHost(ansibleHostIn(variables))).map(([name]) => name),
+    ...unlistedHosts.filter(([, variables]) => isLeavingHost(ansibleHostValue(variables))).map(([name]) => name),
   ]);
 }
 
 export const editedInventory = (inventory: InventoryFacts, world: World, change: Change): EditedInventories =>
   editInventoryFolder(inventory, leavingIdentities(change), caHostsAfterRemoval(world, change));
 
-export const caHoldersByGroup = (world: World, change: Change): FirstOfGroup[] =>
+export const caHoldersByGroup = (world: World, change: Change): GroupFirstHost[] =>
   (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((name) => {
     const caHost = caHolderAfter(world, change, name);
     return caHost === undefined ? [] : [{ group: caDetails[name].group, host: identityOf(caHost, change) }];
   });
 
-const caHostsAfterRemoval = (world: World, change: Change): readonly FirstOfGroup[] =>
+const caHostsAfterRemoval = (world: World, change: Change): readonly GroupFirstHost[] =>
   caHostsToPutFirst(leavingHostNames(change), change, caHoldersByGroup(world, change));
 
 /**
  * Returns the CA hosts that must stay first in their inventory groups when a master returns. The returning master may
  * become first again only if the CA has issued no certificate since it left, and this run removes no host.
  */
-export function caHostsAfterReturn(world: World, change: Change): readonly FirstOfGroup[] {
+export function caHostsAfterReturn(world: World, change: Change): readonly GroupFirstHost[] {
   const removalCaHosts = caHostsAfterRemoval(world, change);
   if (removalCaHosts.length > 0) return removalCaHosts;
   return caHoldersByGroup(world, change).filter(({ group }) => {
-    const { holder, held } = findCaHolders(world, afterReturn(change), group === "etcd" ? "etcd" : "openshift");
-    const isAsNew = ({ serial, certificate }: CaCopy): boolean =>
+    const { holder, liveCopies: held } = findCaHolders(
+      world,
+      afterReturn(change),
+      group === "etcd" ? "etcd" : "openshift",
+    );
+    const isNewestCopy = ({ serial, certificate }: CaCopy): boolean =>
       serial === holder?.serial && hasSameCertificate(certificate, holder.certificate);
-    return !held.some((copy) => copy.host in returningMasters(change) && isAsNew(copy));
+    return !held.some((copy) => copy.host in returningMasters(change) && isNewestCopy(copy));
   });
 }

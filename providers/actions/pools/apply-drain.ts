@@ -8,7 +8,7 @@ import { runWithProgress } from "../../remote/host/run-with-progress.ts";
 import { haproxySettings } from "./collect.ts";
 
 /** The haproxy servers to drain (empty if a reload already removed them), and their `address:port` values (`peers`). */
-interface DrainedServers {
+interface DrainRequest {
   readonly servers: readonly PoolServer[];
   readonly peers: readonly string[];
   /** The haproxy runtime commands to send after waiting for the connections to close. */
@@ -20,7 +20,7 @@ export async function drainServers(
   context: StepContext,
   name: string,
   facts: BalancerFacts,
-  options: DrainedServers,
+  options: DrainRequest,
 ): Promise<void> {
   const { seconds, still } = drainLimits(haproxySettings(context, name));
   if (options.servers.length === 0 && (options.peers.length === 0 || seconds === 0)) return;
@@ -41,12 +41,12 @@ export async function drainServers(
     script,
     { what: `draining ${what}`, deadline: seconds + 60, idle: 60 },
     (line) => {
-      const [, sessions, after] = /^sessions (\d+|unknown) (\d+)$/.exec(line) ?? [];
+      const [, sessions, elapsed] = /^sessions (\d+|unknown) (\d+)$/.exec(line) ?? [];
       if (sessions === undefined) return;
       openCount = sessions;
       if (sessions !== "0")
         context.log(
-          `${name}: no new connections to ${what}; ${describeOpenCount(sessions)} after ${after ?? ""} s of at most ${seconds}`,
+          `${name}: no new connections to ${what}; ${describeOpenCount(sessions)} after ${elapsed ?? ""} s of at most ${seconds}`,
         );
     },
   );
@@ -54,17 +54,17 @@ export async function drainServers(
   if (openCount !== "0")
     context.log(`${name}: ${describeOpenCount(openCount)} to ${what} at the end of the wait; the API ends them itself`);
 }
-const describeOpenCount = (n: string): string => (n === "1" ? "1 is open" : `${n} are open`);
+const describeOpenCount = (count: string): string => (count === "1" ? "1 is open" : `${count} are open`);
 
 /** Puts drained haproxy servers back into service. A server that no longer exists is not an error. */
 export async function undrainServers(
   context: StepContext,
   name: string,
   facts: BalancerFacts,
-  drained: readonly PoolServer[],
+  drainedServers: readonly PoolServer[],
 ): Promise<void> {
-  if (drained.length === 0) return;
-  const commands = drained.map((server) => runtimeCommand(facts, server, "ready"));
+  if (drainedServers.length === 0) return;
+  const commands = drainedServers.map((server) => runtimeCommand(facts, server, "ready"));
   const options = { what: "putting drained servers back", deadline: 60, ok: "any" } as const;
   const result = await requireChangeAllowed(context)
     .then(() => remoteHostOf(context, name).run(runtimeCommandsScript(facts.socket, commands), options))

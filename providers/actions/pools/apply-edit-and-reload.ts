@@ -23,10 +23,10 @@ import { readFile } from "../../remote/host/files.ts";
 import { withBackgroundTasks } from "../../remote/machine/concurrently.ts";
 import { drainServers, undrainServers } from "./apply-drain.ts";
 import { waitForOthersUp, haproxySettings, queryBalancer, verifySeconds } from "./collect.ts";
-import { serversNeedingUpPeer } from "./plan.ts";
+import { serversNeedingFailover } from "./plan.ts";
 
-export const expectServers = (what: ExpectedServer["be"], servers: readonly PoolServer[]): ExpectedServer[] =>
-  servers.map((server) => ({ server, be: what }));
+export const expectServers = (state: ExpectedServer["be"], servers: readonly PoolServer[]): ExpectedServer[] =>
+  servers.map((server) => ({ server, be: state }));
 
 interface DroppedServers {
   readonly gone: readonly PoolServer[];
@@ -42,7 +42,7 @@ export async function editAndReload(
   facts: BalancerFacts,
   edits: readonly FileReplacement[],
   wanted: readonly ExpectedServer[],
-  leaving: DroppedServers = { gone: [], drained: [] },
+  removal: DroppedServers = { gone: [], drained: [] },
 ): Promise<void> {
   const appliedEdits: FileReplacement[] = [];
   try {
@@ -52,22 +52,22 @@ export async function editAndReload(
       await validateAndEdit(context, name, facts, edit);
       appliedEdits.push(edit);
     }
-    const isTwoPhase = leaving.loaded !== undefined && facts.stats !== undefined;
+    const isTwoPhase = removal.loaded !== undefined && facts.stats !== undefined;
     await loadAndVerify(context, name, facts, isTwoPhase ? wanted.filter(({ be }) => be !== "up") : wanted, "load");
-    leaving.loaded?.();
+    removal.loaded?.();
     if (isTwoPhase) await loadAndVerify(context, name, facts, wanted, "look");
   } catch (error) {
     if (appliedEdits.length === 0) {
-      await undrainServers(context, name, facts, leaving.drained);
+      await undrainServers(context, name, facts, removal.drained);
       throw error;
     }
     // If Pulumi has exited or the lock is lost, do not roll back. The next run continues from the files as they are.
     await requireChangeAllowed(context);
     const reason = messageOf(error);
     context.log(`not proved, putting back what was there: ${reason}`);
-    const rollback = await restoreOldFiles(context, name, facts, appliedEdits, leaving);
+    const rollbackText = await restoreOldFiles(context, name, facts, appliedEdits, removal);
     const savedPaths = appliedEdits.map(({ before }) => savedCopyPath(context, before.path)).join(", ");
-    throw new Error(`${name}: the edit was ${rollback}\nWhy: ${reason}\nWhat was there is kept in ${savedPaths}`, {
+    throw new Error(`${name}: the edit was ${rollbackText}\nWhy: ${reason}\nWhat was there is kept in ${savedPaths}`, {
       cause: error,
     });
   }
@@ -80,9 +80,9 @@ function validateAndEdit(
   facts: BalancerFacts,
   edit: FileReplacement,
 ): Promise<void> {
-  const shell = unitEnvironmentShell(haproxySettings(context, name).service);
-  const check = (temporary: string) =>
-    `${shell}\nas_unit ${configCheckCommand(facts, { [edit.before.path]: temporary })} 2>&1`;
+  const unitEnvShell = unitEnvironmentShell(haproxySettings(context, name).service);
+  const check = (tempPath: string) =>
+    `${unitEnvShell}\nas_unit ${configCheckCommand(facts, { [edit.before.path]: tempPath })} 2>&1`;
   return applyEdit(context, remoteHostOf(context, name), edit, check);
 }
 
@@ -93,7 +93,7 @@ export async function loadAndVerify(
   facts: BalancerFacts,
   wanted: readonly ExpectedServer[],
   mode: "load" | "look",
-  preScript = "",
+  setupScript = "",
 ): Promise<void> {
   const settings = haproxySettings(context, name);
   const script = verifyBalancerScript({
@@ -107,7 +107,7 @@ export async function loadAndVerify(
     first:
       mode === "load"
         ? { script: reloadScript(settings.service, settings.restart), reloads: true }
-        : { script: preScript, reloads: false },
+        : { script: setupScript, reloads: false },
   });
   const { code, stdout } = await remoteHostOf(context, name).run(script, {
     what: mode === "load" ? `loading and proving ${settings.service}` : `proving ${settings.service}`,
@@ -142,8 +142,8 @@ async function restoreOldFiles(
     const before = { path, text: file.text, sha256: file.sha256 };
     await applyEdit(context, host, { before, after: edit.before.text });
   }
-  const wereUp = gone.filter((server) => isServerUp(facts.stats ?? [], server));
-  const wanted = expectServers("up", wereUp);
+  const serversUpBefore = gone.filter((server) => isServerUp(facts.stats ?? [], server));
+  const wanted = expectServers("up", serversUpBefore);
   try {
     await loadAndVerify(context, name, facts, wanted, "load");
     await undrainServers(context, name, facts, drained); // A reload may keep the servers drained.
@@ -164,12 +164,12 @@ export async function editPools(context: StepContext, step: Step<"balance">): Pr
   const { host: name, on, drain, edits, peers } = step;
   const wanted = [...expectServers("gone", step.gone), ...expectServers("up", step.up)];
   // Query haproxy again, because the statistics in the plan may be a minute old.
-  const current = on.stats === undefined ? on : await queryBalancer(context, name);
-  await waitForOthersUp(context, name, current, serversNeedingUpPeer(step));
+  const currentFacts = on.stats === undefined ? on : await queryBalancer(context, name);
+  await waitForOthersUp(context, name, currentFacts, serversNeedingFailover(step));
   if (drain.length === 0)
-    return withBackgroundTasks((begin) => {
-      const loaded = () => begin(() => drainServers(context, name, on, { servers: [], peers, then: [] }));
-      return editAndReload(context, name, on, edits, wanted, { gone: step.gone, drained: [], loaded });
+    return withBackgroundTasks((startTask) => {
+      const onLoaded = () => startTask(() => drainServers(context, name, on, { servers: [], peers, then: [] }));
+      return editAndReload(context, name, on, edits, wanted, { gone: step.gone, drained: [], loaded: onLoaded });
     });
   await drainServers(context, name, on, { servers: drain, peers, then: [] }).catch(async (error: unknown) => {
     await undrainServers(context, name, on, drain);

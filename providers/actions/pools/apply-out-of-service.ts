@@ -24,12 +24,12 @@ export async function takeOutOfPools(
   context: StepContext,
   names: readonly string[],
   node: HostIdentity,
-  meanwhile: () => Promise<void> = () => Promise.resolve(),
+  sideTask: () => Promise<void> = () => Promise.resolve(),
 ): Promise<void> {
   const changedBalancers: string[] = [];
   try {
-    await withBackgroundTasks(async (begin) => {
-      begin(meanwhile);
+    await withBackgroundTasks(async (startTask) => {
+      startTask(sideTask);
       const reloads = new Map<string, () => Promise<void>>();
       for (const { name, facts } of await queryBalancers(context, names)) {
         const identity = identityAtBalancer(facts, node.name, context.change);
@@ -38,21 +38,21 @@ export async function takeOutOfPools(
           ({ section }) => !loneSections.includes(section),
         );
         if (lines.length === 0) continue;
-        const others = await waitForOthersUp(context, name, facts, lines);
+        const otherServers = await waitForOthersUp(context, name, facts, lines);
         const peers = serverAddressesOf(lines, identity);
         if (canSetServerState(facts)) {
           await requireChangeAllowed(context);
           changedBalancers.push(name);
-          const then = lines.map((line) => runtimeCommand(facts, line, "maint"));
-          begin(() => drainServers(context, name, facts, { servers: lines, peers, then }));
+          const finalCommands = lines.map((line) => runtimeCommand(facts, line, "maint"));
+          startTask(() => drainServers(context, name, facts, { servers: lines, peers, then: finalCommands }));
           continue;
         }
         const edits = serverStateEdits(name, facts, identity, true, loneSections);
-        const wanted = [...expectServers("out", lines), ...expectServers("up", others)];
-        const loaded = () => begin(() => drainServers(context, name, facts, { servers: [], peers, then: [] }));
+        const checks = [...expectServers("out", lines), ...expectServers("up", otherServers)];
+        const onLoaded = () => startTask(() => drainServers(context, name, facts, { servers: [], peers, then: [] }));
         reloads.set(name, async () => {
-          if (edits.length === 0) loaded();
-          else await editAndReload(context, name, facts, edits, wanted, { gone: [], drained: [], loaded });
+          if (edits.length === 0) onLoaded();
+          else await editAndReload(context, name, facts, edits, checks, { gone: [], drained: [], loaded: onLoaded });
           changedBalancers.push(name);
         });
       }
@@ -95,13 +95,13 @@ export async function putBackInAllPools(
 ): Promise<void> {
   const balancers = await queryBalancers(context, names);
   await requireChangeAllowed(context);
-  await withBackgroundTasks(async (begin) => {
+  await withBackgroundTasks(async (startTask) => {
     const reloads = new Map<string, () => Promise<void>>();
     for (const { name, facts } of balancers) {
       const edits = serverStateEdits(name, facts, identityAtBalancer(facts, node.name, context.change), false);
       const putBack = () => returnToPools(context, name, facts, node);
       if (edits.length > 0 || !canSetServerState(facts)) reloads.set(name, putBack);
-      else begin(putBack);
+      else startTask(putBack);
     }
     await reloadInBatches(context, reloads);
   });
@@ -122,11 +122,11 @@ async function returnToPools(
   const identity = identityAtBalancer(facts, node.name, context.change);
   const lines = toggleableApiLines(facts.config, identity);
   if (lines.length === 0) return;
-  const weightedLines = lines.filter(({ weightless }) => !weightless);
-  const expected = expectServers("up", weightedLines);
+  const activeLines = lines.filter(({ weightless }) => !weightless);
+  const checks = expectServers("up", activeLines);
   const edits = serverStateEdits(name, facts, identity, false);
   // Without a runtime socket, reload even if nothing is edited. An interrupted run may have skipped the reload.
-  if (edits.length > 0 || !canSetServerState(facts)) return editAndReload(context, name, facts, edits, expected);
+  if (edits.length > 0 || !canSetServerState(facts)) return editAndReload(context, name, facts, edits, checks);
   const commands = lines.map((line) => runtimeCommand(facts, line, "ready"));
-  await loadAndVerify(context, name, facts, expected, "look", runtimeCommandsScript(facts.socket, commands));
+  await loadAndVerify(context, name, facts, checks, "look", runtimeCommandsScript(facts.socket, commands));
 }

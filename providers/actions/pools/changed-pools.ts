@@ -27,20 +27,20 @@ import { undefinedIfRefused } from "../../formats/text/refusal.ts";
  */
 export function addAdoptedServers(facts: BalancerFacts, change: Change): { config: HaproxyConfig; added: string[] } {
   const identity = (name: string) => identityAtBalancer(facts, name, change);
-  const added = adoptedMasters(change).filter((name) => apiLines(facts.config, identity(name)).length === 0);
-  if (added.length === 0) return { config: facts.config, added };
-  const staying = Object.keys(establishedMasters(change));
-  const others = (staying.length > 0 ? staying : leavingMasters(change)).map(identity);
-  const config = added.reduce<HaproxyConfig>(
-    (current, name) => addHostServers(current, identity(name), others),
+  const addedMasters = adoptedMasters(change).filter((name) => apiLines(facts.config, identity(name)).length === 0);
+  if (addedMasters.length === 0) return { config: facts.config, added: addedMasters };
+  const existingMasters = Object.keys(establishedMasters(change));
+  const modelMasters = (existingMasters.length > 0 ? existingMasters : leavingMasters(change)).map(identity);
+  const config = addedMasters.reduce<HaproxyConfig>(
+    (current, name) => addHostServers(current, identity(name), modelMasters),
     facts.config,
   );
-  return { config, added };
+  return { config, added: addedMasters };
 }
 
 /** Returns the load balancer's facts as they will be once this haproxy configuration is written and loaded. */
 export function factsAfterReload(facts: BalancerFacts, { files }: HaproxyConfig): BalancerFacts {
-  const newFiles = facts.config.files.map((file, at) => fileWithText(file, files[at]?.text ?? file.text));
+  const newFiles = facts.config.files.map((file, index) => fileWithText(file, files[index]?.text ?? file.text));
   return { ...facts, config: new HaproxyConfig(newFiles), needsReload: false };
 }
 
@@ -67,23 +67,23 @@ export function emptiableSections(
   change: Change,
 ): string[] {
   const identity = (name: string) => identityAtBalancer(facts, name, change);
-  const leaving = new Set(
+  const leavingServers = new Set(
     Object.keys(leavingAs(change, "master", "node")).flatMap((name) => serversOfHost(config.servers, identity(name))),
   );
   const pools = [...groupBy(config.servers, ({ section }) => section.title).values()];
   const emptiedPools = pools
-    .filter((servers) => servers.every((server) => leaving.has(server)))
-    .map(([first]) => first);
+    .filter((servers) => servers.every((server) => leavingServers.has(server)))
+    .map(([server]) => server);
   if (emptiedPools.length === 0) return [];
   const clientPortsOf = clientPorts(config.lines);
   const apiPort = portPart(apiThroughBalancer(settings, facts));
   const stayingSections = new Set(
     stayingMasters(change).flatMap((name) => apiLines(config, identity(name)).map(({ section }) => section)),
   );
-  const getsApiPort = ({ section }: ServerLine): boolean => clientPortsOf(section).some((port) => port === apiPort);
-  const isApiServed = pools.some(([first]) => stayingSections.has(first.section.title) && getsApiPort(first));
+  const servesApiPort = ({ section }: ServerLine): boolean => clientPortsOf(section).some((port) => port === apiPort);
+  const isApiServed = pools.some(([server]) => stayingSections.has(server.section.title) && servesApiPort(server));
   // If a pool's client ports are unknown, assume that it serves the API, unless a remaining master is in some pool.
   const isApiPool = (server: ServerLine): boolean =>
-    clientPortsOf(server.section).length === 0 ? stayingSections.size === 0 : getsApiPort(server) && !isApiServed;
+    clientPortsOf(server.section).length === 0 ? stayingSections.size === 0 : servesApiPort(server) && !isApiServed;
   return emptiedPools.filter((server) => !isApiPool(server)).map(({ section }) => section.title);
 }

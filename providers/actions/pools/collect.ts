@@ -35,27 +35,27 @@ export async function waitForOthersUp(
   context: StepContext,
   name: string,
   facts: BalancerFacts,
-  leaving: readonly PoolServer[],
+  leavingServers: readonly PoolServer[],
 ): Promise<readonly PoolServer[]> {
   const isSameServer = (a: PoolServer, b: PoolServer) => a.section === b.section && a.server === b.server;
-  const others = serverEntries(facts.config).filter(
+  const peers = serverEntries(facts.config).filter(
     (server) =>
       !server.disabled &&
-      leaving.some((target) => target.section === server.section) &&
-      !leaving.some((target) => isSameServer(target, server)),
+      leavingServers.some((target) => target.section === server.section) &&
+      !leavingServers.some((target) => isSameServer(target, server)),
   );
   if (facts.stats === undefined) return [];
   let statRows = facts.stats;
   await pollUntilDone(context, `${name}: another server of each pool is UP`, verifySeconds, async () => {
     const isDown = (server: PoolServer) =>
       statRows.some((row) => isStatsRowOf(row, server) && row.status.startsWith("DOWN"));
-    const lastServers = leaving.filter(
+    const onlyServersUp = leavingServers.filter(
       (target) =>
-        !isDown(target) && !others.some((server) => server.section === target.section && isServerUp(statRows, server)),
+        !isDown(target) && !peers.some((server) => server.section === target.section && isServerUp(statRows, server)),
     );
-    if (lastServers.length === 0) return { done: undefined };
+    if (onlyServersUp.length === 0) return { done: undefined };
     statRows = (await queryBalancer(context, name)).stats ?? [];
-    return { seen: lastServers.map((server) => `${server.server} is the only one of ${server.section}`).join("; ") };
+    return { seen: onlyServersUp.map((server) => `${server.server} is the only one of ${server.section}`).join("; ") };
   });
-  return others.filter((server) => isServerUp(statRows, server));
+  return peers.filter((server) => isServerUp(statRows, server));
 }

@@ -28,26 +28,26 @@ export const putBackStep = (master: string, balancer: string, change: Change): S
 export function describePoolRemoval(world: World, balancer: string, name: string, change: Change): string {
   const facts = requireBalancerFacts(world, change, balancer);
   const node = identityAtBalancer(facts, name, change);
-  const loneSections = loneServerSections(facts, node, change);
+  const singleServerPools = loneServerSections(facts, node, change);
   if (!canSetServerState(facts)) {
-    serverStateEdits(balancer, facts, node, true, loneSections);
+    serverStateEdits(balancer, facts, node, true, singleServerPools);
     return "`disabled` on its server lines, reload";
   }
   return toggleableApiLines(facts.config, node)
-    .filter(({ section }) => !loneSections.includes(section))
+    .filter(({ section }) => !singleServerPools.includes(section))
     .map((entry) => runtimeCommand(facts, entry, "drain"))
     .join("; ");
 }
 
 /** Returns the haproxies in which a reinstalled master must be disabled, as its port opens before its API is ready. */
-export function poolsToLeave(name: string, world: World, change: Change): string[] {
+export function balancersToDisableIn(name: string, world: World, change: Change): string[] {
   const isApiOff = ifReachable(world.hosts[name])?.pods.includes(apiPod.manifest) === false;
   if (returningHosts(change)[name]?.anew !== true || !isApiOff) return [];
-  const returnedChange = afterReturn(change);
+  const changeAfterReturn = afterReturn(change);
   return Object.keys(haproxiesIn(change.settings)).filter((balancer) => {
     const facts = requireBalancerFacts(world, change, balancer);
     const lines = toggleableApiLines(facts.config, identityAtBalancer(facts, name, change));
     // If haproxy needs a reload, that reload runs first and undoes any drain made through the runtime socket.
-    return lines.length > 0 && !isOutOfPool(world, returnedChange, balancer, name, facts.needsReload);
+    return lines.length > 0 && !isOutOfPool(world, changeAfterReturn, balancer, name, facts.needsReload);
   });
 }

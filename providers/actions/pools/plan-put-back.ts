@@ -15,7 +15,7 @@ export interface BalancerReturn {
   /** The step that restores the haproxy server lines. Undefined if that is unnecessary or impossible. */
   readonly step: Step<"balance"> | undefined;
   /** The hosts that will still be missing from the pools, each with the reason. */
-  readonly missing: Readonly<Record<string, string>>;
+  readonly missingHosts: Readonly<Record<string, string>>;
 }
 
 /** Plans to restore the server lines of the given hosts in one haproxy. `change` must list these hosts as staying. */
@@ -28,7 +28,7 @@ export function planBalancerReturn(
 ): BalancerReturn {
   const cannotRestore = (reason: string): BalancerReturn => ({
     step: undefined,
-    missing: Object.fromEntries(names.map((name) => [name, reason])),
+    missingHosts: Object.fromEntries(names.map((name) => [name, reason])),
   });
   const facts = world.balancers[balancer];
   if (!isReachable(facts)) return cannotRestore(facts?.unreachable ?? "it was not looked at");
@@ -41,11 +41,11 @@ export function planBalancerReturn(
     const balanceStep = step?.do === "balance" ? step : undefined;
     const texts = new Map(balanceStep?.edits.map((edit) => [edit.before.path, edit.after]));
     const config = facts.config.withTexts(({ path, text }) => texts.get(path) ?? text);
-    const missing = names.flatMap((name): [string, string][] => {
+    const missingHosts = names.flatMap((name): [string, string][] => {
       const reason = reasonLinesMissing(config, knownLines, identityAtBalancer(facts, name, change), world.hosts[name]);
       return reason === undefined ? [] : [[name, reason]];
     });
-    return { step: balanceStep, missing: Object.fromEntries(missing) };
+    return { step: balanceStep, missingHosts: Object.fromEntries(missingHosts) };
   } catch (error) {
     if (error instanceof Refusal) return cannotRestore(error.message);
     throw error;

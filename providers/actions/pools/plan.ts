@@ -7,7 +7,7 @@ import {
   canSetServerState,
   configCheckCommand,
   drainLimits,
-  editsBetween,
+  configFileEdits,
   isServerUp,
   serverAddressesOf,
   runtimeCommand,
@@ -59,22 +59,22 @@ declare module "../../engine/model/step.ts" {
 }
 
 /** Returns the servers that the step removes from pools that must keep another server UP. */
-export const serversNeedingUpPeer = ({ gone, emptied = [] }: Step<"balance">): PoolServer[] =>
+export const serversNeedingFailover = ({ gone, emptied = [] }: Step<"balance">): PoolServer[] =>
   gone.filter(({ section }) => !emptied.includes(section));
 
 /** Describes the servers that should be UP after the step but are not. Returns undefined if all are UP. */
-export function serversNotUp(step: Step<"balance">, world: World): string | undefined {
+export function describeServersNotUp(step: Step<"balance">, world: World): string | undefined {
   const facts = world.balancers[step.host];
   const rows = isReachable(facts) ? (facts.stats ?? []) : [];
-  const down = step.up.filter((server) => !isServerUp(rows, server));
-  return down.length === 0 ? undefined : `not seen UP: ${down.map(({ server }) => server).join(", ")}`;
+  const downServers = step.up.filter((server) => !isServerUp(rows, server));
+  return downServers.length === 0 ? undefined : `not seen UP: ${downServers.map(({ server }) => server).join(", ")}`;
 }
 
 /** Refuses an unresolvable `server` name if the pool has no line for the leaving master, as it may be that master. */
-function refuseUnknownNames(facts: BalancerFacts, change: Change): void {
+function refuseUnresolvedNames(facts: BalancerFacts, change: Change): void {
   const masters = allWithRole(change, "master");
   const names = Object.keys(masters).map((name) => identityAtBalancer(facts, name, change));
-  const unresolved = serverEntries(facts.config).filter((entry) => {
+  const unresolvedServers = serverEntries(facts.config).filter((entry) => {
     const address = addressPart(entry.address);
     const isHostName = address !== "" && !isIpLiteral(address) && !address.includes("$");
     return (
@@ -83,7 +83,7 @@ function refuseUnknownNames(facts: BalancerFacts, change: Change): void {
       (facts.aliases[address.toLowerCase()] ?? []).length === 0
     );
   });
-  for (const entry of unresolved.filter(
+  for (const entry of unresolvedServers.filter(
     ({ address }) => !names.some((host) => isAddressOf(host, addressPart(address))),
   ))
     for (const name of leavingMasters(change)) {
@@ -104,12 +104,12 @@ function refuseSharedNames(facts: BalancerFacts, change: Change): void {
   for (const [name, address] of Object.entries(leavingAs(change, "master", "node"))) {
     const addresses = addressesAtBalancer(facts, address);
     for (const { file, line, section, address: written } of lines) {
-      const resolved = facts.aliases[addressPart(written).toLowerCase()] ?? [];
+      const ips = facts.aliases[addressPart(written).toLowerCase()] ?? [];
       const isLeavingAddress = (candidate: string) => addresses.has(canonicalAddress(candidate));
-      if (!resolved.some(isLeavingAddress) || resolved.every(isLeavingAddress)) continue;
+      if (!ips.some(isLeavingAddress) || ips.every(isLeavingAddress)) continue;
       throw new Refusal(
         "server-name-shared",
-        `${file} line ${line} (${section}) goes to ${written}, which resolves there to ${resolved.join(" and ")}, ` +
+        `${file} line ${line} (${section}) goes to ${written}, which resolves there to ${ips.join(" and ")}, ` +
           `${name} among them; write the addresses out, or take ${name} out of that name first`,
         { about: `${file} line ${line}` },
       );
@@ -130,18 +130,18 @@ export const planBalancer =
     const back = mastersWithLostLines(world, change, balancer, knownLines);
     const isAdopting = adoptedMasters(change).length > 0;
     const hasUnloadedEdit = ifReachable(world.balancers[balancer])?.needsReload === true;
-    const isIdle = noHostLeaves(change) && back.length === 0 && !hasUnloadedEdit;
-    if (isIdle && !isAdopting) return [];
+    const hasNothingToDo = noHostLeaves(change) && back.length === 0 && !hasUnloadedEdit;
+    if (hasNothingToDo && !isAdopting) return [];
     const facts = requireBalancerFacts(world, change, balancer);
     const { config, added } = withRefusalContext(balancer, () => addAdoptedServers(facts, change));
-    const pools = { balancer, settings, knownLines, back, withAdopted: config, added };
-    if (isIdle && added.length === 0) return [];
-    const isServing = leavingMasters(change).some((name) => ifReachable(world.hosts[name])?.readiness.ready);
-    if (!isServing || (added.length === 0 && !(isAdopting && facts.needsReload)))
-      return balanceSteps(pools, facts, change);
+    const planInput = { balancer, settings, knownLines, back, withAdopted: config, added };
+    if (hasNothingToDo && added.length === 0) return [];
+    const isLeavingApiUp = leavingMasters(change).some((name) => ifReachable(world.hosts[name])?.readiness.ready);
+    if (!isLeavingApiUp || (added.length === 0 && !(isAdopting && facts.needsReload)))
+      return balanceSteps(planInput, facts, change);
     return [
-      ...balanceSteps({ ...pools, back: [] }, facts, withLeaving(change, {})),
-      ...balanceSteps({ ...pools, added: [] }, factsAfterReload(facts, config), change),
+      ...balanceSteps({ ...planInput, back: [] }, facts, withLeaving(change, {})),
+      ...balanceSteps({ ...planInput, added: [] }, factsAfterReload(facts, config), change),
     ];
   };
 
@@ -165,8 +165,8 @@ function balanceSteps(
   const { config, dropped, peers, takesOut, emptied } = withRefusalContext(balancer, () =>
     withoutLeavingServers(withAdopted, facts, settings, change),
   );
-  const after = back.reduce((current, name) => restoreLostLines(current, facts, knownLines, name, change), config);
-  const edits = editsBetween(facts, after);
+  const newConfig = back.reduce((current, name) => restoreLostLines(current, facts, knownLines, name, change), config);
+  const edits = configFileEdits(facts, newConfig);
   if (edits.length === 0 && !hasStaleServers(facts)) return [];
   const waitComment = `# wait for the open connections to ${peers.join(", ")}, ${drainLimits(settings).seconds} s at most; what is left ends with the API`;
   const waitComments = peers.length === 0 ? [] : [waitComment];
@@ -183,7 +183,10 @@ function balanceSteps(
       peers,
       gone: dropped.map(serverOf),
       ...(emptied.length > 0 && { emptied }),
-      up: [...expectedUp(after, facts, change), ...poolsOfLeavingNodes(facts, change).flatMap(({ others }) => others)],
+      up: [
+        ...expectedUp(newConfig, facts, change),
+        ...poolsOfLeavingNodes(facts, change).flatMap(({ others }) => others),
+      ],
       commands: [
         ...(canSetServerState(facts)
           ? [...dropped.map((entry) => runtimeCommand(facts, entry, "drain")), ...waitComments]
@@ -210,15 +213,15 @@ function balanceTitle(
 }
 
 function withoutLeavingServers(
-  before: HaproxyConfig,
+  oldConfig: HaproxyConfig,
   facts: BalancerFacts,
   settings: HaproxySettings,
   change: Change,
 ): { config: HaproxyConfig; dropped: PoolServer[]; peers: string[]; takesOut: string[]; emptied: readonly string[] } {
   refuseSharedNames(facts, change);
-  refuseUnknownNames(facts, change);
-  const emptied = emptiableSections(before, facts, settings, change);
-  let config = before;
+  refuseUnresolvedNames(facts, change);
+  const emptied = emptiableSections(oldConfig, facts, settings, change);
+  let config = oldConfig;
   const dropped: PoolServer[] = [];
   const peers: string[] = [];
   const takesOut: string[] = [];
@@ -258,9 +261,9 @@ function hasStaleServers(facts: BalancerFacts): boolean {
   if (facts.config.files.some(({ text }) => /^\s*server-template\s/m.test(text))) return false;
   const servers = serverEntries(facts.config);
   const backends = new Set(servers.map((entry) => backendOf(entry.section)));
-  const configured = new Set(servers.map((entry) => `${backendOf(entry.section)}/${entry.server}`));
+  const configuredServers = new Set(servers.map((entry) => `${backendOf(entry.section)}/${entry.server}`));
   return (facts.stats ?? []).some(
-    (row) => backends.has(row.backend) && !configured.has(`${row.backend}/${row.server}`),
+    (row) => backends.has(row.backend) && !configuredServers.has(`${row.backend}/${row.server}`),
   );
 }
 

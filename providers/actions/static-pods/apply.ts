@@ -10,12 +10,12 @@ import { withDeclaredNames } from "../../engine/model/host-names.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { withdrawEndpoint } from "../apply-withdraw-endpoint.ts";
-import { leavingLeader } from "./plan.ts";
+import { findLeavingLeader } from "./plan.ts";
 
 /** If `disabled/` already has a manifest of the same name, that file is kept as a numbered backup. */
 const moveManifestScript = (manifest: string): string => {
-  const [from, to] = [`${masterPaths.pods}/${manifest}`, `${masterPaths.disabled}/${manifest}`];
-  return sh`mkdir -p ${masterPaths.disabled} && if [ -e ${from} ]; then mv -T --backup=numbered ${from} ${to}; fi && [ ! -e ${from} ]`;
+  const [sourcePath, targetPath] = [`${masterPaths.pods}/${manifest}`, `${masterPaths.disabled}/${manifest}`];
+  return sh`mkdir -p ${masterPaths.disabled} && if [ -e ${sourcePath} ]; then mv -T --backup=numbered ${sourcePath} ${targetPath}; fi && [ ! -e ${sourcePath} ]`;
 };
 
 /** Moves the manifest away and waits for the pod's port to close. The kubelet reacts in 20 s and allows 30 s to stop. */
@@ -31,8 +31,8 @@ export async function disableManifest(
 }
 
 export async function moveManifestBack(context: StepContext, name: string, manifest: string): Promise<void> {
-  const [from, to] = [`${masterPaths.disabled}/${manifest}`, `${masterPaths.pods}/${manifest}`];
-  const script = sh`[ -e ${to} ] || mv -T ${from} ${to}`;
+  const [sourcePath, targetPath] = [`${masterPaths.disabled}/${manifest}`, `${masterPaths.pods}/${manifest}`];
+  const script = sh`[ -e ${targetPath} ] || mv -T ${sourcePath} ${targetPath}`;
   await remoteHostOf(context, name).run(script, { what: `moving ${manifest} back`, deadline: 30 });
 }
 
@@ -40,16 +40,16 @@ export async function waitForPort(
   context: StepContext,
   name: string,
   port: number,
-  wanted: "open" | "closed",
+  state: "open" | "closed",
 ): Promise<void> {
   const host = remoteHostOf(context, name);
   const check = async (): Promise<{ done: true } | { seen: string }> => {
     const script = sh`out=$(ss -ltn ${`sport = :${port}`}) || exit 1; printf '%s\n' "$out" | tail -n +2`;
     const { stdout } = await host.ask(script, { what: `asking for port ${port}`, deadline: 20 });
     const isOpen = stdout.trim() !== "";
-    return isOpen === (wanted === "open") ? { done: true } : { seen: isOpen ? "still listening" : "nothing listens" };
+    return isOpen === (state === "open") ? { done: true } : { seen: isOpen ? "still listening" : "nothing listens" };
   };
-  await pollUntilDone(context, `${name}: port ${port} ${wanted}`, 120, check, fastPollSeconds);
+  await pollUntilDone(context, `${name}: port ${port} ${state}`, 120, check, fastPollSeconds);
 }
 
 /** Stops a static pod. If `step.lease` is set, also waits until other masters hold the controllers' leases. */
@@ -65,7 +65,7 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
     120,
     async () => {
       const leases = await queryLeases(context);
-      const leader = leavingLeader(leases, context.change);
+      const leader = findLeavingLeader(leases, context.change);
       return leader === undefined ? { done: leaseHolders(leases) } : { seen: leader };
     },
     // A controller's lease takes 15 s to expire if it was not released, so poll slowly at first.
@@ -75,7 +75,7 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
 }
 
 async function queryLeases(context: StepContext): Promise<Leases> {
-  const [first = ""] = stayingMasters(context.change);
-  const stdout = await queryOutput(context, first, leasesProbe(), "asking who holds the controllers' leases", 60);
+  const [master = ""] = stayingMasters(context.change);
+  const stdout = await queryOutput(context, master, leasesProbe(), "asking who holds the controllers' leases", 60);
   return withDeclaredNames(parseClusterFacts(stdout), context.change).controllers;
 }

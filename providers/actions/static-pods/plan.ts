@@ -21,17 +21,17 @@ declare module "../../engine/model/step.ts" {
 }
 
 /** Returns a message if a leaving master still holds a controller's leader election lease after this step. */
-export function leaseNotHandedOver(
+export function describeStuckLease(
   step: Step<"disable-manifest">,
   { cluster }: World,
   change: Change,
 ): string | undefined {
-  const holder = step.lease ? leavingLeader(isReachable(cluster) ? cluster.controllers : {}, change) : undefined;
+  const holder = step.lease ? findLeavingLeader(isReachable(cluster) ? cluster.controllers : {}, change) : undefined;
   return holder === undefined ? undefined : `the controllers' lease is with ${holder}`;
 }
 
 /** Describes a leaving master that may still hold a controller's leader election lease. Undefined if there is none. */
-export const leavingLeader = (leases: Leases, change: KnownHosts): string | undefined =>
+export const findLeavingLeader = (leases: Leases, change: KnownHosts): string | undefined =>
   leavingMasters(change).flatMap((host) => describeHeldLeases(leases, host) ?? [])[0];
 
 export const reachableLeavingMasters = (world: World, change: Change): { host: string; facts: MasterFacts }[] =>
@@ -56,11 +56,11 @@ export function disableManifestSteps(
   host: string,
   manifest: string,
   port: number,
-  lease: boolean,
+  waitsForLease: boolean,
 ): Step[] {
   if (!isStaticPodActive(facts, manifest, port)) return [];
   const hasManifest = facts.pods.includes(manifest);
-  const what =
+  const podName =
     { [controllersPod.manifest]: "controllers", [apiPod.manifest]: "API", [etcdPod.manifest]: "etcd pod" }[manifest] ??
     manifest;
   return [
@@ -69,10 +69,10 @@ export function disableManifestSteps(
       host,
       manifest,
       port,
-      lease,
+      lease: waitsForLease,
       title: hasManifest
-        ? `${what} off: ${manifest} to disabled/, until port ${port} is closed${lease ? " and other masters hold the controllers' leases" : ""}`
-        : `wait until port ${port} of the ${what} is closed`,
+        ? `${podName} off: ${manifest} to disabled/, until port ${port} is closed${waitsForLease ? " and other masters hold the controllers' leases" : ""}`
+        : `wait until port ${port} of the ${podName} is closed`,
       commands: hasManifest ? disableManifestCommands(manifest) : [],
     },
   ];

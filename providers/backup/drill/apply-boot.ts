@@ -43,7 +43,7 @@ export interface BootInput {
   readonly programs: FoundPrograms;
   readonly decryption: DecryptionOptions;
   /** The object counts of the live cluster, if it is reachable. */
-  readonly today: Promise<CountedObjects | undefined>;
+  readonly liveCounts: Promise<CountedObjects | undefined>;
   readonly log: (text: string) => void;
 }
 
@@ -65,18 +65,18 @@ export function bootBackups(input: BootInput): Promise<BootResult> {
   const { master, member, memberUrl, snapshot, programs } = input;
   const fileBytes = master.unpackedBytes + member.unpackedBytes + 2 * snapshot.bytes;
   requireMemory(fileBytes + 768 * mebibyte);
-  const { addresses, hosts } = planSandboxNetwork(master, member, memberUrl);
+  const { addresses, hosts: hostsFile } = planSandboxNetwork(master, member, memberUrl);
   // The sandbox's extra space covers the 128 MiB that etcd preallocates for its log.
   return inSandbox({ bytes: fileBytes + 512 * mebibyte, addresses, programs: programs.files }, async (sandbox) => {
     const versions = await checkPrograms(sandbox, programs);
-    const started = performance.now();
-    await unpackArchives(sandbox, input, hosts);
+    const startTime = performance.now();
+    await unpackArchives(sandbox, input, hostsFile);
     const revision = await restoreEtcd(sandbox, input);
     input.log(`etcd is at revision ${revision}; starting the API of ${master.backup.host}`);
-    await startProgram(sandbox, `the API of ${master.backup.host}`, timeoutFor(300, snapshot), (limit) =>
-      apiStartScript(master, limit),
+    await startProgram(sandbox, `the API of ${master.backup.host}`, timeoutFor(300, snapshot), (timeout) =>
+      apiStartScript(master, timeout),
     );
-    const seconds = Math.round((performance.now() - started) / 100) / 10;
+    const seconds = Math.round((performance.now() - startTime) / 100) / 10;
     input.log(`the API is ready after ${seconds} s; reading its objects`);
     const objects = await readObjects(sandbox, input);
     const memoryOutput = await runOrFail(sandbox, memoryUsedScript, { what: "measuring the memory", deadline: 60 });
@@ -86,11 +86,11 @@ export function bootBackups(input: BootInput): Promise<BootResult> {
 }
 
 function requireMemory(neededBytes: number): void {
-  const free = Math.min(freemem(), process.constrainedMemory() || Infinity);
-  if (free < neededBytes)
+  const freeMemory = Math.min(freemem(), process.constrainedMemory() || Infinity);
+  if (freeMemory < neededBytes)
     throw new Refusal(
       "drill-impossible",
-      `this backup cannot be booted here: ${Math.floor(free / mebibyte)} MiB of memory are free, and it takes at least ${Math.ceil(neededBytes / mebibyte)}; free some, or use another machine`,
+      `this backup cannot be booted here: ${Math.floor(freeMemory / mebibyte)} MiB of memory are free, and it takes at least ${Math.ceil(neededBytes / mebibyte)}; free some, or use another machine`,
     );
 }
 
@@ -103,14 +103,14 @@ async function runOrFail(sandbox: Sandbox, script: string, command: SandboxComma
   throw new Refusal("drill-failed", `${command.what} failed: ${lastErrorIn(output) || `exit ${code}`}`);
 }
 
-async function checkPrograms(sandbox: Sandbox, { from }: FoundPrograms): Promise<string[]> {
+async function checkPrograms(sandbox: Sandbox, { origin }: FoundPrograms): Promise<string[]> {
   const versions: string[] = [];
   for (const name of drillProgramNames) {
     const { code, output } = await sandbox(programVersionScript(name), { what: `trying ${name}`, deadline: 120 });
     if (code !== 0)
       throw new Refusal(
         "drill-impossible",
-        `${name} does not run on this machine (${lastErrorIn(output) || `exit ${code}`}); the programs are from ${from}: install the libraries that it names, or name other programs with --programs or backup.programs`,
+        `${name} does not run on this machine (${lastErrorIn(output) || `exit ${code}`}); the programs are from ${origin}: install the libraries that it names, or name other programs with --programs or backup.programs`,
       );
     if (name === "openshift" || name === "etcd")
       versions.push(`${name} ${escapeControls(/v?\d+\.\d+\S{0,40}/.exec(output)?.[0] ?? "of unknown version")}`);
@@ -121,17 +121,17 @@ async function checkPrograms(sandbox: Sandbox, { from }: FoundPrograms): Promise
 async function unpackArchives(
   sandbox: Sandbox,
   { master, member, decryption }: BootInput,
-  hosts: string,
+  hostsFile: string,
 ): Promise<void> {
-  const unpack = async (backup: CheckedDrillFile, replaces?: readonly string[]): Promise<string> =>
-    runOrFail(sandbox, unpackScript(backup.bytes, isGzipped(backup.archive), replaces), {
+  const unpack = async (backup: CheckedDrillFile, replacedPaths?: readonly string[]): Promise<string> =>
+    runOrFail(sandbox, unpackScript(backup.bytes, isGzipped(backup.archive), replacedPaths), {
       what: `unpacking ${backup.archive}`,
       deadline: timeoutFor(120, backup),
       data: await openDrillFile(backup, decryption),
     });
   await unpack(master.backup);
   await unpack(member.backup, [masterPaths.etcdFolder]);
-  await runOrFail(sandbox, writeHostsFileScript(hosts), { what: "writing /etc/hosts", deadline: 60 });
+  await runOrFail(sandbox, writeHostsFileScript(hostsFile), { what: "writing /etc/hosts", deadline: 60 });
 }
 
 /** Restores the snapshot, starts etcd, and returns etcd's revision. */
@@ -145,8 +145,8 @@ async function restoreEtcd(sandbox: Sandbox, input: BootInput): Promise<string> 
     data,
   });
   const { revision, count } = parseKeyCount(
-    await startProgram(sandbox, `the etcd of ${member.backup.host}`, deadline, (limit) =>
-      etcdStartScript(master, member, memberUrl, limit),
+    await startProgram(sandbox, `the etcd of ${member.backup.host}`, deadline, (timeout) =>
+      etcdStartScript(master, member, memberUrl, timeout),
     ),
   );
   if (count === 0)
@@ -182,14 +182,14 @@ async function startProgram(
 /** Reading the objects is retried, because the API reports ready shortly before it serves the OpenShift API groups. */
 const maxReadAttempts = 3;
 
-async function readObjects(sandbox: Sandbox, { master, today }: BootInput): Promise<CountedObjects> {
+async function readObjects(sandbox: Sandbox, { master, liveCounts }: BootInput): Promise<CountedObjects> {
   const what = `reading the objects from the API of ${master.backup.host}`;
   for (let attempt = 1; ; attempt += 1) {
     const script = withProgramsInPath(objectCountsProbe(master.server));
     const { output } = await sandbox(script, { what, deadline: countTimeoutSeconds });
     const objects = parseObjectCounts(output);
     const unreadKinds =
-      "unreachable" in objects ? [`anything (${objects.unreachable})`] : describeUnreadKinds(objects, await today);
+      "unreachable" in objects ? [`anything (${objects.unreachable})`] : describeUnreadKinds(objects, await liveCounts);
     if (unreadKinds.length === 0 && "counts" in objects) return objects;
     if (attempt === maxReadAttempts)
       throw new Refusal(

@@ -19,7 +19,7 @@ import { type BackupSet, backupSetsOf, chooseBackupSet } from "../sets.ts";
 import type { DecryptionOptions } from "../store/open-archive.ts";
 import { storedBackups } from "../store/stored-sets.ts";
 import { type BootInput, bootBackups } from "./apply-boot.ts";
-import { type ProgramSources, programsInFolder, programsOfCluster } from "./apply-programs.ts";
+import { type ProgramSources, programsInFolder, fetchPrograms } from "./apply-programs.ts";
 import { inSandbox } from "./apply-sandbox.ts";
 import { saveDrillResult } from "./collect-last-drills.ts";
 import { type CheckedDrillFile, openForBoot, verifyDrillFile } from "./collect-set.ts";
@@ -49,7 +49,7 @@ export interface DrillOutcome {
 }
 
 /** These refusals mean that the backup drill could not run, not that the backups are bad. */
-const notTriedCodes: readonly RefusalCode[] = ["drill-impossible", "backup-identity", "no-backup"];
+const couldNotRunCodes: readonly RefusalCode[] = ["drill-impossible", "backup-identity", "no-backup"];
 
 /**
  * Runs a backup drill, and saves its result for the `doctor` command. Changes nothing on the hosts.
@@ -68,109 +68,109 @@ export async function drillBackups(drill: DrillRequest): Promise<DrillOutcome> {
 }
 
 async function chooseAndBoot(drill: DrillRequest): Promise<DrillOutcome> {
-  let chosen: { set: BackupSet; passedOver: string[] } | undefined;
-  const verified: CheckedDrillFile[] = [];
-  const report = (outcome: Pick<DrillReport, "result" | "cause" | "booted">): DrillReport => ({
+  let selection: { set: BackupSet; passedOver: string[] } | undefined;
+  const verifiedFiles: CheckedDrillFile[] = [];
+  const buildReport = (outcome: Pick<DrillReport, "result" | "cause" | "booted">): DrillReport => ({
     format: 1,
     made: new Date().toISOString(),
-    set: chosen?.set.name ?? "",
+    set: selection?.set.name ?? "",
     ...outcome,
-    passedOver: chosen?.passedOver ?? [],
-    files: verified.map(({ host, archive, sha256, bytes }) => ({ host, archive, sha256, bytes })),
+    passedOver: selection?.passedOver ?? [],
+    files: verifiedFiles.map(({ host, archive, sha256, bytes }) => ({ host, archive, sha256, bytes })),
   });
   try {
-    chosen = chooseBackupSet(backupSetsOf(await storedBackups(drill.archive), Date.now()), drill.archive, drill.set);
-    const { set } = chosen;
+    selection = chooseBackupSet(backupSetsOf(await storedBackups(drill.archive), Date.now()), drill.archive, drill.set);
+    const { set } = selection;
     drill.log(`verifying the ${set.files.length} files of the set ${set.name}`);
-    for (const file of set.files) verified.push(await verifyDrillFile(file));
-    return { report: report({ result: "passed", booted: await bootBackupSet(drill, set, verified) }) };
+    for (const file of set.files) verifiedFiles.push(await verifyDrillFile(file));
+    return { report: buildReport({ result: "passed", booted: await bootBackupSet(drill, set, verifiedFiles) }) };
   } catch (error) {
-    const deletedFile = chosen?.set.files.find(
+    const deletedFile = selection?.set.files.find(
       ({ archive }) => lstatSync(archive, { throwIfNoEntry: false }) === undefined,
     );
     if (deletedFile !== undefined) {
       const cause = `${deletedFile.archive} was removed during the drill, perhaps by a newer backup: run the drill again`;
-      return { report: report({ result: "not tried", cause }), code: "no-backup" };
+      return { report: buildReport({ result: "not tried", cause }), code: "no-backup" };
     }
     if (!(error instanceof Refusal)) throw error;
-    const result = notTriedCodes.includes(error.code) ? "not tried" : "failed";
-    return { report: report({ result, cause: error.message }), code: error.code };
+    const result = couldNotRunCodes.includes(error.code) ? "not tried" : "failed";
+    return { report: buildReport({ result, cause: error.message }), code: error.code };
   }
 }
 
 async function bootBackupSet(
   drill: DrillRequest,
   set: BackupSet,
-  verified: readonly CheckedDrillFile[],
+  verifiedFiles: readonly CheckedDrillFile[],
 ): Promise<BootedBackupSet> {
   const { decryption, log } = drill;
-  const chosen = await chooseHosts(drill, set, verified);
-  const { master, member, snapshot } = chosen;
+  const selection = await chooseHosts(drill, set, verifiedFiles);
+  const { master, member, snapshot } = selection;
   requireMatchingCas(master, member, Date.now());
-  const programs = await (drill.programs === undefined ? programsOfCluster(drill) : programsInFolder(drill.programs));
+  const programs = await (drill.programs === undefined ? fetchPrograms(drill) : programsInFolder(drill.programs));
   const liveQuery = countLiveObjects(drill.hosts.master);
   log(`restoring the snapshot into the etcd of ${member.backup.host}, closed off on this machine`);
-  const { objects, ...boot } = await bootBackups({
-    ...chosen,
+  const { objects, ...bootResult } = await bootBackups({
+    ...selection,
     programs,
     decryption,
     log,
-    today: liveQuery.then(ifReachable),
+    liveCounts: liveQuery.then(ifReachable),
   });
-  const today = await liveQuery;
-  if (isReachable(today) && today.cluster !== objects.cluster)
+  const liveObjects = await liveQuery;
+  if (isReachable(liveObjects) && liveObjects.cluster !== objects.cluster)
     throw new Refusal(
       "backup-foreign",
-      `${snapshot.archive} boots, and is a snapshot of another cluster: its namespace kube-system has the uid ${objects.cluster}, that of the declared masters ${today.cluster}; give each cluster a backup.archive of its own, and take a fresh backup`,
+      `${snapshot.archive} boots, and is a snapshot of another cluster: its namespace kube-system has the uid ${objects.cluster}, that of the declared masters ${liveObjects.cluster}; give each cluster a backup.archive of its own, and take a fresh backup`,
     );
-  const serials = verified.flatMap((file) => Object.keys(file.serials));
+  const serialPaths = verifiedFiles.flatMap((file) => Object.keys(file.serials));
   const masterNames = drill.hosts.master.map(({ name }) => name);
   return {
     master: master.backup.host,
     member: member.backup.host,
     takenAt: snapshot.takenAt,
-    ...boot,
-    programsFrom: programs.from,
+    ...bootResult,
+    programsFrom: programs.origin,
     objects: Object.entries(objects.counts).map(([kind, backup]) => ({
       kind,
       backup,
-      today: ifReachable(today)?.counts[kind],
+      today: ifReachable(liveObjects)?.counts[kind],
     })),
-    ...(isReachable(today) ? {} : { todayUnknown: today.unreachable }),
+    ...(isReachable(liveObjects) ? {} : { todayUnknown: liveObjects.unreachable }),
     certificates: certificateExpiries(master.files, member.files),
-    lacks: findRestoreGaps({ master: master.files, listed: master.backup, set, serials, declared: masterNames }),
+    lacks: findRestoreGaps({ master: master.files, manifest: master.backup, set, serialPaths, masterNames }),
   };
 }
 
 /** Chooses the master and the etcd member to boot. It prefers a member on that master, then on the snapshot's host. */
 async function chooseHosts(
-  { master: named, decryption }: DrillRequest,
+  { master: wantedMaster, decryption }: DrillRequest,
   set: BackupSet,
-  verified: readonly CheckedDrillFile[],
+  verifiedFiles: readonly CheckedDrillFile[],
 ): Promise<Pick<BootInput, "master" | "member" | "memberUrl" | "snapshot">> {
   const backupsOfKind = (
-    wanted: CheckedDrillFile["kind"],
+    wantedKind: CheckedDrillFile["kind"],
     ...first: readonly (string | undefined)[]
   ): CheckedDrillFile[] => {
     const rank = ({ host }: CheckedDrillFile): number => [...first, host].indexOf(host);
-    return verified.filter(({ kind }) => kind === wanted).sort((a, b) => rank(a) - rank(b));
+    return verifiedFiles.filter(({ kind }) => kind === wantedKind).sort((a, b) => rank(a) - rank(b));
   };
   const [snapshot] = backupsOfKind("etcd-snapshot");
   const masters = backupsOfKind("master", snapshot?.host);
-  const backup = masters.find(({ host }) => named === undefined || host === named);
+  const backup = masters.find(({ host }) => wantedMaster === undefined || host === wantedMaster);
   if (snapshot === undefined || backup === undefined)
     throw new Refusal(
       "no-backup",
-      `the set ${set.name} has no archive of ${escapeControls(named ?? "")}: name one of ${masters.map(({ host }) => host).join(", ")}`,
+      `the set ${set.name} has no archive of ${escapeControls(wantedMaster ?? "")}: name one of ${masters.map(({ host }) => host).join(", ")}`,
     );
-  const opened = await openForBoot(backup, decryption);
-  const master = { ...opened, ...readApiSettings(opened.files) };
+  const masterArchive = await openForBoot(backup, decryption);
+  const master = { ...masterArchive, ...readApiSettings(masterArchive.files) };
   const members = backupsOfKind("etcd-config", backup.host, snapshot.host);
   for (const candidate of members) {
     const archive = await openForBoot(candidate, decryption);
     const isInPod =
       candidate.host === backup.host
-        ? opened.files.read(`${masterPaths.pods}/${etcdPod.manifest}`) !== undefined
+        ? masterArchive.files.read(`${masterPaths.pods}/${etcdPod.manifest}`) !== undefined
         : masters.some(({ host }) => host === candidate.host);
     const member = { ...archive, ...readMemberSettings(archive.files, isInPod ? "shell" : "systemd") };
     const memberUrl = urlOfMember(master, member);

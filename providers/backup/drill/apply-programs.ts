@@ -22,7 +22,7 @@ import { parseHostOutput } from "../store/verify-copy.ts";
 export interface FoundPrograms {
   /** Maps a name under /programs in the sandbox to a local file. */
   readonly files: Readonly<Record<string, string>>;
-  readonly from: string;
+  readonly origin: string;
 }
 
 const maxLibexecFiles = 50;
@@ -41,7 +41,7 @@ export async function programsInFolder(folderPath: string): Promise<FoundProgram
       );
     files[name] = file;
   }
-  return { files, from: folder };
+  return { files, origin: folder };
 }
 
 async function executableAt(path: string): Promise<string | undefined> {
@@ -68,32 +68,34 @@ type CachedProgram = z.infer<typeof cacheSchema> & { readonly path: string };
  * Copies the binaries that the hosts run into a local cache, if necessary. If no host responds, the cache is used.
  * @throws Refusal if a binary can be neither copied nor found in the cache
  */
-export async function programsOfCluster(sources: ProgramSources): Promise<FoundPrograms> {
-  const cached: CachedProgram[] = [];
-  for (const name of drillProgramNames) cached.push(await programOfCluster(name, sources));
+export async function fetchPrograms(sources: ProgramSources): Promise<FoundPrograms> {
+  const cachedPrograms: CachedProgram[] = [];
+  for (const name of drillProgramNames) cachedPrograms.push(await fetchProgram(name, sources));
   return {
-    files: Object.fromEntries(cached.map(({ program, path }) => [program, path])),
-    from: [...new Set(cached.map(({ host, takenAt }) => `${host}, copied ${takenAt.slice(0, 10)}`))].join("; "),
+    files: Object.fromEntries(cachedPrograms.map(({ program, path }) => [program, path])),
+    origin: [...new Set(cachedPrograms.map(({ host, takenAt }) => `${host}, copied ${takenAt.slice(0, 10)}`))].join(
+      "; ",
+    ),
   };
 }
 
-async function programOfCluster(name: DrillProgram, { archive, hosts, log }: ProgramSources): Promise<CachedProgram> {
+async function fetchProgram(name: DrillProgram, { archive, hosts, log }: ProgramSources): Promise<CachedProgram> {
   const folder = join(archive, programCacheFolder, name);
-  const cached = await cachedProgramsIn(folder);
+  const cachedPrograms = await cachedProgramsIn(folder);
   const failures: string[] = [];
   for (const host of hosts[hostRoleByProgram[name]])
     try {
       const hostFile = await probeProgram(host, name);
       const program =
-        cached.find(({ sha256 }) => sha256 === hostFile.sha256) ??
+        cachedPrograms.find(({ sha256 }) => sha256 === hostFile.sha256) ??
         (await copyProgram(host, name, hostFile, folder, log));
-      for (const { path } of cached.filter((other) => other.path !== program.path))
+      for (const { path } of cachedPrograms.filter((other) => other.path !== program.path))
         for (const file of [path, manifestPath(path)]) await rm(file, { force: true });
       return program;
     } catch (error) {
       failures.push(messageOf(error));
     }
-  if (cached[0] !== undefined) return cached[0];
+  if (cachedPrograms[0] !== undefined) return cachedPrograms[0];
   throw new Refusal(
     "drill-impossible",
     `the cluster's ${name} cannot be copied, and none is kept in ${folder}: name a folder of programs with --programs or backup.programs\n${failures.join("\n")}`,
@@ -102,16 +104,16 @@ async function programOfCluster(name: DrillProgram, { archive, hosts, log }: Pro
 
 /** Lists the cached binaries whose content still matches the SHA-256 in their file name. */
 async function cachedProgramsIn(folder: string): Promise<CachedProgram[]> {
-  const cached: CachedProgram[] = [];
+  const cachedPrograms: CachedProgram[] = [];
   for (const name of (await readdir(folder).catch(() => [])).filter((file) => /^[0-9a-f]{64}$/.test(file))) {
     const path = join(folder, name);
     const { data } = cacheSchema.safeParse(await readManifest(path));
     if (data?.sha256 !== name || (await hashFile(path)) !== name) continue;
     // A killed run may have left the binary non-executable. Errors are ignored, as the cache may be read-only.
     await chmod(path, 0o700).catch(() => undefined);
-    cached.push({ ...data, path });
+    cachedPrograms.push({ ...data, path });
   }
-  return cached;
+  return cachedPrograms;
 }
 
 async function probeProgram(host: RemoteHost, name: DrillProgram): Promise<{ bytes: number; sha256: string }> {

@@ -32,7 +32,7 @@ export interface SandboxCommand {
 
 export type Sandbox = (script: string, command: SandboxCommand) => Promise<SandboxResult>;
 
-const setupSeconds = 60;
+const startStopSeconds = 60;
 
 /**
  * Runs `work` in a sandbox whose isolation was verified. The sandbox is always removed, even if this process is killed.
@@ -42,9 +42,9 @@ export async function inSandbox<T>(layout: SandboxLayout, work: (sandbox: Sandbo
   await requireTools();
   const sandboxProcess = new SandboxProcess(layout);
   try {
-    await sandboxProcess.opened();
+    await sandboxProcess.waitUntilReady();
     const what = "proving that it is closed";
-    const { output } = await sandboxProcess.ask(isolationProbe, { what, deadline: setupSeconds });
+    const { output } = await sandboxProcess.ask(isolationProbe, { what, deadline: startStopSeconds });
     if (output !== "") throw isolationRefusal(output);
     return await work((script, command) => sandboxProcess.ask(script, command));
   } finally {
@@ -71,10 +71,10 @@ const isolationRefusal = (details: string): Refusal =>
 
 class SandboxProcess {
   readonly #child: ChildProcessWithoutNullStreams;
-  readonly #commands: Writable;
-  readonly #data: Writable;
+  readonly #commandPipe: Writable;
+  readonly #dataPipe: Writable;
   readonly #results: AsyncIterator<string, undefined>;
-  readonly #exited: Promise<unknown>;
+  readonly #exitPromise: Promise<unknown>;
   #stderr = "";
 
   constructor(layout: SandboxLayout) {
@@ -82,37 +82,37 @@ class SandboxProcess {
     const env = { PATH: sandboxSearchPath, LC_ALL: "C", HOME: "/tmp" };
     this.#child = spawn("unshare", args, { env, cwd: "/", detached: true, stdio: Array<"pipe">(5).fill("pipe") });
     const { stdin, stdout, stderr, stdio } = this.#child;
-    [this.#commands, this.#data] = [stdio[3] as Writable, stdio[4] as Writable];
+    [this.#commandPipe, this.#dataPipe] = [stdio[3] as Writable, stdio[4] as Writable];
     // Write errors are ignored, because a sandbox that has exited is detected by its missing response.
-    for (const stream of [stdin, this.#commands, this.#data]) stream.on("error", () => undefined);
+    for (const stream of [stdin, this.#commandPipe, this.#dataPipe]) stream.on("error", () => undefined);
     stderr.setEncoding("utf8").on("data", (text: string) => (this.#stderr = (this.#stderr + text).slice(-4096)));
     this.#results = boundedLines(stdout);
-    this.#exited = new Promise((resolve) => {
+    this.#exitPromise = new Promise((resolve) => {
       this.#child.once("close", resolve).once("error", (error) => resolve((this.#stderr = error.message)));
     });
   }
 
   /** Waits until the sandbox is ready. @throws Refusal with the sandbox's error output if it does not start */
-  async opened(): Promise<void> {
-    if ((await this.#nextResult(setupSeconds)) !== undefined) return;
+  async waitUntilReady(): Promise<void> {
+    if ((await this.#nextResult(startStopSeconds)) !== undefined) return;
     await this.close();
     throw isolationRefusal(this.#stderr || "no answer");
   }
 
   /** Runs a script in the sandbox. @throws Refusal if it times out, or if `data` cannot be read */
   async ask(script: string, { what, deadline, data }: SandboxCommand): Promise<SandboxResult> {
-    const started = Date.now();
+    const startTime = Date.now();
     let readError: unknown;
-    this.#commands.write(`${Buffer.from(script).toString("base64")}\n`);
+    this.#commandPipe.write(`${Buffer.from(script).toString("base64")}\n`);
     if (data !== undefined)
-      pipeline(data, this.#data, { end: false }).catch((error: unknown) => {
+      pipeline(data, this.#dataPipe, { end: false }).catch((error: unknown) => {
         readError = error;
         this.#kill();
       });
     const answer = await this.#nextResult(deadline);
     if (answer !== undefined) return answer;
-    const timedOut = Date.now() - started >= deadline * 1000;
-    const reason = timedOut
+    const hasTimedOut = Date.now() - startTime >= deadline * 1000;
+    const reason = hasTimedOut
       ? `it took more than ${deadline} s`
       : "the drill's processes were ended; is this machine out of memory?";
     throw new Refusal("drill-failed", `${what} failed: ${readError === undefined ? reason : messageOf(readError)}`);
@@ -132,20 +132,20 @@ class SandboxProcess {
 
   /** Stops the sandbox. When its first process exits, the kernel kills all its other processes. */
   async close(): Promise<void> {
-    const timer = setTimeout(() => this.#kill(), setupSeconds * 1000);
-    for (const stream of [this.#child.stdin, this.#child.stdout, this.#commands, this.#data]) stream.destroy();
-    await this.#exited;
+    const timer = setTimeout(() => this.#kill(), startStopSeconds * 1000);
+    for (const stream of [this.#child.stdin, this.#child.stdout, this.#commandPipe, this.#dataPipe]) stream.destroy();
+    await this.#exitPromise;
     clearTimeout(timer);
   }
 }
 
 /** Yields the stream's lines, and stops at a line that is longer than any valid response from the sandbox. */
 async function* boundedLines(source: Readable): AsyncGenerator<string, undefined> {
-  let rest = "";
+  let partialLine = "";
   for await (const text of source.setEncoding("latin1") as AsyncIterable<string>) {
-    const lines = (rest + text).split("\n");
-    rest = lines.pop() ?? "";
+    const lines = (partialLine + text).split("\n");
+    partialLine = lines.pop() ?? "";
     yield* lines;
-    if (rest.length > 2 * maxSandboxOutput) return;
+    if (partialLine.length > 2 * maxSandboxOutput) return;
   }
 }

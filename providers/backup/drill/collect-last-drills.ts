@@ -25,14 +25,14 @@ export async function lastDrillsIn(archive: string): Promise<LastDrills> {
 }
 
 /** Milliseconds to wait for another backup drill that is saving its result. */
-const lockTimeout = 30_000;
+const lockTimeoutMs = 30_000;
 
 export async function saveDrillResult(archive: string, drill: DrillSummary): Promise<void> {
   const update = async (): Promise<void> => {
     const drills = addDrillResult(await lastDrillsIn(archive), drill);
     await writeManifest(drillsPath(archive), { format: 1, ...drills }, () => Promise.resolve());
   };
-  await locked(`${drillsPath(archive)}.lock`, update, undefined, AbortSignal.timeout(lockTimeout));
+  await locked(`${drillsPath(archive)}.lock`, update, undefined, AbortSignal.timeout(lockTimeoutMs));
 }
 
 function addDrillResult(before: LastDrills, drill: DrillSummary): LastDrills {

@@ -32,11 +32,10 @@ export async function verifyDrillFile(file: ListedBackup): Promise<CheckedDrillF
   if (data === undefined)
     throw damagedBackup(file.archive, `its manifest ${manifestPath(file.archive)} is missing or cannot be read`);
   const { sha256, bytes } = data.stored ?? data;
-  const [found, { size }] = await Promise.all([hashFile(file.archive), stat(file.archive)]).catch((error: unknown) => {
+  const [hash, { size }] = await Promise.all([hashFile(file.archive), stat(file.archive)]).catch((error: unknown) => {
     throw damagedBackup(file.archive, `it cannot be read (${messageOf(error)})`);
   });
-  if (found !== sha256)
-    throw damagedBackup(file.archive, `its sha256 is ${found}, and was ${sha256} when it was taken`);
+  if (hash !== sha256) throw damagedBackup(file.archive, `its sha256 is ${hash}, and was ${sha256} when it was taken`);
   if (size !== bytes) throw damagedBackup(file.archive, `it has ${size} bytes, and its manifest says ${bytes}`);
   return { ...data, ...file };
 }
@@ -46,7 +45,7 @@ export async function openDrillFile(
   { archive, bytes }: CheckedDrillFile,
   decryption: DecryptionOptions,
 ): Promise<Readable> {
-  const plain = await openArchive(archive, decryption);
+  const decryptedStream = await openArchive(archive, decryption);
   async function* checkLength(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     let bytesRead = 0;
     for await (const chunk of source) {
@@ -57,7 +56,7 @@ export async function openDrillFile(
     if (bytesRead !== bytes)
       throw damagedBackup(archive, `its content does not have the ${bytes} bytes that its manifest says`);
   }
-  return Readable.from(checkLength(plain), { objectMode: false });
+  return Readable.from(checkLength(decryptedStream), { objectMode: false });
 }
 
 export interface OpenedArchive {
@@ -66,7 +65,7 @@ export interface OpenedArchive {
   readonly unpackedBytes: number;
 }
 
-const [maxFileSize, maxTotalSize] = [2 ** 20, 2 ** 26];
+const [maxBytesPerFile, maxBytesInMemory] = [2 ** 20, 2 ** 26];
 const bootFilePattern = /\.(?:crt|cer|cert|pem|key|yaml|conf|kubeconfig)$|^packages\.txt$/;
 
 /** Reads an archive's configuration files into memory. @throws Refusal if it is incomplete or cannot be decrypted */
@@ -76,11 +75,11 @@ export async function openForBoot(backup: CheckedDrillFile, decryption: Decrypti
   let bytes = 0;
   await readEntries(await openTar(backup.archive, decryption), {
     each: (entry) => shouldExtract(entry.path) && entries.push(entry),
-    most: maxFileSize + 1,
-    capture: (path) => bytes < maxTotalSize && bootFilePattern.test(path) && shouldExtract(path),
+    most: maxBytesPerFile + 1,
+    capture: (path) => bytes < maxBytesInMemory && bootFilePattern.test(path) && shouldExtract(path),
     captured: (path, text) => {
       bytes += text.length;
-      if (text.length <= maxFileSize) fileTexts.set(path, Buffer.from(text, "latin1").toString("utf8"));
+      if (text.length <= maxBytesPerFile) fileTexts.set(path, Buffer.from(text, "latin1").toString("utf8"));
     },
   }).catch((error: unknown) => {
     throw damagedBackup(backup.archive, `it is no whole archive (${escapeControls(messageOf(error))})`);

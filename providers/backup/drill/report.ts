@@ -10,7 +10,7 @@ import type { BackupSet } from "../sets.ts";
 const stringField = z.string();
 const stringList = z.array(stringField);
 
-const bootedSchema = z.object({
+const bootResultSchema = z.object({
   master: stringField,
   member: stringField,
   seconds: z.number().describe("From the first file that was unpacked until the API was ready"),
@@ -44,12 +44,12 @@ export const drillSchema = z
       .array(z.object({ host: stringField, archive: stringField, sha256: stringField, bytes: z.number() }))
       .describe("Those that were proved"),
     cause: stringField.optional().describe("Why it failed, or was not tried"),
-    booted: bootedSchema.optional(),
+    booted: bootResultSchema.optional(),
   })
   .describe("What `openshift-masters drill` found");
 
 export type DrillReport = z.infer<typeof drillSchema>;
-export type BootedBackupSet = z.infer<typeof bootedSchema>;
+export type BootedBackupSet = z.infer<typeof bootResultSchema>;
 
 export const notTriedReport = (made: Date, cause: string): DrillReport => ({
   format: 1,
@@ -92,30 +92,30 @@ export const certificateExpiries = (master: ArchivedFiles, member: ArchivedFiles
 export interface RestoreGapSources {
   readonly master: ArchivedFiles;
   /** The paths that the manifest of the master's archive lists as absent or skipped. */
-  readonly listed: { readonly absent: readonly string[]; readonly leftOut: readonly string[] };
+  readonly manifest: { readonly absent: readonly string[]; readonly leftOut: readonly string[] };
   readonly set: BackupSet;
   /** The paths of the CA serial files in all archives of the backup set. */
-  readonly serials: readonly string[];
-  readonly declared: readonly string[];
+  readonly serialPaths: readonly string[];
+  readonly masterNames: readonly string[];
 }
 
 export function findRestoreGaps({
   master,
-  listed,
+  manifest,
   set,
-  serials,
-  declared,
+  serialPaths,
+  masterNames,
 }: RestoreGapSources): BootedBackupSet["lacks"] {
   const sanitize = (lines: readonly string[]): string[] => lines.map((line) => escapeControls(line.slice(0, 400)));
-  const notBackedUp = declared.filter(
+  const notBackedUp = masterNames.filter(
     (name) => !set.files.some(({ kind, host }) => kind === "master" && host === name),
   );
-  const hasSerialFile = (ending: string): boolean => serials.some((path) => path.endsWith(ending));
+  const hasSerialFile = (suffix: string): boolean => serialPaths.some((path) => path.endsWith(suffix));
   return {
     packages: sanitize((master.read("/packages.txt") ?? "").replaceAll("\t", " ").split("\n").filter(Boolean)),
     images: sanitize(imagesOf(staticPodManifests.map((name) => master.read(`${masterPaths.pods}/${name}`) ?? ""))),
-    absent: sanitize(listed.absent),
-    leftOut: sanitize(listed.leftOut),
+    absent: sanitize(manifest.absent),
+    leftOut: sanitize(manifest.leftOut),
     others: [
       ...(notBackedUp.length === 0 ? [] : [`the files of ${notBackedUp.join(", ")}: this set has no archive of them`]),
       ...(hasSerialFile("master/ca.serial.txt")

@@ -20,17 +20,17 @@ import { type RemoteHost, queryHost, queryOrUnknown } from "../../remote/host/ho
 export async function collectPrerequisites(
   host: RemoteHost,
   peers: readonly RemoteHost[],
-  archived: { readonly packages: string; readonly images: readonly string[] },
+  archivedSoftware: { readonly packages: string; readonly images: readonly string[] },
 ): Promise<{ lacks: MissingPrerequisites; notes: string[] }> {
   const nodeImages = await probeNodeImages(peers);
   const { pod, daemonSetImages }: NodeImages = "unknown" in nodeImages ? { daemonSetImages: [] } : nodeImages;
-  const neededImages = [...archived.images, ...daemonSetImages];
+  const neededImages = [...archivedSoftware.images, ...daemonSetImages];
   const options = { what: "listing packages and images", deadline: 300, limit: 2 ** 24 };
-  const missing = await queryHost(host, prerequisitesProbe(neededImages, pod), options, (stdout) =>
-    parseMissingSoftware(stdout, archived.packages, neededImages),
+  const missingSoftware = await queryHost(host, prerequisitesProbe(neededImages, pod), options, (stdout) =>
+    parseMissingSoftware(stdout, archivedSoftware.packages, neededImages),
   );
-  if (!isReachable(missing)) throw new Error(missing.unreachable);
-  const { tool, images, ...packages } = missing;
+  if (!isReachable(missingSoftware)) throw new Error(missingSoftware.unreachable);
+  const { tool, images, ...packages } = missingSoftware;
   const digests = await probeDigests(peers, images);
   return {
     lacks: {

@@ -9,7 +9,7 @@ import {
   manifestsIn,
   packageListPath,
   pathsToRestore,
-  unsavedSettings,
+  settingsNotBackedUp,
 } from "../../cluster/archive/master-files.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { imagesOf } from "../../cluster/master/pod-mounts.ts";
@@ -32,10 +32,10 @@ export async function collectNewMachine(
   session: ProbeContext,
   host: RemoteHost,
   facts: MasterFacts,
-  peers: readonly RemoteHost[],
+  otherMasters: readonly RemoteHost[],
 ): Promise<NewMachineFacts> {
   try {
-    const { backup, files, passedOver } = await newestIntactArchive(session, host.name);
+    const { backup, files, passedOver: skipReasons } = await newestIntactArchive(session, host.name);
     const { archive, entries, takenAt = "" } = backup;
     const texts = new Map(files.map(({ entry: { path }, bytes }) => [`/${path}`, fileFromBytes(`/${path}`, bytes)]));
     const problem = findArchiveProblem(entries, texts);
@@ -46,18 +46,18 @@ export async function collectNewMachine(
       ({ entry, state }) => `/${entry.path}` === multipathConf && state === "differs",
     );
     const paths = all.filter((path) => path !== multipathConf || !keepsMultipath);
-    const { lacks, notes } = await collectPrerequisites(host, peers, {
+    const { lacks, notes } = await collectPrerequisites(host, otherMasters, {
       packages: texts.get(packageListPath)?.text ?? "",
       images: imagesOf(manifestsIn(texts)),
     });
-    const missingSettings = unsavedSettings(entries, texts);
+    const missingSettings = settingsNotBackedUp(entries, texts);
     if (missingSettings.length > 0)
       notes.push(
         `the archive of ${host.name} is from an earlier release, and lacks ${missingSettings.join(", ")}: before \`up\`, copy those that another master has`,
       );
     if (keepsMultipath) notes.push(`${host.name} keeps its own ${multipathConf}, which differs from the archive's`);
     return {
-      archive: { archive, takenAt, paths, passedOver, lacks, notes },
+      archive: { archive, takenAt, paths, passedOver: skipReasons, lacks, notes },
       facts: predictRestoredFacts(facts, entries, texts),
     };
   } catch (error) {
@@ -71,22 +71,22 @@ export async function collectNewMachine(
  */
 async function newestIntactArchive({ archive: all, settings }: ProbeContext, name: string) {
   const folder = join(all, name);
-  const passedOver: string[] = [];
+  const skipReasons: string[] = [];
   for (const { archive, listed } of await archivesOfMaster(folder)) {
     if (!hasApiManifest(manifestPaths.filter((path) => listed.includes(path)))) continue;
     try {
       const paths = pathsToInspect.filter((path) => listed.includes(path));
-      const read = await readArchivedFiles(archive, paths, settings);
-      return { ...read, passedOver: [...(await skippedArchives(archive)), ...passedOver] };
+      const contents = await readArchivedFiles(archive, paths, settings);
+      return { ...contents, passedOver: [...(await skippedArchives(archive)), ...skipReasons] };
     } catch (error) {
       if (error instanceof Refusal && error.code === "backup-identity") throw error;
-      passedOver.push(error instanceof Refusal ? error.message : `${archive}: ${messageOf(error)}`);
+      skipReasons.push(error instanceof Refusal ? error.message : `${archive}: ${messageOf(error)}`);
     }
   }
-  const [first] = passedOver;
+  const [firstReason] = skipReasons;
   throw new Refusal(
     "return-no-archive",
-    `${folder} has no whole archive of it${first === undefined ? "" : ` (${first})`}`,
+    `${folder} has no whole archive of it${firstReason === undefined ? "" : ` (${firstReason})`}`,
   );
 }
 
@@ -98,13 +98,13 @@ export async function diffAgainstHost(
 ): Promise<{ machineId: string; differences: FileDifference[] }> {
   const all = [...folders, ...files].toSorted((a, b) => (a.path < b.path ? -1 : 1));
   const { machineId, seen } = await probeFiles(host, all, root);
-  const isCompared = (entry: ArchiveEntry | undefined, at: number): boolean =>
-    entry !== undefined && (!folders.includes(entry) || seen[at]?.is === "absent");
+  const needsComparison = (entry: ArchiveEntry | undefined, index: number): boolean =>
+    entry !== undefined && (!folders.includes(entry) || seen[index]?.is === "absent");
   return {
     machineId,
     differences: compareFiles(
-      all.filter(isCompared),
-      seen.filter((_seen, at) => isCompared(all[at], at)),
+      all.filter(needsComparison),
+      seen.filter((_seen, index) => needsComparison(all[index], index)),
     ),
   };
 }

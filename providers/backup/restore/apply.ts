@@ -83,9 +83,9 @@ export async function readBackup(
       `${archive} is not what was backed up: its sha256 is ${sha256}, and must be ${expectedHash}; take another archive`,
     );
   const entries: ArchiveEntry[] = [];
-  let volumeEntries = 0;
+  let volumeEntryCount = 0;
   await readEntries(await openTar(archive, options), {
-    each: (entry) => (isVolumeEntry(entry) ? (volumeEntries += 1) : entries.push(entry)),
+    each: (entry) => (isVolumeEntry(entry) ? (volumeEntryCount += 1) : entries.push(entry)),
   }).catch(refuseUnreadable);
   const listed = manifestData?.entries.filter((entry) => !isVolumeEntry(entry));
   const problems = findArchiveProblems({ entries, paths: manifestData?.paths ?? masterArchiveContent.paths, listed });
@@ -98,7 +98,7 @@ export async function readBackup(
     manifestData === undefined
       ? {}
       : { host: manifestData.host, machineId: manifestData.machineId, takenAt: manifestData.takenAt };
-  return { archive, entries, volumeEntries, bytes, compressed: isGzipped(archive), ...metadata };
+  return { archive, entries, volumeEntries: volumeEntryCount, bytes, compressed: isGzipped(archive), ...metadata };
 }
 
 async function hashStream(stream: Readable): Promise<{ sha256: string; bytes: number }> {
@@ -114,13 +114,13 @@ async function hashStream(stream: Readable): Promise<{ sha256: string; bytes: nu
 /** Queries the current state of the chosen paths on the host. `root` is a path prefix, used by tests. */
 export async function probeFiles(
   host: RemoteHost,
-  chosen: readonly ArchiveEntry[],
+  entries: readonly ArchiveEntry[],
   root = "",
 ): Promise<{ machineId: string; seen: FileOnHost[] }> {
-  const what = `comparing ${chosen.length} files and folders`;
-  const limit = 65_536 + chosen.length * 160;
-  const { stdout } = await host.ask(statFilesScript(root), { what, deadline: 900, stdin: statInput(chosen), limit });
-  return parseHostOutput(host, what, () => parseFileStats(stdout, chosen.length));
+  const what = `comparing ${entries.length} files and folders`;
+  const limit = 65_536 + entries.length * 160;
+  const { stdout } = await host.ask(statFilesScript(root), { what, deadline: 900, stdin: statInput(entries), limit });
+  return parseHostOutput(host, what, () => parseFileStats(stdout, entries.length));
 }
 
 export interface RestoreRequest {
@@ -139,7 +139,7 @@ export interface RestoreRequest {
 }
 
 /** The timeout for a restore's checks and renames. The upload time, computed from `minBytesPerSecond`, is added. */
-const restoreSeconds = 600;
+const restoreTimeoutSeconds = 600;
 const minBytesPerSecond = 2_000_000;
 
 /**
@@ -149,31 +149,31 @@ const minBytesPerSecond = 2_000_000;
  */
 export async function restoreFiles(host: RemoteHost, options: RestoreRequest): Promise<void> {
   const { backup, root = "" } = options;
-  const place = { root, folder: options.folder, run: options.run };
+  const location = { root, folder: options.folder, run: options.run };
   const changes = options.differences.filter(({ state }) => state !== "same");
   if (changes.length === 0) {
-    await host.run(cleanUpScript(place), { what: `clearing up ${options.folder}`, deadline: restoreSeconds });
+    await host.run(cleanUpScript(location), { what: `clearing up ${options.folder}`, deadline: restoreTimeoutSeconds });
     return;
   }
-  const scriptInput = { ...place, changes, compressed: backup.compressed && options.tarBuffer === undefined };
+  const scriptInput = { ...location, changes, compressed: backup.compressed && options.tarBuffer === undefined };
   const list = restoreFileList(scriptInput);
   const neededKiB = Math.ceil(sumOf(changes, ({ entry: { size } }) => size + 4096) / 1024);
   const metadata = { bytes: list.length, sha256: sha256Hex(list), kib: neededKiB };
   const what = `putting back ${changes.length} files and folders`;
   const { stdout } = await host.run(restoreScript(scriptInput, metadata), {
     what,
-    deadline: restoreSeconds + Math.ceil(backup.bytes / minBytesPerSecond),
+    deadline: restoreTimeoutSeconds + Math.ceil(backup.bytes / minBytesPerSecond),
     stdin: () => Readable.from(restoreStdin(list, options), { objectMode: false }),
   });
   const restoreError = (seen: string) =>
     new RemoteError({ host: host.name, what, outcome: "unknown", seen, remedy: "list it again" });
   if (!/^restored$/m.test(stdout)) throw restoreError("it did not say that everything is in place");
-  const chosen = changes.map((change) => change.entry);
-  const { seen } = await probeFiles(host, chosen, root);
-  const problems = compareFiles(chosen, seen).filter(({ state }) => state !== "same");
-  const [first] = problems;
-  if (first !== undefined)
-    throw restoreError(`read back, ${problems.length} are not as in the archive, first ${formatFileDiff(first)}`);
+  const entries = changes.map((change) => change.entry);
+  const { seen } = await probeFiles(host, entries, root);
+  const problems = compareFiles(entries, seen).filter(({ state }) => state !== "same");
+  const [problem] = problems;
+  if (problem !== undefined)
+    throw restoreError(`read back, ${problems.length} are not as in the archive, first ${formatFileDiff(problem)}`);
 }
 
 async function* restoreStdin(list: Buffer, { backup, decryption, tarBuffer }: RestoreRequest): AsyncGenerator<Buffer> {

@@ -6,7 +6,7 @@ import { masterPaths, sdnStateFiles } from "../../cluster/paths.ts";
 import { type ArchiveEntry, withoutSelfLinks } from "../../formats/archive-entries.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { isAddedByBackup, isNonUtf8Name } from "./validate.ts";
+import { isGeneratedFile, isNonUtf8Name } from "./validate.ts";
 
 export interface RestoreChoice {
   /** The absolute paths of the files and folders to restore. An empty list means everything. */
@@ -23,44 +23,46 @@ export interface ChosenEntries {
 }
 
 /** Selects the entries to restore from a validated archive. @throws Refusal for missing, linked or unrestorable files */
-export function chooseEntries(archived: readonly ArchiveEntry[], choice: RestoreChoice): ChosenEntries {
-  const entries = withoutSelfLinks(archived);
-  const wanted = choice.files.map(toRelativePath);
+export function chooseEntries(archiveEntries: readonly ArchiveEntry[], choice: RestoreChoice): ChosenEntries {
+  const entries = withoutSelfLinks(archiveEntries);
+  const targets = choice.files.map(toRelativePath);
   const isBelow = (path: string, name: string) => path === name || path.startsWith(`${name}/`);
-  const missing = wanted.filter((name) => !entries.some((entry) => isBelow(entry.path, name)));
-  const selected = entries.filter(
-    ({ path }) => !isAddedByBackup(path) && (wanted.length === 0 || wanted.some((name) => isBelow(path, name))),
+  const missingPaths = targets.filter((name) => !entries.some((entry) => isBelow(entry.path, name)));
+  const selectedEntries = entries.filter(
+    ({ path }) => !isGeneratedFile(path) && (targets.length === 0 || targets.some((name) => isBelow(path, name))),
   );
   // Include the parent folders, in case the host no longer has them.
   const parentFolders = entries.filter(
-    ({ path, type }) => type === "folder" && wanted.some((name) => name.startsWith(`${path}/`)),
+    ({ path, type }) => type === "folder" && targets.some((name) => name.startsWith(`${path}/`)),
   );
-  const byPath = new Map([...parentFolders, ...selected].map((entry) => [entry.path, entry]));
-  const all = [...byPath.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
+  const entriesByPath = new Map([...parentFolders, ...selectedEntries].map((entry) => [entry.path, entry]));
+  const allEntries = [...entriesByPath.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
   const isLink = ({ type }: ArchiveEntry) => type === "symlink" || type === "link";
-  const refused = [
-    ...missing.map((name) => `/${escapeControls(name)}: the archive has nothing of that name`),
+  const problems = [
+    ...missingPaths.map((name) => `/${escapeControls(name)}: the archive has nothing of that name`),
     ...(choice.skipLinks
       ? []
-      : all.filter(isLink).map((entry) => `${describeLink(entry)}; --skip-links leaves links out`)),
-    ...all.flatMap((entry) =>
+      : allEntries.filter(isLink).map((entry) => `${describeLink(entry)}; --skip-links leaves links out`)),
+    ...allEntries.flatMap((entry) =>
       restoreProblems(entry).map((reason) => `${displayPath(entry)}: ${reason}; put it back by hand, with tar`),
     ),
   ];
-  if (refused.length > 0)
-    throw new Refusal("restore-unsafe", `refusing to put this back, nothing was touched:\n${bulletList(refused)}`);
-  const isSdnState = ({ path }: ArchiveEntry) => sdnStateFiles.includes(`/${path}`) && !wanted.includes(path);
+  if (problems.length > 0)
+    throw new Refusal("restore-unsafe", `refusing to put this back, nothing was touched:\n${bulletList(problems)}`);
+  const isSdnState = ({ path }: ArchiveEntry) => sdnStateFiles.includes(`/${path}`) && !targets.includes(path);
   const isRestorable = (entry: ArchiveEntry) =>
     !isLink(entry) && !isNonUtf8Name(entry.path) && !isSdnState(entry) && !isInUserHome(entry);
   return {
-    chosen: all.filter(isRestorable),
+    chosen: allEntries.filter(isRestorable),
     leftOut: [
-      ...all.filter(isLink).map(describeLink),
-      ...all.filter(({ path }) => isNonUtf8Name(path)).map((entry) => `${displayPath(entry)}: its name is no UTF-8`),
-      ...all
+      ...allEntries.filter(isLink).map(describeLink),
+      ...allEntries
+        .filter(({ path }) => isNonUtf8Name(path))
+        .map((entry) => `${displayPath(entry)}: its name is no UTF-8`),
+      ...allEntries
         .filter(isSdnState)
         .map((entry) => `${displayPath(entry)}: the SDN's pods write it; --files can select it by name`),
-      ...all
+      ...allEntries
         .filter(isInUserHome)
         .map((entry) => `${displayPath(entry)}: it is in a user's home folder; extract it with tar`),
     ],
@@ -71,8 +73,8 @@ export function chooseEntries(archived: readonly ArchiveEntry[], choice: Restore
 const isInUserHome = ({ path }: ArchiveEntry): boolean =>
   isHomeKubeconfig(`/${path}`) && !/^(?:root|var\/roothome)\/\.kube\//.test(path);
 
-export const bulletList = (lines: readonly string[], max = 40): string =>
-  [...lines.slice(0, max), ...(lines.length > max ? [`and ${lines.length - max} more`] : [])]
+export const bulletList = (lines: readonly string[], maxLines = 40): string =>
+  [...lines.slice(0, maxLines), ...(lines.length > maxLines ? [`and ${lines.length - maxLines} more`] : [])]
     .map((line) => `  - ${line}`)
     .join("\n");
 
@@ -82,7 +84,7 @@ const describeLink = (entry: ArchiveEntry): string =>
 
 function toRelativePath(file: string): string {
   const path = file.replace(/\/+$/, "");
-  if (!path.startsWith("/") || path.split("/").some((part, n) => n > 0 && ["", ".", ".."].includes(part)))
+  if (!path.startsWith("/") || path.split("/").some((part, index) => index > 0 && ["", ".", ".."].includes(part)))
     throw new Refusal(
       "restore-unsafe",
       `--files takes absolute names without "." and "..", not ${JSON.stringify(file)}`,
@@ -122,10 +124,10 @@ export interface FileDifference {
 
 /** Compares each archive entry with the host's file at the same index. @throws Refusal if their file types differ */
 export function compareFiles(chosen: readonly ArchiveEntry[], seen: readonly FileOnHost[]): FileDifference[] {
-  const refused = chosen.flatMap((entry, n) => typeConflict(entry, seen[n] ?? { is: "absent" }));
-  if (refused.length > 0)
-    throw new Refusal("restore-unsafe", `refusing to put this back, nothing was touched:\n${bulletList(refused)}`);
-  return chosen.map((entry, n) => compareEntry(entry, seen[n] as FileDifference["seen"]));
+  const problems = chosen.flatMap((entry, index) => typeConflict(entry, seen[index] ?? { is: "absent" }));
+  if (problems.length > 0)
+    throw new Refusal("restore-unsafe", `refusing to put this back, nothing was touched:\n${bulletList(problems)}`);
+  return chosen.map((entry, index) => compareEntry(entry, seen[index] as FileDifference["seen"]));
 }
 
 function typeConflict(entry: ArchiveEntry, seen: FileOnHost): string[] {
@@ -166,12 +168,12 @@ export function restoreFileNames(path: string, run: string): RestoreFileNames {
   const index = path.lastIndexOf("/");
   const folder = path.slice(0, Math.max(index, 0));
   const name = path.slice(index + 1);
-  const inFolder = (file: string) => (folder === "" ? file : `${folder}/${file}`);
+  const pathInFolder = (file: string) => (folder === "" ? file : `${folder}/${file}`);
   const hiddenPrefix = daemonConfigFolders.test(folder) && !name.startsWith(".") ? "." : "";
   return {
     folder,
-    tempPrefix: inFolder(`.${name}.restore-`),
-    kept: inFolder(`${hiddenPrefix}${name}.before-restore-${run}`),
+    tempPrefix: pathInFolder(`.${name}.restore-`),
+    kept: pathInFolder(`${hiddenPrefix}${name}.before-restore-${run}`),
   };
 }
 
@@ -203,11 +205,11 @@ export function entriesToRestore(entries: readonly ArchiveEntry[], paths: readon
       pathsOutside(paths, [`/${entry.path}`]).length === 0,
   );
   const chosen = new Set(files.map(({ path }) => path));
-  const dangling = links.find(({ type, target = "" }) => type === "link" && !chosen.has(target));
-  if (dangling !== undefined)
+  const danglingLink = links.find(({ type, target = "" }) => type === "link" && !chosen.has(target));
+  if (danglingLink !== undefined)
     throw new Refusal(
       "restore-unsafe",
-      `${JSON.stringify(`/${dangling.path}`)} is a hard link to a file that is not put back`,
+      `${JSON.stringify(`/${danglingLink.path}`)} is a hard link to a file that is not put back`,
     );
   const parentFolders = [...paths, "/var/lib/origin/", `${masterPaths.disabled}/`].flatMap((path) => {
     const parts = path.split("/").slice(1, -1);

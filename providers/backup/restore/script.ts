@@ -13,19 +13,19 @@ export type RestoreRoot = string;
  * Runs the script in `$variable` on the entries from stdin, 20 per shell, as one shell per entry would take a minute.
  * With `-x`, xargs fails instead of splitting an entry's fields. The size limit allows five names of 4 KiB per entry.
  */
-const xargsLoop = (fields: number, variable: string): string =>
-  `xargs -0rx -s 1000000 -n ${fields * 20} sh -c "$${variable}" restore`;
+const xargsLoop = (fieldCount: number, variable: string): string =>
+  `xargs -0rx -s 1000000 -n ${fieldCount * 20} sh -c "$${variable}" restore`;
 
 /**
  * Defines two shell functions. `through FOLDER` tests whether the path contains a link (`echo .` keeps `$( )` from
  * dropping a trailing newline). `sum FILE` uses sha256sum, which is faster than openssl on many small files.
  */
-const sharedShell = `sound=
+const shellHelpers = `sound=
 through() { [ "$1" != "$sound" ] || return 1; [ "$(readlink -mn -- "$1"; echo .)" != "$1." ] || { sound=$1; return 1; }; }
 sum() { hash_of=$(sha256sum <"$1") && printf %s "\${hash_of%% *}"; }`;
 
-const statLoop = `set -u
-${sharedShell}
+const statLoopShell = `set -u
+${shellHelpers}
 look() {
   if through "$root/$3"; then echo "$1 through"
   elif [ -L "$root/$2" ]; then echo "$1 link"
@@ -40,13 +40,13 @@ while [ $# -gt 0 ]; do look "$1" "$2" "$3"; shift 3; done`;
 export const statFilesScript = (root: RestoreRoot): string =>
   [
     sh`root=${root}; export root
-each=${statLoop}
+each=${statLoopShell}
 printf 'machine %s\\n' "$(head -c 64 "$root/etc/machine-id" 2>/dev/null)"`,
     xargsLoop(3, "each"),
   ].join("\n");
 
-export const statInput = (chosen: readonly ArchiveEntry[]): Buffer =>
-  nulTerminated(chosen.map(({ path }, n) => [String(n), path, restoreFileNames(path, "").folder]));
+export const statInput = (entries: readonly ArchiveEntry[]): Buffer =>
+  nulTerminated(entries.map(({ path }, n) => [String(n), path, restoreFileNames(path, "").folder]));
 
 const nulTerminated = (rows: readonly (readonly string[])[]): Buffer =>
   Buffer.from(rows.map((row) => row.map((field) => `${field}\0`).join("")).join(""));
@@ -56,20 +56,20 @@ export function parseFileStats(stdout: string, count: number): { machineId: stri
   const lines = stdout.split("\n");
   const machineId = /^machine ([0-9a-f]{32})$/m.exec(stdout)?.[1] ?? "";
   const answers = new Map(lines.map((line) => [line.slice(0, line.indexOf(" ")), line.slice(line.indexOf(" ") + 1)]));
-  const seen = Array.from({ length: count }, (_, n) => parseFileOnHost(answers.get(String(n)) ?? ""));
-  return { machineId, seen };
+  const hostState = Array.from({ length: count }, (_, n) => parseFileOnHost(answers.get(String(n)) ?? ""));
+  return { machineId, seen: hostState };
 }
 
 function parseFileOnHost(answer: string): FileOnHost {
-  const [, is = "", mode = "", uid, gid, sha256 = ""] =
+  const [, fileType = "", mode = "", uid, gid, sha256 = ""] =
     /^(folder|file) ([0-7]{1,4}) (\d{1,10}) (\d{1,10})(?: ([0-9a-f]{64}))?$/.exec(answer) ?? [];
   const modeAndOwner = { mode, uid: Number(uid), gid: Number(gid) };
   if (answer === "absent") return { is: "absent" };
   if (answer === "through") return { is: "other", what: "its folder is reached through a link" };
   if (answer === "link") return { is: "other", what: "it is a link" };
   if (answer === "special") return { is: "other", what: "it is neither a file nor a folder" };
-  if (is === "folder" && sha256 === "") return { is, ...modeAndOwner };
-  if (is === "file" && sha256 !== "") return { is, ...modeAndOwner, sha256 };
+  if (fileType === "folder" && sha256 === "") return { is: fileType, ...modeAndOwner };
+  if (fileType === "file" && sha256 !== "") return { is: fileType, ...modeAndOwner, sha256 };
   throw new Refusal("answer-not-understood", "the host did not tell of every file what it has there");
 }
 
@@ -92,19 +92,19 @@ const fieldsPerEntry = 10;
 
 export const restoreFileList = (options: RestoreInput): Buffer =>
   nulTerminated(
-    options.changes.map(({ entry, seen }) => {
-      const { folder, tempPrefix, kept } = restoreFileNames(entry.path, options.run);
-      const oldState = seen.is === "file" ? seen.sha256 : seen.is;
+    options.changes.map(({ entry, seen: hostState }) => {
+      const { folder, tempPrefix, kept: savedPath } = restoreFileNames(entry.path, options.run);
+      const oldState = hostState.is === "file" ? hostState.sha256 : hostState.is;
       const mode = entry.mode.replace(/^0+(?=.)/, "");
       const { type, path, uid, gid, sha256 = "-" } = entry;
-      return [type, path, folder, tempPrefix, kept, mode, String(uid), String(gid), sha256, oldState];
+      return [type, path, folder, tempPrefix, savedPath, mode, String(uid), String(gid), sha256, oldState];
     }),
   );
 
 /** Builds a shell loop that runs the statements for each file to restore. Exit code 255 makes xargs stop. */
 const entryLoop = (statements: string): string => `set -u; umask 077
 no() { printf "%s\\n" "$*" >&2; exit 255; }
-${sharedShell}
+${shellHelpers}
 is_as_seen() {
   case $was in
     absent) [ ! -e "$at" ] && [ ! -L "$at" ] ;;
@@ -157,7 +157,7 @@ export root work run renaming
 names=${fileNamesLoop}; check=${checkLoop}; stage=${stageLoop}; rename=${renameLoop}; drop=${cleanupLoop}
 mkdir -p -- "$folder" && [ -d "$folder" ] && [ ! -L "$folder" ] && [ "$(stat -c %u -- "$folder")" = "$(id -u)" ] || die "$folder is not our own folder; see who made it and move it away"
 chmod 700 -- "$folder" && exec 9>>"$folder/.restore.lock" && flock -w 30 9 || die "another restore is at work on this host (it holds $folder/.restore.lock)"`,
-    String.raw`${sharedShell}
+    String.raw`${shellHelpers}
 find "$folder" -xdev -mindepth 1 -maxdepth 1 -name '.restore-*.work' | while IFS= read -r old; do
   [ ! -f "$old/list" ] || ( run=${"${old##*/.restore-}"}; run=${"${run%.work}"}; renaming=yes; ${xargsLoop(fieldsPerEntry, "drop")} <"$old/list" )
   rm -rf -- "$old"
@@ -200,16 +200,16 @@ echo restored`,
 }
 
 /** Extracts only the chosen files into the scratch folder, with the attribute options that the host's tar supports. */
-const extractShell = (compressed: boolean): string => String.raw`${tarAttributesShell}
+const extractShell = (isCompressed: boolean): string => String.raw`${tarAttributesShell}
 for option in --xattrs-include=*; do tar $option -cf /dev/null -T /dev/null 2>/dev/null && kept="$kept $option"; done
 ${xargsLoop(fieldsPerEntry, "names")} <"$work/arriving" >"$work/names"
 if [ -s "$work/names" ]; then
-  ${compressed ? "gzip -dc | " : ""}tar $kept -xpf - --numeric-owner --no-wildcards --no-unquote --no-recursion -C "$work/tree" --null -T "$work/names" || die "the archive did not arrive, or cannot be unpacked; is the disk of $folder full?"
+  ${isCompressed ? "gzip -dc | " : ""}tar $kept -xpf - --numeric-owner --no-wildcards --no-unquote --no-recursion -C "$work/tree" --null -T "$work/names" || die "the archive did not arrive, or cannot be unpacked; is the disk of $folder full?"
 else cat >/dev/null; fi`;
 
 /** Creates each link, unless it is already correct. Any other file at the link's path is renamed first. */
 const linkLoop = `set -u
-${sharedShell}
+${shellHelpers}
 aside() { { [ ! -e "$at" ] && [ ! -L "$at" ]; } || mv -T -- "$at" "$kept"; }
 label() { ! command -v selinuxenabled >/dev/null || ! selinuxenabled || restorecon -- "$at"; }
 while [ $# -gt 0 ]; do
@@ -229,7 +229,7 @@ export const linksScript = (root: RestoreRoot): string =>
 export const linksInput = (entries: readonly ArchiveEntry[], run: string): Buffer =>
   nulTerminated(
     entries.map(({ type, path, target = "", uid, gid }) => {
-      const { folder, kept } = restoreFileNames(path, run);
-      return [type, path, target, `${uid}:${gid}`, folder, kept];
+      const { folder, kept: savedPath } = restoreFileNames(path, run);
+      return [type, path, target, `${uid}:${gid}`, folder, savedPath];
     }),
   );

@@ -12,8 +12,8 @@ export interface ArchiveFacts {
 }
 
 /** Files that the backup process generates. They are never restored. */
-const addedByBackup: readonly string[] = ["packages.txt", "absent.txt"];
-export const isAddedByBackup = (path: string): boolean => addedByBackup.includes(path);
+const generatedFiles: readonly string[] = ["packages.txt", "absent.txt"];
+export const isGeneratedFile = (path: string): boolean => generatedFiles.includes(path);
 
 /** Entries in a pod's volume are never restored, so they may be of any type, even a pipe. */
 export const isVolumeEntry = ({ path }: Pick<ArchiveEntry, "path">): boolean =>
@@ -50,34 +50,34 @@ function entryProblems(
     return ['a name with ".", ".." or an empty part'];
   if (type === "other") return ["neither a file, a folder nor a link: a device or a pipe"];
   if (
-    !isAddedByBackup(path) &&
+    !isGeneratedFile(path) &&
     !paths.some((folder) => `/${path}` === folder || `/${path}`.startsWith(`${folder.replace(/\/+$/, "")}/`))
   )
     return ["outside the paths of this backup"];
   const badParent = parts
-    .map((_, n) => parts.slice(0, n).join("/"))
+    .map((_, depth) => parts.slice(0, depth).join("/"))
     .find((folder) => (typeByPath.get(folder) ?? "folder") !== "folder");
   return badParent === undefined ? [] : [`below ${escapeControls(badParent)}, which is no folder in this archive`];
 }
 
 /** Nested backup paths can include a file twice. That is harmless unless the two entries differ. */
 function duplicateProblems(entries: readonly ArchiveEntry[]): string[] {
-  const seenByPath = new Map<string, string>();
+  const keyByPath = new Map<string, string>();
   return entries.flatMap((entry) => {
     if (isNonUtf8Name(entry.path)) return [];
-    const before = seenByPath.get(entry.path);
-    seenByPath.set(entry.path, comparisonKey(entry));
-    return before === undefined || before === comparisonKey(entry)
+    const previousKey = keyByPath.get(entry.path);
+    keyByPath.set(entry.path, comparisonKey(entry));
+    return previousKey === undefined || previousKey === comparisonKey(entry)
       ? []
       : [formatProblem(entry.path, "there twice, and not the same")];
   });
 }
 
-function manifestProblems(entries: readonly ArchiveEntry[], listed: readonly ArchiveEntry[]): string[] {
-  const listedCounts = countEntries(listed);
+function manifestProblems(entries: readonly ArchiveEntry[], manifestEntries: readonly ArchiveEntry[]): string[] {
+  const listedCounts = countEntries(manifestEntries);
   const counts = countEntries(entries);
-  const surplusPaths = (more: ReadonlyMap<string, number>, less: ReadonlyMap<string, number>) =>
-    [...more].filter(([key, count]) => (less.get(key) ?? 0) < count).map(([key]) => key.split("\0")[0] ?? "");
+  const surplusPaths = (countsA: ReadonlyMap<string, number>, countsB: ReadonlyMap<string, number>) =>
+    [...countsA].filter(([key, count]) => (countsB.get(key) ?? 0) < count).map(([key]) => key.split("\0")[0] ?? "");
   return [
     ...surplusPaths(counts, listedCounts).map((path) => formatProblem(path, "not as the manifest lists it")),
     ...surplusPaths(listedCounts, counts).map((path) =>

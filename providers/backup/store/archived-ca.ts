@@ -35,15 +35,15 @@ export async function findCaArchives(folder: string, host: string): Promise<Arch
     ({ takenAt }) => Date.parse(takenAt),
     Date.now(),
   );
-  const unfoundCas = new Set(candidates.flatMap(({ places }) => places.map(({ path }) => path)));
-  const verified: ArchivedCa[] = [];
+  const casToFind = new Set(candidates.flatMap(({ places: caCopies }) => caCopies.map(({ path }) => path)));
+  const intactArchives: ArchivedCa[] = [];
   for (const candidate of candidates) {
-    if (unfoundCas.size === 0) break;
+    if (casToFind.size === 0) break;
     if (!(await isUnaltered(candidate))) continue;
-    verified.push(candidate);
-    for (const { path } of candidate.places) unfoundCas.delete(path);
+    intactArchives.push(candidate);
+    for (const { path } of candidate.places) casToFind.delete(path);
   }
-  return verified;
+  return intactArchives;
 }
 
 /** Finds the CAs in an archive's manifest. Returns undefined if there are none, or if the archive is another host's. */
@@ -51,15 +51,15 @@ async function readCaArchive(archive: string, host: string): Promise<ArchivedCa 
   const { data } = manifestSchema.safeParse(await readManifest(archive));
   if (data?.host !== host) return undefined;
   if (data.encrypted !== undefined && data.stored === undefined) return undefined;
-  const places = findArchivedCas(data.entries, data.serials);
-  if (places.length === 0) return undefined;
+  const caCopies = findArchivedCas(data.entries, data.serials);
+  if (caCopies.length === 0) return undefined;
   return {
     archive,
     sha256: data.sha256,
     bytes: data.bytes,
     takenAt: data.takenAt,
     ...(data.stored === undefined ? {} : { stored: data.stored }),
-    places,
+    places: caCopies,
     signers: extraCaFolders.filter((folder) => data.entries.some(({ path }) => path === folder.slice(1))),
   };
 }

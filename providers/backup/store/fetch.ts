@@ -18,20 +18,20 @@ export async function fetchBackup(
   host: RemoteHost,
   options: BackupOptions,
   kind: BackupKind,
-  place: BackupLocation,
+  location: BackupLocation,
   expected: { bytes: number; sha256: string },
-  verify: (received: ReceivedFile) => Promise<object>,
+  verify: (localCopy: ReceivedFile) => Promise<object>,
 ): Promise<LocalBackup & { path: string }> {
-  const what = `copying ${place.path} to ${join(options.archive, host.name)}`;
+  const what = `copying ${location.path} to ${join(options.archive, host.name)}`;
   const transfer = {
-    script: sh`cat -- ${place.part}`,
+    script: sh`cat -- ${location.part}`,
     what,
     announced: expected.bytes,
-    into: join(options.archive, host.name, place.file),
+    into: join(options.archive, host.name, location.file),
     encryption: options.encryption,
     log: options.log,
   };
-  const received = await receiveFile(host, transfer, async (download) => {
+  const localCopy = await receiveFile(host, transfer, async (download) => {
     const [bytes, sha256] = [download.bytes, await download.sha256()];
     if (bytes !== expected.bytes || sha256 !== expected.sha256)
       throw new RemoteError({
@@ -42,8 +42,8 @@ export async function fetchBackup(
         remedy: "try again; if it happens again, look at that host's disk",
       });
     const extraFields = await verify(download);
-    await finalizeOnHost(host, download, place);
-    const encrypted =
+    await finalizeOnHost(host, download, location);
+    const encryptionFields =
       options.encryption === undefined ? {} : { encrypted: { recipient: options.encryption.recipient } };
     const takenAt = new Date().toISOString();
     return {
@@ -51,11 +51,11 @@ export async function fetchBackup(
       kind,
       host: host.name,
       run: options.run,
-      ...storedCopyOf(place, download, sha256),
+      ...storedCopyOf(location, download, sha256),
       takenAt,
-      ...encrypted,
+      ...encryptionFields,
       ...extraFields,
     };
   });
-  return storedCopyOf(place, received, expected.sha256);
+  return storedCopyOf(location, localCopy, expected.sha256);
 }

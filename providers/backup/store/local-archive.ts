@@ -21,18 +21,18 @@ export async function archiveState(record: LocalBackup): Promise<ArchiveState> {
 }
 
 /** Caches hashes, so that a file is not hashed again while its size, timestamps and inode are unchanged. */
-const knownHashes = new Map<string, string>();
+const hashCache = new Map<string, string>();
 
 /** Checks that a local backup file, encrypted or not, still has the size and hash that its manifest lists. */
 export async function isUnaltered(candidate: Readonly<LocalBackup>, useCache = true): Promise<boolean> {
-  const wanted = candidate.stored ?? candidate;
+  const expectedFile = candidate.stored ?? candidate;
   const stats = await lstat(candidate.archive, { bigint: true }).catch(() => undefined);
-  if (stats?.isFile() !== true || stats.size !== BigInt(wanted.bytes)) return false;
+  if (stats?.isFile() !== true || stats.size !== BigInt(expectedFile.bytes)) return false;
   const key = [candidate.archive, stats.ino, stats.size, stats.mtimeNs, stats.ctimeNs].join(" ");
-  const cachedHash = useCache ? knownHashes.get(key) : undefined;
+  const cachedHash = useCache ? hashCache.get(key) : undefined;
   const hash = cachedHash ?? (await hashFile(candidate.archive).catch(() => ""));
-  knownHashes.set(key, hash);
-  return hash === wanted.sha256;
+  hashCache.set(key, hash);
+  return hash === expectedFile.sha256;
 }
 
 /** Returns one message for each of these backups whose local file is missing or altered. */
@@ -116,14 +116,14 @@ const jsonOf = (value: unknown): string => (value instanceof RawJson ? value.jso
 /** Yields readable JSON in chunks, with one line per key and one line per array element. */
 function* formatJsonLines(content: object): Iterable<string> {
   const fields = Object.entries(content).filter(([, value]) => value !== undefined);
-  for (const [at, [key, value]] of fields.entries()) {
-    yield `${at === 0 ? "{" : ","}\n  ${JSON.stringify(key)}: `;
+  for (const [fieldIndex, [key, value]] of fields.entries()) {
+    yield `${fieldIndex === 0 ? "{" : ","}\n  ${JSON.stringify(key)}: `;
     if (!Array.isArray(value) || value.length === 0) yield jsonOf(value);
     else {
       // Yield 1,000 entries at a time, because 20,000 separate writes would take longer than downloading the archive.
-      for (let n = 0; n < value.length; n += 1000)
-        yield `${n === 0 ? "[" : ","}\n    ${value
-          .slice(n, n + 1000)
+      for (let offset = 0; offset < value.length; offset += 1000)
+        yield `${offset === 0 ? "[" : ","}\n    ${value
+          .slice(offset, offset + 1000)
           .map(jsonOf)
           .join(",\n    ")}`;
       yield "\n  ]";

@@ -11,34 +11,34 @@ export type ArchiveRecords = Readonly<Record<string, LocalBackup>>;
 /** One message for each archive that is listed in the stack's state, but is missing or altered on disk. */
 export interface LostArchives {
   /** The messages about archives that the next `up` creates again. */
-  readonly renewable: string[];
+  readonly recreatableLosses: string[];
   /** The messages about archives of retired hosts, which cannot be created again. */
-  readonly final: string[];
+  readonly permanentLosses: string[];
 }
 
 /** Finds the archives in `records` that are missing or altered. `retiredHosts` is keyed by host name. */
 export async function findLostArchives(
   records: ArchiveRecords,
-  retired: object,
+  retiredHosts: object,
   remedy: string,
   probes: LocalProbes,
 ): Promise<LostArchives> {
-  const [renewable, final] = await Promise.all([
-    describeLostBackups(Object.values(filterKeys(records, (host) => !(host in retired))), remedy, probes),
-    describeLostBackups(Object.values(filterKeys(records, (host) => host in retired)), retiredRemedy, probes),
+  const [recreatableLosses, permanentLosses] = await Promise.all([
+    describeLostBackups(Object.values(filterKeys(records, (host) => !(host in retiredHosts))), remedy, probes),
+    describeLostBackups(Object.values(filterKeys(records, (host) => host in retiredHosts)), retiredHostMessage, probes),
   ]);
-  return { renewable, final };
+  return { recreatableLosses, permanentLosses };
 }
 
-const retiredRemedy = "its host has left, so it cannot be taken again, and `up` removes its record";
+const retiredHostMessage = "its host has left, so it cannot be taken again, and `up` removes its record";
 
 /** Reports the permanently lost archives in the resource output `notes`, which the next printed plan shows. */
-export const lostArchiveNotes = ({ final }: LostArchives): { notes?: string[] } =>
-  final.length === 0 ? {} : { notes: final };
+export const lostArchiveNotes = ({ permanentLosses }: LostArchives): { notes?: string[] } =>
+  permanentLosses.length === 0 ? {} : { notes: permanentLosses };
 
 /** Drops the records of archives that were already reported as lost, so that a refresh does not report them again. */
-export const withoutLostRecords = (records: ArchiveRecords, pending: readonly string[] = []): ArchiveRecords =>
-  filterKeys(records, (_host, { archive }) => !pending.some((line) => line.startsWith(`${archive} is `)));
+export const omitLostArchives = (records: ArchiveRecords, lossMessages: readonly string[] = []): ArchiveRecords =>
+  filterKeys(records, (_host, { archive }) => !lossMessages.some((line) => line.startsWith(`${archive} is `)));
 
 /** Returns the archives that this run's backup steps created, by host. */
 export const archiveRecordsOf = (records: readonly StepRecord[]): ArchiveRecords =>
@@ -46,7 +46,7 @@ export const archiveRecordsOf = (records: readonly StepRecord[]): ArchiveRecords
     records.flatMap(({ step, record }) => (step.do === "backup" ? [[step.host, record as LocalBackup]] : [])),
   );
 
-export const withLaterArchives = (
+export const replaceLostArchives = (
   records: ArchiveRecords,
   kind: "master" | "etcd-config",
   probes: LocalProbes,

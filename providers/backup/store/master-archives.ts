@@ -33,7 +33,7 @@ export interface ListedArchive {
 
 /** Lists the archives that contain master-config.yaml in one host's local backup folder, newest first. */
 export async function archivesOfMaster(folder: string): Promise<ListedArchive[]> {
-  const all = await Promise.all(
+  const listings = await Promise.all(
     (await tarArchivesIn(folder)).map(async (archive) => {
       const { data } = manifestSchema.safeParse(await readManifest(archive));
       if (data === undefined) return [];
@@ -42,17 +42,17 @@ export async function archivesOfMaster(folder: string): Promise<ListedArchive[]>
       return { archive, machineId, takenAt, listed: [...new Set(files.map(({ path }) => `/${path}`))] };
     }),
   );
-  const masterArchives = all.flat().filter(({ listed }) => listed.includes(masterPaths.masterConfig));
+  const masterArchives = listings.flat().filter(({ listed }) => listed.includes(masterPaths.masterConfig));
   return newestFirst(masterArchives, ({ takenAt }) => Date.parse(takenAt), Date.now());
 }
 
 /** Explains why archives newer than the chosen archive were skipped: an unusable manifest, or a date in the future. */
-export async function skippedArchives(chosen: string): Promise<string[]> {
-  const folder = dirname(chosen);
-  const newer = backupFilesIn(await readdir(folder), folder, basename(folder)).filter(
-    ({ kind, set }) => kind === "master" && set > parseBackupSetId(chosen),
+export async function skippedArchives(chosenArchive: string): Promise<string[]> {
+  const folder = dirname(chosenArchive);
+  const newerArchives = backupFilesIn(await readdir(folder), folder, basename(folder)).filter(
+    ({ kind, set }) => kind === "master" && set > parseBackupSetId(chosenArchive),
   );
-  const messages = newer.map(async ({ archive, set }) => {
+  const messages = newerArchives.map(async ({ archive, set }) => {
     if (!manifestSchema.safeParse(await readManifest(archive)).success)
       return `the manifest of ${archive} is missing or damaged`;
     return isInFuture(backupSetTime(set), Date.now()) ? `${archive} is dated in the future` : [];
@@ -90,18 +90,18 @@ export async function readVerifiedFiles(
   const linkTargets = new Map(
     backup.entries.map(({ path, type, target }) => [path, type === "link" ? target : undefined]),
   );
-  const wanted = paths
+  const wantedFiles = paths
     .map((path) => path.slice(1))
     .map((path) => ({ path, source: filesByPath.get(path) ?? filesByPath.get(linkTargets.get(path) ?? "") }));
-  const captured = new Set(wanted.map(({ source }) => source?.path));
+  const sourcePaths = new Set(wantedFiles.map(({ source }) => source?.path));
   const contents = new Map<string, Buffer>();
   await readEntries(await openTar(archive, decryptionOptionsFor(settings.backup.identity)), {
     each: () => undefined,
     most: maxBytes,
-    capture: (path) => captured.has(path),
+    capture: (path) => sourcePaths.has(path),
     captured: (path, text) => contents.set(path, Buffer.from(text, "latin1")),
   });
-  return wanted.map(({ path, source }): ArchivedFile => {
+  return wantedFiles.map(({ path, source }): ArchivedFile => {
     const bytes = contents.get(source?.path ?? "");
     if (source === undefined || bytes === undefined || sha256Hex(bytes) !== source.sha256)
       throw new Refusal("backup-altered", `/${path} cannot be read whole from ${archive}`);

@@ -60,11 +60,11 @@ function createDecrypter(path: string, identity: string, fileStream: Readable): 
 /** Like `openArchive`, but also decompresses a gzipped tar. */
 export async function openTar(path: string, options: DecryptionOptions = {}): Promise<Readable> {
   const bytes = await openArchive(path, options);
-  return isGzipped(path) ? gunzipped(bytes) : bytes;
+  return isGzipped(path) ? gunzipStream(bytes) : bytes;
 }
 
 /** Decompresses a stream, and forwards any error from the source. */
-export const gunzipped = (bytes: Readable): Readable => pipeline(bytes, createGunzip(), () => undefined);
+export const gunzipStream = (bytes: Readable): Readable => pipeline(bytes, createGunzip(), () => undefined);
 
 async function readAgeKey(path: string, file: string | undefined): Promise<string> {
   if (file === undefined)

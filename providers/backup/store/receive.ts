@@ -42,14 +42,14 @@ export interface ReceivedFile {
   /** Opens the local file and streams its unencrypted bytes. */
   readonly open: () => Promise<Readable>;
   /** The last 64 KiB of the command's stderr. */
-  readonly said: string;
+  readonly stderr: string;
 }
 
 /** The download size is limited, so that a host cannot fill the local disk. */
-const maxAcceptedBytes = (announced: number): number => announced * 1.2 + 65_536;
-const reservedBytes = 64 * 2 ** 20;
+const maxAcceptedBytes = (expectedBytes: number): number => expectedBytes * 1.2 + 65_536;
+const minFreeBytes = 64 * 2 ** 20;
 /** Free disk space is checked again each time this many bytes have arrived. */
-const diskCheckBytes = 32 * 2 ** 20;
+const bytesPerDiskCheck = 32 * 2 ** 20;
 
 /**
  * Downloads a file. It gets its final name only after the command has succeeded and `verify` has returned.
@@ -59,7 +59,7 @@ const diskCheckBytes = 32 * 2 ** 20;
 export async function receiveFile(
   host: RemoteHost,
   transfer: FileTransfer,
-  verify: (received: ReceivedFile) => Promise<object>,
+  verify: (download: ReceivedFile) => Promise<object>,
 ): Promise<ReceivedFile> {
   const archive = `${transfer.into}${transfer.encryption === undefined ? "" : ".age"}`;
   const part = `${archive}.part`;
@@ -67,11 +67,11 @@ export async function receiveFile(
   await removePartialFiles(archive);
   await checkLocalSpace(dirname(archive), transfer);
   try {
-    const received = await downloadToFile(host, transfer, archive, part);
-    const manifest = await verify(received);
+    const download = await downloadToFile(host, transfer, archive, part);
+    const manifest = await verify(download);
     await writeManifest(archive, manifest, () => rename(part, archive));
     await syncFolderOf(archive);
-    return received;
+    return download;
   } finally {
     await rm(part, { force: true });
     await rm(`${manifestPath(archive)}.part`, { force: true });
@@ -79,7 +79,7 @@ export async function receiveFile(
 }
 
 /** Extracts `<date>-<run>` from the name of a finished or partial backup file. Undefined for any other name. */
-const runStampOf = (name: string): string | undefined =>
+const backupSetIdOf = (name: string): string | undefined =>
   /^.*-(\d{8}-[a-z0-9-]+)\.(?:tar|tar\.gz|db)(?:\.age)?(?:\.json)?(?:\.part)?$/.exec(name)?.[1];
 
 /**
@@ -89,17 +89,17 @@ const runStampOf = (name: string): string | undefined =>
 async function removePartialFiles(archive: string): Promise<void> {
   const [folder, ownName] = [dirname(archive), basename(archive)];
   const isLeftover = (name: string): boolean =>
-    name.startsWith(ownName) || ![undefined, runStampOf(ownName)].includes(runStampOf(name));
-  const stale = (await readdir(folder)).filter((name) => name.endsWith(".part") && isLeftover(name));
-  await Promise.all(stale.map((name) => rm(join(folder, name), { force: true })));
+    name.startsWith(ownName) || ![undefined, backupSetIdOf(ownName)].includes(backupSetIdOf(name));
+  const leftoverFiles = (await readdir(folder)).filter((name) => name.endsWith(".part") && isLeftover(name));
+  await Promise.all(leftoverFiles.map((name) => rm(join(folder, name), { force: true })));
 }
 
 async function checkLocalSpace(folder: string, transfer: FileTransfer): Promise<void> {
-  const free = await freeBytes(folder);
-  if (free < 2 * transfer.announced + reservedBytes)
+  const availableBytes = await freeBytes(folder);
+  if (availableBytes < 2 * transfer.announced + minFreeBytes)
     throw new Refusal(
       "no-room",
-      `refusing to copy ${basename(transfer.into)} to ${folder}: ${formatMB(free)} free, twice its ${formatMB(transfer.announced)} and a reserve of ${formatMB(reservedBytes)} wanted; free some, or name another backup.archive`,
+      `refusing to copy ${basename(transfer.into)} to ${folder}: ${formatMB(availableBytes)} free, twice its ${formatMB(transfer.announced)} and a reserve of ${formatMB(minFreeBytes)} wanted; free some, or name another backup.archive`,
     );
 }
 
@@ -109,8 +109,8 @@ async function downloadToFile(
   archive: string,
   part: string,
 ): Promise<ReceivedFile> {
-  const fail = (seen: string, remedy: string, cause?: unknown) =>
-    new RemoteError({ host: host.name, what: transfer.what, outcome: "failed", seen, remedy, cause });
+  const transferError = (problem: string, remedy: string, cause?: unknown) =>
+    new RemoteError({ host: host.name, what: transfer.what, outcome: "failed", seen: problem, remedy, cause });
   // The timeout assumes at least 1 MB/s, and is never less than ten minutes.
   const options = { what: transfer.what, deadline: Math.max(600, Math.ceil(transfer.announced / 1e6)), idle: 120 };
   const { stdout, done } = await host.stream(transfer.script, options);
@@ -118,20 +118,20 @@ async function downloadToFile(
   // An unencrypted file is hashed from disk later. If it is encrypted, its content must be hashed during the download.
   const plainCounter = byteCounter(encryption !== undefined);
   const diskCounter = byteCounter(true);
-  const progress = progressReporter(transfer, host.name);
+  const reportProgress = progressReporter(transfer, host.name);
   const maybeRunGc = periodicGc();
-  let lastDiskCheck = 0;
+  let bytesAtDiskCheck = 0;
   async function* checkedChunks(): AsyncIterable<Uint8Array> {
     for await (const chunk of stdout as AsyncIterable<Buffer>) {
       plainCounter.take(chunk);
-      progress(plainCounter.bytes());
+      reportProgress(plainCounter.bytes());
       if (plainCounter.bytes() > maxAcceptedBytes(transfer.announced))
-        throw fail(`more than 1.2 times the announced ${transfer.announced} bytes came`, "look at that host");
-      if (plainCounter.bytes() - lastDiskCheck > diskCheckBytes) {
-        lastDiskCheck = plainCounter.bytes();
-        if ((await freeBytes(dirname(part))) < reservedBytes)
-          throw fail(
-            `this machine's disk is filling up: less than ${formatMB(reservedBytes)} are left below ${dirname(part)}`,
+        throw transferError(`more than 1.2 times the announced ${transfer.announced} bytes came`, "look at that host");
+      if (plainCounter.bytes() - bytesAtDiskCheck > bytesPerDiskCheck) {
+        bytesAtDiskCheck = plainCounter.bytes();
+        if ((await freeBytes(dirname(part))) < minFreeBytes)
+          throw transferError(
+            `this machine's disk is filling up: less than ${formatMB(minFreeBytes)} are left below ${dirname(part)}`,
             "free some, or name another backup.archive",
           );
       }
@@ -143,13 +143,13 @@ async function downloadToFile(
   }
   const stream =
     encryption === undefined ? checkedChunks() : diskCounter.through(encryptBytes(checkedChunks(), encryption));
-  const writing = writeFile(part, stream).finally(() => stdout.destroy());
+  const writePromise = writeFile(part, stream).finally(() => stdout.destroy());
   // Wait for both results. A failed local write also makes the host's command fail, so it is the error to report.
-  const [written, exitResult] = await Promise.allSettled([writing, done]);
-  if (written.status === "rejected" || exitResult.status === "rejected" || exitResult.value.code !== 0)
+  const [writeResult, exitResult] = await Promise.allSettled([writePromise, done]);
+  if (writeResult.status === "rejected" || exitResult.status === "rejected" || exitResult.value.code !== 0)
     transfer.tap?.destroy(new Error("the transfer broke"));
   // The host's exit status is more useful than a write error that only says that the stream ended.
-  if (exitResult.status === "fulfilled" && exitResult.value.code !== 0 && noLocalWriteError(written))
+  if (exitResult.status === "fulfilled" && exitResult.value.code !== 0 && hasNoLocalWriteError(writeResult))
     throw new RemoteError({
       host: host.name,
       what: transfer.what,
@@ -158,12 +158,12 @@ async function downloadToFile(
       exit: exitResult.value.code,
       output: exitResult.value.stderr,
     });
-  if (written.status === "rejected") {
-    const reason: unknown = written.reason;
+  if (writeResult.status === "rejected") {
+    const reason: unknown = writeResult.reason;
     if (reason instanceof RemoteError || reason instanceof Refusal) throw reason;
-    if (exitResult.status === "rejected" && noLocalWriteError(written)) throw exitResult.reason;
-    const seen = reason instanceof Error ? escapeControls(reason.message) : String(reason);
-    throw fail(seen, "see that this machine can write there, and has room", reason);
+    if (exitResult.status === "rejected" && hasNoLocalWriteError(writeResult)) throw exitResult.reason;
+    const problem = reason instanceof Error ? escapeControls(reason.message) : String(reason);
+    throw transferError(problem, "see that this machine can write there, and has room", reason);
   }
   if (exitResult.status === "rejected") throw exitResult.reason;
   const stored =
@@ -171,19 +171,19 @@ async function downloadToFile(
   const openCopy = () => openArchive(part, { identity: encryption?.runSecretKey, encrypted: encryption !== undefined });
   let hash: Promise<string> | undefined;
   const sha256 = () => (hash ??= encryption === undefined ? hashFile(part) : Promise.resolve(plainCounter.sha256()));
-  return { bytes: plainCounter.bytes(), sha256, archive, ...stored, open: openCopy, said: exitResult.value.stderr };
+  return { bytes: plainCounter.bytes(), sha256, archive, ...stored, open: openCopy, stderr: exitResult.value.stderr };
 }
 
 /** Checks that the local write succeeded, or failed only because the host's stream ended. */
-const noLocalWriteError = (written: PromiseSettledResult<void>): boolean =>
-  written.status === "fulfilled" ||
-  written.reason instanceof RemoteError ||
-  (written.reason as { code?: unknown }).code === "ERR_STREAM_PREMATURE_CLOSE";
+const hasNoLocalWriteError = (writeResult: PromiseSettledResult<void>): boolean =>
+  writeResult.status === "fulfilled" ||
+  writeResult.reason instanceof RemoteError ||
+  (writeResult.reason as { code?: unknown }).code === "ERR_STREAM_PREMATURE_CLOSE";
 
 /** Writes a new file (mode 0600). Copying the 32 KiB SSH chunks into two alternating buffers lets them be freed early. */
-async function writeFile(path: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
+async function writeFile(path: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
   const file = await open(path, "wx", 0o600);
-  let [block, other] = [Buffer.allocUnsafe(blockSize), Buffer.allocUnsafe(blockSize)];
+  let [block, spareBlock] = [Buffer.allocUnsafe(blockSize), Buffer.allocUnsafe(blockSize)];
   let filledBytes = 0;
   let last: Promise<unknown> = Promise.resolve();
   const flush = async () => {
@@ -191,16 +191,16 @@ async function writeFile(path: string, pieces: AsyncIterable<Uint8Array>): Promi
     last = file.appendFile(block.subarray(0, filledBytes));
     // This prevents an unhandled rejection if the promise is never awaited.
     last.catch(() => undefined);
-    [block, other] = [other, block];
+    [block, spareBlock] = [spareBlock, block];
     filledBytes = 0;
   };
   try {
-    for await (const piece of pieces)
-      for (let at = 0; at < piece.length;) {
-        const part = piece.subarray(at, at + blockSize - filledBytes);
+    for await (const chunk of chunks)
+      for (let offset = 0; offset < chunk.length;) {
+        const part = chunk.subarray(offset, offset + blockSize - filledBytes);
         block.set(part, filledBytes);
         filledBytes += part.length;
-        at += part.length;
+        offset += part.length;
         if (filledBytes === blockSize) await flush();
       }
     await flush();
@@ -219,33 +219,33 @@ function writeToTap(tap: Writable, chunk: Uint8Array): boolean {
 }
 
 async function waitForDrain(tap: Writable): Promise<void> {
-  const abort = new AbortController();
+  const abortController = new AbortController();
   try {
     await Promise.race([
-      once(tap, "drain", { signal: abort.signal }),
-      once(tap, "close", { signal: abort.signal }).then(() => {
+      once(tap, "drain", { signal: abortController.signal }),
+      once(tap, "close", { signal: abortController.signal }).then(() => {
         throw tap.errored ?? new Error("nobody reads the archive any more");
       }),
     ]);
   } finally {
-    abort.abort();
+    abortController.abort();
   }
 }
 
-function byteCounter(hashing: boolean) {
+function byteCounter(needsHash: boolean) {
   const hash = createHash("sha256");
   let bytes = 0;
-  const take = (chunk: Uint8Array) => {
+  const addChunk = (chunk: Uint8Array) => {
     bytes += chunk.length;
-    if (hashing) hash.update(chunk);
+    if (needsHash) hash.update(chunk);
   };
-  async function* through(source: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+  async function* countStream(source: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
     for await (const chunk of source) {
-      take(chunk);
+      addChunk(chunk);
       yield chunk;
     }
   }
-  return { take, through, bytes: () => bytes, sha256: () => hash.digest("hex") };
+  return { take: addChunk, through: countStream, bytes: () => bytes, sha256: () => hash.digest("hex") };
 }
 
 /** Returns a function that reports progress, at most once every five seconds. */
@@ -274,8 +274,8 @@ type GcFunction = (options: { type: "minor" }) => void;
 function loadGc(): GcFunction {
   try {
     setFlagsFromString("--expose-gc");
-    const collect: unknown = runInNewContext("globalThis.gc");
-    return typeof collect === "function" ? (collect as GcFunction) : () => undefined;
+    const gc: unknown = runInNewContext("globalThis.gc");
+    return typeof gc === "function" ? (gc as GcFunction) : () => undefined;
   } catch {
     return () => undefined;
   } finally {

@@ -24,17 +24,17 @@ export interface PruneOptions extends RetentionPolicy {
 
 /** Deletes expired backups if this run's backup set is complete. If one host fails, the others are still pruned. */
 export async function removeExpiredBackups(options: PruneOptions): Promise<void> {
-  const stored = await storedBackups(options.archive);
-  const current = (await checkBackups(stored.filter(({ set }) => set === options.current))).filter(
+  const allFiles = await storedBackups(options.archive);
+  const current = (await checkBackups(allFiles.filter(({ set }) => set === options.current))).filter(
     ({ verified }) => verified,
   );
   if (!isCompleteSet({ files: current })) {
     options.log("this run's set is not complete yet, so no old backup is removed");
     return;
   }
-  const local = await checkBackups(filesForRetention(await ownClusterBackups(stored, current, options), current));
-  warnAboutIgnored(local, options);
-  for (const { archive, hasManifestSize } of expiredBackups(local, options)) {
+  const copies = await checkBackups(filesForRetention(await ownClusterBackups(allFiles, current, options), current));
+  warnAboutIgnored(copies, options);
+  for (const { archive, hasManifestSize } of expiredBackups(copies, options)) {
     if (!hasManifestSize) continue;
     // Delete the archive before its manifest, because an archive without a manifest would never be deleted.
     await rm(archive, { force: true });
@@ -42,16 +42,16 @@ export async function removeExpiredBackups(options: PruneOptions): Promise<void>
     options.log(`removed ${archive}`);
   }
   const hosts = [...new Set(current.map(({ host }) => host))].map(options.host);
-  const hostCopies = (await Promise.all(hosts.map((host) => listHostCopies(host, local, options)))).flat();
-  const expired = expiredBackups(hostCopies, { ...options, keptSets: backupSetsToKeep(local, options) });
-  await Promise.all(hosts.map((host) => removeHostCopies(host, expired, options)));
+  const hostCopies = (await Promise.all(hosts.map((host) => listHostCopies(host, copies, options)))).flat();
+  const expiredCopies = expiredBackups(hostCopies, { ...options, keptSets: backupSetsToKeep(copies, options) });
+  await Promise.all(hosts.map((host) => removeHostCopies(host, expiredCopies, options)));
 }
 
-const snapshotManifest = z.object({ clusterId: z.string() });
+const clusterIdSchema = z.object({ clusterId: z.string() });
 
 async function clusterIdOf(files: readonly ListedBackup[]): Promise<string | undefined> {
   const snapshot = files.find(({ kind }) => kind === "etcd-snapshot");
-  return snapshot && snapshotManifest.safeParse(await readManifest(snapshot.archive)).data?.clusterId;
+  return snapshot && clusterIdSchema.safeParse(await readManifest(snapshot.archive)).data?.clusterId;
 }
 
 /**
@@ -59,17 +59,17 @@ async function clusterIdOf(files: readonly ListedBackup[]): Promise<string | und
  * the etcd cluster id in common with this run. Either is enough, as hosts get replaced and a restore changes the id.
  */
 async function ownClusterBackups(
-  stored: readonly ListedBackup[],
+  allFiles: readonly ListedBackup[],
   current: readonly ListedBackup[],
   { archive, now, warn }: PruneOptions,
 ): Promise<ListedBackup[]> {
-  const [hosts, ownId] = [new Set(current.map(({ host }) => host)), await clusterIdOf(current)];
+  const [hosts, ownClusterId] = [new Set(current.map(({ host }) => host)), await clusterIdOf(current)];
   const ownFiles: ListedBackup[] = [];
   const foreignSets: string[] = [];
-  for (const { name, files } of backupSetsOf(stored, now)) {
+  for (const { name, files } of backupSetsOf(allFiles, now)) {
     const sharesHost = files.some(({ host }) => hosts.has(host));
     const id = sharesHost ? undefined : await clusterIdOf(files);
-    if (sharesHost || (id !== undefined && id === ownId)) ownFiles.push(...files);
+    if (sharesHost || (id !== undefined && id === ownClusterId)) ownFiles.push(...files);
     else if (id !== undefined) foreignSets.push(name);
   }
   if (foreignSets.length > 0)
@@ -81,23 +81,23 @@ async function ownClusterBackups(
 }
 
 /** Excludes the old archives of retired hosts. Retention ignores them, so they do not need to be hashed. */
-function filesForRetention(stored: readonly ListedBackup[], current: readonly ListedBackup[]): ListedBackup[] {
+function filesForRetention(allFiles: readonly ListedBackup[], current: readonly ListedBackup[]): ListedBackup[] {
   const series = new Set(current.map(seriesOf));
-  const snapshotSets = new Set(stored.filter(({ kind }) => kind === "etcd-snapshot").map(({ set }) => set));
-  return stored.filter((file) => series.has(seriesOf(file)) || snapshotSets.has(file.set));
+  const snapshotSets = new Set(allFiles.filter(({ kind }) => kind === "etcd-snapshot").map(({ set }) => set));
+  return allFiles.filter((file) => series.has(seriesOf(file)) || snapshotSets.has(file.set));
 }
 
-function warnAboutIgnored(local: readonly CheckedBackup[], { current, now, archive, warn }: PruneOptions): void {
-  const futureSets = backupSetsOf(local, now).flatMap(({ name, isFutureDated }) => (isFutureDated ? name : []));
+function warnAboutIgnored(copies: readonly CheckedBackup[], { current, now, archive, warn }: PruneOptions): void {
+  const futureSets = backupSetsOf(copies, now).flatMap(({ name, isFutureDated }) => (isFutureDated ? name : []));
   if (futureSets.length > 0)
     warn(
       `${archive} has sets that are dated in the future: ${truncatedList(futureSets, 3)}. They are not counted and not removed. ` +
         "Check this machine's clock; if it is right, delete their files here and on the hosts.",
     );
-  const damaged = local.flatMap((file) => (file.verified || file.set === current ? [] : file.archive));
-  if (damaged.length > 0)
+  const damagedFiles = copies.flatMap((file) => (file.verified || file.set === current ? [] : file.archive));
+  if (damagedFiles.length > 0)
     warn(
-      `These files do not match their manifests, and do not count as backups: ${truncatedList(damaged, 3)}. ` +
+      `These files do not match their manifests, and do not count as backups: ${truncatedList(damagedFiles, 3)}. ` +
         "Check this machine's disk, then delete them.",
     );
 }
@@ -108,7 +108,7 @@ function warnAboutIgnored(local: readonly CheckedBackup[], { current, now, archi
  */
 async function listHostCopies(
   host: RemoteHost,
-  local: readonly CheckedBackup[],
+  copies: readonly CheckedBackup[],
   { directory, warn }: PruneOptions,
 ): Promise<BackupCopy[]> {
   const folder = posix.join(directory, host.name);
@@ -118,7 +118,7 @@ async function listHostCopies(
     warn(`Old backups on ${host.name} were not removed: ${sizes.unreachable}`);
     return [];
   }
-  const localCopies = new Map(local.map((file) => [posix.basename(file.archive, ".age"), file]));
+  const localCopies = new Map(copies.map((file) => [posix.basename(file.archive, ".age"), file]));
   const names = [...sizes.keys()].filter((name) => !name.endsWith(".age"));
   return backupFilesIn(names, folder, host.name).map((file) => {
     const name = posix.basename(file.archive);
@@ -135,13 +135,13 @@ const removalBatchSize = 100;
 
 async function removeHostCopies(
   host: RemoteHost,
-  expired: readonly BackupCopy[],
+  expiredCopies: readonly BackupCopy[],
   options: PruneOptions,
 ): Promise<void> {
-  const paths = expired.filter((file) => file.host === host.name).map(({ archive }) => archive);
+  const paths = expiredCopies.filter((file) => file.host === host.name).map(({ archive }) => archive);
   try {
-    for (let at = 0; at < paths.length; at += removalBatchSize) {
-      const batch = paths.slice(at, at + removalBatchSize);
+    for (let offset = 0; offset < paths.length; offset += removalBatchSize) {
+      const batch = paths.slice(offset, offset + removalBatchSize);
       await host.run(removeBackupsScript(batch), { what: "removing old backups", deadline: 300 });
       for (const path of batch) options.log(`${host.name}: removed ${path}`);
     }

@@ -30,13 +30,13 @@ export async function storedBackups(archive: string): Promise<ListedBackup[]> {
   return (await Promise.all(listings)).flat();
 }
 
-const hashAndSize = z.object({ sha256: z.string().regex(/^[0-9a-f]{64}$/), bytes: z.int().min(0) });
+const hashAndSizeSchema = z.object({ sha256: z.string().regex(/^[0-9a-f]{64}$/), bytes: z.int().min(0) });
 
 /** The fields that the manifests of all kinds of backup have in common. */
-export const storedFileSchema = hashAndSize.extend({
+export const storedFileSchema = hashAndSizeSchema.extend({
   path: z.string(),
   takenAt: z.iso.datetime(),
-  stored: hashAndSize.exactOptional(),
+  stored: hashAndSizeSchema.exactOptional(),
 });
 
 export interface CheckedBackup extends ListedBackup {
@@ -50,16 +50,16 @@ export interface CheckedBackup extends ListedBackup {
 
 /** Hashes the files one at a time, regardless of their size, and compares each with its manifest. */
 export async function checkBackups(files: readonly ListedBackup[]): Promise<CheckedBackup[]> {
-  const checked: CheckedBackup[] = [];
+  const checkedBackups: CheckedBackup[] = [];
   for (const file of files) {
     const { data } = storedFileSchema.safeParse(await readManifest(file.archive));
     const stats = await lstat(file.archive).catch(() => undefined);
     const hasManifestSize =
       data !== undefined && stats?.isFile() === true && stats.size === (data.stored ?? data).bytes;
     const verified = hasManifestSize && (await isUnaltered({ ...data, archive: file.archive }));
-    checked.push({ ...file, verified, hasManifestSize, plainBytes: data?.bytes });
+    checkedBackups.push({ ...file, verified, hasManifestSize, plainBytes: data?.bytes });
   }
-  return checked;
+  return checkedBackups;
 }
 
 /** Returns, for each master, the time (epoch milliseconds) of its newest complete and verified backup set. */
@@ -86,18 +86,18 @@ export async function lastCompleteBackups(
  * @param extraFiles other files of the recorded backup, which must be intact too
  */
 export async function findReplacement<T extends z.infer<typeof storedFileSchema>>(
-  recorded: LocalBackup,
+  original: LocalBackup,
   kind: BackupKind,
   schema: z.ZodType<T>,
   extraFiles: readonly LocalBackup[] = [],
 ): Promise<(T & { archive: string }) | undefined> {
-  if ((await Promise.all([recorded, ...extraFiles].map(archiveState))).every((state) => state === "there"))
+  if ((await Promise.all([original, ...extraFiles].map(archiveState))).every((state) => state === "there"))
     return undefined;
-  const folder = dirname(recorded.archive);
+  const folder = dirname(original.archive);
   const later = (await storedBackups(dirname(folder))).filter(
     (file) =>
       file.kind === kind &&
-      file.set > parseBackupSetId(recorded.archive) &&
+      file.set > parseBackupSetId(original.archive) &&
       (kind === "etcd-snapshot" || file.host === basename(folder)),
   );
   for (const { archive } of newestFirst(later, ({ set }) => backupSetTime(set), Date.now())) {
@@ -107,7 +107,7 @@ export async function findReplacement<T extends z.infer<typeof storedFileSchema>
   return undefined;
 }
 
-const snapshotManifest = storedFileSchema.extend({
+const snapshotSchema = storedFileSchema.extend({
   revision: z.string(),
   keys: z.number(),
   liveKeys: z.number(),
@@ -116,6 +116,6 @@ const snapshotManifest = storedFileSchema.extend({
 });
 
 export async function intactOrNewerSnapshot(record: StoredSnapshot): Promise<StoredSnapshot | SnapshotRecord> {
-  const later = await findReplacement(record, "etcd-snapshot", snapshotManifest, record.v2 ? [record.v2] : []);
+  const later = await findReplacement(record, "etcd-snapshot", snapshotSchema, record.v2 ? [record.v2] : []);
   return later === undefined ? record : { ...later, member: basename(dirname(later.archive)) };
 }

@@ -28,17 +28,17 @@ export interface EntryListener {
  * Reads an uncompressed tar stream to its end. In file names, bytes that are not valid UTF-8 appear as U+FFFD.
  * @throws tar-stream's Error if the stream is truncated or is not a tar; Refusal for more than a million entries
  */
-export async function readEntries(plain: Readable, listener: EntryListener): Promise<void> {
-  const extract = tar.extract();
-  const reading = (async () => {
+export async function readEntries(tarStream: Readable, listener: EntryListener): Promise<void> {
+  const extractor = tar.extract();
+  const readPromise = (async () => {
     let count = 0;
-    for await (const entry of extract) {
+    for await (const entry of extractor) {
       if ((count += 1) > maxEntries)
         throw new Refusal("backup-altered", `the archive holds more than ${maxEntries} entries`);
       listener.each(await readTarEntry(entry.header, entry as AsyncIterable<Buffer>, listener));
     }
   })();
-  await Promise.all([pipeline(plain, extract), reading]);
+  await Promise.all([pipeline(tarStream, extractor), readPromise]);
 }
 
 const entryTypes: Readonly<Record<string, ArchiveEntry["type"]>> = {
@@ -59,18 +59,18 @@ async function readTarEntry(
   const type = entryTypes[header.type] ?? "other";
   const sparseSize = pax?.["GNU.sparse.realsize"] === undefined ? undefined : Number(pax["GNU.sparse.realsize"]);
   const hash = createHash("sha256");
-  const text: Buffer[] = [];
+  const capturedChunks: Buffer[] = [];
   const isCaptured = type === "file" && listener.capture?.(path) === true;
-  const { most = defaultCaptureBytes } = listener;
+  const { most: captureLimit = defaultCaptureBytes } = listener;
   let bytesSeen = 0;
   const onChunk = (chunk: Buffer) => {
     hash.update(chunk);
-    if (isCaptured && bytesSeen < most) text.push(chunk.subarray(0, most - bytesSeen));
+    if (isCaptured && bytesSeen < captureLimit) capturedChunks.push(chunk.subarray(0, captureLimit - bytesSeen));
     bytesSeen += chunk.length;
   };
   const isFullyRead =
     sparseSize === undefined ? await readPlainBody(body, onChunk) : await readSparseBody(body, sparseSize, onChunk);
-  if (isCaptured) listener.captured?.(path, Buffer.concat(text).toString("latin1"));
+  if (isCaptured) listener.captured?.(path, Buffer.concat(capturedChunks).toString("latin1"));
   return {
     path,
     type,
@@ -97,47 +97,47 @@ async function readSparseBody(
   realSize: number,
   onChunk: (chunk: Buffer) => void,
 ): Promise<boolean> {
-  let map: number[] | undefined;
+  let sparseMap: number[] | undefined;
   let mapBytes = Buffer.alloc(0);
-  let piece = 0;
+  let pieceIndex = 0;
   let position = 0;
-  let leftInPiece = 0;
+  let pieceBytesLeft = 0;
   const isHashable = realSize <= maxSparseBytes;
-  const emitZeros = async (upTo: number) => {
-    while (isHashable && position < upTo) {
-      const length = Math.min(zeroBlock.length, upTo - position);
+  const emitZeros = async (endOffset: number) => {
+    while (isHashable && position < endOffset) {
+      const length = Math.min(zeroBlock.length, endOffset - position);
       onChunk(zeroBlock.subarray(0, length));
       position += length;
       await setImmediate();
     }
   };
   const emitData = async (bytes: Buffer) => {
-    for (let rest = bytes; rest.length > 0;) {
-      if (leftInPiece === 0) {
-        const [offset, size] = [map?.[1 + 2 * piece], map?.[2 + 2 * piece]];
+    for (let unreadBytes = bytes; unreadBytes.length > 0;) {
+      if (pieceBytesLeft === 0) {
+        const [offset, size] = [sparseMap?.[1 + 2 * pieceIndex], sparseMap?.[2 + 2 * pieceIndex]];
         if (offset === undefined || size === undefined) return;
         await emitZeros(Math.min(offset, realSize));
-        piece += 1;
-        leftInPiece = size;
+        pieceIndex += 1;
+        pieceBytesLeft = size;
         if (size === 0) continue;
       }
-      const part = rest.subarray(0, leftInPiece);
+      const part = unreadBytes.subarray(0, pieceBytesLeft);
       if (isHashable) onChunk(part);
       position += part.length;
-      leftInPiece -= part.length;
-      rest = rest.subarray(part.length);
+      pieceBytesLeft -= part.length;
+      unreadBytes = unreadBytes.subarray(part.length);
     }
   };
   for await (const chunk of body) {
-    if (map !== undefined) {
+    if (sparseMap !== undefined) {
       await emitData(chunk);
       continue;
     }
     mapBytes = Buffer.concat([mapBytes, chunk]);
-    const parsed = parseSparseMap(mapBytes);
-    if (parsed === undefined) continue;
-    map = parsed.map;
-    await emitData(mapBytes.subarray(parsed.end));
+    const parsedMap = parseSparseMap(mapBytes);
+    if (parsedMap === undefined) continue;
+    sparseMap = parsedMap.map;
+    await emitData(mapBytes.subarray(parsedMap.end));
   }
   await emitZeros(realSize);
   return isHashable;
@@ -147,10 +147,10 @@ const zeroBlock = Buffer.alloc(1 << 22);
 /** Parses a sparse file's map of offsets and sizes, and finds where its data starts. Undefined if the map is cut off. */
 function parseSparseMap(mapBytes: Buffer): { map: number[]; end: number } | undefined {
   const lines = mapBytes.toString("latin1").split("\n");
-  const pieces = Number(lines[0]);
-  if (lines.length < 2 * pieces + 2 || lines.length < 2) return undefined;
-  const map = lines.slice(0, 1 + 2 * pieces).map(Number);
-  const length = sumOf(lines.slice(0, 1 + 2 * pieces), (line) => line.length + 1);
-  const end = Math.ceil(length / 512) * 512;
-  return mapBytes.length < end ? undefined : { map, end };
+  const pieceCount = Number(lines[0]);
+  if (lines.length < 2 * pieceCount + 2 || lines.length < 2) return undefined;
+  const sparseMap = lines.slice(0, 1 + 2 * pieceCount).map(Number);
+  const length = sumOf(lines.slice(0, 1 + 2 * pieceCount), (line) => line.length + 1);
+  const dataOffset = Math.ceil(length / 512) * 512;
+  return mapBytes.length < dataOffset ? undefined : { map: sparseMap, end: dataOffset };
 }

@@ -9,21 +9,21 @@ import type { RemoteHost } from "../../remote/host/host.ts";
 import type { ReceivedFile } from "./receive.ts";
 
 /** Gives the host's copy its final name, and returns its SHA-256. @throws RemoteError if the local copy differs */
-export async function finalizeOnHost(host: RemoteHost, received: ReceivedFile, place: BackupLocation): Promise<string> {
+export async function finalizeOnHost(host: RemoteHost, download: ReceivedFile, place: BackupLocation): Promise<string> {
   const what = `verifying ${place.path}`;
   // The timeout assumes that hashing runs at 100 MB/s or more, and is never less than two minutes.
-  const deadline = Math.max(120, Math.ceil(received.bytes / 1e8));
-  const [local, verified] = await Promise.all([
-    received.sha256(),
+  const deadline = Math.max(120, Math.ceil(download.bytes / 1e8));
+  const [local, hashResult] = await Promise.all([
+    download.sha256(),
     host.run(verifyBackupScript(place), { what, deadline }),
   ]);
-  const remote = parseHostOutput(host, what, () => parseSizeAndHash(verified.stdout));
-  if (remote.bytes !== received.bytes || remote.sha256 !== local)
+  const remote = parseHostOutput(host, what, () => parseSizeAndHash(hashResult.stdout));
+  if (remote.bytes !== download.bytes || remote.sha256 !== local)
     throw new RemoteError({
       host: host.name,
       what,
       outcome: "failed",
-      seen: `${received.bytes} bytes of sha256 ${local} came, and ${remote.bytes} of ${remote.sha256} lie there: it is not what was copied`,
+      seen: `${download.bytes} bytes of sha256 ${local} came, and ${remote.bytes} of ${remote.sha256} lie there: it is not what was copied`,
       remedy: "try again; if it happens again, look at that host's disk",
     });
   await host.run(finalizeBackupScript(place), { what: `naming ${place.path}`, deadline: 60 });

@@ -39,9 +39,9 @@ export function withRecordedDependents(
   const names = new Set(hostsLeavingCluster(change));
   return updateOperations(ledger, ({ name, operation }) => {
     if (!names.has(name) || operation.direction !== "out" || operation.state !== "open") return undefined;
-    const recorded = hasRetirementBegun(name, world, change, resumed.includes(name)) ? operation.dependents : [];
-    const current = formatDependents(name, findDependents(name, world, change));
-    const dependents = [...new Set([...(recorded ?? []), ...current])];
+    const earlierFindings = hasRetirementBegun(name, world, change, resumed.includes(name)) ? operation.dependents : [];
+    const newFindings = formatDependents(name, findDependents(name, world, change));
+    const dependents = [...new Set([...(earlierFindings ?? []), ...newFindings])];
     return { dependents: dependents.length > 0 ? dependents : undefined };
   });
 }
@@ -56,14 +56,14 @@ function checkHost(name: string, world: World, change: Change, isResumed: boolea
   const isUndrainable = cannotBeDrained(name, world, change);
   const hasBegun = hasRetirementBegun(name, world, change, isResumed);
   // A half-drained node can safely stay as it is, whereas finishing its drain would stop the last router.
-  const blocksEvenIfBegun = ({ code }: Loss): boolean => code === "no-host-left" && isLeavingNode(name, change);
+  const isAlwaysBlocking = ({ code }: Loss): boolean => code === "no-host-left" && isLeavingNode(name, change);
   const isRefused = <T extends { readonly loss?: Loss }>(item: T): item is T & { readonly loss: Loss } =>
     item.loss !== undefined &&
     !change.settings.acknowledge.includes(item.loss.risk) &&
-    (blocksEvenIfBegun(item.loss) || !(isUndrainable || hasBegun));
-  const losses = [...groupBy(found.filter(isRefused), ({ loss }) => loss.risk).values()];
+    (isAlwaysBlocking(item.loss) || !(isUndrainable || hasBegun));
+  const lossGroups = [...groupBy(found.filter(isRefused), ({ loss }) => loss.risk).values()];
   return {
-    refusals: losses.map((group) => {
+    refusals: lossGroups.map((group) => {
       const relations = group.map(({ relation }) => relation).join("; it ");
       const remedy = [...new Set(group.map(({ loss }) => loss.remedy))].join("; ");
       return refuseLoss(`${name} ${relations}`, relations, { ...group[0].loss, remedy });

@@ -20,18 +20,18 @@ import { dataPathsOf, findVolumesOnHost } from "./host-folders.ts";
 export function findStoredData(name: string, world: World, change: Change): Dependents {
   const { storage, room } = world;
   if (storage === undefined) return joinDependents([]);
-  const podFindings = [findStorageServers(name, world, change), findHostPaths(name, world, change)];
-  const otherFindings = [...podFindings, findStorageGroups(name, world, change)].map((found) => ({ found }));
+  const podDependents = [findStorageServers(name, world, change), findHostPaths(name, world, change)];
+  const nonVolumeResults = [...podDependents, findStorageGroups(name, world, change)].map((found) => ({ found }));
   const podListErrors = (room !== undefined && "unknown" in room ? [room.unknown] : []).map((reason) => ({
     text: `could not list the pods (${reason}), so their hostPath mounts, routers and registries were not checked`,
   }));
   if ("unknown" in storage) {
     const loss = { ...dataLoss(name, "make `oc get persistentvolumes` work"), code: "volumes-unanswered" } as const;
     const text = `could not check which volumes are on ${name} (${storage.unknown})`;
-    return joinDependents([...otherFindings, { unchecked: [{ text, loss }, ...podListErrors] }]);
+    return joinDependents([...nonVolumeResults, { unchecked: [{ text, loss }, ...podListErrors] }]);
   }
   const volumes = [findServedVolumes, findLocalVolumes].map((find) => find(name, storage, world, change));
-  return joinDependents([...volumes, ...otherFindings, { unchecked: podListErrors }]);
+  return joinDependents([...volumes, ...nonVolumeResults, { unchecked: podListErrors }]);
 }
 
 const dataLoss = (name: string, remedy = "move the data to another host"): Loss => ({
@@ -42,7 +42,7 @@ const dataLoss = (name: string, remedy = "move the data to another host"): Loss 
 
 const volumeName = ({ name, claim }: PersistentVolume): string => (claim === "" ? name : `${name} (${claim})`);
 
-const listVolumes = (kind: string, names: readonly string[]): string =>
+const describeVolumes = (kind: string, names: readonly string[]): string =>
   names.length === 1
     ? `the ${kind} volume ${names.join()}`
     : `${names.length} ${kind} volumes: ${listFirstFive(names)}`;
@@ -57,40 +57,42 @@ export function findServedVolumes(
   change: Change,
 ): Partial<Dependents> {
   const isThisHost = serverMatcher(name, storage, world, change);
-  const isRemote = ({ servers, glusterEndpoints }: StorageServers): boolean =>
+  const isNetworkVolume = ({ servers, glusterEndpoints }: StorageServers): boolean =>
     servers.length + glusterEndpoints.length > 0;
   const volumes = [
-    ...storage.volumes.filter(isRemote).map((volume) => ({ ...volume, shown: volumeName(volume) })),
+    ...storage.volumes.filter(isNetworkVolume).map((volume) => ({ ...volume, shown: volumeName(volume) })),
     ...podsOf(world)
-      .filter((pod) => isRemote(pod.volumes))
+      .filter((pod) => isNetworkVolume(pod.volumes))
       .map((pod) => ({ ...pod.volumes, shown: `of the pod ${namespacedName(pod)}` })),
   ];
-  const servers = volumes.flatMap(({ shown, servers: group }) => group.map((server) => ({ shown, ...server })));
-  const servedByProtocol = groupBy(
+  const servers = volumes.flatMap(({ shown, servers: ownServers }) =>
+    ownServers.map((server) => ({ shown, ...server })),
+  );
+  const serversByProtocol = groupBy(
     servers.filter(({ host }) => isThisHost(host)),
     ({ protocol }) => protocol,
   );
-  const found = [...servedByProtocol].map(([protocol, group]): Dependent => {
+  const found = [...serversByProtocol].map(([protocol, group]): Dependent => {
     const names = [...new Set(group.map(({ shown }) => shown))];
     const remedy = protocol === "Ceph" ? "replace this Ceph monitor in the volumes" : undefined;
-    return { relation: `serves ${listVolumes(protocol, names)}`, loss: dataLoss(name, remedy) };
+    return { relation: `serves ${describeVolumes(protocol, names)}`, loss: dataLoss(name, remedy) };
   });
-  const listsHost = (endpoints: string): boolean =>
+  const hasHostAddress = (endpoints: string): boolean =>
     (storage.endpoints.get(endpoints) ?? []).some((ip) => isThisHost(ip));
-  const gluster = volumes.filter(({ glusterEndpoints }) => glusterEndpoints.some(listsHost));
+  const gluster = volumes.filter(({ glusterEndpoints }) => glusterEndpoints.some(hasHostAddress));
   if (gluster.length > 0) {
-    const endpoints = [...new Set(gluster.flatMap(({ glusterEndpoints }) => glusterEndpoints.filter(listsHost)))];
+    const endpoints = [...new Set(gluster.flatMap(({ glusterEndpoints }) => glusterEndpoints.filter(hasHostAddress)))];
     const endpointsAdvice = `replace the address of ${name} in the Endpoints ${listFirstFive(endpoints)} (\`oc edit endpoints\`; heketi does not update them)`;
     const names = gluster.map(({ shown }) => shown);
     found.push({
-      relation: `serves ${listVolumes("GlusterFS", names)}`,
+      relation: `serves ${describeVolumes("GlusterFS", names)}`,
       loss: dataLoss(name, `${glusterRemedy}, then ${endpointsAdvice}`),
       followUp: endpointsAdvice,
     });
   }
-  const unresolved = [...new Set(servers.map(({ host }) => host))].filter((host) => isThisHost(host) === undefined);
-  const text = `could not resolve the storage server ${listFirstFive(unresolved)}: check that it is not another name of a host that is being retired`;
-  return { found, unchecked: unresolved.length === 0 ? [] : [{ text }] };
+  const unknownHosts = [...new Set(servers.map(({ host }) => host))].filter((host) => isThisHost(host) === undefined);
+  const text = `could not resolve the storage server ${listFirstFive(unknownHosts)}: check that it is not another name of a host that is being retired`;
+  return { found, unchecked: unknownHosts.length === 0 ? [] : [{ text }] };
 }
 
 const glusterRemedy = "move its bricks (`heketi-cli node disable`, then `heketi-cli node remove`)";
@@ -99,7 +101,7 @@ function findLocalVolumes(name: string, { volumes }: StorageFacts, world: World,
   if (!leavesAs(name, change, "node")) return {};
   const { certain, possible } = findVolumesOnHost(name, volumes, world, change);
   const found = [...groupBy(certain, ({ hostVolume }) => hostVolume?.kind ?? "")].map(([kind, group]) => ({
-    relation: `has the only copy of ${listVolumes(kind, group.map(volumeName))}`,
+    relation: `has the only copy of ${describeVolumes(kind, group.map(volumeName))}`,
     loss: dataLoss(name, "move the data to another host and delete the volume"),
   }));
   const text = `could not find out which host has the data of ${listFirstFive(possible.map(volumeName))}, since no running pod uses it: check that before you wipe a disk`;
@@ -166,7 +168,7 @@ function aliasesOf(name: string, { cluster, hosts }: World, change: Change): str
   const node = ifReachable(cluster)?.nodes.find((candidate) => candidate.name === name);
   const { hostname = "", fullName = "", addresses = [] } = ifReachable(hosts[name])?.identity ?? {};
   // Some addresses, such as that of the docker bridge, are the same on every host.
-  const isShared = (address: string): boolean =>
+  const isSharedAddress = (address: string): boolean =>
     Object.entries(hosts).some(
       ([other, facts]) => other !== name && ifReachable(facts)?.identity.addresses?.includes(address),
     );
@@ -177,7 +179,7 @@ function aliasesOf(name: string, { cluster, hosts }: World, change: Change): str
     ...(node?.addresses ?? []),
     hostname,
     fullName,
-    ...addresses.filter((address) => !isShared(address)),
+    ...addresses.filter((address) => !isSharedAddress(address)),
   ]
     .filter(isIdentifyingName)
     .map(canonicalAddress);

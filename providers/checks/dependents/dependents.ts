@@ -8,9 +8,9 @@ import { findStrandedWorkloads } from "./workloads.ts";
 
 /** Returns the hosts whose Node or whole machine leaves. `change` must list the leaving nodes among its leaving hosts. */
 export function hostsLeavingCluster(change: Change): string[] {
-  const undeclared = new Set(fullyLeavingHosts(change));
+  const undeclaredNames = new Set(fullyLeavingHosts(change));
   return Object.entries(leavingHosts(change)).flatMap(([name, { roles }]) =>
-    roles.includes("node") || (roles.length > 0 && undeclared.has(name)) ? [name] : [],
+    roles.includes("node") || (roles.length > 0 && undeclaredNames.has(name)) ? [name] : [],
   );
 }
 

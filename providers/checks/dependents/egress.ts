@@ -28,34 +28,34 @@ export function findEgressProjects(name: string, world: World, change: Change): 
   const remaining = remainingSubnets(egress, world, change);
   const projects = egress.projects.filter(({ egressIPs }) => egressIPs.some((ip) => ownSubnet.egressIPs.includes(ip)));
   const ipsOf = ({ egressIPs }: EgressProject): string[] => egressIPs.filter((ip) => ownSubnet.egressIPs.includes(ip));
-  const describeIps = (items: readonly EgressProject[]): string =>
-    listFirstFive(items.map((project) => `${ipsOf(project).join(", ")} (project ${project.name})`));
-  const lost = projects.filter((project) => !remaining.some((subnet) => canTakeOverEgress(subnet, project)));
-  const kept = projects.filter((project) => !lost.includes(project));
+  const describeIps = (egressProjects: readonly EgressProject[]): string =>
+    listFirstFive(egressProjects.map((project) => `${ipsOf(project).join(", ")} (project ${project.name})`));
+  const lostProjects = projects.filter((project) => !remaining.some((subnet) => canTakeOverEgress(subnet, project)));
+  const keptProjects = projects.filter((project) => !lostProjects.includes(project));
   const dependents: Dependent[] = [];
-  if (lost.length > 0) {
-    const leaving = nodesBeingRemoved(change);
-    const sources = egress.subnets.filter((subnet) => leaving.has(subnet.name) && subnet.egressIPs.length > 0);
+  if (lostProjects.length > 0) {
+    const leavingNodes = nodesBeingRemoved(change);
+    const sources = egress.subnets.filter((subnet) => leavingNodes.has(subnet.name) && subnet.egressIPs.length > 0);
     const target = chooseTargets(sources, remaining).get(ownSubnet);
-    const { release, take } = egressMoveCommands(ownSubnet, [...new Set(lost.flatMap(ipsOf))], target);
+    const { release, take } = egressMoveCommands(ownSubnet, [...new Set(lostProjects.flatMap(ipsOf))], target);
     const targetText = `a node in the same subnet${target ? "" : ", adding those that it has already"}`;
     dependents.push({
-      relation: `hosts the egress IP ${describeIps(lost)}, without which that project's outgoing traffic is dropped`,
+      relation: `hosts the egress IP ${describeIps(lostProjects)}, without which that project's outgoing traffic is dropped`,
       loss: { code: "egress-lost", risk, remedy: `move it to ${targetText} (\`${release}\`, then \`${take}\`)` },
       followUp: `once the Node of ${name} is deleted, give its egress IPs to ${targetText}: \`${take}\``,
     });
   }
-  if (kept.length > 0)
-    dependents.push({ relation: `hosts the egress IP ${describeIps(kept)}; a remaining node takes over` });
+  if (keptProjects.length > 0)
+    dependents.push({ relation: `hosts the egress IP ${describeIps(keptProjects)}; a remaining node takes over` });
   return { found: dependents };
 }
 
 function remainingSubnets({ subnets }: EgressFacts, { cluster }: World, change: Change): HostSubnet[] {
-  const byName = new Map(subnets.map((subnet) => [subnet.name, subnet]));
+  const subnetsByName = new Map(subnets.map((subnet) => [subnet.name, subnet]));
   return (ifReachable(cluster)?.nodes ?? [])
     .filter(({ name, ready }) => ready && !leavesAs(name, change, "node"))
     .toSorted((a, b) => Number(a.master === true) - Number(b.master === true))
-    .flatMap(({ name, called = name }) => byName.get(called) ?? []);
+    .flatMap(({ name, called = name }) => subnetsByName.get(called) ?? []);
 }
 
 /** OpenShift 3.11 assigns an egress IP automatically (by `egressCIDRs`) only if the project has just that one IP. */
@@ -76,15 +76,17 @@ function isInCidr(ip: string, cidr: string): boolean {
  * whole list. A Node's IPs are assigned either automatically or manually, so the target must use the same mode.
  */
 function chooseTargets(sources: readonly HostSubnet[], remaining: readonly HostSubnet[]): Map<HostSubnet, HostSubnet> {
-  const unused = new Set(remaining.toSorted((a, b) => b.egressIPs.length - a.egressIPs.length));
+  const unusedSubnets = new Set(remaining.toSorted((a, b) => b.egressIPs.length - a.egressIPs.length));
   const targets = new Map<HostSubnet, HostSubnet>();
   for (const source of sources) {
-    const isSameKind = ({ egressIPs, egressCIDRs }: HostSubnet): boolean =>
+    const hasSameMode = ({ egressIPs, egressCIDRs }: HostSubnet): boolean =>
       source.egressCIDRs.length > 0 ? egressCIDRs.length > 0 || egressIPs.length === 0 : egressCIDRs.length === 0;
-    const target = [...unused].find((subnet) => isSameKind(subnet) && isInCidr(subnet.hostIP, `${source.hostIP}/24`));
+    const target = [...unusedSubnets].find(
+      (subnet) => hasSameMode(subnet) && isInCidr(subnet.hostIP, `${source.hostIP}/24`),
+    );
     if (target === undefined) continue;
     targets.set(source, target);
-    unused.delete(target);
+    unusedSubnets.delete(target);
   }
   return targets;
 }

@@ -50,8 +50,8 @@ export function findVolumesOnHost(
 ): VolumesOnHost {
   const nodeName = nodeNameOf(name, change);
   const nodes = labelledNodes(world);
-  const leaving = nodesBeingRemoved(change);
-  const remaining = nodes.filter((node) => !leaving.has(node.name));
+  const leavingNodes = nodesBeingRemoved(change);
+  const remainingNodes = nodes.filter((node) => !leavingNodes.has(node.name));
   // If the Node is already deleted, assume that it had only the hostname label.
   const ownNode = nodes.find((node) => node.name === nodeName) ?? {
     name: nodeName,
@@ -67,10 +67,10 @@ export function findVolumesOnHost(
   const locateVolume = ({ claim, affinity, nodeHints }: PersistentVolume): keyof VolumesOnHost | undefined => {
     const mounts = mountsByClaim.get(claim) ?? [];
     if (mounts.some(({ node, isWritable }) => node === nodeName && isWritable)) return "certain";
-    const recordedNodes = affinity.length > 0 ? [] : nodeHints.filter((hint) => nodeNames.has(hint));
-    if (recordedNodes.length > 0) return recordedNodes.includes(nodeName) ? "certain" : undefined;
+    const provisionedNodes = affinity.length > 0 ? [] : nodeHints.filter((hint) => nodeNames.has(hint));
+    if (provisionedNodes.length > 0) return provisionedNodes.includes(nodeName) ? "certain" : undefined;
     if (!matchesNodeAffinity(affinity, ownNode)) return undefined;
-    if (!remaining.some((node) => matchesNodeAffinity(affinity, node))) return "certain";
+    if (!remainingNodes.some((node) => matchesNodeAffinity(affinity, node))) return "certain";
     return claim !== "" && mounts.length === 0 ? "possible" : undefined;
   };
   const volumesByLocation = groupBy(volumes.filter(isHostLocal), locateVolume);

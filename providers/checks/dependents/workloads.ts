@@ -25,7 +25,7 @@ export function findStrandedWorkloads(name: string, { room }: World, change: Cha
   );
   return {
     found: [...groupBy(podsAtRisk, workloadOf).values()].flatMap(([pod]) =>
-      pod.pinned ? [pinnedWorkload(pod)] : findLostService(pod, facts, change),
+      pod.pinned ? [pinnedWorkload(pod)] : findLostRouterOrRegistry(pod, facts, change),
     ),
   };
 }
@@ -40,21 +40,21 @@ function pinnedWorkload(pod: CapacityPod): Dependent {
 }
 
 /** Reports the router or registry as lost, unless one of its pods is ready or can be scheduled on a remaining host. */
-function findLostService(pod: CapacityPod, facts: CapacityFacts, change: Change): Dependent[] {
-  const { moving, unplaced } = predictRescheduling(facts, change);
-  const leaving = nodesBeingRemoved(change);
-  const isSameWorkload = (other: CapacityPod): boolean => workloadOf(other) === workloadOf(pod);
+function findLostRouterOrRegistry(pod: CapacityPod, facts: CapacityFacts, change: Change): Dependent[] {
+  const { movingPods, unplacedPods } = predictRescheduling(facts, change);
+  const leavingNodes = nodesBeingRemoved(change);
+  const isSameWorkload = (otherPod: CapacityPod): boolean => workloadOf(otherPod) === workloadOf(pod);
   // A remaining pod that is not ready cannot replace a ready pod.
-  const isReplacement = (other: CapacityPod): boolean =>
-    (other.ready || !pod.ready) && !other.ending && other.node !== "" && !leaving.has(other.node);
-  const unplacedPeers = unplaced.filter((other) => isSameWorkload(other.pod));
+  const isReplacement = (otherPod: CapacityPod): boolean =>
+    (otherPod.ready || !pod.ready) && !otherPod.ending && otherPod.node !== "" && !leavingNodes.has(otherPod.node);
+  const unplacedReplicas = unplacedPods.filter((otherPod) => isSameWorkload(otherPod.pod));
   if (
-    facts.pods.some((other) => isReplacement(other) && isSameWorkload(other)) ||
-    moving.filter(isSameWorkload).length > unplacedPeers.length
+    facts.pods.some((otherPod) => isReplacement(otherPod) && isSameWorkload(otherPod)) ||
+    movingPods.filter(isSameWorkload).length > unplacedReplicas.length
   )
     return [];
   const reason =
-    unplacedPeers[0]?.why ?? (staysOnNode(pod) ? "no remaining host has a ready pod of it" : "it has no controller");
+    unplacedReplicas[0]?.why ?? (staysOnNode(pod) ? "no remaining host has a ready pod of it" : "it has no controller");
   const remedy = `give ${workloadOf(pod)} a remaining host`;
   return [
     {

@@ -18,7 +18,7 @@ import { listsEtcdHost } from "./members.ts";
 interface FormerMember {
   readonly name: string;
   readonly address: string;
-  readonly seen: UndeclaredHost;
+  readonly host: UndeclaredHost;
 }
 
 /** Returns the manually removed etcd members, with no roles, so that they are only removed from configuration files. */
@@ -29,8 +29,8 @@ export const formerMembers = (world: World, change: Change): ClusterHosts =>
 
 /** Returns the notes that `pulumi refresh` shows about etcd members that were removed manually. */
 export const formerMemberNotes = (world: World, change: Change): string[] =>
-  findFormerMembers(world, change).map(({ name, seen }) => {
-    const places = seen.sightings.filter(({ place }) => ["client-url", "initial-cluster", "etcd"].includes(place));
+  findFormerMembers(world, change).map(({ name, host }) => {
+    const places = host.sightings.filter(({ place }) => ["client-url", "initial-cluster", "etcd"].includes(place));
     return `${name} is no member of etcd, and is still named as one in ${describeSightings(places)}: \`pulumi up\` takes it out`;
   });
 
@@ -38,18 +38,18 @@ function findFormerMembers(world: World, change: Change): FormerMember[] {
   if (stayingEtcd(world, change) === undefined) return [];
   const knownHosts = { ...retiredMasters(change), ...addressesOf(leavingHosts(change)), ...allEtcdHosts(change) };
   const candidates = undeclaredHosts(world, change, knownHosts).filter(
-    (seen) => isFormerMember(seen) && findContradictions(seen).length === 0,
+    (host) => isFormerMember(host) && findContradictions(host).length === 0,
   );
   if (candidates.length === 0 || !areAllMembersListed(world, change)) return [];
-  return candidates.flatMap((seen) => {
-    const aliases = [seen.name, ...seen.addresses];
+  return candidates.flatMap((host) => {
+    const aliases = [host.name, ...host.addresses];
     const declaredHost = Object.entries(addressesOf(stayingHosts(change))).find(([name]) =>
       aliases.some((alias) => isAddressOf(identityOf(name, change), alias)),
     );
     // An undeclared master must be removed from more than etcd's member lists, so it is not handled here.
-    if (declaredHost === undefined && isListedAsMaster(seen)) return [];
-    const [name, address] = declaredHost ?? [seen.name, firstAddressOf(seen)];
-    return isHostName(name) && isAddress(address) ? [{ name, address, seen }] : [];
+    if (declaredHost === undefined && isListedAsMaster(host)) return [];
+    const [name, address] = declaredHost ?? [host.name, firstAddressOf(host)];
+    return isHostName(name) && isAddress(address) ? [{ name, address, host }] : [];
   });
 }
 

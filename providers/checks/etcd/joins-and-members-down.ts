@@ -13,10 +13,10 @@ export const checkEtcdRejoins: PreflightCheck = (world, change) => {
   const members = stayingEtcd(world, change)?.etcd.members;
   if (rejoiningMasters(change).length === 0 || members === undefined) return {};
   const memberOf = (host: string) => matchingMembers(host, change, members)[0];
-  const notYetJoined = rejoiningMasters(change).filter((host) => memberOf(host) === undefined);
+  const hostsToJoin = rejoiningMasters(change).filter((host) => memberOf(host) === undefined);
   const hosts = rejoiningMasters(change).flatMap((host) => [...hostJoinRefusals(host, world, change)]);
   // Other checks report problems with the remaining members.
-  const memberRefusals = notYetJoined
+  const memberRefusals = hostsToJoin
     .slice(0, 1)
     .flatMap((host) => memberJoinRefusals(host, world, change))
     .filter(({ about }) => !staysAs(about, change, "etcd"));
@@ -37,7 +37,7 @@ function refuseUnhealthyRejoin(host: string, { hosts }: World): Refusal[] {
 }
 
 export const checkMembersDown: PreflightCheck = ({ hosts }, change) => {
-  const downNotes = membersDown(change).map((name) => {
+  const memberDownNotes = membersDown(change).map((name) => {
     const facts = hosts[name];
     const reason = isReachable(facts)
       ? (facts.etcd?.detail ?? facts.etcdOutput)
@@ -45,8 +45,8 @@ export const checkMembersDown: PreflightCheck = ({ hosts }, change) => {
     return `the etcd member of ${name} is down (${reason}), as acknowledged: it counts against the quorum, and its ${masterPaths.etcdFolder} is neither backed up nor edited until it is back`;
   });
   const neededRisks = membersDown(change).map((name) => memberDownRisk(name));
-  const unneededNotes = change.settings.acknowledge
+  const unneededRiskNotes = change.settings.acknowledge
     .filter((risk) => risk.startsWith(memberDownRisk("")) && !neededRisks.includes(risk))
     .map((risk) => `\`${risk}\` is acknowledged and needed no more: take it out of acknowledge`);
-  return { notes: [...downNotes, ...unneededNotes] };
+  return { notes: [...memberDownNotes, ...unneededRiskNotes] };
 };

@@ -46,14 +46,14 @@ import { formerMembers } from "./former-members.ts";
 export function decideEtcdOperations(
   input: DecisionInput,
   masters: Operations<"master">,
-  retiring: ClusterHosts,
+  retiringMasters: ClusterHosts,
 ): Operations<"etcd"> {
   const { ledger } = input;
   const { settings } = input.change;
   const returns = returningHosts(input.change);
   const candidates = rejoinCandidates(ledger, settings).filter((name) => !(name in returns));
   const change = withHostNames(
-    withRetired(input.change, { ...retiredMasters(input.change), ...addressesOf(retiring) }),
+    withRetired(input.change, { ...retiredMasters(input.change), ...addressesOf(retiringMasters) }),
     { ...fieldByHost(ledger, "names"), ...hostNamesOf(input.change) },
   );
   const rejoins = mapValues(
@@ -61,67 +61,79 @@ export function decideEtcdOperations(
     (address, name) => decideRejoin(name, address, { ...input, change }),
   );
   // Retiring or restoring a whole master includes its etcd member, so no separate etcd operation is needed.
-  const isCoveredByMaster = (name: string, { direction }: Operation): boolean => {
+  const isPartOfMasterChange = (name: string, { direction }: Operation): boolean => {
     const master = masters[name];
     if (direction === "in") return master?.direction === "out" || name in returns || !(name in settings.masters);
-    const isBack = name in returns || (name in settings.masters && ledger.hosts[name]?.lines?.master === undefined);
-    return name in settings.etcd.hosts || (isBack && !mastersWithoutEtcd(settings).includes(name));
+    const hasReturned =
+      name in returns || (name in settings.masters && ledger.hosts[name]?.lines?.master === undefined);
+    return name in settings.etcd.hosts || (hasReturned && !mastersWithoutEtcd(settings).includes(name));
   };
-  const kept = filterKeys(
+  const pastOperations = filterKeys(
     operationsOn(ledger, "etcd"),
-    (name, operation) => !(name in rejoins) && !isCoveredByMaster(name, operation),
+    (name, operation) => !(name in rejoins) && !isPartOfMasterChange(name, operation),
   );
   const rejoiningNames = Object.keys(filterKeys(rejoins, (_name, { state }) => state === "open"));
-  const removals = decideMemberRemovals({ ...input, change: withRejoining(change, rejoiningNames) }, kept, retiring);
-  const earlier = mapValues(kept, (operation, name): Operation<"etcd"> => {
+  const removals = decideMemberRemovals(
+    { ...input, change: withRejoining(change, rejoiningNames) },
+    pastOperations,
+    retiringMasters,
+  );
+  const earlier = mapValues(pastOperations, (operation, name): Operation<"etcd"> => {
     if (name in retiredMasters(change)) return { ...operation, state: "superseded" };
     return isUnfinished(operation) ? settleOperation(operation, input) : operation;
   });
-  return { ...earlier, ...returnsWithoutMember(input, kept), ...removals, ...rejoins };
+  return { ...earlier, ...returnsWithoutMember(input, pastOperations), ...removals, ...rejoins };
 }
 
 /** If a master returns with `etcd: false`, records its etcd member as removed, so that the member can rejoin later. */
 const returnsWithoutMember = (
   { ledger, world, change, newId }: DecisionInput,
-  kept: Operations<"etcd">,
+  pastOperations: Operations<"etcd">,
 ): Operations<"etcd"> =>
   mapValues(returningHosts(change), ({ address }, name): Operation<"etcd"> | undefined => {
     const facts = ifReachable(world.hosts[name]);
     const hadMember =
       ledger.hosts[name]?.identity?.member !== undefined || (facts !== undefined && hasEtcdManifest(facts));
-    if (!hadMember || !mastersWithoutEtcd(change.settings).includes(name) || kept[name]?.roles.includes("etcd"))
+    if (
+      !hadMember ||
+      !mastersWithoutEtcd(change.settings).includes(name) ||
+      pastOperations[name]?.roles.includes("etcd")
+    )
       return undefined;
     return { id: newId("etcd", name), address, roles: ["etcd"], state: "superseded", direction: "out" };
   });
 
 function decideMemberRemovals(
   input: DecisionInput,
-  kept: Operations<"etcd">,
-  retiring: ClusterHosts,
+  pastOperations: Operations<"etcd">,
+  retiringMasters: ClusterHosts,
 ): Operations<"etcd"> {
   const { ledger, world, change, isFirstRun, newId } = input;
-  const earlier = filterKeys(removalsOn(ledger, "etcd"), (name) => name in kept);
+  const earlier = filterKeys(removalsOn(ledger, "etcd"), (name) => name in pastOperations);
   const unfinished = filterKeys(earlier, (name, removal) => isUnfinished(removal) && !(name in retiredMasters(change)));
-  const withOnlyLeaving = (name: string, hosts: ClusterHosts): Change =>
+  const changeForHost = (name: string, hosts: ClusterHosts): Change =>
     withLeaving(
       change,
       mapValues(hosts, ({ address, roles }, other) => (other === name ? { address, roles } : undefined)),
     );
   const known = fieldByHost(ledger, "identity");
-  const requested = {
-    ...filterKeys(unfinished, (name) => shouldResumeRemoval(name, world, withOnlyLeaving(name, unfinished), known)),
+  const requestedHosts = {
+    ...filterKeys(unfinished, (name) => shouldResumeRemoval(name, world, changeForHost(name, unfinished), known)),
     ...asEtcdMembers({
-      ...unlistedEtcdHosts(world, change, ledger),
+      ...etcdHostsKnownByIdOnly(world, change, ledger),
       ...deletedEtcdHosts(ledger, change.settings),
       ...mastersLeavingEtcd(world, change, earlier),
     }),
   };
-  const toRemove = filterKeys(requested, (name) => successorOf(name, withOnlyLeaving(name, requested)) === undefined);
-  const removedManually =
+  const hostsToRemove = filterKeys(
+    requestedHosts,
+    (name) => successorOf(name, changeForHost(name, requestedHosts)) === undefined,
+  );
+  const formerMemberHosts =
     isFirstRun || rejoiningMasters(change).length > 0
       ? {}
-      : formerMembers(world, withLeaving(change, { ...toRemove, ...retiring }));
-  return mapValues({ ...removedManually, ...toRemove }, ({ address, roles }, name): Operation<"etcd"> => {
+      : formerMembers(world, withLeaving(change, { ...hostsToRemove, ...retiringMasters }));
+  return mapValues({ ...formerMemberHosts, ...hostsToRemove }, ({ address, roles }, name): Operation<"etcd"> => {
     const listsOnly = roles.length === 0 && earlier[name]?.roles.includes("etcd") === true;
     const removal = {
       address,
@@ -161,7 +173,7 @@ function decideRejoin(name: string, address: string, input: DecisionInput): Oper
 }
 
 /** Finds etcd hosts whose stored state has a member id but no address, and takes the address from the peer URL. */
-function unlistedEtcdHosts(world: World, change: Change, ledger: Ledger): HostAddresses {
+function etcdHostsKnownByIdOnly(world: World, change: Change, ledger: Ledger): HostAddresses {
   const [masters, etcdHosts] = [declaredHostsIn(ledger, "master"), declaredHostsIn(ledger, "etcd")];
   const [known, removals] = [fieldByHost(ledger, "identity"), removalsOn(ledger, "etcd")];
   const members = stayingEtcd(world, change)?.etcd.members ?? [];

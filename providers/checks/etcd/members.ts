@@ -16,7 +16,7 @@ import { clientUrls } from "../../formats/master-config.ts";
 import { hasSeparateEtcd } from "../../formats/roles.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { retireInsteadAdvice, skipMemberAdvice } from "../broken-hosts.ts";
+import { retireInsteadAdvice, memberDownAdvice } from "../broken-hosts.ts";
 import { refusedMemberIds } from "../list-of-masters/undeclared-masters.ts";
 import { isApiDisabled } from "../list-of-masters/undeclared/half-retired.ts";
 
@@ -65,16 +65,16 @@ export function* refuseUnhealthyMember(
   const isReported = members === undefined || matchingMembers(name, change, members).some(({ started }) => !started);
   const isMaster = staysAs(name, change, "master");
   const apiNote = isMaster && !readiness.ready ? `; its API is not ready either (${describeReadiness(facts)})` : "";
-  const requirement = `every ${isMaster ? "master that stays" : "host of etcd"} must run a healthy member`;
+  const requirementText = `every ${isMaster ? "master that stays" : "host of etcd"} must run a healthy member`;
   const etcdHostsHint =
     !hasSeparateEtcd(stayingHosts(change)) && etcd === undefined && files.etcdConf === undefined
       ? "; or, if etcd runs on hosts that are no masters too, declare those in openshift-masters:etcd.hosts"
       : "";
-  const skipAdvice = files.etcdConf === undefined ? { text: "", risks: [] } : skipMemberAdvice(name, world, change);
+  const skipAdvice = files.etcdConf === undefined ? { text: "", risks: [] } : memberDownAdvice(name, world, change);
   if (etcd?.healthy !== true && !isReported)
     yield new Refusal(
       "member-ill",
-      `${etcd === undefined ? `etcd on ${name} cannot be asked (${etcdOutput})` : `the etcd member on ${name} is not healthy (${etcd.detail})`}${apiNote}: ${requirement}; repair it first${retireInsteadAdvice(world, change, previousMasters)}${etcdHostsHint}${skipAdvice.text}`,
+      `${etcd === undefined ? `etcd on ${name} cannot be asked (${etcdOutput})` : `the etcd member on ${name} is not healthy (${etcd.detail})`}${apiNote}: ${requirementText}; repair it first${retireInsteadAdvice(world, change, previousMasters)}${etcdHostsHint}${skipAdvice.text}`,
       { about: name, risks: skipAdvice.risks },
     );
   if (files.etcdConf === undefined)
@@ -103,7 +103,7 @@ function* refuseMembers(world: World, change: Change, previousMasters: HostAddre
     ),
   );
   const refusedIds = refusedMemberIds(world, change, previousMasters);
-  const staying = Object.keys(stayingAs(change, "etcd"));
+  const stayingNames = Object.keys(stayingAs(change, "etcd"));
   for (const member of memberList)
     if (!hostByMemberId.has(member.id) && !refusedIds.has(member.id))
       yield new Refusal(
@@ -118,7 +118,7 @@ function* refuseMembers(world: World, change: Change, previousMasters: HostAddre
         `the etcd member ${member.id} of ${hostByMemberId.get(member.id) ?? ""} has never started: start or remove it first`,
         { about: member.id },
       );
-  for (const name of staying)
+  for (const name of stayingNames)
     if (matchingMembers(name, change, memberList).length === 0)
       yield new Refusal(
         "member-missing",
@@ -126,7 +126,7 @@ function* refuseMembers(world: World, change: Change, previousMasters: HostAddre
         { about: name },
       );
   const idsOf = (members: readonly ListedMember[]): string[] => members.map(({ id }) => id).toSorted();
-  for (const name of staying)
+  for (const name of stayingNames)
     if (idsOf(ifReachable(world.hosts[name])?.etcd?.members ?? memberList).join() !== idsOf(memberList).join())
       yield new Refusal(
         "members-disagree",
@@ -138,13 +138,13 @@ function* refuseMembers(world: World, change: Change, previousMasters: HostAddre
 
 /** Returns a single refusal for all members that do not respond. Unreachable hosts are refused separately. */
 function refuseEtcdDown(world: World, change: Change): Refusal[] {
-  const staying = Object.keys(stayingAs(change, "etcd"));
-  if (staying.length === 0) {
+  const stayingNames = Object.keys(stayingAs(change, "etcd"));
+  if (stayingNames.length === 0) {
     const text =
       "no host would be left with a member of etcd that works: keep one in openshift-masters:etcd.hosts, or a master without `etcd: false`, and repair it if it is down";
     return [new Refusal("etcd-leaves-whole", text)];
   }
-  const errors = staying.flatMap((name) => {
+  const errors = stayingNames.flatMap((name) => {
     const facts = world.hosts[name];
     return isReachable(facts) ? [`${name}: ${facts.etcd?.detail ?? facts.etcdOutput}`] : [];
   });

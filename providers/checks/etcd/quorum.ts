@@ -24,39 +24,39 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
   if (etcdSource === undefined) return {};
   const allMembers = undefinedIfRefused(() => observedMembers(world, change, etcdSource.etcd));
   if (allMembers === undefined) return {};
-  const alarms = etcdSource.etcd.alarms.map(({ alarm, memberId }) => {
+  const alarmRefusals = etcdSource.etcd.alarms.map(({ alarm, memberId }) => {
     const text = `etcd has an alarm: ${alarm} on member ${memberId}: clear its cause first`;
     return new Refusal("etcd-alarm", text, { about: `${memberId} ${alarm}` });
   });
   const hostGoneRefusals = refuseCountIfGone(allMembers, unreachableMemberIds(world, change, before), change);
   if (noHostLeaves(change)) {
     const notes = [describeTolerance(quorumState(allMembers))];
-    return { refusals: [...alarms, ...hostGoneRefusals], notes, routine: notes };
+    return { refusals: [...alarmRefusals, ...hostGoneRefusals], notes, routine: notes };
   }
   const refusedIds = refusedMemberIds(world, change, before);
   // Other checks report problems with remaining hosts and undeclared members.
   const isReported = ({ id, name, down }: ObservedMember): boolean =>
     staysAs(name, change, "etcd") || !(isLeaving(name, change) || refusedIds.has(id) || down === true);
-  const current = quorumState(allMembers);
+  const currentQuorum = quorumState(allMembers);
   const decision = decideRemovals(memberRemovalInput(assumeReportedHealthy(allMembers, isReported), change));
-  const remaining = quorumState(allMembers.filter((member) => !isLeaving(member.name, change)));
+  const quorumAfter = quorumState(allMembers.filter((member) => !isLeaving(member.name, change)));
   // An interrupted run may have removed the member already, but a low or even member count must still be acknowledged.
   const isCountChecked = decision.reasons.length > 0 || allMembers.some((member) => isLeaving(member.name, change));
   const left = [
     ...(isCountChecked || !leavingMasters(change).some((name) => hadMember(world, change, name))
       ? []
-      : refuseMemberCount(remaining.members, change.settings.acknowledge)),
-    ...(remaining.members < 3 || leavingMasters(change).length === 0 ? [] : refuseFewMasters(change)),
+      : refuseRiskyCount(quorumAfter.members, change.settings.acknowledge)),
+    ...(quorumAfter.members < 3 || leavingMasters(change).length === 0 ? [] : refuseFewMasters(change)),
   ];
-  const isQuorumLost = current.tolerance < 0 && allMembers.some(({ name }) => isLeaving(name, change));
-  const quorumLostText = `losing quorum: ${current.healthy} of ${current.members} members healthy, quorum needs ${current.quorum}, so no member can be removed: repair the others first`;
+  const isQuorumLost = currentQuorum.tolerance < 0 && allMembers.some(({ name }) => isLeaving(name, change));
+  const quorumLostText = `losing quorum: ${currentQuorum.healthy} of ${currentQuorum.members} members healthy, quorum needs ${currentQuorum.quorum}, so no member can be removed: repair the others first`;
   const quorumRefusals = isQuorumLost ? [new Refusal("quorum-lost", quorumLostText)] : [];
   const { removals } = decideRemovals(memberRemovalInput(allMembers, change));
-  const routineNotes = [describeTolerance(current, remaining), ...removals.map(describeMemberRemoval)];
+  const routineNotes = [describeTolerance(currentQuorum, quorumAfter), ...removals.map(describeMemberRemoval)];
   return {
     refusals: [
       ...quorumRefusals,
-      ...(decision.reasons.length > 0 ? [] : alarms),
+      ...(decision.reasons.length > 0 ? [] : alarmRefusals),
       ...decision.reasons,
       ...left,
       ...hostGoneRefusals,
@@ -72,12 +72,12 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
 /** Checks the member count as if the unreachable hosts were removed, so that the user sees all risks at once. */
 function refuseCountIfGone(
   allMembers: readonly ObservedMember[],
-  goneIds: readonly string[],
+  goneMemberIds: readonly string[],
   change: Change,
 ): Refusal[] {
-  if (goneIds.length === 0) return [];
-  const left = allMembers.filter(({ id, name }) => !goneIds.includes(id) && !isLeaving(name, change));
-  return refuseMemberCount(left.length, change.settings.acknowledge).map(
+  if (goneMemberIds.length === 0) return [];
+  const left = allMembers.filter(({ id, name }) => !goneMemberIds.includes(id) && !isLeaving(name, change));
+  return refuseRiskyCount(left.length, change.settings.acknowledge).map(
     ({ code, message, risks }) => new Refusal(code, `with \`host-gone\`, ${message}`, { risks }),
   );
 }
@@ -95,17 +95,17 @@ const refuseFewMasters = (change: Change): Refusal[] => {
   return masters < 3 ? requireAcknowledged("below-three-masters", masters, change.settings.acknowledge) : [];
 };
 
-const refuseMemberCount = (after: number, acknowledged: readonly string[]): Refusal[] => [
-  ...(after < 3 ? requireAcknowledged("below-three-masters", after, acknowledged) : []),
-  ...(after % 2 === 0 ? requireAcknowledged("even-members", after, acknowledged) : []),
+const refuseRiskyCount = (after: number, acceptedRisks: readonly string[]): Refusal[] => [
+  ...(after < 3 ? requireAcknowledged("below-three-masters", after, acceptedRisks) : []),
+  ...(after % 2 === 0 ? requireAcknowledged("even-members", after, acceptedRisks) : []),
 ];
 
 const requireAcknowledged = (
   risk: "below-three-masters" | "even-members",
   left: number,
-  acknowledged: readonly string[],
+  acceptedRisks: readonly string[],
 ): Refusal[] =>
-  acknowledged.includes(risk)
+  acceptedRisks.includes(risk)
     ? []
     : [new Refusal(risk, `${left} masters are left: acknowledge \`${risk}\` to accept it`, { risks: [risk] })];
 
@@ -117,9 +117,14 @@ function describeMemberRemoval({ name, id, before, after }: MemberRemoval): stri
 
 export function describeTolerance(before: QuorumState, after = before): string {
   // Without a quorum the tolerance is negative, which is shown as zero.
-  const [was = 0, is = 0] = [before, after].map(({ tolerance }) => Math.max(0, tolerance));
-  const failures = is === 0 ? "no failure" : is === 1 ? "1 failure" : `${is} failures`;
-  const comparisonText = before === after ? "" : is === was ? ", as before" : `, ${was === 0 ? "none" : was} before`;
+  const [oldTolerance = 0, newTolerance = 0] = [before, after].map(({ tolerance }) => Math.max(0, tolerance));
+  const failures = newTolerance === 0 ? "no failure" : newTolerance === 1 ? "1 failure" : `${newTolerance} failures`;
+  const comparisonText =
+    before === after
+      ? ""
+      : newTolerance === oldTolerance
+        ? ", as before"
+        : `, ${oldTolerance === 0 ? "none" : oldTolerance} before`;
   const members = before === after ? `${after.members} members` : `${before.members}→${after.members}`;
   return `etcd ${members}: tolerates ${failures}${comparisonText} (quorum ${after.quorum})`;
 }

@@ -11,7 +11,7 @@ import { describeMachineChange } from "../../engine/model/identity.ts";
 import { mastersAwaitingRestart } from "../../engine/model/restart-reasons.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { type RetirementRecord, credentialsToHandle } from "../../engine/pages/follow-up.ts";
-import { inChunks, ownValue } from "../../formats/collections.ts";
+import { splitIntoChunks, ownValue } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
@@ -49,30 +49,31 @@ interface CheckContext extends StoredRetirements {
 /** Collects the current state of the retired hosts in `names`. It changes nothing, and does not throw if a host fails. */
 export async function collectFollowUp(
   session: Session,
-  stored: StoredRetirements,
+  storedState: StoredRetirements,
   names: readonly string[],
 ): Promise<FollowUpFacts> {
-  if (names.length === 0) return { hosts: [], searches: [], awaitingRestart: [] };
+  if (names.length === 0) return { hosts: [], searches: [], mastersToRestart: [] };
   const basis = session.chain.changeBasis(session.settings);
-  const retiringChange = changeThatRetires(names, stored.ledger, basis);
+  const retiringChange = changeThatRetires(names, storedState.ledger, basis);
   // Retired hosts are no longer in the configuration, so their SSH settings are taken from the stored state.
-  const queryChange = withLogIns(changeOf(withoutOpenOperations(stored.ledger), basis), loginsOf(retiringChange));
+  const queryChange = withLogIns(changeOf(withoutOpenOperations(storedState.ledger), basis), loginsOf(retiringChange));
   const { world: observed, change: idleChange } = await session.collectFacts(queryChange, undefined, ["allNodes"]);
-  const ledger = closeFinishedOperations(stored.ledger, observed, idleChange);
+  const ledger = closeFinishedOperations(storedState.ledger, observed, idleChange);
   const change = withObservedNames(observed, retiringChange);
   const world = { ...observed, ...(await collectStorage(session, observed, change, () => Promise.resolve({}))) };
-  const context = { session, world, idleChange, ledger, reports: stored.reports };
+  const context = { session, world, idleChange, ledger, reports: storedState.reports };
   const retirements = Object.entries(retirementsByHost(ledger)).filter(([name]) => names.includes(name));
   const hosts = await runConcurrently(retirements, maxConcurrentHosts, ([name, removal]) =>
     checkFormerHost(name, removal, context, change),
   );
   const hostsToSearch = hosts.filter(({ state }) => !["unfinished", "rejoined", "reused"].includes(state.is));
   const searches: ReferenceSearch[] = [];
-  for (const chunk of inChunks(hostsToSearch, maxHostsPerSearch)) searches.push(await searchReferences(chunk, context));
+  for (const chunk of splitIntoChunks(hostsToSearch, maxHostsPerSearch))
+    searches.push(await searchReferences(chunk, context));
   return {
     hosts,
     searches,
-    awaitingRestart: undefinedIfRefused(() => mastersAwaitingRestart(observed, idleChange)) ?? [],
+    mastersToRestart: undefinedIfRefused(() => mastersAwaitingRestart(observed, idleChange)) ?? [],
   };
 }
 
@@ -85,14 +86,14 @@ async function checkFormerHost(
   const { world, idleChange, ledger } = context;
   const clusterState = stateInCluster(name, { removal, machine: storedMachineIdOf(ledger.hosts[name]) }, world, change);
   const keepsRole = name in stayingHosts(change) || findClusterUse(name, world, idleChange, change) !== undefined;
-  const data = clusterState !== undefined || keepsRole ? [] : findStoredData(name, world, change).found;
+  const storedData = clusterState !== undefined || keepsRole ? [] : findStoredData(name, world, change).found;
   return {
     name,
-    as: retiredAs(name, change),
+    retiredRole: retiredAs(name, change),
     removal,
     state: clusterState ?? (await probeFormerHost(name, removal, context, change)),
     keepsRole,
-    data: data.map(({ relation }) => relation),
+    dataDescriptions: storedData.map(({ relation }) => relation),
   };
 }
 
@@ -123,8 +124,13 @@ async function probeFormerHost(
     return { is: "checked", credentials };
   const hosts = { ...world.hosts, ...(await session.hosts({ [name]: address })) };
   // If no machine id was ever stored for the host, only its SSH host key confirms its identity.
-  const known = { ...fieldByHost(ledger, "identity"), [name]: { machine: machineFacts.machineId } };
-  const keepReason = findReasonNotToDestroy(name, { world: { ...world, hosts }, change, known, here: "" });
+  const identities = { ...fieldByHost(ledger, "identity"), [name]: { machine: machineFacts.machineId } };
+  const keepReason = findReasonNotToDestroy(name, {
+    world: { ...world, hosts },
+    change,
+    lastUpIdentities: identities,
+    localMachineId: "",
+  });
   return { is: "checked", credentials, ...(keepReason !== undefined && { keepReason }) };
 }
 
@@ -133,29 +139,29 @@ async function searchReferences(hosts: readonly FormerHost[], context: CheckCont
   const names = hosts.map(({ name }) => name);
   const change = withObservedNames(context.world, changeThatRetires(names, ledger, { ...idleChange, removals: [] }));
   const retiredHostFacts = Object.fromEntries(names.map((name) => [name, { unreachable: "it is retired" }]));
-  const declared = addressesOf(stayingHosts(change));
-  const baseWorld: World = { ...context.world, hosts: { ...retiredHostFacts, ...context.world.hosts } };
+  const declaredHosts = addressesOf(stayingHosts(change));
+  const worldWithRetired: World = { ...context.world, hosts: { ...retiredHostFacts, ...context.world.hosts } };
   const cleanupBlocker = findCleanupBlocker(context.world, idleChange);
   const keepReasons = Object.fromEntries(
     hosts.map(({ name, keepsRole }) => [name, keepsRole ? "that host is still in use" : cleanupBlocker]),
   );
   const [leftovers, hostsCleanup] = await Promise.all([
-    searchForLeftovers(session, baseWorld, change, declared),
+    searchForLeftovers(session, worldWithRetired, change, declaredHosts),
     collectCleanupFacts(session, context.world, change, keepReasons),
   ]);
-  const world = { ...baseWorld, ...leftovers };
+  const world = { ...worldWithRetired, ...leftovers };
   // If a retirement skipped unreachable hosts, the next `up` removes the references there, so no manual fix is needed.
-  const unfinished = new Set(hosts.flatMap(({ name, removal }) => (removal.state === "ended" ? [] : [name])));
+  const unfinishedHosts = new Set(hosts.flatMap(({ name, removal }) => (removal.state === "ended" ? [] : [name])));
   const findings = [
-    ...leftoverFindings(world, change).filter(({ leaving }) => !unfinished.has(leaving)),
-    ...(unfinished.size === 0 ? [] : leftoverFindings(world, { ...change, removals: idleChange.removals })).filter(
-      ({ leaving }) => unfinished.has(leaving),
+    ...leftoverFindings(world, change).filter(({ leaving }) => !unfinishedHosts.has(leaving)),
+    ...(unfinishedHosts.size === 0 ? [] : leftoverFindings(world, { ...change, removals: idleChange.removals })).filter(
+      ({ leaving }) => unfinishedHosts.has(leaving),
     ),
   ];
   return {
     findings,
-    held: hostsCleanup.held,
+    keepReasons: hostsCleanup.held,
     hostsFiles: classifyHostsEntries({ ...world, hostsCleanup }, change),
-    unchecked: unsearchedPlaces(world),
+    uncheckedPlaces: unsearchedPlaces(world),
   };
 }

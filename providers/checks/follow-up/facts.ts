@@ -22,25 +22,25 @@ export type FormerHostState =
 
 export interface FormerHost {
   readonly name: string;
-  readonly as: RetiredRole;
+  readonly retiredRole: RetiredRole;
   readonly removal: Removal;
   readonly state: FormerHostState;
   /** The machine still has a role in the cluster, so its disk must not be wiped. */
   readonly keepsRole: boolean;
-  readonly data: readonly string[];
+  readonly dataDescriptions: readonly string[];
 }
 
 export interface ReferenceSearch {
   readonly findings: readonly Finding[];
   /** For each retired host, the reason why its /etc/hosts entries cannot be deleted yet. */
-  readonly held: Readonly<Record<string, string>>;
+  readonly keepReasons: Readonly<Record<string, string>>;
   readonly hostsFiles: Readonly<Record<string, FileVerdicts>>;
-  readonly unchecked: readonly string[];
+  readonly uncheckedPlaces: readonly string[];
 }
 
 export interface FollowUpFacts {
   readonly hosts: readonly FormerHost[];
   readonly searches: readonly ReferenceSearch[];
   /** The masters whose API still uses a retired host as an etcd endpoint, until that API is restarted. */
-  readonly awaitingRestart: readonly string[];
+  readonly mastersToRestart: readonly string[];
 }

@@ -53,7 +53,7 @@ export function stateInCluster(
     successor.role !== "nodes" &&
     successor.role !== "masters";
   if (successor !== undefined && !isSameHost)
-    return { is: "reused", why: `${successor.by} is declared in openshift-masters:${successor.role}` };
+    return { is: "reused", why: `${successor.sharedText} is declared in openshift-masters:${successor.role}` };
   if (isTraceUnknown(world, change)) return { is: "unchecked", why: "the cluster could not be queried" };
   if (removal.state === "open" && !removal.inherited && !removal.followUp) return { is: "unfinished" };
   const matchesHost = addressMatcher(identityOf(name, change));

@@ -13,18 +13,18 @@ export interface ReferenceContext {
   readonly hosts: readonly FormerHost[];
   readonly settings: Pick<Settings, "etcHosts">;
   /** The timestamp in the name of the backup copy that the suggested command makes of /etc/hosts. */
-  readonly stamp: string;
+  readonly timestamp: string;
 }
 
 export function referenceActions(search: ReferenceSearch, context: ReferenceContext): FollowUpAction[] {
   const hostsInUse = new Set(context.hosts.flatMap(({ name, keepsRole }) => (keepsRole ? [name] : [])));
   const findings = search.findings.filter(({ isHarmless }) => !isHarmless);
   const hostsFileFindings = findings.filter(({ what, leaving }) => what === hostsFilePath && !hostsInUse.has(leaving));
-  const unchecked = search.unchecked.map((place) => escapeControls(place));
+  const uncheckedPlaces = search.uncheckedPlaces.map((place) => escapeControls(place));
   return [
-    ...(unchecked.length === 0
+    ...(uncheckedPlaces.length === 0
       ? []
-      : [newAction("check-again", "Search these places again, or manually", { details: unchecked })]),
+      : [newAction("check-again", "Search these places again, or manually", { details: uncheckedPlaces })]),
     ...Object.keys(search.hostsFiles).flatMap((host) => deletionActions(host, search, context)),
     ...hostsFileFindings.flatMap((finding) => keptEntryActions(finding, search)),
     ...findings.filter(({ what }) => what !== hostsFilePath).map(adviceAction),
@@ -49,28 +49,33 @@ const sedDeleteExpression = ({ address, names }: HostsEntry): string =>
 function deletionActions(host: string, search: ReferenceSearch, context: ReferenceContext): FollowUpAction[] {
   const { file, verdicts = [] } = search.hostsFiles[host] ?? {};
   const cleanedHosts = new Set(context.hosts.flatMap(({ name, removal }) => (removal.hostsCleaned ? [name] : [])));
-  const deletable = verdicts.filter(({ kept }) => kept === undefined);
-  return [...groupBy(deletable, ({ retired }) => cleanedHosts.has(retired))].map(([wasCleaned, group]) => {
-    const path = file?.path ?? hostsFilePath;
-    const expressions = [...new Set(group.flatMap(({ entries }) => entries.map(sedDeleteExpression)))];
-    const firstStep = context.settings.etcHosts === "clean" ? "run" : "set `openshift-masters:etcHosts: clean` and run";
-    return newAction("remove-references", `Delete the entries from ${hostsFilePath}`, {
-      retired: group.map(({ retired }) => retired),
-      on: [host],
-      details: wasCleaned ? [] : [`Either ${firstStep} \`${upCommand}\`, or paste this on each host.`],
-      // sed keeps a copy of the file with this suffix. If the master returns, its entries are restored from that copy.
-      commands: [sh`sed -r ${`-i.before-${context.stamp}`} ${expressions.flatMap((script) => ["-e", script])} ${path}`],
-    });
-  });
+  const deletableEntries = verdicts.filter(({ kept }) => kept === undefined);
+  return [...groupBy(deletableEntries, ({ retiredHost: retired }) => cleanedHosts.has(retired))].map(
+    ([wasCleaned, group]) => {
+      const path = file?.path ?? hostsFilePath;
+      const expressions = [...new Set(group.flatMap(({ entries }) => entries.map(sedDeleteExpression)))];
+      const firstStep =
+        context.settings.etcHosts === "clean" ? "run" : "set `openshift-masters:etcHosts: clean` and run";
+      return newAction("remove-references", `Delete the entries from ${hostsFilePath}`, {
+        retired: group.map(({ retiredHost: retired }) => retired),
+        on: [host],
+        details: wasCleaned ? [] : [`Either ${firstStep} \`${upCommand}\`, or paste this on each host.`],
+        // sed keeps a copy of the file with this suffix. If the master returns, its entries are restored from that copy.
+        commands: [
+          sh`sed -r ${`-i.before-${context.timestamp}`} ${expressions.flatMap((script) => ["-e", script])} ${path}`,
+        ],
+      });
+    },
+  );
 }
 
-function keptEntryActions(finding: Finding, { held, hostsFiles }: ReferenceSearch): FollowUpAction[] {
+function keptEntryActions(finding: Finding, { keepReasons: held, hostsFiles }: ReferenceSearch): FollowUpAction[] {
   const scope = { retired: [finding.leaving], on: [finding.on] };
-  const holdReason = held[finding.leaving];
-  if (holdReason !== undefined)
-    return [newAction("remove-references", `Delete the entries from ${hostsFilePath} later: ${holdReason}`, scope)];
+  const keepReason = held[finding.leaving];
+  if (keepReason !== undefined)
+    return [newAction("remove-references", `Delete the entries from ${hostsFilePath} later: ${keepReason}`, scope)];
   const { entries = [], kept } =
-    hostsFiles[finding.on]?.verdicts.find(({ retired }) => retired === finding.leaving) ?? {};
+    hostsFiles[finding.on]?.verdicts.find(({ retiredHost: retired }) => retired === finding.leaving) ?? {};
   const lines = finding.lines.filter((line) => !entries.some((entry) => entry.line === line));
   const sharedLineTitle = `Remove the name or address from ${hostsFilePath}, ${formatLineNumbers({ lines })}`;
   const details = ["A line that has other names too, or another host's address, is never deleted automatically."];

@@ -28,26 +28,26 @@ export interface FollowUpReport {
 }
 
 export function followUpReport(facts: FollowUpFacts, settings: Pick<Settings, "etcHosts">, now: Date): FollowUpReport {
-  const { hosts, searches, awaitingRestart } = facts;
-  const made = now.toISOString();
-  const stamp = made.slice(0, 19).replaceAll(/\D/g, "");
+  const { hosts, searches, mastersToRestart } = facts;
+  const createdAt = now.toISOString();
+  const timestamp = createdAt.slice(0, 19).replaceAll(/\D/g, "");
   const restartAction = newAction("restart-apis", "Restart the APIs, which still use the old list of etcd members", {
-    details: [`Set \`openshift-masters:restart: now\`. This restarts ${awaitingRestart.join(", ")}, one at a time.`],
+    details: [`Set \`openshift-masters:restart: now\`. This restarts ${mastersToRestart.join(", ")}, one at a time.`],
     commands: [upCommand],
   });
   const actions = groupActions([
-    ...(awaitingRestart.length === 0 ? [] : [restartAction]),
+    ...(mastersToRestart.length === 0 ? [] : [restartAction]),
     ...hosts.flatMap(actionsOnHost),
-    ...searches.flatMap((search) => referenceActions(search, { hosts, settings, stamp })),
+    ...searches.flatMap((search) => referenceActions(search, { hosts, settings, timestamp })),
   ]);
   return {
     format: 1,
-    made,
+    made: createdAt,
     done: actions.every(({ kind }) => kind === "wipe-disk"),
-    hosts: hosts.map(({ name, removal, as, state }) => ({
+    hosts: hosts.map(({ name, removal, retiredRole, state }) => ({
       name,
       address: removal.address,
-      retiredAs: as,
+      retiredAs: retiredRole,
       state: state.is,
       ...("why" in state && { reason: state.why }),
     })),

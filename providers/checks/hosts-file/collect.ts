@@ -4,7 +4,7 @@ import type { FileMention, HostLeftovers } from "../../cluster/leftovers/host-fi
 import { type FactSource, probeHosts } from "../../engine/lifecycle/fact-access.ts";
 import { returningHosts, stayingHosts, staysAs } from "../../engine/model/change-hosts.ts";
 import type { Change, CollectFacts, World } from "../../engine/model/world.ts";
-import { filterKeys, inChunks, mapValues } from "../../formats/collections.ts";
+import { filterKeys, splitIntoChunks, mapValues } from "../../formats/collections.ts";
 import { type Unreachable, ifKnown, isReachable } from "../../formats/facts.ts";
 import { hostsFilePath, parseHostsEntries } from "../../formats/hosts-file.ts";
 import { addressesOf } from "../../formats/roles.ts";
@@ -25,17 +25,19 @@ export async function collectHostsCleanup(
 ): Promise<Partial<World>> {
   const names = hostsDueForCleanup(world, change);
   if (names.length === 0) return {};
-  const withRetired = withCleanupHostsLeaving(change);
+  const cleanupChange = withCleanupHostsLeaving(change);
   const cleanupBlocker = findCleanupBlocker(world, change);
   const keepReasons = Object.fromEntries(
-    names.map((name) => [name, cleanupBlocker ?? findClusterUse(name, world, change, withRetired)]),
+    names.map((name) => [name, cleanupBlocker ?? findClusterUse(name, world, change, cleanupChange)]),
   );
   const collectVolumes = async (): Promise<Partial<World>> => {
-    const collected = await collect("storage");
-    return collected.storage === undefined ? collectStorage(session, world, withRetired, collect) : collected;
+    const collectedFacts = await collect("storage");
+    return collectedFacts.storage === undefined
+      ? collectStorage(session, world, cleanupChange, collect)
+      : collectedFacts;
   };
   const storage = Object.values(keepReasons).includes(undefined) ? await collectVolumes() : {};
-  return { hostsCleanup: await collectCleanupFacts(session, { ...world, ...storage }, withRetired, keepReasons) };
+  return { hostsCleanup: await collectCleanupFacts(session, { ...world, ...storage }, cleanupChange, keepReasons) };
 }
 
 /** Requires storage facts in `world`, and a `change` in which the retired hosts (the keys of `keepReasons`) leave. */
@@ -45,20 +47,20 @@ export async function collectCleanupFacts(
   change: Change,
   keepReasons: Readonly<Record<string, string | undefined>>,
 ): Promise<HostsCleanupFacts> {
-  const held = mapValues(keepReasons, (reason, name) => reason ?? findServedVolume(name, world, change));
-  const ready = Object.keys(keepReasons).filter((name) => !(name in held));
-  if (ready.length === 0) return { ready, held, files: {} };
+  const holdReasons = mapValues(keepReasons, (reason, name) => reason ?? findServedVolume(name, world, change));
+  const readyHosts = Object.keys(keepReasons).filter((name) => !(name in holdReasons));
+  if (readyHosts.length === 0) return { ready: readyHosts, held: holdReasons, files: {} };
   const { probes } = session.driver;
   const ownerOf = entryOwnerFinder(world, change);
   const files = await probeHosts(session, world, addressesOf(stayingHosts(change)), async (host) => {
     const facts = await probes.hostsFile(host);
     if (!isReachable(facts)) return facts;
     const hostsInFile = new Set(facts.readOnly === undefined ? parseHostsEntries(facts.file.text).map(ownerOf) : []);
-    const searchTerms = ready
+    const searchTerms = readyHosts
       .filter((name) => hostsInFile.has(name))
       .map((name) => ({ name, words: namePatterns(name, change) }));
     const references: FileMention[] = [];
-    for (const chunk of inChunks(searchTerms, maxNamesPerSearch)) {
+    for (const chunk of splitIntoChunks(searchTerms, maxNamesPerSearch)) {
       const found = await probes.hostLeftovers(host, chunk);
       if (!isReachable(found)) return found;
       if (found.cut !== "") return { unreachable: `the search of its files was incomplete (${found.cut})` };
@@ -66,7 +68,7 @@ export async function collectCleanupFacts(
     }
     return { ...facts, references };
   });
-  return { ready, held, files };
+  return { ready: readyHosts, held: holdReasons, files };
 }
 
 function findServedVolume(name: string, world: World, change: Change): string | undefined {
@@ -103,9 +105,9 @@ export async function collectRestorableFiles(
     return isReachable(facts) ? { ...facts, copies } : facts;
   };
   const hosts = addressesOf(stayingHosts(change));
-  const controlPlane = filterKeys(hosts, (name) => staysAs(name, change, "master", "etcd", "balancer"));
-  const files = await probeHosts(session, world, controlPlane, probe);
+  const controlPlaneHosts = filterKeys(hosts, (name) => staysAs(name, change, "master", "etcd", "balancer"));
+  const files = await probeHosts(session, world, controlPlaneHosts, probe);
   if (change.settings.etcHosts !== "clean" && !Object.values(files).some((facts) => isReachable(facts))) return {};
-  const nodes = filterKeys(hosts, (name) => !(name in controlPlane));
+  const nodes = filterKeys(hosts, (name) => !(name in controlPlaneHosts));
   return { hostsRestore: { ...files, ...(await probeHosts(session, world, nodes, probe)) } };
 }

@@ -1,5 +1,5 @@
 /** Decides which retired hosts are due to be deleted from /etc/hosts. This needs no access to the files themselves. */
-import { etcHostsMarker, recordedMarkers } from "../../engine/ledger/finished-operations.ts";
+import { etcHostsMarker, markersOnMasters } from "../../engine/ledger/finished-operations.ts";
 import { withHostNames, withLeaving } from "../../engine/model/change-edits.ts";
 import { hasOperation, hostNamesOf, leavesAs, leavingHosts, uncleanedHosts } from "../../engine/model/change-hosts.ts";
 import { successorOf } from "../../engine/model/declared-hosts.ts";
@@ -16,16 +16,16 @@ import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 /** Marks the retired hosts that may still be in /etc/hosts as leaving, so that their names can be looked up. */
 export function withCleanupHostsLeaving(change: Change): Change {
-  const retired = filterKeys(uncleanedHosts(change), (name) => !(name in leavingHosts(change)));
-  const named = withHostNames(change, { ...mapValues(retired, ({ names }) => names), ...hostNamesOf(change) });
-  return withLeaving(named, { ...leavingHosts(change), ...mapValues(retired, ({ host }) => host) });
+  const retiredHosts = filterKeys(uncleanedHosts(change), (name) => !(name in leavingHosts(change)));
+  const named = withHostNames(change, { ...mapValues(retiredHosts, ({ names }) => names), ...hostNamesOf(change) });
+  return withLeaving(named, { ...leavingHosts(change), ...mapValues(retiredHosts, ({ host }) => host) });
 }
 
 /** Returns the retired hosts to delete from /etc/hosts, except those whose name or address is declared again. */
 export function hostsDueForCleanup(world: World, change: Change): string[] {
-  const [recorded, withRetired] = [recordedMarkers(world, change), withCleanupHostsLeaving(change)];
+  const [finishedMarkers, cleanupChange] = [markersOnMasters(world, change), withCleanupHostsLeaving(change)];
   return Object.entries(uncleanedHosts(change)).flatMap(([name, { id }]) =>
-    recorded.has(etcHostsMarker(id)) || successorOf(name, withRetired) ? [] : [name],
+    finishedMarkers.has(etcHostsMarker(id)) || successorOf(name, cleanupChange) ? [] : [name],
   );
 }
 
@@ -37,11 +37,11 @@ export function findCleanupBlocker(world: World, change: Change): string | undef
 }
 
 /** Describes what will still use a retired host's name or address. `cleanupChange` must list the host as leaving. */
-export function findClusterUse(name: string, world: World, change: Change, withRetired: Change): string | undefined {
-  if (isTraceUnknown(world, withRetired)) return "the cluster could not be queried";
-  if (hasMember(name, world, withRetired) && !leavesAs(name, change, "etcd"))
+export function findClusterUse(name: string, world: World, change: Change, cleanupChange: Change): string | undefined {
+  if (isTraceUnknown(world, cleanupChange)) return "the cluster could not be queried";
+  if (hasMember(name, world, cleanupChange) && !leavesAs(name, change, "etcd"))
     return "an etcd member stays on that host";
-  const matchesHost = addressMatcher(identityOf(name, withRetired));
+  const matchesHost = addressMatcher(identityOf(name, cleanupChange));
   const isUsed = ifReachable(world.cluster)?.nodes.some(
     (node) =>
       !leavesAs(node.name, change, "node") &&

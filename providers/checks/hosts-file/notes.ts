@@ -10,39 +10,39 @@ import { findRestorations, classifyHostsEntries } from "./verdicts.ts";
 
 type HostReasons = readonly (readonly [name: string, reason: string])[];
 
-const sentencesByReason = (reasons: HostReasons, sentence: (names: string, reason: string) => string): string[] =>
+const sentencesByReason = (reasons: HostReasons, formatSentence: (names: string, reason: string) => string): string[] =>
   [...groupBy(reasons, ([, reason]) => reason)].map(([reason, group]) =>
-    sentence(truncatedList(shortNames([...new Set(group.map(([name]) => name))]), 3), escapeControls(reason)),
+    formatSentence(truncatedList(shortNames([...new Set(group.map(([name]) => name))]), 3), escapeControls(reason)),
   );
 
 function cleanupNotes(world: World, change: Change): string[] {
   const { held = {}, files = {} } = world.hostsCleanup ?? {};
-  const unreachable = Object.entries(files).flatMap(([host, facts]): HostReasons =>
+  const unreachableHosts = Object.entries(files).flatMap(([host, facts]): HostReasons =>
     isReachable(facts) ? [] : [[host, ""]],
   );
-  const kept = Object.entries(classifyHostsEntries(world, change)).flatMap(([host, { verdicts }]) =>
+  const keepReasons = Object.entries(classifyHostsEntries(world, change)).flatMap(([host, { verdicts }]) =>
     verdicts.flatMap((verdict): HostReasons => (verdict.kept === undefined ? [] : [[host, verdict.kept]])),
   );
   return [
     ...sentencesByReason(Object.entries(held), (names, reason) => `/etc/hosts keeps ${names} for now: ${reason}`),
-    ...sentencesByReason(kept, (hosts, reason) => `/etc/hosts on ${hosts} is not cleaned up: ${reason}`),
+    ...sentencesByReason(keepReasons, (hosts, reason) => `/etc/hosts on ${hosts} is not cleaned up: ${reason}`),
     ...sentencesByReason(
-      unreachable,
+      unreachableHosts,
       (hosts) => `/etc/hosts on ${hosts} could not be checked; the next run tries again`,
     ),
   ];
 }
 
 export const checkHostsFiles: PreflightCheck = (world, change) => {
-  const notRestored = Object.entries(findRestorations(world, change)).flatMap(([host, edit]): HostReasons =>
+  const restoreFailures = Object.entries(findRestorations(world, change)).flatMap(([host, edit]): HostReasons =>
     typeof edit === "string" ? [[host, edit]] : [],
   );
-  const returning = Object.keys(returningHosts(change)).join(", ");
+  const returningNames = Object.keys(returningHosts(change)).join(", ");
   return {
     notes: cleanupNotes(world, change),
     left: sentencesByReason(
-      notRestored,
-      (hosts, reason) => `put ${returning} back into /etc/hosts on ${hosts} manually: ${reason}`,
+      restoreFailures,
+      (hosts, reason) => `put ${returningNames} back into /etc/hosts on ${hosts} manually: ${reason}`,
     ),
   };
 };

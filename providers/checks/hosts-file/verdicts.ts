@@ -14,7 +14,7 @@ import { withCleanupHostsLeaving } from "./due.ts";
 
 /** The entries of one retired host in one /etc/hosts file, and whether they may be deleted. */
 export interface HostsEntryVerdict {
-  readonly retired: string;
+  readonly retiredHost: string;
   readonly entries: readonly HostsEntry[];
   /** The reason why the entries are kept. Undefined if they may be deleted. */
   readonly kept?: string;
@@ -23,7 +23,7 @@ export interface HostsEntryVerdict {
 interface EntryPlace {
   /** The declared host whose /etc/hosts file this is. */
   readonly host: string;
-  readonly retired: string;
+  readonly retiredHost: string;
 }
 
 export interface FileVerdicts {
@@ -32,8 +32,8 @@ export interface FileVerdicts {
 }
 
 export const deletableLines = (file: FileVerdicts | undefined, name: string): number[] =>
-  (file?.verdicts ?? []).flatMap(({ retired, entries, kept }) =>
-    retired === name && kept === undefined ? entries.map(({ line }) => line) : [],
+  (file?.verdicts ?? []).flatMap(({ retiredHost: retired, entries, kept: keepReason }) =>
+    retired === name && keepReason === undefined ? entries.map(({ line }) => line) : [],
   );
 
 /** Returns search patterns for the host's names only, because a reference by IP address needs no /etc/hosts entry. */
@@ -46,27 +46,31 @@ export function namePatterns(name: string, change: Change): HostPatterns {
 export function classifyHostsEntries(world: World, change: Change): Record<string, FileVerdicts> {
   const { ready = [], files = {} } = world.hostsCleanup ?? {};
   if (ready.length === 0) return {};
-  const withRetired = withCleanupHostsLeaving(change);
-  const [ownerOf, readyHosts] = [entryOwnerFinder(world, withRetired), new Set(ready)];
+  const cleanupChange = withCleanupHostsLeaving(change);
+  const [ownerOf, readyHosts] = [entryOwnerFinder(world, cleanupChange), new Set(ready)];
   const hasReferences = Object.values(files).some((facts) => isReachable(facts) && facts.references.length > 0);
   const plans = hasReferences ? planRemovals(world, change) : [];
   return mapValues(files, (facts, host) => {
     if (!isReachable(facts)) return undefined;
-    const byOwner = groupBy(parseHostsEntries(facts.file.text), ownerOf);
-    const verdicts = [...byOwner].flatMap(([retired, entries]): HostsEntryVerdict[] => {
+    const entriesByHost = groupBy(parseHostsEntries(facts.file.text), ownerOf);
+    const verdicts = [...entriesByHost].flatMap(([retired, entries]): HostsEntryVerdict[] => {
       if (retired === undefined || !readyHosts.has(retired)) return [];
-      const kept =
+      const keepReason =
         facts.readOnly ??
-        findSshUse({ host, retired }, facts, withRetired) ??
-        findRemainingReference({ host, retired }, facts, plans, withRetired);
-      return [{ retired, entries, ...(kept !== undefined && { kept }) }];
+        findSshUse({ host, retiredHost: retired }, facts, cleanupChange) ??
+        findRemainingReference({ host, retiredHost: retired }, facts, plans, cleanupChange);
+      return [{ retiredHost: retired, entries, ...(keepReason !== undefined && { kept: keepReason }) }];
     });
     return { file: facts.file, verdicts };
   });
 }
 
 /** Returns a reason to keep the /etc/hosts entry if this machine or the bastion needs it for SSH to the retired host. */
-function findSshUse({ host, retired }: EntryPlace, facts: SearchedHostsFile, change: Change): string | undefined {
+function findSshUse(
+  { host, retiredHost: retired }: EntryPlace,
+  facts: SearchedHostsFile,
+  change: Change,
+): string | undefined {
   const logIn = loginsOf(change)[retired] ?? uncleanedHosts(change)[retired]?.logIn;
   if (isIpLiteral(logIn?.sshAddress ?? addressInChange(retired, change) ?? retired)) return undefined;
   const bastion = logIn?.bastion ?? change.settings.ssh.bastion;
@@ -76,17 +80,17 @@ function findSshUse({ host, retired }: EntryPlace, facts: SearchedHostsFile, cha
 
 /** Returns a reason to keep the /etc/hosts entry if another file uses the name. haproxy would not start without it. */
 function findRemainingReference(
-  { host, retired }: EntryPlace,
+  { host, retiredHost: retired }: EntryPlace,
   { references }: SearchedHostsFile,
   plans: RemovalSteps,
   change: Change,
 ): string | undefined {
-  const unremoved = references.find(({ leaving, path, lines }) => {
+  const remainingReference = references.find(({ leaving, path, lines }) => {
     if (leaving !== retired) return false;
     const removed = plannedRemoval(plans, host, path, namePatterns(retired, change).short)?.lines ?? [];
     return lines.some((line) => !removed.includes(line));
   });
-  return unremoved && `${unremoved.path} still uses that name`;
+  return remainingReference && `${remainingReference.path} still uses that name`;
 }
 
 /** Returns, for each host, the edit that restores a returning master's /etc/hosts entries, or why that is impossible. */
@@ -96,10 +100,10 @@ export function findRestorations(world: World, change: Change): Record<string, F
   const ownerOf = entryOwnerFinder(world, change);
   return mapValues(hostsRestore, (facts, host) => {
     if (!isReachable(facts)) return "the host did not answer";
-    const edit = editOfHostFile(host, facts.file, (before) =>
+    const edit = editOfHostFile(host, facts.file, (originalText) =>
       Object.keys(returningHosts(change)).reduce(
         (text, name) => withRestoredEntries(text, facts.copies, (entry) => ownerOf(entry) === name),
-        before,
+        originalText,
       ),
     );
     return edit && (facts.readOnly ?? edit);

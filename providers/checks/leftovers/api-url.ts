@@ -27,9 +27,9 @@ export function apiUrlChooser(world: World, change: Change): (host: string) => A
     const facts = world.hosts[name];
     return isReachable(facts) ? [{ name, facts, settings: apiSettings(facts) }] : [];
   });
-  const commonUrl = sharedUrl(masters, world, change);
+  const commonUrl = sharedApiUrl(masters, world, change);
   return (host) => {
-    const url = commonUrl ?? ownUrl(masters.find(({ name }) => name === host));
+    const url = commonUrl ?? ownApiUrl(masters.find(({ name }) => name === host));
     return url === undefined ? placeholderUrl(masters[0]) : { url, placeholderHelp: "" };
   };
 }
@@ -40,11 +40,11 @@ const placeholderUrl = (master: ApiServer | undefined): ApiUrl => ({
 });
 
 /** Finds an API URL that every master's certificate covers. It prefers URLs in use, and avoids a single master's name. */
-function sharedUrl(masters: readonly ApiServer[], world: World, change: Change): string | undefined {
+function sharedApiUrl(masters: readonly ApiServer[], world: World, change: Change): string | undefined {
   const candidates = [
-    ...masters.flatMap(({ name }) => usedUrls(name, world)),
+    ...masters.flatMap(({ name }) => kubeconfigUrls(name, world)),
     ...masters.flatMap(({ settings: { oauthConfig } }) => [oauthConfig.masterURL, oauthConfig.masterPublicURL]),
-    ...declaredUrls(world, change),
+    ...balancerUrls(world, change),
   ].flatMap((url) => (url !== undefined && URL.canParse(url) ? [new URL(url)] : []));
   const isValidOnAllMasters = (host: string) =>
     masters.length > 0 && !isLeavingHost(host, world, change) && masters.every((master) => servesCertFor(host, master));
@@ -54,7 +54,7 @@ function sharedUrl(masters: readonly ApiServer[], world: World, change: Change):
   return bestUrl && urlWithPort(bestUrl);
 }
 
-function ownUrl(master: ApiServer | undefined): string | undefined {
+function ownApiUrl(master: ApiServer | undefined): string | undefined {
   if (master === undefined) return undefined;
   const { name, facts } = master;
   const hostname = [facts.identity.fullName, facts.identity.hostname, name].find(
@@ -67,13 +67,13 @@ const hostOfUrl = ({ hostname }: URL): string => hostname.replace(/^\[(.*)\]$/, 
 const urlWithPort = ({ protocol, hostname, port }: URL): string =>
   `${protocol}//${hostname}:${port === "" ? 443 : port}`;
 
-const usedUrls = (name: string, { leftovers }: World): string[] => {
+const kubeconfigUrls = (name: string, { leftovers }: World): string[] => {
   const facts = leftovers?.hosts[name];
   const files = isReachable(facts) ? (facts.kubeconfigs ?? []) : [];
   return files.flatMap(({ path, server }) => (path === masterPaths.adminKubeconfig ? [server] : []));
 };
 
-const declaredUrls = ({ balancers }: World, { settings }: Change): string[] =>
+const balancerUrls = ({ balancers }: World, { settings }: Change): string[] =>
   Object.entries(settings.loadBalancers).flatMap(([name, entry]) => {
     if (entry.kind !== "haproxy") return [`https://${bracketIpv6(name)}:${entry.apiPort}`];
     const facts = balancers[name];
@@ -88,12 +88,12 @@ const namesOf = (name: string, change: Change): string[] =>
 /** Matches a leaving master's name or address, or a DNS name that resolves only to leaving masters. */
 function isLeavingHost(host: string, { leftovers }: World, change: Change): boolean {
   const leavingNames = new Set(leavingMasters(change).flatMap((name) => namesOf(name, change)));
-  const resolved = Object.values(leftovers?.hosts ?? {}).flatMap((facts) =>
+  const dnsRecords = Object.values(leftovers?.hosts ?? {}).flatMap((facts) =>
     isReachable(facts) ? (facts.api ?? []) : [],
   );
   return (
     leavingNames.has(canonicalAddress(host)) ||
-    resolved.some(
+    dnsRecords.some(
       ({ name, addresses }) =>
         name === host && addresses.every((address) => leavingNames.has(canonicalAddress(address))),
     )
@@ -114,7 +114,7 @@ const certNameCovers = (name: string, host: string): boolean =>
   (name.startsWith("*.") && canonicalAddress(name).slice(1) === canonicalAddress(host).replace(/^[^.]+/, ""));
 
 const optionalText = z.string().optional().catch(undefined);
-const noNames: { names: string[] }[] = [];
+const noNamedCertificates: { names: string[] }[] = [];
 const masterConfigSchema = z.object({
   oauthConfig: z
     .object({ masterURL: optionalText, masterPublicURL: optionalText })
@@ -122,9 +122,9 @@ const masterConfigSchema = z.object({
   servingInfo: z
     .object({
       certFile: optionalText,
-      namedCertificates: z.array(z.object({ names: z.array(z.string()).catch([]) })).catch(noNames),
+      namedCertificates: z.array(z.object({ names: z.array(z.string()).catch([]) })).catch(noNamedCertificates),
     })
-    .catch({ certFile: undefined, namedCertificates: noNames }),
+    .catch({ certFile: undefined, namedCertificates: noNamedCertificates }),
 });
 
 /** Parses the API's names from master-config.yaml. Another check refuses a file that cannot be parsed. */

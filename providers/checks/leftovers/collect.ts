@@ -48,7 +48,7 @@ async function searchCluster(
   session: FactSource,
   world: World,
   change: Change,
-  retiring: readonly SearchTarget[],
+  targets: readonly SearchTarget[],
 ): Promise<Leftovers["cluster"]> {
   const { cluster } = world;
   const failure = isReachable(cluster) ? cluster.unknown[0] : cluster.unreachable;
@@ -56,7 +56,7 @@ async function searchCluster(
   if (failure !== undefined) return { unreachable: failure };
   let result: Leftovers["cluster"] = { unreachable: "no master to ask" };
   for (const [name, address] of reachableMasters(world, change).slice(0, 2)) {
-    result = await session.driver.probes.clusterLeftovers(session.host(name, address), retiring);
+    result = await session.driver.probes.clusterLeftovers(session.host(name, address), targets);
     if (isReachable(result) && result.unknown.length === 0) return result;
   }
   return result;

@@ -26,13 +26,13 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
   if (leftovers === undefined) return [];
   const patterns = new Map(leavingPatterns(world, change).map((host) => [host.name, host.words]));
   const plans = planRemovals(world, change);
-  const hostsVerdicts = classifyHostsEntries(world, change);
+  const hostsFileVerdicts = classifyHostsEntries(world, change);
   const apiUrlFor = apiUrlChooser(world, change);
-  const unit = nodeServiceOf(world);
+  const nodeUnit = nodeServiceOf(world);
   const fileFindings = Object.entries(leftovers.hosts).flatMap(([hostName, facts]) => {
     if (!isReachable(facts)) return [];
-    const adviceFacts = { api: apiUrlFor(hostName), unit };
-    const serverFindings = kubeconfigFindings(hostName, facts, patterns, change, adviceFacts);
+    const adviceContext = { api: apiUrlFor(hostName), unit: nodeUnit };
+    const serverFindings = kubeconfigFindings(hostName, facts, patterns, change, adviceContext);
     const others = facts.named.flatMap((mention): Finding[] => {
       const { leaving, path, lines } = mention;
       // References in the leaving host's own etcd.conf and manifest are kept, in case the host returns.
@@ -41,29 +41,29 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
       const pattern = patterns.get(leaving);
       const removal =
         path === hostsFilePath
-          ? { type: "HostsFile", lines: deletableLines(hostsVerdicts[hostName], leaving) }
+          ? { type: "HostsFile", lines: deletableLines(hostsFileVerdicts[hostName], leaving) }
           : pattern && plannedRemoval(plans, hostName, path, pattern.whole);
       const removedLines = new Set(removal?.lines);
       const serverLines = new Set(
         serverFindings.flatMap((server) => (server.what === path && server.leaving === leaving ? server.lines : [])),
       );
-      const known = facts.kubeconfigs?.find((file) => file.path === path);
-      if (known && isViaKeptHaproxy(known.server, leaving, change))
-        for (const line of known.lines) serverLines.add(line);
+      const parsedKubeconfig = facts.kubeconfigs?.find((file) => file.path === path);
+      if (parsedKubeconfig && pointsToHaproxy(parsedKubeconfig.server, leaving, change))
+        for (const line of parsedKubeconfig.lines) serverLines.add(line);
       const fixedLines = lines.filter((line) => removedLines.has(line));
       const left = lines.filter((line) => !removedLines.has(line) && !serverLines.has(line));
-      const kubeconfig = known && { cluster: known.cluster, isCurrent: false };
+      const kubeconfig = parsedKubeconfig && { cluster: parsedKubeconfig.cluster, isCurrent: false };
       const caveat = keepsBalancer(leaving, change)
         ? "keep it if it refers to the load balancer on that host; otherwise "
         : "";
-      const advice = caveat + adviceFor({ path, leaving, ...adviceFacts, ...(kubeconfig && { kubeconfig }) });
-      const harmlessFlag = known && ({ isHarmless: true } as const);
+      const advice = caveat + adviceFor({ path, leaving, ...adviceContext, ...(kubeconfig && { kubeconfig }) });
+      const harmlessField = parsedKubeconfig && ({ isHarmless: true } as const);
       // A kubeconfig that cannot be parsed may point to the leaving host.
-      const asks = isKubeconfig(path) && known === undefined ? clientOf(path, hostName, change) : undefined;
+      const asks = isKubeconfig(path) && parsedKubeconfig === undefined ? clientOf(path, hostName, change) : undefined;
       return [
         ...(fixedLines.length > 0 ? [{ ...place, lines: fixedLines, outcome: { fixedBy: removal?.type ?? "" } }] : []),
         ...(left.length > 0
-          ? [{ ...place, lines: left, outcome: { left: advice }, ...(asks && { asks }), ...harmlessFlag }]
+          ? [{ ...place, lines: left, outcome: { left: advice }, ...(asks && { asks }), ...harmlessField }]
           : []),
       ];
     });
@@ -90,7 +90,7 @@ const nodeServiceOf = ({ hosts }: World): string =>
   nodeServiceUnits[0];
 
 /** Checks whether a URL points to the haproxy on a leaving host instead of its API. That haproxy keeps running. */
-const isViaKeptHaproxy = (url: string, name: string, change: Change): boolean =>
+const pointsToHaproxy = (url: string, name: string, change: Change): boolean =>
   keepsBalancer(name, change) &&
   URL.canParse(url) &&
   Number(new URL(url).port || 443) !== hostApiPort(identityOf(name, change));
@@ -111,12 +111,12 @@ function kubeconfigFindings(
   { kubeconfigs = [] }: HostLeftovers,
   patterns: ReadonlyMap<string, HostPatterns>,
   change: Change,
-  adviceFacts: Pick<AdviceContext, "api" | "unit">,
+  adviceContext: Pick<AdviceContext, "api" | "unit">,
 ): Finding[] {
   return kubeconfigs.flatMap(({ path, cluster, server, lines }) =>
     [...patterns].flatMap(([leaving, { short }]): Finding[] => {
-      if (findMatchingLines(server, short).length === 0 || isViaKeptHaproxy(server, leaving, change)) return [];
-      const left = adviceFor({ path, leaving, ...adviceFacts, kubeconfig: { cluster, isCurrent: true } });
+      if (findMatchingLines(server, short).length === 0 || pointsToHaproxy(server, leaving, change)) return [];
+      const left = adviceFor({ path, leaving, ...adviceContext, kubeconfig: { cluster, isCurrent: true } });
       const asks = clientOf(path, hostName, change);
       return [{ leaving, on: hostName, what: path, lines, outcome: { left }, ...(asks && { asks }) }];
     }),
@@ -132,16 +132,16 @@ function apiNameFindings({ hosts }: Leftovers, change: Change, patterns: Readonl
   return Object.entries(hosts).flatMap(([hostName, facts]) =>
     (isReachable(facts) ? (facts.api ?? []) : []).flatMap(({ name, addresses }): Finding[] =>
       leaving.flatMap((host): Finding[] => {
-        const matching = addresses.filter((address) => host.own.has(canonicalAddress(address)));
+        const leavingIps = addresses.filter((address) => host.own.has(canonicalAddress(address)));
         const isOwnName = findMatchingLines(name, patterns.get(host.name)?.short ?? "$^").length > 0;
-        if (matching.length === 0 || isOwnName || host.own.has(canonicalAddress(name))) return [];
+        if (leavingIps.length === 0 || isOwnName || host.own.has(canonicalAddress(name))) return [];
         const others = addresses.filter((address) => !leaving.some((each) => each.own.has(canonicalAddress(address))));
         const place = { leaving: host.name, on: hostName, what: `the name ${name}`, lines: [] };
         const asks = clientUsingName({ name, leaving: host.name }, hostName, facts, change);
         if (asks === undefined) return [];
-        const dnsAdvice = `it leads to ${matching.join(", ")} alone: let DNS have the masters that stay`;
+        const dnsAdvice = `it leads to ${leavingIps.join(", ")} alone: let DNS have the masters that stay`;
         if (others.length === 0) return [{ ...place, asks, outcome: { left: dnsAdvice } }];
-        const left = `take ${matching.join(", ")} out of it in DNS before this is run, and wait until that is known everywhere: a client that tries that address first has to wait`;
+        const left = `take ${leavingIps.join(", ")} out of it in DNS before this is run, and wait until that is known everywhere: a client that tries that address first has to wait`;
         return [{ ...place, outcome: { left } }];
       }),
     ),
@@ -157,7 +157,7 @@ function clientUsingName(
   const { kubeconfigs } = isReachable(facts) ? facts : {};
   if (kubeconfigs === undefined) return "kubelet";
   const clients = kubeconfigs.flatMap(({ path, server }) =>
-    new URL(server).hostname === name.toLowerCase() && !isViaKeptHaproxy(server, leaving, change)
+    new URL(server).hostname === name.toLowerCase() && !pointsToHaproxy(server, leaving, change)
       ? (clientOf(path, hostName, change) ?? [])
       : [],
   );
@@ -184,14 +184,14 @@ function objectFinding(mention: ObjectMention, plans: RemovalSteps): Finding {
           };
     return { left: objectAdvice(mention) };
   })();
-  const object = namespace === "" ? name : `${namespace}/${name}`;
-  return { leaving, on: "the cluster", what: `${kind} ${object} (${key})`, lines: [], outcome };
+  const objectName = namespace === "" ? name : `${namespace}/${name}`;
+  return { leaving, on: "the cluster", what: `${kind} ${objectName} (${key})`, lines: [], outcome };
 }
 
 function nodeFindings(world: World, change: Change, plans: RemovalSteps): Finding[] {
-  const known = isReachable(world.cluster) ? world.cluster.nodes.map(({ name }) => name) : [];
+  const nodeNamesInCluster = isReachable(world.cluster) ? world.cluster.nodes.map(({ name }) => name) : [];
   return leavingPatterns(world, change)
-    .filter(({ name }) => known.includes(name))
+    .filter(({ name }) => nodeNamesInCluster.includes(name))
     .map(({ name }) => ({
       leaving: name,
       on: "the cluster",

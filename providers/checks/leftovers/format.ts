@@ -24,8 +24,8 @@ export function unsearchedPlaces(world: World): string[] {
 
 const maxSentences = 20;
 
-const limitList = (items: string[], max: number, suffix: string): string[] =>
-  items.length <= max ? items : [...items.slice(0, max), `${items.length - max} ${suffix}`];
+const limitList = (items: string[], maxItems: number, suffix: string): string[] =>
+  items.length <= maxItems ? items : [...items.slice(0, maxItems), `${items.length - maxItems} ${suffix}`];
 
 const mergeByPlace = (findings: readonly Finding[], describe: (outcome: FindingOutcome) => string): Finding[] =>
   [...groupBy(findings, ({ on, what, outcome }) => `${on}\0${what}\0${describe(outcome)}`).values()].map((group) => ({
@@ -46,8 +46,8 @@ export function describeFindings(
   );
   const sentences = [...groups.values()].map((group) => {
     const [hosts, advice] = [group.map(({ on }) => on), describe(group[0].outcome)];
-    const where = hosts[0] === "the cluster" ? "" : ` on ${truncatedList(hosts, 6)}`;
-    return `${placeOf(group[0])}${where}${advice === "" ? "" : `: ${advice}`}`;
+    const hostsText = hosts[0] === "the cluster" ? "" : ` on ${truncatedList(hosts, 6)}`;
+    return `${placeOf(group[0])}${hostsText}${advice === "" ? "" : `: ${advice}`}`;
   });
   return limitList(sentences, maxSentences, "more places");
 }

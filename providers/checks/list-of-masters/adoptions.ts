@@ -21,9 +21,9 @@ export function needsAdoptionStep(
   change: Change,
   isRelevant: (step: Step) => boolean,
 ): boolean {
-  const onlyThisHost = withAdopted(withRejoining(withLeaving(withReturning(change, {}), {}), []), [name]);
+  const adoptionChange = withAdopted(withRejoining(withLeaving(withReturning(change, {}), {}), []), [name]);
   return clusterPlanners(change).some(
-    (plan) => undefinedIfRefused(() => plan(world, onlyThisHost))?.some(isRelevant) ?? true,
+    (plan) => undefinedIfRefused(() => plan(world, adoptionChange))?.some(isRelevant) ?? true,
   );
 }
 
@@ -32,7 +32,7 @@ export function decideAdoptions(input: DecisionInput, returns: Operations<"maste
   const { ledger, world, change, isFirstRun, newId } = input;
   return mapValues(change.settings.masters, ({ address }, name): Operation<"master"> | undefined => {
     if (isFirstRun || name in returns) return undefined;
-    const { lines, operations: { master: last } = {} } = ledger.hosts[name] ?? {};
+    const { lines, operations: { master: lastOperation } = {} } = ledger.hosts[name] ?? {};
     const resumeOrFinish = (adoption: Operation<"master">, isRelevant: (step: Step) => boolean): Operation<"master"> =>
       needsAdoptionStep(name, world, change, isRelevant)
         ? { ...adoption, state: "open" }
@@ -43,7 +43,7 @@ export function decideAdoptions(input: DecisionInput, returns: Operations<"maste
         { id: newId("master", name), address, roles: masterRoles, state: "open", direction: "in", source: "scale-up" },
         (step) => step.do === "edit" || step.do === "balance",
       );
-    if (last === undefined || !isUnfinished(last)) return last;
-    return resumeOrFinish(last, (step) => step.do !== "put-back" || !mustNotStartServices(last));
+    if (lastOperation === undefined || !isUnfinished(lastOperation)) return lastOperation;
+    return resumeOrFinish(lastOperation, (step) => step.do !== "put-back" || !mustNotStartServices(lastOperation));
   });
 }

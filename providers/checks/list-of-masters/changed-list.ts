@@ -11,30 +11,30 @@ import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { isNewMaster } from "../host-identities.ts";
 
-export const checkListChange: PreflightCheck = (_world, change, before) => {
-  if (before === undefined) return {};
+export const checkListChange: PreflightCheck = (_world, change, previousMasters) => {
+  if (previousMasters === undefined) return {};
   const movedMasters = stayingMasters(change).filter(
-    (name) => name in before && before[name] !== stayingHosts(change)[name]?.address,
+    (name) => name in previousMasters && previousMasters[name] !== stayingHosts(change)[name]?.address,
   );
   const refusals = movedMasters.map((name) => {
-    const text = `the address of ${name} changes from ${before[name] ?? ""} to ${stayingHosts(change)[name]?.address ?? ""}: giving a master another address is not a change of the list; put the old address back`;
+    const text = `the address of ${name} changes from ${previousMasters[name] ?? ""} to ${stayingHosts(change)[name]?.address ?? ""}: giving a master another address is not a change of the list; put the old address back`;
     return new Refusal("address-changed", text, { about: name });
   });
   return { refusals };
 };
 
 /** Refuses the return of a retired master whose address or role has changed. Any other error would follow from this. */
-export function refuseDeclaredAgain(
+export function refuseInvalidReturn(
   world: World,
   change: Change,
-  before: HostAddresses | undefined,
-  stored: Ledger,
+  previousMasters: HostAddresses | undefined,
+  storedState: Ledger,
 ): Refusal[] {
-  return Object.entries(removalsOn(stored, "master")).flatMap(([name, removal]) => {
+  return Object.entries(removalsOn(storedState, "master")).flatMap(([name, removal]) => {
     const { address, left } = removal;
-    if (!isNewMaster(name, change, before)) return [];
-    const hadMember = stored.hosts[name]?.identity?.member !== undefined;
-    if (!hasLeftCluster(name, world, change, hadMember)) return refuseOtherMaster(name, removal, change, stored);
+    if (!isNewMaster(name, change, previousMasters)) return [];
+    const hadMember = storedState.hosts[name]?.identity?.member !== undefined;
+    if (!hasLeftCluster(name, world, change, hadMember)) return refuseReusedName(name, removal, change, storedState);
     const reason =
       stayingHosts(change)[name]?.address === address
         ? ", and is a Node that is no master now: take"
@@ -48,13 +48,13 @@ export function refuseDeclaredAgain(
 }
 
 /** Refuses to reuse a retired master's name for a different master that was installed at the same address. */
-function refuseOtherMaster(
+function refuseReusedName(
   name: string,
   { address, left, inherited }: Removal,
   change: Change,
-  stored: Ledger,
+  storedState: Ledger,
 ): Refusal[] {
-  const [oldNode, newNode] = [stored.hosts[name]?.names?.node ?? name, nodeNameOf(name, change)];
+  const [oldNode, newNode] = [storedState.hosts[name]?.names?.node ?? name, nodeNameOf(name, change)];
   // If the retirement was imported from an older state format, there is no stored Node name to compare with.
   if (inherited === true || newNode === oldNode || newNode === name || stayingHosts(change)[name]?.address !== address)
     return [];
@@ -65,8 +65,8 @@ function refuseOtherMaster(
 
 /** If the host had an etcd member, only its membership is checked, because a deleted Node may register again. */
 export function hasLeftCluster(name: string, world: World, change: Change, hadMember: boolean): boolean {
-  const source = stayingEtcd(world, change);
-  if (source === undefined || matchingMembers(name, change, source.etcd.members).length > 0) return false;
+  const etcdSource = stayingEtcd(world, change);
+  if (etcdSource === undefined || matchingMembers(name, change, etcdSource.etcd.members).length > 0) return false;
   const { cluster } = world;
   return hadMember || (isReachable(cluster) && !cluster.nodes.some((node) => node.name === name));
 }

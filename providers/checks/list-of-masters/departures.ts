@@ -20,7 +20,7 @@ import {
   masterRoles,
   operationsOn,
 } from "../../engine/ledger/ledger.ts";
-import { begunRetirements, deletedMasters } from "../../engine/ledger/requests.ts";
+import { startedRetirements, deletedMasters } from "../../engine/ledger/requests.ts";
 import { withHostNames, withLeaving, withLogIns, withRejoining, withRetired } from "../../engine/model/change-edits.ts";
 import {
   hostNamesOf,
@@ -53,9 +53,9 @@ export interface Retirements {
   /** The masters that may leave: those deleted from the configuration, and those still half retired in the cluster. */
   readonly candidates: ClusterHosts;
   /** For each leaving master that is no longer in the cluster, the places that still list it as a master. */
-  readonly named: Readonly<Record<string, readonly RemainingReference[]>>;
+  readonly staleReferences: Readonly<Record<string, readonly RemainingReference[]>>;
   /** For each retired master that this program no longer changes, the reason why. */
-  readonly over: Readonly<Record<string, string>>;
+  readonly skipReasons: Readonly<Record<string, string>>;
   readonly refusals: readonly Refusal[];
 }
 
@@ -69,43 +69,47 @@ type DepartureVerdict =
 export function decideRetirements(input: DecisionInput, queriedChange: Change): Retirements {
   const { ledger, world, isFirstRun } = input;
   const { settings } = queriedChange;
-  const begunEarlier = begunRetirements(ledger, settings);
-  const halfRetired = isFirstRun ? halfRetiredHosts(world, input.change) : {};
-  const unfinished = { ...begunEarlier, ...deletedMasters(ledger, settings) };
-  const candidates = filterKeys(leavingHosts(queriedChange), (name) => name in unfinished);
-  const retiring = withRetired(withLeaving(input.change, candidates), {
+  const begunMasters = startedRetirements(ledger, settings);
+  const halfRetiredMasters = isFirstRun ? halfRetiredHosts(world, input.change) : {};
+  const mastersToRetire = { ...begunMasters, ...deletedMasters(ledger, settings) };
+  const candidates = filterKeys(leavingHosts(queriedChange), (name) => name in mastersToRetire);
+  const retiringChange = withRetired(withLeaving(input.change, candidates), {
     ...retiredMasters(input.change),
     ...addressesOf(candidates),
   });
   const names = { ...hostNamesOf(queriedChange), ...hostNamesOf(input.change) };
-  const change = withLogIns(withHostNames(retiring, names), loginsOf(queriedChange));
+  const change = withLogIns(withHostNames(retiringChange, names), loginsOf(queriedChange));
   const verdicts = mapValues(candidates, (_host, name) => decideDeparture(name, { ...input, change }));
-  const retirements = mapValues({ ...unfinished, ...halfRetired }, (address, name): Operation<"master"> | undefined => {
-    const last = ledger.hosts[name]?.operations?.master;
-    const earlier = last?.direction === "out" && name in begunEarlier ? last : undefined;
-    const verdict = verdicts[name]?.is ?? (name in halfRetired ? "leaving" : undefined);
-    if (verdict === undefined) return earlier && { ...earlier, state: input.hasUnreachableHosts ? "waiting" : "done" };
-    if (verdict === "over") return earlier && { ...earlier, state: "superseded" };
-    const retirement = newRetirement(name, address, { ...input, change });
-    return { ...retirement, ...earlier, state: "open" };
-  });
+  const retirements = mapValues(
+    { ...mastersToRetire, ...halfRetiredMasters },
+    (address, name): Operation<"master"> | undefined => {
+      const lastOperation = ledger.hosts[name]?.operations?.master;
+      const earlierRetirement = lastOperation?.direction === "out" && name in begunMasters ? lastOperation : undefined;
+      const verdict = verdicts[name]?.is ?? (name in halfRetiredMasters ? "leaving" : undefined);
+      if (verdict === undefined)
+        return earlierRetirement && { ...earlierRetirement, state: input.hasUnreachableHosts ? "waiting" : "done" };
+      if (verdict === "over") return earlierRetirement && { ...earlierRetirement, state: "superseded" };
+      const retirement = newRetirement(name, address, { ...input, change });
+      return { ...retirement, ...earlierRetirement, state: "open" };
+    },
+  );
   return {
-    operations: { ...filterKeys(operationsOn(ledger, "master"), (name) => !(name in unfinished)), ...retirements },
+    operations: { ...filterKeys(operationsOn(ledger, "master"), (name) => !(name in mastersToRetire)), ...retirements },
     candidates,
-    named: mapValues(verdicts, (verdict) => (verdict.is === "named" ? verdict.at : undefined)),
-    over: mapValues(verdicts, (verdict) => (verdict.is === "over" ? verdict.why : undefined)),
+    staleReferences: mapValues(verdicts, (verdict) => (verdict.is === "named" ? verdict.at : undefined)),
+    skipReasons: mapValues(verdicts, (verdict) => (verdict.is === "over" ? verdict.why : undefined)),
     refusals: Object.values(verdicts).flatMap((verdict) => (verdict.is === "refused" ? [verdict.why] : [])),
   };
 }
 
 function newRetirement(name: string, address: string, { ledger, world, change, newId }: DecisionInput): Removal {
-  const { identity, operations: { master: last } = {} } = ledger.hosts[name] ?? {};
+  const { identity, operations: { master: lastOperation } = {} } = ledger.hosts[name] ?? {};
   const { node } = clusterTraceOf(name, world, change);
-  const unfinishedReturn = isReturn(last) && isUnfinished(last) ? last : undefined;
+  const unfinishedReturn = isReturn(lastOperation) && isUnfinished(lastOperation) ? lastOperation : undefined;
   // If the master's return was interrupted, its Node may still lack its labels and egress IPs, so use the stored ones.
-  const abandonedReturn = node?.returned === unfinishedReturn?.left ? undefined : unfinishedReturn;
-  const { marks } = abandonedReturn ?? node ?? {};
-  const clockHost = Object.values(world.hosts).find((facts) => isReachable(facts) && facts.identity.time > 0);
+  const interruptedReturn = node?.returned === unfinishedReturn?.left ? undefined : unfinishedReturn;
+  const { marks } = interruptedReturn ?? node ?? {};
+  const hostWithClock = Object.values(world.hosts).find((facts) => isReachable(facts) && facts.identity.time > 0);
   const hadMember = identity?.member !== undefined || unfinishedReturn?.roles.includes("etcd") === true;
   return {
     id: newId("master", name),
@@ -113,10 +117,10 @@ function newRetirement(name: string, address: string, { ledger, world, change, n
     roles: masterRoles,
     state: "open",
     direction: "out",
-    ...(isReachable(clockHost) &&
-      /^\d{1,12}$/.test(String(clockHost.identity.time)) && { left: String(clockHost.identity.time) }),
+    ...(isReachable(hostWithClock) &&
+      /^\d{1,12}$/.test(String(hostWithClock.identity.time)) && { left: String(hostWithClock.identity.time) }),
     ...(marks && { marks }),
-    ...(abandonedReturn?.egress && { egress: abandonedReturn.egress }),
+    ...(interruptedReturn?.egress && { egress: interruptedReturn.egress }),
     ...(hadMember && { hadMember }),
     ...(unfinishedReturn?.lostMember !== undefined && { lostMember: unfinishedReturn.lostMember }),
   };
@@ -128,25 +132,25 @@ function newRetirement(name: string, address: string, { ledger, world, change, n
  * @param nodes the nodes that were deleted from the configuration and whose Node objects still exist
  */
 export function refuseOutdatedState(
-  { candidates, named, over }: Retirements,
+  { candidates, staleReferences: named, skipReasons: over }: Retirements,
   nodes: HostAddresses,
   { ledger, world }: DecisionInput,
 ): Refusal[] {
-  const before = declaredHostsIn(ledger, "master");
-  const deleted = filterKeys(addressesOf(candidates), (name) => name in before);
-  const alreadyLeft = Object.keys(deleted).filter((name) => name in named || name in over);
+  const previousMasters = declaredHostsIn(ledger, "master");
+  const deletedHosts = filterKeys(addressesOf(candidates), (name) => name in previousMasters);
+  const departedMasters = Object.keys(deletedHosts).filter((name) => name in named || name in over);
   const hasApi = (name: string) => ifReachable(world.hosts[name])?.pods.includes(apiPod.manifest) === true;
-  const masters = filterKeys(deleted, (name) => !alreadyLeft.includes(name) && hasApi(name));
+  const masters = filterKeys(deletedHosts, (name) => !departedMasters.includes(name) && hasApi(name));
   return Object.entries({ masters, nodes }).flatMap(([list, hosts]) => {
     const workingHosts = Object.keys(hosts);
-    if (alreadyLeft.length === 0 || workingHosts.length === 0) return [];
+    if (departedMasters.length === 0 || workingHosts.length === 0) return [];
     const lines = truncatedList(
       workingHosts.map((name) => `\`${name}: { address: ${hosts[name] ?? ""} }\``),
       10,
     );
     return new Refusal(
       "state-old",
-      `this state is older than the cluster: ${alreadyLeft.join(", ")}, which it lists, left without it. So it cannot tell whether ${truncatedList(workingHosts, 10)} ${workingHosts.length === 1 ? "is" : "are"} to go, or ` +
+      `this state is older than the cluster: ${departedMasters.join(", ")}, which it lists, left without it. So it cannot tell whether ${truncatedList(workingHosts, 10)} ${workingHosts.length === 1 ? "is" : "are"} to go, or ` +
         `forgotten in the configuration: put ${lines} back below openshift-masters:${list}, run \`pulumi up\`, and delete that line then if the host is to go`,
       { about: list },
     );
@@ -156,27 +160,27 @@ export function refuseOutdatedState(
 function decideDeparture(name: string, { ledger, world, change }: DecisionInput): DepartureVerdict {
   const address = leavingHosts(change)[name]?.address ?? name;
   const known = retiringIdentity(name, ledger, world);
-  const before = declaredHostsIn(ledger, "master");
-  const wasDeclared = name in before;
+  const previousMasters = declaredHostsIn(ledger, "master");
+  const wasDeclared = name in previousMasters;
   const trace = clusterTraceOf(name, world, change);
   // A retirement stops the API first. If the API serves without an etcd member or Node, it was restarted afterwards.
   const isActive =
     trace.members.length > 0 ||
-    (trace.serves && wasDeclared) ||
+    (trace.isApiEndpoint && wasDeclared) ||
     (trace.node !== undefined && trace.node.master !== false);
   const other =
-    differenceFromLastUp(trace, known, world.hosts[name]) ?? (wasDeclared ? undefined : memberAddedSince(trace, known));
+    differenceFromLastUp(trace, known, world.hosts[name]) ?? (wasDeclared ? undefined : findNewMember(trace, known));
   const successor = successorOf(name, change) ?? findMasterOnMachine(world, change, known.machine);
   if (successor !== undefined) {
     // The leaving master shares a name, address or machine with an existing master. Another check refuses that.
-    if (successor.role === "masters" && wasDeclared && successor.name in before) return { is: "leaving" };
-    const subject = successor.name === name ? "it" : `${successor.by} now belongs to ${successor.name}, which`;
+    if (successor.role === "masters" && wasDeclared && successor.name in previousMasters) return { is: "leaving" };
+    const subject = successor.name === name ? "it" : `${successor.sharedText} now belongs to ${successor.name}, which`;
     const why = `${name} has left, and ${subject} is declared below openshift-masters:${successor.role}: nothing of that is touched`;
     // A changed identity shows that a new master has replaced the old one.
     if (other !== undefined || !isActive || (successor.role === "masters" && !wasDeclared)) return { is: "over", why };
     return {
       is: "refused",
-      why: successor.role === "masters" ? refuseRenamed(name, address, successor) : refuseMoved(name, successor),
+      why: successor.role === "masters" ? refuseRenamedMaster(name, address, successor) : refuseMoved(name, successor),
     };
   }
   if (isTraceUnknown(world, change)) return { is: "leaving" };
@@ -189,16 +193,16 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
   if (isActive) return { is: "leaving" };
   const otherNode = findSuccessorNode(trace, world, address);
   if (otherNode !== undefined) {
-    const left = isInMemberLists(name, world, change)
+    const manualStepText = isInMemberLists(name, world, change)
       ? "; files of hosts that stay still have it among the members of etcd: take it out there"
       : "";
-    const why = `${name} (${address}) has left, and its place now belongs to the Node ${escapeControls(otherNode.name)}, which is no master: that is not touched${left}`;
+    const why = `${name} (${address}) has left, and its place now belongs to the Node ${escapeControls(otherNode.name)}, which is no master: that is not touched${manualStepText}`;
     return { is: "over", why };
   }
-  const at = findMasterReferences(name, world, change);
+  const references = findMasterReferences(name, world, change);
   // Once a master has left permanently, its name in a file may refer to a newer host that reuses the name.
-  return wasDeclared || at.length > 0 || isInMemberLists(name, world, change)
-    ? { is: "named", at }
+  return wasDeclared || references.length > 0 || isInMemberLists(name, world, change)
+    ? { is: "named", at: references }
     : { is: "over", why: "" };
 }
 
@@ -230,8 +234,8 @@ function differenceFromLastUp(
   host: MasterFacts | Unreachable | undefined,
 ): HostDifference | undefined {
   const hasStoredMember = member !== undefined && members.includes(member);
-  const reportedMachine = isReachable(host) && !hasStoredMember ? host.identity.machineId : "";
-  const other = describeMachineChange(node?.machine ?? reportedMachine, machine);
+  const reportedMachineId = isReachable(host) && !hasStoredMember ? host.identity.machineId : "";
+  const other = describeMachineChange(node?.machine ?? reportedMachineId, machine);
   const changes = [
     ...(other === undefined ? [] : [{ risk: "machine" as const, text: other }]),
     ...(member !== undefined && members.length > 0 && !hasStoredMember
@@ -246,7 +250,7 @@ function differenceFromLastUp(
 }
 
 /** Detects a reinstalled master: the host has an etcd member now, but had none when its retirement began. */
-const memberAddedSince = ({ members }: ClusterTrace, { member }: Identity): HostDifference | undefined =>
+const findNewMember = ({ members }: ClusterTrace, { member }: Identity): HostDifference | undefined =>
   member === undefined && members.length > 0
     ? { risks: ["member"], text: `its etcd member is ${members.join(", ")}, and it had none` }
     : undefined;
@@ -256,7 +260,7 @@ const formatTime = (seconds: number): string => new Date(seconds * 1000).toISOSt
 function findMasterOnMachine(world: World, change: Change, machine: string | undefined): Successor | undefined {
   if (machine === undefined) return undefined;
   const name = stayingMasters(change).find((other) => ifReachable(world.hosts[other])?.identity.machineId === machine);
-  return name === undefined ? undefined : { name, role: "masters", by: `the machine ${machine}` };
+  return name === undefined ? undefined : { name, role: "masters", sharedText: `the machine ${machine}` };
 }
 
 export const refuseNameClash = (change: Change): Refusal[] =>
@@ -265,15 +269,15 @@ export const refuseNameClash = (change: Change): Refusal[] =>
     if (successor === undefined) return [];
     return new Refusal(
       "taken-from-declared",
-      `${name} leaves, and ${successor.by} belongs to ${successor.name}, which is declared below openshift-masters:${successor.role}: one of the two lines is wrong; correct it`,
+      `${name} leaves, and ${successor.sharedText} belongs to ${successor.name}, which is declared below openshift-masters:${successor.role}: one of the two lines is wrong; correct it`,
       { about: name },
     );
   });
 
-const refuseRenamed = (name: string, address: string, successor: Successor): Refusal =>
+const refuseRenamedMaster = (name: string, address: string, successor: Successor): Refusal =>
   new Refusal(
     "master-renamed",
-    `${successor.name} is ${name} under a new name: ${successor.by} belongs to both. A master is not renamed by its line: put \`${name}: { address: ${address} }\` back below openshift-masters:masters, in place of ${successor.name}`,
+    `${successor.name} is ${name} under a new name: ${successor.sharedText} belongs to both. A master is not renamed by its line: put \`${name}: { address: ${address} }\` back below openshift-masters:masters, in place of ${successor.name}`,
     { about: name },
   );
 

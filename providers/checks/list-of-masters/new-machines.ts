@@ -73,7 +73,7 @@ function refuseWrongHostName(name: string, world: World, change: Change): Refusa
 export function checkNewMachine(name: string, world: World, change: Change): Partial<PreflightResult> {
   // Other checks report problems with the remaining members.
   const shouldCheckMember =
-    lostMemberOf(name, world, change) !== undefined && findBrokenHosts(world, change).etcd.size === 0;
+    lostMemberOf(name, world, change) !== undefined && findBrokenHosts(world, change).withEtcdDown.size === 0;
   const memberResult = { refusals: shouldCheckMember ? etcdRefusals(world, lostMemberRemoval(name, change)) : [] };
   const archive = pendingArchive(name, world);
   if (archive === undefined) return memberResult;
@@ -86,7 +86,7 @@ export function checkNewMachine(name: string, world: World, change: Change): Par
     withoutDigest.length === 0
       ? ""
       : `. No other master knows a digest of ${escapeControls(withoutDigest.join(", "))}, and a tag may have moved: prefer a copy of another master's image`;
-  const stillAliveText = `the Node ${name} is still Ready, so its old machine may be running: switch that off for good; a dead one is NotReady within a minute`;
+  const stillRunningText = `the Node ${name} is still Ready, so its old machine may be running: switch that off for good; a dead one is NotReady within a minute`;
   const holdsCa = (ifReachable(world.hosts[name])?.authority.length ?? 0) > 0;
   return mergeCheckResults([
     memberResult,
@@ -98,7 +98,7 @@ export function checkNewMachine(name: string, world: World, change: Change): Par
       ],
       transient:
         clusterTraceOf(name, world, change).node?.ready === true
-          ? [new Refusal("return-still-alive", stillAliveText, { about: name })]
+          ? [new Refusal("return-still-alive", stillRunningText, { about: name })]
           : [],
       notes: [
         `${name} gets its files as they were on ${archive.takenAt.slice(0, 10)}${holdsCa ? ", the serials of its certificate authorities too" : ""}: what was changed there since is not in them`,

@@ -24,7 +24,7 @@ import { findBrokenHosts } from "../broken-hosts.ts";
 /** Checks the masters that were added since the last `up`. The Pulumi resources report drift on the other masters. */
 export const checkAdoption: PreflightCheck = (world, change, before) => {
   // If no API is ready, another check reports that.
-  const isEveryApiDown = stayingMasters(change).every((name) => findBrokenHosts(world, change).api.has(name));
+  const isEveryApiDown = stayingMasters(change).every((name) => findBrokenHosts(world, change).withApiDown.has(name));
   const failedQueries = isReachable(world.cluster) ? world.cluster.unknown : [world.cluster.unreachable];
   const queryRefusals = (isEveryApiDown ? [] : failedQueries).map(
     (what) => new Refusal("cluster-unanswered", `the cluster could not be asked: ${what}`, { about: what }),
@@ -83,23 +83,23 @@ function missingFlannelNotes(name: string, { hosts }: World, change: Change): st
 function etcdGroupAdvice(name: string, world: World, change: Change): string[] {
   const { hosts, inventory } = world;
   if (!isReachable(hosts[name]) || !isReachable(inventory) || !staysAs(name, change, "etcd")) return [];
-  const listed = undefinedIfRefused(() =>
+  const listedHosts = undefinedIfRefused(() =>
     hostsInGroupOrder(inventory.texts.read(), "etcd", [identityOf(name, change)]),
   );
   const needsManualEdit =
-    listed?.length === 0 && undefinedIfRefused(() => change.planners.inventoryReturn(world, change))?.length === 0;
+    listedHosts?.length === 0 && undefinedIfRefused(() => change.planners.inventoryReturn(world, change))?.length === 0;
   return needsManualEdit ? [`${name} has a member of etcd: put it into [etcd] of the inventory`] : [];
 }
 
 function* wrongCountNotes(name: string, world: World, change: Change): Generator<string> {
   const config = ifReachable(world.hosts[name])?.files.masterConfig;
   if (config === undefined) return;
-  const count = undefinedIfRefused(() => masterCountOf(config.text));
+  const masterCount = undefinedIfRefused(() => masterCountOf(config.text));
   const urlCount = undefinedIfRefused(() => clientUrls(config.text))?.length;
   const expectedCount = stayingMasters(change).length;
   const memberCount = Object.keys(stayingEtcdHosts(change)).length;
-  if (count !== undefined && count !== expectedCount)
-    yield `${name}: masterCount is ${count}, ${expectedCount} masters are declared`;
+  if (masterCount !== undefined && masterCount !== expectedCount)
+    yield `${name}: masterCount is ${masterCount}, ${expectedCount} masters are declared`;
   if (urlCount !== undefined && urlCount !== memberCount)
     yield `${name}: etcdClientInfo.urls has ${urlCount} entries, ${memberCount} ${hasSeparateEtcd(stayingHosts(change)) ? "hosts of etcd" : "masters"} are declared`;
 }
@@ -107,8 +107,8 @@ function* wrongCountNotes(name: string, world: World, change: Change): Generator
 export const checkNodeNames: PreflightCheck = (_world, change, before = {}) => {
   const nameNotes = Object.keys(allWithRole(change, "master")).flatMap((name) => {
     const node = nodeNameOf(name, change);
-    const isWorthNoting = !(name in before) || leavesAs(name, change, "master");
-    return node === name || !isWorthNoting ? [] : [`${name} is the Node ${escapeControls(node)}`];
+    const needsNote = !(name in before) || leavesAs(name, change, "master");
+    return node === name || !needsNote ? [] : [`${name} is the Node ${escapeControls(node)}`];
   });
   return { notes: nameNotes.length === 0 ? [] : [nameNotes.join(", ")] };
 };

@@ -22,7 +22,7 @@ export function checkAgainstPeers(
   const { profiles } = world;
   if (profiles === undefined) return {};
   // If the API of a half-retired master never stopped, its return changes nothing for the other masters.
-  const startsApi = returningHosts(change)[name]?.wasOut === true || !facts.readiness.ready;
+  const willStartApi = returningHosts(change)[name]?.wasOut === true || !facts.readiness.ready;
   const ownProfile = ifKnown(profiles[name]);
   const peers = mapValues(stayingAs(change, "master"), (_address, peer) => ifKnown(profiles[peer]));
   if (ownProfile === undefined || Object.keys(peers).length === 0) {
@@ -30,7 +30,7 @@ export function checkAgainstPeers(
       "unknown" in profile ? `${host}: ${escapeControls(profile.unknown)}` : [],
     );
     const text = `${name} could not be compared with the other masters (${reasons.join("; ")})`;
-    if (!startsApi) return { notes: [text] };
+    if (!willStartApi) return { notes: [text] };
     // Other checks report that the master's configuration is missing, and why it cannot be restored.
     if (facts.files.masterConfig === undefined && ifKnown(world.returnFacts?.credentials[name]) === undefined)
       return {};
@@ -38,9 +38,9 @@ export function checkAgainstPeers(
   }
   const differences = compareWithPeers(name, ownProfile, peers, facts.identity.time);
   const isFromArchive = pendingArchive(name, world) !== undefined;
-  const blocking = differences.filter(({ harmful }) => harmful && startsApi);
+  const blockingDiffs = differences.filter(({ isHarmful }) => isHarmful && willStartApi);
   return {
-    refusals: blocking.map((difference) => {
+    refusals: blockingDiffs.map((difference) => {
       const fix = isFromArchive
         ? `Its newest archive is older than that change: ${scaleUpAdvice}`
         : `To fix it, ${formatDifferenceFix(difference)}`;
@@ -48,10 +48,10 @@ export function checkAgainstPeers(
       return new Refusal("return-unlike-peers", text, { about: `${name} ${difference.item}` });
     }),
     notes: differences
-      .filter((difference) => !blocking.includes(difference))
+      .filter((difference) => !blockingDiffs.includes(difference))
       .map((difference) => {
-        const timingPrefix = isFromArchive && difference.files.length > 0 ? "after the run, " : "";
-        return `${formatDifference(difference)}: ${timingPrefix}${formatDifferenceFix(difference)}`;
+        const afterRunPrefix = isFromArchive && difference.files.length > 0 ? "after the run, " : "";
+        return `${formatDifference(difference)}: ${afterRunPrefix}${formatDifferenceFix(difference)}`;
       }),
     left: expiredKubeletAdvice(name, ownProfile, facts.identity.time),
   };

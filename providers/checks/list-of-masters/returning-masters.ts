@@ -60,10 +60,10 @@ export const checkReturns: PreflightCheck = (world, change) => {
         : [];
     const result = {
       refusals: [
-        ...refuseUnfitHost(host, world, change),
+        ...refuseUnusableHost(host, world, change),
         ...joinRefusals.filter(({ about, code }) => code !== "etcd-down" && !staysAs(about, change, "etcd")),
       ],
-      transient: returningHosts(change)[name]?.wasOut === true ? refuseTakenPorts(host) : [],
+      transient: returningHosts(change)[name]?.wasOut === true ? refuseBusyPorts(host) : [],
       notes: [...notesOnHost(host, world, change)],
     };
     return [result, checkAgainstPeers(name, facts, world, change), checkNewMachine(name, world, change)];
@@ -71,7 +71,7 @@ export const checkReturns: PreflightCheck = (world, change) => {
   return mergeCheckResults([...hosts, { refusals: catchRefusals(() => change.planners.masterReturn(world, change)) }]);
 };
 
-interface ComparedHost {
+interface HostAndPeer {
   readonly name: string;
   readonly facts: MasterFacts;
   readonly hasEtcd: boolean;
@@ -79,23 +79,23 @@ interface ComparedHost {
   readonly peerFacts: MasterFacts;
 }
 
-function* refuseUnfitHost(host: ComparedHost, world: World, change: Change): Generator<Refusal> {
+function* refuseUnusableHost(host: HostAndPeer, world: World, change: Change): Generator<Refusal> {
   const { name, facts, hasEtcd, peer, peerFacts } = host;
   const refusal = (code: RefusalCode, reason: string): Refusal =>
     new Refusal(code, `${name} cannot come back: ${reason}`, { about: `${name} ${reason}` });
   const needsEtcd = hasEtcd && facts.etcd?.healthy !== true;
   const manifests = [apiPod.manifest, controllersPod.manifest, ...(needsEtcd ? [etcdPod.manifest] : [])];
-  const missing = [
+  const missingItems = [
     ...manifests
       .filter((manifest) => ![...facts.pods, ...facts.disabledPods].includes(manifest))
       .map((manifest) => `${masterPaths.disabled}/${manifest}`),
     ...(needsEtcd && facts.files.etcdConf === undefined ? [masterPaths.etcdConf] : []),
     ...(facts.nodeService === undefined ? ["its node service"] : []),
   ];
-  if (missing.length > 0)
+  if (missingItems.length > 0)
     yield refusal(
       "return-incomplete",
-      `it lacks ${missing.join(", ")}; put that back from its backup, or ${scaleUpAdvice}`,
+      `it lacks ${missingItems.join(", ")}; put that back from its backup, or ${scaleUpAdvice}`,
     );
   for (const reason of facts.unreadable) yield refusal("file-unreadable", reason);
   const credentials = world.returnFacts?.credentials[name];
@@ -123,7 +123,7 @@ function* refuseUnfitHost(host: ComparedHost, world: World, change: Change): Gen
 }
 
 /** Refuses if a port that the master needs is in use, by another service or by a static pod that is still stopping. */
-function refuseTakenPorts({ name, facts, hasEtcd }: ComparedHost): Refusal[] {
+function refuseBusyPorts({ name, facts, hasEtcd }: HostAndPeer): Refusal[] {
   const ports = {
     [apiPod.manifest]: facts.apiPort,
     [controllersPod.manifest]: controllersPod.port,
@@ -149,7 +149,7 @@ function differingImages(facts: MasterFacts, peerFacts: MasterFacts): [string, s
   });
 }
 
-function* notesOnHost({ name, peer, peerFacts }: ComparedHost, world: World, change: Change): Generator<string> {
+function* notesOnHost({ name, peer, peerFacts }: HostAndPeer, world: World, change: Change): Generator<string> {
   const { wasOut, marks } = returningHosts(change)[name] ?? {};
   if (wasOut !== true) return;
   const hosts = asRejoining(change);

@@ -32,10 +32,10 @@ import { confirmedMachineId } from "../host-identities.ts";
 import { needsAdoptionStep } from "./adoptions.ts";
 import { hasLeftCluster } from "./changed-list.ts";
 
-type Returns = Readonly<Record<string, ReturnOperation>>;
+type ReturnsByHost = Readonly<Record<string, ReturnOperation>>;
 
 /** Decides which masters return to the cluster and still need steps on their own host. */
-export const decideReturns = (input: DecisionInput): Returns =>
+export const decideReturns = (input: DecisionInput): ReturnsByHost =>
   mapValues(input.change.settings.masters, ({ address }, name) => {
     const { lines, operations: { master: last } = {} } = input.ledger.hosts[name] ?? {};
     if (last?.direction === "out") return last.address === address ? decideRetiredReturn(name, last, input) : undefined;
@@ -43,28 +43,28 @@ export const decideReturns = (input: DecisionInput): Returns =>
     const isResumed =
       isReturn(last) && isUnfinished(last) && !mustNotStartServices(last) && !isNodeBack(name, last, input);
     if (!isResumed) return replaceLostMachine(name, address, input);
-    const resumed = { ...last, state: "open", roles: rolesOf(name, last.roles.includes("etcd"), input) } as const;
-    return isFreshMachine(name, input) ? asArchiveRestore(name, resumed, input) : resumed;
+    const resumedReturn = { ...last, state: "open", roles: rolesOf(name, last.roles.includes("etcd"), input) } as const;
+    return isFreshMachine(name, input) ? asArchiveRestore(name, resumedReturn, input) : resumedReturn;
   });
 
 /** Finds the masters whose return is unfinished, but needs at most edits to host lists and load balancer pools. */
-export const decideUnfinishedReturns = (input: DecisionInput, activeReturns: Returns): Returns =>
+export const decideUnfinishedReturns = (input: DecisionInput, activeReturns: ReturnsByHost): ReturnsByHost =>
   mapValues(input.change.settings.masters, (_line, name): ReturnOperation | undefined => {
     const last = input.ledger.hosts[name]?.operations?.master;
     if (name in activeReturns || !isReturn(last) || !isUnfinished(last)) return undefined;
     const isServing = ifReachable(input.world.hosts[name])?.readiness.ready === true;
     if (!mustNotStartServices(last)) return { ...last, state: isServing ? "open" : "waiting" };
-    const isMissing = isMissingFromLists(name, input);
+    const isUnlisted = isMissingFromLists(name, input);
     const isRestored = isNodeBack(name, last, input) && isServing && !isDisabledInPools(name, input);
-    if (isRestored && isMissing) return { ...last, state: "open" };
-    if (!isMissing && (isRestored || last.followUp === true || isInService(name, input)))
+    if (isRestored && isUnlisted) return { ...last, state: "open" };
+    if (!isUnlisted && (isRestored || last.followUp === true || isInService(name, input)))
       return settleOperation(last, input);
     return { ...last, state: "waiting" };
   });
 
 /** Checks whether a returning master's Node has been restored. That is the last step of a return on the host. */
-const isNodeBack = (name: string, { left }: ReturnOperation, { world, change }: DecisionInput): boolean =>
-  clusterTraceOf(name, world, change).node?.returned === left;
+const isNodeBack = (name: string, { left: retiredAt }: ReturnOperation, { world, change }: DecisionInput): boolean =>
+  clusterTraceOf(name, world, change).node?.returned === retiredAt;
 
 function isFreshMachine(name: string, { world }: DecisionInput): boolean {
   const facts = ifReachable(world.hosts[name]);
@@ -77,10 +77,10 @@ function decideRetiredReturn(name: string, retirement: Removal, input: DecisionI
   const hadMember = retirement.hadMember === true || identity.member !== undefined;
   const wasOut = hasLeftCluster(name, world, change, hadMember) || hasRegisteredAgain(name, identity, input);
   if (wasOut && clusterTraceOf(name, world, change).node?.master === false) return undefined;
-  const { address, left = "0", marks, egress } = retirement;
+  const { address, left: retiredAt = "0", marks, egress } = retirement;
   const operation = {
     ...newReturn(name, address, hadMember, input),
-    left,
+    left: retiredAt,
     wasOut,
     ...(marks && { marks }),
     ...(egress && { egress }),
@@ -117,12 +117,12 @@ function replaceLostMachine(name: string, address: string, input: DecisionInput)
   const { identity, operations: { master: last } = {} } = ledger.hosts[name] ?? {};
   const earlierReturn = isReturn(last) ? last : undefined;
   const hadMember = identity?.member !== undefined || earlierReturn?.roles.includes("etcd") === true;
-  const left = String(
+  const retiredAt = String(
     Math.max(Number(earlierReturn?.left ?? 0), Number(/^\d{1,11}$/.exec(node?.returned ?? "")?.[0] ?? 0)) + 1,
   );
   const operation = {
     ...newReturn(name, address, hadMember, input),
-    left,
+    left: retiredAt,
     ...(node?.marks && { marks: node.marks }),
   };
   return asArchiveRestore(name, operation, input);
@@ -144,21 +144,21 @@ function rolesOf(name: string, hadMember: boolean, { world, change }: DecisionIn
 }
 
 /** Checks whether the host's etcd member, Node or machine id differs from the one stored at its retirement. */
-function isReinstalled(name: string, stored: Identity, { world, change }: DecisionInput): boolean {
+function isReinstalled(name: string, storedIdentity: Identity, { world, change }: DecisionInput): boolean {
   if (isTraceUnknown(world, change)) return false;
   const { members, node } = clusterTraceOf(name, world, change);
-  if (members.length > 0) return !members.includes(stored.member ?? "");
-  const isOtherNode = stored.node !== undefined && String(node?.created) !== stored.node;
-  return isOtherNode || describeMachineChange(node?.machine ?? "", stored.machine) !== undefined;
+  if (members.length > 0) return !members.includes(storedIdentity.member ?? "");
+  const isOtherNode = storedIdentity.node !== undefined && String(node?.created) !== storedIdentity.node;
+  return isOtherNode || describeMachineChange(node?.machine ?? "", storedIdentity.machine) !== undefined;
 }
 
 /** Detects a retired master whose kubelet registered a new Node after the machine was started again. */
-function hasRegisteredAgain(name: string, stored: Identity, input: DecisionInput): boolean {
+function hasRegisteredAgain(name: string, storedIdentity: Identity, input: DecisionInput): boolean {
   const { world, change } = input;
   const facts = ifReachable(world.hosts[name]);
   if (facts === undefined || clusterTraceOf(name, world, change).members.length > 0) return false;
   const isDisabled = (manifest: string): boolean => isManifestDisabled(facts, manifest);
-  return isReinstalled(name, stored, input) && [apiPod.manifest, controllersPod.manifest].some(isDisabled);
+  return isReinstalled(name, storedIdentity, input) && [apiPod.manifest, controllersPod.manifest].some(isDisabled);
 }
 
 /** Checks that everything a retirement would stop is running, and that the host receives pods and traffic. */

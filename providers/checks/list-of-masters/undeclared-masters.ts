@@ -25,17 +25,17 @@ import {
 export const checkUndeclaredMasters: PreflightCheck = (world, change, before) => {
   if (before !== undefined) return checkUnknownMasters(world, change, before);
   const verdicts = classifyUndeclared(world, change);
-  const isPlanned = ({ undeclared }: UndeclaredVerdict): boolean => isLeaving(undeclared.name, change);
-  const unplanned = verdicts
-    .filter((verdict) => verdict.message === "leaves" && !isPlanned(verdict))
-    .map(({ undeclared, text }) => {
-      const message = `${text}; that was not so a moment ago, and it is not in this plan: run this again`;
-      return new Refusal("retirement-unplanned", message, { about: undeclared.name });
+  const isPlanned = ({ host }: UndeclaredVerdict): boolean => isLeaving(host.name, change);
+  const unplannedRefusals = verdicts
+    .filter((verdict) => verdict.outcome === "leaves" && !isPlanned(verdict))
+    .map(({ host, text }) => {
+      const outcome = `${text}; that was not so a moment ago, and it is not in this plan: run this again`;
+      return new Refusal("retirement-unplanned", outcome, { about: host.name });
     });
   return {
-    refusals: [...verdicts.flatMap(({ refusal }) => refusal ?? []), ...unplanned],
+    refusals: [...verdicts.flatMap(({ refusal }) => refusal ?? []), ...unplannedRefusals],
     notes: verdicts
-      .filter((verdict) => verdict.message === "told" || (verdict.message === "leaves" && isPlanned(verdict)))
+      .filter((verdict) => verdict.outcome === "told" || (verdict.outcome === "leaves" && isPlanned(verdict)))
       .map(({ text }) => text),
   };
 };
@@ -45,9 +45,9 @@ export const refusedMemberIds = (world: World, change: Change, before: HostAddre
   const refusedHosts =
     before === undefined
       ? classifyUndeclared(world, change)
-          .filter(({ message }) => message === "refused")
-          .map(({ undeclared }) => undeclared)
-      : unknownMasters(world, change, before).filter((undeclared) => retiredNameOf(undeclared, change) !== undefined);
+          .filter(({ outcome }) => outcome === "refused")
+          .map(({ host }) => host)
+      : unknownMasters(world, change, before).filter((host) => retiredNameOf(host, change) !== undefined);
   return new Set(refusedHosts.flatMap(memberIdsOf));
 };
 
@@ -58,14 +58,12 @@ const memberIdsOf = ({ sightings }: UndeclaredHost): string[] =>
 export const unreachableMemberIds = (world: World, change: Change, before: HostAddresses | undefined): string[] =>
   (before === undefined ? classifyUndeclared(world, change) : [])
     .filter(({ refusal }) => refusal?.code === "undeclared-unreachable")
-    .flatMap(({ undeclared }) => memberIdsOf(undeclared));
+    .flatMap(({ host }) => memberIdsOf(host));
 
 /** Finds masters that neither the configuration nor the Pulumi state lists, and retired masters that have reappeared. */
 const unknownMasters = (world: World, change: Change, before: HostAddresses): UndeclaredHost[] =>
   undeclaredHosts(world, change, { ...before, ...allWithRole(change, "master"), ...returningMasters(change) }).filter(
-    (undeclared) =>
-      isListedAsMaster(undeclared) ||
-      (retiredNameOf(undeclared, change) !== undefined && isActiveInCluster(undeclared)),
+    (host) => isListedAsMaster(host) || (retiredNameOf(host, change) !== undefined && isActiveInCluster(host)),
   );
 
 const isEtcdMember = ({ sightings }: UndeclaredHost): boolean => sightings.some(({ place }) => place === "member");
@@ -78,22 +76,22 @@ const retiredNameOf = ({ name, addresses }: UndeclaredHost, change: Change): str
 function checkUnknownMasters(world: World, change: Change, before: HostAddresses): Partial<PreflightResult> {
   const refusals: Refusal[] = [];
   const notes: string[] = [];
-  for (const undeclared of unknownMasters(world, change, before)) {
-    const name = retiredNameOf(undeclared, change);
+  for (const host of unknownMasters(world, change, before)) {
+    const name = retiredNameOf(host, change);
     if (name === undefined) {
-      if (isActiveInCluster(undeclared)) notes.push(unknownMasterNote(undeclared));
+      if (isActiveInCluster(host)) notes.push(unknownMasterNote(host));
       continue;
     }
-    const text = describeReappearance(undeclared, name, change);
-    const about = [undeclared.name, ...undeclared.addresses].join(" ");
-    if (isEtcdMember(undeclared)) refusals.push(new Refusal("master-again", text, { about }));
+    const text = describeReappearance(host, name, change);
+    const refusalSubject = [host.name, ...host.addresses].join(" ");
+    if (isEtcdMember(host)) refusals.push(new Refusal("master-again", text, { about: refusalSubject }));
     else notes.push(text);
   }
   return { refusals, notes };
 }
 
-const unknownMasterNote = (undeclared: UndeclaredHost): string =>
-  `${escapeControls(undeclared.name === "" ? firstAddressOf(undeclared) : `${undeclared.name} (${firstAddressOf(undeclared)})`)} is a master, in ${describeSightings(undeclared.sightings)}, and neither the configuration nor this state knows it. ` +
+const unknownMasterNote = (host: UndeclaredHost): string =>
+  `${escapeControls(host.name === "" ? firstAddressOf(host) : `${host.name} (${firstAddressOf(host)})`)} is a master, in ${describeSightings(host.sightings)}, and neither the configuration nor this state knows it. ` +
   "If a run with another state began to retire it: `pulumi destroy` forgets this state and touches no host, and the next `pulumi up` adopts the cluster and finishes that (docs/resume.md#the-state-is-old)";
 
 function describeReappearance(undeclared: UndeclaredHost, name: string, change: Change): string {

@@ -51,8 +51,8 @@ export async function collectReturnProfiles(
   change: Change,
   collect: CollectFacts,
 ): Promise<Partial<World>> {
-  const returning = filterKeys(returningMasters(change), (name) => !isNodeRestored(name, world, change));
-  if (Object.keys(returning).length === 0) return {};
+  const returningByName = filterKeys(returningMasters(change), (name) => !isNodeRestored(name, world, change));
+  if (Object.keys(returningByName).length === 0) return {};
   const restored = { ...world, ...(await collect("returnFacts")) };
-  return { profiles: await collectProfiles(session, restored, { ...stayingAs(change, "master"), ...returning }) };
+  return { profiles: await collectProfiles(session, restored, { ...stayingAs(change, "master"), ...returningByName }) };
 }

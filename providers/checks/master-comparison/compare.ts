@@ -16,7 +16,7 @@ export interface MasterDifference {
   readonly details: readonly string[];
   /** All the files to copy together from a peer to fix the difference. Empty for images and packages. */
   readonly files: readonly string[];
-  readonly harmful: boolean;
+  readonly isHarmful: boolean;
 }
 
 /** A file, a certificate in a bundle, or a version. Entries are compared only by `value`. */
@@ -48,8 +48,8 @@ function staleProxyCerts({ files, certificates }: MasterProfile): ComparedValue[
   const issuers = files.items["front-proxy-ca"].certificates.flatMap((path) => certificates[path] ?? []);
   return files.proxyClient.certificates.flatMap((label) => {
     const [client] = certificates[label] ?? [];
-    const isIssued = client !== undefined && issuers.some(({ subject }) => subject === client.issuer);
-    return isIssued ? [] : { label, value: "not issued by the CA" };
+    const isIssuedByCa = client !== undefined && issuers.some(({ subject }) => subject === client.issuer);
+    return isIssuedByCa ? [] : { label, value: "not issued by the CA" };
   });
 }
 
@@ -94,38 +94,38 @@ function groupMasters({ entriesOf }: Comparison, profiles: Profiles): MasterGrou
     .toSorted((a, b) => b.masters.length - a.masters.length);
 }
 
-function entriesOnlyIn(group: MasterGroup, other: MasterGroup): ComparedValue[] {
-  const values = new Set(other.entries.map(({ value }) => value));
+function entriesOnlyIn(group: MasterGroup, otherGroup: MasterGroup): ComparedValue[] {
+  const values = new Set(otherGroup.entries.map(({ value }) => value));
   return group.entries.filter(({ value }) => !values.has(value));
 }
 
 function differenceBetween({ item }: Comparison, own: MasterGroup, peers: MasterGroup, now: number): MasterDifference {
-  const [missing, extra] = [entriesOnlyIn(peers, own), entriesOnlyIn(own, peers)];
+  const [missing, extraEntries] = [entriesOnlyIn(peers, own), entriesOnlyIn(own, peers)];
   const labels = (entries: readonly ComparedValue[]): string[] => [
     ...new Set(entries.map(({ label }) => escapeControls(label))),
   ];
   const commonFields = { item, masters: own.masters, peers: peers.masters };
   if (!isFileItem(item)) {
     const details = [`${labels(own.entries).join(", ")} instead of ${labels(peers.entries).join(", ")}`];
-    return { ...commonFields, details, files: [], harmful: false };
+    return { ...commonFields, details, files: [], isHarmful: false };
   }
   const { items, proxyClient } = peers.profile.files;
   const files = [items[item], ...(item === "front-proxy-ca" ? [proxyClient] : [])];
   return {
     ...commonFields,
-    details: labels([...missing, ...extra]),
+    details: labels([...missing, ...extraEntries]),
     files: files
       .flatMap(({ certificates, secrets }) => [...certificates, ...secrets])
       .map((path) => escapeControls(path)),
-    harmful: item === "ca-bundle" ? missing.some(({ expires = 0 }) => expires > now) : "harm" in comparedItems[item],
+    isHarmful: item === "ca-bundle" ? missing.some(({ expires = 0 }) => expires > now) : "harm" in comparedItems[item],
   };
 }
 
 /** Finds the drift between running masters. `now` is in seconds since the epoch. */
 export const findDifferences = (profiles: Profiles, now: number): MasterDifference[] =>
   comparisonsFor(Object.values(profiles)).flatMap((comparison) => {
-    const [largest, ...others] = groupMasters(comparison, profiles);
-    return largest === undefined ? [] : others.map((group) => differenceBetween(comparison, group, largest, now));
+    const [majority, ...others] = groupMasters(comparison, profiles);
+    return majority === undefined ? [] : others.map((group) => differenceBetween(comparison, group, majority, now));
   });
 
 /** Compares one master with the majority of its peers. In a tie, either group is accepted. `now` is in Unix seconds. */
@@ -138,18 +138,18 @@ export const compareWithPeers = (
   comparisonsFor([profile]).flatMap((comparison) => {
     const [own] = groupMasters(comparison, { [name]: profile });
     const groups = groupMasters(comparison, peers);
-    const [largest] = groups;
-    if (own === undefined || largest === undefined) return [];
-    const isInSync = groups.some(({ key, masters }) => key === own.key && masters.length === largest.masters.length);
-    return isInSync ? [] : differenceBetween(comparison, own, largest, now);
+    const [majority] = groups;
+    if (own === undefined || majority === undefined) return [];
+    const isInSync = groups.some(({ key, masters }) => key === own.key && masters.length === majority.masters.length);
+    return isInSync ? [] : differenceBetween(comparison, own, majority, now);
   });
 
 export function formatDifference(difference: MasterDifference, subject = difference.masters.join(", ")): string {
-  const { item, masters, peers, details, harmful } = difference;
+  const { item, masters, peers, details, isHarmful } = difference;
   const itemInfo = comparedItems[item];
-  const harm = harmful && "harm" in itemInfo ? `, which can mean that ${itemInfo.harm}` : "";
+  const harmText = isHarmful && "harm" in itemInfo ? `, which can mean that ${itemInfo.harm}` : "";
   const verb = masters.length === 1 ? "differs" : "differ";
-  return `${subject} ${verb} from ${peers.join(", ")} in ${itemInfo.title} (${truncatedList(details, 3)})${harm}`;
+  return `${subject} ${verb} from ${peers.join(", ")} in ${itemInfo.title} (${truncatedList(details, 3)})${harmText}`;
 }
 
 export function formatDifferenceFix({ item, peers: [peer = ""], files }: MasterDifference): string {

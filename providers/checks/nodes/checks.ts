@@ -33,14 +33,14 @@ export const checkLeavingNodes: PreflightCheck = (world, change) => {
       return checkUnreachableNode(name, facts?.unreachable ?? "it was not looked at", world, change);
     const hasPodsToEvict = (cluster.pods[name] ?? []).some(isEvictable);
     return mergeCheckResults([
-      hasPodsToEvict && !node.ready ? refuseNotReady(name, facts) : {},
+      hasPodsToEvict && !node.ready ? refuseNotReadyNode(name, facts) : {},
       checkEtcdOnNode(name, facts, change),
     ]);
   });
-  const ignoresDestroySetting = change.settings.credentials === "destroy" && results.length > 0;
+  const needsCredentialsNote = change.settings.credentials === "destroy" && results.length > 0;
   const credentialsNote =
     "no credential is destroyed on a node, since no archive holds them: the report has the commands";
-  return mergeCheckResults([...results, { notes: ignoresDestroySetting ? [credentialsNote] : [] }]);
+  return mergeCheckResults([...results, { notes: needsCredentialsNote ? [credentialsNote] : [] }]);
 };
 
 /** Checks a leaving node for which no Node object has the declared name or address, for example after its deletion. */
@@ -67,7 +67,7 @@ function checkUnreachableNode(name: string, reason: string, world: World, change
   return { refusals: [new Refusal("leaving-unreachable", text, { about: name, risks: [risk] })] };
 }
 
-function refuseNotReady(name: string, { nodeService }: MasterFacts): Partial<PreflightResult> {
+function refuseNotReadyNode(name: string, { nodeService }: MasterFacts): Partial<PreflightResult> {
   const fix = nodeService?.active === false ? `\`systemctl start ${nodeService.unit}\`` : "look at its node service";
   const text = `the Node of ${name} is not Ready, so its pods would not end when they are told to: ${fix}; if it cannot run any more, switch the machine off and run this again, which then asks for \`host-gone:${name}\``;
   return { transient: [new Refusal("node-service-stopped", text, { about: name })] };
@@ -88,18 +88,18 @@ function checkEtcdOnNode(name: string, facts: MasterFacts, change: Change): Part
 
 /** Checks that each haproxy pool with a leaving node keeps a server that is UP, unless `lone-server` is acknowledged. */
 export const checkPoolsOfNodes: PreflightCheck = (world, change) => {
-  const emptied = poolsLeftEmpty(world, change);
-  const transient = Object.entries(world.balancers).flatMap(([balancer, facts]) => {
+  const emptiedPools = poolsLeftEmpty(world, change);
+  const transientRefusals = Object.entries(world.balancers).flatMap(([balancer, facts]) => {
     const pools = isReachable(facts) ? (undefinedIfRefused(() => poolsOfLeavingNodes(facts, change)) ?? []) : [];
     return pools
       .filter(({ others }) => others.length === 0)
-      .filter(({ section }) => !emptied.some((pool) => pool.balancer === balancer && pool.section === section))
+      .filter(({ section }) => !emptiedPools.some((pool) => pool.balancer === balancer && pool.section === section))
       .map(({ section }) => {
         const text = `${balancer}: only hosts that leave are UP in ${escapeControls(section)}: first run a router on a host that stays, with a server line there`;
         return new Refusal("pool-unserved", text, { about: `${balancer} ${section}` });
       });
   });
-  return { ...checkEmptiedPools(emptied, change), transient };
+  return { ...checkEmptiedPools(emptiedPools, change), transient: transientRefusals };
 };
 
 /** Warns about routers on leaving nodes that no declared haproxy lists. DNS or another load balancer may use them. */

@@ -26,19 +26,19 @@ import { type HostAddresses, ifReachable, isReachable } from "../../formats/fact
 import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { type NodeIndex, bindDeclaredNodes, nodeIdentity, nodeIndexOf } from "./known-nodes.ts";
+import { type NodeIndex, bindDeclaredNodes, storedNodeFields, nodeIndexOf } from "./known-nodes.ts";
 
 export interface NodeDecision {
   readonly operations: Operations<"node">;
   /** For each declared or leaving node, the Node object that it was matched to. */
   readonly bindings: NodeBindings;
   /** The names of the leaving nodes whose Node objects still exist. */
-  readonly present: readonly string[];
+  readonly presentNodes: readonly string[];
   /** The nodes in `presentNodes` that were deleted from the configuration since the last `up`. */
-  readonly deleted: HostAddresses;
+  readonly deletedNodes: HostAddresses;
   readonly refusals: readonly Refusal[];
   readonly notes: readonly string[];
-  readonly left: readonly string[];
+  readonly manualSteps: readonly string[];
 }
 
 type NodeVerdict =
@@ -51,10 +51,10 @@ export function decideNodes(input: DecisionInput): NodeDecision {
   const { ledger, world, change, newId } = input;
   const index = nodeIndexOf(world);
   const [before, earlier] = [fieldByHost(ledger, "node"), operationsOn(ledger, "node")];
-  const declared = bindDeclaredNodes(world, change, before);
-  const undeclared = filterKeys(before, (name) => !Object.hasOwn(declared, name));
-  const candidates = filterKeys(undeclared, (name) => earlier[name]?.state !== "superseded");
-  const declaredByAlias = indexByAlias(change, declared);
+  const declaredNodes = bindDeclaredNodes(world, change, before);
+  const undeclaredNodes = filterKeys(before, (name) => !Object.hasOwn(declaredNodes, name));
+  const candidates = filterKeys(undeclaredNodes, (name) => earlier[name]?.state !== "superseded");
+  const hostsByAlias = indexByAlias(change, declaredNodes);
   const etcdHosts = declaredHostsIn(ledger, "etcd");
   const verdicts = mapValues(candidates, (node, name): NodeVerdict => {
     if (!change.settings.retireNodes) return { is: "forgotten", why: "openshift-masters:retireNodes is not true" };
@@ -62,68 +62,71 @@ export function decideNodes(input: DecisionInput): NodeDecision {
     const wasDeclaredIn = (role: string): boolean =>
       role === "etcd.hosts" ? name in etcdHosts : role === "loadBalancers" && keepsBalancer(name, change);
     const successor = [name, node.address, node.logIn?.sshAddress ?? name, node.node ?? name]
-      .flatMap((word) => declaredByAlias.get(canonicalAddress(word)) ?? [])
+      .flatMap((word) => hostsByAlias.get(canonicalAddress(word)) ?? [])
       .find((host) => !(host.name === name && wasDeclaredIn(host.role)));
     if (successor === undefined) return decideNode(name, node, input, index);
     const subject = successor.name === name ? "it" : `${successor.name}, which has its place,`;
-    const why = `${subject} is declared below openshift-masters:${successor.role}`;
-    return { is: index?.byName.has(node.node ?? name) === false ? "superseded" : "forgotten", why };
+    const reason = `${subject} is declared below openshift-masters:${successor.role}`;
+    return { is: index?.byName.has(node.node ?? name) === false ? "superseded" : "forgotten", why: reason };
   });
-  const operations = mapValues(undeclared, ({ address }, name): Operation<"node"> | undefined => {
+  const operations = mapValues(undeclaredNodes, ({ address }, name): Operation<"node"> | undefined => {
     const verdict = verdicts[name];
-    const last = earlier[name] ?? {
+    const retirement = earlier[name] ?? {
       id: newId("node", name),
       address,
       roles: ["node"],
       state: "open",
       direction: "out",
     };
-    if (verdict === undefined || verdict.is === "superseded") return { ...last, state: "superseded" };
+    if (verdict === undefined || verdict.is === "superseded") return { ...retirement, state: "superseded" };
     if (verdict.is !== "out") return undefined;
-    if (last.state === "ended") return last;
-    return { ...last, state: verdict.isPresent || !(name in earlier) ? "open" : "done" };
+    if (retirement.state === "ended") return retirement;
+    return { ...retirement, state: verdict.isPresent || !(name in earlier) ? "open" : "done" };
   });
-  const present = Object.entries(verdicts).flatMap(([name, verdict]) =>
+  const presentNodes = Object.entries(verdicts).flatMap(([name, verdict]) =>
     verdict.is === "out" && verdict.isPresent && operations[name]?.state === "open" ? [name] : [],
   );
   const bindings = mapValues(operations, (_operation, name) => {
     const verdict = verdicts[name];
     return verdict?.is === "out" ? verdict.node : before[name];
   });
-  const abandoned = filterKeys(earlier, (name, { state }) => state !== "superseded" && verdicts[name]?.is !== "out");
+  const canceledRemovals = filterKeys(
+    earlier,
+    (name, { state }) => state !== "superseded" && verdicts[name]?.is !== "out",
+  );
   return {
     operations,
-    bindings: { ...bindings, ...declared },
-    present,
-    deleted: mapValues(candidates, ({ address }, name) =>
-      !(name in earlier) && present.includes(name) ? address : undefined,
+    bindings: { ...bindings, ...declaredNodes },
+    presentNodes,
+    deletedNodes: mapValues(candidates, ({ address }, name) =>
+      !(name in earlier) && presentNodes.includes(name) ? address : undefined,
     ),
     refusals: Object.values(verdicts).flatMap((verdict) => (verdict.is === "refused" ? [verdict.why] : [])),
     notes: [
-      ...forgottenNotes(
+      ...forgottenNodeNotes(
         filterKeys(verdicts, (name) => !(name in earlier) || index?.byName.has(before[name]?.node ?? name) === true),
       ),
-      ...staleNodeNotes(declared, index),
+      ...replacedNodeNotes(declaredNodes, index),
     ],
-    left: Object.entries(before).flatMap(([name, node]) =>
-      name in abandoned ? manualUndoSteps(name, node, name in declared, index) : [],
+    manualSteps: Object.entries(before).flatMap(([name, node]) =>
+      name in canceledRemovals ? manualUndoSteps(name, node, name in declaredNodes, index) : [],
     ),
   };
 }
 
-function forgottenNotes(verdicts: Readonly<Record<string, NodeVerdict>>): string[] {
-  const forgotten = Object.entries(verdicts).flatMap(([name, verdict]) =>
+function forgottenNodeNotes(verdicts: Readonly<Record<string, NodeVerdict>>): string[] {
+  const forgottenNodes = Object.entries(verdicts).flatMap(([name, verdict]) =>
     verdict.is === "forgotten" || verdict.is === "superseded" ? [{ name, why: verdict.why }] : [],
   );
-  return [...groupBy(forgotten, ({ why }) => why)].map(([why, group]) => {
+  return [...groupBy(forgottenNodes, ({ why: reason }) => reason)].map(([reason, group]) => {
     const names = group.map(({ name }) => name);
-    return `not retired, only forgotten: ${truncatedList(names, 5)}, since ${why}`;
+    return `not retired, only forgotten: ${truncatedList(names, 5)}, since ${reason}`;
   });
 }
 
-const staleNodeNotes = (declared: NodeBindings, index: NodeIndex | undefined): string[] =>
-  Object.entries(declared).flatMap(([name, { node, address }]) => {
-    const [otherNode] = node === undefined || index?.byName.has(node) !== false ? [] : index.at(address);
+const replacedNodeNotes = (declaredNodes: NodeBindings, index: NodeIndex | undefined): string[] =>
+  Object.entries(declaredNodes).flatMap(([name, { node, address }]) => {
+    const [otherNode] = node === undefined || index?.byName.has(node) !== false ? [] : index.nodesAtAddress(address);
     if (otherNode === undefined) return [];
     return `the Node of ${name} is gone, and ${address} belongs to the Node ${escapeControls(realNodeName(otherNode))} now: rename the line to that, or delete it`;
   });
@@ -137,38 +140,38 @@ function indexByAlias(change: Change, known: NodeBindings): Map<string, { name: 
 
 function decideNode(
   name: string,
-  stored: NodeBinding,
+  storedNode: NodeBinding,
   { ledger, world }: DecisionInput,
   index: NodeIndex | undefined,
 ): NodeVerdict {
   const wasDeclared = ledger.hosts[name]?.operations?.node === undefined;
   // Other checks refuse the change if the cluster cannot be queried.
-  if (index === undefined) return { is: "out", node: stored, isPresent: wasDeclared };
-  const node = index.byName.get(stored.node ?? name);
-  const replacedVerdict = (why: string): NodeVerdict => {
-    if (!wasDeclared) return { is: "forgotten", why };
-    const text = `${name} (${stored.address}) is not the node of the last \`pulumi up\`: ${why}. Put its line back, with the right address, and run \`pulumi up\`; if it is to go, delete the line again then`;
+  if (index === undefined) return { is: "out", node: storedNode, isPresent: wasDeclared };
+  const node = index.byName.get(storedNode.node ?? name);
+  const replacedVerdict = (reason: string): NodeVerdict => {
+    if (!wasDeclared) return { is: "forgotten", why: reason };
+    const text = `${name} (${storedNode.address}) is not the node of the last \`pulumi up\`: ${reason}. Put its line back, with the right address, and run \`pulumi up\`; if it is to go, delete the line again then`;
     return { is: "refused", why: new Refusal("node-replaced", text, { about: name }) };
   };
-  const otherNode = index.at(stored.address).find((candidate) => candidate !== node);
+  const otherNode = index.nodesAtAddress(storedNode.address).find((candidate) => candidate !== node);
   if (otherNode !== undefined) {
-    const why = `its address is that of the Node ${escapeControls(realNodeName(otherNode))}`;
-    return node === undefined ? { is: "superseded", why } : replacedVerdict(why);
+    const reason = `its address is that of the Node ${escapeControls(realNodeName(otherNode))}`;
+    return node === undefined ? { is: "superseded", why: reason } : replacedVerdict(reason);
   }
   if (node === undefined) {
-    const machine = describeMachineChange(ifReachable(world.hosts[name])?.identity.machineId ?? "", stored.machine);
-    const group = wasDeclared ? otherRoleInInventory(name, stored, world) : undefined;
-    if (!wasDeclared || (machine ?? group) === undefined) return { is: "out", node: stored, isPresent: false };
-    const why =
+    const machine = describeMachineChange(ifReachable(world.hosts[name])?.identity.machineId ?? "", storedNode.machine);
+    const group = wasDeclared ? otherRoleInInventory(name, storedNode, world) : undefined;
+    if (!wasDeclared || (machine ?? group) === undefined) return { is: "out", node: storedNode, isPresent: false };
+    const reason =
       machine === undefined
         ? `its Node is gone, and the inventory lists it in [${group ?? ""}] instead of [nodes]`
-        : `its Node is gone and ${stored.address} is another machine now; remove it from pools and inventory manually`;
-    return { is: "superseded", why };
+        : `its Node is gone and ${storedNode.address} is another machine now; remove it from pools and inventory manually`;
+    return { is: "superseded", why: reason };
   }
   if (node.master === true) return { is: "forgotten", why: "its Node is labelled as a master" };
-  if ((node.created ?? 0) === stored.created) return { is: "out", node: stored, isPresent: true };
-  const isSameMachine = wasDeclared && stored.machine !== undefined && node.machine === stored.machine;
-  if (isSameMachine) return { is: "out", node: { ...stored, ...nodeIdentity(node, index) }, isPresent: true };
+  if ((node.created ?? 0) === storedNode.created) return { is: "out", node: storedNode, isPresent: true };
+  const isSameMachine = wasDeclared && storedNode.machine !== undefined && node.machine === storedNode.machine;
+  if (isSameMachine) return { is: "out", node: { ...storedNode, ...storedNodeFields(node, index) }, isPresent: true };
   return replacedVerdict("its Node was registered anew since");
 }
 
@@ -181,14 +184,14 @@ function otherRoleInInventory(name: string, { address }: NodeBinding, { inventor
 }
 
 /** Lists what to undo manually. Declaring a node again cancels its retirement, but does not undo any step. */
-function manualUndoSteps(name: string, stored: NodeBinding, isDeclared: boolean, index?: NodeIndex): string[] {
-  const node = index?.byName.get(stored.node ?? name);
+function manualUndoSteps(name: string, storedNode: NodeBinding, isDeclared: boolean, index?: NodeIndex): string[] {
+  const node = index?.byName.get(storedNode.node ?? name);
   if (index === undefined) return [];
   if (node === undefined)
     return isDeclared
       ? [`${name} was retired, and its line does not bring it back: openshift-ansible's scale-up of nodes does`]
       : [];
-  if ((node.created ?? 0) !== stored.created) return [];
+  if ((node.created ?? 0) !== storedNode.created) return [];
   const undoSteps = [
     ...(node.ready ? [] : ["start its node service, and flanneld if it had one"]),
     ...(node.unschedulable ? [`\`${uncordonCommand(realNodeName(node))}\``] : []),

@@ -12,7 +12,7 @@ import { isAddress, hostLoginSettings } from "../../formats/settings.ts";
 
 export interface NodeIndex {
   readonly byName: ReadonlyMap<string, ClusterNode>;
-  readonly at: (address: string) => readonly ClusterNode[];
+  readonly nodesAtAddress: (address: string) => readonly ClusterNode[];
 }
 
 const addressesOfNode = ({ address = "", addresses = [] }: ClusterNode): string[] =>
@@ -22,17 +22,17 @@ const addressesOfNode = ({ address = "", addresses = [] }: ClusterNode): string[
 export function nodeIndexOf({ cluster }: Pick<World, "cluster">): NodeIndex | undefined {
   if (!isReachable(cluster) || cluster.unknown.length > 0) return undefined;
   const entries = cluster.nodes.flatMap((node) => addressesOfNode(node).map((alias) => ({ node, word: alias })));
-  const byAddress = groupBy(entries, ({ word: alias }) => canonicalAddress(alias));
+  const nodesByAddress = groupBy(entries, ({ word: alias }) => canonicalAddress(alias));
   return {
     byName: new Map(cluster.nodes.map((node) => [realNodeName(node), node])),
-    at: (address) => [...new Set(byAddress.get(canonicalAddress(address))?.map(({ node }) => node))],
+    nodesAtAddress: (address) => [...new Set(nodesByAddress.get(canonicalAddress(address))?.map(({ node }) => node))],
   };
 }
 
-export const nodeIdentity = (node: ClusterNode, index: NodeIndex): Omit<NodeBinding, "address" | "logIn"> => ({
+export const storedNodeFields = (node: ClusterNode, index: NodeIndex): Omit<NodeBinding, "address" | "logIn"> => ({
   node: realNodeName(node),
   created: node.created ?? 0,
-  others: addressesOfNode(node).filter((alias) => isAddress(alias) && index.at(alias).length === 1),
+  others: addressesOfNode(node).filter((alias) => isAddress(alias) && index.nodesAtAddress(alias).length === 1),
   ...(/^[0-9a-f]{1,64}$/.test(node.machine ?? "") && { machine: node.machine }),
 });
 
@@ -40,20 +40,25 @@ export const nodeIdentity = (node: ClusterNode, index: NodeIndex): Omit<NodeBind
  * Matches each declared node to a Node by its name, or else by its short name or address, without contacting it. An
  * existing match is kept when the Node is gone, because another Node at that address is a different host.
  */
-export function bindDeclaredNodes(world: World, change: Change, before: NodeBindings): NodeBindings {
+export function bindDeclaredNodes(world: World, change: Change, storedNodes: NodeBindings): NodeBindings {
   const index = nodeIndexOf(world);
   return mapValues(change.settings.nodes, ({ address }, name): NodeBinding => {
     const logIn = hostLoginSettings(change.settings, name);
     const declared = { address, ...(logIn && { logIn }) };
-    if (index === undefined) return { ...before[name], ...declared };
-    const matching = new Set(
-      [index.byName.get(name.split(".")[0] ?? "") ?? [], index.at(name), index.at(address)].flat(),
+    if (index === undefined) return { ...storedNodes[name], ...declared };
+    const matchingNodes = new Set(
+      [
+        index.byName.get(name.split(".")[0] ?? "") ?? [],
+        index.nodesAtAddress(name),
+        index.nodesAtAddress(address),
+      ].flat(),
     );
-    const free = [...matching].filter((node) => !Object.hasOwn(stayingHosts(change), node.name));
-    const bound: NodeBinding = before[name]?.address === address ? { ...before[name] } : { address };
-    delete bound.logIn;
-    const found = bound.node === undefined ? (free.length === 1 ? free[0] : undefined) : index.byName.get(bound.node);
-    const node = index.byName.get(name) ?? found;
-    return node === undefined ? { ...bound, ...declared } : { ...declared, ...nodeIdentity(node, index) };
+    const free = [...matchingNodes].filter((node) => !Object.hasOwn(stayingHosts(change), node.name));
+    const oldBinding: NodeBinding = storedNodes[name]?.address === address ? { ...storedNodes[name] } : { address };
+    delete oldBinding.logIn;
+    const fallbackNode =
+      oldBinding.node === undefined ? (free.length === 1 ? free[0] : undefined) : index.byName.get(oldBinding.node);
+    const node = index.byName.get(name) ?? fallbackNode;
+    return node === undefined ? { ...oldBinding, ...declared } : { ...declared, ...storedNodeFields(node, index) };
   });
 }

@@ -16,11 +16,11 @@ import { hasRole } from "../../formats/roles.ts";
 import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
 import {
   type IdentityKind,
-  type LastUp,
+  type LastUpState,
   identityChangeRisks,
   identityRiskOf,
   currentIdentities,
-  isChangeAccepted,
+  isNewIdAccepted,
   isNewMaster,
   undeclaredBalancers,
 } from "../host-identities.ts";
@@ -31,18 +31,22 @@ const identityKinds = Object.keys(identityChangeRisks) as readonly IdentityKind[
  * Refuses a different machine at a known address, and also a replaced etcd member if any host leaves. The user can
  * acknowledge this for a remaining host, but not for a leaving host, since the replacement would then be retired.
  */
-export function checkChangedHosts(world: World, change: Change, lastUp: LastUp): PreflightResult {
-  const { known, before } = lastUp;
-  const current = Object.entries(currentIdentities(world, change)).filter(
+export function checkChangedHosts(world: World, change: Change, lastUp: LastUpState): PreflightResult {
+  const { identities, before } = lastUp;
+  const currentIds = Object.entries(currentIdentities(world, change)).filter(
     ([name]) => !isNewMaster(name, change, before) && returningHosts(change)[name]?.anew !== true,
   );
-  const refusalsFor = (what: IdentityKind) =>
-    current.flatMap(([name, is]) =>
-      compareIdentity({ name, what, was: known[name]?.[what], is: is[what] }, change, lastUp),
+  const refuseChangedIds = (idKind: IdentityKind) =>
+    currentIds.flatMap(([name, currentId]) =>
+      compareIdentity(
+        { name, idKind, storedId: identities[name]?.[idKind], currentId: currentId[idKind] },
+        change,
+        lastUp,
+      ),
     );
   const masters = leavingMasters(change);
   const hasRemoval = masters.length + leavingMembers(change).length > 0;
-  const forgottenBalancers = undeclaredBalancers(world, change, known).filter(
+  const forgottenBalancers = undeclaredBalancers(world, change, identities).filter(
     (name) => !change.settings.acknowledge.includes(forgottenBalancerRisk(name)),
   );
   const balancerRefusals = forgottenBalancers.map(
@@ -54,23 +58,23 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUp):
       ),
   );
   // Report acknowledgements that are no longer needed, because they might hide the next unexpected change.
-  const unneededNotes = current.flatMap(([name, is]) =>
-    identityKinds.flatMap((what) => {
-      const risk = identityRiskOf(what, name);
+  const unneededRiskNotes = currentIds.flatMap(([name, currentId]) =>
+    identityKinds.flatMap((idKind) => {
+      const risk = identityRiskOf(idKind, name);
       const entries = change.settings.acknowledge.filter((entry) => entry === risk || entry.startsWith(`${risk}:`));
-      return is[what] !== undefined && is[what] === known[name]?.[what]
+      return currentId[idKind] !== undefined && currentId[idKind] === identities[name]?.[idKind]
         ? entries.map((entry) => `\`${entry}\` is acknowledged and needed no more: take it out of acknowledge`)
         : [];
     }),
   );
   return {
     refusals: [
-      ...refusalsFor("machine"),
-      ...(hasRemoval ? refusalsFor("member") : []),
+      ...refuseChangedIds("machine"),
+      ...(hasRemoval ? refuseChangedIds("member") : []),
       ...(masters.length > 0 ? balancerRefusals : []),
     ],
     transient: [],
-    notes: [...(hasRemoval ? [] : refusalTexts(refusalsFor("member"))), ...unneededNotes],
+    notes: [...(hasRemoval ? [] : refusalTexts(refuseChangedIds("member"))), ...unneededRiskNotes],
     left: Object.keys(returningHosts(change)).flatMap((master) =>
       forgottenBalancers.map(
         (name) => `the load balancer ${name} is no longer declared: if it is in use, add ${master} to its pools`,
@@ -95,42 +99,48 @@ export const checkEarlyAcknowledgements: PreflightCheck = (_world, change) => ({
 
 interface ComparedIdentity {
   readonly name: string;
-  readonly what: IdentityKind;
-  readonly was: string | undefined;
-  readonly is: string | undefined;
+  readonly idKind: IdentityKind;
+  readonly storedId: string | undefined;
+  readonly currentId: string | undefined;
 }
 
-function compareIdentity({ name, what, was, is }: ComparedIdentity, change: Change, { acknowledged }: LastUp) {
-  if (was === undefined || is === undefined || was === is) return [];
+function compareIdentity(
+  { name, idKind, storedId, currentId }: ComparedIdentity,
+  change: Change,
+  { acknowledgedRisks }: LastUpState,
+) {
+  if (storedId === undefined || currentId === undefined || storedId === currentId) return [];
   // A master that only leaves etcd stays in the cluster, so a change of its machine id can be acknowledged.
-  const leaves = what === "machine" ? retiringHosts(change).includes(name) : leavesAs(name, change, "master", "etcd");
-  if (!leaves && isChangeAccepted(change, { what, name, is }, acknowledged)) return [];
+  const isHostLeaving =
+    idKind === "machine" ? retiringHosts(change).includes(name) : leavesAs(name, change, "master", "etcd");
+  if (!isHostLeaving && isNewIdAccepted(change, { what: idKind, name, is: currentId }, acknowledgedRisks)) return [];
   const address = allWithRole(change, "master", "etcd")[name];
   const hostLabel = address === undefined ? name : `${name} (${address})`;
-  const risk = identityRiskOf(what, name);
+  const risk = identityRiskOf(idKind, name);
   const { acknowledge } = change.settings;
-  const isUsedUp = acknowledge.includes(risk);
-  const requiredRisk = isUsedUp ? `${risk}:${is.slice(0, 8)}` : risk;
-  const acceptAdvice = isUsedUp
+  const wasRiskUsed = acknowledge.includes(risk);
+  const requiredRisk = wasRiskUsed ? `${risk}:${currentId.slice(0, 8)}` : risk;
+  const acknowledgeHint = wasRiskUsed
     ? `\`${risk}\` was acknowledged for the one before: to accept this one, acknowledge \`${requiredRisk}\``
     : `acknowledge \`${requiredRisk}\` until the next \`pulumi up\` is through`;
-  const idChangeText = `${what === "machine" ? "its machine id" : "its id"} is ${is}, and was ${was}`;
+  const idChangeText = `${idKind === "machine" ? "its machine id" : "its id"} is ${currentId}, and was ${storedId}`;
   const subject =
-    what === "machine"
+    idKind === "machine"
       ? `${hostLabel} is another machine than at the last \`pulumi up\`: ${idChangeText}`
       : `the etcd member of ${hostLabel} is another than at the last \`pulumi up\`: ${idChangeText}`;
-  const code = identityChangeRisks[what];
-  if (leaves) return [new Refusal(code, `${subject}. ${replacementRemedy(name, change, [what])}`, { about: name })];
+  const code = identityChangeRisks[idKind];
+  if (isHostLeaving)
+    return [new Refusal(code, `${subject}. ${replacementRemedy(name, change, [idKind])}`, { about: name })];
   const text =
-    what === "machine"
-      ? `${subject}. If that address is wrong, correct it; if the host was installed anew, ${acceptAdvice}`
-      : `${subject}. If nobody replaced it, find out who did; if it was replaced on purpose, ${acceptAdvice}`;
+    idKind === "machine"
+      ? `${subject}. If that address is wrong, correct it; if the host was installed anew, ${acknowledgeHint}`
+      : `${subject}. If nobody replaced it, find out who did; if it was replaced on purpose, ${acknowledgeHint}`;
   return [new Refusal(code, text, { about: name, risks: [requiredRisk] })];
 }
 
 /** Explains how to retire the machine that has replaced a master. */
-export function replacementRemedy(name: string, change: Change, what: readonly IdentityKind[]): string {
-  const risks = what.map((kind) => `\`${identityRiskOf(kind, name)}\``).join(" and ");
+export function replacementRemedy(name: string, change: Change, idKinds: readonly IdentityKind[]): string {
+  const risks = idKinds.map((kind) => `\`${identityRiskOf(kind, name)}\``).join(" and ");
   const upAdvice = `run \`pulumi up\`${risks === "" ? "" : ` with ${risks} acknowledged`}`;
   if (!retiringHosts(change).includes(name))
     return `The replacement is not taken out instead of the old member. Take \`etcd: false\` out of its line and ${upAdvice}; if it is to go, put that key back then`;

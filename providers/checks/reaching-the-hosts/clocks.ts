@@ -15,11 +15,11 @@ export const maxClockSkewSeconds = 60;
 
 /** Refuses a wrong clock if a host leaves, and otherwise adds a note. Skew within the measuring error is ignored. */
 export const checkClocks: PreflightCheck = (world, change) => {
-  const skewed = findWrongClocks(world, change);
-  if (noHostLeaves(change)) return { notes: skewed.map(({ text }) => text) };
+  const skewedClocks = findWrongClocks(world, change);
+  if (noHostLeaves(change)) return { notes: skewedClocks.map(({ text }) => text) };
   const remedy = "set it right first (chronyd or ntpd): certificates, leases and the order of backups go by it";
   return {
-    refusals: skewed.map(({ name, text }) => new Refusal("clock-wrong", `${text}; ${remedy}`, { about: name })),
+    refusals: skewedClocks.map(({ name, text }) => new Refusal("clock-wrong", `${text}; ${remedy}`, { about: name })),
   };
 };
 
@@ -29,29 +29,34 @@ function findWrongClocks(world: World, change: Change): { name: string; text: st
     const clockOffset = isReachable(facts) && name in hosts ? facts.identity.clockOffset : undefined;
     return clockOffset === undefined ? [] : [{ name, clockOffset }];
   });
-  const skewed = clocks.filter(
+  const skewedClocks = clocks.filter(
     ({ clockOffset }) => clockOffset.least > maxClockSkewSeconds || clockOffset.most < -maxClockSkewSeconds,
   );
-  if (skewed.length > 0)
-    return skewed.map(({ name, clockOffset }) => ({
+  if (skewedClocks.length > 0)
+    return skewedClocks.map(({ name, clockOffset }) => ({
       name,
       text: `the clock of ${name} is ${describeSkew(clockOffset)} this machine's`,
     }));
-  const fastest = clocks.toSorted((a, b) => b.clockOffset.least - a.clockOffset.least)[0];
-  const slowest = clocks.toSorted((a, b) => a.clockOffset.most - b.clockOffset.most)[0];
-  if (fastest === undefined || slowest === undefined) return [];
-  const spread = {
-    least: fastest.clockOffset.least - slowest.clockOffset.most,
-    most: fastest.clockOffset.most - slowest.clockOffset.least,
+  const fastestClock = clocks.toSorted((a, b) => b.clockOffset.least - a.clockOffset.least)[0];
+  const slowestClock = clocks.toSorted((a, b) => a.clockOffset.most - b.clockOffset.most)[0];
+  if (fastestClock === undefined || slowestClock === undefined) return [];
+  const clockSpread = {
+    least: fastestClock.clockOffset.least - slowestClock.clockOffset.most,
+    most: fastestClock.clockOffset.most - slowestClock.clockOffset.least,
   };
-  return spread.least > maxClockSkewSeconds
-    ? [{ name: fastest.name, text: `the clock of ${fastest.name} is ${describeSkew(spread)} that of ${slowest.name}` }]
+  return clockSpread.least > maxClockSkewSeconds
+    ? [
+        {
+          name: fastestClock.name,
+          text: `the clock of ${fastestClock.name} is ${describeSkew(clockSpread)} that of ${slowestClock.name}`,
+        },
+      ]
     : [];
 }
 
 function describeSkew({ least, most }: ClockDifference): string {
-  const estimate = Math.round((least + most) / 2);
-  const seconds = Math.abs(estimate);
+  const skewSeconds = Math.round((least + most) / 2);
+  const seconds = Math.abs(skewSeconds);
   const duration = seconds >= 120 ? `${Math.round(seconds / 60)} minutes` : `${seconds} s`;
-  return `${duration} ${estimate < 0 ? "behind" : "ahead of"}`;
+  return `${duration} ${skewSeconds < 0 ? "behind" : "ahead of"}`;
 }

@@ -20,27 +20,28 @@ import { type HostAddresses, ifReachable, isReachable } from "../../formats/fact
 import { asMasters } from "../../formats/roles.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { findBrokenHosts, retireInsteadAdvice, skipMemberAdvice } from "../broken-hosts.ts";
+import { findBrokenHosts, retireInsteadAdvice, memberDownAdvice } from "../broken-hosts.ts";
 import { describeReadiness, refuseUnhealthyMember } from "../etcd/members.ts";
 
 export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
   refusals: Object.keys(stayingAs(change, "master", "etcd")).flatMap((name) => [
-    ...refuseStayingHost(name, world, change, before),
+    ...refuseBrokenHost(name, world, change, before),
   ]),
   transient: stayingMasters(change).flatMap((name) => {
     const facts = world.hosts[name];
     // A master with an unhealthy etcd member is already refused for that reason.
-    if (!isReachable(facts) || facts.readiness.ready || findBrokenHosts(world, change).etcd.has(name)) return [];
+    if (!isReachable(facts) || facts.readiness.ready || findBrokenHosts(world, change).withEtcdDown.has(name))
+      return [];
     const text = `the API of ${name} is not ready (${describeReadiness(facts)}): repair it first`;
     return new Refusal("api-not-ready", text, { about: name });
   }),
 });
 
-function* refuseStayingHost(name: string, world: World, change: Change, before?: HostAddresses): Generator<Refusal> {
+function* refuseBrokenHost(name: string, world: World, change: Change, before?: HostAddresses): Generator<Refusal> {
   const facts = world.hosts[name];
   const isMaster = staysAs(name, change, "master");
   if (!isReachable(facts)) {
-    const { text, risks } = isMaster ? { text: "", risks: [] } : skipMemberAdvice(name, world, change);
+    const { text, risks } = isMaster ? { text: "", risks: [] } : memberDownAdvice(name, world, change);
     yield new Refusal(
       "host-unreachable",
       `${name} cannot be reached, and every ${isMaster ? "master" : "host of etcd"} that stays must be: ${facts?.unreachable ?? "not asked"}; make it answer${retireInsteadAdvice(world, change, before)}${text}`,
@@ -63,9 +64,9 @@ function* refuseStayingHost(name: string, world: World, change: Change, before?:
 /** Refuses two hosts with the same machine id. If both remain, the pair is reported once, under the first name. */
 function refuseSharedMachine(world: World, name: string, change: Change): Refusal[] {
   const id = ifReachable(world.hosts[name])?.identity.machineId ?? "";
-  const staying = stayingAs(change, "master", "etcd");
+  const remainingHosts = stayingAs(change, "master", "etcd");
   return Object.entries(world.hosts).flatMap(([other, facts]) => {
-    const isDistinctPair = other !== name && (other > name || !(other in staying));
+    const isDistinctPair = other !== name && (other > name || !(other in remainingHosts));
     if (!isDistinctPair || id === "" || ifReachable(facts)?.identity.machineId !== id) return [];
     return new Refusal(
       "one-machine",
@@ -96,7 +97,7 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
   }
   return {
     refusals,
-    transient: leavingMasters(change).flatMap((name) => refuseStillRunning(name, world, change)),
+    transient: leavingMasters(change).flatMap((name) => refuseGoneButRunning(name, world, change)),
     notes,
   };
 };
@@ -105,10 +106,10 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
  * Refuses `host-gone` for a master that is still running. Its API would stay in the `kubernetes` service, so the
  * retirement would fail halfway. The cluster needs up to 40 seconds to notice that a machine is off.
  */
-function refuseStillRunning(name: string, world: World, change: Change): Refusal[] {
+function refuseGoneButRunning(name: string, world: World, change: Change): Refusal[] {
   if (!isAcknowledgedGone(name, world, change)) return [];
-  const { node, serves } = clusterTraceOf(name, world, change);
-  if (node?.ready !== true || !serves) return [];
+  const { node, isApiEndpoint } = clusterTraceOf(name, world, change);
+  if (node?.ready !== true || !isApiEndpoint) return [];
   const text = `${name} cannot be reached and \`host-gone:${name}\` is acknowledged, but the master is still running: its Node is Ready, and its API is in the kubernetes service. Repair SSH to it, or power the machine off${balancerWarning(name, change)}`;
   return [new Refusal("gone-host-running", text, { about: name })];
 }

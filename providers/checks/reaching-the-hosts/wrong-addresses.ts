@@ -31,17 +31,17 @@ export function refuseMixedUpAddresses({ hosts, cluster }: World, change: Change
   return Object.entries(allWithRole(change, "master", "etcd")).flatMap(([name, address]) => {
     const facts = hosts[name];
     if (!isReachable(facts)) return [];
-    const hasName = (other: string): boolean => hasHostName(facts.identity, other);
+    const hasName = (otherHost: string): boolean => hasHostName(facts.identity, otherHost);
     if ([name, nodeNameOf(name, change)].some(hasName)) return [];
     // Compare with Node names only if the host's own Node is known. Otherwise its own Node could be taken for another.
-    const other = [...hostNames, ...(nodes.has(name) ? nodes : [])].find(
+    const otherHost = [...hostNames, ...(nodes.has(name) ? nodes : [])].find(
       (candidate) => candidate !== name && hasName(candidate),
     );
-    if (other === undefined) return [];
+    if (otherHost === undefined) return [];
     const sshAddress = loginsOf(change)[name]?.sshAddress ?? address;
     return new Refusal(
       "addresses-mixed-up",
-      `the host that answers for ${name} at ${sshAddress} is ${escapeControls(other)}, by what it calls itself: the addresses of both are mixed up; correct \`address\` or \`sshAddress\``,
+      `the host that answers for ${name} at ${sshAddress} is ${escapeControls(otherHost)}, by what it calls itself: the addresses of both are mixed up; correct \`address\` or \`sshAddress\``,
       { about: name },
     );
   });
@@ -80,13 +80,13 @@ export function refuseWrongAddresses({ cluster }: World, change: Change, before:
   const addressRefusals = Object.entries(allWithRole(change, "master", "node")).flatMap(([name, declared]) => {
     const nodeAddress = nodeAddressOf(cluster, name);
     if (nodeAddress === "" || isSameAddress(nodeAddress, declared)) return [];
-    const other = cluster.nodes.find(
+    const otherHost = cluster.nodes.find(
       ({ name: nodeName, address = "" }) => nodeName !== name && isSameAddress(address, declared),
     );
-    if (other === undefined) return [];
+    if (otherHost === undefined) return [];
     return new Refusal(
       "address-of-another",
-      `the address that is declared for ${name}, ${declared}, is that of ${other.name}: the cluster has ${name} at ${nodeAddress}; correct the address`,
+      `the address that is declared for ${name}, ${declared}, is that of ${otherHost.name}: the cluster has ${name} at ${nodeAddress}; correct the address`,
       { about: name },
     );
   });

@@ -37,9 +37,9 @@ export interface CapacityNode {
   readonly labels: Labels;
   readonly taints: readonly Taint[];
   /** The Node's allocatable resources. */
-  readonly offers: ResourceAmounts & { readonly pods: number };
+  readonly allocatable: ResourceAmounts & { readonly pods: number };
   /** Whether the Node is Ready and schedulable. */
-  readonly takesPods: boolean;
+  readonly canRunPods: boolean;
 }
 
 export interface CapacityPod extends Pick<PodFacts, "namespace" | "name" | "owner" | "controller" | "mirror"> {
@@ -115,13 +115,13 @@ function parseNodeRow(row: URLSearchParams): CapacityNode {
     name: row.get("name") ?? "",
     labels: parseLabelFields(row),
     taints: fieldValues(row, "taint").map(([key = "", value = "", effect = ""]) => ({ key, value, effect })),
-    offers: { cpu: parseQuantity(cpu), memory: parseQuantity(memory), pods: parseQuantity(pods) },
-    takesPods: hasCondition(row, "Ready True ") && row.get("cordoned") !== "true",
+    allocatable: { cpu: parseQuantity(cpu), memory: parseQuantity(memory), pods: parseQuantity(pods) },
+    canRunPods: hasCondition(row, "Ready True ") && row.get("cordoned") !== "true",
   };
 }
 
 function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string, string>): CapacityPod {
-  const [identity, node] = [parsePodIdentity(row), row.get("node") ?? ""];
+  const [podIdentity, node] = [parsePodIdentity(row), row.get("node") ?? ""];
   // A pod's request is the larger of its containers' total and its largest init container (these run one at a time).
   const totalRequest = (index: number): number =>
     Math.max(
@@ -129,7 +129,7 @@ function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string,
       ...fieldValues(row, "first").map((words) => parseQuantity(words[index])),
     );
   return {
-    ...identity,
+    ...podIdentity,
     mirror: Boolean(row.get("mirror")),
     node,
     labels: parseLabelFields(row),
@@ -154,14 +154,14 @@ function parsePodRow(row: URLSearchParams, nodeByController: ReadonlyMap<string,
       matchesAnyValue: operator === "Exists",
     })),
     volumes: parsePodVolumes(row),
-    pinned: node !== "" && nodeByController.get(controllerKey(identity)) === node,
+    pinned: node !== "" && nodeByController.get(controllerKey(podIdentity)) === node,
   };
 }
 
 /** Parses a Kubernetes quantity such as `100m`, `128Mi` or `1e3`. Returns 0 for any other text. */
 export function parseQuantity(text = ""): number {
-  const [, number, unit = "", binary] =
+  const [, number, unit = "", binarySuffix] =
     /^(\d{1,20}(?:\.\d{0,9})?(?:[eE][+-]?\d{1,2})?)(?:([numkKMGTPE])(i)?)?$/.exec(text) ?? [];
-  const power = unit === "" ? 0 : "num KMGTPE".indexOf(unit === "k" ? "K" : unit) - 3;
-  return Number(number ?? 0) * (binary === undefined ? 1000 : 1024) ** power;
+  const exponent = unit === "" ? 0 : "num KMGTPE".indexOf(unit === "k" ? "K" : unit) - 3;
+  return Number(number ?? 0) * (binarySuffix === undefined ? 1000 : 1024) ** exponent;
 }

@@ -17,9 +17,9 @@ const requestsField = (name: string): string =>
 
 const hostPortFields = each(".ports", `{{if .hostPort}}${field("port", word(".hostPort"), word(".protocol"))}{{end}}`);
 
-const requiredRulesKey = ".requiredDuringSchedulingIgnoredDuringExecution";
+const requiredAffinityKey = ".requiredDuringSchedulingIgnoredDuringExecution";
 
-const nodeAffinityFields = within(`.affinity .nodeAffinity ${requiredRulesKey}`, nodeAffinityTemplate);
+const nodeAffinityFields = within(`.affinity .nodeAffinity ${requiredAffinityKey}`, nodeAffinityTemplate);
 
 const antiAffinityField = (...words: readonly string[]): string =>
   field("apart", "{{$n}}", word("$term.topologyKey"), ...words);
@@ -27,7 +27,7 @@ const antiAffinityField = (...words: readonly string[]): string =>
 const antiAffinityFields = within(
   ".affinity .podAntiAffinity",
   each(
-    `$n, $term := ${requiredRulesKey}`,
+    `$n, $term := ${requiredAffinityKey}`,
     within(
       "$term.labelSelector",
       pairs(".matchLabels", (key, value) => antiAffinityField(key, "In", value)) +
@@ -36,7 +36,7 @@ const antiAffinityFields = within(
   ),
 );
 
-const podRow = [
+const podTemplate = [
   within(
     ".metadata",
     [
@@ -65,20 +65,20 @@ const podRow = [
   conditions,
 ].join("");
 
-const nodeRow =
+const nodeTemplate =
   nodeBaseRow + within(".status .allocatable", field("offer", word(".cpu"), word(".memory"), word(".pods")));
 
-const serviceRow = within(".metadata", objectName) + within(".spec", labels("select", ".selector"));
+const serviceTemplate = within(".metadata", objectName) + within(".spec", labels("select", ".selector"));
 
 const controllerRow =
   within(".metadata", objectName) + within(".spec .template .spec", field("node", word(".nodeName")));
 
-const listPodsShell = `pods() { timeout ${podListTimeout} oc get pods "$@" --field-selector 'status.phase!=Succeeded,status.phase!=Failed' -o ${rowsFormat(podRow)}; }`;
+const listPodsShell = `pods() { timeout ${podListTimeout} oc get pods "$@" --field-selector 'status.phase!=Succeeded,status.phase!=Failed' -o ${rowsFormat(podTemplate)}; }`;
 
 const objectKinds = [
-  { kind: "Node", resource: "nodes", row: nodeRow },
+  { kind: "Node", resource: "nodes", row: nodeTemplate },
   { kind: "PersistentVolume", resource: "persistentvolumes", row: volumeRow },
-  { kind: "Service", resource: "services", row: serviceRow },
+  { kind: "Service", resource: "services", row: serviceTemplate },
   { kind: "ReplicationController", resource: "replicationcontrollers", row: controllerRow },
   { kind: "ReplicaSet", resource: "replicasets.apps", row: controllerRow },
   { kind: "StatefulSet", resource: "statefulsets.apps", row: controllerRow },
@@ -102,10 +102,10 @@ checked objects timeout ${objectListTimeout} oc get ${resourceList} --all-namesp
 checked pods pods --all-namespaces`);
 
 /** The most namespaces to query one by one. Above this number, one query lists the pods of all namespaces. */
-const maxSeparateNamespaces = 4;
+const maxNamespaceQueries = 4;
 
 /** Lists the unfinished pods of these namespaces. The output may include pods of other namespaces. */
 export const workloadProbe = (namespaces: readonly string[]): string =>
   withFramedOutput(`${ocSetupShell}
 ${listPodsShell}
-${namespaces.length > maxSeparateNamespaces ? "checked pods pods --all-namespaces" : namespaces.map((name) => `checked pods pods -n ${quote(name)}`).join("\n")}`);
+${namespaces.length > maxNamespaceQueries ? "checked pods pods --all-namespaces" : namespaces.map((name) => `checked pods pods -n ${quote(name)}`).join("\n")}`);

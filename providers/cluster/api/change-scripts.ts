@@ -4,18 +4,18 @@ import { etcdShell } from "../etcd/shell.ts";
 import { ocExports } from "./oc-environment.ts";
 
 /** Deletes an API server's lease in etcd. Success is read from the output, as `master-exec` may lose the exit code. */
-export const deleteLeaseScript = (etcdAddress: string, address: string): string =>
+export const deleteLeaseScript = (etcdAddress: string, apiAddress: string): string =>
   `${etcdShell(etcdAddress)}
-said=$(e3 del ${quote(`/kubernetes.io/masterleases/${address}`)} 2>&1)
+said=$(e3 del ${quote(`/kubernetes.io/masterleases/${apiAddress}`)} 2>&1)
 printf '%s\\n' "$said" | tr -d '\\r' | grep -qx '[0-9][0-9]*' || { printf '%s\\n' "$said" | tail -n 3 >&2; exit 1; }`;
 
 /**
  * Removes an API server's address from the `kubernetes` Endpoints, unless it is the only address. Runs on another
  * master. The other API servers may remove the address first, so the script checks again if its patch fails.
  */
-export const removeEndpointScript = (address: string): string =>
+export const removeEndpointScript = (apiAddress: string): string =>
   `${ocExports}
-${sh`ip=${address}`}
+${sh`ip=${apiAddress}`}
 o() { timeout 10 oc --request-timeout=8s -n default "$@"; }
 for attempt in 1 2; do
   all=$(o get endpoints kubernetes -o 'jsonpath={range .subsets[0].addresses[*]}{.ip}{"\\n"}{end}') || exit 1
@@ -28,14 +28,14 @@ done
 exit 1`;
 
 /** Returns the commands, as shown in the plan, that remove an API server from the `kubernetes` Endpoints. */
-export const endpointRemovalCommands = (address: string): string =>
-  sh`etcdctl del ${`/kubernetes.io/masterleases/${address}`}; oc patch endpoints kubernetes -n default … # without ${address}: no pod is sent there any more`;
+export const endpointRemovalCommands = (apiAddress: string): string =>
+  sh`etcdctl del ${`/kubernetes.io/masterleases/${apiAddress}`}; oc patch endpoints kubernetes -n default … # without ${apiAddress}: no pod is sent there any more`;
 
 /** Runs `oc adm drain`. It is killed if stdin closes, so that evictions stop when the SSH connection is lost. */
-export const evictScript = (node: string, flags: readonly string[], seconds: number): string =>
+export const evictScript = (node: string, flags: readonly string[], timeoutSeconds: number): string =>
   `${ocExports}\n` +
   sh`exec 3<&0
-oc adm drain ${node} ${flags} ${`--timeout=${seconds}s`} </dev/null 2>&1 3<&- & drain=$!
+oc adm drain ${node} ${flags} ${`--timeout=${timeoutSeconds}s`} </dev/null 2>&1 3<&- & drain=$!
 ( while read -r line; do :; done; kill "$drain" ) <&3 >/dev/null 2>&1 3<&- & watch=$!
 exec 3<&-
 wait "$drain"; code=$?

@@ -52,22 +52,22 @@ export const maxPdbOutputBytes = 32 * 1024 * 1024;
 
 const { word, field, within, objectName, conditions } = rowTemplate;
 
-const podRow = within(
+const podTemplate = within(
   ".metadata",
   objectName + field("ending", word(".deletionTimestamp")) + rowTemplate.labels("label", ".labels"),
 );
-const jobRow = within(".metadata", objectName) + conditions;
+const jobTemplate = within(".metadata", objectName) + conditions;
 
 /** Lists all PDBs, and the labels of the pods on these nodes. If `jobs` is true, it also lists all Jobs. */
 export const pdbProbe = (
   nodes: readonly string[],
   jobs = false,
-  nodeNames: Readonly<Record<string, string>> = {},
+  nodeNameByHost: Readonly<Record<string, string>> = {},
 ): string =>
   withFramedOutput(`${ocSetupShell}
 checked budgets o get poddisruptionbudget --all-namespaces -o json
-${podsOfNodesShell(nodes, nodeNames, podRow)}
-${jobs ? `checked jobs o get jobs --all-namespaces -o ${rowsFormat(jobRow)}` : ""}`);
+${podsOfNodesShell(nodes, nodeNameByHost, podTemplate)}
+${jobs ? `checked jobs o get jobs --all-namespaces -o ${rowsFormat(jobTemplate)}` : ""}`);
 
 export const requirementSchema = z.object({ key: z.string(), operator: z.string(), values: listOrEmpty(z.string()) });
 
@@ -77,7 +77,7 @@ const selectorSchema = z.object({
 });
 const countOrPercentSchema = z.union([z.number(), z.string()]).nullish();
 /** A pod count in a PDB's status. It defaults to 0, since no pod may be evicted until the status is written. */
-const countSchema = z.int().nonnegative().default(0);
+const podCountSchema = z.int().nonnegative().default(0);
 
 const pdbSchema = z.object({
   apiVersion: z.string().optional(),
@@ -89,28 +89,28 @@ const pdbSchema = z.object({
   }),
   status: z
     .object({
-      disruptionsAllowed: countSchema,
-      currentHealthy: countSchema,
-      desiredHealthy: countSchema,
-      expectedPods: countSchema,
+      disruptionsAllowed: podCountSchema,
+      currentHealthy: podCountSchema,
+      desiredHealthy: podCountSchema,
+      expectedPods: podCountSchema,
     })
     .prefault({}),
 });
 
 /** Parses the output of `pdbProbe`. Partial results are never returned, since a missed PDB could block the drain. */
 export function parsePdbFacts(stdout: string, nodes: readonly string[]): PdbFacts | Unknown {
-  const parts = parseFramedOutput(stdout);
-  const list = parseJsonPart(parts.get("budgets"), z.object({ items: z.array(pdbSchema) }));
-  if ("unknown" in list) return { unknown: `budgets: ${list.unknown}` };
+  const sections = parseFramedOutput(stdout);
+  const pdbList = parseJsonPart(sections.get("budgets"), z.object({ items: z.array(pdbSchema) }));
+  if ("unknown" in pdbList) return { unknown: `budgets: ${pdbList.unknown}` };
   const pods = new Map<string, ReadonlyMap<string, PodLabels>>();
   for (const node of nodes) {
-    const rows = parseRowsPart(parts.get(`pods:${node}`), parsePodLabels);
+    const rows = parseRowsPart(sections.get(`pods:${node}`), parsePodLabels);
     if ("unknown" in rows) return { unknown: `pods of ${node}: ${rows.unknown}` };
     pods.set(node, new Map(rows));
   }
-  const facts = { budgets: list.items.map(toPdb), pods };
-  if (!parts.has("jobs")) return facts;
-  const jobs = parseRowsPart(parts.get("jobs"), (row) => (isFinishedJob(row) ? [] : [rowKey(row)]));
+  const facts = { budgets: pdbList.items.map(toPdb), pods };
+  if (!sections.has("jobs")) return facts;
+  const jobs = parseRowsPart(sections.get("jobs"), (row) => (isFinishedJob(row) ? [] : [objectKey(row)]));
   return "unknown" in jobs ? { unknown: `jobs: ${jobs.unknown}` } : { ...facts, jobs: new Set(jobs.flat()) };
 }
 
@@ -119,7 +119,7 @@ function toPdb({ apiVersion, metadata, spec, status }: z.infer<typeof pdbSchema>
     labels: new Map(Object.entries(spec.selector.matchLabels ?? {})),
     requirements: spec.selector.matchExpressions,
   };
-  const empty = selector?.labels.size === 0 && selector.requirements.length === 0;
+  const isEmptySelector = selector?.labels.size === 0 && selector.requirements.length === 0;
   const ruleKey = (["minAvailable", "maxUnavailable"] as const).find((key) => /^\d{1,9}%?$/.test(String(spec[key])));
   return {
     ...metadata,
@@ -128,15 +128,15 @@ function toPdb({ apiVersion, metadata, spec, status }: z.infer<typeof pdbSchema>
     desired: status.desiredHealthy,
     expected: status.expectedPods,
     rule: ruleKey === undefined ? "" : `${ruleKey} ${String(spec[ruleKey])}`,
-    empty,
-    selector: empty && apiVersion === "policy/v1beta1" ? undefined : (selector ?? undefined),
+    empty: isEmptySelector,
+    selector: isEmptySelector && apiVersion === "policy/v1beta1" ? undefined : (selector ?? undefined),
   };
 }
 
-const rowKey = (row: URLSearchParams): string => `${row.get("namespace") ?? ""}/${row.get("name") ?? ""}`;
+const objectKey = (row: URLSearchParams): string => `${row.get("namespace") ?? ""}/${row.get("name") ?? ""}`;
 
 const parsePodLabels = (row: URLSearchParams): [string, PodLabels] => [
-  rowKey(row),
+  objectKey(row),
   { labels: parseLabelFields(row), ending: Boolean(row.get("ending")) },
 ];
 

@@ -34,22 +34,22 @@ sdn() { answer=$(o get "$@" 2>&1); code=$?
   printf '%s\\n' "$answer"; return $code; }
 checked egress sdn hostsubnets,netnamespaces -o json`);
 
-const addressListSchema = listOrEmpty(z.string()).transform((addresses) =>
+const lenientAddressesSchema = listOrEmpty(z.string()).transform((addresses) =>
   addresses.filter((address) => egressAddressPattern.test(address)),
 );
 
-const itemSchema = z.object({
+const egressObjectSchema = z.object({
   kind: z.enum(["HostSubnet", "NetNamespace"]),
   metadata: z.object({ name: z.string() }),
   hostIP: stringOrEmpty,
-  egressIPs: addressListSchema,
-  egressCIDRs: addressListSchema,
+  egressIPs: lenientAddressesSchema,
+  egressCIDRs: lenientAddressesSchema,
 });
 
 export function parseEgress(stdout: string): EgressFacts | Unknown {
-  const part = parseFramedOutput(stdout).get("egress");
-  if (part === undefined) return { unknown: "no answer" };
-  const list = parseJsonPart(part, z.object({ items: z.array(itemSchema) }));
+  const section = parseFramedOutput(stdout).get("egress");
+  if (section === undefined) return { unknown: "no answer" };
+  const list = parseJsonPart(section, z.object({ items: z.array(egressObjectSchema) }));
   if ("unknown" in list) return { unknown: `egress: ${list.unknown}` };
   return {
     subnets: list.items.flatMap(({ kind, metadata, ...rest }) =>
@@ -63,9 +63,9 @@ export function parseEgress(stdout: string): EgressFacts | Unknown {
 
 const egressAddressPattern = /^[\da-fA-F.:]{2,45}(?:\/\d{1,3})?$/;
 
-const addressesSchema = z.array(z.string().regex(egressAddressPattern)).readonly();
+const strictAddressesSchema = z.array(z.string().regex(egressAddressPattern)).readonly();
 
-export const hostEgressSchema = z.object({ egressIPs: addressesSchema, egressCIDRs: addressesSchema });
+export const hostEgressSchema = z.object({ egressIPs: strictAddressesSchema, egressCIDRs: strictAddressesSchema });
 
 export type HostEgress = z.infer<typeof hostEgressSchema>;
 

@@ -57,27 +57,30 @@ export interface ClusterFacts {
 /** Matches a master's role label. Nodes that set their own labels use `openshift.io/role` instead of `node-role`. */
 const masterLabelPattern = /^(?:node-role\.kubernetes\.io\/(?:master|control-plane) |openshift\.io\/role master\b)/;
 
-const subsetSchema = z.object({
+const endpointSubsetSchema = z.object({
   addresses: listOrEmpty(z.object({ ip: z.string() })),
   ports: listOrEmpty(z.object({ name: stringOrEmpty, port: z.number() })),
 });
-const endpointsSchema = z.object({ kind: z.literal("Endpoints"), subsets: listOrEmpty(subsetSchema) });
+const endpointsSchema = z.object({ kind: z.literal("Endpoints"), subsets: listOrEmpty(endpointSubsetSchema) });
 
 /** Parses `clusterProbe`'s output. Each query in `requiredQueries` that has no result is reported as an error. */
-export function parseClusterFacts(stdout: string, required: readonly string[] = ["nodes", "endpoints"]): ClusterFacts {
-  const parts = parseFramedOutput(stdout);
-  const unknown: string[] = [];
+export function parseClusterFacts(
+  stdout: string,
+  requiredQueries: readonly string[] = ["nodes", "endpoints"],
+): ClusterFacts {
+  const sections = parseFramedOutput(stdout);
+  const errors: string[] = [];
   const valueOrRecordError = <T extends object>(name: string, result: T | Unknown): T | undefined => {
     if (!("unknown" in result)) return result;
-    if (parts.has(name)) unknown.push(`${name}: ${result.unknown}`);
+    if (sections.has(name)) errors.push(`${name}: ${result.unknown}`);
     return undefined;
   };
-  const nodes = valueOrRecordError("nodes", parseRowsPart(parts.get("nodes"), parseClusterNode)) ?? [];
+  const nodes = valueOrRecordError("nodes", parseRowsPart(sections.get("nodes"), parseClusterNode)) ?? [];
   const subsets =
-    valueOrRecordError("endpoints", parseJsonPart(parts.get("endpoints"), endpointsSchema))?.subsets ?? [];
-  const pods = [...parts].flatMap(([name, part]) => {
-    const list = name.startsWith("pods:") ? valueOrRecordError(name, parseRowsPart(part, parsePodFacts)) : undefined;
-    return list === undefined ? [] : [[name.slice("pods:".length), list] as const];
+    valueOrRecordError("endpoints", parseJsonPart(sections.get("endpoints"), endpointsSchema))?.subsets ?? [];
+  const pods = [...sections].flatMap(([name, part]) => {
+    const podList = name.startsWith("pods:") ? valueOrRecordError(name, parseRowsPart(part, parsePodFacts)) : undefined;
+    return podList === undefined ? [] : [[name.slice("pods:".length), podList] as const];
   });
   return {
     nodes,
@@ -85,14 +88,14 @@ export function parseClusterFacts(stdout: string, required: readonly string[] = 
       addresses: subsets.flatMap(({ addresses }) => addresses.map(({ ip }) => ip)),
       ports: Object.fromEntries(subsets.flatMap(({ ports }) => ports.map(({ name, port }) => [name, port]))),
     },
-    controllers: parseLeases(parts),
+    controllers: parseLeases(sections),
     pods: Object.fromEntries(pods),
-    unknown: [...unknown, ...required.filter((name) => !parts.has(name)).map((name) => `${name}: no answer`)],
+    unknown: [...errors, ...requiredQueries.filter((name) => !sections.has(name)).map((name) => `${name}: no answer`)],
   };
 }
 
 function parseClusterNode(row: URLSearchParams): ClusterNode {
-  const [addresses, machine, returned] = [fieldValues(row, "address"), row.get("machine"), row.get("returned")];
+  const [addresses, machineId, returnedValue] = [fieldValues(row, "address"), row.get("machine"), row.get("returned")];
   return {
     name: row.get("name") ?? "",
     unschedulable: row.get("cordoned") === "true",
@@ -101,9 +104,9 @@ function parseClusterNode(row: URLSearchParams): ClusterNode {
     master: row.getAll("label").some((label) => masterLabelPattern.test(label)),
     created: Math.floor(Date.parse(row.get("created") ?? "") / 1000) || 0,
     addresses: addresses.flatMap((words) => words.slice(1)).filter(Boolean),
-    ...(machine ? { machine } : {}),
+    ...(machineId ? { machine: machineId } : {}),
     marks: parseLabelsAndTaints(row),
-    ...(returned ? { returned } : {}),
+    ...(returnedValue ? { returned: returnedValue } : {}),
   };
 }
 
@@ -127,11 +130,11 @@ export interface InitialClusterState {
 
 /** Records the first observed state of Nodes and pods. Later observations do not overwrite it. */
 export function withInitialState(
-  before: InitialClusterState,
+  initialState: InitialClusterState,
   cluster: ClusterFacts | Unreachable,
 ): InitialClusterState {
-  if ("unreachable" in cluster) return before;
+  if ("unreachable" in cluster) return initialState;
   const readiness = Object.fromEntries(cluster.nodes.map(({ name, ready }) => [name, ready]));
-  const nodes = before.nodes ?? (cluster.nodes.length === 0 ? undefined : readiness);
-  return { ...(nodes && { nodes }), pods: { ...cluster.pods, ...before.pods } };
+  const nodes = initialState.nodes ?? (cluster.nodes.length === 0 ? undefined : readiness);
+  return { ...(nodes && { nodes }), pods: { ...cluster.pods, ...initialState.pods } };
 }

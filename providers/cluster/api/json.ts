@@ -21,15 +21,15 @@ export function parseJsonAs<T>(text: string, schema: z.ZodType<T>): T | undefine
 }
 
 /** Returns the error of a failed `oc get`, without the rows or JSON that it printed before it failed. */
-export function ocFailure(part: OutputPart | undefined): Unknown {
-  const messages = partUtf8(part).replace(/^(?:row&.*|end|[{}]|[ \t].*)$\n?/gm, "");
+export function ocFailure(section: OutputPart | undefined): Unknown {
+  const messages = partUtf8(section).replace(/^(?:row&.*|end|[{}]|[ \t].*)$\n?/gm, "");
   return { unknown: escapeControls(lastLines(messages, 2).join(" / ")) || "no answer" };
 }
 
-export function parseJsonPart<T>(part: OutputPart | undefined, schema: z.ZodType<T>): T | Unknown {
-  if (part?.state !== 0) return ocFailure(part);
+export function parseJsonPart<T>(section: OutputPart | undefined, schema: z.ZodType<T>): T | Unknown {
+  if (section?.state !== 0) return ocFailure(section);
   // Warnings may come before or after the JSON. `oc` indents everything but the outermost braces.
-  const lines = partUtf8(part).split("\n");
+  const lines = partUtf8(section).split("\n");
   const [first, last] = [lines.indexOf("{"), lines.lastIndexOf("}")];
   if (last < 0) return { unknown: "the answer was cut off" };
   return parseJsonAs(lines.slice(first, last + 1).join("\n"), schema) ?? { unknown: "the answer is not understood" };

@@ -1,6 +1,6 @@
 /** The environment for `oc` on a master. API discovery is slower than a query, so `oc` needs its cache under HOME. */
-import { cleanupOnExit } from "../../formats/text/shell-cleanup.ts";
 import { runCacheCheck, runCachePath } from "../../formats/text/run-cache.ts";
+import { cleanupOnExit } from "../../formats/text/shell-cleanup.ts";
 import { masterPaths } from "../paths.ts";
 
 /** Makes `oc` run as system:admin. It caches in HOME only while this run holds the lock; otherwise HOME is /proc. */

@@ -28,24 +28,24 @@ checked leases get_leases -n kube-system -o json`;
 export const leasesProbe = (): string => withFramedOutput(`${ocSetupShell}\n${leaseQueriesShell}`);
 
 /** The most Nodes whose pods are queried separately. Above this number, one query lists the pods of all Nodes. */
-const maxSeparateNodes = 4;
+const maxPerNodeQueries = 4;
 
 /** Lists the pods on each host, in the output section `pods:<host>`. A Node's name defaults to its host's name. */
 export function podsOfNodesShell(
   hosts: readonly string[],
-  names: Readonly<Record<string, string>>,
+  nodeNameByHost: Readonly<Record<string, string>>,
   row: string,
 ): string {
-  const queryEach = (command: (node: string) => string): string =>
-    hosts.map((host) => `checked ${quote(`pods:${host}`)} ${command(names[host] ?? host)}`).join("\n");
-  if (hosts.length <= maxSeparateNodes)
-    return queryEach(
+  const queryEachHost = (command: (node: string) => string): string =>
+    hosts.map((host) => `checked ${quote(`pods:${host}`)} ${command(nodeNameByHost[host] ?? host)}`).join("\n");
+  if (hosts.length <= maxPerNodeQueries)
+    return queryEachHost(
       (node) => `o get pods --all-namespaces --field-selector ${quote(`spec.nodeName=${node}`)} -o ${rowsFormat(row)}`,
     );
   return `all=$(timeout 45 oc get pods --all-namespaces -o ${rowsFormat(within(".spec", field("node", word(".nodeName"))) + row)} 2>&1); code=$?
 pods_of() { [ $code = 0 ] || { printf '%s\\n' "$all" | tail -n 2; return $code; }
   printf '%s\\n' "$all" | START="row&node=$1&" awk 'index($0, ENVIRON["START"]) == 1 || $0 == "end"'; }
-${queryEach((node) => `pods_of ${quote(node)}`)}`;
+${queryEachHost((node) => `pods_of ${quote(node)}`)}`;
 }
 
 // An emptyDir's value is usually `{}`, which go-template's `with` treats as absent, so this tests for the key.
@@ -54,7 +54,7 @@ const emptyDirFields = each(
   each("$key, $value := .", `{{if eq $key "emptyDir"}}${field("emptyDir")}{{end}}`),
 );
 
-const podRow =
+const podTemplate =
   within(".metadata", objectName + owner + field("uid", word(".uid"))) +
   within(".metadata", annotation("mirror", "kubernetes.io/config.mirror")) +
   within(".spec", emptyDirFields) +
@@ -67,23 +67,23 @@ export const nodeBaseRow =
   within(".spec", each(".taints", field("taint", word(".key"), word(".value"), word(".effect")))) +
   conditions;
 
-const nodeRow =
+const nodeTemplate =
   nodeBaseRow +
   within(".metadata", field("created", word(".creationTimestamp")) + annotation("returned", returnedAnnotation)) +
   within(".status", each(".addresses", field("address", word(".type"), word(".address")))) +
   within(".status .nodeInfo", field("machine", word(".machineID")));
 
-const nodesQuery = `checked nodes o get nodes -o ${rowsFormat(nodeRow)}`;
+const nodesQuery = `checked nodes o get nodes -o ${rowsFormat(nodeTemplate)}`;
 const endpointsQuery = "checked endpoints o get endpoints kubernetes -n default -o json";
 
 /** Queries the Nodes, the API's Endpoints, the controller leases, and the pods on the `leaving` hosts. */
-export const clusterProbe = (leaving: readonly string[], nodes: Readonly<Record<string, string>> = {}): string =>
+export const clusterProbe = (leaving: readonly string[], nodeNames: Readonly<Record<string, string>> = {}): string =>
   withFramedOutput(
-    `${ocSetupShell}\n${inParallelShell(`${nodesQuery}\n${endpointsQuery}`, `${leaseQueriesShell}\n${podsOfNodesShell(leaving, nodes, podRow)}`)}`,
+    `${ocSetupShell}\n${inParallelShell(`${nodesQuery}\n${endpointsQuery}`, `${leaseQueriesShell}\n${podsOfNodesShell(leaving, nodeNames, podTemplate)}`)}`,
   );
 
 /** Queries only the Nodes, to verify a step quickly. `endpointsProbe` and `podsProbe` are similar. */
 export const nodeListProbe = (): string => withFramedOutput(`${ocSetupShell}\n${nodesQuery}`);
 export const endpointsProbe = (): string => withFramedOutput(`${ocSetupShell}\n${endpointsQuery}`);
 export const podsProbe = (host: string, nodeName: string): string =>
-  withFramedOutput(`${ocSetupShell}\n${podsOfNodesShell([host], { [host]: nodeName }, podRow)}`);
+  withFramedOutput(`${ocSetupShell}\n${podsOfNodesShell([host], { [host]: nodeName }, podTemplate)}`);

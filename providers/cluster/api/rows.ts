@@ -15,11 +15,11 @@ const word = (path: string): string => `{{with ${path}}}{{urlquery .}}{{end}}`;
 const field = (name: string, ...words: readonly string[]): string => `&${name}=${words.join("+")}`;
 
 const within = (path: string, body: string): string =>
-  path.split(" ").reduceRight((inner, key) => `{{with ${key}}}${inner}{{end}}`, body);
+  path.split(" ").reduceRight((innerTemplate, key) => `{{with ${key}}}${innerTemplate}{{end}}`, body);
 
 const each = (path: string, body: string): string => `{{range ${path}}}${body}{{end}}`;
 
-const eachPair = (path: string, text: (key: string, value: string) => string): string =>
+const forEachMapEntry = (path: string, text: (key: string, value: string) => string): string =>
   each(`$key, $value := ${path}`, text("{{urlquery $key}}", "{{urlquery $value}}"));
 
 /** Helpers that build a go-template for `oc get`. The template prints one line (a "row") for each API object. */
@@ -28,8 +28,8 @@ export const rowTemplate = {
   field,
   within,
   each,
-  pairs: eachPair,
-  labels: (name: string, path: string): string => eachPair(path, (key, value) => field(name, key, value)),
+  pairs: forEachMapEntry,
+  labels: (name: string, path: string): string => forEachMapEntry(path, (key, value) => field(name, key, value)),
   annotation: (name: string, key: string): string => within(".annotations", field(name, word(`index . "${key}"`))),
   requirement: `${word(".key")}+${word(".operator")}${each(".values", "+{{urlquery .}}")}`,
   /** `objectName` and `owner` must be used inside `within(".metadata", …)`. */
@@ -67,16 +67,16 @@ export function parseRowsPart<T>(part: OutputPart | undefined, parse: (row: URLS
 export type RowReader = <T>(part: string, parse: (row: URLSearchParams) => T, kinds?: readonly string[]) => T[];
 
 /** Reads a probe's output. Returns `unknown` if any section is incomplete, or if `requiredSection` is missing. */
-export function readRows(stdout: string, required: string): RowReader | Unknown {
-  const linesByPart = new Map<string, string[]>();
+export function readRows(stdout: string, requiredSection: string): RowReader | Unknown {
+  const linesBySection = new Map<string, string[]>();
   for (const [name, part] of parseFramesInOrder(stdout)) {
     const lines = rowLines(part);
     if ("unknown" in lines) return { unknown: `${name}: ${lines.unknown}` };
-    linesByPart.set(name, (linesByPart.get(name) ?? []).concat(lines));
+    linesBySection.set(name, (linesBySection.get(name) ?? []).concat(lines));
   }
-  if (!linesByPart.has(required)) return { unknown: "no answer" };
+  if (!linesBySection.has(requiredSection)) return { unknown: "no answer" };
   return (name, parse, kinds) =>
-    (linesByPart.get(name) ?? [])
+    (linesBySection.get(name) ?? [])
       .filter((line) => kinds?.some((kind) => line.startsWith(`row&kind=${kind}&`)) ?? true)
       .map((line) => parse(new URLSearchParams(line)));
 }

@@ -18,19 +18,19 @@ export interface SdnFacts {
   readonly pods: readonly SdnPod[];
 }
 
-export const usesOpenShiftSdn = (masterConfig: string): boolean =>
-  /^[^#\n]*\bnetworkPluginName["']?:[ \t]*["']?redhat\/openshift-ovs-/im.test(masterConfig);
+export const usesOpenShiftSdn = (masterConfigText: string): boolean =>
+  /^[^#\n]*\bnetworkPluginName["']?:[ \t]*["']?redhat\/openshift-ovs-/im.test(masterConfigText);
 
 const { word, field, within, each } = rowTemplate;
 
-const podRow =
+const podTemplate =
   within(".metadata", field("name", word(".name")) + field("deleted", word(".deletionTimestamp"))) +
   within(".spec", field("node", word(".nodeName"))) +
   within(".status", each(".conditions", field("condition", word(".type"), word(".status"))));
 
 export const sdnProbe = (): string =>
   withFramedOutput(`${ocSetupShell}
-checked sdn o get pods -n ${sdnNamespace} -l app=sdn -o ${rowsFormat(podRow)}`);
+checked sdn o get pods -n ${sdnNamespace} -l app=sdn -o ${rowsFormat(podTemplate)}`);
 
 export function parseSdnPods(stdout: string): SdnFacts | Unknown {
   const rows = readRows(stdout, "sdn");

@@ -37,10 +37,10 @@ const endpointsRow =
 const maxLookups = 25;
 
 /** Builds the script that finds the storage servers' IP addresses. Returns undefined if there is nothing to look up. */
-export function storageServersProbe(sources: readonly StorageServers[]): string | undefined {
-  const hosts = new Set(sources.flatMap(({ servers }) => servers.map(({ host }) => host)));
+export function storageServersProbe(volumes: readonly StorageServers[]): string | undefined {
+  const hosts = new Set(volumes.flatMap(({ servers }) => servers.map(({ host }) => host)));
   const names = [...hosts].filter((host) => /^\w[\w.-]{0,253}$/.test(host) && !isIpLiteral(host)).slice(0, maxLookups);
-  const hasGluster = sources.some(({ glusterEndpoints }) => glusterEndpoints.length > 0);
+  const hasGluster = volumes.some(({ glusterEndpoints }) => glusterEndpoints.length > 0);
   if (names.length === 0 && !hasGluster) return undefined;
   return withFramedOutput(`${ocSetupShell}
 resolve() { for name; do

@@ -37,11 +37,11 @@ const { word, field, within, each, objectName, owner } = rowTemplate;
 const conditionFields = (type: string, ...names: readonly string[]): string =>
   each(".conditions", `{{if eq .type "${type}"}}${names.map((name) => field(name, word(`.${name}`))).join("")}{{end}}`);
 
-const nodeRow =
+const nodeTemplate =
   within(".metadata", objectName) +
   within(".status", conditionFields("Ready", "status", "lastHeartbeatTime", "message"));
 
-const pendingRow =
+const pendingPodTemplate =
   within(".metadata", objectName + owner) +
   within(".status", conditionFields("PodScheduled", "status", "message")) +
   within(".status", each(".containerStatuses", within(".state .waiting .reason", field("waiting", word(".")))));
@@ -49,43 +49,43 @@ const pendingRow =
 /** Lists Nodes, Pending pods and leases. Releases after 3.11 store Node heartbeats in Leases, so these are read too. */
 export const verificationProbe = (): string =>
   withFramedOutput(`${ocSetupShell}
-checked nodes o get nodes -o ${rowsFormat(nodeRow)}
+checked nodes o get nodes -o ${rowsFormat(nodeTemplate)}
 ${getLeasesShell}
 checked beats get_leases -n kube-node-lease -o json
-checked pending o get pods --all-namespaces --field-selector status.phase=Pending -o ${rowsFormat(pendingRow)}
+checked pending o get pods --all-namespaces --field-selector status.phase=Pending -o ${rowsFormat(pendingPodTemplate)}
 ${leaseQueriesShell}`);
 
 export function parseVerificationFacts(stdout: string): VerificationFacts {
-  const parts = parseFramedOutput(stdout);
-  const nodeLeases = parseJsonPart(parts.get("beats"), leaseListSchema);
+  const sections = parseFramedOutput(stdout);
+  const nodeLeases = parseJsonPart(sections.get("beats"), leaseListSchema);
   const renewTimes = new Map(
     "unknown" in nodeLeases ? [] : nodeLeases.items.map(({ metadata, spec }) => [metadata.name, spec.renewTime]),
   );
-  const nodes = parseRowsPart(parts.get("nodes"), (row): NodeHeartbeat => {
+  const nodes = parseRowsPart(sections.get("nodes"), (row): NodeHeartbeat => {
     const name = row.get("name") ?? "";
     const times = [row.get("lastHeartbeatTime"), renewTimes.get(name)].map((time) => Date.parse(time ?? "") || 0);
     return {
       name,
       ready: row.get("status") === "True",
       lastHeard: Math.max(...times),
-      message: asPhrase(row.get("message")),
+      message: trimMessage(row.get("message")),
     };
   });
-  const pending = parseRowsPart(parts.get("pending"), (row): PendingPod => {
+  const pendingPods = parseRowsPart(sections.get("pending"), (row): PendingPod => {
     const isScheduled = row.get("status") === "True";
     const reason = isScheduled ? [...new Set(row.getAll("waiting"))].join(", ") : row.get("message");
-    return { ...parsePodIdentity(row), isScheduled, reason: asPhrase(reason) };
+    return { ...parsePodIdentity(row), isScheduled, reason: trimMessage(reason) };
   });
   return {
     nodes: "unknown" in nodes ? [] : nodes,
-    leases: parseRenewals(parts),
-    pending: "unknown" in pending ? [] : pending,
-    unknown: Object.entries({ nodes, pending }).flatMap(([name, list]) =>
+    leases: parseRenewals(sections),
+    pending: "unknown" in pendingPods ? [] : pendingPods,
+    unknown: Object.entries({ nodes, pending: pendingPods }).flatMap(([name, list]) =>
       "unknown" in list ? [`${name}: ${list.unknown}`] : [],
     ),
   };
 }
 
 /** Removes the final full stop, so that the message can be part of a sentence. */
-const asPhrase = (message: string | null): string =>
+const trimMessage = (message: string | null): string =>
   escapeControls((message ?? "").replace(/[\s.]+$/, "").slice(0, 300));

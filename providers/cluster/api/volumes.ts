@@ -45,7 +45,7 @@ const { word, field, within, each, annotation, requirement } = rowTemplate;
 
 const serverField = (protocol: string, path: string): string => field("server", protocol, word(path));
 
-const remoteSourceFields = [
+const storageServerFields = [
   within(".nfs", serverField("NFS", ".server")),
   within(".iscsi", serverField("iSCSI", ".targetPortal") + each(".portals", serverField("iSCSI", "."))),
   within(".cephfs", each(".monitors", serverField("Ceph", "."))),
@@ -74,7 +74,7 @@ export const podVolumesTemplate = [
     "$volume := .volumes",
     within(".hostPath", field("path", word("$volume.name"), word(".type"), word(".path"))) +
       within(".persistentVolumeClaim", field("claim", word("$volume.name"), word(".readOnly"), word(".claimName"))) +
-      remoteSourceFields,
+      storageServerFields,
   ),
 ].join("");
 
@@ -96,7 +96,7 @@ export const volumeRow = [
       within(".local", field("path", "local", "", word(".path"))),
       within(".hostPath", field("path", "hostPath", word(".type"), word(".path"))),
       within(".nodeAffinity .required", nodeAffinityTemplate),
-      remoteSourceFields,
+      storageServerFields,
     ].join(""),
   ),
 ].join("");
@@ -168,21 +168,21 @@ export function parseVolumeRow(row: URLSearchParams): PersistentVolume {
     name: row.get("name") ?? "",
     claim: claim.join("/"),
     hostVolume: kind === "local" || kind === "hostPath" ? { kind, type, path: cleanPath(path.join(" ")) } : undefined,
-    affinity: affinity.length > 0 ? affinity : parseAlphaAffinity(row.get("alpha") ?? ""),
+    affinity: affinity.length > 0 ? affinity : parseAffinityAnnotation(row.get("alpha") ?? ""),
     nodeHints: row.getAll("hint"),
     ...parseStorageServers(row, claim[0] ?? ""),
   };
 }
 
-const alphaAffinitySchema = z.object({
+const affinityAnnotationSchema = z.object({
   requiredDuringSchedulingIgnoredDuringExecution: z.object({
     nodeSelectorTerms: z.array(z.object({ matchExpressions: z.array(requirementSchema) })),
   }),
 });
 
 /** Local volumes from before OpenShift 3.10 have their affinity in an annotation. */
-function parseAlphaAffinity(json: string): NodeAffinity {
+function parseAffinityAnnotation(json: string): NodeAffinity {
   // A malformed annotation is treated as no affinity, so the volume's Node is reported as unknown.
-  const required = parseJsonAs(json, alphaAffinitySchema)?.requiredDuringSchedulingIgnoredDuringExecution;
-  return required?.nodeSelectorTerms.map(({ matchExpressions }) => matchExpressions) ?? [];
+  const requiredAffinity = parseJsonAs(json, affinityAnnotationSchema)?.requiredDuringSchedulingIgnoredDuringExecution;
+  return requiredAffinity?.nodeSelectorTerms.map(({ matchExpressions }) => matchExpressions) ?? [];
 }

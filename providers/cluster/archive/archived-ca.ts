@@ -37,51 +37,51 @@ const sha256Pattern = /^[0-9a-f]{64}$/;
 /** Lists the CAs in a backup archive. `serialByPath` holds the content of each CA's serial file. */
 export function findArchivedCas(
   entries: readonly ManifestEntry[],
-  serials: Readonly<Record<string, string>>,
+  serialByPath: Readonly<Record<string, string>>,
 ): readonly ArchivedCaFiles[] {
-  const byPath = new Map(withoutSelfLinks(entries).map((entry) => [entry.path, entry]));
+  const entryByPath = new Map(withoutSelfLinks(entries).map((entry) => [entry.path, entry]));
   return caSerialFiles.flatMap((path) => {
-    if (!byPath.has(path)) return [];
-    const serial = (serials[path] ?? "").replace(/\s/g, "");
+    if (!entryByPath.has(path)) return [];
+    const serial = (serialByPath[path] ?? "").replace(/\s/g, "");
     const isOpenShiftCa = path.endsWith("/ca.serial.txt");
-    const folder = parentOf(path);
-    const certificate = contentHash(byPath, `${folder}/ca.crt`);
+    const folder = parentFolder(path);
+    const certHash = contentHash(entryByPath, `${folder}/ca.crt`);
     const contents = isOpenShiftCa
-      ? { digest: contentHash(byPath, path), members: [path] }
-      : digestTree(byPath, parentOf(folder));
-    const key = byPath.get(`${folder}/ca.key`);
-    const hasKey = (key?.size ?? 0) > 0 || key?.type === "link";
-    return { path: `/${path}`, serial, certificate: certificate === "" ? [] : [certificate], key: hasKey, ...contents };
+      ? { digest: contentHash(entryByPath, path), members: [path] }
+      : hashEtcdCaFolders(entryByPath, parentFolder(folder));
+    const keyEntry = entryByPath.get(`${folder}/ca.key`);
+    const hasKey = (keyEntry?.size ?? 0) > 0 || keyEntry?.type === "link";
+    return { path: `/${path}`, serial, certificate: certHash === "" ? [] : [certHash], key: hasKey, ...contents };
   });
 }
 
-const parentOf = (path: string): string => path.replace(/\/[^/]*$/, "");
+const parentFolder = (path: string): string => path.replace(/\/[^/]*$/, "");
 
 type EntriesByPath = ReadonlyMap<string, ManifestEntry>;
 
 /** Returns a file's hash, following hard links. Returns an empty string if the manifest has no hash for the file. */
-function contentHash(byPath: EntriesByPath, path: string, depth = 0): string {
-  const entry = byPath.get(path);
-  if (entry === undefined || depth > 4) return "";
-  const listedHash = entry.sha256 ?? "";
-  if (sha256Pattern.test(listedHash) && (entry.type === "file" || entry.type === "link")) return listedHash;
-  return entry.type === "link" ? contentHash(byPath, entry.target ?? "", depth + 1) : "";
+function contentHash(entryByPath: EntriesByPath, path: string, linkDepth = 0): string {
+  const entry = entryByPath.get(path);
+  if (entry === undefined || linkDepth > 4) return "";
+  const manifestHash = entry.sha256 ?? "";
+  if (sha256Pattern.test(manifestHash) && (entry.type === "file" || entry.type === "link")) return manifestHash;
+  return entry.type === "link" ? contentHash(entryByPath, entry.target ?? "", linkDepth + 1) : "";
 }
 
 /** Hashes etcd's CA folders in the same way as `tree` in ca-shell.ts, and lists the archive entries to extract. */
-function digestTree(byPath: EntriesByPath, root: string): { digest: string; members: string[] } {
-  const folders = ["ca", "generated_certs"].map((name) => `${root}/${name}`).filter((path) => byPath.has(path));
-  const isInside = (path: string) => folders.some((folder) => path === folder || path.startsWith(`${folder}/`));
-  const entries = [...byPath.values()].filter((entry) => isInside(entry.path));
+function hashEtcdCaFolders(entryByPath: EntriesByPath, root: string): { digest: string; members: string[] } {
+  const folders = ["ca", "generated_certs"].map((name) => `${root}/${name}`).filter((path) => entryByPath.has(path));
+  const isInCaFolders = (path: string) => folders.some((folder) => path === folder || path.startsWith(`${folder}/`));
+  const entries = [...entryByPath.values()].filter((entry) => isInCaFolders(entry.path));
   const linkTargets = entries.flatMap(({ type, target = "" }) =>
-    type === "link" && !isInside(target) ? [target] : [],
+    type === "link" && !isInCaFolders(target) ? [target] : [],
   );
   const members = [...folders, ...new Set(linkTargets)];
   if (entries.some(({ type }) => !["file", "folder", "link"].includes(type))) return { digest: "links", members };
   if (sumOf(entries, ({ size }) => size) > maxCaBytes) return { digest: "large", members };
   const files = entries
     .filter(({ type }) => type !== "folder")
-    .map(({ path }) => ({ name: Buffer.from(path.slice(root.length + 1)), hash: contentHash(byPath, path) }))
+    .map(({ path }) => ({ name: Buffer.from(path.slice(root.length + 1)), hash: contentHash(entryByPath, path) }))
     .sort((a, b) => Buffer.compare(a.name, b.name));
   // The manifest cannot store a file name that is not valid UTF-8, so the digest would differ from the host's.
   if (files.some(({ hash, name }) => hash === "" || name.includes("\uFFFD"))) return { digest: "", members };

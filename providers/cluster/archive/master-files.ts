@@ -13,22 +13,22 @@ export const manifestPaths = staticPodManifests.map((name) => `${masterPaths.pod
 export const hasApiManifest = (paths: readonly string[]): boolean =>
   paths.some((path) => /(?:^|\/)apiserver\.yaml$/.test(path));
 
-const unitPath = (unit: string): string => `/etc/systemd/system/${unit}.service`;
+const systemdUnitPath = (unit: string): string => `/etc/systemd/system/${unit}.service`;
 export const packageListPath = "/packages.txt";
-const missingFilesListPath = "/absent.txt";
+const missingFilesReport = "/absent.txt";
 
 /** The files to read from a backup archive in order to decide whether it can be used to restore a master. */
 export const pathsToInspect: readonly string[] = [
   ...[masterPaths.masterConfig, masterPaths.masterEnv, masterPaths.etcdConf, masterPaths.flanneld, packageListPath],
-  missingFilesListPath,
+  missingFilesReport,
   ...manifestPaths,
   ...certificatePaths,
-  ...nodeServiceUnits.map(unitPath),
+  ...nodeServiceUnits.map(systemdUnitPath),
   ...caSerialFiles.map((path) => `/${path}`),
 ];
 
 /** The paths to restore. The rest of /etc/sysconfig is skipped, because it is specific to the old machine. */
-const restoredPaths: readonly string[] = [
+const restorablePaths: readonly string[] = [
   ...["/etc/origin", masterPaths.etcdFolder, "/etc/cni", "/etc/dnsmasq.conf", "/etc/dnsmasq.d"],
   ...[...nodeServiceUnits, "docker", "docker-network", "flanneld", "iptables"].map((name) => `/etc/sysconfig/${name}`),
   // The sync pod reads the Node's name from this file.
@@ -54,23 +54,23 @@ export const manifestsIn = (texts: ArchivedTexts): string[] =>
   manifestPaths.flatMap((path) => texts.get(path)?.text ?? []);
 
 export function pathsToRestore(entries: readonly ArchiveEntry[], texts: ArchivedTexts): string[] {
-  const archived = new Set(entries.map(({ path }) => `/${path}`));
+  const archivedPaths = new Set(entries.map(({ path }) => `/${path}`));
   const mountedPaths = mountsOf(manifestsIn(texts)).saved.filter((path) => !machineSpecificPaths.includes(path));
-  return [...restoredPaths, ...pathsOutside(restoredPaths, mountedPaths)].filter((path) => archived.has(path));
+  return [...restorablePaths, ...pathsOutside(restorablePaths, mountedPaths)].filter((path) => archivedPaths.has(path));
 }
 
 /** Lists the optional settings files that may have existed on the old machine, but that an older backup ignored. */
-export function unsavedSettings(entries: readonly ArchiveEntry[], texts: ArchivedTexts): string[] {
+export function settingsNotBackedUp(entries: readonly ArchiveEntry[], texts: ArchivedTexts): string[] {
   const checkedPaths = new Set([
     ...entries.map(({ path }) => `/${path}`),
-    ...(texts.get(missingFilesListPath)?.text.split("\n") ?? []),
+    ...(texts.get(missingFilesReport)?.text.split("\n") ?? []),
   ]);
   return optionalSettingPaths.filter((path) => !checkedPaths.has(path));
 }
 
 /** Returns the reason why a master cannot be restored from this archive, or undefined if it can. */
 export function findArchiveProblem(entries: readonly ArchiveEntry[], texts: ArchivedTexts): string | undefined {
-  const [unit] = nodeServiceUnits.flatMap((name) => texts.get(unitPath(name)) ?? []);
+  const [unit] = nodeServiceUnits.flatMap((name) => texts.get(systemdUnitPath(name)) ?? []);
   if (unit === undefined || !entries.some(({ path }) => path === "usr/local/bin/master-restart"))
     return "lacks the node's unit or /usr/local/bin/master-restart, as all do that a release before 0.8.0 took";
   return unit.text.includes("/var/lib/containers/atomic") ? "is of an Atomic Host, whose node is not in it" : undefined;
@@ -84,16 +84,16 @@ export function predictRestoredFacts(
 ): MasterFacts {
   const { masterConfig, masterEnv, etcdConf, flanneld } = masterPaths;
   const files = mapValues({ masterConfig, masterEnv, etcdConf, flanneld }, (path) => texts.get(path));
-  const unit = nodeServiceUnits.find((name) => texts.has(unitPath(name))) ?? nodeServiceUnits[0];
-  const serials = Object.fromEntries(caSerialFiles.map((path) => [path, texts.get(`/${path}`)?.text ?? ""]));
-  const disabled = manifestPaths.filter((path) => texts.has(path)).map((path) => path.replace(/^.*\//, ""));
+  const unit = nodeServiceUnits.find((name) => texts.has(systemdUnitPath(name))) ?? nodeServiceUnits[0];
+  const serialByPath = Object.fromEntries(caSerialFiles.map((path) => [path, texts.get(`/${path}`)?.text ?? ""]));
+  const disabledManifests = manifestPaths.filter((path) => texts.has(path)).map((path) => path.replace(/^.*\//, ""));
   return {
     ...facts,
     files: { ...facts.files, ...files },
     manifests: manifestsIn(texts),
-    disabledPods: [...new Set([...facts.disabledPods, ...disabled])],
+    disabledPods: [...new Set([...facts.disabledPods, ...disabledManifests])],
     nodeService: { active: false, enabled: false, stale: false, ...facts.nodeService, unit },
-    authority: findArchivedCas(entries, serials),
+    authority: findArchivedCas(entries, serialByPath),
     trust: {
       openshift: trustedHashes(texts.get(masterPaths.masterCa)),
       etcd: trustedHashes(texts.get(masterPaths.etcdCa)),
@@ -102,7 +102,7 @@ export function predictRestoredFacts(
   };
 }
 
-const reloadAdvice: readonly [pathPattern: RegExp, advice: string][] = [
+const reloadAdviceByPath: readonly [pathPattern: RegExp, advice: string][] = [
   [/^etc\/etcd(\/|$)/, "etcd, one master after the other: /usr/local/bin/master-restart etcd"],
   [
     /^etc\/origin\/master(\/|$)/,
@@ -129,4 +129,4 @@ const reloadAdvice: readonly [pathPattern: RegExp, advice: string][] = [
 
 /** Returns instructions for reloading each service that reads one of these restored files. */
 export const restartAdvice = (paths: readonly string[]): string[] =>
-  reloadAdvice.filter(([pattern]) => paths.some((path) => pattern.test(path))).map(([, advice]) => advice);
+  reloadAdviceByPath.filter(([pattern]) => paths.some((path) => pattern.test(path))).map(([, advice]) => advice);

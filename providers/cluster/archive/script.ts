@@ -63,23 +63,23 @@ export const etcdConfigContent: ArchiveContent = {
 };
 
 /** Skips pod volumes. `--one-file-system` would still save emptyDirs, and would skip mounted configuration folders. */
-export const tarExcludeVolumes = sh`--exclude=${volumeFolderName}`;
-const findPruneVolumes = sh`-name ${volumeFolderName} -prune -o`;
+export const excludeVolumesOption = sh`--exclude=${volumeFolderName}`;
+const findSkipVolumesArgs = sh`-name ${volumeFolderName} -prune -o`;
 
 /** Archives up to this size in MiB are always compressed. Larger ones are compressed only if gzip halves a sample. */
-const alwaysCompressMiB = 64;
+const alwaysCompressUpToMiB = 64;
 
 /** The first step of a backup: lists the files and packages in a temporary folder, which `streamArchiveScript` uses. */
-export function prepareArchiveScript(place: BackupLocation, content: ArchiveContent): string {
-  const toRelative = (paths: readonly string[]) => paths.map((path) => path.replace(/^\/+|\/+$/g, ""));
+export function prepareArchiveScript(location: BackupLocation, content: ArchiveContent): string {
+  const toRelativePaths = (paths: readonly string[]) => paths.map((path) => path.replace(/^\/+|\/+$/g, ""));
   return [
-    beginBackupShell(place),
+    beginBackupShell(location),
     sh`cd / && : >"$work/absent.txt" || die "$work cannot be written"
-for path in ${toRelative([...content.paths, ...content.notedIfMissing])}; do
+for path in ${toRelativePaths([...content.paths, ...content.notedIfMissing])}; do
   [ -e "$path" ] || [ -L "$path" ] || echo "/$path" >>"$work/absent.txt" || die "$work cannot be written"
 done
 set --
-for path in ${toRelative(content.paths)}; do`,
+for path in ${toRelativePaths(content.paths)}; do`,
     // If a path is a symbolic link, its target is saved too.
     String.raw`  [ -e "$path" ] || [ -L "$path" ] || continue
   set -- "$@" "$path"
@@ -93,12 +93,12 @@ for path; do
   [ -n "$within" ] || set -- "$@" "$path"
 done
 printf '%s\n' "$@" >"$work/paths"
-announced=$(find "$@" ${findPruneVolumes} -printf '%y %s %b\n' 2>/dev/null | awk '{ n++; b += 1536; if ($1 == "f") { s = $2; if ($3 * 512 < s) s = $3 * 512; b += s + 512 } } END { printf "%d %.0f", n, b + 131072 }')
+announced=$(find "$@" ${findSkipVolumesArgs} -printf '%y %s %b\n' 2>/dev/null | awk '{ n++; b += 1536; if ($1 == "f") { s = $2; if ($3 * 512 < s) s = $3 * 512; b += s + 512 } } END { printf "%d %.0f", n, b + 131072 }')
 count=$(echo "$announced" | cut -d ' ' -f 1); need=$(echo "$announced" | cut -d ' ' -f 2)
 room "$folder" "$((need / 1024))"
 ending=tar.gz`,
-    sh`if [ "$need" -gt ${alwaysCompressMiB * 2 ** 20} ]; then`,
-    String.raw`  find "$@" ${findPruneVolumes} -type f -printf '%s %p\n' 2>/dev/null | sort -nr | head -n 40 | cut -d ' ' -f 2- | while IFS= read -r file; do head -c 65536 -- "$file" 2>/dev/null; done >"$work/sample"
+    sh`if [ "$need" -gt ${alwaysCompressUpToMiB * 2 ** 20} ]; then`,
+    String.raw`  find "$@" ${findSkipVolumesArgs} -type f -printf '%s %p\n' 2>/dev/null | sort -nr | head -n 40 | cut -d ' ' -f 2- | while IFS= read -r file; do head -c 65536 -- "$file" 2>/dev/null; done >"$work/sample"
   [ "$(gzip -1 <"$work/sample" | wc -c)" -gt "$(($(stat -c %s "$work/sample") / 2))" ] && ending=tar
   rm -f -- "$work/sample"
 fi`,
@@ -130,14 +130,14 @@ const teeShell = String.raw`copy() {
 }`;
 
 /** Runs tar, and writes the archive to both a file on the host and stdout. The entry counts go to stderr. */
-export function streamArchiveScript(place: BackupLocation, extension: BackupExtension): string {
+export function streamArchiveScript(location: BackupLocation, extension: BackupExtension): string {
   return [
-    resumeBackupShell(place),
+    resumeBackupShell(location),
     tarAttributesShell,
     teeShell,
     String.raw`cd / && : >"$part" && chmod 600 -- "$part" || die "$part cannot be written"
 pass() {
-  tar $kept --numeric-owner --sparse ${tarExcludeVolumes} -b 128 -v --index-file="$work/list" -cf - -C "$work" $(cat "$work/own") -C / -T "$work/paths" 2>"$work/said"
+  tar $kept --numeric-owner --sparse ${excludeVolumesOption} -b 128 -v --index-file="$work/list" -cf - -C "$work" $(cat "$work/own") -C / -T "$work/paths" 2>"$work/said"
   echo $? >"$work/code"
 }`,
     `pass | ${extension === "tar.gz" ? "gzip -1 | " : ""}copy || die "writing $part failed; is its disk full?"`,
@@ -205,12 +205,12 @@ export function parseSizeAndHash(stdout: string): { bytes: number; sha256: strin
 }
 
 export function groupLinesByKey(stdout: string): ReadonlyMap<string, readonly string[]> {
-  const byKey = new Map<string, string[]>();
+  const valuesByKey = new Map<string, string[]>();
   for (const line of stdout.split("\n")) {
-    const [, key = "", rest = ""] = /^([a-z0-9]+) (.*)$/.exec(line) ?? [];
-    if (key !== "") byKey.set(key, [...(byKey.get(key) ?? []), escapeControls(rest)]);
+    const [, key = "", value = ""] = /^([a-z0-9]+) (.*)$/.exec(line) ?? [];
+    if (key !== "") valuesByKey.set(key, [...(valuesByKey.get(key) ?? []), escapeControls(value)]);
   }
-  return byKey;
+  return valuesByKey;
 }
 
 function requireNumber(fields: ReadonlyMap<string, readonly string[]>, key: string): number {

@@ -12,7 +12,7 @@ const unfinishedFileGlobs = ["work", "part"].map(
 );
 
 /** Defines `die`, which prints an error and exits. A script must set $landed on success, or its backup is deleted. */
-const preamble = sh`set -u; umask 077
+const preambleShell = sh`set -u; umask 077
 die() { printf '%s\\n' "$*" >&2; exit 1; }
 landed=`;
 
@@ -22,7 +22,7 @@ landed=`;
  */
 export function beginBackupShell(place: BackupLocation, tempPaths: readonly string[] = []): string {
   return [
-    preamble,
+    preambleShell,
     sh`folder=${place.folder}; part=${place.part}; work=${place.work}
 clean() { rm -rf -- ${tempPaths}; [ -n "$landed" ] || rm -rf -- "$work" "$part"; }
 stamp=${place.stamp}`,
@@ -39,7 +39,7 @@ room() { has=$(left "$1"); [ "$has" -ge $(($2 * 2)) ] || die "$1 has $has KiB fr
 /** Restores the shell variables of `beginBackupShell`, so that a later script can continue the same backup. */
 export const resumeBackupShell = (place: BackupLocation): string =>
   [
-    preamble,
+    preambleShell,
     sh`folder=${place.folder}; part=${place.part}; work=${place.work}`,
     `clean() { [ -n "$landed" ] || rm -rf -- "$work" "$part"; }
 ${cleanupOnExit("clean")}`,

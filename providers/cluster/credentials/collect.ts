@@ -17,22 +17,22 @@ const listingOptions = { what: "looking for credentials", deadline: 2 * listingL
 /** Finds the credential files on a host, by their path and content. Never throws. */
 export function probeCredentials(
   host: RemoteHost,
-  table: readonly Credential[],
+  knownCredentials: readonly Credential[],
 ): Promise<CredentialFacts | Unreachable> {
-  if (table.length === 0) return Promise.resolve({ found: [], whole: true, openssl: true });
-  return queryHost(host, credentialsScript(table), { ...listingOptions, limit: 2 ** 20 }, (stdout) =>
-    parseCredentialFacts(stdout, table),
+  if (knownCredentials.length === 0) return Promise.resolve({ found: [], whole: true, openssl: true });
+  return queryHost(host, credentialsScript(knownCredentials), { ...listingOptions, limit: 2 ** 20 }, (stdout) =>
+    parseCredentialFacts(stdout, knownCredentials),
   );
 }
 
 /** Lists and hashes the host's credential files that may be destroyed. Throws if the query fails or is truncated. */
 export async function probeDestroyableFiles(
   host: RemoteHost,
-  table: readonly Credential[],
-  root = "",
+  knownCredentials: readonly Credential[],
+  testRoot = "",
 ): Promise<HashedFile[]> {
-  const { stdout } = await host.ask(hashedFilesScript(table, root), { ...listingOptions, ok: "any" });
-  const files = parseHashedFiles(stdout, table);
+  const { stdout } = await host.ask(hashedFilesScript(knownCredentials, testRoot), { ...listingOptions, ok: "any" });
+  const files = parseHashedFiles(stdout, knownCredentials);
   if (files === undefined) throw new Error(`${host.name}: its credentials could not be listed: the answer ended early`);
   return files;
 }

@@ -1,5 +1,5 @@
 /** The script that destroys a host's credentials, and the commands for doing it manually. */
-import { inChunks } from "../../formats/collections.ts";
+import { splitIntoChunks } from "../../formats/collections.ts";
 import { quote, sh } from "../../formats/text/quote.ts";
 import type { FoundCredential, HashedFile } from "./facts.ts";
 import { localPathsShell } from "./local-paths-shell.ts";
@@ -39,11 +39,11 @@ destroy_in_home() (
  * Destroys each file if it is on a local file system and its hash is unchanged. Safe to run twice. Errors go to stderr.
  * @param machineId the expected machine id; on any other machine the script does nothing and exits with 3
  */
-export function destroyFilesScript(machineId: string, files: readonly HashedFile[], root = ""): string {
+export function destroyFilesScript(machineId: string, files: readonly HashedFile[], testRoot = ""): string {
   const systemFiles = files.filter(({ inUserHome }) => !inUserHome);
   const pathsWithHash = (hash: string) => systemFiles.filter(({ sha256 }) => sha256 === hash).map(({ path }) => path);
   return [
-    localPathsShell(root),
+    localPathsShell(testRoot),
     sh`[ "$(head -c 64 etc/machine-id 2>/dev/null)" = ${machineId} ] || { echo "this is another machine" >&2; exit 3; }`,
     destroyShell,
     ...files.filter(({ inUserHome }) => inUserHome).map(({ sha256, path }) => sh`destroy_in_home ${sha256} ${path}`),
@@ -55,13 +55,13 @@ export function destroyFilesScript(machineId: string, files: readonly HashedFile
 /** The maximum number of paths in one command, so that an administrator can still paste it. */
 const maxPathsPerCommand = 40;
 
-const pathBatches = (paths: readonly string[]): string[][] => inChunks(paths, maxPathsPerCommand);
+const batchPaths = (paths: readonly string[]): string[][] => splitIntoChunks(paths, maxPathsPerCommand);
 
 const findShredAction = "-exec shred -u -- {} +";
 
 /** Builds the commands that shred files. In a user's home folder, they first check that the file is not a link. */
 export const shredFileCommands = (files: readonly Pick<FoundCredential, "path" | "inUserHome">[]): string[] => [
-  ...pathBatches(files.filter(({ inUserHome }) => !inUserHome).map(({ path }) => path)).map(
+  ...batchPaths(files.filter(({ inUserHome }) => !inUserHome).map(({ path }) => path)).map(
     (paths) => sh`shred -u -- ${paths}`,
   ),
   ...files
@@ -71,8 +71,8 @@ export const shredFileCommands = (files: readonly Pick<FoundCredential, "path" |
     ),
 ];
 
-function commandsFor(found: readonly FoundCredential[], handling: CredentialHandling): string[] {
-  const items = found.filter((item) => item.handling === handling);
+function commandsFor(credentials: readonly FoundCredential[], handling: CredentialHandling): string[] {
+  const items = credentials.filter((item) => item.handling === handling);
   const folders = items.filter(({ files }) => files !== undefined).map(({ path, realPath = path }) => realPath);
   return [
     ...shredFileCommands(items.filter(({ files }) => files === undefined)),
@@ -81,10 +81,10 @@ function commandsFor(found: readonly FoundCredential[], handling: CredentialHand
 }
 
 /** Returns the commands that shred the credentials marked `destroy`. The administrator runs them as root. */
-export const shredCommands = (found: readonly FoundCredential[]): string[] => commandsFor(found, "destroy");
+export const shredCommands = (credentials: readonly FoundCredential[]): string[] => commandsFor(credentials, "destroy");
 
 /** Returns the commands that shred a host's backups and etcd's data. The administrator runs them as root. */
-export const wipeCommands = (found: readonly FoundCredential[]): string[] => commandsFor(found, "wipe");
+export const wipeCommands = (credentials: readonly FoundCredential[]): string[] => commandsFor(credentials, "wipe");
 
 const quoteGlob = (glob: string): string =>
   glob
@@ -94,11 +94,14 @@ const quoteGlob = (glob: string): string =>
 
 /** Builds shred commands for a host that could not be probed. They skip network mounts, and shred backups last. */
 export function unprobedShredCommands(table: readonly Credential[]): string[] {
-  const byPath = table.filter(({ review, content }) => review === undefined && content === undefined);
-  const localDiskTest = String.raw`\( -fstype xfs -o -fstype ext4 -o -fstype ext3 -o -fstype btrfs \)`;
-  return [byPath.filter(({ neededForUndo }) => !neededForUndo), byPath.filter(({ neededForUndo }) => neededForUndo)]
-    .flatMap((group) => pathBatches(group.flatMap(({ files = [], folders = [] }) => [...files, ...folders])))
-    .map((globs) => `find ${globs.map(quoteGlob).join(" ")} -xdev -type f ${localDiskTest} ${findShredAction}`);
+  const pathEntries = table.filter(({ review, content }) => review === undefined && content === undefined);
+  const localDiskFilter = String.raw`\( -fstype xfs -o -fstype ext4 -o -fstype ext3 -o -fstype btrfs \)`;
+  return [
+    pathEntries.filter(({ neededForUndo }) => !neededForUndo),
+    pathEntries.filter(({ neededForUndo }) => neededForUndo),
+  ]
+    .flatMap((group) => batchPaths(group.flatMap(({ files = [], folders = [] }) => [...files, ...folders])))
+    .map((globs) => `find ${globs.map(quoteGlob).join(" ")} -xdev -type f ${localDiskFilter} ${findShredAction}`);
 }
 
 const contentDescriptions = {
@@ -109,16 +112,18 @@ const contentDescriptions = {
 
 /** Returns the shred commands to display in the plan. They list every file that might be destroyed. */
 export function plannedShredCommands(table: readonly Credential[]): string[] {
-  const byPath = table.filter(({ content }) => content === undefined);
-  const byContent = table.flatMap(({ files = [], searchFolders = [], content }) => {
+  const pathEntries = table.filter(({ content }) => content === undefined);
+  const contentMatchCommands = table.flatMap(({ files = [], searchFolders = [], content }) => {
     if (content === undefined) return [];
     const paths = [...files, ...searchFolders.map((folder) => `${folder}/**`)];
-    const homesNote = paths.some((path) => path.startsWith("~")) ? ", in every home folder" : "";
-    return `shred -u -- ${paths.join(" ")}   # only ${contentDescriptions[content]}${homesNote}`;
+    const homeFolderNote = paths.some((path) => path.startsWith("~")) ? ", in every home folder" : "";
+    return `shred -u -- ${paths.join(" ")}   # only ${contentDescriptions[content]}${homeFolderNote}`;
   });
   return [
-    `shred -u -- ${byPath.flatMap(({ files = [] }) => files).join(" ")}`,
-    ...byPath.flatMap(({ folders = [] }) => folders).map((folder) => `find ${folder} -xdev -type f ${findShredAction}`),
-    ...byContent,
+    `shred -u -- ${pathEntries.flatMap(({ files = [] }) => files).join(" ")}`,
+    ...pathEntries
+      .flatMap(({ folders = [] }) => folders)
+      .map((folder) => `find ${folder} -xdev -type f ${findShredAction}`),
+    ...contentMatchCommands,
   ];
 }

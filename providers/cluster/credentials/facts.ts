@@ -44,25 +44,25 @@ export interface HashedFile extends Pick<FoundCredential, "inUserHome"> {
   readonly sha256: string;
 }
 
-export const credentialsScript = (table: readonly Credential[], root = ""): string =>
-  withFramedOutput(`${listCredentialsShell(table, { hashing: false, root })}\npart credentials list`);
+export const credentialsScript = (table: readonly Credential[], testRoot = ""): string =>
+  withFramedOutput(`${listCredentialsShell(table, { hashing: false, testRoot })}\npart credentials list`);
 
-export const hashedFilesScript = (table: readonly Credential[], root = ""): string =>
-  withFramedOutput(`${listCredentialsShell(table, { hashing: true, root })}\npart files list`);
+export const hashedFilesScript = (table: readonly Credential[], testRoot = ""): string =>
+  withFramedOutput(`${listCredentialsShell(table, { hashing: true, testRoot })}\npart files list`);
 
-const outputLines = (stdout: string, part: string, maxLines: number): string[] =>
-  partUtf8(parseFramedOutput(stdout).get(part)).split("\n").slice(0, maxLines);
+const outputLines = (stdout: string, section: string, maxLines: number): string[] =>
+  partUtf8(parseFramedOutput(stdout).get(section)).split("\n").slice(0, maxLines);
 
 export function parseCredentialFacts(stdout: string, table: readonly Credential[]): CredentialFacts {
   const lines = outputLines(stdout, "credentials", 10_000);
-  const items = parseItems(lines, table).filter(({ found }) => found.files !== 0);
+  const items = parseCredentials(lines, table).filter(({ found }) => found.files !== 0);
   const nonLinkPaths = items.filter(({ isLink }) => !isLink).map(({ found }) => found.realPath ?? found.path);
   const isListed = (path = ""): boolean => nonLinkPaths.some((other) => path === other || path.startsWith(`${other}/`));
   return {
     // A link is omitted if its target is already listed.
     found: items.filter(({ found, isLink }) => !isLink || !isListed(found.realPath)).map(({ found }) => found),
     openssl: lines.includes("openssl"),
-    whole: lines.includes("end") && !lines.some((line) => line === "cut" || isMalformedItem(line)),
+    whole: lines.includes("end") && !lines.some((line) => line === "cut" || isMalformedHeader(line)),
   };
 }
 
@@ -71,7 +71,7 @@ export function parseHashedFiles(stdout: string, table: readonly Credential[]): 
   const lines = outputLines(stdout, "files", 50_000);
   if (!lines.includes("end")) return undefined;
   const isListed = credentialMatcher(table);
-  const files = parseItems(lines, table)
+  const files = parseCredentials(lines, table)
     .filter(({ found }) => found.handling === "destroy")
     .flatMap(hashedFilesOf)
     .filter(({ path, listedAs = path }) => isSafePath(path) && (isListed(listedAs) || isSearchedPath(table, listedAs)));
@@ -99,25 +99,25 @@ interface ListedCredential {
   readonly details: readonly string[];
 }
 
-const itemLinePattern = /^(?:file (\d{1,3})|folder (\d{1,3}) (\d{1,9})) (\/.{0,400})$/s;
-const isItemStart = (line: string): boolean => /^(?:file|folder) /.test(line);
-const isMalformedItem = (line: string): boolean => isItemStart(line) && !itemLinePattern.test(line);
+const headerPattern = /^(?:file (\d{1,3})|folder (\d{1,3}) (\d{1,9})) (\/.{0,400})$/s;
+const isHeaderLine = (line: string): boolean => /^(?:file|folder) /.test(line);
+const isMalformedHeader = (line: string): boolean => isHeaderLine(line) && !headerPattern.test(line);
 
 /** Parses the listed files and folders. A path that matches several kinds of credential is assigned to the first. */
-function parseItems(lines: readonly string[], table: readonly Credential[]): ListedCredential[] {
-  const groups: string[][] = [];
+function parseCredentials(lines: readonly string[], table: readonly Credential[]): ListedCredential[] {
+  const lineGroups: string[][] = [];
   for (const line of lines)
-    if (isItemStart(line)) groups.push([line]);
-    else groups.at(-1)?.push(line);
-  const byPath = new Map<string, ListedCredential>();
-  for (const [first = "", ...details] of groups) {
-    const [, file, folder, files, path = ""] = itemLinePattern.exec(first) ?? [];
+    if (isHeaderLine(line)) lineGroups.push([line]);
+    else lineGroups.at(-1)?.push(line);
+  const itemByPath = new Map<string, ListedCredential>();
+  for (const [headerLine = "", ...details] of lineGroups) {
+    const [, file, folder, files, path = ""] = headerPattern.exec(headerLine) ?? [];
     const credential = table[Number(file ?? folder)];
-    if (credential === undefined || byPath.has(path)) continue;
+    if (credential === undefined || itemByPath.has(path)) continue;
     const found = { ...parseDetails(path, credential, details), ...(files !== undefined && { files: Number(files) }) };
-    byPath.set(path, { found, details, isLink: details.includes("review link") });
+    itemByPath.set(path, { found, details, isLink: details.includes("review link") });
   }
-  return [...byPath.values()];
+  return [...itemByPath.values()];
 }
 
 const reviewReasons: ReadonlyMap<string, string> = new Map([
@@ -131,9 +131,9 @@ const reviewReasons: ReadonlyMap<string, string> = new Map([
 ]);
 
 function parseDetails(path: string, credential: Credential, details: readonly string[]): FoundCredential {
-  const detailValue = (word: string): string | undefined =>
+  const findDetail = (word: string): string | undefined =>
     details.find((line) => line.startsWith(`${word} `))?.slice(word.length + 1, 410);
-  const [code, realPath] = [detailValue("review"), detailValue("real")];
+  const [code, realPath] = [findDetail("review"), findDetail("real")];
   const reason =
     (code === undefined ? undefined : (reviewReasons.get(code) ?? "the host's answer was not understood")) ??
     credential.review ??

@@ -14,9 +14,9 @@ const clusterEntriesAwk = String.raw`function flush() { if (server != "") print 
 END { flush() }`;
 
 /** The files that may hold the cluster's CA certificate. The first that exists is used. None is ever destroyed. */
-const caFiles = [masterPaths.masterCa, "/etc/origin/node/client-ca.crt", "/etc/origin/node/ca.crt"];
+const clusterCaPaths = [masterPaths.masterCa, "/etc/origin/node/client-ca.crt", "/etc/origin/node/ca.crt"];
 
-const clusterKubeconfigs = [
+const systemKubeconfigPaths = [
   masterPaths.adminKubeconfig,
   "/etc/origin/node/bootstrap.kubeconfig",
   "/etc/origin/node/node.kubeconfig",
@@ -29,7 +29,7 @@ const clusterKubeconfigs = [
  * in an entry that has the CA. The caller must define `content PATH`, which prints a file.
  */
 export const kubeconfigShell = String.raw`entries() { content "$1" | ${sh`awk ${clusterEntriesAwk}`} | head -n 101; }
-${sh`for path in ${caFiles}; do`}
+${sh`for path in ${clusterCaPaths}; do`}
   own_ca=$(content "$path" | awk '/END CERT/ { exit } body; /BEGIN CERT/ { body = 1 }' | tr -d ' \r\n')
   [ -z "$own_ca" ] || break
 done
@@ -37,7 +37,7 @@ has_own_ca() { [ -n "$own_ca" ] || return 1
   case $(printf %s "${"${1#* }"}" | base64 -d | tr -d ' \r\n') in *"$own_ca"*) return 0 ;; esac; return 1; }
 own_servers() { for cluster in $(entries "$1"); do ! has_own_ca "$cluster" || printf '%s\n' "${"${cluster%% *}"}"; done |
   grep -vE '^-$|//(localhost|127\.|\[::1\])'; }
-known=$(${sh`for path in ${clusterKubeconfigs}; do`} own_servers "$path"; done
+known=$(${sh`for path in ${systemKubeconfigPaths}; do`} own_servers "$path"; done
   content ${masterPaths.masterConfig} | sed -n 's/^ *masterPublicURL:/server:/p' | ${sh`awk ${clusterEntriesAwk}`} | sed 's/ .*//; /^-$/d')
 clusters_of() ( servers=$nl$known$nl$(own_servers "$1")$nl; own=0; other=0; unsure=0
   for cluster in $(entries "$1"); do

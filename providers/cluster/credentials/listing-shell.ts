@@ -15,7 +15,7 @@ const skippedFolderNames = [
   ...["node_modules", "site-packages", "dist-packages", "vendor", "gems"],
 ];
 
-const secretSettingPattern = `(SECRET|SECRET_KEY|SECRET_ACCESS_KEY|PASSWORD|TOKEN) *= *["']?[^"'[:space:]]|_PROXY *=[^@[:space:]]*:[^/@[:space:]][^@[:space:]]*@`;
+const envSecretPattern = `(SECRET|SECRET_KEY|SECRET_ACCESS_KEY|PASSWORD|TOKEN) *= *["']?[^"'[:space:]]|_PROXY *=[^@[:space:]]*:[^/@[:space:]][^@[:space:]]*@`;
 const kubeconfigSecretPattern = `(client-key-data|token|password)["']? *: *["']?[^"'[:space:]]`;
 
 /**
@@ -79,7 +79,7 @@ credential() {
   [ $count -lt ${listingLimits.items} ] && in_time || { echo cut; return 1; }
   why=
   case $3 in
-    secret) content "$real" | sed 's/USER:PASSWORD@//' | grep -aqiE ${quote(secretSettingPattern)} || return ;;
+    secret) content "$real" | sed 's/USER:PASSWORD@//' | grep -aqiE ${quote(envSecretPattern)} || return ;;
     kubeconfig) [ -s ".$real" ] || return
       [ -z "$searching" ] || content "$real" | grep -aqE ${quote(kubeconfigSecretPattern)} || return
       why=$(clusters_of "$real")
@@ -121,7 +121,7 @@ in_homes() { visited=$nl
     visited=$visited$home$nl; "$2"
   done; uid=; }`;
 
-const pruneExpression = skippedFolderNames.map((name) => sh`-name ${name}`).join(" -o ");
+const skipFoldersExpression = skippedFolderNames.map((name) => sh`-name ${name}`).join(" -o ");
 
 /**
  * `search N FOLDER CONTENT REGEX REPORT` greps the small files below FOLDER, and calls `credential` for each new match.
@@ -130,7 +130,7 @@ const pruneExpression = skippedFolderNames.map((name) => sh`-name ${name}`).join
 const searchShell = String.raw`search() {
   if [ -n "$5" ]; then reach "$1" "$2" "$2/."; else resolve "$2/."; fi && [ -z "$linked" ] && [ -n "$real" ] || return
   top=$real
-  walk "$top" -maxdepth ${listingLimits.depth} \( ${pruneExpression} \) -prune -o -size -${maxSearchedFileBytes + 1}c
+  walk "$top" -maxdepth ${listingLimits.depth} \( ${skipFoldersExpression} \) -prune -o -size -${maxSearchedFileBytes + 1}c
   notices "${"${5:+$1}"}"
   in_time || return
   searching=yes
@@ -142,44 +142,44 @@ const searchShell = String.raw`search() {
   done; searching=; }
 is_person() { [ "$uid" = 0 ] || { [ "$uid" -ge 1000 ] && [ "$uid" != 65534 ]; }; }`;
 
-function listByPathCommands({ files = [], folders = [], content }: Credential, n: number): string[] {
-  const matchCommand = (action: string, glob: string): string => {
+function knownPathCommands({ files = [], folders = [], content }: Credential, index: number): string[] {
+  const globCommand = (action: string, glob: string): string => {
     const folder = glob.slice(0, glob.lastIndexOf("/"));
     const quotedFolder = folder.startsWith("~") ? `"$home"${quote(folder.slice(1))}` : quote(folder);
-    return `matches ${action} ${n} ${quotedFolder} ${sh`${glob.slice(folder.length + 1)} ${content ?? ""}`}`;
+    return `matches ${action} ${index} ${quotedFolder} ${sh`${glob.slice(folder.length + 1)} ${content ?? ""}`}`;
   };
-  const homeCommands = files.filter((glob) => glob.startsWith("~")).map((glob) => matchCommand("credential", glob));
+  const homeCommands = files.filter((glob) => glob.startsWith("~")).map((glob) => globCommand("credential", glob));
   return [
-    ...files.filter((glob) => !glob.startsWith("~")).map((glob) => matchCommand("credential", glob)),
-    ...(homeCommands.length === 0 ? [] : [`visit() { ${homeCommands.join("; ")}; }; in_homes ${n} visit`]),
-    ...folders.map((glob) => (glob.includes("*") ? matchCommand("folder", glob) : sh`folder ${n} ${glob}`)),
+    ...files.filter((glob) => !glob.startsWith("~")).map((glob) => globCommand("credential", glob)),
+    ...(homeCommands.length === 0 ? [] : [`visit() { ${homeCommands.join("; ")}; }; in_homes ${index} visit`]),
+    ...folders.map((glob) => (glob.includes("*") ? globCommand("folder", glob) : sh`folder ${index} ${glob}`)),
   ];
 }
 
-function searchCommands({ searchFolders = [], content, review }: Credential, n: number): string[] {
+function contentSearchCommands({ searchFolders = [], content, review }: Credential, index: number): string[] {
   if (content === undefined || content === "secret") return [];
   const args = sh`${content} ${credentialPatterns[content]} ${review === undefined ? "yes" : ""}`;
   return searchFolders.map((folder) =>
     folder === "~"
-      ? `visit() { ! is_person || search ${n} "$home" ${args}; }; in_homes ${n} visit`
-      : `${sh`search ${n} ${folder}`} ${args}`,
+      ? `visit() { ! is_person || search ${index} "$home" ${args}; }; in_homes ${index} visit`
+      : `${sh`search ${index} ${folder}`} ${args}`,
   );
 }
 
 /** Defines the shell function `list`, which lists credentials. With `hashing`, it prints hashes, not certificates. */
 export const listCredentialsShell = (
   table: readonly Credential[],
-  options: { hashing: boolean; root: string },
+  options: { hashing: boolean; testRoot: string },
 ): string =>
   [
     "list() { exec 2>/dev/null",
-    localPathsShell(options.root),
+    localPathsShell(options.testRoot),
     sh`hashing=${options.hashing ? "yes" : ""}; stop=$(($(date +%s) + ${listingLimits.seconds}))
 count=0; hits=0; listed=$nl; folders=; uid=; searching=
 content() ( resolve "$1" && [ -f ".$real" ] && timeout 5 head -c 1048576 -- ".$real" )`,
     ...[listHomesShell, kubeconfigShell, describeCertShell, walkShell, printItemsShell, forEachHomeShell, searchShell],
     "command -v openssl >/dev/null && echo openssl",
-    ...table.flatMap(listByPathCommands),
-    ...table.flatMap(searchCommands),
+    ...table.flatMap(knownPathCommands),
+    ...table.flatMap(contentSearchCommands),
     "echo end; }",
   ].join("\n");

@@ -30,13 +30,13 @@ export const isStaticPodPath = (path: string): boolean => path.startsWith(`${mas
 /** Returns a function that checks whether a path is a known credential. A `~` in a known path matches any folder. */
 export function credentialMatcher(table: readonly Credential[]): (path: string) => boolean {
   const globToPattern = (glob: string): string => globToRegExp(glob).source.replace(/^\^~/, "^.+");
-  const expressions = table
+  const pathPatterns = table
     .flatMap(({ files = [], folders = [] }) => [
       ...files.map(globToPattern),
       ...folders.map((folder) => globToPattern(folder).replace(/\$$/, "/")),
     ])
     .map((source) => new RegExp(source));
-  return (path) => expressions.some((expression) => expression.test(path));
+  return (path) => pathPatterns.some((pattern) => pattern.test(path));
 }
 
 /** Checks whether a file is in one of the folders that are searched for private keys and kubeconfigs. */

@@ -37,7 +37,7 @@ export interface Credential {
 /** What to do with a credential: shred it, let the administrator decide, or keep it until the disks are wiped. */
 export type CredentialHandling = "destroy" | "review" | "wipe";
 
-const clusterFolders = ["/etc/origin", masterPaths.etcdFolder];
+const clusterConfigFolders = ["/etc/origin", masterPaths.etcdFolder];
 const userAndTempFolders = ["~", "/home", "/etc/ansible", "/tmp", "/var/tmp"];
 
 /** Lists all known credentials. Kubernetes 1.11 cannot revoke client certificates, so they work until they expire. */
@@ -198,13 +198,13 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
   {
     what: "other kubeconfig in the cluster's folders",
     rotation: "OpenShift's CA",
-    searchFolders: clusterFolders,
+    searchFolders: clusterConfigFolders,
     content: "kubeconfig",
   },
   {
     what: "other private key in the cluster's folders",
     rotation: "All of it",
-    searchFolders: clusterFolders,
+    searchFolders: clusterConfigFolders,
     content: "key",
   },
   {

@@ -12,26 +12,30 @@ const maxLinkDepth = 20;
 export function archivedFilesOf(
   host: string,
   entries: readonly ArchiveEntry[],
-  texts: ReadonlyMap<string, string>,
+  textByPath: ReadonlyMap<string, string>,
 ): ArchivedFiles {
-  const links = new Map(
+  const targetByLink = new Map(
     entries.flatMap(({ path, type, target }) =>
       target === undefined || target === path ? [] : [[path, type === "link" ? `/${target}` : target] as const],
     ),
   );
   const read = (path: string): string | undefined => {
-    let [resolved, linkCount]: [string[], number] = [[], 0];
-    const remaining = path.split("/");
-    for (let part = remaining.shift(); part !== undefined && linkCount <= maxLinkDepth; part = remaining.shift()) {
-      const target = links.get([...resolved, part].join("/"));
+    let [resolvedParts, linkCount]: [string[], number] = [[], 0];
+    const remainingParts = path.split("/");
+    for (
+      let part = remainingParts.shift();
+      part !== undefined && linkCount <= maxLinkDepth;
+      part = remainingParts.shift()
+    ) {
+      const target = targetByLink.get([...resolvedParts, part].join("/"));
       if (target !== undefined) {
         linkCount += 1;
-        if (target.startsWith("/")) resolved = [];
-        remaining.unshift(...target.split("/"));
-      } else if (part === "..") resolved.pop();
-      else if (part !== "" && part !== ".") resolved.push(part);
+        if (target.startsWith("/")) resolvedParts = [];
+        remainingParts.unshift(...target.split("/"));
+      } else if (part === "..") resolvedParts.pop();
+      else if (part !== "" && part !== ".") resolvedParts.push(part);
     }
-    return linkCount > maxLinkDepth ? undefined : texts.get(resolved.join("/"));
+    return linkCount > maxLinkDepth ? undefined : textByPath.get(resolvedParts.join("/"));
   };
   return { host, read };
 }

@@ -15,7 +15,7 @@ export const shouldExtract = (path: string): boolean =>
 
 export const withProgramsInPath = (script: string): string => `PATH=/programs:$PATH; export PATH\n${script}`;
 
-const versionCommands: Readonly<Record<DrillProgram, string>> = {
+const versionCommandByProgram: Readonly<Record<DrillProgram, string>> = {
   openshift: "openshift version",
   oc: "oc --help",
   etcd: "etcd --version",
@@ -23,12 +23,12 @@ const versionCommands: Readonly<Record<DrillProgram, string>> = {
 };
 
 /** Prints a program's version, to check that a binary copied from the cluster can run on this machine. */
-export const programVersionScript = (name: DrillProgram): string => withProgramsInPath(versionCommands[name]);
+export const programVersionScript = (name: DrillProgram): string => withProgramsInPath(versionCommandByProgram[name]);
 
 /** Deletes `foldersToRemove`, and then extracts the backup archive from file descriptor 4 into the sandbox. */
-export const unpackScript = (bytes: number, compressed: boolean, foldersToRemove: readonly string[] = []): string =>
+export const unpackScript = (bytes: number, isCompressed: boolean, foldersToRemove: readonly string[] = []): string =>
   sh`rm -rf -- ${foldersToRemove}
-head -c ${bytes} <&4 | { tar ${compressed ? "-xzf" : "-xf"} - -C / --exclude=${volumeFolderName} --anchored ${mountedFolders.map((path) => `--exclude=${path}`)}; code=$?; cat >/dev/null; exit "$code"; } || exit
+head -c ${bytes} <&4 | { tar ${isCompressed ? "-xzf" : "-xf"} - -C / --exclude=${volumeFolderName} --anchored ${mountedFolders.map((path) => `--exclude=${path}`)}; code=$?; cat >/dev/null; exit "$code"; } || exit
 # their owner is not root here
 find / -xdev -user "$(id -u)" \\( -type d ! -perm -700 -o -type f ! -perm -600 \\) -exec chmod u+rwX {} \\; 2>/dev/null; :`;
 
@@ -39,17 +39,17 @@ export const writeHostsFileScript = (
 printf %s ${hostsText} >hosts && echo 'hosts: files' >nsswitch.conf && echo 'nameserver 127.0.0.1' >resolv.conf &&
 echo "drill:x:$(id -u):$(id -g)::/tmp:/bin/sh" >passwd`;
 
-const dataFolder = "/drill/etcd";
+const etcdDataFolder = "/drill/etcd";
 
 /** Returns an etcd member's settings, modified so that it starts a new single-member cluster. */
 function singleMemberSettings({ settings }: MemberSettings): Record<string, string> {
-  const { ETCD_NAME: name = "", ETCD_INITIAL_ADVERTISE_PEER_URLS: peers = "" } = settings;
+  const { ETCD_NAME: name = "", ETCD_INITIAL_ADVERTISE_PEER_URLS: peerUrls = "" } = settings;
   return {
     ...filterKeys(settings, (key) => !/^ETCD_(?:WAL_DIR|DISCOVERY.*|FORCE_NEW_CLUSTER)$/.test(key)),
-    ETCD_DATA_DIR: dataFolder,
-    ETCD_INITIAL_CLUSTER: peers
+    ETCD_DATA_DIR: etcdDataFolder,
+    ETCD_INITIAL_CLUSTER: peerUrls
       .split(",")
-      .map((peer) => `${name}=${peer}`)
+      .map((peerUrl) => `${name}=${peerUrl}`)
       .join(","),
   };
 }
@@ -58,11 +58,11 @@ function singleMemberSettings({ settings }: MemberSettings): Record<string, stri
 export function snapshotRestoreScript(member: MemberSettings, bytes: number): string {
   const {
     ETCD_NAME: name = "",
-    ETCD_INITIAL_CLUSTER: cluster = "",
-    ETCD_INITIAL_ADVERTISE_PEER_URLS: peers = "",
+    ETCD_INITIAL_CLUSTER: initialCluster = "",
+    ETCD_INITIAL_ADVERTISE_PEER_URLS: peerUrls = "",
   } = singleMemberSettings(member);
   return withProgramsInPath(sh`head -c ${bytes} <&4 >/drill/snapshot.db &&
-ETCDCTL_API=3 etcdctl snapshot restore /drill/snapshot.db --data-dir ${dataFolder} ${[`--name=${name}`, `--initial-cluster=${cluster}`, `--initial-advertise-peer-urls=${peers}`]} &&
+ETCDCTL_API=3 etcdctl snapshot restore /drill/snapshot.db --data-dir ${etcdDataFolder} ${[`--name=${name}`, `--initial-cluster=${initialCluster}`, `--initial-advertise-peer-urls=${peerUrls}`]} &&
 rm /drill/snapshot.db`);
 }
 
@@ -73,13 +73,13 @@ export const startExitCodes = { ended: 3, late: 4 } as const;
  * Starts a program, repeats `readyCheck` until it succeeds, and prints the check's output. On failure, prints the end
  * of the program's log instead. After a timeout, it also prints the check's last error.
  */
-const startAndWait = (name: string, start: string, check: string, seconds: number, pause: number): string =>
+const startAndWait = (name: string, start: string, readyCheck: string, seconds: number, pauseSeconds: number): string =>
   withProgramsInPath(`{ ( ${start} ); echo $? >/drill/${name}.ended; } >/drill/${name}.log 2>&1 4<&- &
 end=$(($(date +%s) + ${seconds}))
-until ${check} >/drill/answer 2>/drill/asked; do
+until ${readyCheck} >/drill/answer 2>/drill/asked; do
   [ ! -e /drill/${name}.ended ] || { tail -n 20 /drill/${name}.log; exit ${startExitCodes.ended}; }
   [ "$(date +%s)" -lt "$end" ] || { tail -n 18 /drill/${name}.log; tail -n 2 /drill/asked; exit ${startExitCodes.late}; }
-  sleep ${pause}
+  sleep ${pauseSeconds}
 done
 cat /drill/answer`);
 

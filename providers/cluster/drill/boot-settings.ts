@@ -37,26 +37,26 @@ export interface MemberSettings {
 }
 
 const { masterFolder } = masterPaths;
-const masterPathSchema = z.string().transform((path) => (path.startsWith("/") ? path : `${masterFolder}/${path}`));
+const configPathSchema = z.string().transform((path) => (path.startsWith("/") ? path : `${masterFolder}/${path}`));
 const urlSchema = z.string().refine((text) => /^https?:\/\//.test(text) && isAddress(hostAndPort(text)?.host ?? ""));
 
 const masterConfigSchema = z.object({
   servingInfo: z.object({
     bindAddress: z.string().nullish(),
-    certFile: masterPathSchema,
-    keyFile: masterPathSchema,
-    clientCA: masterPathSchema,
+    certFile: configPathSchema,
+    keyFile: configPathSchema,
+    clientCA: configPathSchema,
   }),
   etcdClientInfo: z.object({
     urls: z.array(urlSchema).min(1).max(50),
-    ca: masterPathSchema,
-    certFile: masterPathSchema,
-    keyFile: masterPathSchema,
+    ca: configPathSchema,
+    certFile: configPathSchema,
+    keyFile: configPathSchema,
   }),
   etcdStorageConfig: z.object({ kubernetesStoragePrefix: z.string().nullish() }).nullish(),
   kubernetesMasterConfig: z.object({ masterIP: z.string().nullish() }).nullish(),
   dnsConfig: z.object({ bindAddress: z.string().nullish() }).nullish(),
-  masterClients: z.object({ openshiftLoopbackKubeConfig: masterPathSchema }),
+  masterClients: z.object({ openshiftLoopbackKubeConfig: configPathSchema }),
 });
 
 const base64PemSchema = z
@@ -111,8 +111,8 @@ function currentContextOf(files: ArchivedFiles, path: string): { server: string 
   const { user } = config.users.find(({ name }) => name === context?.user) ?? {};
   if (cluster === undefined || user === undefined || !urlSchema.safeParse(cluster.server).success)
     throw unusableFileRefusal(files, path, "has no server and user in its current-context");
-  const ca = cluster["certificate-authority-data"];
-  return { server: cluster.server, authority: ca, certificate: user["client-certificate-data"] };
+  const caPem = cluster["certificate-authority-data"];
+  return { server: cluster.server, authority: caPem, certificate: user["client-certificate-data"] };
 }
 
 const hostOfUrl = (text: string | null | undefined): string => hostAndPort(text ?? "")?.host ?? "";
@@ -140,19 +140,19 @@ export function readApiSettings(files: ArchivedFiles): ApiSettings {
 
 /** @throws Refusal if the archived etcd.conf is missing or lacks a required setting */
 export function readMemberSettings(files: ArchivedFiles, reader: ConfReader): MemberSettings {
-  const conf = requiredText(files, masterPaths.etcdConf);
+  const etcdConfText = requiredText(files, masterPaths.etcdConf);
   const settings = withRefusalContext(`${files.host}: ${masterPaths.etcdConf} in its archive`, () =>
-    parseEtcdSettings(conf, reader),
+    parseEtcdSettings(etcdConfText, reader),
   );
-  const missing = ["ETCD_NAME", "ETCD_LISTEN_CLIENT_URLS", "ETCD_INITIAL_ADVERTISE_PEER_URLS"].find(
+  const missingKey = ["ETCD_NAME", "ETCD_LISTEN_CLIENT_URLS", "ETCD_INITIAL_ADVERTISE_PEER_URLS"].find(
     (key) => !settings[key],
   );
-  if (missing !== undefined) throw unusableFileRefusal(files, masterPaths.etcdConf, `does not set ${missing}`);
+  if (missingKey !== undefined) throw unusableFileRefusal(files, masterPaths.etcdConf, `does not set ${missingKey}`);
   return { files, settings };
 }
 
-const hostsInSettings = ({ settings }: MemberSettings, keys: RegExp): string[] =>
-  Object.entries(settings).flatMap(([key, urls]) => (keys.test(key) ? urls.split(",").map(hostOfUrl) : []));
+const hostsInSettings = ({ settings }: MemberSettings, keyPattern: RegExp): string[] =>
+  Object.entries(settings).flatMap(([key, urls]) => (keyPattern.test(key) ? urls.split(",").map(hostOfUrl) : []));
 
 const memberUrlKeys = /^ETCD_(?:LISTEN|ADVERTISE|INITIAL_ADVERTISE)_\w+_URLS$/;
 
@@ -182,15 +182,15 @@ export function planSandboxNetwork(
   );
   const masterAddress = master.addresses[0];
   // The order matters: if a host name appears twice in this map, the later address is used.
-  const byName = new Map([
-    ...master.etcd.urls.map((other) => [hostOfUrl(other), unroutableAddress] as const),
+  const addressByName = new Map([
+    ...master.etcd.urls.map((etcdUrl) => [hostOfUrl(etcdUrl), unroutableAddress] as const),
     [hostOfUrl(master.server), masterAddress ?? "127.0.0.1"],
     ...memberHosts.map((name) => [name, memberAddress ?? "127.0.0.1"] as const),
     ["localhost", "127.0.0.1"],
   ]);
-  const entries = [...byName].filter(([name]) => isAddress(name) && !isIpLiteral(name));
+  const hostsEntries = [...addressByName].filter(([name]) => isAddress(name) && !isIpLiteral(name));
   return {
     addresses: [...new Set([...master.addresses, ...memberHosts.filter(isInterfaceAddress)])],
-    hosts: entries.map(([name, address]) => `${address} ${name}\n`).join(""),
+    hosts: hostsEntries.map(([name, address]) => `${address} ${name}\n`).join(""),
   };
 }

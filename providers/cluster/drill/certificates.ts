@@ -10,74 +10,78 @@ import type { ApiSettings, MemberSettings } from "./boot-settings.ts";
 
 /** The certificates in an archived file. If the file was not read, they are undefined and are not checked. */
 interface CertificateFile {
-  readonly place: string;
-  readonly all: readonly X509Certificate[] | undefined;
+  readonly location: string;
+  readonly certs: readonly X509Certificate[] | undefined;
 }
 
 const toCertificateFile = (host: string, path: string, text: string | undefined): CertificateFile => ({
-  place: `${escapeControls(path)} of ${host}`,
-  all: text === undefined ? undefined : parsePemCertificates(text).slice(0, maxCertsPerBundle),
+  location: `${escapeControls(path)} of ${host}`,
+  certs: text === undefined ? undefined : parsePemCertificates(text).slice(0, maxCertsPerBundle),
 });
 const readCertificateFile = (files: ArchivedFiles, path = ""): CertificateFile =>
   toCertificateFile(files.host, path, files.read(path));
 
 const commonName = (name: string | undefined): string => escapeControls(/^CN=(.{1,100})/m.exec(name ?? "")?.[1] ?? "?");
 
-const remedy = "mend it on that host, and take a fresh backup";
+const fixAdvice = "mend it on that host, and take a fresh backup";
 
 /** Throws a Refusal if an archived certificate has expired or does not match its CA. `now` is in milliseconds. */
 export function requireMatchingCas(master: ApiSettings, { files, settings }: MemberSettings, now: number): void {
-  const own = master.files;
-  const embeddedCerts = (text: string): CertificateFile =>
-    toCertificateFile(own.host, masterPaths.adminKubeconfig, text || undefined);
-  requireSigned(embeddedCerts(master.admin.certificate), readCertificateFile(own, master.serving.clientCA), now);
-  requireSigned(readCertificateFile(own, master.serving.certFile), embeddedCerts(master.admin.authority), now);
-  requireSigned(readCertificateFile(files, settings["ETCD_CERT_FILE"]), readCertificateFile(own, master.etcd.ca), now);
+  const apiFiles = master.files;
+  const kubeconfigCerts = (text: string): CertificateFile =>
+    toCertificateFile(apiFiles.host, masterPaths.adminKubeconfig, text || undefined);
+  requireSigned(kubeconfigCerts(master.admin.certificate), readCertificateFile(apiFiles, master.serving.clientCA), now);
+  requireSigned(readCertificateFile(apiFiles, master.serving.certFile), kubeconfigCerts(master.admin.authority), now);
   requireSigned(
-    readCertificateFile(own, master.etcd.certFile),
+    readCertificateFile(files, settings["ETCD_CERT_FILE"]),
+    readCertificateFile(apiFiles, master.etcd.ca),
+    now,
+  );
+  requireSigned(
+    readCertificateFile(apiFiles, master.etcd.certFile),
     readCertificateFile(files, settings["ETCD_TRUSTED_CA_FILE"]),
     now,
   );
-  requireKeyOf(own, masterPaths.masterCa, "/etc/origin/master/ca.key");
-  requireKeyOf(files, "/etc/etcd/ca/ca.crt", "/etc/etcd/ca/ca.key");
+  requireMatchingKey(apiFiles, masterPaths.masterCa, "/etc/origin/master/ca.key");
+  requireMatchingKey(files, "/etc/etcd/ca/ca.crt", "/etc/etcd/ca/ca.key");
 }
 
-function requireSigned(file: CertificateFile, trusted: CertificateFile, now: number): void {
-  if (file.all === undefined || trusted.all === undefined) return;
-  const empty = [file, trusted].find(({ all }) => all?.length === 0);
-  const [leaf] = file.all;
-  if (leaf === undefined || empty !== undefined)
-    throw new Refusal("backup-authority", `${(empty ?? file).place} holds no certificate: ${remedy}`);
+function requireSigned(file: CertificateFile, caFile: CertificateFile, now: number): void {
+  if (file.certs === undefined || caFile.certs === undefined) return;
+  const emptyFile = [file, caFile].find(({ certs }) => certs?.length === 0);
+  const [leafCert] = file.certs;
+  if (leafCert === undefined || emptyFile !== undefined)
+    throw new Refusal("backup-authority", `${(emptyFile ?? file).location} holds no certificate: ${fixAdvice}`);
   // The certificates after the first may be intermediate CAs.
-  const chain = file.all.slice(0, 10);
-  const chainBreak = chain.findIndex((link, at) => at > 0 && chain[at - 1]?.verify(link.publicKey) !== true);
-  const signers = trusted.all.filter((ca) =>
-    chain.slice(0, chainBreak < 0 ? undefined : chainBreak).some((link) => link.verify(ca.publicKey)),
+  const chain = file.certs.slice(0, 10);
+  const brokenLinkIndex = chain.findIndex((link, at) => at > 0 && chain[at - 1]?.verify(link.publicKey) !== true);
+  const signingCas = caFile.certs.filter((ca) =>
+    chain.slice(0, brokenLinkIndex < 0 ? undefined : brokenLinkIndex).some((link) => link.verify(ca.publicKey)),
   );
-  if (signers.length === 0)
+  if (signingCas.length === 0)
     throw new Refusal(
       "backup-authority",
-      `wrong certificate authority: ${file.place} is signed by a "${commonName(leaf.issuer)}" that is not in ${trusted.place}, which holds "${commonName(trusted.all[0]?.subject)}": ${remedy}`,
+      `wrong certificate authority: ${file.location} is signed by a "${commonName(leafCert.issuer)}" that is not in ${caFile.location}, which holds "${commonName(caFile.certs[0]?.subject)}": ${fixAdvice}`,
     );
-  requireUnexpired(file, [leaf], now);
-  requireUnexpired(trusted, signers, now);
+  requireUnexpired(file, [leafCert], now);
+  requireUnexpired(caFile, signingCas, now);
 }
 
-function requireUnexpired({ place }: CertificateFile, certificates: readonly X509Certificate[], now: number): void {
+function requireUnexpired({ location }: CertificateFile, certificates: readonly X509Certificate[], now: number): void {
   const expiry = Math.max(...certificates.map(({ validTo }) => Date.parse(validTo)));
   if (expiry < now)
     throw new Refusal(
       "backup-authority",
-      `the certificate in ${place} ended on ${new Date(expiry).toISOString().slice(0, 10)}, and nothing starts with it: renew it, and take a fresh backup`,
+      `the certificate in ${location} ended on ${new Date(expiry).toISOString().slice(0, 10)}, and nothing starts with it: renew it, and take a fresh backup`,
     );
 }
 
-function requireKeyOf(files: ArchivedFiles, certificatePath: string, keyPath: string): void {
-  const [{ place, all }, key] = [readCertificateFile(files, certificatePath), files.read(keyPath)];
-  if (all === undefined || key === undefined || all.some((certificate) => isKeyOf(certificate, key))) return;
+function requireMatchingKey(files: ArchivedFiles, certificatePath: string, keyPath: string): void {
+  const [{ location, certs }, key] = [readCertificateFile(files, certificatePath), files.read(keyPath)];
+  if (certs === undefined || key === undefined || certs.some((certificate) => isKeyOf(certificate, key))) return;
   throw new Refusal(
     "backup-authority",
-    `wrong certificate authority: ${keyPath} is not the key of ${place}: ${remedy}`,
+    `wrong certificate authority: ${keyPath} is not the key of ${location}: ${fixAdvice}`,
   );
 }
 
@@ -100,9 +104,10 @@ export function requireSameCluster(master: ApiSettings, caConfigMap: string, sna
     master.serving.clientCA,
     ...["ca-bundle", "front-proxy-ca"].map((name) => `/etc/origin/master/${name}.crt`),
   ];
-  const archiveCas = paths.flatMap((path) => readCertificateFile(master.files, path).all ?? []);
+  const archiveCas = paths.flatMap((path) => readCertificateFile(master.files, path).certs ?? []);
   if (snapshotCas.length === 0 || archiveCas.length === 0) return;
-  if (snapshotCas.some(({ publicKey }) => archiveCas.some((own) => own.publicKey.equals(publicKey)))) return;
+  if (snapshotCas.some(({ publicKey }) => archiveCas.some((archiveCa) => archiveCa.publicKey.equals(publicKey))))
+    return;
   throw new Refusal(
     "backup-foreign",
     `${snapshot} is a snapshot of another cluster: its APIs trusted a "${commonName(snapshotCas[0]?.subject)}" that the archive of ${master.files.host} does not have; give each cluster a backup.archive of its own, and take a fresh backup`,

@@ -7,7 +7,7 @@ import { parseFramedOutput, withFramedOutput } from "../host/framed-output.ts";
 import { lastErrorIn } from "../master/crash-log.ts";
 
 /** The object kinds to count. Each key is a display name, and each value is the resource name for `oc get`. */
-const countedKinds = {
+const resourceByKind = {
   Nodes: "nodes",
   projects: "namespaces",
   pods: "pods",
@@ -37,7 +37,7 @@ get() { ${sh`timeout 300 oc ${server === undefined ? [] : [`--server=${server}`]
 rows() { { get "$1" --all-namespaces --no-headers; echo "exit $?" >&2; } | wc -l; }
 uid=$(get namespace kube-system -o 'jsonpath={.metadata.uid}' 2>/dev/null) || { part silent get namespace kube-system; exit; }
 value cluster "$uid"
-for kind in ${Object.values(countedKinds).join(" ")}; do part "$kind" rows "$kind"; done`);
+for kind in ${Object.values(resourceByKind).join(" ")}; do part "$kind" rows "$kind"; done`);
 
 export interface CountedObjects {
   /** The UID of the kube-system namespace, which identifies the cluster because it never changes. */
@@ -49,16 +49,16 @@ export interface CountedObjects {
 }
 
 export function parseObjectCounts(stdout: string): CountedObjects | Unreachable {
-  const parts = parseFramedOutput(stdout);
-  const cluster = trimmedText(parts.get("cluster"));
+  const sections = parseFramedOutput(stdout);
+  const cluster = trimmedText(sections.get("cluster"));
   if (!/^[0-9a-f-]{36}$/.test(cluster))
-    return { unreachable: lastErrorIn(trimmedText(parts.get("silent"))) || "no answer" };
+    return { unreachable: lastErrorIn(trimmedText(sections.get("silent"))) || "no answer" };
   const [counts, unread]: [Record<string, number>, Record<string, string>] = [{}, {}];
-  for (const [kind, resource] of Object.entries(countedKinds)) {
-    const lines = partLines(parts.get(resource));
-    const [rows = "", exit] = lines.slice(-2).reverse();
+  for (const [kind, resource] of Object.entries(resourceByKind)) {
+    const lines = partLines(sections.get(resource));
+    const [countText = "", exitLine] = lines.slice(-2).reverse();
     const errors = lines.slice(0, -2).join("\n");
-    if (exit === "exit 0" && /^\d{1,9}$/.test(rows)) counts[kind] = Number(rows);
+    if (exitLine === "exit 0" && /^\d{1,9}$/.test(countText)) counts[kind] = Number(countText);
     else if (!errors.includes("doesn't have a resource type")) unread[kind] = lastErrorIn(errors) || "no answer";
   }
   return { cluster, counts, unread };
@@ -66,7 +66,7 @@ export function parseObjectCounts(stdout: string): CountedObjects | Unreachable 
 
 /** Describes each kind of object that the restored API failed to list, or that only the live cluster knows. */
 export const describeUnreadKinds = (restored: CountedObjects, live: CountedObjects | undefined): string[] =>
-  Object.keys(countedKinds).flatMap((kind) => {
+  Object.keys(resourceByKind).flatMap((kind) => {
     const isMissing = !(kind in restored.counts) && live !== undefined && kind in live.counts;
     const reason = restored.unread[kind] ?? (isMissing ? "it does not know them" : undefined);
     return reason === undefined ? [] : `${kind} (${reason})`;

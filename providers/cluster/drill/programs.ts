@@ -19,22 +19,22 @@ const maxProgramBytes = 2 ** 30;
  * The others are found through /proc of the process that listens on the port, which works with any container runtime.
  */
 function findProgramShell(name: DrillProgram): string {
-  const fail = (message: string): string => `{ echo "${message}" >&2; exit 1; }`;
-  if (name === "oc") return `path=$(command -v oc) || ${fail("there is no oc")}`;
-  const setup =
+  const failShell = (message: string): string => `{ echo "${message}" >&2; exit 1; }`;
+  if (name === "oc") return `path=$(command -v oc) || ${failShell("there is no oc")}`;
+  const setupShell =
     name === "openshift"
       ? `${apiPortShell}\nport=$(api_port); path=`
       : `port=2379; path=$(systemctl is-active --quiet ${etcdUnit}.service && command -v ${name})`;
-  return String.raw`${setup}
+  return String.raw`${setupShell}
 if [ -z "$path" ]; then
   pid=$(ss -ltnp "sport = :$port" | sed -n 's/.*pid=\([0-9]*\).*/\1/p' | head -n 1)
-  [ -n "$pid" ] || ${fail("no process is seen to listen on port $port")}
+  [ -n "$pid" ] || ${failShell("no process is seen to listen on port $port")}
   for folder in $(tr '\0' '\n' <"/proc/$pid/environ" | sed -n 's/^PATH=//p' | tr : ' '); do
     file=/proc/$pid/root$folder/${name}
     if [ -f "$file" ] && [ ! -L "$file" ]; then path=$file; break; fi
   done
 fi
-[ -n "$path" ] || ${fail(`what listens on port $port has no file ${name} on its PATH`)}`;
+[ -n "$path" ] || ${failShell(`what listens on port $port has no file ${name} on its PATH`)}`;
 }
 
 export const programProbe = (name: DrillProgram): string =>

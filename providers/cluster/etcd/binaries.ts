@@ -34,7 +34,7 @@ export function parseEtcdBinaries(stdout: string): EtcdBinary[] {
   return stdout.split("\n").flatMap((line) => {
     const [, program, version = "", path = ""] = /^(etcd|etcdctl|etcdutl) (\S{1,40}) (\/[ -~]+)$/.exec(line) ?? [];
     if (program !== "etcd" && program !== "etcdctl" && program !== "etcdutl") return [];
-    return [{ program, version: parseRelease(version) === undefined ? "" : version, path }];
+    return [{ program, version: parseVersion(version) === undefined ? "" : version, path }];
   });
 }
 
@@ -47,52 +47,52 @@ export function parseEtcdBinaries(stdout: string): EtcdBinary[] {
 export function chooseEtcd(
   binaries: readonly EtcdBinary[],
   clusterVersion: string,
-  machine: string,
+  machineName: string,
 ): TestRestorePrograms | { why: string } {
-  const wanted = parseRelease(clusterVersion);
+  const wanted = parseVersion(clusterVersion);
   if (wanted === undefined)
     throw new Refusal("answer-not-understood", `etcd's version "${clusterVersion.slice(0, 40)}" is not like 3.4.23`);
   const etcdBinaries = binaries.filter(({ program, version }) => program === "etcd" && version !== "");
-  const remedy = `install etcd ${wanted.text} or later on ${machine}`;
-  const [first] = etcdBinaries;
-  if (first === undefined) return { why: `no etcd on ${machine}: install etcd ${wanted.text} or later` };
-  const compatible = etcdBinaries
-    .filter(({ version }) => parseRelease(version)?.major === wanted.major && minorNumber(version) >= wanted.minor)
-    .toSorted((a, b) => minorNumber(a.version) - minorNumber(b.version));
-  const [best] = compatible;
-  if (best === undefined) {
-    const isOtherMajor = parseRelease(first.version)?.major !== wanted.major;
+  const installAdvice = `install etcd ${wanted.text} or later on ${machineName}`;
+  const [firstEtcd] = etcdBinaries;
+  if (firstEtcd === undefined) return { why: `no etcd on ${machineName}: install etcd ${wanted.text} or later` };
+  const compatibleEtcds = etcdBinaries
+    .filter(({ version }) => parseVersion(version)?.major === wanted.major && minorVersion(version) >= wanted.minor)
+    .toSorted((a, b) => minorVersion(a.version) - minorVersion(b.version));
+  const [closestEtcd] = compatibleEtcds;
+  if (closestEtcd === undefined) {
+    const hasOtherMajor = parseVersion(firstEtcd.version)?.major !== wanted.major;
     return {
-      why: `etcd ${first.version} on ${machine} is ${isOtherMajor ? "of another major release" : "older"} than the cluster's ${clusterVersion}: ${remedy}`,
+      why: `etcd ${firstEtcd.version} on ${machineName} is ${hasOtherMajor ? "of another major release" : "older"} than the cluster's ${clusterVersion}: ${installAdvice}`,
     };
   }
-  const toolsets = compatible.flatMap((etcd) => findMatchingTools(etcd, binaries) ?? []);
-  const tools = minorNumber(best.version) >= 6 ? "etcdctl and etcdutl" : "etcdctl";
+  const programSets = compatibleEtcds.flatMap((etcd) => findMatchingTools(etcd, binaries) ?? []);
+  const tools = minorVersion(closestEtcd.version) >= 6 ? "etcdctl and etcdutl" : "etcdctl";
   return (
-    toolsets[0] ?? {
-      why: `etcd ${best.version} on ${machine} has no ${tools} of its own release: install ${tools} there`,
+    programSets[0] ?? {
+      why: `etcd ${closestEtcd.version} on ${machineName} has no ${tools} of its own release: install ${tools} there`,
     }
   );
 }
 
 function findMatchingTools(etcd: EtcdBinary, binaries: readonly EtcdBinary[]): TestRestorePrograms | undefined {
   const folder = etcd.path.slice(0, etcd.path.lastIndexOf("/"));
-  const folderRank = ({ path }: EtcdBinary) => (path.startsWith(`${folder}/`) ? 0 : 1);
+  const rankByFolder = ({ path }: EtcdBinary) => (path.startsWith(`${folder}/`) ? 0 : 1);
   const findTool = (wanted: EtcdBinary["program"]) =>
     binaries
-      .filter(({ program, version }) => program === wanted && version !== "" && sameMinor(version, etcd.version))
-      .toSorted((a, b) => folderRank(a) - folderRank(b))[0]?.path;
+      .filter(({ program, version }) => program === wanted && version !== "" && hasSameMinor(version, etcd.version))
+      .toSorted((a, b) => rankByFolder(a) - rankByFolder(b))[0]?.path;
   const [etcdctl, etcdutl] = [findTool("etcdctl"), findTool("etcdutl")];
-  const restorer = minorNumber(etcd.version) >= 6 ? etcdutl : (etcdutl ?? etcdctl);
+  const restorer = minorVersion(etcd.version) >= 6 ? etcdutl : (etcdutl ?? etcdctl);
   return etcdctl === undefined || restorer === undefined
     ? undefined
     : { version: etcd.version, etcd: etcd.path, etcdctl, restorer };
 }
 
-const sameMinor = (a: string, b: string): boolean => parseRelease(a)?.text === parseRelease(b)?.text;
-const minorNumber = (version: string): number => parseRelease(version)?.minor ?? -1;
+const hasSameMinor = (a: string, b: string): boolean => parseVersion(a)?.text === parseVersion(b)?.text;
+const minorVersion = (version: string): number => parseVersion(version)?.minor ?? -1;
 
-function parseRelease(version: string): { major: number; minor: number; text: string } | undefined {
+function parseVersion(version: string): { major: number; minor: number; text: string } | undefined {
   const [, major, minor] = /^(\d{1,4})\.(\d{1,4})\.\d{1,6}(?:[-+][0-9A-Za-z.+-]*)?$/.exec(version) ?? [];
   return major === undefined || minor === undefined
     ? undefined

@@ -64,43 +64,43 @@ ${urls.map((url, n) => sh`say ${`${query}:${n}`} at ${url} endpoint ${args} -w j
 wait`);
 }
 
-export function withStatus(
+export function addMemberStatuses(
   members: Readonly<Record<string, MemberAddress>>,
   stdout: string,
 ): Record<string, SurveyedMember> {
-  return parseSurveyParts(members, stdout, "status", (member, text) => {
-    const status = requireFromMember(member, parseEndpointStatus(findJsonList(text)));
+  return parseMemberReplies(members, stdout, "status", (member, text) => {
+    const status = verifyResponder(member, parseEndpointStatus(findJsonList(text)));
     return { ...member, status, hash: undefined, seen: status === undefined ? findEtcdctlError(text) : "" };
   });
 }
 
-export function withHashes(
+export function addMemberHashes(
   members: Readonly<Record<string, SurveyedMember>>,
   stdout: string,
 ): Record<string, SurveyedMember> {
-  return parseSurveyParts(members, stdout, "hash", (member, text) => {
+  return parseMemberReplies(members, stdout, "hash", (member, text) => {
     if (isUnsupportedCommand(text)) return { ...member, hash: "none", seen: "" };
-    const hash = requireFromMember(member, parseHashKv(findJsonList(text)));
+    const hash = verifyResponder(member, parseHashKv(findJsonList(text)));
     return { ...member, hash, seen: hash === undefined ? findEtcdctlError(text) : "" };
   });
 }
 
-function parseSurveyParts<T extends MemberAddress & Partial<SurveyedMember>>(
+function parseMemberReplies<T extends MemberAddress & Partial<SurveyedMember>>(
   members: Readonly<Record<string, T>>,
   stdout: string,
   query: "status" | "hash",
-  read: (member: T, text: string) => SurveyedMember,
+  parseReply: (member: T, text: string) => SurveyedMember,
 ): Record<string, SurveyedMember> {
-  const parts = parseFramedOutput(stdout);
+  const sections = parseFramedOutput(stdout);
   const parseMember = (member: T, n: number): SurveyedMember => {
     const { id, url, status } = member;
-    const failure = (seen: string): SurveyedMember => ({ id, url, status, hash: undefined, seen });
-    const part = parts.get(`${query}:${n}`);
-    if (part === undefined) return failure("no answer");
+    const failedResult = (seen: string): SurveyedMember => ({ id, url, status, hash: undefined, seen });
+    const section = sections.get(`${query}:${n}`);
+    if (section === undefined) return failedResult("no answer");
     try {
-      return read(member, partUtf8(part));
+      return parseReply(member, partUtf8(section));
     } catch (error) {
-      if (error instanceof Refusal) return failure(escapeControls(error.message));
+      if (error instanceof Refusal) return failedResult(escapeControls(error.message));
       throw error;
     }
   };
@@ -108,11 +108,11 @@ function parseSurveyParts<T extends MemberAddress & Partial<SurveyedMember>>(
 }
 
 /** @throws Refusal if the response is from a different member */
-function requireFromMember<T extends { readonly memberId: string }>(
+function verifyResponder<T extends { readonly memberId: string }>(
   { id }: MemberAddress,
-  list: readonly T[],
+  replies: readonly T[],
 ): T | undefined {
-  const [first] = list;
+  const [first] = replies;
   if (first !== undefined && first.memberId !== id)
     throw new Refusal("answer-not-understood", `member ${first.memberId} answers there, and not ${id}`);
   return first;
@@ -124,21 +124,21 @@ export const revisionOf = (status: EndpointStatus | undefined): string =>
 
 /** Returns the newest revision that all etcd members have, ignoring members that lag far behind. Empty if unknown. */
 export function commonRevision(members: Readonly<Record<string, SurveyedMember>>): string {
-  const revisions = revisionsOf(Object.values(members)).toSorted(descending);
-  const [newest = 0n] = revisions;
-  return String(revisions.findLast((revision) => newest - revision <= maxMemberLag) ?? "");
+  const revisions = revisionsOf(Object.values(members)).toSorted(compareDescending);
+  const [newestRevision = 0n] = revisions;
+  return String(revisions.findLast((revision) => newestRevision - revision <= maxMemberLag) ?? "");
 }
 
 const revisionsOf = (members: readonly SurveyedMember[]): bigint[] =>
   members.flatMap(({ status }) => (revisionOf(status) === "" ? [] : [BigInt(revisionOf(status))]));
 
-const descending = (first: bigint, second: bigint): number => (first > second ? -1 : first < second ? 1 : 0);
+const compareDescending = (first: bigint, second: bigint): number => (first > second ? -1 : first < second ? 1 : 0);
 
 /** Groups the members by data hash if their data differs. Returns an empty list if all have the same data. */
 export function groupsWithDifferentData({ members }: MemberSurvey): { hash: string; names: readonly string[] }[] {
-  for (const compaction of compactRevisionsOf(members)) {
-    const comparable = hashesOf(members).filter(({ hash }) => hash.compactRevision === compaction);
-    const groups = [...groupBy(comparable, ({ hash }) => hash.hash)];
+  for (const compactRevision of compactRevisionsOf(members)) {
+    const comparableHashes = hashesOf(members).filter(({ hash }) => hash.compactRevision === compactRevision);
+    const groups = [...groupBy(comparableHashes, ({ hash }) => hash.hash)];
     if (groups.length > 1) return groups.map(([hash, group]) => ({ hash, names: group.map(({ name }) => name) }));
   }
   return [];
@@ -155,12 +155,12 @@ export const compactRevisionsOf = (members: MemberSurvey["members"]): string[] =
 ];
 
 /** Checks that the etcd members have the same data. A busy cluster can differ briefly, so the caller retries. */
-export function membersAgree(survey: MemberSurvey): boolean {
+export function areMembersInSync(survey: MemberSurvey): boolean {
   const results = Object.values(survey.members);
-  const revisions = revisionsOf(results).toSorted(descending);
-  const lag = (revisions[0] ?? 0n) - (revisions.at(-1) ?? 0n);
+  const revisions = revisionsOf(results).toSorted(compareDescending);
+  const revisionLag = (revisions[0] ?? 0n) - (revisions.at(-1) ?? 0n);
   return (
-    lag <= maxMemberLag &&
+    revisionLag <= maxMemberLag &&
     compactRevisionsOf(survey.members).length <= 1 &&
     groupsWithDifferentData(survey).length === 0 &&
     !results.some(({ status, seen }) => status !== undefined && /revision/.test(seen))

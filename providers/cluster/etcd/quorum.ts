@@ -78,26 +78,33 @@ export const maxMemberLag = 1000n;
  */
 export function decideRemovals(request: MemberRemovalRequest): RemovalDecision {
   const { members, leaving, acknowledge, planned = [], hostNoun = "master" } = request;
-  const removing = members.filter((member) => leaving.includes(member.name));
+  const leavingMembers = members.filter((member) => leaving.includes(member.name));
   const staying = members.filter((member) => !leaving.includes(member.name));
   const tolerance = { before: quorumState(members).tolerance, after: quorumState(staying).tolerance };
-  if (removing.length === 0) return { verdict: "go", removals: [], order: [], reasons: [], tolerance };
-  const safest = removing.toSorted((first, second) => removalRank(first) - removalRank(second));
-  const order = safest.toSorted((first, second) => plannedPosition(planned, first) - plannedPosition(planned, second));
-  const stateAfter = (removed: number) => quorumState(membersWithout(members, order.slice(0, removed)));
-  const removals = order.map(({ name, id }, n) => ({ name, id, before: stateAfter(n), after: stateAfter(n + 1) }));
+  if (leavingMembers.length === 0) return { verdict: "go", removals: [], order: [], reasons: [], tolerance };
+  const safestOrder = leavingMembers.toSorted((first, second) => removalRank(first) - removalRank(second));
+  const removalOrder = safestOrder.toSorted(
+    (first, second) => plannedPosition(planned, first) - plannedPosition(planned, second),
+  );
+  const quorumAfter = (removed: number) => quorumState(membersWithout(members, removalOrder.slice(0, removed)));
+  const removals = removalOrder.map(({ name, id }, n) => ({
+    name,
+    id,
+    before: quorumAfter(n),
+    after: quorumAfter(n + 1),
+  }));
   const remaining = staying.filter((member) => !member.learner).length;
   const lastMemberMessage =
     "refusing to remove the last etcd member: the cluster's data would be gone; keep one master";
   const reasons = [
-    ...duplicateNameRefusals(removing),
+    ...duplicateNameRefusals(leavingMembers),
     ...(remaining === 0 ? [new Refusal("last-member", lastMemberMessage)] : []),
     ...staying.flatMap(healthRefusals),
     ...lagRefusals(members, staying),
     ...members.flatMap(alarmRefusals),
     ...versionRefusals(members),
     ...(remaining === 0 ? [] : quorumRefusals(removals)),
-    ...unsafeOrderRefusals(members, order, safest),
+    ...unsafeOrderRefusals(members, removalOrder, safestOrder),
     ...memberCountRefusals(remaining, hostNoun, acknowledge),
   ];
   if (reasons.length > 0) return { verdict: "refuse", removals: [], order: [], reasons, tolerance };
@@ -106,9 +113,9 @@ export function decideRemovals(request: MemberRemovalRequest): RemovalDecision {
 
 export function quorumState(members: readonly Pick<ObservedMember, "started" | "healthy" | "learner">[]): QuorumState {
   const voters = members.filter((member) => !member.learner);
-  const healthy = voters.filter(isStartedAndHealthy).length;
+  const healthyCount = voters.filter(isStartedAndHealthy).length;
   const quorumSize = quorum(voters.length);
-  return { members: voters.length, healthy, quorum: quorumSize, tolerance: healthy - quorumSize };
+  return { members: voters.length, healthy: healthyCount, quorum: quorumSize, tolerance: healthyCount - quorumSize };
 }
 
 /** Lower ranks are removed first. Dead members come first, because they count towards the quorum but cannot vote. */
@@ -131,10 +138,10 @@ const membersWithout = (members: readonly ObservedMember[], excluded: readonly O
 
 const memberLabel = ({ name, id }: ObservedMember): string => `${name || "(no name)"} (${id})`;
 
-function duplicateNameRefusals(removing: readonly ObservedMember[]): Refusal[] {
-  const names = removing.map((member) => member.name);
-  const duplicates = new Set(names.filter((name, index) => names.indexOf(name) !== index));
-  return [...duplicates].map(
+function duplicateNameRefusals(leavingMembers: readonly ObservedMember[]): Refusal[] {
+  const names = leavingMembers.map((member) => member.name);
+  const duplicateNames = new Set(names.filter((name, index) => names.indexOf(name) !== index));
+  return [...duplicateNames].map(
     (name) =>
       new Refusal(
         "member-named-twice",
@@ -159,14 +166,14 @@ function healthRefusals(member: ObservedMember): Refusal[] {
 
 function lagRefusals(members: readonly ObservedMember[], staying: readonly ObservedMember[]): Refusal[] {
   const revisions = members.flatMap(({ revision }) => (revision === "" ? [] : [BigInt(revision)]));
-  const newest = revisions.reduce((max, revision) => (revision > max ? revision : max), 0n);
+  const newestRevision = revisions.reduce((max, revision) => (revision > max ? revision : max), 0n);
   return staying.flatMap((member) => {
-    const lag = member.revision === "" ? 0n : newest - BigInt(member.revision);
+    const lag = member.revision === "" ? 0n : newestRevision - BigInt(member.revision);
     if (lag <= maxMemberLag) return [];
     return new Refusal(
       "survivor-behind",
       `refusing to remove a member while survivor ${memberLabel(member)} is ${lag} revisions behind the newest ` +
-        `(it has ${member.revision}, another ${newest}): wait until it has caught up, or repair it, first`,
+        `(it has ${member.revision}, another ${newestRevision}): wait until it has caught up, or repair it, first`,
       { about: member.id },
     );
   });
@@ -189,8 +196,8 @@ export const hasMixedVersions = (members: readonly ObservedMember[]): boolean =>
 
 function versionRefusals(members: readonly ObservedMember[]): Refusal[] {
   if (!hasMixedVersions(members)) return [];
-  const known = members.filter(({ version }) => version !== "");
-  const versions = known.map((member) => `${memberLabel(member)} ${member.version}`).join(", ");
+  const membersWithVersion = members.filter(({ version }) => version !== "");
+  const versions = membersWithVersion.map((member) => `${memberLabel(member)} ${member.version}`).join(", ");
   return [
     new Refusal(
       "versions-differ",
@@ -219,19 +226,19 @@ function quorumRefusals(removals: readonly MemberRemoval[]): Refusal[] {
 /** Refuses a removal order that temporarily leaves etcd with no fault tolerance, if a safer order exists. */
 function unsafeOrderRefusals(
   members: readonly ObservedMember[],
-  order: readonly ObservedMember[],
-  safest: readonly ObservedMember[],
+  removalOrder: readonly ObservedMember[],
+  safestOrder: readonly ObservedMember[],
 ): Refusal[] {
-  for (const [n, member] of order.slice(0, -1).entries()) {
-    const after = quorumState(membersWithout(members, order.slice(0, n + 1)));
-    const afterSafest = quorumState(membersWithout(members, safest.slice(0, n + 1)));
-    if (after.tolerance > 0 || afterSafest.tolerance <= 0) continue;
-    const first = safest.find((candidate) => !order.slice(0, n + 1).includes(candidate)) ?? member;
+  for (const [n, member] of removalOrder.slice(0, -1).entries()) {
+    const after = quorumState(membersWithout(members, removalOrder.slice(0, n + 1)));
+    const safestQuorum = quorumState(membersWithout(members, safestOrder.slice(0, n + 1)));
+    if (after.tolerance > 0 || safestQuorum.tolerance <= 0) continue;
+    const first = safestOrder.find((candidate) => !removalOrder.slice(0, n + 1).includes(candidate)) ?? member;
     return [
       new Refusal(
         "better-order",
         `refusing to remove ${member.name} from etcd before ${first.name}: ${after.healthy} of ${after.members} members healthy would ` +
-          `tolerate no failure, and with ${first.name} first etcd tolerates ${afterSafest.tolerance}; run this again, which plans that order`,
+          `tolerate no failure, and with ${first.name} first etcd tolerates ${safestQuorum.tolerance}; run this again, which plans that order`,
         { about: member.name },
       ),
     ];
@@ -242,14 +249,14 @@ function unsafeOrderRefusals(
 /** Refuses a final member count that is even or below three, unless acknowledged. Interim counts are not checked. */
 function memberCountRefusals(count: number, hostNoun: string, acknowledge: readonly string[]): Refusal[] {
   const remaining = count === 1 ? `1 ${hostNoun} is` : `${count} ${hostNoun}s are`;
-  const unlessAccepted = (name: "below-three-masters" | "even-members", reason: string): Refusal[] => {
+  const refuseUnlessAccepted = (name: "below-three-masters" | "even-members", reason: string): Refusal[] => {
     const text = `\`${name}\` is not acknowledged: ${reason}; add it to acknowledge to accept that`;
     return acknowledge.includes(name) ? [] : [new Refusal(name, text, { risks: [name] })];
   };
   const tooFewReason = `only ${remaining} left, fewer than the three of a highly available cluster`;
-  const evenReason = `${count} etcd members tolerate no more failures than ${count - 1}`;
+  const evenCountReason = `${count} etcd members tolerate no more failures than ${count - 1}`;
   return [
-    ...(count > 0 && count < 3 ? unlessAccepted("below-three-masters", tooFewReason) : []),
-    ...(count > 0 && count % 2 === 0 ? unlessAccepted("even-members", evenReason) : []),
+    ...(count > 0 && count < 3 ? refuseUnlessAccepted("below-three-masters", tooFewReason) : []),
+    ...(count > 0 && count % 2 === 0 ? refuseUnlessAccepted("even-members", evenCountReason) : []),
   ];
 }

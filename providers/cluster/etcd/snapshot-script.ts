@@ -6,7 +6,7 @@ import { masterPaths } from "../paths.ts";
 import { type EtcdctlVia, etcdctlCommand } from "./command.ts";
 
 /** Backups are written here first, because it is the only writable folder that the etcd pod shares with the host. */
-const dataDirectory = masterPaths.etcdHome;
+const etcdDataDir = masterPaths.etcdHome;
 
 export interface SnapshotSource {
   readonly via: EtcdctlVia;
@@ -17,27 +17,29 @@ export interface SnapshotSource {
 }
 
 /** Checks the disk space, after deleting temporary files older than an hour. Newer ones may still be in use. */
-const cleanAndCheckSpace = sh`find ${dataDirectory} -xdev -mindepth 1 -maxdepth 1 -name 'openshift-masters-*' -mmin +60 -exec rm -rf -- {} +
-need=$(du -skx -- ${dataDirectory}/member | cut -f 1) && [ -n "$need" ] || die "etcd's data is not in ${dataDirectory}/member"
-room ${dataDirectory} "$need"; room "$folder" "$need"`;
+const prepareDiskShell = sh`find ${etcdDataDir} -xdev -mindepth 1 -maxdepth 1 -name 'openshift-masters-*' -mmin +60 -exec rm -rf -- {} +
+need=$(du -skx -- ${etcdDataDir}/member | cut -f 1) && [ -n "$need" ] || die "etcd's data is not in ${etcdDataDir}/member"
+room ${etcdDataDir} "$need"; room "$folder" "$need"`;
 
 /**
  * Saves the snapshot, reads its status while the container can still see it, and then moves it out of etcd's folder.
  * The temporary file is created first, because old etcdctl versions in a container would make it world-readable.
  */
-export function snapshotScript(place: BackupLocation, source: SnapshotSource): string {
-  const tempPath = `${dataDirectory}/openshift-masters-${source.run}.db`;
+export function snapshotScript(location: BackupLocation, source: SnapshotSource): string {
+  const tempPath = `${etcdDataDir}/openshift-masters-${source.run}.db`;
   const saveCommand = etcdctlCommand(source.via, 3, ["snapshot", "save", tempPath], source);
-  const status = etcdctlCommand(source.via, 3, ["snapshot", "status", "-w", "json", tempPath], { pod: source.pod });
+  const statusCommand = etcdctlCommand(source.via, 3, ["snapshot", "status", "-w", "json", tempPath], {
+    pod: source.pod,
+  });
   return [
-    beginBackupShell(place, [tempPath, `${tempPath}.part`]),
-    cleanAndCheckSpace,
+    beginBackupShell(location, [tempPath, `${tempPath}.part`]),
+    prepareDiskShell,
     sh`: >${tempPath}.part`,
     `${saveCommand} >"$work/said" 2>&1; code=$?`,
     sh`grep -q 'Snapshot saved' "$work/said" && [ -f ${tempPath} ] && [ ! -L ${tempPath} ] || {
   tail -n 6 "$work/said" >&2; die "etcdctl (exit $code) did not say that the snapshot is saved, or it is not there"; }`,
-    `status=$(${status} 2>"$work/said") && [ -n "$status" ] || { tail -n 6 "$work/said" >&2; die "snapshot status did not take it for a snapshot"; }`,
-    sh`mv -fT -- ${tempPath} "$part" || die "the snapshot cannot be moved out of ${dataDirectory}"`,
+    `status=$(${statusCommand} 2>"$work/said") && [ -n "$status" ] || { tail -n 6 "$work/said" >&2; die "snapshot status did not take it for a snapshot"; }`,
+    sh`mv -fT -- ${tempPath} "$part" || die "the snapshot cannot be moved out of ${etcdDataDir}"`,
     flushAndHashShell,
     String.raw`printf 'status %s\n' "$(printf %s "$status" | tr -d '\r\n')"`,
   ].join("\n");
@@ -47,16 +49,16 @@ export function snapshotScript(place: BackupLocation, source: SnapshotSource): s
  * The v2 `backup` command rewrites the ids, so etcd starts from the backup as a new single-member cluster. etcd 3.2
  * backs up only the v2 data. To start from it, add the database of a snapshot that is at least as recent.
  */
-export function v2BackupScript(place: BackupLocation, source: Omit<SnapshotSource, "endpoint">): string {
-  const tempPath = `${dataDirectory}/openshift-masters-${source.run}-v2`;
-  const args = ["backup", "--data-dir", dataDirectory, "--backup-dir", tempPath];
-  const backup = etcdctlCommand(source.via, 2, args, { pod: source.pod });
+export function v2BackupScript(location: BackupLocation, source: Omit<SnapshotSource, "endpoint">): string {
+  const tempPath = `${etcdDataDir}/openshift-masters-${source.run}-v2`;
+  const args = ["backup", "--data-dir", etcdDataDir, "--backup-dir", tempPath];
+  const backupCommand = etcdctlCommand(source.via, 2, args, { pod: source.pod });
   return [
-    beginBackupShell(place, [tempPath]),
+    beginBackupShell(location, [tempPath]),
     packShell,
-    cleanAndCheckSpace,
+    prepareDiskShell,
     sh`mkdir -- ${tempPath} || die "${tempPath} cannot be made"`,
-    `{ ${backup}; echo "exit $?"; } 2>&1 | tail -n 6 >"$work/backup"`,
+    `{ ${backupCommand}; echo "exit $?"; } 2>&1 | tail -n 6 >"$work/backup"`,
     sh`grep -qx 'exit 0' "$work/backup" && [ -d ${tempPath}/member/snap ] && [ -n "$(find ${tempPath}/member/wal -name '*.wal' -size +0)" ] || {
   cat "$work/backup" >&2; die "etcdctl backup left no member folder with a log"; }
 pack -C ${tempPath} member`,

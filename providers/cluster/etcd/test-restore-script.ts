@@ -61,11 +61,11 @@ export const testRestoreFolderPrefix = "openshift-masters-rehearsal-";
  * These are the file names of unix sockets. etcd requires a port even for these, and 3.2 also resolves and dials them
  * as TCP addresses. They are therefore IP addresses, which need no DNS, with a port on which nothing can listen.
  */
-const [client, peer] = ["unix://127.0.0.1:0", "unix://127.0.0.2:0"];
+const [clientSocketUrl, peerSocketUrl] = ["unix://127.0.0.1:0", "unix://127.0.0.2:0"];
 const clientSocketPath = "work/127.0.0.1:0";
-const memberOptions = sh`--name rehearsal --initial-cluster ${`rehearsal=${peer}`} --initial-advertise-peer-urls ${peer} --data-dir data`;
+const memberOptions = sh`--name rehearsal --initial-cluster ${`rehearsal=${peerSocketUrl}`} --initial-advertise-peer-urls ${peerSocketUrl} --data-dir data`;
 
-const checkDiskSpace = (requiredKiB: number) => sh`set -u; umask 077; LC_ALL=C; export LC_ALL
+const diskCheckShell = (requiredKiB: number) => sh`set -u; umask 077; LC_ALL=C; export LC_ALL
 die() { printf '%s\\n' "$*" >&2; exit "\${bad:-1}"; }
 base=\${TMPDIR:-/var/tmp}; etcd=; scratch=
 case $base in /*) ;; *) die "TMPDIR is $base and should be an absolute path" ;; esac
@@ -79,14 +79,14 @@ clean() {
   exit "$code"; }
 `;
 
-const makeTempFolder = sh`# ended between making the folder and telling its name, mktemp would leave it
+const tempFolderShell = sh`# ended between making the folder and telling its name, mktemp would leave it
 scratch=$(trap '' HUP INT PIPE TERM; exec mktemp -d "$base/${testRestoreFolderPrefix}XXXXXX") && cd "$scratch" && mkdir work || die "no folder can be made in $base"`;
 
 /** Reads at most one byte more than the expected size, so that the sender cannot fill the disk. */
-const receiveSnapshot = (
+const receiveShell = (
   options: TestRestoreScriptOptions,
-  limit: number,
-) => sh`timeout --foreground -k 2 ${limit} head -c ${options.bytes + 1} >work/snapshot.db || die "the snapshot did not come within ${limit} s, or cannot be written to $scratch"
+  seconds: number,
+) => sh`timeout --foreground -k 2 ${seconds} head -c ${options.bytes + 1} >work/snapshot.db || die "the snapshot did not come within ${seconds} s, or cannot be written to $scratch"
 bytes=$(stat -c %s work/snapshot.db); sum=$(sha256sum <work/snapshot.db | cut -c 1-64)
 [ "$bytes" = ${options.bytes} ] && [ "$sum" = ${options.sha256} ] || die "$bytes bytes of sha256 $sum came, expected were ${options.bytes} of ${options.sha256}"`;
 
@@ -95,7 +95,7 @@ bytes=$(stat -c %s work/snapshot.db); sum=$(sha256sum <work/snapshot.db | cut -c
  * the data through /proc or the parent folder, which etcd 3.5 must be able to traverse. `part SECONDS PROGRAM …` execs
  * the program in the work folder, with a clean environment, resource limits and a timeout.
  */
-const dropPrivileges = (limits: TestRestoreLimits) => sh`as=
+const dropRootShell = (limits: TestRestoreLimits) => sh`as=
 if [ "$(id -u)" = 0 ]; then
   group=$((60706 + $$ % 470))
   as="setpriv --reuid=65534 --regid=$group --clear-groups --no-new-privs"; owner=65534
@@ -108,28 +108,28 @@ part() { cd work || exit 1; ulimit -c 0; ulimit -d ${Math.ceil(limits.memory / 1
   exec timeout --foreground -k 2 "$limit" nice -n 10 $as env -i PATH=/usr/bin:/bin HOME=/nonexistent LC_ALL=C ETCDCTL_API=3 "$@"; }
 touch .`;
 
-const restoreSnapshot = (options: TestRestoreScriptOptions, limit: number) => `bad=${testRestoreExitCodes.restore}
-( part ${limit} ${quote(options.restorer)} snapshot restore snapshot.db ${memberOptions} ) >restored 2>&1 </dev/null; code=$?
+const restoreShell = (options: TestRestoreScriptOptions, seconds: number) => `bad=${testRestoreExitCodes.restore}
+( part ${seconds} ${quote(options.restorer)} snapshot restore snapshot.db ${memberOptions} ) >restored 2>&1 </dev/null; code=$?
 [ "$code" = 0 ] && [ -d work/data/member ] || { tail -n 6 restored >&2
-  [ "$code" -ne 124 ] || die "restoring did not end within ${limit} s"
+  [ "$code" -ne 124 ] || die "restoring did not end within ${seconds} s"
   die "restoring failed with exit $code"; }
 rm -f work/snapshot.db; touch .`;
 
 /** Starts the restored etcd, and counts its keys. etcd resets all TTLs at startup, so no key expires before that. */
-const startRestoredEtcd = (options: TestRestoreScriptOptions, limit: number) => `bad=${testRestoreExitCodes.serve}
-part ${limit} ${quote(options.etcd)} ${memberOptions} --listen-client-urls ${client} --advertise-client-urls ${client} --listen-peer-urls ${peer} >served 2>&1 </dev/null & etcd=$!
-until [ -S ${clientSocketPath} ] && ( part 30 ${quote(options.etcdctl)} --endpoints ${client} --command-timeout 25s \\
+const startEtcdShell = (options: TestRestoreScriptOptions, seconds: number) => `bad=${testRestoreExitCodes.serve}
+part ${seconds} ${quote(options.etcd)} ${memberOptions} --listen-client-urls ${clientSocketUrl} --advertise-client-urls ${clientSocketUrl} --listen-peer-urls ${peerSocketUrl} >served 2>&1 </dev/null & etcd=$!
+until [ -S ${clientSocketPath} ] && ( part 30 ${quote(options.etcdctl)} --endpoints ${clientSocketUrl} --command-timeout 25s \\
   get '' --prefix --rev=${options.revision} --keys-only --limit=1 -w json ) >answer 2>asked </dev/null
 do
   ! grep -q 'required revision' asked 2>/dev/null || { tail -n 1 asked >&2; die "the restored etcd does not hold revision ${options.revision}"; }
   kill -0 "$etcd" 2>/dev/null || { wait "$etcd"; code=$?; etcd=; cat served asked 2>/dev/null | tail -n 6 >&2
-    [ "$code" -ne 124 ] || die "etcd did not answer within ${limit} s"
+    [ "$code" -ne 124 ] || die "etcd did not answer within ${seconds} s"
     die "etcd ended with exit $code"; }
   sleep 0.2
 done`;
 
 /** Prints the revision and key count. sed is safe on this JSON, as keys are base64. etcd omits `count` if it is 0. */
-const printKeyCount = (
+const keyCountShell = (
   options: TestRestoreScriptOptions,
 ) => String.raw`revision=$(sed -n 's/.*"revision":\([0-9]\{1,20\}\).*/\1/p' answer); count=$(sed -n 's/.*"count":\([0-9]\{1,20\}\).*/\1/p' answer)
 [ -n "$revision" ] || die "etcdctl gave no revision"
@@ -148,14 +148,14 @@ export function testRestoreScript(options: TestRestoreScriptOptions): string {
     );
   const limits = testRestoreLimits(options.bytes);
   return [
-    checkDiskSpace(Math.ceil(limits.room / 1024)),
+    diskCheckShell(Math.ceil(limits.room / 1024)),
     cleanupOnExit("clean"),
-    makeTempFolder,
-    receiveSnapshot(options, limits.receive),
-    dropPrivileges(limits),
-    restoreSnapshot(options, limits.restore),
-    startRestoredEtcd(options, limits.serve),
-    printKeyCount(options),
+    tempFolderShell,
+    receiveShell(options, limits.receive),
+    dropRootShell(limits),
+    restoreShell(options, limits.restore),
+    startEtcdShell(options, limits.serve),
+    keyCountShell(options),
   ].join("\n");
 }
 

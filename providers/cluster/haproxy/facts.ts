@@ -54,35 +54,35 @@ export interface BalancerFacts {
 
 /** Parses `balancerProbe`'s output. Pass `api` (`host:port`) only if it is neither configured nor the default. */
 export function parseBalancerFacts(stdout: string, path: string, api?: string): BalancerFacts {
-  const parts = parseFramedOutput(stdout);
-  const [valid, stats] = [parts.get("valid"), parts.get("stats")];
-  const service = parseUnitProperties(partText(parts.get("service")));
-  const args = partLines(parts.get("words"));
-  const [level = "", ...socket] = trimmedText(parts.get("socket")).split(" ");
-  const { files, filesOutput } = parseConfigFiles(parts, path);
-  const standbyFor = trimmedText(parts.get("standby"));
+  const sections = parseFramedOutput(stdout);
+  const [configCheck, stats] = [sections.get("valid"), sections.get("stats")];
+  const unitProperties = parseUnitProperties(partText(sections.get("service")));
+  const args = partLines(sections.get("words"));
+  const [socketLevel = "", ...socketWords] = trimmedText(sections.get("socket")).split(" ");
+  const { files, filesOutput } = parseConfigFiles(sections, path);
+  const standbyFor = trimmedText(sections.get("standby"));
   return {
-    identity: parseIdentity(parts),
+    identity: parseIdentity(sections),
     config: new HaproxyConfig(files),
     filesOutput,
-    program: trimmedText(parts.get("program")) || "haproxy",
-    options: partLines(parts.get("options")),
-    valid: valid?.state === 0,
-    checkOutput: escapeControls(lastLines(partText(valid), 4).map(maskLine).join(" / ")),
-    active: ["active", "reloading"].includes(service.get("ActiveState") ?? ""),
-    canReload: service.get("CanReload") === "yes",
-    version: escapeControls(/version (\S+)/.exec(partText(parts.get("version")))?.[1] ?? "unknown"),
+    program: trimmedText(sections.get("program")) || "haproxy",
+    options: partLines(sections.get("options")),
+    valid: configCheck?.state === 0,
+    checkOutput: escapeControls(lastLines(partText(configCheck), 4).map(maskLine).join(" / ")),
+    active: ["active", "reloading"].includes(unitProperties.get("ActiveState") ?? ""),
+    canReload: unitProperties.get("CanReload") === "yes",
+    version: escapeControls(/version (\S+)/.exec(partText(sections.get("version")))?.[1] ?? "unknown"),
     isMasterWorker: args.some((word) => word === "-W" || word === "-Ws"),
-    needsReload: hasUnloadedEdit(parts),
+    needsReload: hasUnloadedEdit(sections),
     stats: stats?.state === 0 ? undefinedIfRefused(() => parseServerStats(partText(stats))) : undefined,
-    socket: socket.join(" "),
-    admin: level === "0",
+    socket: socketWords.join(" "),
+    admin: socketLevel === "0",
     ...(api !== undefined && { api }),
-    listening: partLines(parts.get("listening")).some((line) => line.startsWith("LISTEN")),
-    through: parseReadiness(parts.get("through")),
+    listening: partLines(sections.get("listening")).some((line) => line.startsWith("LISTEN")),
+    through: parseReadiness(sections.get("through")),
     ...(isIpLiteral(standbyFor) && { standbyFor }),
     aliases: Object.fromEntries(
-      partLines(parts.get("aliases")).map((line) => {
+      partLines(sections.get("aliases")).map((line) => {
         const [name = "", ...addresses] = line.split(" ");
         return [name.toLowerCase(), addresses];
       }),
@@ -91,26 +91,26 @@ export function parseBalancerFacts(stdout: string, path: string, api?: string): 
 }
 
 /** Returns the numbers of the configuration files in the probe's output. They count from 1, in command-line order. */
-const fileNumbers = (parts: ReadonlyMap<string, OutputPart>): number[] =>
-  [...parts.keys()].flatMap((name) => (name.startsWith("config:") ? [Number(name.slice("config:".length))] : []));
+const configFileNumbers = (sections: ReadonlyMap<string, OutputPart>): number[] =>
+  [...sections.keys()].flatMap((name) => (name.startsWith("config:") ? [Number(name.slice("config:".length))] : []));
 
 /** Returns haproxy's configuration files. Returns none if haproxy does not load `path`, as edits would do nothing. */
 function parseConfigFiles(
-  parts: ReadonlyMap<string, OutputPart>,
+  sections: ReadonlyMap<string, OutputPart>,
   path: string,
 ): { files: FileFacts[]; filesOutput: string } {
-  const loadedFiles = fileNumbers(parts).map((n) => {
-    const written = escapeControls(partText(parts.get(`path:${n}`)));
-    return { written, real: trimmedText(parts.get(`real:${n}`)), part: parts.get(`config:${n}`) };
+  const loadedFiles = configFileNumbers(sections).map((n) => {
+    const written = escapeControls(partText(sections.get(`path:${n}`)));
+    return { written, real: trimmedText(sections.get(`real:${n}`)), part: sections.get(`config:${n}`) };
   });
   if (loadedFiles.length === 0) return { files: [], filesOutput: "no answer" };
-  const expectedPath = trimmedText(parts.get("configured"));
-  const readsExpectedPath =
+  const expectedPath = trimmedText(sections.get("configured"));
+  const isConfiguredPathLoaded =
     expectedPath !== "" && loadedFiles.some(({ real }) => real === expectedPath || real.startsWith(`${expectedPath}/`));
-  const unreadable = loadedFiles.find(({ part }) => part?.state !== 0);
-  if (unreadable !== undefined)
-    return { files: [], filesOutput: `${unreadable.written}: ${String(unreadable.part?.state)}` };
-  if (!readsExpectedPath && path !== loadedFiles[0]?.written)
+  const unreadableFile = loadedFiles.find(({ part }) => part?.state !== 0);
+  if (unreadableFile !== undefined)
+    return { files: [], filesOutput: `${unreadableFile.written}: ${String(unreadableFile.part?.state)}` };
+  if (!isConfiguredPathLoaded && path !== loadedFiles[0]?.written)
     return {
       files: [],
       filesOutput: `haproxy there reads ${loadedFiles.map(({ written }) => written).join(" and ")} instead`,
@@ -119,16 +119,16 @@ function parseConfigFiles(
 }
 
 /** This program copies a file before each edit. A change this close in time to a copy counts as such an edit. */
-const editWindowSeconds = 60;
+const maxCopyToEditSeconds = 60;
 
 /** Checks whether this program edited a file after haproxy loaded it. Edits by others must not trigger a reload. */
-function hasUnloadedEdit(parts: ReadonlyMap<string, OutputPart>): boolean {
-  const startedAt = Number(trimmedText(parts.get("born")));
+function hasUnloadedEdit(sections: ReadonlyMap<string, OutputPart>): boolean {
+  const startedAt = Number(trimmedText(sections.get("born")));
   if (!(startedAt > 0)) return false;
-  return fileNumbers(parts).some((n) => {
-    const written = Number(trimmedText(parts.get(`written:${n}`)));
-    const copiedAt = Number(trimmedText(parts.get(`kept:${n}`)));
+  return configFileNumbers(sections).some((n) => {
+    const written = Number(trimmedText(sections.get(`written:${n}`)));
+    const copiedAt = Number(trimmedText(sections.get(`kept:${n}`)));
     // One second of tolerance is needed, because ps reports whole seconds from a different clock.
-    return copiedAt > 0 && Math.abs(copiedAt - written) <= editWindowSeconds && written > startedAt + 1;
+    return copiedAt > 0 && Math.abs(copiedAt - written) <= maxCopyToEditSeconds && written > startedAt + 1;
   });
 }

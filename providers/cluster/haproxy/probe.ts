@@ -36,7 +36,7 @@ as_unit() { if command -v bash >/dev/null 2>&1 && [ "\${main:-0}" != 0 ] && [ -r
  * needs (as positional parameters). Folders are expanded as haproxy does it: non-hidden `*.cfg` files in byte order.
  * The wrapper of haproxy 1.5 has the same options. Source: haproxy management guide, "Starting HAProxy".
  */
-const parseCommandLineShell = (config: string): string => sh`
+const parseCommandLineShell = (configPath: string): string => sh`
 set --
 program=haproxy folder= named= take= files=
 if [ "\${main:-0}" != 0 ] && [ -r "/proc/$main/cmdline" ]; then
@@ -60,7 +60,7 @@ if [ "\${main:-0}" != 0 ] && [ -r "/proc/$main/cmdline" ]; then
 $(tr '\\0' '\\n' <"/proc/$main/cmdline" | tail -n +2)
 END
 fi
-[ -n "$named" ] || named=${config}
+[ -n "$named" ] || named=${configPath}
 while IFS= read -r w; do
   case $w in "") continue ;; /*) f=$w ;; *) f=\${folder%/}/$w ;; esac
   if [ ! -d "$f" ]; then files="$files$f

@@ -44,10 +44,10 @@ export interface ServerDrain {
 }
 
 /** `sessions` prints the number of connections to the servers, or `unknown`. */
-const countSessionsShell = (peers: readonly string[]): string =>
-  peers.length === 0
+const countSessionsShell = (serverAddresses: readonly string[]): string =>
+  serverAddresses.length === 0
     ? "sessions() { echo unknown; }"
-    : `sessions() { out=$(ss -tn state established ${quote(`( ${peers.map((peer) => `dst ${peer}`).join(" or ")} )`)} 2>/dev/null) && printf '%s\\n' "$out" | awk 'END { print NR - 1 }' || echo unknown; }`;
+    : `sessions() { out=$(ss -tn state established ${quote(`( ${serverAddresses.map((peer) => `dst ${peer}`).join(" or ")} )`)} 2>/dev/null) && printf '%s\\n' "$out" | awk 'END { print NR - 1 }' || echo unknown; }`;
 
 /**
  * Prints `sessions N SECONDS` when the number changes, and every 10 seconds. It counts the kernel's connections,
@@ -72,11 +72,11 @@ ${options.then.length === 0 ? "" : sh`tell ${options.then}`}
 `;
 
 /** Reloads haproxy, or restarts it if it cannot reload. Starts the unit if it is not running. */
-export function reloadScript(service: string, restart: boolean): string {
+export function reloadScript(service: string, forceRestart: boolean): string {
   const unit = `${service}.service`;
   return sh`how=restart
 case $(systemctl show -p ActiveState ${unit}) in
-  ActiveState=active|ActiveState=reloading) [ ${String(restart)} = true ] || [ "$(systemctl show -p CanReload ${unit})" != CanReload=yes ] || how=reload ;;
+  ActiveState=active|ActiveState=reloading) [ ${String(forceRestart)} = true ] || [ "$(systemctl show -p CanReload ${unit})" != CanReload=yes ] || how=reload ;;
 esac
 # a start that failed may have used up systemd's patience
 [ $how = reload ] || systemctl reset-failed ${unit} 2>/dev/null || :
@@ -123,7 +123,7 @@ const standbyCheckShell = ({ standbyFor, api }: BalancerVerification): string =>
 /** Polls until haproxy is in the expected state. On a timeout, prints what is still wrong. */
 export const verifyBalancerScript = (options: BalancerVerification): string => {
   const unit = `${options.service}.service`;
-  const wanted = options.wanted.map(({ be, server }) => `${be} ${qualifiedServerName(server)}`).join(" ");
+  const expectedStates = options.wanted.map(({ be, server }) => `${be} ${qualifiedServerName(server)}`).join(" ");
   return `${querySocketShell}${startTimeShell}${readinessShell("through", options.api, options.address)}
 begun=$(date +%s)
 ${options.first.script}
@@ -140,7 +140,7 @@ ${
     options.socket === ""
       ? ""
       : `  rows=$(ask ${quote(options.socket)} 'show stat') || { echo "its stats socket does not answer"; return; }
-  rows=$(printf '%s\\n' "$rows" | tr -d '\\r' | WANTED=${quote(wanted)} ${checkStatsShell})
+  rows=$(printf '%s\\n' "$rows" | tr -d '\\r' | WANTED=${quote(expectedStates)} ${checkStatsShell})
   [ -z "$rows" ] || { printf '%s\\n' "$rows"; return; }\n`
   }${standbyCheckShell(options)}  answer=$(through)
   case $answer in *"

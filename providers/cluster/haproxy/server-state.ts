@@ -45,12 +45,15 @@ export function runtimeCommand(facts: BalancerFacts, entry: PoolServer, state: "
 }
 
 /** Builds the `haproxy -c` command. `replacements` maps a configuration file to the edited copy to check instead. */
-export const configCheckCommand = (facts: BalancerFacts, replaced: Readonly<Record<string, string>> = {}): string => {
-  const files = facts.config.files.flatMap(({ path }) => ["-f", replaced[path] ?? path]);
+export const configCheckCommand = (
+  facts: BalancerFacts,
+  replacements: Readonly<Record<string, string>> = {},
+): string => {
+  const files = facts.config.files.flatMap(({ path }) => ["-f", replacements[path] ?? path]);
   return sh`${[facts.program, "-c", ...facts.options, ...files]}`;
 };
 
-export const editsBetween = (facts: BalancerFacts, { files }: HaproxyConfig): FileReplacement[] =>
+export const configFileEdits = (facts: BalancerFacts, { files }: HaproxyConfig): FileReplacement[] =>
   facts.config.files.flatMap((before, n) => {
     const after = files[n]?.text ?? before.text;
     return after === before.text ? [] : [{ before, after }];
@@ -69,12 +72,12 @@ export const serverAddressesOf = (
   return addresses.flatMap((address) => [...ports].map((port) => `${bracketIpv6(address)}:${port}`));
 };
 
-export const isServerUp = (rows: readonly ServerStats[], line: PoolServer): boolean =>
-  rows.some((row) => isStatsRowOf(row, line) && isServing(row));
+export const isServerUp = (stats: readonly ServerStats[], line: PoolServer): boolean =>
+  stats.some((row) => isStatsRowOf(row, line) && isServing(row));
 
 /** Checks whether the server is in maintenance or draining at runtime, regardless of the configuration files. */
-export const isInMaintenance = (rows: readonly ServerStats[], line: PoolServer): boolean =>
-  rows.some((row) => isStatsRowOf(row, line) && /^(?:MAINT(?! \(resolution)|DRAIN)/.test(row.status));
+export const isInMaintenance = (stats: readonly ServerStats[], line: PoolServer): boolean =>
+  stats.some((row) => isStatsRowOf(row, line) && /^(?:MAINT(?! \(resolution)|DRAIN)/.test(row.status));
 
 /** Returns the haproxy.cfg edits that disable or enable a host's API server lines, except in the sections `except`. */
 export const serverStateEdits = (
@@ -86,7 +89,7 @@ export const serverStateEdits = (
 ): FileReplacement[] => {
   const shouldEdit = (entry: ServerFileEntry) => isApiLine(entry, node) && !except.includes(entry.section);
   return withRefusalContext(host, () =>
-    editsBetween(facts, disableHostServers(facts.config, node, disabled, shouldEdit).config),
+    configFileEdits(facts, disableHostServers(facts.config, node, disabled, shouldEdit).config),
   );
 };
 
@@ -115,13 +118,13 @@ export function sectionsServedOnlyBy(
   leaving: readonly HostIdentity[],
 ): string[] {
   const lines = toggleableApiLines(config, node);
-  const excluded = [...lines, ...leaving.flatMap((host) => hostServerEntries(config, host))];
+  const excludedLines = [...lines, ...leaving.flatMap((host) => hostServerEntries(config, host))];
   const isOtherServer = (entry: ServerFileEntry) =>
-    !entry.disabled && !excluded.some(({ file, line }) => file === entry.file && line === entry.line);
-  const withOtherServers = new Set(
+    !entry.disabled && !excludedLines.some(({ file, line }) => file === entry.file && line === entry.line);
+  const sharedSections = new Set(
     serverEntries(config)
       .filter(isOtherServer)
       .map(({ section }) => section),
   );
-  return [...new Set(lines.map(({ section }) => section))].filter((section) => !withOtherServers.has(section));
+  return [...new Set(lines.map(({ section }) => section))].filter((section) => !sharedSections.has(section));
 }

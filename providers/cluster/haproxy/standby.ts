@@ -12,11 +12,11 @@ held_elsewhere() { case $(ip route get "$1" 2>/dev/null) in "" | local\\ *) retu
  * `standby` prints the API's address if this host binds it but does not hold it. Requires `virtualIpShell`.
  * @param ownAddress the address to try first if `apiEndpoint` has a host name, as in `readinessShell`
  */
-export function standbyShell(api: string, ownAddress: string): string {
-  const host = api.replace(/:\d+$/, "").replace(/^\[(.*)\]$/, "$1");
-  const addresses = isIpLiteral(host)
+export function standbyShell(apiEndpoint: string, ownAddress: string): string {
+  const host = apiEndpoint.replace(/:\d+$/, "").replace(/^\[(.*)\]$/, "$1");
+  const addressesCommand = isIpLiteral(host)
     ? sh`echo ${host}`
     : `${isIpLiteral(ownAddress) ? sh`echo ${ownAddress}; ` : ""}timeout 3 getent ahosts ${quote(host)} 2>/dev/null`;
-  return `standby() { { ${addresses}; } | while read -r bound _; do
+  return `standby() { { ${addressesCommand}; } | while read -r bound _; do
   listens_at "$bound" || continue; if held_elsewhere "$bound"; then echo "$bound"; fi; break; done; }`;
 }

@@ -40,7 +40,7 @@ const certificateGlobs = [
   "/etc/etcd/*.crt",
   "/etc/etcd/ca/ca.crt",
 ];
-const embeddedCertificateGlobs = ["master", "node"].map((dir) => `/etc/origin/${dir}/*.kubeconfig`);
+const kubeconfigFileGlobs = ["master", "node"].map((dir) => `/etc/origin/${dir}/*.kubeconfig`);
 
 /** Prints the path and certificates of each standard certificate file on a host, and of the files in `extraPaths`. */
 export const hostCertificatesProbe = (extraPaths: readonly string[]): string =>
@@ -49,18 +49,18 @@ in_file() { printf '%s\\n' "$1"; only_certificates <"$1"; }
 in_kubeconfig() { printf '%s\\n' "$1"; sed -n 's/^ *client-certificate-data: *//p' <"$1" | tr -d '\\r"' |
   while read -r data; do printf %s "$data" | base64 -d | only_certificates; done; }
 for path in ${certificateGlobs.join(" ")} ${sh`${extraPaths}`}; do [ ! -f "$path" ] || part certificates in_file "$path"; done
-for path in ${embeddedCertificateGlobs.join(" ")}; do [ ! -f "$path" ] || part certificates in_kubeconfig "$path"; done
+for path in ${kubeconfigFileGlobs.join(" ")}; do [ ! -f "$path" ] || part certificates in_kubeconfig "$path"; done
 value complete yes`);
 
 /** The TLS Secrets that openshift-ansible creates and that are not renewed automatically, with each one's data key. */
-const certificateSecrets = { "router-certs": "tls.crt", "registry-certificates": "registry.crt" };
+const certKeyBySecret = { "router-certs": "tls.crt", "registry-certificates": "registry.crt" };
 
 export const secretCertificatesProbe = (): string =>
   withFramedOutput(`${ocSetupShell}
 ${onlyCertificatesShell}
 in_secret() { data=$(o get secret "$1" -n default --ignore-not-found -o "$2") || return
   printf 'default/%s\\n' "$1"; printf %s "$data" | base64 -d 2>/dev/null | only_certificates; }
-${Object.entries(certificateSecrets)
+${Object.entries(certKeyBySecret)
   .map(
     ([name, key]) => `checked certificates in_secret ${name} ${quote(`jsonpath={.data.${key.replace(".", "\\.")}}`)}`,
   )
@@ -72,13 +72,13 @@ export function parseCertificateList(stdout: string): CertificateList | Unknown 
   const sections = parseFramesInOrder(stdout);
   if (!sections.some(([name]) => name === "complete")) return { unknown: "the answer was cut off" };
   const parts = sections.flatMap(([name, part]) => (name === "certificates" ? part : []));
-  const failed = parts.find(({ state }) => state !== 0);
-  if (failed !== undefined) return { unknown: summarizePart(failed) };
-  const texts = new Map(
+  const failedSection = parts.find(({ state }) => state !== 0);
+  if (failedSection !== undefined) return { unknown: summarizePart(failedSection) };
+  const pemByPath = new Map(
     parts.map(partUtf8).map((text) => [escapeControls(/^(?:\/|default\/).{0,1024}/m.exec(text)?.[0] ?? ""), text]),
   );
   return {
-    certificates: [...texts].flatMap(([path, text]) =>
+    certificates: [...pemByPath].flatMap(([path, text]) =>
       summarizeCertificates(text).map((summary) => ({ ...summary, path })),
     ),
   };
@@ -86,14 +86,14 @@ export function parseCertificateList(stdout: string): CertificateList | Unknown 
 
 const { word, field, within, each } = rowTemplate;
 
-const requestRow =
+const csrTemplate =
   within(".metadata", field("name", word(".name")) + field("created", word(".creationTimestamp"))) +
   within(".spec", field("requestor", word(".username"))) +
   within(".status", each(".conditions", field("condition", word(".type"))));
 
 export const pendingRequestsProbe = (): string =>
   withFramedOutput(`${ocSetupShell}
-checked requests o get certificatesigningrequests -o ${rowsFormat(requestRow)}`);
+checked requests o get certificatesigningrequests -o ${rowsFormat(csrTemplate)}`);
 
 /** Returns the certificate signing requests that have no condition, which means neither approved nor denied. */
 export function parsePendingRequests(stdout: string): PendingRequests | Unknown {

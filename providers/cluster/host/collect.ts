@@ -59,9 +59,9 @@ export const probePendingRequests = (host: RemoteHost): Promise<PendingRequests 
   queryOrUnknown(host, pendingRequestsProbe(), listingOptions("certificate requests"), parsePendingRequests);
 
 export async function probeHostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable> {
-  const ownMachineId = await readLocalMachineId();
+  const localMachineId = await readLocalMachineId();
   const options = { what: `reading ${hostsFilePath}`, deadline: 30, limit: 2 * maxFileBytes };
-  return queryHost(host, hostsFileScript(), options, (stdout) => parseHostsFileFacts(stdout, ownMachineId));
+  return queryHost(host, hostsFileScript(), options, (stdout) => parseHostsFileFacts(stdout, localMachineId));
 }
 
 export function probeCopyTexts(
@@ -84,17 +84,17 @@ const maxJournalBytes = 2 ** 20;
 
 /** For each backup copy of a file (`.before-<run>`), looks up which hosts that run retired. */
 async function addRetiredHosts(host: RemoteHost, fileCopies: readonly FileCopy[]): Promise<FileCopy[]> {
-  const runs = [...new Set(fileCopies.flatMap((file) => runIdOfCopy(file) ?? []))];
+  const runIds = [...new Set(fileCopies.flatMap((file) => runIdOfCopy(file) ?? []))];
   const options = { what: "reading whom earlier runs retired", deadline: 60, limit: 2 * maxJournalBytes };
-  const retiredByRun = new Map<string, readonly string[]>();
-  for (const run of runs) {
-    const names = await queryHost(host, readJournalScript(run, maxJournalBytes), options, (stdout) =>
+  const retiredHostsByRun = new Map<string, readonly string[]>();
+  for (const runId of runIds) {
+    const names = await queryHost(host, readJournalScript(runId, maxJournalBytes), options, (stdout) =>
       stdout.split("\n").flatMap((line) => {
         const entry = parseRecordEntry(line);
-        return entry?.run === run && entry.kind === "run" && entry.state === "begin" ? entry.leaves : [];
+        return entry?.run === runId && entry.kind === "run" && entry.state === "begin" ? entry.leaves : [];
       }),
     );
-    retiredByRun.set(run, "unreachable" in names ? [] : names);
+    retiredHostsByRun.set(runId, "unreachable" in names ? [] : names);
   }
-  return fileCopies.map((file) => ({ ...file, left: retiredByRun.get(runIdOfCopy(file) ?? "") ?? [] }));
+  return fileCopies.map((file) => ({ ...file, left: retiredHostsByRun.get(runIdOfCopy(file) ?? "") ?? [] }));
 }

@@ -77,13 +77,13 @@ export function parseServiceFacts(parts: ReadonlyMap<string, OutputPart>, unit: 
 }
 
 export function parseReadiness(part: OutputPart | undefined): Readiness {
-  const [path = "", ...rest] = partText(part).trimEnd().split("\n");
-  const code = rest.at(-1) ?? "";
-  const body = rest.slice(0, -1).join("\n");
+  const [path = "", ...responseLines] = partText(part).trimEnd().split("\n");
+  const httpStatus = responseLines.at(-1) ?? "";
+  const body = responseLines.slice(0, -1).join("\n");
   return {
-    ready: code === "200" && body.trim() === "ok",
+    ready: httpStatus === "200" && body.trim() === "ok",
     asked: `/${path}`,
-    seen: `HTTP ${code === "" || code === "000" ? "no answer" : escapeControls(code)}`,
+    seen: `HTTP ${httpStatus === "" || httpStatus === "000" ? "no answer" : escapeControls(httpStatus)}`,
   };
 }
 
@@ -94,9 +94,13 @@ export interface ClockDifference {
 }
 
 /** Compares a host's clock (seconds since the epoch; 0 if unknown) with the local times before and after the query. */
-export function clockDifference(time: number, sentAt: number, answeredAt: number): ClockDifference | undefined {
-  if (!(time > 0) || answeredAt < sentAt) return undefined;
-  return { least: time - answeredAt / 1000, most: time + 1 - sentAt / 1000 };
+export function clockDifference(
+  hostSeconds: number,
+  sentAtMs: number,
+  answeredAtMs: number,
+): ClockDifference | undefined {
+  if (!(hostSeconds > 0) || answeredAtMs < sentAtMs) return undefined;
+  return { least: hostSeconds - answeredAtMs / 1000, most: hostSeconds + 1 - sentAtMs / 1000 };
 }
 
 export const hasHostName = ({ hostname, fullName = "" }: IdentityFacts, name: string): boolean =>

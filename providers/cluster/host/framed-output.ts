@@ -27,8 +27,8 @@ ${body}
 ); printf '\\n%s ${endMarker}' "$mark"; } | base64 -w0; echo`;
 
 /** Runs two scripts in parallel. The second script's output waits in a pipe, so it always follows the first's. */
-export const inParallelShell = (first: string, second: string): string =>
-  `{ :; ${second}\n} </dev/null | { { :; ${first}\n} </dev/null; cat; }`;
+export const inParallelShell = (firstScript: string, secondScript: string): string =>
+  `{ :; ${secondScript}\n} </dev/null | { { :; ${firstScript}\n} </dev/null; cat; }`;
 
 /** One named section of a script's output, which holds the result of one command or the content of one file. */
 export interface OutputPart {
@@ -57,17 +57,17 @@ export const parseFramedOutput = (stdout: string): ReadonlyMap<string, OutputPar
 /** Decodes a base64 line into the random marker and the rest. The marker is undefined for any other kind of line. */
 function decodeLine(line: string): [mark: string | undefined, answer: Buffer] {
   // Only the 36-byte marker is matched, because the whole line may be too long for a regular expression.
-  const head = Buffer.from(line.slice(0, 48), "base64").toString("latin1");
-  if (!/^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(head)) return [undefined, Buffer.alloc(0)];
-  return [head, Buffer.from(line, "base64").subarray(36)];
+  const marker = Buffer.from(line.slice(0, 48), "base64").toString("latin1");
+  if (!/^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(marker)) return [undefined, Buffer.alloc(0)];
+  return [marker, Buffer.from(line, "base64").subarray(36)];
 }
 
 function splitFrames(payload: Buffer, separator: Buffer): Buffer[] {
   const frames: Buffer[] = [];
-  for (let at = payload.indexOf(separator); at >= 0;) {
-    const next = payload.indexOf(separator, at + separator.length);
-    frames.push(payload.subarray(at + separator.length, next < 0 ? undefined : next));
-    at = next;
+  for (let offset = payload.indexOf(separator); offset >= 0;) {
+    const nextOffset = payload.indexOf(separator, offset + separator.length);
+    frames.push(payload.subarray(offset + separator.length, nextOffset < 0 ? undefined : nextOffset));
+    offset = nextOffset;
   }
   return frames;
 }
@@ -85,6 +85,6 @@ function toOutputPart(state: string, bytes: Buffer): OutputPart {
   if (state !== "checked")
     return bytes.length > maxFileBytes ? { state: "large", bytes: new Uint8Array() } : { state: Number(state), bytes };
   const end = bytes.lastIndexOf("::");
-  const code = /^::(\d+)\s*$/.exec(bytes.subarray(Math.max(end, 0)).toString("latin1"))?.[1];
-  return code === undefined ? { state: 255, bytes } : { state: Number(code), bytes: bytes.subarray(0, end) };
+  const exitCode = /^::(\d+)\s*$/.exec(bytes.subarray(Math.max(end, 0)).toString("latin1"))?.[1];
+  return exitCode === undefined ? { state: 255, bytes } : { state: Number(exitCode), bytes: bytes.subarray(0, end) };
 }

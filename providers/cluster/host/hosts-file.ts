@@ -45,8 +45,8 @@ const readOnlyReasons: Readonly<Record<string, string>> = {
  * Reads /etc/hosts, and detects whether it is read-only or managed by another tool. cloud-init's `manage_etc_hosts:
  * localhost` does not count as managed, because it writes only the host's own line.
  */
-export const hostsFileScript = (root = ""): string =>
-  withFramedOutput(`${sh`root=${root}`}
+export const hostsFileScript = (testRoot = ""): string =>
+  withFramedOutput(`${sh`root=${testRoot}`}
 real=$(readlink -f -- "$root${hostsFilePath}")
 value path "\${real#"$root"}"
 file hosts "$real"
@@ -61,7 +61,7 @@ owner() {
 part owner owner`);
 
 /** Configuration management tools mark the files and blocks that they write with a comment. The first match wins. */
-const managersByComment: readonly (readonly [comment: RegExp, manager: string])[] = [
+const managerCommentPatterns: readonly (readonly [comment: RegExp, manager: string])[] = [
   [/manage_etc_hosts|cloud-init/i, "cloud-init"],
   [/ansible[ _]managed|(?:managed|generated) by ansible/i, "Ansible"],
   [/by puppet|puppet[ -]managed/i, "Puppet"],
@@ -73,23 +73,23 @@ const managersByComment: readonly (readonly [comment: RegExp, manager: string])[
 /** Returns a reason not to edit the file if a comment says that another tool manages it, and otherwise undefined. */
 export function findManagerComment(text: string): string | undefined {
   const comments = text.split("\n").filter((line) => line.trimStart().startsWith("#"));
-  const [, manager] = managersByComment.find(([pattern]) => comments.some((line) => pattern.test(line))) ?? [];
+  const [, manager] = managerCommentPatterns.find(([pattern]) => comments.some((line) => pattern.test(line))) ?? [];
   return manager && `a comment in it says that ${manager} manages it`;
 }
 
-export function parseHostsFileFacts(stdout: string, ownMachineId = ""): HostsFileFacts | Unreachable {
-  const parts = parseFramedOutput(stdout);
-  const [hosts, resolved] = [parts.get("hosts"), trimmedText(parts.get("path"))];
-  if (hosts === undefined || !parts.has("owner")) return { unreachable: "its answer was cut off" };
-  const path = /^\/[\x21-\x7e]{1,400}$/.test(resolved) ? resolved : hostsFilePath;
-  const file = fileFromPart(hosts, path) ?? { path, text: "", sha256: "" };
-  const readError = hosts.state === "large" ? "it is larger than 4 MiB" : "it cannot be read";
-  const reasonCode = trimmedText(parts.get("owner"));
+export function parseHostsFileFacts(stdout: string, localMachineId = ""): HostsFileFacts | Unreachable {
+  const sections = parseFramedOutput(stdout);
+  const [hostsSection, resolvedPath] = [sections.get("hosts"), trimmedText(sections.get("path"))];
+  if (hostsSection === undefined || !sections.has("owner")) return { unreachable: "its answer was cut off" };
+  const path = /^\/[\x21-\x7e]{1,400}$/.test(resolvedPath) ? resolvedPath : hostsFilePath;
+  const file = fileFromPart(hostsSection, path) ?? { path, text: "", sha256: "" };
+  const readError = hostsSection.state === "large" ? "it is larger than 4 MiB" : "it cannot be read";
+  const reasonCode = trimmedText(sections.get("owner"));
   const readOnly =
-    hosts.state !== 0 && hosts.state !== "absent"
+    hostsSection.state !== 0 && hostsSection.state !== "absent"
       ? readError
       : ((Object.hasOwn(readOnlyReasons, reasonCode) ? readOnlyReasons[reasonCode] : undefined) ??
         findManagerComment(file.text));
-  const isThisMachine = ownMachineId !== "" && trimmedText(parts.get("machine-id")) === ownMachineId;
+  const isThisMachine = localMachineId !== "" && trimmedText(sections.get("machine-id")) === localMachineId;
   return { file, ...(readOnly !== undefined && { readOnly }), ...(isThisMachine && { isThisMachine }) };
 }

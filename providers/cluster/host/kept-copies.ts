@@ -8,19 +8,19 @@ import { parseFramedOutput, parseFramesInOrder, partUtf8, withFramedOutput } fro
 export const runIdOfCopy = ({ path }: Pick<FileCopy, "path">): string | undefined =>
   /\.before-(\d{6}-[0-9a-f]{6})(?:\.~\d+~)?$/.exec(path)?.[1];
 
-const readNewestCopy = (path: string, n: number): string =>
+const newestCopyShell = (path: string, n: number): string =>
   sh`real=$(readlink -f -- ${path}) && kept=$(newest "$real") && [ -n "$kept" ] && value at:${n} "$kept" && file kept:${n} "\${kept#* }"\n`;
 
 /** Reads the newest `.before-*` copy of each of these files. */
 export const newestCopiesProbe = (paths: readonly string[]): string =>
   withFramedOutput(`newest() { for one in "$1".before-*; do [ ! -f "$one" ] || [ -L "$one" ] || stat -c '%Z %n' -- "$one"; done | sort -rn | head -n 1; }
-${paths.map(readNewestCopy).join("")}`);
+${paths.map(newestCopyShell).join("")}`);
 
 export function parseNewestCopies(stdout: string): FileCopy[] {
-  const parts = parseFramedOutput(stdout);
-  return [...parts].flatMap(([name, part]) => {
+  const sections = parseFramedOutput(stdout);
+  return [...sections].flatMap(([name, part]) => {
     const [, n] = /^kept:(\d+)$/.exec(name) ?? [];
-    const [, at, path] = /^(\d+) (\/.*)$/s.exec(partUtf8(parts.get(`at:${n ?? ""}`))) ?? [];
+    const [, at, path] = /^(\d+) (\/.*)$/s.exec(partUtf8(sections.get(`at:${n ?? ""}`))) ?? [];
     return part.state === 0 && path !== undefined ? [{ ...fileFromBytes(path, part.bytes), at: Number(at) }] : [];
   });
 }
@@ -39,10 +39,10 @@ export const copyTextsProbe = (paths: readonly string[], pattern: string): strin
 n=0; for path in ${paths}; do kept "$path" $n; n=$((n + 1)); done`);
 
 export function parseCopyTexts(stdout: string, paths: readonly string[]): Record<string, string[]> {
-  const parts = parseFramesInOrder(stdout).filter(([, { state }]) => state === 0);
-  const textsOf = (at: number): string[] =>
-    parts.filter(([name]) => name === String(at)).map(([, part]) => partText(part));
-  return Object.fromEntries(paths.map((path, at) => [path, textsOf(at)]));
+  const sections = parseFramesInOrder(stdout).filter(([, { state }]) => state === 0);
+  const copyTextsAt = (at: number): string[] =>
+    sections.filter(([name]) => name === String(at)).map(([, part]) => partText(part));
+  return Object.fromEntries(paths.map((path, at) => [path, copyTextsAt(at)]));
 }
 
 /** A copy of a load balancer's file, made before an earlier run edited it. */

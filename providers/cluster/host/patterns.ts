@@ -27,26 +27,31 @@ const escapeWord = (word: string): string =>
 export function hostPatterns(
   name: string,
   address: string | readonly string[],
-  others: HostAddresses = {},
+  otherHosts: HostAddresses = {},
 ): HostPatterns {
-  const printable = [...new Set([name, address].flat())].filter((word) => /^[\x21-\x7e]+$/.test(word));
-  const ipv6Addresses = printable.filter((word) => word.includes(":"));
+  const printableWords = [...new Set([name, address].flat())].filter((word) => /^[\x21-\x7e]+$/.test(word));
+  const ipv6Addresses = printableWords.filter((word) => word.includes(":"));
   const ipv6Forms = [...new Set(ipv6Addresses.flatMap((word) => [word, canonicalAddress(word)]))];
-  const nonIpv6 = printable.filter((word) => !word.includes(":"));
-  const short = name.split(".")[0] ?? "";
-  const isUnique =
-    short !== name && !/^\d*$/.test(short) && Object.keys(others).every((other) => other.split(".")[0] !== short);
+  const namesAndIpv4 = printableWords.filter((word) => !word.includes(":"));
+  const shortName = name.split(".")[0] ?? "";
+  const isShortNameUnique =
+    shortName !== name &&
+    !/^\d*$/.test(shortName) &&
+    Object.keys(otherHosts).every((other) => other.split(".")[0] !== shortName);
   const ipv6Patterns = ipv6Forms.length === 0 ? [] : [`${ipv6Start}(${ipv6Forms.map(escapeWord).join("|")})${ipv6End}`];
   const buildPattern = (words: readonly string[]) =>
     [`${wordStart}(${words.map(escapeWord).join("|")})${wordEnd}`, ...ipv6Patterns].join("|");
-  return { whole: buildPattern(nonIpv6), short: buildPattern(isUnique ? [...nonIpv6, short] : nonIpv6) };
+  return {
+    whole: buildPattern(namesAndIpv4),
+    short: buildPattern(isShortNameUnique ? [...namesAndIpv4, shortName] : namesAndIpv4),
+  };
 }
 
 /** Builds patterns that match a host followed by an etcd port. Used for a host that leaves etcd but stays a master. */
 export function etcdUrlPatterns(name: string, addresses: readonly string[]): HostPatterns {
-  const printable = [...new Set([name, ...addresses])].filter((word) => /^[\x21-\x7e]+$/.test(word));
-  const url = `${wordStart}(${printable.map(escapeWord).join("|")})]?:23(79|80)($|[^0-9])`;
-  return { whole: url, short: url };
+  const printableWords = [...new Set([name, ...addresses])].filter((word) => /^[\x21-\x7e]+$/.test(word));
+  const urlPattern = `${wordStart}(${printableWords.map(escapeWord).join("|")})]?:23(79|80)($|[^0-9])`;
+  return { whole: urlPattern, short: urlPattern };
 }
 
 /** Matches comment lines, which both the search on the hosts and `findMatchingLines` ignore. */

@@ -17,12 +17,12 @@ api_port() { found=$(awk '/^[^ #]/ { within = /^servingInfo:/ }
 `;
 
 /** Returns the curl command that sends one request to the API, for the URL path in the shell variable $p. */
-function readinessRequest(endpoint: string | undefined, localAddress = ""): string {
+function readinessCommand(endpoint: string | undefined, localAddress = ""): string {
   const url = endpoint === undefined ? '"https://127.0.0.1:$(api_port)/"' : quote(`https://${endpoint}/`);
-  const request = (options: string) => `curl -gsk --max-time 5 -w '\\n%{http_code}'${options} ${url}"$p"`;
+  const curlCommand = (options: string) => `curl -gsk --max-time 5 -w '\\n%{http_code}'${options} ${url}"$p"`;
   const host = endpoint?.replace(/:\d+$/, "") ?? "";
-  if (localAddress === "" || host === "" || isIpLiteral(host)) return request("");
-  return `if r=$(${request(` --resolve ${quote(`${endpoint ?? ""}:${localAddress}`)}`)}); then echo "$r"; else ${request("")}; fi`;
+  if (localAddress === "" || host === "" || isIpLiteral(host)) return curlCommand("");
+  return `if r=$(${curlCommand(` --resolve ${quote(`${endpoint ?? ""}:${localAddress}`)}`)}); then echo "$r"; else ${curlCommand("")}; fi`;
 }
 
 /**
@@ -31,5 +31,5 @@ function readinessRequest(endpoint: string | undefined, localAddress = ""): stri
  * @param localAddress the address to try first for a host name in `endpoint`, before falling back to DNS
  */
 export const readinessShell = (name: string, endpoint?: string, localAddress?: string): string =>
-  `${name}() { for p in healthz/ready readyz; do a=$(${readinessRequest(endpoint, localAddress)}); c=\${a##*
+  `${name}() { for p in healthz/ready readyz; do a=$(${readinessCommand(endpoint, localAddress)}); c=\${a##*
 }; [ "$c" = 404 ] || [ "$c" = 403 ] || break; done; echo "$p"; echo "$a"; }`;

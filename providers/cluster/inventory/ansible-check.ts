@@ -46,7 +46,7 @@ export const ansibleCheckInput = (files: readonly FileBeforeAndAfter[]): Buffer 
  */
 export function ansibleCheckScript(files: readonly FileBeforeAndAfter[]): string {
   const names = files.map(({ path }, index) => `${index}-hosts${/\.[A-Za-z0-9]+$/.exec(path)?.[0] ?? ""}`);
-  const writeFiles = (folder: "before" | "after") =>
+  const writeFilesShell = (folder: "before" | "after") =>
     files
       .map((file, index) => `head -c ${file[folder].length} > ${quote(`${folder}/${names[index] ?? ""}`)}`)
       .join("\n");
@@ -57,8 +57,8 @@ umask 077
 dir=$(mktemp -d) || exit 1
 ${cleanupOnExit('cd /; rm -rf -- "$dir"')}
 cd "$dir" && mkdir before after && : > ansible.cfg || exit 1
-${writeFiles("before")}
-${writeFiles("after")}
+${writeFilesShell("before")}
+${writeFilesShell("after")}
 unset ANSIBLE_INVENTORY ANSIBLE_VAULT_PASSWORD_FILE
 export HOME="$dir" LC_ALL=C.UTF-8 ANSIBLE_CONFIG="$dir/ansible.cfg" ANSIBLE_LOCAL_TEMP="$dir/tmp" ANSIBLE_INVENTORY_ENABLED=yaml,ini
 export ANSIBLE_INVENTORY_UNPARSED_FAILED=true ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=true
@@ -70,11 +70,11 @@ for n in before after; do frame "$n" "$(cat "$n.exit")"; cat "$n.out"; done`);
 }
 
 export function parseAnsibleVerdict(stdout: string, expected: ExpectedHosts): AnsibleVerdict {
-  const parts = parseFramedOutput(stdout);
-  if (parts.has("absent")) return { unanswered: "it is not installed there" };
-  const before = parseInventoryList(parts.get("before"));
+  const sections = parseFramedOutput(stdout);
+  if (sections.has("absent")) return { unanswered: "it is not installed there" };
+  const before = parseInventoryList(sections.get("before"));
   if (typeof before === "string") return { unanswered: `it cannot read the inventory as it is (${before})` };
-  const after = parseInventoryList(parts.get("after"));
+  const after = parseInventoryList(sections.get("after"));
   if (typeof after === "string") return { difference: `it could not read the inventory any more (${after})` };
   const difference = unexpectedDifference(before, after, expected);
   return difference === undefined ? { agrees: true } : { difference };
@@ -114,31 +114,31 @@ function unexpectedDifference(
   if (back && countMemberships(after, hosts) <= countMemberships(before, hosts))
     return `${[...hosts].join(", ")} would not be there`;
   for (const name of new Set([...before.groups.keys(), ...after.groups.keys()])) {
-    const [previous, current] = [before.groups.get(name), after.groups.get(name)];
+    const [oldState, newState] = [before.groups.get(name), after.groups.get(name)];
     const staysInGroup = (host: string): boolean => keeps?.get(host)?.has(name) === true;
-    const listedHost = (back ? previous : current)?.hosts.find(
+    const targetHost = (back ? oldState : newState)?.hosts.find(
       (host) => hosts.has(host) && !staysInGroup(host) && (name === "etcd" || onlyEtcd?.has(host) !== true),
     );
-    if (listedHost !== undefined && !back) return `${listedHost} would still be in the group ${name}`;
-    if (listedHost !== undefined && current?.hosts.includes(listedHost) !== true)
-      return `${listedHost} would leave the group ${name}`;
-    const unaffected = (names: readonly string[] = []): Set<string> =>
+    if (targetHost !== undefined && !back) return `${targetHost} would still be in the group ${name}`;
+    if (targetHost !== undefined && newState?.hosts.includes(targetHost) !== true)
+      return `${targetHost} would leave the group ${name}`;
+    const unaffectedNames = (names: readonly string[] = []): Set<string> =>
       new Set(names.filter((item) => (!hosts.has(item) || staysInGroup(item)) && item !== "ungrouped"));
     for (const kind of ["hosts", "children"] as const) {
-      const [oldItems, newItems] = [unaffected(previous?.[kind]), unaffected(current?.[kind])];
-      const lost = [...oldItems].find((item) => !newItems.has(item));
-      if (lost !== undefined) return `${lost} would leave the group ${name}`;
-      const added = [...newItems].find((item) => !oldItems.has(item));
-      if (added !== undefined) return `${added} would join the group ${name}`;
+      const [oldNames, newNames] = [unaffectedNames(oldState?.[kind]), unaffectedNames(newState?.[kind])];
+      const lostName = [...oldNames].find((item) => !newNames.has(item));
+      if (lostName !== undefined) return `${lostName} would leave the group ${name}`;
+      const addedName = [...newNames].find((item) => !oldNames.has(item));
+      if (addedName !== undefined) return `${addedName} would join the group ${name}`;
     }
   }
-  for (const [host, previous] of Object.entries(before.variables)) {
+  for (const [host, oldState] of Object.entries(before.variables)) {
     if (hosts.has(host)) continue;
-    const current = after.variables[host] ?? {};
-    const key = [...new Set([...Object.keys(previous), ...Object.keys(current)])].find(
-      (variable) => sortedKeysJson(previous[variable]) !== sortedKeysJson(current[variable]),
+    const newState = after.variables[host] ?? {};
+    const changedVariable = [...new Set([...Object.keys(oldState), ...Object.keys(newState)])].find(
+      (variable) => sortedKeysJson(oldState[variable]) !== sortedKeysJson(newState[variable]),
     );
-    if (key !== undefined) return `${host} would have another value of ${key}`;
+    if (changedVariable !== undefined) return `${host} would have another value of ${changedVariable}`;
   }
   return undefined;
 }
@@ -150,6 +150,6 @@ export interface AnsibleCheck {
   readonly inventory: InventoryFacts;
   readonly edits: readonly FileReplacement[];
   readonly expected: ExpectedHosts;
-  /** A cache of `ansible-inventory` output during this run. `compareInAnsible` adds to it. */
-  readonly known: Map<string, string>;
+  /** A cache of `ansible-inventory` output during this run. `verifyWithAnsible` adds to it. */
+  readonly outputCache: Map<string, string>;
 }

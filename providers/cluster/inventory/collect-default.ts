@@ -10,7 +10,7 @@ import {
   loginFromAnsibleCfg,
   loginFromEnvironment,
   requireExpandedInventory,
-  singleInventory,
+  requireOneInventory,
 } from "../../formats/inventory/ansible-cfg.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { maxFileBytes } from "../host/framed-output.ts";
@@ -42,15 +42,15 @@ const currentContext = (): AnsibleContext => ({
  * it is world-writable), the home folder and /etc/ansible. @throws Refusal unless the setting is a single path
  */
 export function defaultInventory(context: AnsibleContext = currentContext()): DefaultInventory {
-  const resolvePath = (value: string, from: string, source: string): string => {
+  const resolvePath = (value: string, baseFolder: string, source: string): string => {
     const expanded = expandAnsiblePath(value, context);
     requireExpandedInventory(expanded, source);
-    return resolve(from, expanded);
+    return resolve(baseFolder, expanded);
   };
-  const fromEnvironment = context.environment["ANSIBLE_INVENTORY"];
-  if (fromEnvironment !== undefined && fromEnvironment !== "") {
+  const envInventory = context.environment["ANSIBLE_INVENTORY"];
+  if (envInventory !== undefined && envInventory !== "") {
     const path = resolvePath(
-      singleInventory(fromEnvironment, "ANSIBLE_INVENTORY"),
+      requireOneInventory(envInventory, "ANSIBLE_INVENTORY"),
       context.folder,
       "ANSIBLE_INVENTORY",
     );
@@ -58,12 +58,12 @@ export function defaultInventory(context: AnsibleContext = currentContext()): De
   }
   const { config, passedOver } = findAnsibleCfg(context);
   const skipNote = passedOver === undefined ? "" : `; ${passedOver} is not read, since everybody may write its folder`;
-  const systemHosts = join(context.system, "hosts");
+  const systemInventory = join(context.system, "hosts");
   if (config === undefined)
-    return { path: systemHosts, through: `Ansible's default: there is no ansible.cfg${skipNote}` };
+    return { path: systemInventory, through: `Ansible's default: there is no ansible.cfg${skipNote}` };
   const value = parseInventoryOption(readAnsibleCfg(config), config);
   return value === undefined
-    ? { path: systemHosts, through: `Ansible's default: ${config} names none${skipNote}` }
+    ? { path: systemInventory, through: `Ansible's default: ${config} names none${skipNote}` }
     : { path: resolvePath(value, dirname(config), config), through: `which ${config} names${skipNote}` };
 }
 
@@ -82,9 +82,9 @@ export function defaultLoginSettings(inventory: string): Map<string, string> {
   const inventoryContext = { ...context, folder: ansibleWorkFolders(inventory).find(hasConfig) ?? context.folder };
   const { config } = findAnsibleCfg(inventoryContext);
   const login = config === undefined ? new Map<string, string>() : loginFromAnsibleCfg(readAnsibleCfg(config), config);
-  const key = expandAnsiblePath(login.get("ansible_private_key_file") ?? "", inventoryContext);
-  if (config !== undefined && key !== "")
-    login.set("ansible_private_key_file", isUnexpandedPath(key) ? key : resolve(dirname(config), key));
+  const keyPath = expandAnsiblePath(login.get("ansible_private_key_file") ?? "", inventoryContext);
+  if (config !== undefined && keyPath !== "")
+    login.set("ansible_private_key_file", isUnexpandedPath(keyPath) ? keyPath : resolve(dirname(config), keyPath));
   return new Map([...login, ...loginFromEnvironment(context.environment)]);
 }
 
@@ -97,16 +97,16 @@ function findAnsibleCfg(context: AnsibleContext): { config: string | undefined; 
   const projectConfig = join(context.folder, "ansible.cfg");
   const isWorldWritable = (statSync(context.folder).mode & 0o002) !== 0;
   const passedOver = isWorldWritable && existsSync(projectConfig) ? projectConfig : undefined;
-  const given = context.environment["ANSIBLE_CONFIG"];
-  const candidates = [
-    ...(given === undefined || given === ""
+  const envConfigPath = context.environment["ANSIBLE_CONFIG"];
+  const configPaths = [
+    ...(envConfigPath === undefined || envConfigPath === ""
       ? []
-      : [toConfigFile(resolve(context.folder, expandAnsiblePath(given, context)))]),
+      : [toConfigFile(resolve(context.folder, expandAnsiblePath(envConfigPath, context)))]),
     ...(isWorldWritable ? [] : [projectConfig]),
     join(context.home, ".ansible.cfg"),
     join(context.system, "ansible.cfg"),
   ];
-  return { config: candidates.find((path) => existsSync(path)), passedOver };
+  return { config: configPaths.find((path) => existsSync(path)), passedOver };
 }
 
 const toConfigFile = (path: string): string =>
@@ -118,9 +118,9 @@ export function expandAnsiblePath(
   { environment, folder, home }: AnsibleContext = currentContext(),
 ): string {
   const expanded = expandVariables(path.split("{{CWD}}").join(folder), { HOME: home, ...environment });
-  const [tilde, user = ""] = /^~([^/]*)/.exec(expanded) ?? [];
-  if (tilde === undefined) return expanded;
-  const rest = expanded.slice(tilde.length);
+  const [tildePrefix, user = ""] = /^~([^/]*)/.exec(expanded) ?? [];
+  if (tildePrefix === undefined) return expanded;
+  const rest = expanded.slice(tildePrefix.length);
   if (user === "") return join(home, rest);
   return user === userInfo().username ? join(userInfo().homedir, rest) : expanded;
 }

@@ -42,12 +42,15 @@ export async function probeInventory(
   const read = (stdout: string) => parseInventoryFacts(stdout, path, previous);
   const facts = await queryHost(machine, inventoryProbe(path, pattern), options, read);
   if (!isReachable(facts)) return facts;
-  const { files, beside } = facts.texts;
-  if (beside === noVarsFiles || beside.byAnsible !== undefined) return facts;
-  const byAnsible = await probeVariables(machine, path);
-  if (!isReachable(byAnsible)) return byAnsible;
-  const unread = byAnsible.size === 0 ? beside.unread : [];
-  return { ...facts, texts: new InventoryTexts(files, undefined, { ...beside, byAnsible, unread }) };
+  const { files, varsFiles } = facts.texts;
+  if (varsFiles === noVarsFiles || varsFiles.byAnsible !== undefined) return facts;
+  const ansibleVariables = await probeVariables(machine, path);
+  if (!isReachable(ansibleVariables)) return ansibleVariables;
+  const unread = ansibleVariables.size === 0 ? varsFiles.unread : [];
+  return {
+    ...facts,
+    texts: new InventoryTexts(files, undefined, { ...varsFiles, byAnsible: ansibleVariables, unread }),
+  };
 }
 
 function probeVariables(machine: ScriptRunner, path: string): Promise<Map<string, Variables> | Unreachable> {
@@ -67,14 +70,14 @@ function probeVariables(machine: ScriptRunner, path: string): Promise<Map<string
 export async function addGitFacts(facts: InventoryFacts, home = homedir()): Promise<InventoryFacts> {
   const paths = editableFiles(facts).map(({ path, real = path }) => real);
   const options = { what: "asking git for the inventory", deadline: 30, limit: 8 * maxFileBytes };
-  const answer = await queryHost(localRunner, gitProbe(paths, home), options, (stdout) =>
+  const result = await queryHost(localRunner, gitProbe(paths, home), options, (stdout) =>
     parseGitFacts(stdout, paths.length),
   );
-  return "unreachable" in answer ? facts : withGitFacts(facts, answer);
+  return "unreachable" in result ? facts : withGitFacts(facts, result);
 }
 
 /** Adds the content of the inventory's `.before-*` copies to the facts, if they can be read. Never throws. */
-export async function readKeptCopies(machine: ScriptRunner, facts: InventoryFacts): Promise<InventoryFacts> {
+export async function readInventoryBackups(machine: ScriptRunner, facts: InventoryFacts): Promise<InventoryFacts> {
   const options = { what: "reading kept copies of the inventory", deadline: 60, limit: 8 * maxFileBytes };
   const read = await queryHost(machine, inventoryCopiesProbe(facts), options, (stdout) =>
     withInventoryCopies(facts, stdout),
@@ -85,12 +88,14 @@ export async function readKeptCopies(machine: ScriptRunner, facts: InventoryFact
 const textAfterEdits = (edits: readonly FileReplacement[], { path, text }: InventoryFileFacts): string =>
   edits.find(({ before }) => before.path === path)?.after ?? text;
 
-export async function compareInAnsible(
+export async function verifyWithAnsible(
   machine: ScriptRunner,
-  { inventory, edits, expected, known }: AnsibleCheck,
+  { inventory, edits, expected, outputCache: known }: AnsibleCheck,
 ): Promise<AnsibleVerdict> {
-  const strays = (inventory.ignoredFiles ?? []).filter(({ path }) => edits.some(({ before }) => before.path === path));
-  const files = [...inventoryFiles(inventory), ...strays].map((file): FileBeforeAndAfter => {
+  const extraFiles = (inventory.ignoredFiles ?? []).filter(({ path }) =>
+    edits.some(({ before }) => before.path === path),
+  );
+  const files = [...inventoryFiles(inventory), ...extraFiles].map((file): FileBeforeAndAfter => {
     const before = originalBytes(file);
     return { path: file.path, before, after: encodeLikeOriginal(before, textAfterEdits(edits, file)) };
   });
@@ -103,8 +108,8 @@ export async function compareInAnsible(
     limit: 256 * 2 ** 20,
   };
   const stdout = known.get(cacheKey) ?? (await machine.ask(script, options)).stdout;
-  const answer = parseAnsibleVerdict(stdout, expected);
+  const result = parseAnsibleVerdict(stdout, expected);
   // Failures, such as a timeout or a missing program, may be temporary, so they are not cached.
-  if ("agrees" in answer) known.set(cacheKey, stdout);
-  return answer;
+  if ("agrees" in result) known.set(cacheKey, stdout);
+  return result;
 }

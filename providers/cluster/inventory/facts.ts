@@ -153,36 +153,38 @@ export function parseInventoryFacts(
   if (!(count >= 0) || !parts.has("count")) return { unreachable: `the answer about ${path} is not understood` };
   if (count > maxFiles) return { unreachable: `${path} has more than ${maxFiles} files; name one file` };
   const valuesOf = (name: string): string[] => sections.filter(([of]) => of === name).map(([, part]) => partUtf8(part));
-  const notRead = valuesOf("ignored");
+  const skippedPaths = valuesOf("ignored");
   const files: InventoryFileFacts[] = [];
   const scripts: string[] = [];
   for (let n = 1; n <= count; n += 1) {
     const name = isFolder ? partUtf8(parts.get(`path:${n}`)) : path;
     const part = parts.get(`file:${n}`);
     if (isFolder && part?.state === "script") scripts.push(name);
-    if (isFolder && part?.state === 0 && isKeyOrBinary(part)) notRead.push(name);
-    if (scripts.includes(name) || notRead.includes(name)) continue;
+    if (isFolder && part?.state === 0 && isKeyOrBinary(part)) skippedPaths.push(name);
+    if (scripts.includes(name) || skippedPaths.includes(name)) continue;
     const problem = findFileProblem(name, part);
     if (problem !== undefined) return { unreachable: problem };
     files.push(parseFileFacts(parts, String(n), name));
   }
-  const duplicate = files.find((file, at) => files.findIndex(({ real }) => real === file.real) < at);
-  if (duplicate !== undefined)
-    return { unreachable: `${duplicate.path} is ${duplicate.real ?? ""} once more; take one of the two links away` };
+  const duplicateFile = files.find((file, at) => files.findIndex(({ real }) => real === file.real) < at);
+  if (duplicateFile !== undefined)
+    return {
+      unreachable: `${duplicateFile.path} is ${duplicateFile.real ?? ""} once more; take one of the two links away`,
+    };
   const extraFiles = parseIgnoredFiles(parts);
   if (files.length === 0 && scripts[0] !== undefined)
     return { unreachable: findFileProblem(scripts[0], { state: "script", bytes: new Uint8Array() }) ?? "" };
   if (files.length === 0)
     return {
-      unreachable: `the folder ${path} has no file that Ansible would read${describeNotRead([...notRead, ...extraFiles.ignoredFiles.map((file) => file.path)])}; name a file`,
+      unreachable: `the folder ${path} has no file that Ansible would read${describeSkipped([...skippedPaths, ...extraFiles.ignoredFiles.map((file) => file.path)])}; name a file`,
     };
   const hashes = files.map(({ sha256 }) => sha256);
   return {
-    texts: new InventoryTexts(files, previous, parseVarsFiles(sections, hashes, previous?.beside)),
+    texts: new InventoryTexts(files, previous, parseVarsFiles(sections, hashes, previous?.varsFiles)),
     ...(isFolder && {
       folder: path,
       scripts: [...scripts, ...extraFiles.scripts],
-      notRead: [...notRead, ...extraFiles.notRead].filter((name) => !isPreEditCopy(name)),
+      notRead: [...skippedPaths, ...extraFiles.notRead].filter((name) => !isPreEditCopy(name)),
       ignoredFiles: extraFiles.ignoredFiles.filter(({ real }) => files.every((file) => file.real !== real)),
       unreadableFiles: extraFiles.unreadableFiles,
     }),
@@ -192,28 +194,28 @@ export function parseInventoryFacts(
   };
 }
 
-const parseFileFacts = (parts: ReadonlyMap<string, OutputPart>, number: string, path: string): InventoryFileFacts => {
-  const real = partUtf8(parts.get(`real:${number}`)) || path;
-  const kept = parseCopyNames(real, partUtf8(parts.get(`kept:${number}`)));
-  return { ...fileFromBytes(path, parts.get(`file:${number}`)?.bytes ?? new Uint8Array()), real, kept };
+const parseFileFacts = (parts: ReadonlyMap<string, OutputPart>, fileId: string, path: string): InventoryFileFacts => {
+  const real = partUtf8(parts.get(`real:${fileId}`)) || path;
+  const kept = parseBackupNames(real, partUtf8(parts.get(`kept:${fileId}`)));
+  return { ...fileFromBytes(path, parts.get(`file:${fileId}`)?.bytes ?? new Uint8Array()), real, kept };
 };
 
 /** Parses the inventory files that only openshift-ansible reads. Unreadable files are listed, and are not an error. */
 function parseIgnoredFiles(parts: ReadonlyMap<string, OutputPart>) {
   const ignoredFiles: InventoryFileFacts[] = [];
-  const [scripts, notRead, unreadableFiles]: [string[], string[], string[]] = [[], [], []];
+  const [scripts, skippedPaths, unreadableFiles]: [string[], string[], string[]] = [[], [], []];
   const count = Number(partUtf8(parts.get("strays")));
   for (let n = 1; n <= Math.min(count, maxFiles); n += 1) {
     const path = partUtf8(parts.get(`path:s${n}`));
     const part = parts.get(`file:s${n}`);
     if (part?.state === "script") scripts.push(path);
     else if (part?.state !== 0) unreadableFiles.push(path);
-    else if (isKeyOrBinary(part)) notRead.push(path);
+    else if (isKeyOrBinary(part)) skippedPaths.push(path);
     else if (ignoredFiles.every(({ real }) => real !== partUtf8(parts.get(`real:s${n}`))))
       ignoredFiles.push(parseFileFacts(parts, `s${n}`, path));
   }
   if (count > maxFiles) unreadableFiles.push(`${count - maxFiles} more`);
-  return { ignoredFiles, scripts, notRead, unreadableFiles };
+  return { ignoredFiles, scripts, notRead: skippedPaths, unreadableFiles };
 }
 
 /** Detects a key, a certificate or a binary file. Ansible warns about such a file and continues with the others. */
@@ -234,8 +236,8 @@ export const hostVarsOf = ({ hostVars = [] }: InventoryFacts, names: ReadonlySet
 /** Returns the original path of a `host_vars` entry that was moved to a `retired-*` folder. */
 export const originalHostVarsPath = (movedPath: string): string => movedPath.replace(/\/[^/]+(\/[^/]+)$/, "$1");
 
-const describeNotRead = (notRead: readonly string[]): string =>
-  notRead.length === 0 ? "" : ` (not read: ${notRead.map((name) => escapeControls(name)).join(", ")})`;
+const describeSkipped = (skippedPaths: readonly string[]): string =>
+  skippedPaths.length === 0 ? "" : ` (not read: ${skippedPaths.map((name) => escapeControls(name)).join(", ")})`;
 
 function findFileProblem(path: string, part: OutputPart | undefined): string | undefined {
   if (part === undefined || part.state === "absent") return `${path} is not there`;
@@ -256,16 +258,16 @@ function findFileProblem(path: string, part: OutputPart | undefined): string | u
  * Matches copies such as `hosts.before-213301-a1b2c3.cfg`, or `….2.cfg` for a second copy in one run. Both Ansible and
  * openshift-ansible ignore `.cfg` files. Earlier releases used `.orig`, no extension, or a trailing number.
  */
-const copySuffixPattern = /\.before-\d{6}-[0-9a-f]{6}(?:\.\d+)?(?:\.(?:cfg|orig))?(?:\.~\d+~)?$/;
+const backupSuffixPattern = /\.before-\d{6}-[0-9a-f]{6}(?:\.\d+)?(?:\.(?:cfg|orig))?(?:\.~\d+~)?$/;
 /** Checks whether a file is a backup copy (`.before-*`) that this program made before it edited the original. */
-export const isPreEditCopy = (name: string): boolean => copySuffixPattern.test(name);
+export const isPreEditCopy = (name: string): boolean => backupSuffixPattern.test(name);
 
 /** Extracts the names of a file's backup copies (`.before-*`) from lines of the form `timestamp path`. */
-const parseCopyNames = (real: string, text: string): string[] =>
+const parseBackupNames = (real: string, text: string): string[] =>
   text
     .split("\n")
     .map((line) => line.replace(/^\S+ /, ""))
-    .filter((path) => path.startsWith(real) && copySuffixPattern.exec(path)?.index === real.length)
+    .filter((path) => path.startsWith(real) && backupSuffixPattern.exec(path)?.index === real.length)
     .map((path) => path.slice(path.lastIndexOf("/") + 1));
 
 /** How many backup copies of each inventory file to read if a configured master is missing from the inventory. */
@@ -273,25 +275,25 @@ const maxCopiesRead = 8;
 
 export const inventoryCopiesProbe = (facts: InventoryFacts): string =>
   withFramedOutput(
-    newestCopiesOf(facts)
+    newestBackupsOf(facts)
       .map(({ path, at }) => sh`file ${at} ${path}`)
       .join("\n"),
   );
 
 export function withInventoryCopies(facts: InventoryFacts, stdout: string): InventoryFacts {
   const parts = parseFramedOutput(stdout);
-  const read = newestCopiesOf(facts).flatMap(({ path, at, of }) => {
+  const backups = newestBackupsOf(facts).flatMap(({ path, at, of }) => {
     const part = parts.get(at);
     return part?.state === 0 ? [{ of, copy: fileFromBytes(path, part.bytes) }] : [];
   });
   const files = inventoryFiles(facts).map((file) => ({
     ...file,
-    former: read.filter(({ of }) => of === file.path).map(({ copy }) => copy),
+    former: backups.filter(({ of }) => of === file.path).map(({ copy }) => copy),
   }));
   return { ...facts, texts: new InventoryTexts(files, facts.texts) };
 }
 
-const newestCopiesOf = (facts: InventoryFacts): { path: string; at: string; of: string }[] =>
+const newestBackupsOf = (facts: InventoryFacts): { path: string; at: string; of: string }[] =>
   inventoryFiles(facts)
     .flatMap(({ path, real = path, kept = [] }) =>
       kept.slice(0, maxCopiesRead).map((name) => ({ of: path, path: real.slice(0, real.lastIndexOf("/") + 1) + name })),

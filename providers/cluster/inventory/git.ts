@@ -10,7 +10,7 @@ export interface GitFacts {
   readonly head?: Uint8Array;
 }
 
-const gitInFolder = "git --literal-pathspecs -C";
+const gitCommandPrefix = "git --literal-pathspecs -C";
 
 /** Queries the git state of each file. `home` is the folder that contains the user's git configuration. */
 export const gitProbe = (paths: readonly string[], home: string): string =>
@@ -18,26 +18,26 @@ export const gitProbe = (paths: readonly string[], home: string): string =>
 ${sh`export HOME=${home} GIT_OPTIONAL_LOCKS=0 GIT_TERMINAL_PROMPT=0`}
 look() { # n path
   dir=$(dirname -- "$2")
-  top=$(${gitInFolder} "$dir" rev-parse --show-toplevel 2>/dev/null) || return 0
+  top=$(${gitCommandPrefix} "$dir" rev-parse --show-toplevel 2>/dev/null) || return 0
   [ -n "$top" ] || return 0
   value "top:$1" "$top"
-  if ! ${gitInFolder} "$dir" ls-files --error-unmatch -- "$2" >/dev/null 2>&1; then value "state:$1" untracked
-  elif ${gitInFolder} "$dir" diff --quiet HEAD -- "$2" 2>/dev/null; then value "state:$1" clean
+  if ! ${gitCommandPrefix} "$dir" ls-files --error-unmatch -- "$2" >/dev/null 2>&1; then value "state:$1" untracked
+  elif ${gitCommandPrefix} "$dir" diff --quiet HEAD -- "$2" 2>/dev/null; then value "state:$1" clean
   else
     value "state:$1" changed
-    checked "head:$1" ${gitInFolder} "$dir" show "HEAD:./$(basename -- "$2")"
+    checked "head:$1" ${gitCommandPrefix} "$dir" show "HEAD:./$(basename -- "$2")"
   fi
 }
 ${paths.map((path, index) => sh`look ${index} ${path}`).join("\n")}`);
 
 /** Returns the git state of each probed path, in order. It is undefined for a path outside any work tree. */
-export function parseGitFacts(stdout: string, count: number): (GitFacts | undefined)[] {
-  const parts = parseFramedOutput(stdout);
-  return Array.from({ length: count }, (_, index) => {
-    const state = partUtf8(parts.get(`state:${index}`));
+export function parseGitFacts(stdout: string, pathCount: number): (GitFacts | undefined)[] {
+  const sections = parseFramedOutput(stdout);
+  return Array.from({ length: pathCount }, (_, index) => {
+    const state = partUtf8(sections.get(`state:${index}`));
     if (state !== "clean" && state !== "changed" && state !== "untracked") return undefined;
-    const head = parts.get(`head:${index}`);
-    return { top: partUtf8(parts.get(`top:${index}`)), state, ...(head?.state === 0 && { head: head.bytes }) };
+    const head = sections.get(`head:${index}`);
+    return { top: partUtf8(sections.get(`top:${index}`)), state, ...(head?.state === 0 && { head: head.bytes }) };
   });
 }
 

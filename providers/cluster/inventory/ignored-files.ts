@@ -2,10 +2,10 @@
  * Handles inventory files that Ansible ignores by default because of their extension (`hosts.bak`, `masters.txt`).
  * openshift-ansible's playbooks do read them, because its `ansible.cfg` has a shorter `inventory_ignore_extensions`.
  */
-import type { EditedInventories, FileEdit, FirstOfGroup, LeavingIdentity } from "../../formats/inventory/edit.ts";
+import type { EditedInventories, FileEdit, GroupFirstHost, LeavingIdentity } from "../../formats/inventory/edit.ts";
 import { readInventory } from "../../formats/inventory/file.ts";
 import { type FileText, compareAnsibleOrder, namesInInventory } from "../../formats/inventory/files.ts";
-import { ansibleHostIn, anyHostMatcher } from "../../formats/inventory/model/host-names.ts";
+import { ansibleHostValue, anyHostMatcher } from "../../formats/inventory/model/host-names.ts";
 import { type HostDeclaration, LineRefusal, detectInventoryFormat } from "../../formats/inventory/model/inventory.ts";
 import { groupsToKeep, etcdOnlyGroups } from "../../formats/inventory/model/leave-group.ts";
 import { escapeControls, truncatedList, quote } from "../../formats/text/quote.ts";
@@ -22,28 +22,28 @@ const isBackup = ({ path }: FileText): boolean => /(?:\.bak|\.orig|\.swp|~)$/.te
 export function editInventoryFolder(
   facts: InventoryFacts,
   leaving: readonly LeavingIdentity[],
-  firstHosts: readonly FirstOfGroup[],
+  firstHosts: readonly GroupFirstHost[],
 ): EditedInventories {
   const files = inventoryFiles(facts);
-  const defaultResult = facts.texts.edited(leaving, firstHosts);
+  const regularResult = facts.texts.planEdits(leaving, firstHosts);
   // Backup copies (`.before-*`) that this program made are only reported, and are never edited.
-  const ignoredFiles = ignoredFilesWithAny(facts, leaving).filter(({ path }) => !isPreEditCopy(path));
-  if (ignoredFiles.length === 0) return defaultResult;
-  const uneditable = ignoredFiles.filter((file) => isBackup(file) || !parseLikeAnsible(file).isWhole);
-  if (uneditable.length > 0) throw ignoredFilesRefusal(uneditable, leaving);
+  const ignoredFiles = ignoredFilesListing(facts, leaving).filter(({ path }) => !isPreEditCopy(path));
+  if (ignoredFiles.length === 0) return regularResult;
+  const uneditableFiles = ignoredFiles.filter((file) => isBackup(file) || !parseLikeAnsible(file).isWhole);
+  if (uneditableFiles.length > 0) throw ignoredFilesRefusal(uneditableFiles, leaving);
   let edits: readonly FileEdit[];
   try {
     edits = facts.texts
       .other([...files, ...ignoredFiles].toSorted(compareAnsibleOrder))
-      .edited(leaving, firstHosts).edits;
+      .planEdits(leaving, firstHosts).edits;
   } catch (error) {
     if (error instanceof Refusal)
       throw ignoredFilesRefusal(ignoredFiles, leaving, `; they cannot be edited: ${messageOf(error)}`);
     throw error;
   }
-  const hasSameEdits = files.every(({ path }) => editedTextOf(defaultResult.edits, path) === editedTextOf(edits, path));
+  const hasSameEdits = files.every(({ path }) => editedTextOf(regularResult.edits, path) === editedTextOf(edits, path));
   if (!hasSameEdits) throw ignoredFilesRefusal(ignoredFiles, leaving, "; with them the groups have another order");
-  return { edits, after: defaultResult.after };
+  return { edits, after: regularResult.after };
 }
 
 const editedTextOf = (edits: readonly FileEdit[], path: string): string | undefined =>
@@ -63,36 +63,36 @@ const escapedPaths = (paths: readonly string[]): string => paths.map((path) => e
 
 /** Returns the command that appends `.cfg` to these files, so that both Ansible and openshift-ansible ignore them. */
 export const renameCommand = (paths: readonly string[]): string => {
-  const [only = ""] = paths;
+  const [firstPath = ""] = paths;
   return paths.length === 1
-    ? `mv -n -- ${quote(only)} ${quote(`${only}.cfg`)}`
+    ? `mv -n -- ${quote(firstPath)} ${quote(`${firstPath}.cfg`)}`
     : `for f in ${paths.map(quote).join(" ")}; do mv -n -- "$f" "$f.cfg"; done`;
 };
 
 /** Finds the inventory files that Ansible ignores (but openshift-ansible reads) and that list one of these hosts. */
-function ignoredFilesWithAny(facts: InventoryFacts, hosts: readonly LeavingIdentity[]): InventoryFileFacts[] {
+function ignoredFilesListing(facts: InventoryFacts, hosts: readonly LeavingIdentity[]): InventoryFileFacts[] {
   const { ignoredFiles = [] } = facts;
   if (ignoredFiles.length === 0 || hosts.length === 0) return [];
-  const parsed = facts.texts.read();
-  const etcdGroups = etcdOnlyGroups(parsed.resolved);
-  const matcher = (targets: readonly LeavingIdentity[], leavesGroup: (group: string) => boolean) => {
-    const names = new Set(targets.flatMap((host) => [...namesInInventory(parsed, host)]));
+  const inventory = facts.texts.read();
+  const etcdGroups = etcdOnlyGroups(inventory.resolved);
+  const buildMatcher = (targets: readonly LeavingIdentity[], isGroupAffected: (group: string) => boolean) => {
+    const names = new Set(targets.flatMap((host) => [...namesInInventory(inventory, host)]));
     const matchesHost = anyHostMatcher(targets);
     return ({ name, variables, group }: HostDeclaration): boolean =>
-      leavesGroup(group) && (names.has(name) || matchesHost(name) || matchesHost(ansibleHostIn(variables)));
+      isGroupAffected(group) && (names.has(name) || matchesHost(name) || matchesHost(ansibleHostValue(variables)));
   };
   const matchers = [
-    matcher(
+    buildMatcher(
       hosts.filter(({ onlyEtcd, keeps }) => (onlyEtcd ?? keeps) === undefined),
       () => true,
     ),
-    matcher(
+    buildMatcher(
       hosts.filter(({ onlyEtcd }) => onlyEtcd),
       (group) => etcdGroups.has(group),
     ),
     ...hosts.flatMap((host) => {
-      const keptGroups = host.keeps && groupsToKeep(parsed.resolved, host.keeps);
-      return keptGroups ? matcher([host], (group) => !keptGroups.has(group)) : [];
+      const keptGroups = host.keeps && groupsToKeep(inventory.resolved, host.keeps);
+      return keptGroups ? buildMatcher([host], (group) => !keptGroups.has(group)) : [];
     }),
   ];
   return ignoredFiles.filter((file) =>
@@ -113,14 +113,14 @@ export function ignoredFilesWithHosts(facts: InventoryFacts): { path: string; al
 function parseLikeAnsible({ path, text }: FileText): { hosts: readonly HostDeclaration[]; isWhole: boolean } {
   const format = detectInventoryFormat({ path, text });
   const lines = text.split("\n");
-  for (let count = lines.length; count > 0;)
+  for (let lineCount = lines.length; lineCount > 0;)
     try {
-      const { hosts } = readInventory(lines.slice(0, count).join("\n"), format).inventory;
-      return { hosts, isWhole: count === lines.length };
+      const { hosts } = readInventory(lines.slice(0, lineCount).join("\n"), format).inventory;
+      return { hosts, isWhole: lineCount === lines.length };
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       const badLine = error instanceof LineRefusal ? error.line : 1;
-      count = format === "yaml" ? 0 : Math.min(badLine, count) - 1;
+      lineCount = format === "yaml" ? 0 : Math.min(badLine, lineCount) - 1;
     }
   return { hosts: [], isWhole: false };
 }

@@ -26,22 +26,22 @@ export interface ClusterLeftovers {
   readonly unknown: readonly string[];
 }
 
-const outputLine = (key: string, value: string): string =>
+const lineTemplate = (key: string, value: string): string =>
   `{{$i.kind}}|{{with $i.metadata.namespace}}{{.}}{{else}}-{{end}}|{{$i.metadata.name}}|${key}|${value}{{"\\n"}}`;
-const leaderRow = `{{with $i.metadata.annotations}}{{with index . "control-plane.alpha.kubernetes.io/leader"}}${outputLine("leader", "{{.}}")}{{end}}{{end}}`;
-const addressRows = ["addresses", "notReadyAddresses"]
-  .map((list) => `{{range .${list}}}${outputLine("addresses", "{{.ip}}")}{{end}}`)
+const leaderTemplate = `{{with $i.metadata.annotations}}{{with index . "control-plane.alpha.kubernetes.io/leader"}}${lineTemplate("leader", "{{.}}")}{{end}}{{end}}`;
+const addressTemplate = ["addresses", "notReadyAddresses"]
+  .map((list) => `{{range .${list}}}${lineTemplate("addresses", "{{.ip}}")}{{end}}`)
   .join("");
 const forEachItem = (body: string): string => `go-template={{range $i := .items}}${body}{{end}}`;
-const containerArguments = ["command", "args"].map((list) => `{{range .${list}}}{{printf "%q " .}}{{end}}`).join("");
-const containerVariables = `{{range .env}}{{with .value}}{{printf "%q " .}}{{end}}{{end}}`;
+const argumentsTemplate = ["command", "args"].map((list) => `{{range .${list}}}{{printf "%q " .}}{{end}}`).join("");
+const envValuesTemplate = `{{range .env}}{{with .value}}{{printf "%q " .}}{{end}}{{end}}`;
 
-const dataRows = `{{range $k, $v := $i.data}}${outputLine("{{$k}}", '{{printf "%q" $v}}')}{{end}}`;
+const dataTemplate = `{{range $k, $v := $i.data}}${lineTemplate("{{$k}}", '{{printf "%q" $v}}')}{{end}}`;
 
 interface ObjectQuery {
   readonly what: string;
   /** The arguments of `oc get`. */
-  readonly ask: readonly string[];
+  readonly args: readonly string[];
   /** The standard input for `oc get -f -`. */
   readonly input?: string;
 }
@@ -49,21 +49,21 @@ interface ObjectQuery {
 /** Builds a query for several kinds in one `oc` call, because each call takes a second on a busy master. */
 const listQuery = (kinds: string, namespace: string, template: string): ObjectQuery => ({
   what: `${kinds} -n ${namespace}`,
-  ask: [kinds, "-n", namespace, "-o", forEachItem(template)],
+  args: [kinds, "-n", namespace, "-o", forEachItem(template)],
 });
 
 const controlPlaneQueries: readonly ObjectQuery[] = [
-  listQuery("endpoints", "default", `{{range .subsets}}${addressRows}{{end}}`),
+  listQuery("endpoints", "default", `{{range .subsets}}${addressTemplate}{{end}}`),
   listQuery(
     "endpoints,configmaps",
     "kube-system",
-    `${leaderRow}{{range .subsets}}${addressRows}{{end}}{{if eq $i.metadata.name "calico-config"}}${dataRows}{{end}}`,
+    `${leaderTemplate}{{range .subsets}}${addressTemplate}{{end}}{{if eq $i.metadata.name "calico-config"}}${dataTemplate}{{end}}`,
   ),
-  listQuery("leases", "kube-system", outputLine("holderIdentity", "{{.spec.holderIdentity}}")),
+  listQuery("leases", "kube-system", lineTemplate("holderIdentity", "{{.spec.holderIdentity}}")),
   listQuery(
     "daemonsets,deployments",
     "kube-service-catalog",
-    `{{range .spec.template.spec.containers}}${outputLine("args", `${containerArguments}${containerVariables}`)}{{end}}`,
+    `{{range .spec.template.spec.containers}}${lineTemplate("args", `${argumentsTemplate}${envValuesTemplate}`)}{{end}}`,
   ),
 ];
 
@@ -78,7 +78,7 @@ const consoleQueries: readonly ObjectQuery[] = [
   {
     what: `configmaps ${consoleConfigMaps.map(({ name }) => name).join(", ")}`,
     // One call of `oc` can only get objects from several namespaces if they are listed in a file.
-    ask: ["-f", "-", "--ignore-not-found", "-o", forEachItem(dataRows)],
+    args: ["-f", "-", "--ignore-not-found", "-o", forEachItem(dataTemplate)],
     input: JSON.stringify({
       apiVersion: "v1",
       kind: "List",
@@ -89,7 +89,7 @@ const consoleQueries: readonly ObjectQuery[] = [
     ...listQuery(
       "deploymentconfigs,oauthclients",
       "default",
-      `{{range .redirectURIs}}${outputLine("redirectURIs", "{{.}}")}{{end}}{{with .spec}}{{range .template.spec.containers}}{{range .env}}{{if .value}}${outputLine("{{.name}}", '{{printf "%q" .value}}')}{{end}}{{end}}{{end}}{{end}}`,
+      `{{range .redirectURIs}}${lineTemplate("redirectURIs", "{{.}}")}{{end}}{{with .spec}}{{range .template.spec.containers}}{{range .env}}{{if .value}}${lineTemplate("{{.name}}", '{{printf "%q" .value}}')}{{end}}{{end}}{{end}}{{end}}`,
     ),
     what: "deploymentconfigs -n default, oauthclients",
   },
@@ -100,12 +100,12 @@ const holderToHostSed = String.raw`s/|leader|.*"holderIdentity":"\([^"]*\)".*/|l
 
 const queriesShell = (items: readonly ObjectQuery[]): string =>
   items
-    .map(({ what, ask, input }) => (input === undefined ? "" : sh`printf %s ${input} | `) + sh`ask ${what} ${ask}`)
+    .map(({ what, args, input }) => (input === undefined ? "" : sh`printf %s ${input} | `) + sh`ask ${what} ${args}`)
     .join("\n  ");
 
 /** Searches API objects for the leaving hosts. `parseClusterLeftovers` must get these hosts in the same order. */
 export function clusterLeftoversScript(leaving: readonly HostPatterns[]): string {
-  const filters = leaving.map(
+  const filterCommands = leaving.map(
     ({ short }, n) =>
       `  printf '%s\\n' "$answer" | sed ${quote(holderToHostSed)} | grep -aiE -e ${quote(short)} | grep -a '|.*|.*|.*|' | cut -d '|' -f 1-4 | sort -u | head -n 50 | sed 's/^/named ${n} /'`,
   );
@@ -115,7 +115,7 @@ ask() { what=$1; shift
   if ! answer=$(if [ "$1" = leases ]; then shift; get_leases "$@"; else o get "$@"; fi 2>&1); then
     case $answer in *"have a resource type"*|*NotFound*) return ;; esac
     echo "unknown $what: $(printf '%s\\n' "$answer" | tail -n 1 | head -c 300)"; return; fi
-${filters.join("\n")}
+${filterCommands.join("\n")}
 }
 leftovers() {
   # two at a time: it takes no longer than the half of them, and is no burden
@@ -143,14 +143,14 @@ export function parseClusterLeftovers(stdout: string, leaving: readonly string[]
       key: escapeControls(key),
     };
   });
-  const unknown = lines.flatMap((line) =>
+  const errors = lines.flatMap((line) =>
     line.startsWith("unknown ") ? lastLines(escapeControls(line.slice(8)), 1) : [],
   );
   // Two queries run in parallel, so the results are sorted to make their order stable.
-  const sorted = <T>(items: readonly T[]): T[] =>
+  const sortByJson = <T>(items: readonly T[]): T[] =>
     items.toSorted((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
   return {
-    named: sorted(mentions.slice(0, 200)),
-    unknown: [...sorted(unknown), ...(lines.includes("end") ? [] : ["its answer ended early"])],
+    named: sortByJson(mentions.slice(0, 200)),
+    unknown: [...sortByJson(errors), ...(lines.includes("end") ? [] : ["its answer ended early"])],
   };
 }

@@ -36,8 +36,8 @@ const outputSeparator = "-- leftovers --";
 export const probeNodeWithLeftovers: LeftoverSearch<NodeWithLeftovers> = (host, retiring) => {
   const script = [nodeProbe(), sh`echo ${outputSeparator}`, hostLeftoversScript(patternsOf(retiring))].join("\n");
   return queryHost(host, script, { ...searchOptions(90), limit: 8 * maxFileBytes }, (stdout) => {
-    const [facts = "", found = ""] = stdout.split(`\n${outputSeparator}\n`);
-    return { ...parseNodeFacts(facts), search: { retiring, found: parseHostLeftovers(found, namesOf(retiring)) } };
+    const [nodeOutput = "", found = ""] = stdout.split(`\n${outputSeparator}\n`);
+    return { ...parseNodeFacts(nodeOutput), search: { retiring, found: parseHostLeftovers(found, namesOf(retiring)) } };
   });
 };
 

@@ -47,12 +47,12 @@ const maxFindings = 200;
 const searchTimeoutSeconds = 15;
 
 /** Searches a host's files for the leaving hosts. `parseHostLeftovers` must get these hosts in the same order. */
-export function hostLeftoversScript(leaving: readonly HostPatterns[], root = ""): string {
-  const searches = leaving.map(
+export function hostLeftoversScript(leaving: readonly HostPatterns[], testRoot = ""): string {
+  const searchCommands = leaving.map(
     ({ whole, short }, n) =>
       `if [ "$f" = "$root/etc/hosts" ]; then names ${n} "$f" ${quote(short)}; else names ${n} "$f" ${quote(whole)}; fi`,
   );
-  return withFramedOutput(`${sh`root=${root}`}
+  return withFramedOutput(`${sh`root=${testRoot}`}
 begun=$(date +%s) found=0 large= likely=
 late() { [ $(($(date +%s) - begun)) -ge ${searchTimeoutSeconds} ]; }
 names() {
@@ -89,7 +89,7 @@ $f
     [ -n "$f" ] || continue
     if [ $found -ge ${maxFindings} ]; then echo "cut found"; break; fi
     if late; then echo "cut late"; break; fi
-    ${searches.join("\n    ")}
+    ${searchCommands.join("\n    ")}
   done <<END
 $likely
 END
@@ -120,37 +120,37 @@ const unreadReasons: Readonly<Record<string, string>> = {
 
 /** Parses the output of `hostLeftoversScript`. @param leaving the host names, in the same order as their patterns */
 export function parseHostLeftovers(stdout: string, leaving: readonly string[]): HostLeftovers {
-  const parts = parseFramedOutput(stdout);
-  const sectionText = (name: string): string => Buffer.from(parts.get(name)?.bytes ?? []).toString("latin1");
+  const sections = parseFramedOutput(stdout);
+  const sectionText = (name: string): string => Buffer.from(sections.get(name)?.bytes ?? []).toString("latin1");
   const lines = sectionText("leftovers").split("\n").slice(0, 2000);
   const mentions = new Map<string, FileMention>();
-  const unread = new Set<string>();
+  const unreadFiles = new Set<string>();
   let stopReason = lines.includes("end") ? "" : "its answer ended early";
-  let remaining = maxFindings;
+  let findingsLeft = maxFindings;
   for (const line of lines) {
-    const [, n = "", numbers = "", path = ""] = /^named (\d{1,4}) ((?:\d{1,9},)+) (\/.{0,400})$/.exec(line) ?? [];
+    const [, n = "", lineList = "", path = ""] = /^named (\d{1,4}) ((?:\d{1,9},)+) (\/.{0,400})$/.exec(line) ?? [];
     const name = leaving[Number(n)];
     if (path !== "" && name !== undefined) {
-      const lineNumbers = [...new Set(numbers.split(",").filter(Boolean).map(Number))].slice(0, remaining);
+      const lineNumbers = [...new Set(lineList.split(",").filter(Boolean).map(Number))].slice(0, findingsLeft);
       if (mentions.has(`${n} ${path}`)) continue;
-      remaining -= lineNumbers.length;
+      findingsLeft -= lineNumbers.length;
       if (lineNumbers.length > 0)
         mentions.set(`${n} ${path}`, { leaving: name, path: escapeControls(path), lines: lineNumbers });
-      if (remaining <= 0) stopReason = `more than ${maxFindings} places`;
+      if (findingsLeft <= 0) stopReason = `more than ${maxFindings} places`;
     }
     const [, reason = "", file = ""] = /^unread ([\w-]+) (\/.{0,400}|-)$/.exec(line) ?? [];
     if (reason in unreadReasons)
-      unread.add(`${file === "-" ? "a file" : escapeControls(file)} ${unreadReasons[reason] ?? ""}`);
+      unreadFiles.add(`${file === "-" ? "a file" : escapeControls(file)} ${unreadReasons[reason] ?? ""}`);
     if (line === "cut found") stopReason = `more than ${maxFindings} places`;
     if (line === "cut late") stopReason = `${searchTimeoutSeconds} s were over`;
   }
-  const api = parseApiNames(sectionText("api"));
+  const apiNames = parseApiNames(sectionText("api"));
   const kubeconfigs = parseKubeconfigFacts(sectionText("kubeconfigs"));
   return {
     named: [...mentions.values()],
-    unread: [...unread].slice(0, 50),
+    unread: [...unreadFiles].slice(0, 50),
     cut: stopReason,
-    ...(api.length > 0 && { api }),
+    ...(apiNames.length > 0 && { api: apiNames }),
     ...(kubeconfigs.length > 0 && { kubeconfigs }),
   };
 }

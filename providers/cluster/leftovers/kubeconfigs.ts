@@ -35,35 +35,35 @@ function shown(line,  out, before, key, name, value) {
 FNR == 1 { if (++files > ${maxKubeconfigs}) exit; print "file " substr(FILENAME, length(ENVIRON["root"]) + 1) }
 FNR <= 2000 { print shown($0) }' "$@"; }`;
 
-const printableString = z.string().regex(/^[\x21-\x7e]{1,300}$/);
+const printableSchema = z.string().regex(/^[\x21-\x7e]{1,300}$/);
 const kubeconfigSchema = z.object({
   "current-context": z.string().min(1),
   contexts: z.array(z.object({ name: z.string(), context: z.object({ cluster: z.string() }) })),
-  clusters: z.array(z.object({ name: printableString, cluster: z.object({ server: printableString.optional() }) })),
+  clusters: z.array(z.object({ name: printableSchema, cluster: z.object({ server: printableSchema.optional() }) })),
 });
 
 /** Parses the output of `kubeconfigsShell`. A file that cannot be parsed is skipped. */
 export function parseKubeconfigFacts(text: string): KubeconfigFacts[] {
   const files = `\n${text}`.split("\nfile /").slice(1, maxKubeconfigs + 1);
   return files.flatMap((file): KubeconfigFacts[] => {
-    const end = file.indexOf("\n");
+    const pathEnd = file.indexOf("\n");
     const lines = file
-      .slice(end + 1)
+      .slice(pathEnd + 1)
       .replaceAll("\r", "")
       .split("\n");
-    const current = end < 0 ? undefined : currentServer(lines.join("\n"));
+    const current = pathEnd < 0 ? undefined : currentServer(lines.join("\n"));
     if (current === undefined) return [];
     const hasCurrentServer = (line: string) =>
       [...line.matchAll(/\bserver["']?: *["']?([^"',{} ]+)/g)].some(([, server]) => server === current.server);
     const serverLines = lines.flatMap((line, n) => (hasCurrentServer(line) ? [n + 1] : []));
-    return [{ path: escapeControls(`/${file.slice(0, end)}`), ...current, lines: serverLines }];
+    return [{ path: escapeControls(`/${file.slice(0, pathEnd)}`), ...current, lines: serverLines }];
   });
 }
 
 function currentServer(yaml: string): { cluster: string; server: string } | undefined {
-  const parsed = kubeconfigSchema.safeParse(parseYaml(yaml));
-  if (!parsed.success) return undefined;
-  const { "current-context": current, contexts, clusters } = parsed.data;
+  const kubeconfig = kubeconfigSchema.safeParse(parseYaml(yaml));
+  if (!kubeconfig.success) return undefined;
+  const { "current-context": current, contexts, clusters } = kubeconfig.data;
   const cluster = contexts.find(({ name }) => name === current)?.context.cluster;
   const server = clusters.find(({ name }) => name === cluster)?.cluster.server;
   return cluster === undefined || server === undefined || !URL.canParse(server) ? undefined : { cluster, server };

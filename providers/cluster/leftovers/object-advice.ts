@@ -14,48 +14,48 @@ interface KnownObject {
   readonly advice: (mention: ObjectMention) => string;
 }
 
-const inNamespace =
+const namespaceMatcher =
   (namespace: string, name?: string) =>
   (mention: ObjectMention): boolean =>
     mention.namespace === namespace && (name === undefined || mention.name === name);
 
-const publicUrlAdvice =
+const publicUrlPhrase =
   "the URL by which browsers reach the masters that stay, the same as masterPublicURL in their master-config.yaml";
 const consoleAdvice = (namespace: string): string =>
-  `put there ${publicUrlAdvice}, or nobody can log in to that console; then \`oc delete pods --all -n ${namespace}\`: new ones read it`;
+  `put there ${publicUrlPhrase}, or nobody can log in to that console; then \`oc delete pods --all -n ${namespace}\`: new ones read it`;
 
 /** The objects that have specific advice. If several entries match an object, the first is used. */
 const knownObjects: readonly KnownObject[] = [
   {
-    is: inNamespace("kube-service-catalog"),
+    is: namespaceMatcher("kube-service-catalog"),
     advice: () => "take its URL out of --etcd-servers; the pods are replaced by themselves",
   },
   {
-    is: inNamespace("kube-system", "calico-config"),
+    is: namespaceMatcher("kube-system", "calico-config"),
     advice: ({ key, namespace }) =>
       `take its URL out of ${key}, then delete the pods of calico-node (one node after the other) and of calico-kube-controllers in ${namespace}`,
   },
   ...["openshift-web-console", "openshift-console"].map((namespace) => ({
-    is: inNamespace(namespace),
+    is: namespaceMatcher(namespace),
     advice: () => consoleAdvice(namespace),
   })),
   {
-    is: inNamespace("openshift-monitoring"),
+    is: namespaceMatcher("openshift-monitoring"),
     advice: () =>
       "take its address out of etcd.targets.ips: the monitoring operator does the rest (a mere label `cluster:` does no harm)",
   },
   {
     is: ({ kind }) => kind === "OAuthClient",
     advice: () =>
-      `have in redirectURIs ${publicUrlAdvice}, or a log-in ends at a host that is gone; no pod has to restart`,
+      `have in redirectURIs ${publicUrlPhrase}, or a log-in ends at a host that is gone; no pod has to restart`,
   },
 ];
 
 export function objectAdvice(mention: ObjectMention): string {
   const { kind, namespace, name, key } = mention;
   if (kind === "DeploymentConfig") {
-    const setCommand = sh`oc set env ${`deploymentconfig/${name}`} -n ${namespace} ${`${key}=<URL>`}`;
-    return `\`${setCommand}\`, where <URL> is ${publicUrlAdvice}; its pods are replaced by themselves`;
+    const setEnvCommand = sh`oc set env ${`deploymentconfig/${name}`} -n ${namespace} ${`${key}=<URL>`}`;
+    return `\`${setEnvCommand}\`, where <URL> is ${publicUrlPhrase}; its pods are replaced by themselves`;
   }
   const editCommand = `\`${sh`oc edit ${objectArgs(mention)}`}\``;
   const advice = knownObjects.find(({ is }) => is(mention))?.advice(mention);

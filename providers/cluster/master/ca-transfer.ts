@@ -44,12 +44,12 @@ export interface IncomingCaArchive {
  */
 export function installEtcdCaShell(options: IncomingCaArchive & { folder: string }): string {
   return [
-    prepareSigningTest(options),
+    signingSetupShell(options),
     digestShell,
-    unpackArchive(options),
+    unpackShell(options),
     sh`new=$scratch/unpacked/${options.root}
 [ "$(tree "$new")" = ${options.digest} ] || die "what arrived is not what was read: did the authority change meanwhile?"`,
-    makeSigningRequest,
+    signingRequestShell,
     etcdSigningTestShell,
     sh`flush_unpacked
 keep generated_certs
@@ -65,12 +65,12 @@ printf 'digest %s\n' "$(tree "$folder")"`,
 /** Installs ca.serial.txt in a folder that has the CA's ca.crt and ca.key, and prints its sha256. */
 export function installSerialShell(options: IncomingCaArchive & { folder: string }): string {
   return [
-    prepareSigningTest(options),
+    signingSetupShell(options),
     digestShell,
-    unpackArchive(options),
+    unpackShell(options),
     sh`new=$scratch/unpacked/${options.root}/ca.serial.txt
 [ -f "$new" ] && [ "$(sum "$new")" = ${options.digest} ] || die "what arrived is not what was read: did the serial change meanwhile?"`,
-    makeSigningRequest,
+    signingRequestShell,
     serialSigningTestShell,
     sh`flush_unpacked
 keep ca.serial.txt
@@ -85,10 +85,10 @@ export function installFolderShell(
   options: Omit<IncomingCaArchive, "digest"> & { folder: string; name: string },
 ): string {
   return [
-    prepareTempFolder(options),
+    tempFolderShell(options),
     sh`new=$scratch/unpacked/${options.root}/${options.name}; place=$folder/${options.name}
 die() { printf '%s; copy it to %s on this host by hand, and run this again\n' "$*" "$place" >&2; exit 1; }`,
-    unpackArchive(options),
+    unpackShell(options),
     String.raw`[ -d "$new" ] || die "it is not in what arrived"
 flush_unpacked
 [ -e "$place" ] || mv -T -- "$new" "$place" || die "it cannot be put into $folder"
@@ -97,16 +97,16 @@ flush "$folder"`,
 }
 
 /** Checks that openssl and the trusted ca.crt exist, which are needed to test that the CA can sign. */
-const prepareSigningTest = (options: Omit<IncomingCaArchive, "digest"> & { folder: string }): string =>
+const signingSetupShell = (options: Omit<IncomingCaArchive, "digest"> & { folder: string }): string =>
   [
-    prepareTempFolder(options),
+    tempFolderShell(options),
     String.raw`command -v openssl >/dev/null 2>&1 || die "openssl is not there"
 [ -s "$folder/ca.crt" ] || die "$folder/ca.crt, which the cluster trusts, is not there"
 mkdir -- "$scratch/proof" || die "$folder cannot be written"`,
   ].join("\n");
 
 /** Creates a temporary folder inside the target folder, so that moves are atomic. Removes any left by killed runs. */
-function prepareTempFolder(options: Omit<IncomingCaArchive, "digest"> & { folder: string }): string {
+function tempFolderShell(options: Omit<IncomingCaArchive, "digest"> & { folder: string }): string {
   return [
     sh`set -u; umask 077
 folder=${options.folder}; run=${options.run}; scratch=$folder/.openshift-masters-authority.${options.run}`,
@@ -127,7 +127,7 @@ keep() { if [ -e "$folder/$1" ] || [ -L "$folder/$1" ]; then
 }
 
 /** Extracts the archive from stdin. Rejects symbolic links, which unlike hard links could point outside the folder. */
-const unpackArchive = (options: Omit<IncomingCaArchive, "digest">): string =>
+const unpackShell = (options: Omit<IncomingCaArchive, "digest">): string =>
   [
     sh`tar --xattrs --xattrs-include='*' -cf /dev/null -T /dev/null 2>/dev/null && kept="$kept --xattrs-include=*"
 ( set -f; exec tar -C "$scratch/unpacked" $kept --numeric-owner -p ${options.gzip ? "-xzf" : "-xf"} - ${options.members} 2>"$scratch/said" ) || { tail -n 4 "$scratch/said" >&2; die "the archive cannot be unpacked"; }`,
@@ -136,7 +136,7 @@ const unpackArchive = (options: Omit<IncomingCaArchive, "digest">): string =>
   ].join("\n");
 
 /** Creates a test key and signing request with its own openssl.cnf, as the default may be missing or interactive. */
-const makeSigningRequest = String.raw`cd "$scratch/proof" || die "$scratch is gone"
+const signingRequestShell = String.raw`cd "$scratch/proof" || die "$scratch is gone"
 HOME=$scratch/proof; SAN=DNS:openshift-masters.invalid; export HOME SAN
 name=openshift-masters-proof-$run
 said() { tail -n 4 said | cut -c 1-300 >&2; die "$*"; }
@@ -171,15 +171,15 @@ serial=$(tr -d '[:space:]' <"$new")
 openssl x509 -req -sha256 -in request -CA "$folder/ca.crt" -CAkey "$folder/ca.key" -set_serial "0x$serial" -days 1 -out certificate </dev/null >said 2>&1 || said "it cannot sign (openssl x509 -req)"
 prove`;
 
-export const caTransferCommands = (ca: CaName, source: string): string[] =>
+export const caTransferCommands = (ca: CaName, sourceCommand: string): string[] =>
   ca === "etcd"
     ? [
-        `${source} | tar -x ca generated_certs   # into a private folder in /etc/etcd`,
+        `${sourceCommand} | tar -x ca generated_certs   # into a private folder in /etc/etcd`,
         "openssl ca …; openssl verify -CAfile /etc/etcd/ca.crt …   # on a copy of index and serial",
         "mv … /etc/etcd/generated_certs; mv … /etc/etcd/ca",
       ]
     : [
-        `${source} | tar -x ca.serial.txt   # into a private folder in /etc/origin/master`,
+        `${sourceCommand} | tar -x ca.serial.txt   # into a private folder in /etc/origin/master`,
         "openssl x509 -req …; openssl verify -CAfile /etc/origin/master/ca.crt …",
         "mv … /etc/origin/master/ca.serial.txt",
       ];

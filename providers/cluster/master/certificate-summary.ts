@@ -24,7 +24,7 @@ export const maxCertsPerBundle = 500;
 export const onlyCertificatesShell = `only_certificates() { awk '/-----BEGIN / { on = /-----BEGIN CERTIFICATE-----/ && ++n <= ${maxCertsPerBundle} }
   on { print substr($0, 1, 16384) } /-----END / { on = 0 }'; }`;
 
-const formatName = (name = ""): string => escapeControls(name.replaceAll("\n", ", ").slice(0, 200));
+const formatX509Name = (name = ""): string => escapeControls(name.replaceAll("\n", ", ").slice(0, 200));
 
 export const summarizeCertificates = (pem: string): CertificateSummary[] =>
   parsePemCertificates(pem)
@@ -34,5 +34,5 @@ export const summarizeCertificates = (pem: string): CertificateSummary[] =>
       const expires = expiryOf(certificate);
       return expires === undefined
         ? []
-        : { fingerprint, subject: formatName(subject), issuer: formatName(issuer), expires };
+        : { fingerprint, subject: formatX509Name(subject), issuer: formatX509Name(issuer), expires };
     });

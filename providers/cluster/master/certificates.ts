@@ -44,13 +44,13 @@ export const certificatesShell = `certificates() { set --; for f in ${certificat
 
 /** Parses the output of the shell function `certificates`. Other lines are ignored. */
 export function parseCertificateFacts(text: string): CertificateFacts[] {
-  const byPath = new Map<string, string[]>();
-  let current: string[] | undefined;
+  const linesByPath = new Map<string, string[]>();
+  let currentLines: string[] | undefined;
   for (const line of text.split(/\r?\n/)) {
-    if (certificatePaths.includes(line)) byPath.set(line, (current = byPath.get(line) ?? []));
-    else current?.push(line);
+    if (certificatePaths.includes(line)) linesByPath.set(line, (currentLines = linesByPath.get(line) ?? []));
+    else currentLines?.push(line);
   }
-  return [...byPath].map(([path, lines]) => {
+  return [...linesByPath].map(([path, lines]) => {
     const certificates = parsePemCertificates(lines.join("\n"));
     const expiries = certificates.flatMap((certificate) => expiryOf(certificate) ?? []);
     const names = path === apiCertificatePath ? certificates.slice(0, 1).flatMap(subjectNames) : [];

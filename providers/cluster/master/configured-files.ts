@@ -21,10 +21,10 @@ const maxFilesPerSetting = 100;
 /** Returns the values at a key path in a YAML document. If the path passes through a list, all items are searched. */
 function valuesAt(value: unknown, keys: readonly string[]): unknown[] {
   if (Array.isArray(value)) return value.flatMap((item) => valuesAt(item, keys));
-  const [key, ...rest] = keys;
+  const [key, ...remainingKeys] = keys;
   if (key === undefined) return [value];
   const hasKey = typeof value === "object" && value !== null && Object.hasOwn(value, key);
-  return hasKey ? valuesAt((value as Record<string, unknown>)[key], rest) : [];
+  return hasKey ? valuesAt((value as Record<string, unknown>)[key], remainingKeys) : [];
 }
 
 const identityProviderKeys = (keys: string): string[] =>
@@ -38,7 +38,7 @@ const apiArgumentsKey = "kubernetesMasterConfig.apiServerArguments";
 /** Finds the certificate and secret files in master-config.yaml. Default names are used for missing settings. */
 export function findConfiguredFiles(masterConfig: string): ConfiguredFiles {
   const settings = parseMasterSettings(masterConfig);
-  const pathsAt = (keys: string | readonly string[], ...defaults: readonly string[]): string[] => {
+  const filesAtKey = (keys: string | readonly string[], ...defaults: readonly string[]): string[] => {
     const names = [keys]
       .flat()
       .flatMap((key) => valuesAt(settings, key.split(".")))
@@ -48,45 +48,45 @@ export function findConfiguredFiles(masterConfig: string): ConfiguredFiles {
     );
     return [...new Set(all)].slice(0, maxFilesPerSetting);
   };
-  const signerKey = "controllerConfig.serviceServingCert.signer";
+  const serviceSignerKey = "controllerConfig.serviceServingCert.signer";
   const items: Record<FileItemName, Partial<CertsAndSecrets>> = {
-    "front-proxy-ca": { certificates: pathsAt("authConfig.requestHeader.clientCA", "front-proxy-ca.crt") },
+    "front-proxy-ca": { certificates: filesAtKey("authConfig.requestHeader.clientCA", "front-proxy-ca.crt") },
     "service-signer": {
-      certificates: pathsAt(`${signerKey}.certFile`, "service-signer.crt"),
-      secrets: pathsAt(`${signerKey}.keyFile`, "service-signer.key"),
+      certificates: filesAtKey(`${serviceSignerKey}.certFile`, "service-signer.crt"),
+      secrets: filesAtKey(`${serviceSignerKey}.keyFile`, "service-signer.key"),
     },
     "ca-bundle": {
-      certificates: pathsAt(
+      certificates: filesAtKey(
         ["serviceAccountConfig.masterCA", "oauthConfig.masterCA", "kubeletClientInfo.ca"],
         "ca-bundle.crt",
       ),
     },
     "service-account-keys": {
       secrets: [
-        ...pathsAt("serviceAccountConfig.privateKeyFile", "serviceaccounts.private.key"),
-        ...pathsAt("serviceAccountConfig.publicKeyFiles", "serviceaccounts.public.key"),
+        ...filesAtKey("serviceAccountConfig.privateKeyFile", "serviceaccounts.private.key"),
+        ...filesAtKey("serviceAccountConfig.publicKeyFiles", "serviceaccounts.public.key"),
       ],
     },
-    "session-secrets": { secrets: pathsAt("oauthConfig.sessionConfig.sessionSecretsFile") },
-    "encryption-config": { secrets: pathsAt(`${apiArgumentsKey}.experimental-encryption-provider-config`) },
+    "session-secrets": { secrets: filesAtKey("oauthConfig.sessionConfig.sessionSecretsFile") },
+    "encryption-config": { secrets: filesAtKey(`${apiArgumentsKey}.experimental-encryption-provider-config`) },
     "identity-files": {
-      certificates: pathsAt(identityProviderKeys("ca clientCA certFile")),
-      secrets: pathsAt(
+      certificates: filesAtKey(identityProviderKeys("ca clientCA certFile")),
+      secrets: filesAtKey(
         identityProviderKeys(
           "file keyFile bindPassword.file bindPassword.keyFile clientSecret.file clientSecret.keyFile",
         ),
       ),
     },
     "named-certificates": {
-      certificates: pathsAt("servingInfo.namedCertificates.certFile"),
-      secrets: pathsAt("servingInfo.namedCertificates.keyFile"),
+      certificates: filesAtKey("servingInfo.namedCertificates.certFile"),
+      secrets: filesAtKey("servingInfo.namedCertificates.keyFile"),
     },
   };
   return {
     items: mapValues(items, (files) => ({ certificates: [], secrets: [], ...files })) as ConfiguredFiles["items"],
     proxyClient: {
-      certificates: pathsAt("aggregatorConfig.proxyClientInfo.certFile", "aggregator-front-proxy.crt"),
-      secrets: pathsAt("aggregatorConfig.proxyClientInfo.keyFile", "aggregator-front-proxy.key"),
+      certificates: filesAtKey("aggregatorConfig.proxyClientInfo.certFile", "aggregator-front-proxy.crt"),
+      secrets: filesAtKey("aggregatorConfig.proxyClientInfo.keyFile", "aggregator-front-proxy.key"),
     },
   };
 }

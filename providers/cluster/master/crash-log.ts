@@ -23,12 +23,12 @@ const errorPatterns = [fatalPattern, /\b(?:fatal|invalid|error|failed|cannot|cou
 /** Returns the log's last error with its continuation line, or the last line if there is no error. */
 export function lastErrorIn(log: string): string {
   const logLines = lastLines(log, logTailLines).filter((line) => line.trim() !== "");
-  const errorAt = errorPatterns
+  const errorIndex = errorPatterns
     .map((pattern) => logLines.findLastIndex((line) => pattern.test(line)))
-    .find((at) => at >= 0);
-  const at = errorAt ?? logLines.length - 1;
-  const nextLine = logLines[at + 1];
-  const lines = [logLines[at] ?? "", ...(nextLine !== undefined && /^\s/.test(nextLine) ? [nextLine] : [])];
+    .find((index) => index >= 0);
+  const index = errorIndex ?? logLines.length - 1;
+  const nextLine = logLines[index + 1];
+  const lines = [logLines[index] ?? "", ...(nextLine !== undefined && /^\s/.test(nextLine) ? [nextLine] : [])];
   return lines.map((line) => escapeControls(maskLine(line.trim()))).join(" / ");
 }
 

@@ -142,9 +142,9 @@ export const runsEtcd = (facts: MasterFacts): boolean =>
 
 /** Checks the controllers' manifest and port, which even non-leaders open. Without `ss`, the port is not checked. */
 export function hasRunningControllers({ listeners, pods, readiness }: MasterFacts): boolean {
-  const portsAreKnown = listeners.length > 0 || !readiness.ready;
+  const arePortsKnown = listeners.length > 0 || !readiness.ready;
   const isListening = listeners.some(({ port }) => port === controllersPod.port);
-  return pods.includes(controllersPod.manifest) && (!portsAreKnown || isListening);
+  return pods.includes(controllersPod.manifest) && (!arePortsKnown || isListening);
 }
 
 export const isManifestDisabled = ({ pods, disabledPods }: MasterFacts, manifest: string): boolean =>
@@ -161,9 +161,9 @@ export const etcdConfReader = (facts: MasterFacts): ConfReader =>
 export function parseMasterFacts(stdout: string): MasterFacts {
   const parts = parseFramedOutput(stdout);
   const file = (name: string, path: string) => fileFromPart(parts.get(name), path);
-  const [free = "", ...used] = partLines(parts.get("free"));
+  const [dfLine = "", ...duLines] = partLines(parts.get("free"));
   // The free space is the number before the percentage. The line is not split, as a device name may have spaces.
-  const [, freeKiB] = /^\S.*?\s(\d+)\s+\d+%\s/.exec(free) ?? [];
+  const [, freeKiB] = /^\S.*?\s(\d+)\s+\d+%\s/.exec(dfLine) ?? [];
   const configFiles = {
     etcdConf: file("etcd.conf", masterPaths.etcdConf),
     masterConfig: file("master-config", masterPaths.masterConfig),
@@ -171,9 +171,9 @@ export function parseMasterFacts(stdout: string): MasterFacts {
     flanneld: file("flanneld", masterPaths.flanneld),
     manifest: file("manifest", `${masterPaths.pods}/etcd.yaml`),
   };
-  const { etcd, seen } = parseEtcdFacts(parts);
+  const { etcd, seen: etcdOutput } = parseEtcdFacts(parts);
   const etcdService = parseServiceFacts(parts, etcdUnit);
-  const finished = partText(parts.get("finished")).split(/\s+/).filter(Boolean);
+  const finishedIds = partText(parts.get("finished")).split(/\s+/).filter(Boolean);
   const loadedConfig = file("config-at-start", masterPaths.masterConfig);
   const apiEtcdUrls = loadedConfig && undefinedIfRefused(() => clientUrls(loadedConfig.text));
   const restartRequested = restartRequestedAt(partText(parts.get("mounts:apiserver.yaml")));
@@ -189,7 +189,7 @@ export function parseMasterFacts(stdout: string): MasterFacts {
     pods: partLines(parts.get("pods")),
     disabledPods: partLines(parts.get("disabled")),
     etcdData: trimmedText(parts.get("etcd-data")) === "there",
-    ...(finished.length > 0 && { finished }),
+    ...(finishedIds.length > 0 && { finished: finishedIds }),
     configChanged: Number(trimmedText(parts.get("config-mtime"))) || 0,
     ...(apiEtcdUrls && { apiEtcdUrls }),
     ...(restartRequested > 0 && { restartRequested }),
@@ -201,7 +201,7 @@ export function parseMasterFacts(stdout: string): MasterFacts {
     ...(etcdService && { etcdService }),
     flanneld: parseServiceFacts(parts, "flanneld"),
     freeForBackup: freeKiB === undefined ? undefined : Number(freeKiB) * 1024,
-    backupBytes: sumOf(used, (line) => (Number(line.split(/\s+/)[0]) || 0) * 1024),
+    backupBytes: sumOf(duLines, (line) => (Number(line.split(/\s+/)[0]) || 0) * 1024),
     authority: partLines(parts.get("authority")).flatMap(parseCaLine),
     signers: extraCaFolders.filter((folder) => partLines(parts.get("signers")).includes(folder)),
     trust: {
@@ -213,7 +213,7 @@ export function parseMasterFacts(stdout: string): MasterFacts {
     readiness: parseReadiness(parts.get("ready")),
     apiPort: Number(trimmedText(parts.get("api-port"))) || defaultApiPort,
     etcd,
-    etcdOutput: seen,
+    etcdOutput,
   };
 }
 
@@ -221,14 +221,14 @@ const sha256Pattern = /^[0-9a-f]{64}$/;
 
 /** Parses the line `path serial sha256 sha256 key digest`, in which `-` means a missing value. */
 function parseCaLine(line: string): CaFacts[] {
-  const [path = "", serial = "", file = "", first = "", key, digest = ""] = line.split(" ");
+  const [path = "", serial = "", file = "", firstCertHash = "", key, digest = ""] = line.split(" ");
   if (!path.startsWith("/")) return [];
   return [
     {
       path: escapeControls(path),
       serial: serial === "-" ? "" : escapeControls(serial),
       certificate: sha256Pattern.test(file)
-        ? [...new Set([file, first].filter((hash) => sha256Pattern.test(hash)))]
+        ? [...new Set([file, firstCertHash].filter((hash) => sha256Pattern.test(hash)))]
         : [],
       key: key === "key",
       digest: sha256Pattern.test(digest) || digest === "links" || digest === "large" ? digest : "",

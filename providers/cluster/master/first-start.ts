@@ -56,13 +56,13 @@ const selinuxBooleans = [
 ];
 
 /** Enables the SELinux booleans, except aliases (getsebool prints another name) and any that the policy lacks. */
-const setSelinuxBooleans = noteOnFailure(
+const selinuxBooleansCommand = noteOnFailure(
   sh`! selinuxenabled 2>/dev/null || { on=$(for name in ${selinuxBooleans} $([ ! -f /etc/origin/cloudprovider/azure.conf ] || echo virt_use_samba); do ! getsebool "$name" 2>/dev/null | grep -q "^$name " || echo "$name=on"; done); [ -z "$on" ] || setsebool -P $on; }`,
   `setsebool -P failed for ${selinuxBooleans.join(", ")}`,
 );
 
 const rootKubeconfig = "/root/.kube/config";
-const installKubeconfig = noteOnFailure(
+const rootKubeconfigCommand = noteOnFailure(
   sh`cmp -s ${masterPaths.adminKubeconfig} ${rootKubeconfig} || { install -d -m 700 /root/.kube && install -m 600 --backup=numbered ${masterPaths.adminKubeconfig} ${rootKubeconfig}; }`,
   `${rootKubeconfig} could not be written`,
 );
@@ -71,8 +71,8 @@ const installKubeconfig = noteOnFailure(
 export const firstStartCommands = (hasFlannel: boolean): string[] => [
   "! command -v update-ca-trust || update-ca-trust extract",
   "[ ! -f /etc/sysctl.d/99-openshift.conf ] || sysctl -e -p /etc/sysctl.d/99-openshift.conf",
-  setSelinuxBooleans,
-  installKubeconfig,
+  selinuxBooleansCommand,
+  rootKubeconfigCommand,
   startIfConfigured("/etc/tuned/openshift", "tuned.service", "restart"),
   ...["iscsid.service", "multipathd.service"].map((unit) => startIfConfigured("/etc/multipath.conf", unit, "start")),
   "! systemctl -q is-active firewalld.service || firewall-cmd --reload",

@@ -29,7 +29,7 @@ const nodeDaemonSets = ["sdn", "ovs", "sync"];
 
 const { word, field, within, each } = rowTemplate;
 
-const daemonSetRow =
+const daemonSetTemplate =
   within(".metadata", field("name", word(".name"))) +
   within(".spec .template .spec", each(".containers", field("image", word(".image"))));
 
@@ -42,16 +42,19 @@ sandbox() { for unit in ${nodeServiceUnits.join(" ")}; do
 done; echo end; }
 part sandbox sandbox
 for namespace in ${sdnNamespace} openshift-node; do
-  checked daemonsets o get daemonsets.apps -n "$namespace" -o ${rowsFormat(daemonSetRow)}
+  checked daemonsets o get daemonsets.apps -n "$namespace" -o ${rowsFormat(daemonSetTemplate)}
 done`);
 
 export function parseNodeImages(stdout: string): NodeImages | Unknown {
   const rows = readRows(stdout, "daemonsets");
   if ("unknown" in rows) return rows;
   const imagesIn = (row: URLSearchParams): string[] => row.getAll("image").filter(isImageName);
-  const pod = rows("sandbox", imagesIn).flat().at(-1);
-  const daemons = rows("daemonsets", (row) => (nodeDaemonSets.includes(row.get("name") ?? "") ? imagesIn(row) : []));
-  return { ...(pod !== undefined && { pod }), daemonSetImages: [...new Set(daemons.flat())].slice(0, 20) };
+  const sandboxImage = rows("sandbox", imagesIn).flat().at(-1);
+  const imageLists = rows("daemonsets", (row) => (nodeDaemonSets.includes(row.get("name") ?? "") ? imagesIn(row) : []));
+  return {
+    ...(sandboxImage !== undefined && { pod: sandboxImage }),
+    daemonSetImages: [...new Set(imageLists.flat())].slice(0, 20),
+  };
 }
 
 /** Prints the digests of each image. They are extracted with grep, because docker and crictl use different formats. */
@@ -62,16 +65,16 @@ ${sh`n=0; for image in ${images}; do part "$n" digests "$image"; n=$((n + 1)); d
 
 /** Maps each image to `repository@sha256:…`. An image that was loaded from a file has no digest. */
 export function parseDigests(stdout: string, images: readonly string[]): Map<string, string> {
-  const parts = parseFramedOutput(stdout);
+  const sections = parseFramedOutput(stdout);
   return new Map(
     images.flatMap((image, index) => {
       const repository = repositoryOfImage(image);
       // docker prefixes a short name with the registry that the image came from.
-      const byDigest = partLines(parts.get(String(index))).find(
+      const digestRef = partLines(sections.get(String(index))).find(
         (line) =>
           isImageName(line) && /@sha256:[0-9a-f]{64}$/.test(line) && `/${line}`.includes(`/${repository}@sha256:`),
       );
-      return byDigest === undefined ? [] : [[image, byDigest] as const];
+      return digestRef === undefined ? [] : [[image, digestRef] as const];
     }),
   );
 }
@@ -79,9 +82,9 @@ export function parseDigests(stdout: string, images: readonly string[]): Map<str
 export const isPinnedImage = (image: string): boolean => image.includes("@");
 
 /** Builds the command that pulls an image by its digest and tags it. crictl cannot tag, so skopeo is used. */
-export function pullCommand(tool: ImageTool, image: string, byDigest: string | undefined): string {
-  if (byDigest === undefined || isPinnedImage(image)) return sh`${tool} pull ${image}`;
+export function pullCommand(tool: ImageTool, image: string, digestRef: string | undefined): string {
+  if (digestRef === undefined || isPinnedImage(image)) return sh`${tool} pull ${image}`;
   return tool === "docker"
-    ? sh`docker pull ${byDigest} && docker tag ${byDigest} ${image}`
-    : sh`skopeo copy ${`docker://${byDigest}`} ${`containers-storage:${image}`}`;
+    ? sh`docker pull ${digestRef} && docker tag ${digestRef} ${image}`
+    : sh`skopeo copy ${`docker://${digestRef}`} ${`containers-storage:${image}`}`;
 }

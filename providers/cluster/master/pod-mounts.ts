@@ -24,10 +24,10 @@ const skippedPathRules: readonly [prefix: RegExp, reason: string][] = [
 /** Splits the static pods' hostPath mounts into those to back up and those to skip. Invalid YAML is ignored. */
 export function mountsOf(manifests: readonly string[]): PodMounts {
   const paths = [...new Set(manifests.flatMap(hostPaths))].sort();
-  const skipped = paths.filter((path) => reasonToSkip(path) !== "");
+  const skippedPaths = paths.filter((path) => reasonToSkip(path) !== "");
   return {
     saved: paths.filter((path) => reasonToSkip(path) === ""),
-    leftOut: skipped.map((path) => `${escapeControls(path)} (${reasonToSkip(path)})`),
+    leftOut: skippedPaths.map((path) => `${escapeControls(path)} (${reasonToSkip(path)})`),
   };
 }
 
@@ -56,8 +56,8 @@ export const pathsOutside = (paths: readonly string[], candidates: readonly stri
   candidates.filter((path) => !paths.some((folder) => path === folder || path.startsWith(`${folder}/`)));
 
 export function imagesOf(manifests: readonly string[]): string[] {
-  const found = manifests.flatMap((text) => [...text.matchAll(/^[ \t-]*image: *["']?([^\s"']{1,400})/gm)]);
-  return [...new Set(found.map(([, image = ""]) => image))];
+  const imageMatches = manifests.flatMap((text) => [...text.matchAll(/^[ \t-]*image: *["']?([^\s"']{1,400})/gm)]);
+  return [...new Set(imageMatches.map(([, image = ""]) => image))];
 }
 
 export const repositoryOfImage = (image: string): string => image.replace(/(?:@.*|:[^/]*)$/, "");

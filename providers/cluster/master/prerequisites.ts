@@ -34,11 +34,11 @@ const requiredPackages = new Set([
  * Lists the installed packages, in the format of a backup's packages.txt, and which of `images` the host has.
  * @param sandboxImage the kubelet's pod sandbox image; CRI-O ignores it, and uses the one in its own configuration
  */
-export const prerequisitesProbe = (images: readonly string[], pod = ""): string =>
+export const prerequisitesProbe = (images: readonly string[], sandboxImage = ""): string =>
   withFramedOutput(`rpms=$(rpm -qa 2>/dev/null)
 if [ -n "$rpms" ]; then value packages "$rpms"; else part packages dpkg-query -W; fi
 ${inspectImageShell}
-${sh`sandbox=${pod}; set -- ${images}`}
+${sh`sandbox=${sandboxImage}; set -- ${images}`}
 [ $runtime = docker ] || sandbox=$(sed -n 's/^ *pause_image *= *"\\(.*\\)".*/\\1/p' /etc/crio/crio.conf 2>/dev/null | tail -n 1)
 value runtime $runtime; value sandbox "$sandbox"
 there() { for image; do [ -z "$image" ] || ! inspect "$image" >/dev/null 2>&1 || echo "$image"; done; }
@@ -54,8 +54,8 @@ interface InstalledPackage {
 /** Parses the output of `rpm -qa` or `dpkg-query -W`. Other lines are ignored. */
 const parsePackages = (lines: readonly string[]): InstalledPackage[] =>
   lines.flatMap((line): InstalledPackage[] => {
-    const [, deb, version = ""] = /^(\w[\w+.-]{0,200})(?::\w+)?\t([\w+.:~-]{1,200})\s*$/.exec(line) ?? [];
-    if (deb !== undefined) return [{ name: deb, versionedName: `${deb}=${version}`, installer: "apt-get" }];
+    const [, debName, version = ""] = /^(\w[\w+.-]{0,200})(?::\w+)?\t([\w+.:~-]{1,200})\s*$/.exec(line) ?? [];
+    if (debName !== undefined) return [{ name: debName, versionedName: `${debName}=${version}`, installer: "apt-get" }];
     const [versionedName = ""] = /^\w[\w+.~^-]{0,400}(?=\s*$)/.exec(line) ?? [];
     const name = versionedName.split("-").slice(0, -2).join("-");
     return name === "" ? [] : [{ name, versionedName, installer: "yum" }];
@@ -65,20 +65,24 @@ const parsePackages = (lines: readonly string[]): InstalledPackage[] =>
 export function parseMissingSoftware(stdout: string, packageList: string, images: readonly string[]): MissingSoftware {
   const parts = parseFramedOutput(stdout);
   if (!parts.has("images")) throw new Refusal("answer-not-understood", "it did not list its packages and images");
-  const installed = new Set(
+  const installedNames = new Set(
     parsePackages(partLines(parts.get("packages"))).flatMap(({ name, versionedName }) => [name, versionedName]),
   );
-  const installName = ({ name, versionedName }: InstalledPackage): string =>
+  const nameToInstall = ({ name, versionedName }: InstalledPackage): string =>
     openShiftPackagePattern.test(name) ? versionedName : name;
-  const missing = parsePackages(packageList.split("\n")).filter((entry) => !installed.has(installName(entry)));
+  const missingPackages = parsePackages(packageList.split("\n")).filter(
+    (entry) => !installedNames.has(nameToInstall(entry)),
+  );
   const isNeeded = ({ name }: InstalledPackage): boolean =>
     openShiftPackagePattern.test(name) || requiredPackages.has(name);
-  const needed = missing.filter(isNeeded);
+  const neededPackages = missingPackages.filter(isNeeded);
   const sandbox = partLines(parts.get("sandbox")).filter(isImageName).slice(0, 1);
   return {
-    packages: needed[0] && sh`${needed[0].installer} install ${[...new Set(needed.map(installName))]}`,
+    packages:
+      neededPackages[0] &&
+      sh`${neededPackages[0].installer} install ${[...new Set(neededPackages.map(nameToInstall))]}`,
     tool: trimmedText(parts.get("runtime")) === "crictl" ? "crictl" : "docker",
     images: [...new Set([...images, ...sandbox])].filter((image) => !partLines(parts.get("images")).includes(image)),
-    optionalMissing: [...new Set(missing.filter((entry) => !isNeeded(entry)).map(({ name }) => name))],
+    optionalMissing: [...new Set(missingPackages.filter((entry) => !isNeeded(entry)).map(({ name }) => name))],
   };
 }

@@ -40,8 +40,8 @@ export function hashOfSecret(bytes: Buffer): string {
     .toString("latin1")
     .replace(/^\xEF\xBB\xBF/, "")
     .split("\n");
-  const withoutComments = lines.filter((line) => !/^[ \t\r\v\f]*#/.test(line)).join("");
-  return sha256Hex(Buffer.from(withoutComments.replace(/[ \t\r]/g, ""), "latin1"));
+  const uncommentedText = lines.filter((line) => !/^[ \t\r\v\f]*#/.test(line)).join("");
+  return sha256Hex(Buffer.from(uncommentedText.replace(/[ \t\r]/g, ""), "latin1"));
 }
 
 export function profileProbe({ certificates, secrets, images }: ComparisonQuery): string {
@@ -61,7 +61,7 @@ part package timeout 30 rpm -q --qf '%{NAME}-%{VERSION}-%{RELEASE}\\n' atomic-op
 export function parseProfile(stdout: string, query: ComparisonQuery): ProfileFacts | Unknown {
   const parts = parseFramedOutput(stdout);
   if (!parts.has("package")) return { unknown: "its answer was cut off" };
-  const parseEach = <T>(
+  const parseSections = <T>(
     kind: string,
     names: readonly string[],
     parse: (text: string) => T | undefined,
@@ -72,16 +72,16 @@ export function parseProfile(stdout: string, query: ComparisonQuery): ProfileFac
         return value === undefined ? [] : [[name, value]];
       }),
     );
-  const unreadable = query.secrets.find(
+  const unreadablePath = query.secrets.find(
     (_path, index) =>
       parts.has(`secret:${index}`) && !/^[0-9a-f]{64} +-$/.test(trimmedText(parts.get(`secret:${index}`))),
   );
-  if (unreadable !== undefined) return { unknown: `${unreadable} could not be read` };
+  if (unreadablePath !== undefined) return { unknown: `${unreadablePath} could not be read` };
   const firstHash = (text: string): string | undefined => /[0-9a-f]{64}/.exec(text)?.[0];
   return {
-    certificates: parseEach("certificate", query.certificates, summarizeCertificates),
-    hashes: parseEach("secret", query.secrets, firstHash),
-    images: parseEach("image", query.images, firstHash),
+    certificates: parseSections("certificate", query.certificates, summarizeCertificates),
+    hashes: parseSections("secret", query.secrets, firstHash),
+    images: parseSections("image", query.images, firstHash),
     nodePackage:
       /^(?:atomic-openshift|origin)-node-\d[\w.+~-]{0,100}$/m.exec(partText(parts.get("package")))?.[0] ?? "",
   };

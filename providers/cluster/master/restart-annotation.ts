@@ -23,32 +23,32 @@ export function withRestartAnnotation(manifest: string, value: string): string |
   const document = parseDocument(manifest, { logLevel: "silent" });
   const metadata: unknown = document.errors.length === 0 ? document.get("metadata", true) : undefined;
   if (!isBlockMap(metadata)) return undefined;
-  const edited = editMetadata(manifest, metadata, JSON.stringify(value));
-  if (edited === undefined) return undefined;
+  const editedText = editMetadata(manifest, metadata, JSON.stringify(value));
+  if (editedText === undefined) return undefined;
   document.setIn(["metadata", "annotations", restartAnnotation], value);
-  const result = parseDocument(edited, { logLevel: "silent" });
-  return result.errors.length === 0 && sortedKeysJson(result.toJS()) === sortedKeysJson(document.toJS())
-    ? edited
+  const editedDocument = parseDocument(editedText, { logLevel: "silent" });
+  return editedDocument.errors.length === 0 && sortedKeysJson(editedDocument.toJS()) === sortedKeysJson(document.toJS())
+    ? editedText
     : undefined;
 }
 
 const isBlockMap = (node: unknown): node is YAMLMap => isMap(node) && node.flow !== true && node.items.length > 0;
 
-function editMetadata(text: string, metadata: YAMLMap, quoted: string): string | undefined {
-  const line = `${restartAnnotation}: ${quoted}`;
-  if (!metadata.has("annotations")) return insertFirst(text, metadata, ["annotations:", `  ${line}`]);
+function editMetadata(text: string, metadata: YAMLMap, quotedValue: string): string | undefined {
+  const line = `${restartAnnotation}: ${quotedValue}`;
+  if (!metadata.has("annotations")) return insertBeforeFirstKey(text, metadata, ["annotations:", `  ${line}`]);
   const annotations: unknown = metadata.get("annotations", true);
   if (!isBlockMap(annotations)) return undefined;
   const oldValue: unknown = annotations.get(restartAnnotation, true);
-  if (oldValue === undefined) return insertFirst(text, annotations, [line]);
-  const [from, to] = (isScalar(oldValue) && oldValue.range) || [];
-  return from === undefined ? undefined : text.slice(0, from) + quoted + text.slice(to);
+  if (oldValue === undefined) return insertBeforeFirstKey(text, annotations, [line]);
+  const [valueStart, valueEnd] = (isScalar(oldValue) && oldValue.range) || [];
+  return valueStart === undefined ? undefined : text.slice(0, valueStart) + quotedValue + text.slice(valueEnd);
 }
 
 /** Inserts lines in front of a map's first key, with that key's indentation. */
-function insertFirst(text: string, map: YAMLMap, lines: readonly string[]): string {
-  const [key = 0] = map.range ?? [];
-  const start = text.lastIndexOf("\n", key) + 1;
-  const [indent, eol] = [text.slice(start, key), eolOf(splitLines(text))];
+function insertBeforeFirstKey(text: string, map: YAMLMap, lines: readonly string[]): string {
+  const [keyOffset = 0] = map.range ?? [];
+  const start = text.lastIndexOf("\n", keyOffset) + 1;
+  const [indent, eol] = [text.slice(start, keyOffset), eolOf(splitLines(text))];
   return text.slice(0, start) + lines.map((line) => indent + line + eol).join("") + text.slice(start);
 }

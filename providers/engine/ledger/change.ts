@@ -145,10 +145,10 @@ export const withRetirements = (ledger: Ledger, masters: HostAddresses): Ledger 
 /** Stores the aliases and SSH settings of the change's hosts. Retired hosts keep the values stored earlier. */
 export function withRecordedNames(ledger: Ledger, change: Change): Ledger {
   const left = { ...retiredMasters(change), ...removedMembers(change) };
-  const onlyRetired = <T>(all: Record<string, T>): Record<string, T> => filterKeys(all, (name) => name in left);
-  const withNames = withField(ledger, "names", {
-    ...onlyRetired(fieldByHost(ledger, "names")),
+  const keepRetired = <T>(byHost: Record<string, T>): Record<string, T> => filterKeys(byHost, (name) => name in left);
+  const updatedLedger = withField(ledger, "names", {
+    ...keepRetired(fieldByHost(ledger, "names")),
     ...hostNamesOf(change),
   });
-  return withField(withNames, "logIn", { ...onlyRetired(fieldByHost(ledger, "logIn")), ...loginsOf(change) });
+  return withField(updatedLedger, "logIn", { ...keepRetired(fieldByHost(ledger, "logIn")), ...loginsOf(change) });
 }

@@ -7,7 +7,7 @@ import { type Ledger, type Operation, type OperationRole, emptyLedger } from "./
 export interface DecisionFacts {
   readonly world: World;
   /** A first guess at the change, used to choose the hosts to query. See `preflight/collect.ts`. */
-  readonly survey: Change;
+  readonly provisionalChange: Change;
   /** True if the local transcript shows that the last `up` did not finish. Only used when migrating an old state. */
   readonly wasInterrupted: boolean;
 }
@@ -15,7 +15,7 @@ export interface DecisionFacts {
 export interface Decision {
   /** The stored state, updated with the operations of this run. */
   readonly ledger: Ledger;
-  readonly stored: Ledger;
+  readonly oldLedger: Ledger;
   /** The risks that were acknowledged at the last `up`. */
   readonly acknowledged: readonly string[];
   readonly refusals: readonly Refusal[];
@@ -23,9 +23,9 @@ export interface Decision {
   readonly migrationRefusals: readonly Refusal[];
   readonly remarks: Partial<Pick<PreflightResult, "notes" | "left">>;
   /** Leaving masters that are no longer in the cluster, with the places that still list them as masters. */
-  readonly named: Readonly<Record<string, readonly RemainingReference[]>>;
+  readonly staleListings: Readonly<Record<string, readonly RemainingReference[]>>;
   /** For each retired master that this program no longer acts on, the reason why. */
-  readonly over: Readonly<Record<string, string>>;
+  readonly ignoredMasters: Readonly<Record<string, string>>;
   /** The leaving nodes whose Node objects still exist. */
   readonly presentNodes: readonly string[];
   /** True if an earlier `up` has stored which Node and machine each declared node is. */
@@ -36,13 +36,13 @@ export interface Decision {
 
 export const noDecision: Decision = {
   ledger: emptyLedger,
-  stored: emptyLedger,
+  oldLedger: emptyLedger,
   acknowledged: [],
   refusals: [],
   migrationRefusals: [],
   remarks: {},
-  named: {},
-  over: {},
+  staleListings: {},
+  ignoredMasters: {},
   presentNodes: [],
   hadNodeRecords: true,
   hasUnreachableHosts: false,

@@ -33,16 +33,16 @@ export function planRecordFinished(change: Change): Step[] {
 }
 
 /** Returns the markers (mostly ids of finished operations) that are recorded in a file on any declared master. */
-export const recordedMarkers = ({ hosts }: World, { settings }: Change): Set<string> =>
+export const markersOnMasters = ({ hosts }: World, { settings }: Change): Set<string> =>
   new Set(Object.keys(settings.masters).flatMap((name) => ifReachable(hosts[name])?.finished ?? []));
 
 /** Marks the stored operations as ended if a file on any declared master lists them as finished. */
 export function closeFinishedOperations(ledger: Ledger, world: World, change: Change): Ledger {
-  const markers = recordedMarkers(world, change);
+  const markers = markersOnMasters(world, change);
   return updateOperations(ledger, ({ operation: { id, state } }) => {
     if (state === "superseded") return undefined;
-    const cleanedField = markers.has(etcHostsMarker(id)) ? ({ hostsCleaned: true } as const) : {};
-    if (markers.has(id)) return { ...cleanedField, state: "ended" };
-    return markers.has(followUpMarker(id)) ? { ...cleanedField, followUp: true } : cleanedField;
+    const hostsCleanedFlag = markers.has(etcHostsMarker(id)) ? ({ hostsCleaned: true } as const) : {};
+    if (markers.has(id)) return { ...hostsCleanedFlag, state: "ended" };
+    return markers.has(followUpMarker(id)) ? { ...hostsCleanedFlag, followUp: true } : hostsCleanedFlag;
   });
 }

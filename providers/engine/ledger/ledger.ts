@@ -4,21 +4,21 @@ import { hostEgressSchema } from "../../cluster/api/egress.ts";
 import { labelsAndTaintsSchema } from "../../cluster/api/node-labels.ts";
 import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
-import { logInFields } from "../../formats/settings.ts";
+import { loginFields } from "../../formats/settings.ts";
 
 /** The version of the state format. `migrate.ts` converts formats 1 and 2. */
 export const ledgerVersion = 3;
 
-const hexId = z.string().regex(/^[0-9a-f]{1,64}$/);
+const hexIdSchema = z.string().regex(/^[0-9a-f]{1,64}$/);
 /** A time in seconds since the epoch. */
 export const timeSchema = z.string().regex(/^\d{1,12}$/);
 export const rolesSchema = z.array(z.enum(["master", "etcd", "node"])).readonly();
 
 export const identitySchema = z.object({
   /** The content of /etc/machine-id. */
-  machine: hexId.optional(),
+  machine: hexIdSchema.optional(),
   /** The id of the host's etcd member. */
-  member: hexId.optional(),
+  member: hexIdSchema.optional(),
   /** The creation time of the host's Node. */
   node: timeSchema.optional(),
 });
@@ -33,7 +33,7 @@ export const nodeBindingSchema = z.object({
   others: z.array(z.string()).optional(),
   /** The machine id that the kubelet reported. */
   machine: z.string().optional(),
-  logIn: z.object(logInFields).optional(),
+  logIn: z.object(loginFields).optional(),
 });
 
 export const namesSchema = z.object({
@@ -42,7 +42,7 @@ export const namesSchema = z.object({
   apiPort: z.number().optional(),
 });
 
-export const logInSchema = z.object(logInFields);
+export const logInSchema = z.object(loginFields);
 
 const operationFields = {
   id: z.string().regex(/^[\w-]{1,64}$/),
@@ -188,8 +188,8 @@ export const listOperations = (ledger: Ledger): ListedOperation[] =>
   );
 
 /** Returns the hosts that were declared in `masters` or in `etcd.hosts` at the last `up`. */
-export const declaredHostsIn = ({ hosts }: Ledger, list: "master" | "etcd"): HostAddresses =>
-  mapValues(hosts, ({ lines }) => lines?.[list]);
+export const declaredHostsIn = ({ hosts }: Ledger, listKey: "master" | "etcd"): HostAddresses =>
+  mapValues(hosts, ({ lines }) => lines?.[listKey]);
 
 const omitEmpty = <T extends object>(fields: T): T =>
   filterKeys(
@@ -226,7 +226,7 @@ export type OperationUpdate = Partial<
 
 export function updateOperations(
   ledger: Ledger,
-  update: (listed: ListedOperation) => OperationUpdate | undefined,
+  update: (entry: ListedOperation) => OperationUpdate | undefined,
 ): Ledger {
   const hosts = mapValues(ledger.hosts, (record, name): HostRecord => {
     if (record.operations === undefined) return record;

@@ -23,7 +23,7 @@ import {
   withOperations,
 } from "./ledger.ts";
 
-const byName = <T extends z.ZodType>(value: T) => z.record(z.string(), value).default({});
+const mapSchema = <T extends z.ZodType>(valueSchema: T) => z.record(z.string(), valueSchema).default({});
 const nameListSchema = z.array(z.string()).default([]);
 const oldReturnSchema = returnSchema.extend({
   address: z.string(),
@@ -33,20 +33,20 @@ const oldReturnSchema = returnSchema.extend({
 
 /** The keys of the older state formats. Only Preflight stored `known`, `knownNodes` and the `begun…` keys. */
 export const legacyKeysSchema = z.object({
-  known: byName(identitySchema.extend({ left: timeSchema.optional(), marks: labelsAndTaintsSchema.optional() })),
-  called: byName(namesSchema),
-  logIns: byName(logInSchema),
-  retired: byName(z.string()),
+  known: mapSchema(identitySchema.extend({ left: timeSchema.optional(), marks: labelsAndTaintsSchema.optional() })),
+  called: mapSchema(namesSchema),
+  logIns: mapSchema(logInSchema),
+  retired: mapSchema(z.string()),
   begun: z.record(z.string(), z.string()).optional(),
-  membersOut: byName(z.object({ address: z.string(), roles: rolesSchema })),
+  membersOut: mapSchema(z.object({ address: z.string(), roles: rolesSchema })),
   joining: nameListSchema,
   begunMembers: nameListSchema,
   adopting: nameListSchema,
   begunAdoptions: nameListSchema,
-  begunReturns: byName(oldReturnSchema),
-  lastReturn: byName(timeSchema),
-  knownNodes: byName(nodeBindingSchema),
-  nodesOut: byName(nodeBindingSchema),
+  begunReturns: mapSchema(oldReturnSchema),
+  lastReturn: mapSchema(timeSchema),
+  knownNodes: mapSchema(nodeBindingSchema),
+  nodesOut: mapSchema(nodeBindingSchema),
 });
 
 type LegacyKeys = z.infer<typeof legacyKeysSchema>;
@@ -72,12 +72,12 @@ const migratedFields = (isUnfinished: boolean, ...idParts: readonly (string | nu
 
 function masterOperations(keys: LegacyKeys, { masters }: DeclaredAddresses): Operations<"master"> {
   // A state without `begun` does not show which retirements have finished, so all of them count as unfinished.
-  const unfinished = keys.begun ?? keys.retired;
+  const unfinishedMasters = keys.begun ?? keys.retired;
   const retirements = mapValues(keys.retired, (address, name): Operation<"master"> => {
     const { left, marks } = keys.known[name] ?? {};
     const stored = { ...(left !== undefined && { left }), ...(marks && { marks }) };
     return {
-      ...migratedFields(name in unfinished, "retire", name),
+      ...migratedFields(name in unfinishedMasters, "retire", name),
       address,
       roles: masterRoles,
       direction: "out",
@@ -102,16 +102,16 @@ function masterOperations(keys: LegacyKeys, { masters }: DeclaredAddresses): Ope
 }
 
 function memberOperations(keys: LegacyKeys, { masters }: DeclaredAddresses): Operations<"etcd"> {
-  const isBegun = (name: string): boolean => keys.begunMembers.includes(name);
+  const hasBegun = (name: string): boolean => keys.begunMembers.includes(name);
   const rejoins = mapValues(
-    filterKeys(masters, (name) => isBegun(name) || keys.joining.includes(name)),
+    filterKeys(masters, (name) => hasBegun(name) || keys.joining.includes(name)),
     (address, name): Operation<"etcd"> => ({
-      ...migratedFields(isBegun(name), "rejoin", name),
+      ...migratedFields(hasBegun(name), "rejoin", name),
       ...{ address, roles: ["etcd"], direction: "in", source: "disk" },
     }),
   );
   const removals = mapValues(keys.membersOut, (host, name): Operation<"etcd"> => ({
-    ...migratedFields(isBegun(name), "remove member", name, ...host.roles),
+    ...migratedFields(hasBegun(name), "remove member", name, ...host.roles),
     ...host,
     direction: "out",
   }));
@@ -124,17 +124,17 @@ const nodeOperations = ({ nodesOut }: LegacyKeys): Operations<"node"> =>
     ...{ address, roles: ["node"], direction: "out" },
   }));
 
-export function migrateToLedger(keys: LegacyKeys, declared: DeclaredAddresses): Ledger {
+export function migrateToLedger(keys: LegacyKeys, addresses: DeclaredAddresses): Ledger {
   // If a machine was being replaced, the stored etcd member id may belong to the old machine, so drop the id.
   const identities = mapValues(keys.known, ({ machine, member, node }, name) =>
     omitUndefined<Identity>({ machine, member: keys.begunReturns[name]?.anew === true ? undefined : member, node }),
   );
-  let ledger = withDeclaredHosts(emptyLedger, declared.masters, declared.etcdHosts);
+  let ledger = withDeclaredHosts(emptyLedger, addresses.masters, addresses.etcdHosts);
   ledger = withField(ledger, "identity", identities);
   ledger = withField(ledger, "node", { ...keys.nodesOut, ...keys.knownNodes });
   ledger = withField(ledger, "names", keys.called);
   ledger = withField(ledger, "logIn", keys.logIns);
-  ledger = withOperations(ledger, "master", masterOperations(keys, declared));
-  ledger = withOperations(ledger, "etcd", memberOperations(keys, declared));
+  ledger = withOperations(ledger, "master", masterOperations(keys, addresses));
+  ledger = withOperations(ledger, "etcd", memberOperations(keys, addresses));
   return withOperations(ledger, "node", nodeOperations(keys));
 }

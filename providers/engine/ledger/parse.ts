@@ -19,18 +19,18 @@ function parseOrRefuse<T>(schema: z.ZodType<T>, value: unknown, pathPrefix: read
 
 /**
  * @param properties a resource's stored inputs or outputs, in any state format
- * @param declared the hosts that those properties declare, which are only needed for a migration
+ * @param addresses the hosts that those properties declare, which are only needed for a migration
  * @throws Refusal if an entry is invalid, or a later release wrote the state
  */
-export function parseLedger(properties: Readonly<Record<string, unknown>>, declared: DeclaredAddresses): Ledger {
-  const stored = properties["ledger"] as { readonly version?: unknown } | null | undefined;
-  if (stored === undefined) return migrateToLedger(parseOrRefuse(legacyKeysSchema, properties, []), declared);
-  if (typeof stored?.version === "number" && stored.version > ledgerVersion)
+export function parseLedger(properties: Readonly<Record<string, unknown>>, addresses: DeclaredAddresses): Ledger {
+  const rawLedger = properties["ledger"] as { readonly version?: unknown } | null | undefined;
+  if (rawLedger === undefined) return migrateToLedger(parseOrRefuse(legacyKeysSchema, properties, []), addresses);
+  if (typeof rawLedger?.version === "number" && rawLedger.version > ledgerVersion)
     throw new Refusal(
       "state-newer",
-      `the stack's state has format ${stored.version}, and this release reads formats up to ${ledgerVersion}. Install the release that wrote it, or ${startOverAdvice}`,
+      `the stack's state has format ${rawLedger.version}, and this release reads formats up to ${ledgerVersion}. Install the release that wrote it, or ${startOverAdvice}`,
     );
-  return parseOrRefuse(ledgerSchema, stored, ["ledger"]);
+  return parseOrRefuse(ledgerSchema, rawLedger, ["ledger"]);
 }
 
 /** Returns the masters and etcd hosts whose latest stored operation is a removal. @throws Refusal */

@@ -13,12 +13,12 @@ export const deletedMasters = (ledger: Ledger, { masters }: MasterSettings): Hos
   filterKeys(declaredHostsIn(ledger, "master"), (name) => !(name in masters));
 
 /** Returns the masters whose retirement was started by an earlier run and may be unfinished. */
-export const begunRetirements = (ledger: Ledger, { masters }: MasterSettings): HostAddresses =>
+export const startedRetirements = (ledger: Ledger, { masters }: MasterSettings): HostAddresses =>
   addressesOf(filterKeys(removalsOn(ledger, "master"), (name, removal) => isUnfinished(removal) && !(name in masters)));
 
 export function addedMasters(ledger: Ledger, { masters }: MasterSettings): string[] {
-  const lastDeclared = declaredHostsIn(ledger, "master");
-  return Object.keys(masters).filter((name) => !(name in lastDeclared));
+  const lastMasters = declaredHostsIn(ledger, "master");
+  return Object.keys(masters).filter((name) => !(name in lastMasters));
 }
 
 /** Returns the masters that may rejoin etcd: this program removed their member, and `etcd: false` is no longer set. */
@@ -51,13 +51,13 @@ export interface RequestedOperation {
 /** Returns the operations (retire, adopt, …) that the user requested by editing the settings since the last `up`. */
 export function requestsOf(ledger: Ledger, settings: Settings): RequestedOperation[] {
   const added = addedMasters(ledger, settings);
-  const [retired, membersOut] = [removalsOn(ledger, "master"), removalsOn(ledger, "etcd")];
+  const [masterRemovals, memberRemovals] = [removalsOn(ledger, "master"), removalsOn(ledger, "etcd")];
   const isReplaced = (name: string): boolean => {
     const [ids, knownMachineId] = [acknowledgedMachines(name, settings), ledger.hosts[name]?.identity?.machine ?? ""];
     return !added.includes(name) && ids.length > 0 && !ids.some((id) => knownMachineId.startsWith(id));
   };
   const losesMember = (name: string): boolean =>
-    !added.includes(name) && !(name in membersOut) && ledger.hosts[name]?.identity?.member !== undefined;
+    !added.includes(name) && !(name in memberRemovals) && ledger.hosts[name]?.identity?.member !== undefined;
   const hostsByKind: Record<RequestedOperation["kind"], readonly string[]> = {
     retire: Object.keys(deletedMasters(ledger, settings)),
     "retire node": settings.retireNodes ? withoutMovedNodes(deletedNodes(ledger, settings), ledger, settings) : [],
@@ -65,10 +65,10 @@ export function requestsOf(ledger: Ledger, settings: Settings): RequestedOperati
       ...Object.keys(deletedEtcdHosts(ledger, settings)),
       ...mastersWithoutEtcd(settings).filter(losesMember),
     ],
-    rejoin: rejoinCandidates(ledger, settings).filter((name) => name in membersOut),
-    return: added.filter((name) => name in retired),
+    rejoin: rejoinCandidates(ledger, settings).filter((name) => name in memberRemovals),
+    return: added.filter((name) => name in masterRemovals),
     replace: Object.keys(settings.masters).filter(isReplaced),
-    adopt: added.filter((name) => !(name in retired)),
+    adopt: added.filter((name) => !(name in masterRemovals)),
   };
   return Object.entries(hostsByKind).flatMap(([kind, hosts]) =>
     hosts.map((name) => ({ name, kind }) as RequestedOperation),

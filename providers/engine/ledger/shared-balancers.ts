@@ -16,9 +16,9 @@ export function sharedBalancerState(name: string, ledger: Ledger, settings: Sett
   const address = ownValue(ledger.hosts, name)?.sharedBalancer;
   if (address === undefined) return undefined;
   const isSameAddress = (other: string): boolean => canonicalAddress(other) === canonicalAddress(address);
-  const declared = filterKeys(haproxiesIn(settings), (_name, entry) => isSameAddress(entry.address));
-  if (Object.hasOwn(declared, name)) return "declared";
-  return Object.hasOwn(settings.loadBalancers, name) || Object.keys(declared).length > 0 ? undefined : "deleted";
+  const haproxies = filterKeys(haproxiesIn(settings), (_name, entry) => isSameAddress(entry.address));
+  if (Object.hasOwn(haproxies, name)) return "declared";
+  return Object.hasOwn(settings.loadBalancers, name) || Object.keys(haproxies).length > 0 ? undefined : "deleted";
 }
 
 /**
@@ -26,13 +26,13 @@ export function sharedBalancerState(name: string, ledger: Ledger, settings: Sett
  * and until the load balancer's deletion is acknowledged. In the first run, half-retired masters count as masters too.
  */
 export function withSharedBalancers(ledger: Ledger, settings: Settings, isFirstRun: boolean): Ledger {
-  const stillRecorded = filterKeys(fieldByHost(ledger, "sharedBalancer"), (name) => {
+  const earlierRecords = filterKeys(fieldByHost(ledger, "sharedBalancer"), (name) => {
     const state = sharedBalancerState(name, ledger, settings);
     return state === "deleted" ? !settings.acknowledge.includes(forgottenBalancerRisk(name)) : state === "declared";
   });
   const mastersAndNodes = { ...(isFirstRun && removalsOn(ledger, "master")), ...settings.masters, ...settings.nodes };
-  const current = mapValues(haproxiesIn(settings), ({ address }, name) =>
+  const currentRecords = mapValues(haproxiesIn(settings), ({ address }, name) =>
     Object.hasOwn(mastersAndNodes, name) ? address : undefined,
   );
-  return withField(ledger, "sharedBalancer", { ...stillRecorded, ...current });
+  return withField(ledger, "sharedBalancer", { ...earlierRecords, ...currentRecords });
 }

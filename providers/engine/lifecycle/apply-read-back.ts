@@ -23,8 +23,8 @@ export const reasonNotDone = (step: Step, { world, change, due }: FreshPlan, cha
 /** Returns how long to wait for a step's effect, because a command may keep running after its connection is lost. */
 function settleSecondsOf(step: Step, error: unknown, chain: Chain): number {
   // If the lost response came from another host, such as a load balancer, nothing is still running on `step.host`.
-  const isOnStepHost = unknownOutcomeErrors(error).some(({ host }) => host === step.host);
-  return (isOnStepHost ? actionOf(step, chain).settleSeconds : undefined) ?? 10;
+  const isFromStepHost = unknownOutcomeErrors(error).some(({ host }) => host === step.host);
+  return (isFromStepHost ? actionOf(step, chain).settleSeconds : undefined) ?? 10;
 }
 
 /**
@@ -32,27 +32,27 @@ function settleSecondsOf(step: Step, error: unknown, chain: Chain): number {
  * @throws Error after the time limit, with the original failure and what the hosts show
  */
 async function awaitStepEffects(
-  inFlight: readonly Step[],
+  startedSteps: readonly Step[],
   error: unknown,
   replan: () => Promise<FreshPlan>,
   { session, log }: StepContext,
 ): Promise<readonly Step[]> {
   const { clock } = session.driver;
   const deadline =
-    clock.now() + Math.max(...inFlight.map((step) => settleSecondsOf(step, error, session.chain))) * 1000;
+    clock.now() + Math.max(...startedSteps.map((step) => settleSecondsOf(step, error, session.chain))) * 1000;
   log(
-    `the answer was lost (${messageOf(error)}); reading back what the hosts show of: ${inFlight.map(stepLabel).join("; ")}`,
+    `the answer was lost (${messageOf(error)}); reading back what the hosts show of: ${startedSteps.map(stepLabel).join("; ")}`,
   );
   for (;;) {
     await requireEngineAlive();
-    const { wrong, due } = await checkStepEffects(inFlight, replan, session.chain);
-    if (wrong.length === 0) {
+    const { problems, due } = await checkStepEffects(startedSteps, replan, session.chain);
+    if (problems.length === 0) {
       log("the answer was lost; the hosts show it done");
       return due;
     }
     if (clock.now() >= deadline)
       throw new Error(
-        `${messageOf(error)}\nread back: ${wrong.join("; ")}; it is not repeated in this run: the next \`pulumi up\` looks again, and does what is still due`,
+        `${messageOf(error)}\nread back: ${problems.join("; ")}; it is not repeated in this run: the next \`pulumi up\` looks again, and does what is still due`,
         { cause: error },
       );
     await clock.sleep(pollSeconds);
@@ -74,33 +74,33 @@ export async function applyPlanWithReadBack(
     await applyPlannedSteps(context, plan, progress);
     return undefined;
   } catch (error) {
-    const inFlight = plan.steps.filter(
-      (step) => step.apart !== true && progress.begun.has(step) && !progress.done.has(step),
+    const startedSteps = plan.steps.filter(
+      (step) => step.apart !== true && progress.startTimes.has(step) && !progress.doneSteps.has(step),
     );
-    if (replan === undefined || unknownOutcomeErrors(error).length === 0 || inFlight.length === 0) throw error;
-    const remaining = await awaitStepEffects(inFlight, error, replan, context);
-    for (const step of inFlight) {
-      progress.done.add(step);
+    if (replan === undefined || unknownOutcomeErrors(error).length === 0 || startedSteps.length === 0) throw error;
+    const remainingSteps = await awaitStepEffects(startedSteps, error, replan, context);
+    for (const step of startedSteps) {
+      progress.doneSteps.add(step);
       context.session.record.readBack(plan.resource, step);
       plan.note(step, "not known: its answer was lost");
     }
-    return remaining;
+    return remainingSteps;
   }
 }
 
 async function checkStepEffects(
-  inFlight: readonly Step[],
+  startedSteps: readonly Step[],
   replan: () => Promise<FreshPlan>,
   chain: Chain,
-): Promise<{ wrong: string[]; due: readonly Step[] }> {
+): Promise<{ problems: string[]; due: readonly Step[] }> {
   try {
-    const fresh = await replan();
-    const wrong = inFlight.flatMap((step) => {
-      const reason = reasonNotDone(step, fresh, chain);
+    const freshPlan = await replan();
+    const problems = startedSteps.flatMap((step) => {
+      const reason = reasonNotDone(step, freshPlan, chain);
       return reason === undefined ? [] : [`${stepLabel(step)}: ${reason}`];
     });
-    return { wrong, due: fresh.due };
+    return { problems, due: freshPlan.due };
   } catch (error) {
-    return { wrong: [messageOf(error)], due: [] };
+    return { problems: [messageOf(error)], due: [] };
   }
 }

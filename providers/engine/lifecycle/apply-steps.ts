@@ -5,7 +5,7 @@ import { FatalHostError } from "../../remote/host/errors.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 import { withTiming } from "../../remote/machine/timings.ts";
 import type { StepPosition } from "../../remote/record/run-record.ts";
-import { mastersOutOfPools } from "../model/pools.ts";
+import { outOfPoolMessages } from "../model/pools.ts";
 import { type ScheduleStage, scheduleOf } from "../model/schedule.ts";
 import type { Step } from "../model/step.ts";
 import type { Change } from "../model/world.ts";
@@ -19,11 +19,11 @@ import { requireChangeAllowed } from "./step-context.ts";
 /** Updated while the plan runs, so that the code that catches a failure knows which steps were done. */
 export interface StepProgress {
   /** When each step started. A step that started but did not finish may have had a partial effect. */
-  readonly begun: Map<Step, number>;
-  readonly done: Set<Step>;
+  readonly startTimes: Map<Step, number>;
+  readonly doneSteps: Set<Step>;
   readonly records: StepRecord[];
   /** The hosts whose steps are postponed to the next run, each with the reason. */
-  readonly left: Map<string, string>;
+  readonly postponed: Map<string, string>;
 }
 
 export interface PlannedSteps {
@@ -33,10 +33,11 @@ export interface PlannedSteps {
   readonly refused: (step: Step) => Refusal | undefined;
   /** Reports progress: the step that starts (`2/3 master-0: …`), or the number of finished hosts. */
   readonly begin: (text: string, step?: Step) => void;
-  readonly note: (step: Step, took: string) => void;
+  readonly note: (step: Step, duration: string) => void;
 }
 
-export const isSkipped = (step: Step, { left }: StepProgress): boolean => step.needsAllHosts === true && left.size > 0;
+export const isSkipped = (step: Step, { postponed }: StepProgress): boolean =>
+  step.needsAllHosts === true && postponed.size > 0;
 
 /** Runs all steps. @throws Refusal before any change, or a failed step's error once no other step is running */
 export async function applyPlannedSteps(
@@ -48,10 +49,10 @@ export async function applyPlannedSteps(
     const refusal = plan.refused(step);
     if (refusal === undefined) continue;
     if (step.apart !== true) throw refusal;
-    progress.left.set(step.host, refusal.message);
+    progress.postponed.set(step.host, refusal.message);
   }
   const stages = scheduleOf(plan.steps, context.change.settings.flannel.atOnce);
-  const lastWave = stages.findLast(({ chains }) => chains[0]?.[0]?.wave !== undefined);
+  const lastDrainStage = stages.findLast(({ chains }) => chains[0]?.[0]?.wave !== undefined);
   const failedDrains = new Map<string, string>();
   for (const stage of stages) {
     if (stage.chains.flat().every((step) => isSkipped(step, progress))) continue;
@@ -67,7 +68,7 @@ export async function applyPlannedSteps(
           failedDrains.set(wave.node, messageOf(error));
         }
       });
-    if (stage === lastWave && failedDrains.size > 0)
+    if (stage === lastDrainStage && failedDrains.size > 0)
       throw new Error(await context.session.chain.endBlockedDrains(context, plan.steps, failedDrains));
   }
 }
@@ -89,8 +90,8 @@ async function applyAndReportStep(
   const position = `${plan.steps.indexOf(step) + 1}/${plan.steps.length}`;
   plan.begin(`${position} ${stepLabel(step)} …`, step);
   const log = (text: string) => context.log(`     ${text}`);
-  const took = await applyAndTimeStep({ ...context, log }, plan, progress, step);
-  context.log(`${position} done in ${took}`);
+  const duration = await applyAndTimeStep({ ...context, log }, plan, progress, step);
+  context.log(`${position} done in ${duration}`);
 }
 
 async function applyAndTimeStep(
@@ -99,20 +100,20 @@ async function applyAndTimeStep(
   progress: StepProgress,
   step: Step,
 ): Promise<string> {
-  context.session.interruption.require();
-  const started = Date.now();
+  context.session.interruption.throwIfCancelled();
+  const startedAt = Date.now();
   const faultPoint = { resource, number: steps.indexOf(step) + 1, does: step.do, host: step.host };
-  const stepPlace = { resource, number: faultPoint.number, of: steps.length };
-  const disconnect = () => context.session.connections.cut(step.host);
-  progress.begun.set(step, started);
+  const stepPosition = { resource, number: faultPoint.number, of: steps.length };
+  const disconnect = () => context.session.connections.dropConnection(step.host);
+  progress.startTimes.set(step, startedAt);
   const result = await withTiming("step", step.do, () =>
-    runWithFaults(faultPoint, () => applyStep(context, step, stepPlace), disconnect),
+    runWithFaults(faultPoint, () => applyStep(context, step, stepPosition), disconnect),
   );
   if (result !== undefined) progress.records.push({ step, record: result });
-  const took = `${((Date.now() - started) / 1000).toFixed(1)} s`;
-  note(step, took);
-  progress.done.add(step);
-  return took;
+  const duration = `${((Date.now() - startedAt) / 1000).toFixed(1)} s`;
+  note(step, duration);
+  progress.doneSteps.add(step);
+  return duration;
 }
 
 /** Works on several hosts in parallel. A host that fails is skipped until the next run, unless the error is fatal. */
@@ -123,21 +124,21 @@ async function applyPerHost(
   { chains, atOnce }: ScheduleStage,
 ): Promise<void> {
   const total = chains.length;
-  const { count, stop } = startHostCounter(total, progress, plan.begin);
+  const { count: countHost, stop } = startHostCounter(total, progress, plan.begin);
   plan.begin(`${total} ${total === 1 ? "host" : "hosts"}, at most ${atOnce} at the same time …`);
   try {
     await runConcurrently(chains, atOnce, async (chain) => {
       const host = chain[0]?.host ?? "";
       try {
-        if (!progress.left.has(host))
+        if (!progress.postponed.has(host))
           for (const step of chain)
             await applyAndTimeStep({ ...context, log: (text) => context.log(`     ${text}`) }, plan, progress, step);
       } catch (error) {
         await throwIfFatal(context, error);
-        progress.left.set(host, messageOf(error));
+        progress.postponed.set(host, messageOf(error));
       }
-      if (progress.left.has(host)) context.log(`     left behind: ${host}: ${progress.left.get(host) ?? ""}`);
-      count();
+      if (progress.postponed.has(host)) context.log(`     left behind: ${host}: ${progress.postponed.get(host) ?? ""}`);
+      countHost();
     });
   } finally {
     stop();
@@ -150,36 +151,38 @@ function startHostCounter(
   progress: StepProgress,
   log: (text: string) => void,
 ): { count: () => void; stop: () => void } {
-  let [finished, reportedAt] = [0, Date.now()];
+  let [doneCount, reportedAt] = [0, Date.now()];
   const report = () => {
     reportedAt = Date.now();
-    log(`${finished} of ${total} hosts${progress.left.size === 0 ? "" : `, ${progress.left.size} left behind`}`);
+    log(
+      `${doneCount} of ${total} hosts${progress.postponed.size === 0 ? "" : `, ${progress.postponed.size} left behind`}`,
+    );
   };
   const timer = setInterval(() => {
     if (Date.now() - reportedAt >= 9500) report();
   }, 10_000);
-  const count = () => {
-    finished += 1;
-    if (finished % 10 === 0 || finished === total) report();
+  const countHost = () => {
+    doneCount += 1;
+    if (doneCount % 10 === 0 || doneCount === total) report();
   };
-  return { count, stop: () => clearInterval(timer) };
+  return { count: countHost, stop: () => clearInterval(timer) };
 }
 
 /**
  * Runs one step, and returns its result for the outputs: the record of a backup or snapshot, or a report.
- * @param stepPlace the step's position in the run; if given, the step is written to the audit record
+ * @param stepPosition the step's position in the run; if given, the step is written to the audit record
  * @throws Refusal if the step is not allowed; RemoteError or Error if it fails or cannot be verified
  */
-export function applyStep(context: StepContext, step: Step, stepPlace?: StepPosition): Promise<object | undefined> {
+export function applyStep(context: StepContext, step: Step, stepPosition?: StepPosition): Promise<object | undefined> {
   const action = actionOf(step, context.session.chain);
   return context.session.step(
     async () => {
       await requireChangeAllowed(context);
-      const work = async () => {
+      const runStep = async () => {
         const result = await context.session.driver.apply(context, step);
         return typeof result === "object" && result !== null ? result : undefined;
       };
-      return stepPlace === undefined ? work() : context.session.record.step(stepPlace, step, work);
+      return stepPosition === undefined ? runStep() : context.session.record.step(stepPosition, step, runStep);
     },
     step.host,
     typeof action.changes === "function" ? action.changes(step) : action.changes,
@@ -196,10 +199,8 @@ export async function describeClusterAfterFailure(session: Session, change: Chan
     session
       .collectFacts(change)
       .then(
-        (current) =>
-          [describeCurrentStatus(current.world, change), ...mastersOutOfPools(current.world, current.change)].join(
-            "\n",
-          ),
+        (latest) =>
+          [describeCurrentStatus(latest.world, change), ...outOfPoolMessages(latest.world, latest.change)].join("\n"),
         messageOf,
       ),
     new Promise<string>((resolve) =>

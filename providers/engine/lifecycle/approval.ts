@@ -21,7 +21,7 @@ export function refusalUnlessApproved(plan: string): Refusal | undefined {
 }
 
 /** Returns a refusal for each file in the approved plan that has changed since the approval. */
-export function refusalsOfChangedFiles(world: World, change: Change): Refusal[] {
+export function changedFileRefusals(world: World, change: Change): Refusal[] {
   const path = process.env[planFileVariable];
   if (process.env[approvedPlanEnvVar] === undefined || path === undefined) return [];
   const plan = planSchema.parse(JSON.parse(readFileSync(path, "utf8")));

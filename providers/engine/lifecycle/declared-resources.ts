@@ -5,7 +5,7 @@ import { type Inputs, resourceLabel } from "../model/inputs.ts";
 import { balancerBatches } from "../model/schedule.ts";
 
 /** The part of a resource's definition that gives its type, name, inputs and position in the stack. */
-export interface DeclaredKind<I = object> {
+export interface ResourceDeclaration<I = object> {
   /** The last word of the resource's type, e.g. `LoadBalancerPool`. */
   readonly type: string;
   /** The resource's name in a stack. If undefined, there is one resource per load balancer, named after it. */
@@ -18,7 +18,7 @@ export interface DeclaredKind<I = object> {
   inputs?(settings: Settings, name: string): I;
 }
 
-export interface StackResourceKinds<Kind extends DeclaredKind = DeclaredKind> {
+export interface StackResourceKinds<Kind extends ResourceDeclaration = ResourceDeclaration> {
   kinds(settings: Settings): readonly Kind[];
 }
 
@@ -29,13 +29,13 @@ export interface DeclaredResource<Kind> {
 }
 
 /** Builds a resource's inputs. They include the list of masters, so that deleting a master updates every resource. */
-export const declaredInputs = (kind: DeclaredKind, settings: Settings, name: string): Inputs => ({
+export const declaredInputs = (kind: ResourceDeclaration, settings: Settings, name: string): Inputs => ({
   [kind.list]: addressesOf(settings.masters),
   ...kind.inputs?.(settings, name),
 });
 
 /** Returns the stack's resources in execution order. Of the load balancers, only the haproxies are included. */
-export function declaredResources<Kind extends DeclaredKind>(
+export function declaredResources<Kind extends ResourceDeclaration>(
   chain: StackResourceKinds<Kind>,
   settings: Settings,
 ): DeclaredResource<Kind>[] {

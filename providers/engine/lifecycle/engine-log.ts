@@ -9,33 +9,33 @@ import { isRefreshedPlan } from "./refresh-option.ts";
 const maxMessageLength = 1_000_000;
 
 export class EngineLog {
-  readonly #engine: string | undefined;
+  readonly #engineAddress: string | undefined;
   readonly command: EngineCommand;
   #logger: Promise<EngineLogger> | undefined;
-  readonly #warned = new Set<string>();
+  readonly #shownWarnings = new Set<string>();
 
-  constructor(engine = engineAddress()) {
-    this.#engine = engine;
-    this.command = engineCommand() ?? { diff: false, isRefresh: false, isRefreshedPlan: false, terminal: false };
+  constructor(address = engineAddress()) {
+    this.#engineAddress = address;
+    this.command = engineCommand() ?? { showsDiff: false, isRefresh: false, isRefreshedPlan: false, isTty: false };
   }
 
   get hasEngine(): boolean {
-    return this.#engine !== undefined;
+    return this.#engineAddress !== undefined;
   }
 
-  get showsAll(): boolean {
-    return !this.hasEngine || this.command.diff;
+  get isVerbose(): boolean {
+    return !this.hasEngine || this.command.showsDiff;
   }
 
   /** Shows progress in the resource's row or as a log line. Does not wait, so a stopped Pulumi cannot block the run. */
-  now(urn: string | undefined, label: string, text: string): void {
+  progress(urn: string | undefined, label: string, text: string): void {
     if (!this.hasEngine) printLines(label, text);
-    else if (this.command.diff) void this.#log("", withLabel(label, text), false);
+    else if (this.command.showsDiff) void this.#log("", withLabel(label, text), false);
     else if (urn !== undefined) void this.#log(urn, truncateForRow(text.trim().split("\n")[0] ?? ""), true);
   }
 
   /** Logs a permanent message. Pulumi shows it at the end, under the stack. */
-  async page(text: string): Promise<void> {
+  async print(text: string): Promise<void> {
     if (text === "") return;
     if (!this.hasEngine) printLines("", text);
     else
@@ -45,15 +45,15 @@ export class EngineLog {
 
   /** Logs each warning only once per run. Outside Pulumi, warnings go to stderr. */
   warn(text: string): void {
-    if (this.#warned.has(text)) return;
-    this.#warned.add(text);
-    if (this.hasEngine) void this.page(`Warning: ${text}`);
+    if (this.#shownWarnings.has(text)) return;
+    this.#shownWarnings.add(text);
+    if (this.hasEngine) void this.print(`Warning: ${text}`);
     else console.error(`Warning: ${escapeControls(text, true)}`);
   }
 
-  async #log(urn: string, text: string, ephemeral: boolean): Promise<void> {
-    const log = await (this.#logger ??= connectEngineLog(this.#engine ?? ""));
-    await log(urn, escapeControls(text, true), ephemeral);
+  async #log(urn: string, text: string, isEphemeral: boolean): Promise<void> {
+    const log = await (this.#logger ??= connectEngineLog(this.#engineAddress ?? ""));
+    await log(urn, escapeControls(text, true), isEphemeral);
   }
 }
 
@@ -75,11 +75,11 @@ function printLines(label: string, text: string): void {
 /** The options of the `pulumi` command that started this process. */
 export interface EngineCommand {
   /** True with `--diff` or machine-readable output. The plan then shows every file edit and command. */
-  readonly diff: boolean;
+  readonly showsDiff: boolean;
   readonly isRefresh: boolean;
   /** True for a preview or `up` with a refresh. That refresh queries no host, because the plan finds any drift. */
   readonly isRefreshedPlan: boolean;
-  readonly terminal: boolean;
+  readonly isTty: boolean;
 }
 
 /** Reads the options of the parent `pulumi` process. Undefined if there is none, or if /proc cannot be read. */
@@ -90,10 +90,10 @@ function engineCommand(): EngineCommand | undefined {
       const [program = "", ...args] = readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0");
       if (!/(?:^|\/)pulumi$/.test(program)) continue;
       return {
-        diff: args.some((arg) => /^(?:--diff(?:=true)?|--json(?:=true)?|-j|--event-log(?:=.*)?)$/.test(arg)),
+        showsDiff: args.some((arg) => /^(?:--diff(?:=true)?|--json(?:=true)?|-j|--event-log(?:=.*)?)$/.test(arg)),
         isRefresh: args.includes("refresh"),
         isRefreshedPlan: isRefreshedPlan(args, process.env, readProjectFile()),
-        terminal: !args.includes("--non-interactive") && /^\/dev\/(?:pts|tty)/.test(readlinkSync(`/proc/${pid}/fd/1`)),
+        isTty: !args.includes("--non-interactive") && /^\/dev\/(?:pts|tty)/.test(readlinkSync(`/proc/${pid}/fd/1`)),
       };
     }
   } catch {

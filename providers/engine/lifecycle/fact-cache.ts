@@ -49,7 +49,7 @@ const cacheSeconds = 60;
 const nodeCacheSeconds = 600;
 
 /** How long a host that is acknowledged as gone or down is not tried again, because each attempt may take 10 s. */
-const goneCacheSeconds = 300;
+const goneHostCacheSeconds = 300;
 
 /** The cached facts that a step invalidates. `members` means all masters and etcd hosts. */
 export type ChangedFacts =
@@ -63,10 +63,10 @@ interface FactOrigin {
 
 const clusterOrigin: FactOrigin = { of: "cluster" };
 const mixedOrigin: FactOrigin = { of: "several" };
-const clusterExtras: readonly ExtraFacts[] = ["budgets", "storage", "egress", "sdn", "room"];
+const apiOnlyFacts: readonly ExtraFacts[] = ["budgets", "storage", "egress", "sdn", "room"];
 
 /** Maps what a step changes to the origins of the cached facts to drop. The origin `several` is always dropped. */
-const invalidatedSources: Record<Exclude<ChangedFacts, "nothing">, readonly (FactOrigin["of"] | "step's host")[]> = {
+const invalidatedOrigins: Record<Exclude<ChangedFacts, "nothing">, readonly (FactOrigin["of"] | "step's host")[]> = {
   host: ["step's host"],
   cluster: ["cluster"],
   "host and cluster": ["step's host", "cluster"],
@@ -80,20 +80,20 @@ function isInvalidatedBy(
   stepHost: string,
   { of, host }: FactOrigin,
 ): boolean {
-  const sources = invalidatedSources[changes];
-  return of === "several" || sources.includes(of) || (sources.includes("step's host") && host === stepHost);
+  const origins = invalidatedOrigins[changes];
+  return of === "several" || origins.includes(of) || (origins.includes("step's host") && host === stepHost);
 }
 
 export class FactCache {
   readonly #session: FactSource;
   readonly #collectors: FactCollectors;
-  readonly #entries = new Map<string, { at: number; seen: Promise<object>; source: FactOrigin }>();
+  readonly #entries = new Map<string, { at: number; result: Promise<object>; source: FactOrigin }>();
   readonly #nodeEntries = new Map<string, { at: number; facts: NodeFacts | Unreachable }>();
-  readonly #goneHosts = new Map<string, { at: number; facts: Unreachable }>();
+  readonly #goneHostEntries = new Map<string, { at: number; facts: Unreachable }>();
   /** The inventory files as last read, kept so that unchanged files are not parsed again. */
   #inventoryTexts: InventoryTexts | undefined;
   #nodeQueue: Promise<unknown> = Promise.resolve();
-  #invalidations = 0;
+  #invalidationCount = 0;
 
   constructor(session: FactSource, collectors: FactCollectors) {
     this.#session = session;
@@ -110,7 +110,7 @@ export class FactCache {
 
   forget(changes: ChangedFacts = "everything", host = ""): void {
     if (changes === "nothing") return;
-    this.#invalidations += 1;
+    this.#invalidationCount += 1;
     this.#nodeEntries.delete(host);
     for (const [key, { source }] of this.#entries)
       if (isInvalidatedBy(changes, host, source)) this.#entries.delete(key);
@@ -134,16 +134,16 @@ export class FactCache {
       leavingNodes(change),
       [...halfRetired],
     ]);
-    const invalidations = this.#invalidations;
+    const countAtStart = this.#invalidationCount;
     // If a parallel step finishes meanwhile, results derived from these facts are outdated and must not be cached.
     const cacheIfFresh = <T extends object>(
       name: string,
       compute: () => Promise<T>,
       source?: FactOrigin,
     ): Promise<T> =>
-      invalidations === this.#invalidations ? this.#cached(`${name} ${key}`, compute, source) : compute();
-    const observed = this.#cached(key, () => this.#observe(change, halfRetired));
-    const [observedFacts, nodes] = await Promise.all([observed, this.#nodesFor(change, extras, observed)]);
+      countAtStart === this.#invalidationCount ? this.#cached(`${name} ${key}`, compute, source) : compute();
+    const pendingFacts = this.#cached(key, () => this.#collectBaseFacts(change, halfRetired));
+    const [observedFacts, nodes] = await Promise.all([pendingFacts, this.#nodesIfNeeded(change, extras, pendingFacts)]);
     const initialWorld = { ...observedFacts, nodes };
     const initialChange = withObservedNames(initialWorld, change);
     const referenced = filterKeys(
@@ -154,7 +154,7 @@ export class FactCache {
     const baseWorld = {
       ...initialWorld,
       ...(await cacheIfFresh(JSON.stringify(referenced), () =>
-        this.#withEarlierLeaving(change, initialWorld, referenced),
+        this.#probeLeavingHosts(change, initialWorld, referenced),
       )),
     };
     const known = withObservedNames(baseWorld, change);
@@ -162,22 +162,22 @@ export class FactCache {
       cacheIfFresh(
         extra,
         () => this.#collectors[extra](this.#session, baseWorld, withLeavingNodes(known), collect),
-        clusterExtras.includes(extra) ? clusterOrigin : mixedOrigin,
+        apiOnlyFacts.includes(extra) ? clusterOrigin : mixedOrigin,
       );
     const extraResults = await Promise.all(extras.map(collect));
     const world = Object.assign({ ...baseWorld }, ...extraResults) as World;
-    const stillLeaving = filterKeys(
+    const hostsToRemove = filterKeys(
       leavingHosts(change),
       (name, { roles }) => name in world.hosts || roles.length === 0,
     );
-    return { world, change: withLeaving(known, stillLeaving) };
+    return { world, change: withLeaving(known, hostsToRemove) };
   }
 
   #cached<T extends object>(key: string, query: () => Promise<T>, source = mixedOrigin): Promise<T> {
     const known = this.#entries.get(key);
-    if (known !== undefined && this.#now() - known.at < cacheSeconds * 1000) return known.seen as Promise<T>;
+    if (known !== undefined && this.#now() - known.at < cacheSeconds * 1000) return known.result as Promise<T>;
     const result = query();
-    const entry = { at: this.#now(), seen: result, source };
+    const entry = { at: this.#now(), result, source };
     this.#entries.set(key, entry);
     // A cache entry's age is counted from when the query finished, not from when it started.
     void result.then(
@@ -187,36 +187,36 @@ export class FactCache {
     return result;
   }
 
-  async #observe(change: Change, halfRetired: ReadonlySet<string>): Promise<Omit<World, "nodes">> {
-    const newlyLeaving = filterKeys(leavingAs(change, "master", "etcd"), (name) => !halfRetired.has(name));
-    const withNodes = withLeavingNodes(change);
+  async #collectBaseFacts(change: Change, halfRetired: ReadonlySet<string>): Promise<Omit<World, "nodes">> {
+    const leavingNow = filterKeys(leavingAs(change, "master", "etcd"), (name) => !halfRetired.has(name));
+    const changeWithNodes = withLeavingNodes(change);
     const nodes = addressesOf(leavingNodes(change));
-    const [hosts, balancers, inventory, firstCluster, local] = await Promise.all([
-      this.hosts({ ...stayingAs(change, "master", "etcd"), ...returningMasters(change), ...newlyLeaving, ...nodes }),
-      this.#balancers(change),
-      this.#inventory(withNodes),
-      this.#cluster(change),
+    const [hosts, balancers, inventory, initialCluster, local] = await Promise.all([
+      this.hosts({ ...stayingAs(change, "master", "etcd"), ...returningMasters(change), ...leavingNow, ...nodes }),
+      this.#probeBalancers(change),
+      this.#cachedInventory(changeWithNodes),
+      this.#cachedCluster(change),
       this.#probes.local(this.#session),
     ]);
-    const known = withObservedNames({ hosts, cluster: firstCluster }, change);
-    const hasNewNodeName = Object.keys(newlyLeaving).some(
-      (name) => nodeNameOf(name, known) !== nodeNameOf(name, change),
-    );
+    const known = withObservedNames({ hosts, cluster: initialCluster }, change);
+    const hasNewNodeName = Object.keys(leavingNow).some((name) => nodeNameOf(name, known) !== nodeNameOf(name, change));
     // Pods are listed by Node name, so the query is repeated if a leaving host's Node has a different name.
-    const cluster = withDeclaredNames(hasNewNodeName ? await this.#cluster(known) : firstCluster, known);
+    const cluster = withDeclaredNames(hasNewNodeName ? await this.#cachedCluster(known) : initialCluster, known);
     return { hosts, balancers, inventory, cluster, local };
   }
 
   /** Probes the given half-retired hosts, and looks for CAs in the backups of all unreachable leaving hosts. */
-  async #withEarlierLeaving(
+  async #probeLeavingHosts(
     change: Change,
     { hosts }: World,
     referenced: ClusterHosts,
   ): Promise<Pick<World, "hosts" | "archives">> {
     const allHosts =
       Object.keys(referenced).length === 0 ? hosts : { ...hosts, ...(await this.hosts(addressesOf(referenced))) };
-    const gone = filterKeys(leavingHosts(change), (name) => name in allHosts && !isReachable(allHosts[name]));
-    const archives = await mapValuesAsync(gone, (_host, name) => this.#probes.archivedCas(this.#session.archive, name));
+    const goneHosts = filterKeys(leavingHosts(change), (name) => name in allHosts && !isReachable(allHosts[name]));
+    const archives = await mapValuesAsync(goneHosts, (_host, name) =>
+      this.#probes.archivedCas(this.#session.archive, name),
+    );
     return { hosts: allHosts, archives };
   }
 
@@ -230,18 +230,18 @@ export class FactCache {
   async #master(name: string, address: string): Promise<MasterFacts | Unreachable> {
     const { directory } = this.#session.settings.backup;
     const queriedAt = this.#now();
-    const cachedFailure = this.#goneHosts.get(name);
-    if (cachedFailure !== undefined && queriedAt - cachedFailure.at < goneCacheSeconds * 1000)
+    const cachedFailure = this.#goneHostEntries.get(name);
+    if (cachedFailure !== undefined && queriedAt - cachedFailure.at < goneHostCacheSeconds * 1000)
       return cachedFailure.facts;
     const facts = await this.#probes.master(this.#session.host(name, address), directory);
     const { acknowledge } = this.#session.settings;
     if (!isReachable(facts) && [`host-gone:${name}`, memberDownRisk(name)].some((risk) => acknowledge.includes(risk)))
-      this.#goneHosts.set(name, { at: this.#now(), facts });
+      this.#goneHostEntries.set(name, { at: this.#now(), facts });
     const clockOffset = isReachable(facts) ? clockDifference(facts.identity.time, queriedAt, this.#now()) : undefined;
     return isReachable(facts) && clockOffset ? { ...facts, identity: { ...facts.identity, clockOffset } } : facts;
   }
 
-  #balancers(change: Change): Promise<Record<string, BalancerFacts | Unreachable>> {
+  #probeBalancers(change: Change): Promise<Record<string, BalancerFacts | Unreachable>> {
     return mapValuesAsync(haproxiesIn(this.#session.settings), (entry, name) =>
       probeBalancerApi(entry, change, (api) => {
         const probe = balancerProbeOptions(entry, change, api);
@@ -252,38 +252,38 @@ export class FactCache {
   }
 
   /** Nodes may be many, so they are probed only on request, while hosts change, or if flanneld may need a restart. */
-  async #nodesFor(
+  async #nodesIfNeeded(
     change: Change,
     extras: readonly ExtraFacts[],
-    observed: Promise<Omit<World, "nodes">>,
+    pendingFacts: Promise<Omit<World, "nodes">>,
   ): Promise<World["nodes"]> {
     const needsNodes =
       extras.includes("allNodes") ||
       extras.includes("undeclared") ||
       !hasNoOperations(change) ||
-      (!noHostEverLeft(change) && usesFlannel(await observed));
+      (!noHostEverLeft(change) && usesFlannel(await pendingFacts));
     if (!needsNodes) return {};
     // The probe also searches each node for references to the leaving hosts, so it needs those hosts' aliases.
-    const world = noHostLeaves(change) ? undefined : { ...(await observed), nodes: {} };
-    const retiring = world ? leavingPatterns(world, withLeavingNodes(withObservedNames(world, change))) : [];
-    return this.#nodes(extras.includes("nodes") ? cacheSeconds : nodeCacheSeconds, retiring);
+    const world = noHostLeaves(change) ? undefined : { ...(await pendingFacts), nodes: {} };
+    const targets = world ? leavingPatterns(world, withLeavingNodes(withObservedNames(world, change))) : [];
+    return this.#queueNodeProbe(extras.includes("nodes") ? cacheSeconds : nodeCacheSeconds, targets);
   }
 
   /** Probes the nodes. Calls are queued, so that each call can reuse the facts that the previous one cached. */
-  #nodes(maxAgeSeconds: number, retiring: readonly SearchTarget[]): Promise<World["nodes"]> {
-    const queued = this.#nodeQueue.then(() => this.#probeNodes(maxAgeSeconds, retiring));
-    this.#nodeQueue = queued;
-    return queued;
+  #queueNodeProbe(maxAgeSeconds: number, targets: readonly SearchTarget[]): Promise<World["nodes"]> {
+    const queuedProbe = this.#nodeQueue.then(() => this.#probeNodes(maxAgeSeconds, targets));
+    this.#nodeQueue = queuedProbe;
+    return queuedProbe;
   }
 
-  async #probeNodes(maxAgeSeconds: number, retiring: readonly SearchTarget[]): Promise<World["nodes"]> {
+  async #probeNodes(maxAgeSeconds: number, targets: readonly SearchTarget[]): Promise<World["nodes"]> {
     const expiryTime = this.#now() - maxAgeSeconds * 1000;
     const hosts = Object.entries(this.#session.settings.nodes);
-    const expired = hosts.filter(([name]) => (this.#nodeEntries.get(name)?.at ?? -Infinity) <= expiryTime);
-    await runConcurrently(expired, maxParallelProbes, async ([name, { address }]) => {
+    const expiredNodes = hosts.filter(([name]) => (this.#nodeEntries.get(name)?.at ?? -Infinity) <= expiryTime);
+    await runConcurrently(expiredNodes, maxParallelProbes, async ([name, { address }]) => {
       const at = this.#now();
       const host = this.#session.host(name, address);
-      const facts = await (retiring.length === 0 ? this.#probes.node(host) : this.#probes.searchedNode(host, retiring));
+      const facts = await (targets.length === 0 ? this.#probes.node(host) : this.#probes.searchNode(host, targets));
       this.#nodeEntries.set(name, { at, facts });
     });
     return Object.fromEntries(
@@ -291,9 +291,9 @@ export class FactCache {
     );
   }
 
-  #inventory(change: Change): Promise<InventoryFacts | Unreachable> {
+  #cachedInventory(change: Change): Promise<InventoryFacts | Unreachable> {
     const { host = localRunner.name } = this.#session.settings.inventory;
-    return this.#cached(`inventory ${hostsAsKey(change)}`, () => this.#probeInventory(change), {
+    return this.#cached(`inventory ${hostsCacheKey(change)}`, () => this.#probeInventory(change), {
       of: "inventory",
       host,
     });
@@ -311,31 +311,31 @@ export class FactCache {
     const facts = await this.#probes.inventory(machine, fullPath, patterns.join("|"), this.#inventoryTexts);
     if ("unreachable" in facts) return facts;
     this.#inventoryTexts = facts.texts;
-    const withCopies =
+    const fullFacts =
       missingMasters(facts, change).length > 0 ? await this.#probes.inventoryCopies(machine, facts) : facts;
-    return { ...withCopies, ...("through" in location && { through: location.through }) };
+    return { ...fullFacts, ...("through" in location && { through: location.through }) };
   }
 
-  #cluster(change: Change): Promise<ClusterFacts | Unreachable> {
-    return this.#cached(`cluster ${hostsAsKey(change)}`, () => this.#probeCluster(change), clusterOrigin);
+  #cachedCluster(change: Change): Promise<ClusterFacts | Unreachable> {
+    return this.#cached(`cluster ${hostsCacheKey(change)}`, () => this.#probeCluster(change), clusterOrigin);
   }
 
   /** Queries the cluster through each remaining master in turn, until one returns complete facts. */
   async #probeCluster(change: Change): Promise<ClusterFacts | Unreachable> {
     let lastResult: ClusterFacts | Unreachable = { unreachable: "no master to ask" };
-    const leaving = Object.keys(leavingAs(withLeavingNodes(change), "node"));
-    const staying = stayingAs(change, "master");
+    const leavingNames = Object.keys(leavingAs(withLeavingNodes(change), "node"));
+    const stayingAddresses = stayingAs(change, "master");
     // If no master counts as staying, because the only one is provisionally marked as returning, query that one.
-    const masters = Object.keys(staying).length > 0 ? staying : returningMasters(change);
+    const masters = Object.keys(stayingAddresses).length > 0 ? stayingAddresses : returningMasters(change);
     for (const [name, address] of Object.entries(masters)) {
-      lastResult = await this.#probes.cluster(this.#session.host(name, address), leaving, change);
+      lastResult = await this.#probes.cluster(this.#session.host(name, address), leavingNames, change);
       if (isReachable(lastResult) && lastResult.unknown.length === 0) return lastResult;
     }
     return lastResult;
   }
 }
 
-const hostsAsKey = (change: Change): string =>
+const hostsCacheKey = (change: Change): string =>
   JSON.stringify([
     stayingHosts(change),
     leavingHosts(change),

@@ -25,7 +25,7 @@ export class Interruption {
     });
   }
 
-  require(): void {
+  throwIfCancelled(): void {
     if (!this.#isCancelled) return;
     this.#onStop();
     throw new Interrupted("interrupted: the step in hand was finished, and no other was begun");

@@ -40,7 +40,7 @@ import { renderRefusals } from "../pages/refusal-page.ts";
 import { describeStepDrift, renderSteps, stepLabel } from "../pages/steps.ts";
 import { applyPlanWithReadBack } from "./apply-read-back.ts";
 import { type PlannedSteps, type StepProgress, describeClusterAfterFailure, isSkipped } from "./apply-steps.ts";
-import { refusalsOfChangedFiles } from "./approval.ts";
+import { changedFileRefusals } from "./approval.ts";
 import { allDependenciesOf, resourceDependencies } from "./declared-resources.ts";
 import { Interrupted } from "./interruption.ts";
 import {
@@ -48,7 +48,7 @@ import {
   addToRetirements,
   describeCommandsSent,
   errorForPulumi,
-  hostsLeftBehind,
+  postponedHosts,
   hostsRetiredBy,
   mergedOutputs,
   pendingSteps,
@@ -86,14 +86,14 @@ export class Lifecycle {
   }
 
   #showProgress(inputs: Inputs, text: string): void {
-    this.#pages.log.now(typeof inputs["urn"] === "string" ? inputs["urn"] : undefined, this.#label(inputs), text);
+    this.#pages.log.progress(typeof inputs["urn"] === "string" ? inputs["urn"] : undefined, this.#label(inputs), text);
   }
 
   /** Shows progress within a step, on a terminal or with `--diff`. */
   #showDetail(inputs: Inputs, text: string): void {
     const { log } = this.#pages;
-    if (log.showsAll) this.#showProgress(inputs, text);
-    else if (log.command.terminal) this.#showProgress(inputs, `${this.#stepPrefix}${text.trim()}`);
+    if (log.isVerbose) this.#showProgress(inputs, text);
+    else if (log.command.isTty) this.#showProgress(inputs, `${this.#stepPrefix}${text.trim()}`);
   }
 
   get #isLastResource(): boolean {
@@ -104,8 +104,8 @@ export class Lifecycle {
   /** Makes and shows the plan without changing anything. A refusal is returned as a check failure. */
   async check(olds: Inputs, { preview, ...news }: Inputs): Promise<pulumi.dynamic.CheckResult> {
     const kind = this.#kind;
-    const invalid = Object.entries(asStringMap(news[kind.list])).filter(([, value]) => typeof value !== "string");
-    if (invalid.length > 0 || Object.prototype.toString.call(news[kind.list]) !== "[object Object]")
+    const badEntries = Object.entries(asStringMap(news[kind.list])).filter(([, value]) => typeof value !== "string");
+    if (badEntries.length > 0 || Object.prototype.toString.call(news[kind.list]) !== "[object Object]")
       return {
         inputs: news,
         failures: [{ property: kind.list, reason: `${kind.list} must be a map of host name to address` }],
@@ -116,13 +116,12 @@ export class Lifecycle {
     try {
       if (kind.list in olds) session.shareFacts(kind.sharedFacts?.(olds, session.sharedFacts) ?? {});
       const { ledger, world, change, result } = await this.#collectAndCheck(
-        () => this.#ledgerToCheck(olds, news),
+        () => this.#resolveLedger(olds, news),
         olds,
         news,
       );
       this.#pages.addPreflightResult(this.#label(news), result);
-      const fileRefusals =
-        kind.checkChange === undefined || preview === true ? [] : refusalsOfChangedFiles(world, change);
+      const fileRefusals = kind.checkChange === undefined || preview === true ? [] : changedFileRefusals(world, change);
       const refusals = [
         ...result.refusals,
         ...fileRefusals,
@@ -136,27 +135,27 @@ export class Lifecycle {
         ...kind.storedFacts?.(world, change, news, olds),
       };
       session.shareFacts(kind.sharedFacts?.(inputs, session.sharedFacts) ?? {});
-      if (this.#isLastResource && hasOpenJoin(ledger) && !this.#needsUpdate(olds, inputs))
+      if (this.#isLastResource && hasJoiningHost(ledger) && !this.#needsUpdate(olds, inputs))
         inputs["due"] = ["record the end"];
       const isDue = kind.always !== true || "due" in inputs || this.#needsUpdate(olds, inputs);
       const steps = isDue || this.#pages.log.hasEngine ? this.#plan(world, change, inputs) : [];
-      this.#pages.planned(kind, this.#label(news), steps, isDue);
+      this.#pages.addPlan(kind, this.#label(news), steps, isDue);
       if (isDue && steps.length > 0)
-        this.#pages.detail(this.#label(news), `to do, in this order:\n${renderSteps(steps)}`);
+        this.#pages.addDetail(this.#label(news), `to do, in this order:\n${renderSteps(steps)}`);
       // Steps can be needed although the inputs are unchanged: after drift, or if a later resource undid this
       // resource's work. For example, a blocked drain puts the node back into haproxy's configuration.
       const isUnchanged = kind.always !== true && !this.#needsUpdate(olds, inputs);
-      const mayRepair =
+      const canRepair =
         isUnchanged && (this.#pages.log.command.isRefreshedPlan || !hasNoOperations(changeToPlan(kind, change)));
-      if (mayRepair && steps.length > 0) inputs["due"] = steps.map(stepLabel);
+      if (canRepair && steps.length > 0) inputs["due"] = steps.map(stepLabel);
       if (this.#isLastResource) {
-        const before = this.#hostsBefore(olds, inputs);
+        const before = this.#previousHosts(olds, inputs);
         if (preview === true) {
           const refusal = await this.#pages.showPlan(world, change, before, [
             ...resourceDependencies(session.chain, session.settings).keys(),
           ]);
           if (refusal !== undefined) return refusedCheck(inputs, [refusal]);
-        } else if (!this.differs(olds, inputs)) await this.#showSummary(this.#changeOf(ledger, news), olds, inputs);
+        } else if (!this.hasChanges(olds, inputs)) await this.#showSummary(this.#changeOf(ledger, news), olds, inputs);
       }
       const files = plannedFileHashes(isDue ? steps : []);
       return { inputs: { ...inputs, ...(Object.keys(files).length === 0 ? {} : { files }) } };
@@ -167,7 +166,7 @@ export class Lifecycle {
   }
 
   /** Shows the final summary. Waits for new faults to clear, as controllers and health checks lag after a restart. */
-  async #showSummary(requested: Change, olds: Inputs, news: Inputs): Promise<void> {
+  async #showSummary(baseChange: Change, olds: Inputs, news: Inputs): Promise<void> {
     if (!this.#pages.hasSummary) return;
     const session = this.#session();
     const { clock } = session.driver;
@@ -175,11 +174,11 @@ export class Lifecycle {
     for (;;) {
       // Drop all cached facts, because a step on one master may have stopped the controllers of another.
       session.forget();
-      const { world, change } = await session.collectFacts(requested, undefined, ["sdn"]);
+      const { world, change } = await session.collectFacts(baseChange, undefined, ["sdn"]);
       const [fault] = this.#pages.newFaults(world, change);
       if (fault === undefined || clock.now() >= deadline) {
-        const known = withoutForeignMachines(world, change, session.sharedFacts.known);
-        return this.#pages.showSummary(known, change, this.#hostsBefore(olds, news));
+        const finalWorld = withoutForeignMachines(world, change, session.sharedFacts.identities);
+        return this.#pages.showSummary(finalWorld, change, this.#previousHosts(olds, news));
       }
       this.#showProgress(news, `waiting up to ${maxWaitSeconds} s: ${fault.problem}`);
       await clock.sleep(3);
@@ -187,11 +186,11 @@ export class Lifecycle {
   }
 
   /** Returns the operations to plan, as a ledger. Preflight decides them, and the other resources follow it. */
-  async #ledgerToCheck(olds: Inputs, news: Inputs): Promise<Ledger> {
+  async #resolveLedger(olds: Inputs, news: Inputs): Promise<Ledger> {
     const [kind, session] = [this.#kind, this.#session()];
     if (kind.decide !== undefined) {
       const decision = await kind.decide(session, olds, storedLedger(kind, olds));
-      session.shareFacts({ decision, known: fieldByHost(decision.ledger, "identity") });
+      session.shareFacts({ decision, identities: fieldByHost(decision.ledger, "identity") });
       return decision.ledger;
     }
     const { decision } = session.sharedFacts;
@@ -201,20 +200,21 @@ export class Lifecycle {
   }
 
   /** Builds the `ledger` input, adding the observed host names and ids. Preflight shares it with later resources. */
-  #ledgerInput(checked: Ledger, world: World, change: Change): Inputs {
+  #ledgerInput(checkedLedger: Ledger, world: World, change: Change): Inputs {
     const session = this.#session();
     const { decision } = session.sharedFacts;
-    const recorded = decision && this.#kind.recordObserved?.(world, change, decision);
-    const ledger = withRecordedNames(recorded ?? checked, change);
-    if (recorded) session.shareFacts({ decision: { ...decision, ledger }, known: fieldByHost(ledger, "identity") });
+    const newLedger = decision && this.#kind.recordObserved?.(world, change, decision);
+    const ledger = withRecordedNames(newLedger ?? checkedLedger, change);
+    if (newLedger)
+      session.shareFacts({ decision: { ...decision, ledger }, identities: fieldByHost(ledger, "identity") });
     return Object.keys(ledger.hosts).length === 0 ? {} : { ledger };
   }
 
   #changeOf(ledger: Ledger, inputs: Inputs): Change {
     const { chain, settings, sharedFacts } = this.#session();
     // Only Preflight stores the hosts' identities, so other resources take them from the facts that it shares.
-    const withIdentities = withField(ledger, "identity", { ...sharedFacts.known, ...fieldByHost(ledger, "identity") });
-    return changeOf(withIdentities, chain.changeBasis(settings), addressesOfInput(inputs[this.#kind.list]));
+    const fullLedger = withField(ledger, "identity", { ...sharedFacts.identities, ...fieldByHost(ledger, "identity") });
+    return changeOf(fullLedger, chain.changeBasis(settings), addressesOfInput(inputs[this.#kind.list]));
   }
 
   #plan(world: World, change: Change, inputs: Inputs): Step[] {
@@ -223,16 +223,16 @@ export class Lifecycle {
 
   /** Collects facts. A leaving host counts as unreachable if a different machine now has its address. */
   async #collectFacts(
-    requested: Change,
-    moreExtras: readonly ExtraFacts[] = [],
+    baseChange: Change,
+    addedExtras: readonly ExtraFacts[] = [],
   ): Promise<{ world: World; change: Change }> {
     const session = this.#session();
-    const { world, change } = await session.collectFacts(requested, undefined, [
+    const { world, change } = await session.collectFacts(baseChange, undefined, [
       ...(this.#kind.extraFacts ?? []),
-      ...moreExtras,
+      ...addedExtras,
     ]);
-    const { known, lines } = session.sharedFacts;
-    return { change, world: { ...withoutForeignMachines(world, change, known), knownLines: lines } };
+    const { identities, serverLines } = session.sharedFacts;
+    return { change, world: { ...withoutForeignMachines(world, change, identities), knownLines: serverLines } };
   }
 
   /** Collects facts and runs the checks. Retries for up to `maxWaitSeconds` if all refusals are temporary. */
@@ -243,17 +243,17 @@ export class Lifecycle {
   ): Promise<{ ledger: Ledger; world: World; change: Change; result: PreflightResult }> {
     const kind = this.#kind;
     const before = kind.list in olds ? addressesOfInput(olds[kind.list]) : undefined;
-    const moreExtras = before === undefined && kind.decide !== undefined ? (["undeclared"] as const) : [];
+    const addedExtras = before === undefined && kind.decide !== undefined ? (["undeclared"] as const) : [];
     const { clock } = this.#session().driver;
     const deadline = clock.now() + maxWaitSeconds * 1000;
-    for (let announced = false; ; announced = true) {
+    for (let hasAnnounced = false; ; hasAnnounced = true) {
       const ledger = await getLedger();
-      const { world, change } = await this.#collectFacts(this.#changeOf(ledger, news), moreExtras);
+      const { world, change } = await this.#collectFacts(this.#changeOf(ledger, news), addedExtras);
       const result = this.#runChecks(world, change, before);
       const refusals = [...result.refusals, ...result.transient];
       const shouldRetry = result.transient.length > 0 && result.refusals.length === 0 && clock.now() < deadline;
       if (!shouldRetry) return { ledger, world, change, result: { ...result, refusals } };
-      if (!announced)
+      if (!hasAnnounced)
         this.#showProgress(news, `waiting up to ${maxWaitSeconds} s: ${refusalTexts(result.transient).join("; ")}`);
       await clock.sleep(2);
       this.#session().forget();
@@ -265,11 +265,15 @@ export class Lifecycle {
     const emptyResult: PreflightResult = { refusals: [], transient: [], notes: [] };
     if (kind.checkChange === undefined) return emptyResult;
     const decision = this.#session().sharedFacts.decision ?? noDecision;
-    const { refusals, over, remarks } = decision;
+    const { refusals, ignoredMasters, remarks } = decision;
     // If Preflight refused to decide which hosts leave, skip the checks, because they could examine the wrong host.
     if (refusals.length > 0) return { ...emptyResult, refusals };
-    const checked = kind.checkChange(world, change, before && withoutHosts(before, over), decision);
-    return mergeCheckResults([remarks, checked, { notes: Object.values(over).filter((reason) => reason !== "") }]);
+    const checkResult = kind.checkChange(world, change, before && withoutHosts(before, ignoredMasters), decision);
+    return mergeCheckResults([
+      remarks,
+      checkResult,
+      { notes: Object.values(ignoredMasters).filter((reason) => reason !== "") },
+    ]);
   }
 
   /** Checks whether the resource is new or its inputs have changed. Steps pending from a failed run are ignored. */
@@ -280,31 +284,31 @@ export class Lifecycle {
   #haveInputsChanged(olds: Inputs, news: Inputs): boolean {
     const kind = this.#kind;
     const hasChanged = (key: string): boolean => sortedKeysJson(olds[key]) !== sortedKeysJson(news[key]);
-    return [kind.list, ...(kind.updateOn ?? [])].some(hasChanged) || this.#unprocessed(olds, news).length > 0;
+    return [kind.list, ...(kind.updateOn ?? [])].some(hasChanged) || this.#newOperations(olds, news).length > 0;
   }
 
-  #unprocessed(olds: Inputs, news: Inputs): ListedOperation[] {
+  #newOperations(olds: Inputs, news: Inputs): ListedOperation[] {
     return unprocessedOperations(this.#kind, storedLedger(this.#kind, news), olds);
   }
 
   /** Returns the hosts that this resource had at its last update, plus masters whose retirement it has not seen yet. */
-  #hostsBefore(olds: Inputs, news: Inputs): HostAddresses | undefined {
+  #previousHosts(olds: Inputs, news: Inputs): HostAddresses | undefined {
     const { list } = this.#kind;
     if (!(list in olds)) return undefined;
-    const retired = this.#unprocessed(olds, news).flatMap(({ name, role, operation }) =>
+    const retiredEntries = this.#newOperations(olds, news).flatMap(({ name, role, operation }) =>
       role === "master" && operation.direction === "out" ? [[name, operation.address] as const] : [],
     );
-    return { ...Object.fromEntries(retired), ...addressesOfInput(olds[list]) };
+    return { ...Object.fromEntries(retiredEntries), ...addressesOfInput(olds[list]) };
   }
 
-  differs(olds: Outputs, news: Inputs): boolean {
-    const pending = asStringList(olds["pending"]);
-    const [before, current] = [storedLedger(this.#kind, olds), storedLedger(this.#kind, news)];
+  hasChanges(olds: Outputs, news: Inputs): boolean {
+    const pendingLabels = asStringList(olds["pending"]);
+    const [before, newLedger] = [storedLedger(this.#kind, olds), storedLedger(this.#kind, news)];
     // If the user reversed an operation (such as a retirement), its pending steps will never run, so hide them.
-    const isReversed = openReturnsIn(current).length > 0 || hasReplacedOperation(before, current);
-    if (pending.length > 0) this.#pages.isDue(this.#label(news), isReversed ? [] : pending);
-    this.#showNotes(asStringList(olds["notes"]), current);
-    return this.#haveInputsChanged(olds, news) || pending.length > 0 || asStringList(news["due"]).length > 0;
+    const isReversed = openReturnsIn(newLedger).length > 0 || hasReplacedOperation(before, newLedger);
+    if (pendingLabels.length > 0) this.#pages.markPending(this.#label(news), isReversed ? [] : pendingLabels);
+    this.#showNotes(asStringList(olds["notes"]), newLedger);
+    return this.#haveInputsChanged(olds, news) || pendingLabels.length > 0 || asStringList(news["due"]).length > 0;
   }
 
   /** Checks for outdated outputs and shows drift that no update repairs, because a plan's refresh skips both. */
@@ -313,17 +317,17 @@ export class Lifecycle {
     if (!this.#pages.log.command.isRefreshedPlan || (kind.renewsOutputs ?? kind.notes) === undefined) return false;
     // Pulumi also calls `diff` during a refresh, before `check` has run. Nothing is compared in that case.
     if (!this.#session().sharedFacts.checked.includes(this.#label(news))) return false;
-    const willUpdate = this.differs(olds, news);
+    const willUpdate = this.hasChanges(olds, news);
     if (willUpdate && !this.#pages.isPreview) return false;
-    const [last, current] = [storedLedger(kind, olds), storedLedger(kind, news)];
+    const [lastLedger, current] = [storedLedger(kind, olds), storedLedger(kind, news)];
     const { world, change } = await this.#collectFacts(this.#changeOf(current, news));
     const before = hasNoOperations(change)
       ? change
-      : withObservedNames(world, this.#changeOf(withoutOpenOperations(last), olds));
+      : withObservedNames(world, this.#changeOf(withoutOpenOperations(lastLedger), olds));
     const notes = this.#pages.isPreview ? undefinedIfRefused(() => kind.notes?.(world, before, olds)) : [];
     this.#showNotes(notes ?? [], current);
     const renewsOutputs =
-      kind.renewsOutputs === "until a return" ? openReturnsIn(last).length === 0 : kind.renewsOutputs;
+      kind.renewsOutputs === "until a return" ? openReturnsIn(lastLedger).length === 0 : kind.renewsOutputs;
     if (!renewsOutputs || willUpdate || !hasNoOperations(change) || unreachableIn(world).length > 0) return false;
     const facts = Object.entries(await this.#liveOutputs(world, change, news, olds));
     return facts.some(([key, value]) => sortedKeysJson(value) !== sortedKeysJson(olds[key]));
@@ -331,8 +335,8 @@ export class Lifecycle {
 
   /** Shows notes about drift, except for a returning master, whose missing files are about to be restored. */
   #showNotes(notes: readonly string[], ledger: Ledger): void {
-    const returned = openReturnsIn(ledger);
-    for (const note of notes) if (!returned.some((name) => note.startsWith(`${name} `))) this.#pages.note(note);
+    const returnedNames = openReturnsIn(ledger);
+    for (const note of notes) if (!returnedNames.some((name) => note.startsWith(`${name} `))) this.#pages.addNote(note);
   }
 
   /** Collects facts, plans, applies and verifies. Work that is already done is not repeated. */
@@ -340,14 +344,14 @@ export class Lifecycle {
     const kind = this.#kind;
     const session = this.#session();
     // An empty ledger is omitted from the inputs, so a missing `ledger` does not prove that Preflight was skipped.
-    const isDecided = "ledger" in news || session.sharedFacts.decision !== undefined;
-    const ledger = isDecided ? storedLedger(kind, news) : ledgerWithoutDecision(kind, olds, news);
-    const requested = this.#changeOf(ledger, news);
+    const hasDecision = "ledger" in news || session.sharedFacts.decision !== undefined;
+    const ledger = hasDecision ? storedLedger(kind, news) : ledgerWithoutDecision(kind, olds, news);
+    const baseChange = this.#changeOf(ledger, news);
     const earlier = structuredClone((olds["record"] ?? {}) as RetirementSteps);
     // Include masters whose return has finished, because a killed run may have left their retirement record here.
-    const returned = listOperations(ledger).flatMap(({ name, operation }) => (isReturn(operation) ? [name] : []));
-    const record = filterKeys(earlier, (name) => !returned.includes(name));
-    const progress: StepProgress = { begun: new Map(), done: new Set(), records: [], left: new Map() };
+    const returnedNames = listOperations(ledger).flatMap(({ name, operation }) => (isReturn(operation) ? [name] : []));
+    const record = filterKeys(earlier, (name) => !returnedNames.includes(name));
+    const progress: StepProgress = { startTimes: new Map(), doneSteps: new Set(), records: [], postponed: new Map() };
     let steps: Step[] = [];
     const before = new Map(session.connections.sentTo);
     try {
@@ -368,79 +372,79 @@ export class Lifecycle {
         this.#showProgress(news, text);
       };
       const refused = (step: Step) => refusalOfUnshownEdit(step, news);
-      this.#pages.begun();
-      const note = (step: Step, took: string) => {
-        addToRetirements(record, kind, hostsRetiredBy(kind, step, requested), step, took);
-        this.#pages.done(this.#label(news), step);
+      this.#pages.startTimer();
+      const note = (step: Step, duration: string) => {
+        addToRetirements(record, kind, hostsRetiredBy(kind, step, baseChange), step, duration);
+        this.#pages.stepFinished(this.#label(news), step);
       };
       const replan = async () => {
         session.forget();
-        const current = await this.#collectFacts(requested);
+        const current = await this.#collectFacts(baseChange);
         return { ...current, due: this.#plan(current.world, current.change, news) };
       };
       for (let left: readonly Step[] | undefined = steps; left !== undefined;) {
         const plan: PlannedSteps = { resource: kind.type, steps: left, refused, begin, note };
         left = await applyPlanWithReadBack(context, plan, progress, kind.always === true ? undefined : replan);
         steps = [
-          ...steps.filter((step) => progress.done.has(step)),
-          ...(left ?? steps.filter((step) => !progress.done.has(step))),
+          ...steps.filter((step) => progress.doneSteps.has(step)),
+          ...(left ?? steps.filter((step) => !progress.doneSteps.has(step))),
         ];
       }
-      const after = await this.#collectFacts(requested);
-      const due = kind.always === true ? [] : this.#plan(after.world, after.change, news);
-      const undone = due.filter((step) => !isSkipped(step, progress));
-      const failed = undone.filter((step) => step.apart !== true);
-      if (failed.length > 0)
+      const finalState = await this.#collectFacts(baseChange);
+      const dueSteps = kind.always === true ? [] : this.#plan(finalState.world, finalState.change, news);
+      const undone = dueSteps.filter((step) => !isSkipped(step, progress));
+      const failedSteps = undone.filter((step) => step.apart !== true);
+      if (failedSteps.length > 0)
         throw new Error(
-          `the steps were carried out and the hosts still show undone: ${failed.map(stepLabel).join("; ")}`,
+          `the steps were carried out and the hosts still show undone: ${failedSteps.map(stepLabel).join("; ")}`,
         );
-      const isDue = !hasNoOperations(requested) && this.#needsUpdate(olds, news);
-      const unreachable = Object.entries(kind.unreachableHosts?.(after.world) ?? {}).filter(
+      const isDue = !hasNoOperations(baseChange) && this.#needsUpdate(olds, news);
+      const unreachable = Object.entries(kind.unreachableHosts?.(finalState.world) ?? {}).filter(
         ([host]) => isDue || host in asStringMap(olds["left"]),
       );
-      const left = hostsLeftBehind(unreachable, undone, progress.left);
-      const notDone = steps.filter((step) => step.host in left && !progress.done.has(step));
-      if (progress.done.size > 0)
+      const left = postponedHosts(unreachable, undone, progress.postponed);
+      const skippedSteps = steps.filter((step) => step.host in left && !progress.doneSteps.has(step));
+      if (progress.doneSteps.size > 0)
         this.#showDetail(
           news,
-          this.#pages.log.showsAll
+          this.#pages.log.isVerbose
             ? `proved; ${describeCommandsSent(steps, before, session.connections)}`
-            : `${pluralize(progress.done.size, "step")} done and proved`,
+            : `${pluralize(progress.doneSteps.size, "step")} done and proved`,
         );
       for (const [host, reason] of Object.entries(left)) {
         this.#showProgress(news, `left behind, to be done by the next \`pulumi up\`: ${host}: ${reason}`);
-        this.#pages.leftBehind(host, reason);
+        this.#pages.addPostponedHost(host, reason);
         session.shareFacts({ hasSkippedHosts: true });
         session.record.leftBehind(kind.type, host, reason);
       }
       session.record.ended(kind.type);
       if (this.#isLastResource) {
-        for (const { step, record: found } of progress.records) this.#pages.recordStepResult(step, found);
-        await this.#showSummary(requested, olds, news);
+        for (const { step, record: stepResult } of progress.records) this.#pages.recordStepResult(step, stepResult);
+        await this.#showSummary(baseChange, olds, news);
       }
-      const at = new Date(session.driver.clock.now()).toISOString();
-      for (const retirement of Object.values(record)) retirement.at ||= at;
+      const endTime = new Date(session.driver.clock.now()).toISOString();
+      for (const retirement of Object.values(record)) retirement.at ||= endTime;
       return {
         ...mergedOutputs(kind, news, olds),
-        ...(await this.#liveOutputs(after.world, after.change, news, olds)),
-        ...kind.outputsFromSteps?.(progress.records, olds, returned),
+        ...(await this.#liveOutputs(finalState.world, finalState.change, news, olds)),
+        ...kind.outputsFromSteps?.(progress.records, olds, returnedNames),
         ...(kind.unreachableHosts === undefined ? {} : { left }),
-        pending: pendingSteps(left, [...undone, ...notDone]),
+        pending: pendingSteps(left, [...undone, ...skippedSteps]),
         record,
         unreachable: [],
       };
     } catch (error) {
       session.record.ended(kind.type, error);
-      const left = steps.filter((step) => !progress.done.has(step));
-      const current =
-        progress.begun.size === 0 || error instanceof Interrupted
+      const left = steps.filter((step) => !progress.doneSteps.has(step));
+      const clusterStatus =
+        progress.startTimes.size === 0 || error instanceof Interrupted
           ? ""
-          : await describeClusterAfterFailure(session, requested);
+          : await describeClusterAfterFailure(session, baseChange);
       const docsHint = error instanceof Refusal ? `\n\n${manualLinkOf(error)}` : "";
-      const message = `${messageOf(error)}${describeRunningSteps(left, progress.begun)}${current}${docsHint}`;
+      const message = `${messageOf(error)}${describeRunningSteps(left, progress.startTimes)}${clusterStatus}${docsHint}`;
       // The report and a node's retirement must be retried, even if the next run finds the host already retired.
       const hasUnprocessedNode =
-        kind.retiresNodes === "until done" && this.#unprocessed(olds, news).some(({ role }) => role === "node");
+        kind.retiresNodes === "until done" && this.#newOperations(olds, news).some(({ role }) => role === "node");
       const keepsInputs = this.#isLastResource || hasUnprocessedNode;
       throw errorForPulumi(kind, message, { news, olds, left, records: progress.records, record, keepsInputs });
     } finally {
@@ -459,7 +463,7 @@ export class Lifecycle {
   }
 
   async #reportBug(inputs: Inputs, error: unknown): Promise<void> {
-    await this.#pages.log.page(
+    await this.#pages.log.print(
       `${this.#label(inputs)}: its outputs are those of before, by a fault of this program (please report it): ${messageOf(error)}`,
     );
   }
@@ -469,24 +473,24 @@ export class Lifecycle {
     try {
       const kind = this.#kind;
       const session = this.#session();
-      const { superseded, lost } = await checkBackupFiles(kind, props, session.driver.probes);
+      const { newerBackups, lostFiles } = await checkBackupFiles(kind, props, session.driver.probes);
       const withPending = (undone: readonly string[]): Outputs => ({
         ...filterKeys(props, (key) => key !== "notes"),
-        ...superseded,
-        pending: [...new Set([...asStringList(props["pending"]), ...lost, ...undone])],
+        ...newerBackups,
+        pending: [...new Set([...asStringList(props["pending"]), ...lostFiles, ...undone])],
       });
       if (this.#pages.log.command.isRefreshedPlan) return withPending([]);
       // Retired hosts stay in the stored state, but a refresh must not plan any steps for them.
-      const requested = this.#changeOf(withoutOpenOperations(storedLedger(kind, props)), props);
+      const baseChange = this.#changeOf(withoutOpenOperations(storedLedger(kind, props)), props);
       const extras =
         kind.checkChange === undefined ? (kind.extraFacts ?? []).filter((extra) => !planOnlyFacts.includes(extra)) : [];
-      const { world, change } = await session.collectFacts(requested, undefined, extras);
+      const { world, change } = await session.collectFacts(baseChange, undefined, extras);
       const steps = kind.always === true ? [] : this.#plan(world, change, props);
       const notes = kind.notes?.(world, change, props) ?? [];
-      for (const drift of [...lost, ...steps.map(describeStepDrift), ...notes])
-        this.#pages.changed(this.#label(props), `drift: ${drift}`);
+      for (const drift of [...lostFiles, ...steps.map(describeStepDrift), ...notes])
+        this.#pages.addDrift(this.#label(props), `drift: ${drift}`);
       for (const [host, reason] of Object.entries(asStringMap(props["left"])))
-        this.#pages.changed(this.#label(props), `left behind by an earlier run: ${host}: ${reason}`);
+        this.#pages.addDrift(this.#label(props), `left behind by an earlier run: ${host}: ${reason}`);
       if (this.#isLastResource) await this.#pages.showDrift();
       const unreachable = unreachableIn(world);
       const facts = unreachable.length > 0 ? {} : await this.#liveOutputs(world, change, props, props);
@@ -507,7 +511,7 @@ export class Lifecycle {
 }
 
 /** Checks whether a host is being returned, rejoined or adopted. That may start services, so its end is recorded. */
-const hasOpenJoin = (ledger: Ledger): boolean =>
+const hasJoiningHost = (ledger: Ledger): boolean =>
   listOperations(ledger).some(
     ({ operation }) => operation.state === "open" && operation.direction === "in" && !mustNotStartServices(operation),
   );
@@ -532,20 +536,20 @@ async function checkBackupFiles(
   kind: ResourceKind,
   outputs: Outputs,
   probes: LocalProbes,
-): Promise<{ superseded: Outputs; lost: string[] }> {
-  const lost = (await kind.lost?.(outputs, probes)) ?? [];
-  if (lost.length === 0 || kind.superseded === undefined) return { superseded: {}, lost };
-  const superseded = { ...(await kind.superseded(outputs, probes)) };
-  return { superseded, lost: (await kind.lost?.({ ...outputs, ...superseded }, probes)) ?? [] };
+): Promise<{ newerBackups: Outputs; lostFiles: string[] }> {
+  const lostFiles = (await kind.lost?.(outputs, probes)) ?? [];
+  if (lostFiles.length === 0 || kind.superseded === undefined) return { newerBackups: {}, lostFiles };
+  const newerBackups = { ...(await kind.superseded(outputs, probes)) };
+  return { newerBackups, lostFiles: (await kind.lost?.({ ...outputs, ...newerBackups }, probes)) ?? [] };
 }
 
 const refusedCheck = (
   inputs: Inputs,
   reasons: readonly Refusal[],
-  acknowledged: readonly string[] = [],
+  acceptedRisks: readonly string[] = [],
 ): pulumi.dynamic.CheckResult => ({
   inputs,
-  failures: [{ property: "", reason: escapeControls(renderRefusals(reasons, acknowledged), true) }],
+  failures: [{ property: "", reason: escapeControls(renderRefusals(reasons, acceptedRisks), true) }],
 });
 
 /** On a lab cluster, this environment variable allows a run that skips some resources. */
@@ -554,12 +558,12 @@ const partialRunVariable = "OPENSHIFT_MASTERS_PARTS";
 /** @throws Refusal if `--target` or `--exclude` skipped earlier resources, which include checks and backups */
 export function refuseSkippedResources(session: Session, label: string): void {
   if (!session.pages.log.hasEngine || (session.settings.lab && process.env[partialRunVariable] !== undefined)) return;
-  const missing = allDependenciesOf(session.chain, session.settings, label).filter(
+  const skippedLabels = allDependenciesOf(session.chain, session.settings, label).filter(
     (earlier) => !session.sharedFacts.checked.includes(earlier),
   );
-  if (missing.length > 0)
+  if (skippedLabels.length > 0)
     throw new Refusal(
       "run-partial",
-      `refused, nothing was touched: this run leaves out ${missing.join(", ")}, without which it is not known whether the change is safe: run \`pulumi up\` without --target and --exclude`,
+      `refused, nothing was touched: this run leaves out ${skippedLabels.join(", ")}, without which it is not known whether the change is safe: run \`pulumi up\` without --target and --exclude`,
     );
 }

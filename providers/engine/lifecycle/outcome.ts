@@ -45,13 +45,13 @@ export function describeCommandsSent(
   before: ReadonlyMap<string, number>,
   { stats, sentTo }: { stats: { connections: number; commands: number }; sentTo: ReadonlyMap<string, number> },
 ): string {
-  const sentPerHost = [...new Set(steps.map(({ host }) => host))].map(
+  const commandCounts = [...new Set(steps.map(({ host }) => host))].map(
     (host) => [host, (sentTo.get(host) ?? 0) - (before.get(host) ?? 0)] as const,
   );
   const counts =
-    sentPerHost.length > maxListedHosts
-      ? `${sumOf(sentPerHost, ([, n]) => n)} on ${sentPerHost.length} hosts`
-      : sentPerHost.map(([host, n]) => `${host} ${n}`).join(", ");
+    commandCounts.length > maxListedHosts
+      ? `${sumOf(commandCounts, ([, count]) => count)} on ${commandCounts.length} hosts`
+      : commandCounts.map(([host, count]) => `${host} ${count}`).join(", ");
   return `commands: ${counts}; ssh so far: ${stats.connections} connections, ${stats.commands} commands`;
 }
 
@@ -67,15 +67,15 @@ export function hostsRetiredBy(kind: ResourceKind, step: Step, change: Change): 
 export function addToRetirements(
   record: RetirementSteps,
   { type }: ResourceKind,
-  leaving: readonly string[],
+  leavingNames: readonly string[],
   step: Step,
-  took: string,
+  duration: string,
 ): void {
-  for (const name of leaving)
+  for (const name of leavingNames)
     (record[name] ??= { at: "", steps: [] }).steps.push({
       step: `${type}: ${step.title}`,
       host: step.host,
-      took,
+      took: duration,
       result: "done",
     });
 }
@@ -113,9 +113,9 @@ export function errorForPulumi(
 }
 
 /** Describes the steps that were running at the time of a failure, and for how long. */
-export function describeRunningSteps(left: readonly Step[], begun: ReadonlyMap<Step, number>): string {
+export function describeRunningSteps(left: readonly Step[], startTimes: ReadonlyMap<Step, number>): string {
   const descriptions = left.flatMap((step) => {
-    const startedAt = begun.get(step);
+    const startedAt = startTimes.get(step);
     return startedAt === undefined || step.apart === true || step.wave !== undefined
       ? []
       : [`${stepLabel(step)}, ${((Date.now() - startedAt) / 1000).toFixed(1)} s after it began`];
@@ -124,14 +124,14 @@ export function describeRunningSteps(left: readonly Step[], begun: ReadonlyMap<S
 }
 
 /** Returns the hosts whose steps are postponed to the next run, each with a one-line reason. */
-export function hostsLeftBehind(
-  unreachable: readonly (readonly [string, string])[],
-  undone: readonly Step[],
-  failed: ReadonlyMap<string, string>,
+export function postponedHosts(
+  unreachableHosts: readonly (readonly [string, string])[],
+  undoneSteps: readonly Step[],
+  failures: ReadonlyMap<string, string>,
 ): Record<string, string> {
-  const undoneReasons = undone.map((step) => [step.host, `it still shows undone: ${step.title}`] as const);
-  const all = Object.fromEntries([...unreachable, ...undoneReasons, ...failed]);
-  return mapValues(all, (reason) => escapeControls(withoutQuotedOutput(reason).replace(/\n[^]*/, "")));
+  const undoneReasons = undoneSteps.map((step) => [step.host, `it still shows undone: ${step.title}`] as const);
+  const reasonByHost = Object.fromEntries([...unreachableHosts, ...undoneReasons, ...failures]);
+  return mapValues(reasonByHost, (reason) => escapeControls(withoutQuotedOutput(reason).replace(/\n[^]*/, "")));
 }
 
 export function pendingSteps(left: Readonly<Record<string, string>>, steps: readonly Step[]): string[] {

@@ -44,7 +44,7 @@ export interface HostProbes {
   /** Probes a master, an etcd host, or a node that is being retired. */
   master(host: RemoteHost, backupDirectory: string): Promise<MasterFacts | Unreachable>;
   node(host: RemoteHost): Promise<NodeFacts | Unreachable>;
-  searchedNode(host: RemoteHost, retiring: readonly SearchTarget[]): Promise<NodeWithLeftovers | Unreachable>;
+  searchNode(host: RemoteHost, targets: readonly SearchTarget[]): Promise<NodeWithLeftovers | Unreachable>;
   /** @param api the API's `host:port`, if an endpoint other than the configured or default one is being tried */
   balancer(host: RemoteHost, probe: BalancerProbeOptions, api?: string): Promise<BalancerFacts | Unreachable>;
   /** Reads the newest saved copy of each file. A run saves a copy of a file before it edits the file. */
@@ -52,7 +52,7 @@ export interface HostProbes {
   /** Reads the saved copies of these files that match `pattern`. A run saves a copy before it edits a file. */
   savedCopies(host: RemoteHost, paths: readonly string[], pattern: string): Promise<CopyTexts | Unknown>;
   /** Finds the files on `host` that still refer to the hosts being retired. */
-  hostLeftovers(host: RemoteHost, retiring: readonly SearchTarget[]): Promise<HostLeftovers | Unreachable>;
+  hostLeftovers(host: RemoteHost, targets: readonly SearchTarget[]): Promise<HostLeftovers | Unreachable>;
   machine(host: RemoteHost): Promise<MachineProbeResult>;
   credentials(host: RemoteHost, credentialTable: readonly Credential[]): Promise<CredentialFacts | Unreachable>;
   hostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable>;
@@ -87,7 +87,7 @@ export interface ClusterProbes {
   capacity(host: RemoteHost): Promise<CapacityFacts | Unknown>;
   members(host: RemoteHost, members: Readonly<Record<string, MemberAddress>>): Promise<MemberSurvey | Unknown>;
   /** Finds the cluster objects that still refer to the hosts being retired. */
-  clusterLeftovers(host: RemoteHost, retiring: readonly SearchTarget[]): Promise<ClusterLeftovers | Unreachable>;
+  clusterLeftovers(host: RemoteHost, targets: readonly SearchTarget[]): Promise<ClusterLeftovers | Unreachable>;
 }
 
 export interface InventoryProbes {
@@ -96,7 +96,7 @@ export interface InventoryProbes {
     machine: ScriptRunner,
     path: string,
     pattern: string,
-    earlier?: InventoryTexts,
+    previousTexts?: InventoryTexts,
   ): Promise<InventoryFacts | Unreachable>;
   /** Adds the inventory's saved copies to `facts`. A run saves a copy before it edits the inventory. */
   inventoryCopies(machine: ScriptRunner, facts: InventoryFacts): Promise<InventoryFacts>;

@@ -30,7 +30,7 @@ function escapeColorTags<T>(value: T): T {
   if (Array.isArray(value)) return value.map(escapeColorTags) as T;
   return typeof value === "object" && value !== null
     ? (Object.fromEntries(
-        Object.entries(value).map(([key, inner]) => [escapeColorTags(key), escapeColorTags(inner)]),
+        Object.entries(value).map(([key, item]) => [escapeColorTags(key), escapeColorTags(item)]),
       ) as T)
     : value;
 }
@@ -41,7 +41,7 @@ export const hideProperties = (properties: Properties, hidden: readonly string[]
   );
 
 export function engineProvider(kind: ResourceKind, session: () => Session): pulumi.dynamic.ResourceProvider {
-  const provider = new Lifecycle(kind, session);
+  const lifecycle = new Lifecycle(kind, session);
   const outputKeys = [...(kind.outputs ?? []), "record", "left", "pending", "unreachable"];
   const hidden = (properties: Outputs): Outputs =>
     hideProperties(
@@ -54,34 +54,34 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
       hiddenKeys(kind),
     );
   const applyUpdate = (news: Inputs, olds: Outputs): Promise<Outputs> =>
-    provider.applyUpdate(unhideProperties(news), unhideProperties(olds)).then(hidden, (error: unknown) => {
+    lifecycle.applyUpdate(unhideProperties(news), unhideProperties(olds)).then(hidden, (error: unknown) => {
       // Pulumi stores an error's `properties` in the state, so they need the `__` prefix too.
       if (error instanceof Error && "properties" in error) error.properties = hidden(error.properties as Outputs);
       throw error;
     });
   // Adds no `__` prefix to a property that is already stored without one, because the diff would show it as deleted.
-  const hideAsBefore = (properties: Outputs, before: Outputs): Outputs =>
+  const hideUnlessStored = (properties: Outputs, oldProps: Outputs): Outputs =>
     hideProperties(
       properties,
-      hiddenKeys(kind).filter((key) => !(key in before)),
+      hiddenKeys(kind).filter((key) => !(key in oldProps)),
     );
   return {
     check: async (olds: Inputs, news: Inputs) => {
-      const { inputs, failures } = (await provider.check(
+      const { inputs, failures } = (await lifecycle.check(
         unhideProperties(olds),
         unhideProperties(news),
       )) as CheckOutcome;
-      const hasChanges = failures !== undefined || provider.differs(unhideProperties(olds), inputs);
+      const hasChanges = failures !== undefined || lifecycle.hasChanges(unhideProperties(olds), inputs);
       return {
-        inputs: hasChanges ? hideAsBefore(inputs, olds) : hidden(inputs),
+        inputs: hasChanges ? hideUnlessStored(inputs, olds) : hidden(inputs),
         ...(failures === undefined ? {} : { failures }),
       };
     },
-    diff: async (_id, stored: Outputs, checked: Inputs) => {
-      const [olds, news] = [unhideProperties(stored), unhideProperties(checked)];
-      if (await provider.hasOutdatedOutputs(olds, news)) return { changes: true };
+    diff: async (_id, oldOutputs: Outputs, newInputs: Inputs) => {
+      const [olds, news] = [unhideProperties(oldOutputs), unhideProperties(newInputs)];
+      if (await lifecycle.hasOutdatedOutputs(olds, news)) return { changes: true };
       // `diff` must not refuse an unreadable state as `check` does, or the refresh before `destroy` would fail.
-      return { changes: undefinedIfRefused(() => provider.differs(olds, news)) ?? true };
+      return { changes: undefinedIfRefused(() => lifecycle.hasChanges(olds, news)) ?? true };
     },
     create: async (inputs: Inputs) => ({
       id: kind.type.toLowerCase(),
@@ -89,7 +89,7 @@ export function engineProvider(kind: ResourceKind, session: () => Session): pulu
     }),
     read: async (id, props: Outputs = {}) => ({
       id,
-      props: hideAsBefore(await provider.read(unhideProperties(props)), props),
+      props: hideUnlessStored(await lifecycle.read(unhideProperties(props)), props),
     }),
     update: async (_id, olds: Outputs, news: Inputs) => ({ outs: await applyUpdate(news, olds) }),
     // Deleting changes no host, because Pulumi runs deletes last, and a destroy must leave the cluster as it is.

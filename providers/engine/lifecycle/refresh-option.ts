@@ -13,7 +13,7 @@ function alwaysRefreshes(projectFile: string): boolean {
 }
 
 /** The `pulumi` options that forbid unexpected updates, even an update that only refreshes a resource's outputs. */
-const noUpdateOption = /^--(?:expect-no-changes|plan|save-plan)(?:=|$)/;
+const strictOptionPattern = /^--(?:expect-no-changes|plan|save-plan)(?:=|$)/;
 
 /** True for a preview or `up` that also refreshes. If in doubt it returns false, which only makes the run slower. */
 export function isRefreshedPlan(
@@ -23,7 +23,7 @@ export function isRefreshedPlan(
 ): boolean {
   const isPlanCommand = args.some((arg) => ["up", "update", "preview", "pre"].includes(arg));
   if (!isPlanCommand || args.includes("refresh") || args.includes("destroy")) return false;
-  if (args.some((arg) => noUpdateOption.test(arg)) || environment["PULUMI_OPTION_EXPECT_NO_CHANGES"]) return false;
+  if (args.some((arg) => strictOptionPattern.test(arg)) || environment["PULUMI_OPTION_EXPECT_NO_CHANGES"]) return false;
   const flag = args.findLast((arg) => /^(?:--refresh|-r)(?:=|$)/.test(arg));
   const value = flag === undefined ? environment["PULUMI_OPTION_REFRESH"] : (flag.split("=")[1] ?? "true");
   return value === undefined || value === "" ? alwaysRefreshes(projectFile) : /^(?:1|t|true)$/i.test(value);

@@ -9,7 +9,7 @@ import type { SharedFacts } from "../model/shared-facts.ts";
 import type { Step } from "../model/step.ts";
 import type { Change, ExtraFacts, RemovalPlan, World } from "../model/world.ts";
 import type { RowSummary } from "../pages/outline.ts";
-import type { DeclaredKind } from "./declared-resources.ts";
+import type { ResourceDeclaration } from "./declared-resources.ts";
 import type { LocalProbes } from "./probes.ts";
 import type { Session, StepActions } from "./session.ts";
 
@@ -20,7 +20,7 @@ export interface StepRecord {
 }
 
 /** `I` is the inputs other than the list of masters. `O` is the outputs, any of which an older state may lack. */
-export interface ResourceDefinition<I = object, O = object> extends DeclaredKind<I> {
+export interface ResourceDefinition<I = object, O = object> extends ResourceDeclaration<I> {
   /** The names of the inputs that cause an update when they change. The list of hosts always does. */
   readonly updateOn?: readonly string[];
   /** The names of the resource's own outputs. The inputs and `record`, which every resource has, are not listed. */
@@ -48,7 +48,7 @@ export interface ResourceDefinition<I = object, O = object> extends DeclaredKind
 }
 
 /** Implemented by Preflight, which decides for all resources which hosts a run retires, brings back or adopts. */
-export interface DecidesRun<I = object> {
+export interface RunDecider<I = object> {
   decide(session: Session, olds: Partial<I>, stored: Ledger): Promise<Decision>;
   checkChange(world: World, change: Change, before: HostAddresses | undefined, decision: Decision): PreflightResult;
   /** Adds the hosts' identities, egress IPs and dependents to the stored state, after the checks have passed. */
@@ -56,7 +56,7 @@ export interface DecidesRun<I = object> {
 }
 
 /** Implemented by the two backup resources, whose outputs refer to local files. */
-export interface KeepsFiles<O = object> {
+export interface BackupFileOwner<O = object> {
   /** Returns one message for each backup file that is missing or altered. */
   lost(outputs: Partial<O>, probes: LocalProbes): Promise<string[]>;
   /** Returns the outputs with each lost backup file replaced by a newer backup, if there is one. */
@@ -64,18 +64,18 @@ export interface KeepsFiles<O = object> {
 }
 
 /** Implemented by LoadBalancerPool, which stores the positions of haproxy's server lines, to restore them later. */
-export interface StoresFacts<I = object> {
+export interface FactKeeper<I = object> {
   storedFacts(world: World, change: Change, news: I, olds: Partial<I>): Partial<I>;
   /** Extracts the stored facts from the inputs, to pass them to later resources of the run. */
-  sharedFacts(inputs: I, shared: SharedFacts): Partial<SharedFacts>;
+  sharedFacts(inputs: I, sharedFacts: SharedFacts): Partial<SharedFacts>;
 }
 
 /** Implemented by FlannelNetwork, which works on all nodes. */
-export interface VisitsNodes<I = object> {
+export interface AllNodesResource<I = object> {
   /** Returns reasons to refuse the change that only this resource's previous inputs can show. */
-  findRefusals(change: Change, olds: Partial<I>, shared: SharedFacts): Refusal[];
+  findRefusals(change: Change, olds: Partial<I>, sharedFacts: SharedFacts): Refusal[];
   /** Returns the nodes that could not be queried and are postponed to the next run, each with the reason. */
   unreachableHosts(world: World): Readonly<Record<string, string>>;
 }
 
-export type ResourceKind = ResourceDefinition & Partial<DecidesRun & KeepsFiles & StoresFacts & VisitsNodes>;
+export type ResourceKind = ResourceDefinition & Partial<RunDecider & BackupFileOwner & FactKeeper & AllNodesResource>;

@@ -19,12 +19,12 @@ export const storedLedger = ({ list }: Pick<LedgerOwner, "list">, properties: In
 /** Returns the operations (such as retirements) that concern this resource and are not in its stored state yet. */
 export function unprocessedOperations(kind: LedgerOwner, ledger: Ledger, olds: Inputs): ListedOperation[] {
   if (!(kind.list in olds)) return [];
-  const processed = new Set(listOperations(storedLedger(kind, olds)).map(({ operation }) => operation.id));
+  const processedIds = new Set(listOperations(storedLedger(kind, olds)).map(({ operation }) => operation.id));
   return listOperations(ledger).filter(({ name, role, operation }) => {
-    if (processed.has(operation.id) || (role === "node" && kind.retiresNodes === undefined)) return false;
+    if (processedIds.has(operation.id) || (role === "node" && kind.retiresNodes === undefined)) return false;
     // In old state formats, a resource has no record of masters that were retired before it was created. Skip those.
-    const isOldRetirement = operation.inherited === true && role === "master" && operation.direction === "out";
-    return !isOldRetirement || name in addressesOfInput(olds[kind.list]);
+    const isLegacyRemoval = operation.inherited === true && role === "master" && operation.direction === "out";
+    return !isLegacyRemoval || name in addressesOfInput(olds[kind.list]);
   });
 }
 
@@ -42,11 +42,11 @@ function shouldProcess({ name, role, operation }: ListedOperation, isNew: boolea
   // Repeat the report if a run was killed after the retirement had finished, but before Pulumi saved the report.
   if (state === "ended") return isLast && isNew && direction === "out";
   // If a run was interrupted just after a master rejoined etcd, the rejoin must still be verified and recorded.
-  const isUnverified = isLast && isNew && role === "etcd" && state === "done" && operation.inherited !== true;
-  if (direction === "in") return state === "open" || isUnverified;
+  const needsVerifying = isLast && isNew && role === "etcd" && state === "done" && operation.inherited !== true;
+  if (direction === "in") return state === "open" || needsVerifying;
   if (role === "node") return decision.presentNodes.includes(name) || (isNew && kind.retiresNodes === "until done");
   if (role === "etcd") return state === "open" || isNew;
-  const references = decision.named[name];
+  const references = decision.staleListings[name];
   const onlyIfListedIn = removals.find(({ type }) => type === kind.type)?.onlyIfListedIn;
   if (onlyIfListedIn !== undefined) return state === "open" && (references?.includes(onlyIfListedIn) ?? true);
   // A master that has already left the cluster is only removed from config files. It gets no second backup or report.
@@ -60,9 +60,9 @@ export function ledgerForResource(run: ResourceRun, olds: Inputs): Ledger {
   const hosts = mapValues(ledger.hosts, (record) =>
     filterKeys(record, (key) => key !== "lines" && (key !== "node" || record.operations?.node !== undefined)),
   );
-  return updateOperations(withField({ ...ledger, hosts }, "identity", {}), (listed) => {
-    if (shouldProcess(listed, newIds.has(listed.operation.id), run)) return { state: "open" };
-    return listed.operation.state === "open" ? { state: "waiting" } : undefined;
+  return updateOperations(withField({ ...ledger, hosts }, "identity", {}), (entry) => {
+    if (shouldProcess(entry, newIds.has(entry.operation.id), run)) return { state: "open" };
+    return entry.operation.state === "open" ? { state: "waiting" } : undefined;
   });
 }
 

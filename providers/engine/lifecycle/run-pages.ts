@@ -24,7 +24,7 @@ import {
   type Plan,
   type PlannedResource,
   dependentsInChange,
-  describeEarlierLeftovers,
+  describeOldLeftovers,
   goneMasterWarnings,
   newlyAdoptedMasters,
   newlyLeavingHosts,
@@ -47,48 +47,48 @@ interface ResourcePlan extends PlannedResource {
 export class RunPages {
   readonly log: RunLog;
   isPreview = false;
-  readonly #archive: string;
+  readonly #backupFolder: string;
   readonly #resourcePlans: ResourcePlan[] = [];
   readonly #details: { label: string; text: string }[] = [];
-  readonly #drift: string[] = [];
+  readonly #driftLines: string[] = [];
   readonly #notes = new Set<string>();
-  readonly #followUp = new Set<string>();
-  #capacity: readonly string[] = [];
-  #degraded: readonly MasterFault[] = [];
+  readonly #manualTasks = new Set<string>();
+  #capacityNotes: readonly string[] = [];
+  #initialFaults: readonly MasterFault[] = [];
   readonly #doneSteps: { label: string; step: Step }[] = [];
-  readonly #leftBehind: Record<string, string> = {};
+  readonly #postponedHosts: Record<string, string> = {};
   readonly #reports: HostReport[] = [];
-  readonly #troubles: string[] = [];
+  readonly #newProblems: string[] = [];
   readonly #findings = new Set<string>();
   #startedAt = 0;
-  readonly #running = new Map<Step, number>();
+  readonly #stepStartTimes = new Map<Step, number>();
 
   constructor(archive: string, log: RunLog = new EngineLog()) {
     this.log = log;
-    this.#archive = archive;
+    this.#backupFolder = archive;
   }
 
   addPreflightResult(
     label: string,
     { notes, routine = [], left = [], room = [], dependents = [], degraded = [] }: PreflightResult,
   ): void {
-    for (const fault of degraded) this.detail(label, `degraded: ${formatFault(fault)}`);
-    if (degraded.length > 0) this.#degraded = degraded;
-    for (const line of dependents) this.detail(label, `dependent: ${line}`);
-    if (room.length > 0) this.#capacity = room;
+    for (const fault of degraded) this.addDetail(label, `degraded: ${formatFault(fault)}`);
+    if (degraded.length > 0) this.#initialFaults = degraded;
+    for (const line of dependents) this.addDetail(label, `dependent: ${line}`);
+    if (room.length > 0) this.#capacityNotes = room;
     for (const note of notes) {
-      this.detail(label, `note: ${note}`);
+      this.addDetail(label, `note: ${note}`);
       if (!routine.includes(note)) this.#notes.add(note);
     }
-    for (const item of left) this.#followUp.add(item);
+    for (const item of left) this.#manualTasks.add(item);
   }
 
-  note(text: string): void {
+  addNote(text: string): void {
     this.#notes.add(text);
   }
 
   /** Records a resource's plan. @param due whether the steps will run; for backups, `markPending` may set it later */
-  planned(
+  addPlan(
     { type, beside, summarize }: Pick<PlannedResource, "type" | "beside" | "summarize">,
     label: string,
     steps: readonly Step[],
@@ -106,28 +106,29 @@ export class RunPages {
   }
 
   /** Marks a resource as needing an update because an earlier run left steps unfinished. */
-  isDue(label: string, open: readonly string[]): void {
+  markPending(label: string, open: readonly string[]): void {
     for (const part of this.#resourcePlans) {
       if (part.label !== label || part.open.length > 0) continue;
       Object.assign(part, { due: true, open });
-      if (this.log.hasEngine) this.detail(label, open.map((item) => `to be done besides: ${item}`).join("\n"));
+      if (this.log.hasEngine) this.addDetail(label, open.map((item) => `to be done besides: ${item}`).join("\n"));
     }
   }
 
   /** Adds text that only `--diff` shows. A preview prints it before the plan, and other runs print it immediately. */
-  detail(label: string, text: string): void {
-    if (!this.log.hasEngine || (this.log.command.diff && !this.isPreview)) this.log.now(undefined, label, text);
-    else if (this.log.command.diff) this.#details.push({ label, text });
+  addDetail(label: string, text: string): void {
+    if (!this.log.hasEngine || (this.log.command.showsDiff && !this.isPreview))
+      this.log.progress(undefined, label, text);
+    else if (this.log.command.showsDiff) this.#details.push({ label, text });
   }
 
   /** Records drift since the last `up`. Only `pulumi refresh` shows it, because a plan shows the repair instead. */
-  changed(label: string, text: string): void {
-    if (!this.log.hasEngine) this.log.now(undefined, label, text);
-    else this.#drift.push(`[${label}] ${text}`);
+  addDrift(label: string, text: string): void {
+    if (!this.log.hasEngine) this.log.progress(undefined, label, text);
+    else this.#driftLines.push(`[${label}] ${text}`);
   }
 
   async showDrift(): Promise<void> {
-    if (this.log.hasEngine && this.log.command.isRefresh) await this.log.page(this.#drift.splice(0).join("\n"));
+    if (this.log.hasEngine && this.log.command.isRefresh) await this.log.print(this.#driftLines.splice(0).join("\n"));
   }
 
   /** Prints a preview's plan, with resources in the order of `labels`. Refuses it if a different plan was approved. */
@@ -139,19 +140,19 @@ export class RunPages {
   ): Promise<Refusal | undefined> {
     if (!this.log.hasEngine) return undefined;
     // Pulumi checks parallel resources in any order, so their output is sorted.
-    const inOrder = <T extends { readonly label: string }>(items: readonly T[]): T[] =>
+    const sortByLabel = <T extends { readonly label: string }>(items: readonly T[]): T[] =>
       items.toSorted((a, b) => labels.indexOf(a.label) - labels.indexOf(b.label));
-    const parts = inOrder(this.#resourcePlans).filter(({ due }) => due);
+    const parts = sortByLabel(this.#resourcePlans).filter(({ due }) => due);
     const plan: Plan = {
       world,
       change,
       before,
       parts,
-      notes: [...describeEarlierLeftovers({ change, before, parts }), ...this.#notes],
-      left: [...this.#followUp],
-      room: this.#capacity,
-      degraded: this.#degraded.map(formatFault),
-      secondsOf: await loadStepEstimator(this.#archive),
+      notes: [...describeOldLeftovers({ change, before, parts }), ...this.#notes],
+      left: [...this.#manualTasks],
+      room: this.#capacityNotes,
+      degraded: this.#initialFaults.map(formatFault),
+      secondsOf: await loadStepEstimator(this.#backupFolder),
     };
     const planFile = process.env[planFileVariable];
     if (planFile !== undefined)
@@ -159,49 +160,49 @@ export class RunPages {
     const name = planHash(outlineOf(plan));
     const refusal = refusalUnlessApproved(name);
     if (refusal !== undefined) return refusal;
-    const diffHint = this.log.command.diff ? [] : ["every file and command: --diff"];
+    const diffHint = this.log.command.showsDiff ? [] : ["every file and command: --diff"];
     const page = renderPlan(plan, [`plan ${name}`, ...diffHint].join(" · "));
-    const details = inOrder(this.#details).map(({ label, text }) => withLabel(label, text));
-    await this.log.page([...details, ...(details.length === 0 ? [] : [""]), page].join("\n"));
+    const details = sortByLabel(this.#details).map(({ label, text }) => withLabel(label, text));
+    await this.log.print([...details, ...(details.length === 0 ? [] : [""]), page].join("\n"));
     return undefined;
   }
 
-  begun(): void {
+  startTimer(): void {
     this.#startedAt ||= Date.now();
   }
   stepStarted(step: Step): void {
-    this.#running.set(step, Date.now());
+    this.#stepStartTimes.set(step, Date.now());
   }
 
   /** After Ctrl-C, reports the running step that has the most time remaining, because the run waits for it. */
-  async interrupted(): Promise<void> {
-    const running = [...this.#running];
-    const secondsOf = await loadStepEstimator(this.#archive);
-    const [longest] = running
-      .map(([step, since]) => ({ step, left: secondsOf(step) - (Date.now() - since) / 1000 }))
+  async showInterruption(): Promise<void> {
+    const runningSteps = [...this.#stepStartTimes];
+    const secondsOf = await loadStepEstimator(this.#backupFolder);
+    const [slowestStep] = runningSteps
+      .map(([step, startedAt]) => ({ step, left: secondsOf(step) - (Date.now() - startedAt) / 1000 }))
       .toSorted((a, b) => b.left - a.left);
-    if (longest === undefined) return;
-    const { step, left } = longest;
+    if (slowestStep === undefined) return;
+    const { step, left } = slowestStep;
     const timeHint = left > 1 ? `, about ${formatDuration(left, "estimate")} more` : "";
-    await this.log.page(
+    await this.log.print(
       `interrupted. First the step in hand ends: ${stepLabel(step)}${timeHint}. No other is begun; \`pulumi up\` goes on from there.`,
     );
   }
-  done(label: string, step: Step): void {
-    this.#running.delete(step);
+  stepFinished(label: string, step: Step): void {
+    this.#stepStartTimes.delete(step);
     this.#doneSteps.push({ label, step });
   }
-  leftBehind(host: string, reason: string): void {
-    this.#leftBehind[host] = reason;
+  addPostponedHost(host: string, reason: string): void {
+    this.#postponedHosts[host] = reason;
   }
   /** Records a problem that does not stop the run. It is also shown immediately, because the run may not finish. */
-  found(note: string): void {
-    if (!this.#findings.has(note)) void this.log.page(`note: ${note}`);
+  addFinding(note: string): void {
+    if (!this.#findings.has(note)) void this.log.print(`note: ${note}`);
     this.#findings.add(note);
   }
   recordStepResult(step: Step, record: object): void {
     if (step.do === "report") this.#reports.push({ findings: step.findings, record: record as RetirementRecord });
-    else if (step.do === "prove-cluster") this.#troubles.push(...(record as ClusterVerification).troubles);
+    else if (step.do === "prove-cluster") this.#newProblems.push(...(record as ClusterVerification).troubles);
   }
 
   get hasSummary(): boolean {
@@ -211,7 +212,7 @@ export class RunPages {
   /** Returns the faults that the masters did not have before the first step. */
   newFaults(world: World, change: Change): MasterFault[] {
     return findMasterFaults(world, afterReturn(change)).filter(
-      (fault) => !this.#degraded.some(({ master, part }) => master === fault.master && part === fault.part),
+      (fault) => !this.#initialFaults.some(({ master, part }) => master === fault.master && part === fault.part),
     );
   }
 
@@ -227,18 +228,18 @@ export class RunPages {
       returned: Object.keys(returningHosts(change)),
       adopted: before === undefined ? stayingMasters(change) : [],
       added: newlyAdoptedMasters(change, before),
-      steps: this.#doneSteps.length,
+      stepCount: this.#doneSteps.length,
       seconds: (Date.now() - this.#startedAt) / 1000,
-      standing: describeCurrentStatus(world, afterReturn(change)),
+      status: describeCurrentStatus(world, afterReturn(change)),
       degraded: findMasterFaults(world, afterReturn(change)).map(formatFault),
-      backups: this.#doneSteps.some(({ step }) => step.do === "backup") ? this.#archive : undefined,
-      troubles: this.#troubles,
+      backupDir: this.#doneSteps.some(({ step }) => step.do === "backup") ? this.#backupFolder : undefined,
+      troubles: this.#newProblems,
       notes: [...this.#findings],
       reports: this.#reports,
-      leftBehind: this.#leftBehind,
-      never: goneMasterWarnings({ world, change }),
+      postponed: this.#postponedHosts,
+      warnings: goneMasterWarnings({ world, change }),
       dependents: dependentsInChange(change),
     });
-    await this.log.page(page);
+    await this.log.print(page);
   }
 }

@@ -38,7 +38,7 @@ import type { Clock, Probes } from "./probes.ts";
 import { RunPages } from "./run-pages.ts";
 
 /** An SSH connection that is unused for this long is closed. */
-const idleSeconds = 120;
+const maxIdleSeconds = 120;
 
 /** Performs all queries and steps of a run. It makes no decisions: planning and checking are left to its callers. */
 export interface Driver {
@@ -48,9 +48,9 @@ export interface Driver {
   /** Creates the SSH connection pool. @param warn called if a host's journal cannot be written */
   connect(settings: Settings["ssh"], warn: (text: string) => void): HostConnections;
   /** Takes the cluster lock on all of these hosts, or on none. @throws Refusal if another run holds the lock */
-  lock(hosts: readonly RemoteHost[], run: string): Promise<ClusterLock>;
+  lock(hosts: readonly RemoteHost[], runId: string): Promise<ClusterLock>;
   /** Opens this run's audit record. @param warn called if the record cannot be written */
-  openRecord(archive: string, run: string, warn: (text: string) => void): AuditRecord;
+  openRecord(archive: string, runId: string, warn: (text: string) => void): AuditRecord;
 }
 
 /** The resources and their step implementations, as the engine sees them. `resources/chain.ts` provides them. */
@@ -109,9 +109,9 @@ export class Session {
   readonly interruption = new Interruption(
     () => {
       // Pulumi also sends a cancel request at the end of a normal run.
-      if (this.#runningSteps === 0) return;
+      if (this.#runningStepCount === 0) return;
       this.record.interrupt();
-      void this.pages.interrupted();
+      void this.pages.showInterruption();
     },
     () => this.record.interrupt(),
   );
@@ -124,28 +124,28 @@ export class Session {
   #sharedFacts = noSharedFacts;
   readonly #factCache: FactCache;
   #lock: Promise<ClusterLock> | undefined;
-  readonly #onceResults = new Map<string, Promise<unknown>>();
-  readonly #only: AffectedHosts["only"];
+  readonly #cachedResults = new Map<string, Promise<unknown>>();
+  readonly #onlyCommand: AffectedHosts["only"];
   /** The SSH settings from the stored state, for hosts that were deleted from the configuration. */
-  readonly #logIns: Record<string, LogInSettings> = {};
-  #runningSteps = 0;
-  readonly #engineWatch: NodeJS.Timeout;
+  readonly #storedLogins: Record<string, LogInSettings> = {};
+  #runningStepCount = 0;
+  readonly #pulumiWatchTimer: NodeJS.Timeout;
 
   constructor(chain: Chain, settings: Settings, driver: Driver, { pages, only }: SessionOptions = {}) {
     this.chain = chain;
     this.#factCache = new FactCache(this, chain.collectors);
     this.settings = settings;
     this.#driver = driver;
-    this.#only = only;
+    this.#onlyCommand = only;
     const startStamp = new Date(driver.clock.now()).toISOString().replaceAll(/[-:]/g, "");
     this.run = `${startStamp.slice(9, 15)}-${randomBytes(3).toString("hex")}`;
     this.date = startStamp.slice(0, 8);
     this.set = `${this.date}-${this.run}`;
     this.pages = pages ?? new RunPages(this.archive);
-    const warn = (text: string): void => void this.pages.log.page(text);
+    const warn = (text: string): void => void this.pages.log.print(text);
     this.record = driver.openRecord(this.archive, this.run, warn);
     loadFaults(settings.lab);
-    this.#engineWatch = this.#watchEngine();
+    this.#pulumiWatchTimer = this.#watchPulumi();
     this.connections = driver.connect(settings.ssh, warn);
   }
 
@@ -173,7 +173,7 @@ export class Session {
     return this.connections.host({
       name,
       address,
-      logIn: hostLoginSettings(this.settings, name) ?? this.#logIns[name],
+      logIn: hostLoginSettings(this.settings, name) ?? this.#storedLogins[name],
     });
   }
 
@@ -186,9 +186,9 @@ export class Session {
     begun?: ReadonlySet<string>,
     extras?: readonly ExtraFacts[],
   ): Promise<{ world: World; change: Change }> {
-    Object.assign(this.#logIns, loginsOf(change));
+    Object.assign(this.#storedLogins, loginsOf(change));
     const result = await withTiming("look", (extras ?? []).join(), () => this.#factCache.at(change, begun, extras));
-    this.shareFacts({ before: withInitialState(this.#sharedFacts.before, result.world.cluster) });
+    this.shareFacts({ initialCluster: withInitialState(this.#sharedFacts.initialCluster, result.world.cluster) });
     return result;
   }
 
@@ -204,11 +204,11 @@ export class Session {
 
   /** Runs `work` once for each `name`, and caches the result for this run. Failures are not cached. */
   once<T>(name: string, work: () => Promise<T>): Promise<T> {
-    const cached = this.#onceResults.get(name) as Promise<T> | undefined;
-    if (cached !== undefined) return cached;
+    const cachedResult = this.#cachedResults.get(name) as Promise<T> | undefined;
+    if (cachedResult !== undefined) return cachedResult;
     const begun = work();
-    this.#onceResults.set(name, begun);
-    begun.catch(() => this.#onceResults.delete(name));
+    this.#cachedResults.set(name, begun);
+    begun.catch(() => this.#cachedResults.delete(name));
     return begun;
   }
 
@@ -242,29 +242,29 @@ export class Session {
       ...(hasOperation(change, "return") && { returns: Object.keys(returningHosts(change)) }),
       ...(rejoiningMasters(change).length > 0 && { joins: rejoiningMasters(change) }),
       ...(adoptedMasters(change).length > 0 && { adopts: adoptedMasters(change) }),
-      ...(this.#only && { only: this.#only }),
+      ...(this.#onlyCommand && { only: this.#onlyCommand }),
     });
   }
 
   /** Runs a step and invalidates the facts that it changes. If pulumi is killed, the step still finishes. */
   async step<T>(work: () => Promise<T>, host: string, changes: ChangedFacts = "everything"): Promise<T> {
-    this.#runningSteps += 1;
+    this.#runningStepCount += 1;
     // The cache is cleared first only if the step may change everything. Other steps must ask for fresh facts.
     if (changes === "everything") this.#factCache.forget(changes, host);
     try {
       return await work();
     } finally {
-      this.#runningSteps -= 1;
+      this.#runningStepCount -= 1;
       this.#factCache.forget(changes, host);
     }
   }
 
   /** Exits between two steps if pulumi was killed. Otherwise the provider would keep running and hold the lock. */
-  #watchEngine(): NodeJS.Timeout {
+  #watchPulumi(): NodeJS.Timeout {
     return setInterval(() => {
-      this.connections.rest(idleSeconds);
-      void isEngineAlive().then(async (alive) => {
-        if (alive || this.#runningSteps > 0) return;
+      this.connections.closeIdle(maxIdleSeconds);
+      void isEngineAlive().then(async (isAlive) => {
+        if (isAlive || this.#runningStepCount > 0) return;
         this.record.end("pulumi is gone");
         await this.close();
         process.exit(1);
@@ -273,7 +273,7 @@ export class Session {
   }
 
   async close(): Promise<void> {
-    clearInterval(this.#engineWatch);
+    clearInterval(this.#pulumiWatchTimer);
     this.record.end();
     (await this.#lock?.catch(() => undefined))?.release();
     this.#lock = undefined;

@@ -15,22 +15,22 @@ function isIncomplete(result: object): boolean {
 
 function createQueryCache() {
   const results = new Map<string, Promise<object>>();
-  const once = <T extends object>(key: string, query: () => Promise<T>): Promise<T> => {
+  const queryOnce = <T extends object>(key: string, query: () => Promise<T>): Promise<T> => {
     if (!results.has(key)) results.set(key, query());
     return results.get(key) as Promise<T>;
   };
   /** Caches the first master's response for all callers. If that is incomplete, queries the caller's master instead. */
-  const fromCluster = async <T extends object>(key: string, through: string, query: () => Promise<T>): Promise<T> => {
-    const queryThisMaster = () => once(`${key} through ${through}`, query);
-    const firstResult = await once(key, queryThisMaster);
+  const fromCluster = async <T extends object>(key: string, master: string, query: () => Promise<T>): Promise<T> => {
+    const queryThisMaster = () => queryOnce(`${key} through ${master}`, query);
+    const firstResult = await queryOnce(key, queryThisMaster);
     return isIncomplete(firstResult) ? queryThisMaster() : firstResult;
   };
-  return { once, fromCluster };
+  return { once: queryOnce, fromCluster };
 }
 
 /** Returns cached probes. The cluster query always lists the pods of all `masters`, even if none is leaving. */
-export function sharedFactProbes(probes: Probes, masters: readonly string[]): Partial<Probes> {
-  const { once, fromCluster } = createQueryCache();
+export function cachedFactProbes(probes: Probes, masters: readonly string[]): Partial<Probes> {
+  const { once: queryOnce, fromCluster } = createQueryCache();
   return {
     cluster: async (host, nodes, known) => {
       // The Node names are part of the cache key, so that the query is repeated if a master's Node name is corrected.
@@ -41,36 +41,36 @@ export function sharedFactProbes(probes: Probes, masters: readonly string[]): Pa
     budgets: (host, _nodes, known) =>
       fromCluster("budgets", host.name, () => probes.budgets(host, masters, known, true)),
     capacity: (host) => fromCluster("capacity", host.name, () => probes.capacity(host)),
-    storage: (host, room) => fromCluster("storage", host.name, () => probes.storage(host, room)),
+    storage: (host, capacity) => fromCluster("storage", host.name, () => probes.storage(host, capacity)),
     egress: (host) => fromCluster("egress", host.name, () => probes.egress(host)),
     sdn: (host) => fromCluster("sdn", host.name, () => probes.sdn(host)),
     members: (host, members) => fromCluster("members", host.name, () => probes.members(host, members)),
-    hostsFile: (host) => once(`hosts file ${host.name}`, () => probes.hostsFile(host)),
+    hostsFile: (host) => queryOnce(`hosts file ${host.name}`, () => probes.hostsFile(host)),
   };
 }
 
 /** Returns cached probes that search once for references to all `masters`, and filter the result for each caller. */
-export function sharedSearchProbes(probes: Probes, masters: readonly SearchTarget[]): Partial<Probes> {
-  const { once, fromCluster } = createQueryCache();
+export function cachedSearchProbes(probes: Probes, masters: readonly SearchTarget[]): Partial<Probes> {
+  const { once: queryOnce, fromCluster } = createQueryCache();
   const searchedKeys = new Set(masters.map((master) => JSON.stringify(master)));
-  const isShared = (retiring: readonly SearchTarget[]): boolean =>
-    retiring.every((host) => searchedKeys.has(JSON.stringify(host)));
-  const isAboutAnyOf = (retiring: readonly SearchTarget[]) => (mention: { readonly leaving: string }) =>
-    retiring.some(({ name }) => name === mention.leaving);
+  const isCovered = (targets: readonly SearchTarget[]): boolean =>
+    targets.every((host) => searchedKeys.has(JSON.stringify(host)));
+  const isAboutAnyOf = (targets: readonly SearchTarget[]) => (mention: { readonly leaving: string }) =>
+    targets.some(({ name }) => name === mention.leaving);
   return {
-    clusterLeftovers: async (host, retiring) => {
-      if (!isShared(retiring)) return probes.clusterLeftovers(host, retiring);
-      const found = await fromCluster("leftovers", host.name, () => probes.clusterLeftovers(host, masters));
-      return isReachable(found) ? { ...found, named: found.named.filter(isAboutAnyOf(retiring)) } : found;
+    clusterLeftovers: async (host, targets) => {
+      if (!isCovered(targets)) return probes.clusterLeftovers(host, targets);
+      const result = await fromCluster("leftovers", host.name, () => probes.clusterLeftovers(host, masters));
+      return isReachable(result) ? { ...result, named: result.named.filter(isAboutAnyOf(targets)) } : result;
     },
-    hostLeftovers: async (host, retiring) => {
-      if (!isShared(retiring)) return probes.hostLeftovers(host, retiring);
-      const found = await once(`leftovers ${host.name}`, () => probes.hostLeftovers(host, masters));
-      return isReachable(found) ? { ...found, named: found.named.filter(isAboutAnyOf(retiring)) } : found;
+    hostLeftovers: async (host, targets) => {
+      if (!isCovered(targets)) return probes.hostLeftovers(host, targets);
+      const result = await queryOnce(`leftovers ${host.name}`, () => probes.hostLeftovers(host, masters));
+      return isReachable(result) ? { ...result, named: result.named.filter(isAboutAnyOf(targets)) } : result;
     },
-    searchedNode: async (host) => {
-      const facts = await once(`node ${host.name}`, () => probes.searchedNode(host, masters));
-      if (isReachable(facts)) void once(`leftovers ${host.name}`, () => Promise.resolve(facts.search.found));
+    searchNode: async (host) => {
+      const facts = await queryOnce(`node ${host.name}`, () => probes.searchNode(host, masters));
+      if (isReachable(facts)) void queryOnce(`leftovers ${host.name}`, () => Promise.resolve(facts.search.found));
       return facts;
     },
   };

@@ -31,23 +31,24 @@ export const requireChangeAllowed = (context: StepContext): Promise<void> =>
 export async function pollUntilDone<T>(
   context: StepContext,
   what: string,
-  seconds: number,
+  timeoutSeconds: number,
   poll: () => Promise<{ done: T } | { seen: string }>,
-  interval: number | ((pauses: number) => number) = 1,
+  interval: number | ((pauseCount: number) => number) = 1,
 ): Promise<T> {
-  const started = Date.now();
-  let reportedAt = started;
-  for (let pauses = 0; ; pauses += 1) {
+  const startedAt = Date.now();
+  let reportedAt = startedAt;
+  for (let pauseCount = 0; ; pauseCount += 1) {
     await requireEngineAlive();
     const result = await poll();
     if ("done" in result) return result.done;
-    const elapsed = (Date.now() - started) / 1000;
-    if (elapsed > seconds) throw new Error(`${what}: not so after ${Math.round(elapsed)} s; last seen: ${result.seen}`);
+    const elapsed = (Date.now() - startedAt) / 1000;
+    if (elapsed > timeoutSeconds)
+      throw new Error(`${what}: not so after ${Math.round(elapsed)} s; last seen: ${result.seen}`);
     if (Date.now() - reportedAt > 15_000) {
       reportedAt = Date.now();
-      context.log(`${what}: ${Math.round(elapsed)} s so far, at most ${seconds}; seen: ${result.seen}`);
+      context.log(`${what}: ${Math.round(elapsed)} s so far, at most ${timeoutSeconds}; seen: ${result.seen}`);
     }
-    await waitSeconds(typeof interval === "number" ? interval : interval(pauses));
+    await waitSeconds(typeof interval === "number" ? interval : interval(pauseCount));
   }
 }
 

@@ -22,10 +22,10 @@ function isUpOfThisStack({ begin, steps, resources }: RecordedRun): boolean {
 
 export async function wasLastRunInterrupted(archive: string): Promise<boolean> {
   const { runs } = parseRecord((await readTranscriptTail(archive)).split("\n"));
-  const last = runs.findLast(isUpOfThisStack);
+  const lastRun = runs.findLast(isUpOfThisStack);
   // A successful run may have no entry for the last resource, if that resource had nothing to do.
-  if (last === undefined || last.end?.result === "done") return false;
-  return !last.resources.some(({ resource, result }) => resource === lastResource && result === "done");
+  if (lastRun === undefined || lastRun.end?.result === "done") return false;
+  return !lastRun.resources.some(({ resource, result }) => resource === lastResource && result === "done");
 }
 
 export async function readTranscriptTail(archive: string): Promise<string> {

@@ -2,7 +2,13 @@
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import { bracketIpv6, canonicalAddress, defaultApiPort } from "../../formats/addresses.ts";
 import { type Unreachable, isReachable } from "../../formats/facts.ts";
-import { type Bind, bindsEveryAddress, bindsFor, isBoundAt, sniNamesFor } from "../../formats/haproxy/binds.ts";
+import {
+  type Bind,
+  bindsEveryAddress,
+  bindsReachingHosts,
+  isBoundAt,
+  sniNamesOfHosts,
+} from "../../formats/haproxy/binds.ts";
 import type { HaproxySettings } from "../../formats/settings.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type KnownHosts, allWithRole, returningMasters, stayingMasters } from "./change-hosts.ts";
@@ -18,27 +24,27 @@ export async function probeBalancerApi<T extends BalancerFacts | Unreachable>(
   change: KnownHosts,
   query: (api?: string) => Promise<T>,
 ): Promise<T> {
-  const firstTry = await query();
+  const firstResult = await query();
   const isOnMaster = isMasterAddress(address, change);
-  if (api !== undefined || !isReachable<BalancerFacts>(firstTry) || (isApiReady(firstTry) && !isOnMaster))
-    return firstTry;
-  const hosts = stayingMasters(change).map((name) => identityAtBalancer(firstTry, name, change));
-  const binds = undefinedIfRefused(() => bindsFor(firstTry.config, hosts)) ?? [];
-  const names = undefinedIfRefused(() => sniNamesFor(firstTry.config, hosts)) ?? [];
+  if (api !== undefined || !isReachable<BalancerFacts>(firstResult) || (isApiReady(firstResult) && !isOnMaster))
+    return firstResult;
+  const hosts = stayingMasters(change).map((name) => identityAtBalancer(firstResult, name, change));
+  const binds = undefinedIfRefused(() => bindsReachingHosts(firstResult.config, hosts)) ?? [];
+  const sniNames = undefinedIfRefused(() => sniNamesOfHosts(firstResult.config, hosts)) ?? [];
   const defaultEndpoint = `${bracketIpv6(address)}:${defaultApiPort}`;
-  const bindsDefault = binds.some((bind) => isBoundAt(bind, defaultEndpoint));
-  if (bindsDefault && isApiReady(firstTry)) return firstTry;
+  const bindsDefaultPort = binds.some((bind) => isBoundAt(bind, defaultEndpoint));
+  if (bindsDefaultPort && isApiReady(firstResult)) return firstResult;
   const otherResults: (T & BalancerFacts)[] = [];
-  for (const endpoint of boundEndpoints(binds, names, address).filter((bound) => bound !== defaultEndpoint)) {
+  for (const endpoint of boundEndpoints(binds, sniNames, address).filter((bound) => bound !== defaultEndpoint)) {
     const other = await query(endpoint);
     if (!isReachable<BalancerFacts>(other)) continue;
     if (isApiReady(other) && other.standbyFor === undefined) return other;
     otherResults.push(other);
   }
-  const notReady = bindsDefault ? firstTry : otherResults.find(({ listening }) => listening);
+  const notReadyResult = bindsDefaultPort ? firstResult : otherResults.find(({ listening }) => listening);
   // If haproxy runs on a master, a response on a port that haproxy does not bind comes directly from the API.
-  const fallback = isOnMaster ? (otherResults[0] ?? { ...firstTry, listening: false }) : firstTry;
-  return otherResults.find(isApiReady) ?? notReady ?? fallback;
+  const fallback = isOnMaster ? (otherResults[0] ?? { ...firstResult, listening: false }) : firstResult;
+  return otherResults.find(isApiReady) ?? notReadyResult ?? fallback;
 }
 
 const isMasterAddress = (address: string, change: KnownHosts): boolean =>
@@ -52,8 +58,8 @@ const isApiReady = ({ listening, through }: BalancerFacts): boolean => listening
 function boundEndpoints(binds: readonly Bind[], sniNames: readonly string[], ownAddress: string): string[] {
   const endpoints = binds.flatMap((bind) => {
     // If the bind address contains an environment variable, the load balancer's own address is used instead.
-    const isSpecific = !bindsEveryAddress(bind) && /^[\w.:-]+$/.test(bind.address);
-    return bind.port === undefined ? [] : `${bracketIpv6(isSpecific ? bind.address : ownAddress)}:${bind.port}`;
+    const hasFixedAddress = !bindsEveryAddress(bind) && /^[\w.:-]+$/.test(bind.address);
+    return bind.port === undefined ? [] : `${bracketIpv6(hasFixedAddress ? bind.address : ownAddress)}:${bind.port}`;
   });
   const ports = [...new Set(binds.flatMap(({ port }) => port ?? []))];
   return [

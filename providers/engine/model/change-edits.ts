@@ -12,7 +12,7 @@ import {
 } from "./change-hosts.ts";
 
 type ByName<V> = Readonly<Record<string, V>>;
-type HostsEdit<V> = <T extends KnownHosts>(change: T, values: ByName<NonNullable<V>>) => T;
+type HostsEditor<V> = <T extends KnownHosts>(change: T, values: ByName<NonNullable<V>>) => T;
 
 /** Returns a copy with one value replaced or removed, or undefined if the copy would be empty. */
 function withValue<T extends object, K extends keyof T>(
@@ -26,7 +26,7 @@ function withValue<T extends object, K extends keyof T>(
 }
 
 const editHosts =
-  <V>(update: (host: ChangeHost | undefined, value: V | undefined) => ChangeHost | undefined): HostsEdit<V> =>
+  <V>(update: (host: ChangeHost | undefined, value: V | undefined) => ChangeHost | undefined): HostsEditor<V> =>
   (change, values) => ({
     ...change,
     hosts: mapValues<unknown, ChangeHost>({ ...change.hosts, ...values }, (_host, name) =>
@@ -34,27 +34,27 @@ const editHosts =
     ),
   });
 
-const editField = <K extends keyof ChangeHost>(key: K): HostsEdit<ChangeHost[K]> =>
+const editField = <K extends keyof ChangeHost>(key: K): HostsEditor<ChangeHost[K]> =>
   editHosts<ChangeHost[K]>((host, value) => withValue(host, key, value));
 
-const editOperation = <K extends keyof HostOperations>(kind: K): HostsEdit<HostOperations[K]> =>
+const editOperation = <K extends keyof HostOperations>(kind: K): HostsEditor<HostOperations[K]> =>
   editHosts<HostOperations[K]>((host, value) =>
     withValue(host, "operations", withValue(host?.operations, kind, value)),
   );
 
-const editLostRole = <K extends keyof LostRoles>(role: K): HostsEdit<LostRoles[K]> =>
+const editLostRole = <K extends keyof LostRoles>(role: K): HostsEditor<LostRoles[K]> =>
   editHosts<LostRoles[K]>((host, value) => withValue(host, "lost", withValue(host?.lost, role, value)));
 
 /** Adapts an edit function so that it takes a list of host names, and sets the same value for each host. */
 const withSameValue =
-  <V>(withValues: HostsEdit<V>, value: NonNullable<V>) =>
+  <V>(edit: HostsEditor<V>, value: NonNullable<V>) =>
   <T extends KnownHosts>(change: T, names: readonly string[]): T =>
-    withValues(change, Object.fromEntries(names.map((name) => [name, value])));
+    edit(change, Object.fromEntries(names.map((name) => [name, value])));
 
 /** Sets the hosts that remain in the cluster, and moves them to the front of `hosts` in the given order. */
-export function withStaying<T extends KnownHosts>(change: T, staying: ClusterHosts): T {
-  const edited = editField("keeps")(change, staying);
-  return { ...edited, hosts: { ...staying, ...edited.hosts } };
+export function withStaying<T extends KnownHosts>(change: T, hosts: ClusterHosts): T {
+  const editedChange = editField("keeps")(change, hosts);
+  return { ...editedChange, hosts: { ...hosts, ...editedChange.hosts } };
 }
 
 export const withLeaving = editOperation("removal");

@@ -113,13 +113,13 @@ export const recordedDependents = selector(({ dependents }) => dependents);
 export const uncleanedHosts = selector(({ uncleaned }) => uncleaned);
 export const loginsOf = selector(({ logIn }) => logIn);
 
-const operationKinds = new WeakMap<KnownHosts["hosts"], ReadonlySet<string>>();
+const operationKindsCache = new WeakMap<KnownHosts["hosts"], ReadonlySet<string>>();
 
 export function hasOperation({ hosts }: KnownHosts, ...kinds: readonly (keyof HostOperations)[]): boolean {
   const openKinds =
-    operationKinds.get(hosts) ??
+    operationKindsCache.get(hosts) ??
     new Set(Object.values(hosts).flatMap(({ operations = {} }) => Object.keys(operations)));
-  operationKinds.set(hosts, openKinds);
+  operationKindsCache.set(hosts, openKinds);
   return kinds.some((kind) => openKinds.has(kind));
 }
 
@@ -173,7 +173,7 @@ export const fullyLeavingHosts = (change: KnownHosts): string[] =>
 
 /** Returns the address of each host that has one of the roles, with staying hosts before leaving hosts. */
 export function allWithRole(change: KnownHosts, ...roles: readonly Role[]): HostAddresses {
-  const staying = stayingAs(change, ...roles);
+  const stayingAddresses = stayingAs(change, ...roles);
   // If a staying host has reused the name of a leaving host, the staying host takes precedence.
-  return { ...staying, ...leavingAs(change, ...roles), ...staying };
+  return { ...stayingAddresses, ...leavingAs(change, ...roles), ...stayingAddresses };
 }

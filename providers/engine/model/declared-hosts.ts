@@ -21,7 +21,7 @@ export interface Successor {
   /** The configuration key that declares the host, such as `masters` or `nodes`. */
   readonly role: string;
   /** The name or address that both hosts have, as text such as `the address 10.0.0.1`. */
-  readonly by: string;
+  readonly sharedText: string;
 }
 
 interface DeclaredEntry {
@@ -30,15 +30,15 @@ interface DeclaredEntry {
 }
 
 export function declaredEntries(change: Change): [role: string, name: string, DeclaredEntry][] {
-  const withSsh = (address: string, name: string) => ({ address, sshAddress: loginsOf(change)[name]?.sshAddress });
+  const toEntry = (address: string, name: string) => ({ address, sshAddress: loginsOf(change)[name]?.sshAddress });
   const { nodes, loadBalancers, etcd } = change.settings;
-  const byRole = {
-    masters: mapValues(withRole({ ...stayingHosts(change), ...returningHosts(change) }, "master"), withSsh),
+  const hostsByRole = {
+    masters: mapValues(withRole({ ...stayingHosts(change), ...returningHosts(change) }, "master"), toEntry),
     "etcd.hosts": etcd.hosts,
     nodes,
     loadBalancers,
   };
-  return Object.entries(byRole).flatMap(([role, hosts]) =>
+  return Object.entries(hostsByRole).flatMap(([role, hosts]) =>
     Object.entries<object>(hosts).map(([name, entry]): [string, string, DeclaredEntry] => [role, name, entry]),
   );
 }
@@ -48,31 +48,31 @@ export function successorOf(name: string, change: Change): Successor | undefined
   const addresses = new Set(
     [leavingHosts(change)[name]?.address ?? name, loginsOf(change)[name]?.sshAddress ?? name].map(canonicalAddress),
   );
-  for (const [role, other, { address, sshAddress }] of declaredEntries(change)) {
-    if (other === name && role === "loadBalancers" && keepsBalancer(name, change)) continue;
-    if (other === name && role !== "etcd.hosts" && onlyLeavesEtcd(name, address, change)) continue;
-    if (other === name) return { name: other, role, by: `the name ${name}` };
+  for (const [role, otherName, { address, sshAddress }] of declaredEntries(change)) {
+    if (otherName === name && role === "loadBalancers" && keepsBalancer(name, change)) continue;
+    if (otherName === name && role !== "etcd.hosts" && onlyLeavesEtcd(name, address, change)) continue;
+    if (otherName === name) return { name: otherName, role, sharedText: `the name ${name}` };
     const sharedAddress = [address, sshAddress].find(
       (candidate) => candidate !== undefined && addresses.has(canonicalAddress(candidate)),
     );
-    if (sharedAddress !== undefined) return { name: other, role, by: `the address ${sharedAddress}` };
+    if (sharedAddress !== undefined) return { name: otherName, role, sharedText: `the address ${sharedAddress}` };
   }
   return undefined;
 }
 
-function onlyLeavesEtcd(name: string, declared: string | undefined, change: Change): boolean {
-  const leaving = leavingHosts(change)[name];
-  if (leaving === undefined || leaving.roles.includes("master")) return false;
-  const isSameAddress = declared === undefined || canonicalAddress(declared) === canonicalAddress(leaving.address);
+function onlyLeavesEtcd(name: string, newAddress: string | undefined, change: Change): boolean {
+  const removal = leavingHosts(change)[name];
+  if (removal === undefined || removal.roles.includes("master")) return false;
+  const isSameAddress = newAddress === undefined || canonicalAddress(newAddress) === canonicalAddress(removal.address);
   return isSameAddress && !(name in stayingEtcdHosts(change));
 }
 
 /** Omits each leaving host whose name or address was reused, because its steps would affect the new host. */
 function withoutReplacedHosts(change: Change): Change {
-  const stillLeaving = filterKeys(leavingHosts(change), (name) => successorOf(name, change) === undefined);
-  return Object.keys(stillLeaving).length === leavingHostNames(change).length
+  const hostsToRemove = filterKeys(leavingHosts(change), (name) => successorOf(name, change) === undefined);
+  return Object.keys(hostsToRemove).length === leavingHostNames(change).length
     ? change
-    : withLeaving(change, stillLeaving);
+    : withLeaving(change, hostsToRemove);
 }
 
 /** Returns the change that a resource plans for. It includes leaving nodes only if the resource retires nodes. */

@@ -13,9 +13,9 @@ import { isLeavingNode, leavingNodeNames } from "./nodes.ts";
 import type { Change, KnownIdentities, World } from "./world.ts";
 
 /** Marks a leaving host as unreachable if another machine has its address, or if the host has been repurposed. */
-export function withoutForeignMachines(world: World, change: Change, known: KnownIdentities): World {
+export function withoutForeignMachines(world: World, change: Change, knownIds: KnownIdentities): World {
   const foreignHosts = [...retiringHosts(change), ...leavingNodeNames(change)].flatMap((name) => {
-    const unreachable = whyForeignMachine(name, world, change, known);
+    const unreachable = whyForeignMachine(name, world, change, knownIds);
     return unreachable === undefined ? [] : [[name, { unreachable }] as const];
   });
   return foreignHosts.length === 0
@@ -23,13 +23,13 @@ export function withoutForeignMachines(world: World, change: Change, known: Know
     : { ...world, hosts: { ...world.hosts, ...Object.fromEntries(foreignHosts) } };
 }
 
-function whyForeignMachine(name: string, world: World, change: Change, known: KnownIdentities): string | undefined {
+function whyForeignMachine(name: string, world: World, change: Change, knownIds: KnownIdentities): string | undefined {
   const facts = world.hosts[name];
   if (!isReachable(facts)) return undefined;
   if (isLeavingNode(name, change)) return whyForeignNode(name, facts, world, change);
   const address = leavingHosts(change)[name]?.address ?? name;
-  const idChange = describeMachineChange(facts.identity.machineId, known[name]?.machine);
-  if (idChange !== undefined) return `at ${address} answers another machine: ${idChange}`;
+  const idMismatch = describeMachineChange(facts.identity.machineId, knownIds[name]?.machine);
+  if (idMismatch !== undefined) return `at ${address} answers another machine: ${idMismatch}`;
   if (!leavesAs(name, change, "master")) {
     // A removed etcd member is never healthy, so a healthy etcd on this host may belong to another cluster.
     const isOtherCluster =
@@ -53,18 +53,18 @@ const areServicesStopped = ({ pods, listeners, nodeService }: MasterFacts): bool
 /** True if the host has an etcd member, a Node or an API endpoint. If unknown, true is safe, because no step runs. */
 function isKnownToCluster(name: string, world: World, change: Change): boolean {
   if (isTraceUnknown(world, change)) return true;
-  const { members, node, serves } = clusterTraceOf(name, world, change);
-  return members.length > 0 || node !== undefined || serves;
+  const { members, node, isApiEndpoint } = clusterTraceOf(name, world, change);
+  return members.length > 0 || node !== undefined || isApiEndpoint;
 }
 
 /** Explains why the machine at a leaving node's address is not that node: its machine id or host name differs. */
 function whyForeignNode(name: string, { identity }: MasterFacts, world: World, change: Change): string | undefined {
   const prefix = `at ${leavingNodes(change)[name]?.address ?? name} answers another machine`;
-  const idChange = describeMachineChange(identity.machineId, retiredNodeBindings(change)[name]?.machine);
-  if (idChange !== undefined) return `${prefix}: ${idChange}`;
+  const idMismatch = describeMachineChange(identity.machineId, retiredNodeBindings(change)[name]?.machine);
+  if (idMismatch !== undefined) return `${prefix}: ${idMismatch}`;
   // Clones of one image share their machine id, so the host name is compared too.
-  const matching = nodesMatchingHostName(identity, world);
-  const isAnotherNode = matching.length > 0 && !matching.some((node) => node.name === name);
+  const matchingNodes = nodesMatchingHostName(identity, world);
+  const isAnotherNode = matchingNodes.length > 0 && !matchingNodes.some((node) => node.name === name);
   return isAnotherNode && retiredNodeBindings(change)[name]?.node !== undefined
     ? `${prefix}: it calls itself ${escapeControls(identity.hostname)}`
     : undefined;
@@ -75,7 +75,7 @@ export interface ClusterTrace {
   /** The ids of the etcd members that match the host. */
   readonly members: readonly string[];
   readonly node: ClusterNode | undefined;
-  readonly serves: boolean;
+  readonly isApiEndpoint: boolean;
 }
 
 export function clusterTraceOf(name: string, world: World, change: Change): ClusterTrace {
@@ -85,7 +85,7 @@ export function clusterTraceOf(name: string, world: World, change: Change): Clus
   return {
     members: matchingMembers(name, change, etcdMembers).map(({ id }) => id),
     node: isReachable(cluster) ? cluster.nodes.find((node) => node.name === name) : undefined,
-    serves:
+    isApiEndpoint:
       isReachable(cluster) && cluster.endpoints.addresses.some((endpoint) => canonicalAddress(endpoint) === address),
   };
 }

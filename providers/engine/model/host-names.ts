@@ -48,15 +48,15 @@ export function withObservedNames(world: HostsAndCluster, change: Change): Chang
     for (const alias of [name, address, node, ...others]) addAlias(name, alias);
   const isUnique = (alias: string): boolean => hostsByAlias.get(canonicalAddress(alias))?.size === 1;
   const namesByHost = identities.flatMap(({ name, address, node, others, apiPort }): [string, HostNames][] => {
-    const isKnown = addressMatcher({ name, addresses: [address, node] });
-    const extraAliases = [...new Set(others)].filter((alias) => !isKnown(alias) && isUnique(alias));
+    const isMainName = addressMatcher({ name, addresses: [address, node] });
+    const extraAliases = [...new Set(others)].filter((alias) => !isMainName(alias) && isUnique(alias));
     const isDifferent = node !== name && isUnique(node);
     const port = apiPort === defaultApiPort ? {} : { apiPort };
     const hasOtherNames = isDifferent || extraAliases.length > 0 || apiPort !== defaultApiPort;
     return hasOtherNames ? [[name, { ...(isDifferent && { node }), others: extraAliases, ...port }]] : [];
   });
-  const withRoles = withStaying(change, withEtcdRoles(world, change));
-  return withMembersDown(world, withNamesOfNodes(withRoles, Object.fromEntries(namesByHost)));
+  const changeWithRoles = withStaying(change, withEtcdRoles(world, change));
+  return withMembersDown(world, withNamesOfNodes(changeWithRoles, Object.fromEntries(namesByHost)));
 }
 
 function withMembersDown({ hosts }: HostsAndCluster, change: Change): Change {
@@ -70,14 +70,14 @@ function withMembersDown({ hosts }: HostsAndCluster, change: Change): Change {
 /** Removes the role `etcd` from a master if its member is removed or down, or if etcd runs only on other hosts. */
 function withEtcdRoles(world: HostsAndCluster, change: Change): ClusterHosts {
   const masters = stayingAs(change, "master");
-  const withoutEtcd = Object.keys(masters).filter((name) => !canHaveEtcd(world.hosts[name]));
+  const nonEtcdMasters = Object.keys(masters).filter((name) => !canHaveEtcd(world.hosts[name]));
   const hasEtcdHosts = Object.keys(stayingAs(change, "etcd")).some((name) => !(name in masters));
-  const runsElsewhere =
-    hasEtcdHosts || membersDown(change).length > 0 || withoutEtcd.length < Object.keys(masters).length;
+  const hasEtcdElsewhere =
+    hasEtcdHosts || membersDown(change).length > 0 || nonEtcdMasters.length < Object.keys(masters).length;
   const observedHosts = mapValues(stayingHosts(change), (host, name): ClusterHost => {
     if (!(name in masters)) return host;
     const others = host.roles.filter((role) => role !== "etcd");
-    return { ...host, roles: runsElsewhere && withoutEtcd.includes(name) ? others : [...others, "etcd"] };
+    return { ...host, roles: hasEtcdElsewhere && nonEtcdMasters.includes(name) ? others : [...others, "etcd"] };
   });
   return withoutEtcdRole(observedHosts, [
     ...mastersWithoutEtcd(change.settings),
@@ -137,21 +137,21 @@ export function possibleNodes(world: HostsAndCluster, change: Change, name: stri
   if (!isReachable(world.cluster)) return [];
   const { nodes } = world.cluster;
 
-  for (const known of [name, hostNamesOf(change)[name]?.node]) {
-    const node = nodes.find((candidate) => candidate.name === known);
+  for (const nodeName of [name, hostNamesOf(change)[name]?.node]) {
+    const node = nodes.find((candidate) => candidate.name === nodeName);
     if (node !== undefined) return [node];
   }
-  const unclaimed = nodes.filter(
+  const unclaimedNodes = nodes.filter(
     ({ name: node }) =>
       ![stayingHosts(change), leavingHosts(change)].some((hosts) => hasRole(hosts, node, "master", "node")),
   );
   const { addresses } = identityOf(name, change);
   const aliases = [...addresses, ...otherNames(world, change, name)];
-  const matchingByName = unclaimed.filter((node) => aliases.includes(node.name));
+  const nodesByName = unclaimedNodes.filter((node) => aliases.includes(node.name));
   // A leaving host is never matched by address, because another machine may have that address by now.
-  if (matchingByName.length > 0 || !staysAs(name, change, "master")) return matchingByName;
-  const isHost = addressMatcher({ name, addresses });
-  return unclaimed.filter((node) => [node.address ?? "", ...(node.addresses ?? [])].some(isHost));
+  if (nodesByName.length > 0 || !staysAs(name, change, "master")) return nodesByName;
+  const isHostAddress = addressMatcher({ name, addresses });
+  return unclaimedNodes.filter((node) => [node.address ?? "", ...(node.addresses ?? [])].some(isHostAddress));
 }
 
 /** Replaces the names of Nodes and controller lease holders with the host names in the configuration. */

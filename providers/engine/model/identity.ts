@@ -7,8 +7,8 @@ import { type KnownHosts, addressInChange, allWithRole, leavingAs, returningHost
 export function identityOf(name: string, change: KnownHosts): HostIdentity {
   const { node = name, others = [], apiPort } = ownValue(change.hosts, name)?.names ?? {};
   const address = addressInChange(name, change) ?? name;
-  const all = [address, ...(node === name ? [] : [node]), ...others];
-  return { name, addresses: [...new Set(all)], ...(apiPort !== undefined && { apiPort }) };
+  const addresses = [address, ...(node === name ? [] : [node]), ...others];
+  return { name, addresses: [...new Set(addresses)], ...(apiPort !== undefined && { apiPort }) };
 }
 
 /** Returns the hosts whose etcd member is down or about to join, so they do not have the role `etcd` for now. */
@@ -38,7 +38,7 @@ export const nodeNamesByHost = (names: readonly string[], change: KnownHosts): R
   Object.fromEntries(names.map((name) => [name, nodeNameOf(name, change)]));
 
 /** Describes a changed machine id. Returns undefined unless both ids are known and differ. */
-export const describeMachineChange = (id: string, known: string | undefined): string | undefined =>
-  known !== undefined && /^[0-9a-f]+$/.test(id) && id !== known
-    ? `its machine id is ${id}, and was ${known}`
+export const describeMachineChange = (id: string, oldId: string | undefined): string | undefined =>
+  oldId !== undefined && /^[0-9a-f]+$/.test(id) && id !== oldId
+    ? `its machine id is ${id}, and was ${oldId}`
     : undefined;

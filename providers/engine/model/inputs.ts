@@ -8,8 +8,8 @@ export const asStringMap = (value: unknown): Record<string, string> =>
 export const asStringList = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : []);
 export const addressesOfInput = (value: unknown): Record<string, string> =>
   mapValues(asStringMap(value), stripSchemeAndPort);
-export const withoutHosts = (hosts: HostAddresses, gone: HostAddresses): Record<string, string> =>
-  filterKeys(hosts, (name) => !(name in gone));
+export const withoutHosts = (hosts: HostAddresses, excludedHosts: HostAddresses): Record<string, string> =>
+  filterKeys(hosts, (name) => !(name in excludedHosts));
 
 /** A resource's name in messages: its type, followed by the name of its load balancer if it has one. */
 export const resourceLabel = (

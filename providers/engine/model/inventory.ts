@@ -29,33 +29,33 @@ export const namesOfEntries = (entries: readonly MissingEntry[]): string[] => [
 ];
 
 /** True if the master is meant to have no etcd member. A master whose member is merely down does not count. */
-export const isWithoutMember = (name: string, change: DeclaredHosts): boolean =>
+export const wantsNoEtcdMember = (name: string, change: DeclaredHosts): boolean =>
   (change.settings !== undefined && mastersWithoutEtcd(change.settings).includes(name)) ||
   (Object.hasOwn(returningHosts(change), name) && !hasRole(returningHosts(change), name, "etcd"));
 
 /** Finds masters missing from `[masters]`, and rejoining or returning ones missing from `[etcd]`. @throws Refusal */
 export function missingEntries(texts: InventoryTexts, change: DeclaredHosts): MissingEntry[] {
   const missingFrom = (group: MissingEntry["group"], names: readonly string[]): MissingEntry[] => {
-    const listed = hostsInGroupOrder(
+    const listedNames = hostsInGroupOrder(
       texts.read(),
       group,
       names.map((name) => identityOf(name, change)),
     );
-    return [...new Set(names)].filter((name) => !listed.includes(name)).map((name) => ({ name, group }));
+    return [...new Set(names)].filter((name) => !listedNames.includes(name)).map((name) => ({ name, group }));
   };
-  const halfReturned = Object.keys(stayingAs(change, "etcd")).filter(
+  const halfReturnedMasters = Object.keys(stayingAs(change, "etcd")).filter(
     (name) => change.hosts[name]?.operations?.adoption?.after === "return",
   );
   const members = [
     ...rejoiningMasters(change),
-    ...halfReturned,
+    ...halfReturnedMasters,
     ...Object.keys(withRole(returningHosts(change), "etcd")),
   ];
   return [
     ...missingFrom("masters", [...stayingMasters(change), ...Object.keys(returningMasters(change))]),
     ...missingFrom(
       "etcd",
-      members.filter((name) => !isWithoutMember(name, change)),
+      members.filter((name) => !wantsNoEtcdMember(name, change)),
     ),
   ];
 }

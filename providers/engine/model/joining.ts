@@ -3,7 +3,7 @@ import { applyPatch, structuredPatch } from "diff";
 import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { type HostIdentity, bracketIpv6, canonicalAddress, isAddressOf, isIpLiteral } from "../../formats/addresses.ts";
 import { filterKeys } from "../../formats/collections.ts";
-import { type NamedMember, hostAndPort, parseOwnMember } from "../../formats/etcd/conf.ts";
+import { type EtcdPeer, hostAndPort, parseOwnMember } from "../../formats/etcd/conf.ts";
 import { type FileFacts, type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { withRole } from "../../formats/roles.ts";
 import { isHostName } from "../../formats/settings.ts";
@@ -27,11 +27,11 @@ import type { Step } from "./step.ts";
 import type { Change, World } from "./world.ts";
 
 /** Reads a host's member name and URLs from its etcd.conf. @throws Refusal if that is missing or for another host */
-export function joiningMember(name: string, world: World, change: Change): NamedMember {
-  const conf = requireMasterFacts(world, name).files.etcdConf;
+export function joiningMember(name: string, world: World, change: Change): EtcdPeer {
+  const etcdConf = requireMasterFacts(world, name).files.etcdConf;
   return withRefusalContext(`${name}: ${masterPaths.etcdConf}`, () => {
-    if (conf === undefined) throw new Refusal("etcd-conf-missing", "it is not there; put it back from a backup");
-    const member = parseOwnMember(conf.text);
+    if (etcdConf === undefined) throw new Refusal("etcd-conf-missing", "it is not there; put it back from a backup");
+    const member = parseOwnMember(etcdConf.text);
     const other = member.peerURLs.find((url) => !isAddressOf(identityOf(name, change), hostAndPort(url)?.host ?? ""));
     if (other === undefined) return member;
     const text = `ETCD_INITIAL_ADVERTISE_PEER_URLS has ${escapeControls(other)}, which is not this host; correct it`;
@@ -49,15 +49,15 @@ export function clientUrlToAdd(
   world: World,
   change: Change,
 ): string | undefined {
-  const listed = urls.flatMap((url) => hostAndPort(url) ?? []);
-  const entryOf = (member: string) => listed.find(({ host }) => isAddressOf(identityOf(member, change), host));
-  const [example] = Object.keys(allWithRole(change, "etcd")).flatMap((member) => entryOf(member) ?? []);
-  if (example === undefined || entryOf(name) !== undefined) return undefined;
+  const listedHosts = urls.flatMap((url) => hostAndPort(url) ?? []);
+  const entryOf = (member: string) => listedHosts.find(({ host }) => isAddressOf(identityOf(member, change), host));
+  const [sampleEntry] = Object.keys(allWithRole(change, "etcd")).flatMap((member) => entryOf(member) ?? []);
+  if (sampleEntry === undefined || entryOf(name) !== undefined) return undefined;
   // The URL may use the member's name or its address, because the member's certificate is valid for both.
   const memberName = joiningMember(name, world, change).name;
-  const isByName =
-    !isIpLiteral(example.host) && isAddressOf(identityOf(name, change), memberName) && isHostName(memberName);
-  return `https://${isByName ? memberName : bracketIpv6(stayingHosts(change)[name]?.address ?? name)}:${example.port || etcdPod.port}`;
+  const usesHostName =
+    !isIpLiteral(sampleEntry.host) && isAddressOf(identityOf(name, change), memberName) && isHostName(memberName);
+  return `https://${usesHostName ? memberName : bracketIpv6(stayingHosts(change)[name]?.address ?? name)}:${sampleEntry.port || etcdPod.port}`;
 }
 
 /** Returns the rejoining and adopted masters that must be added to other hosts' lists of etcd members. */
@@ -91,16 +91,17 @@ function namesByKind(name: string, change: Change) {
 
 /** Returns a master's missing NO_PROXY entries. It needs each form (FQDN, address, …) that all other masters have. */
 export function noProxyItems(items: readonly string[], name: string, change: Change): string[] {
-  const staying = establishedMasters(change);
-  const masters = Object.keys(Object.keys(staying).length > 0 ? staying : leavingAs(change, "master"));
+  const peers = establishedMasters(change);
+  const masters = Object.keys(Object.keys(peers).length > 0 ? peers : leavingAs(change, "master"));
   const peerValues = masters.map((master) => namesByKind(master, change));
   const own = namesByKind(name, change);
-  const listed = new Set(items.map(canonicalAddress));
-  const hasAny = (values: readonly string[]): boolean => values.some((value) => listed.has(canonicalAddress(value)));
-  const lacking = (Object.keys(own) as (keyof typeof own)[])
-    .filter((kind) => !hasAny(own[kind]) && peerValues.every((names) => hasAny(names[kind])))
+  const listedHosts = new Set(items.map(canonicalAddress));
+  const isAnyListed = (values: readonly string[]): boolean =>
+    values.some((value) => listedHosts.has(canonicalAddress(value)));
+  const missingItems = (Object.keys(own) as (keyof typeof own)[])
+    .filter((kind) => !isAnyListed(own[kind]) && peerValues.every((names) => isAnyListed(names[kind])))
     .flatMap((kind) => own[kind].slice(0, 1));
-  return [...new Set(lacking)];
+  return [...new Set(missingItems)];
 }
 
 /** True once a returning master's Node has been restored. The Node is then left alone, even if someone edits it. */
@@ -116,33 +117,37 @@ export const isNodeRestored = (name: string, { cluster }: World, change: Change)
  * @param removeHosts applies the retirement's edit
  */
 export function restoreFromSavedCopy(
-  current: string,
+  fileText: string,
   copies: readonly string[],
   removeHosts: (text: string) => string,
 ): string {
-  if (removeHosts(current) !== current) return current;
+  if (removeHosts(fileText) !== fileText) return fileText;
   for (const copy of copies) {
-    const edited = undefinedIfRefused(() => removeHosts(copy)) ?? copy;
-    if (edited === copy) continue;
-    if (edited === current) return copy;
-    const patch = structuredPatch("", "", edited, copy, "", "", { context: 1 });
-    const merged = applyPatch(current, patch);
-    return merged !== false && undefinedIfRefused(() => removeHosts(merged)) === current ? merged : current;
+    const editedCopy = undefinedIfRefused(() => removeHosts(copy)) ?? copy;
+    if (editedCopy === copy) continue;
+    if (editedCopy === fileText) return copy;
+    const patch = structuredPatch("", "", editedCopy, copy, "", "", { context: 1 });
+    const mergedText = applyPatch(fileText, patch);
+    return mergedText !== false && undefinedIfRefused(() => removeHosts(mergedText)) === fileText
+      ? mergedText
+      : fileText;
   }
-  return current;
+  return fileText;
 }
 
 /** Returns the copies that earlier runs saved of a file, newest first. @throws FactsUnavailable if unreadable */
 export function savedCopiesOf(host: string, path: string, { returnFacts }: World): readonly string[] {
-  const kept = returnFacts?.kept[host];
-  if (kept === undefined || "texts" in kept) return kept?.texts[path] ?? [];
-  throw new FactsUnavailable(`${host}: the copies kept of ${path} could not be read: ${kept.unknown}`, { about: host });
+  const copies = returnFacts?.kept[host];
+  if (copies === undefined || "texts" in copies) return copies?.texts[path] ?? [];
+  throw new FactsUnavailable(`${host}: the copies kept of ${path} could not be read: ${copies.unknown}`, {
+    about: host,
+  });
 }
 
 /** Adds returning masters to a list in a config file. `add` is used if no saved copy of the file has the entry. */
 export interface ReturnListEditor extends ListEditor {
   /** The name of the list, for the step's title. */
-  readonly where: string;
+  readonly listName: string;
   readonly role: "master" | "etcd";
   readonly prepare?: (text: string) => string;
 }
@@ -151,7 +156,7 @@ export interface ReturnListEditor extends ListEditor {
 export function planListRestore(
   host: string,
   file: FileFacts | undefined,
-  { where, role, drop, add, prepare = (text) => text }: ReturnListEditor,
+  { listName, role, drop, add, prepare = (text) => text }: ReturnListEditor,
   world: World,
   change: Change,
 ): Step | undefined {
@@ -162,12 +167,12 @@ export function planListRestore(
   const edit = editOfHostFile(host, file, (text) =>
     names.reduce((result, name) => add(result, name), restoreFromSavedCopy(prepare(text), copies, removeHosts)),
   );
-  const title = `put ${Object.keys(returningMasters(change)).join(", ")} back into ${where}`;
+  const title = `put ${Object.keys(returningMasters(change)).join(", ")} back into ${listName}`;
   return edit && fileEditStep(host, edit, title, []);
 }
 
 /** The input for updating the lists of hosts in a returning master's config files, which became outdated meanwhile. */
-export interface OwnListsInput {
+export interface ListUpdateInput {
   readonly name: string;
   /** A remaining master whose config files are up to date. */
   readonly peer: string;
@@ -179,17 +184,17 @@ export interface OwnListsInput {
 const hostOfUrl = (url: string): string => hostAndPort(url)?.host ?? "";
 
 /** Compares a master's etcd URLs with another master's. Returns the URLs to add (`lacking`) and hosts to remove. */
-export function urlDifferences(own: readonly string[], peerValues: readonly string[], { name, change }: OwnListsInput) {
+export function urlDifferences(own: readonly string[], peerUrls: readonly string[], { name, change }: ListUpdateInput) {
   const members = Object.keys(stayingEtcdHosts(change)).map((member) => identityOf(member, change));
   const memberAt = (url: string) => members.find((member) => isAddressOf(member, hostOfUrl(url)))?.name;
   // If either list has no URL of an etcd member, that master reaches etcd in another way, so nothing is compared.
-  if (![own, peerValues].every((urls) => urls.some((url) => memberAt(url) !== undefined)))
+  if (![own, peerUrls].every((urls) => urls.some((url) => memberAt(url) !== undefined)))
     return { lacking: [], stale: [] };
   const isListed = (url: string): boolean => own.some((other) => memberAt(other) === memberAt(url));
   const isStale = (url: string): boolean =>
-    memberAt(url) === undefined && !peerValues.map(hostOfUrl).includes(hostOfUrl(url));
+    memberAt(url) === undefined && !peerUrls.map(hostOfUrl).includes(hostOfUrl(url));
   return {
-    lacking: peerValues.filter((url) => ![undefined, name].includes(memberAt(url)) && !isListed(url)),
+    lacking: peerUrls.filter((url) => ![undefined, name].includes(memberAt(url)) && !isListed(url)),
     stale: own.filter(isStale).map((url): HostIdentity => ({ name: hostOfUrl(url), addresses: [] })),
   };
 }

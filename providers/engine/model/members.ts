@@ -16,10 +16,10 @@ import type { Change, World } from "./world.ts";
 
 /** Returns the id and client URL of each started etcd member that belongs to a staying or leaving host. */
 export function membersToQuery(world: World, change: Change): Record<string, MemberAddress> {
-  const listed = stayingEtcd(world, change)?.etcd.members ?? [];
+  const listedMembers = stayingEtcd(world, change)?.etcd.members ?? [];
   const hosts = { ...leavingAs(change, "etcd"), ...stayingAs(change, "etcd") };
   return mapValues(hosts, (address, name) => {
-    const member = undefinedIfRefused(() => memberOfHost(name, change, listed));
+    const member = undefinedIfRefused(() => memberOfHost(name, change, listedMembers));
     return member?.started === true ? { id: member.id, url: clientUrl(address) } : undefined;
   });
 }
@@ -36,10 +36,10 @@ export function stayingEtcd(world: World, change: Change): { host: string; etcd:
 /** Finds the etcd members whose peer URL points to this host or, if there are none, that are named after the host. */
 export function matchingMembers(name: string, change: KnownHosts, members: readonly ListedMember[]): ListedMember[] {
   const identity = identityOf(name, change);
-  const byUrl = members.filter((member) =>
+  const matches = members.filter((member) =>
     member.peerURLs.some((url) => isAddressOf(identity, hostAndPort(url)?.host ?? "")),
   );
-  return byUrl.length > 0 ? byUrl : members.filter((member) => [name, ...identity.addresses].includes(member.name));
+  return matches.length > 0 ? matches : members.filter((member) => [name, ...identity.addresses].includes(member.name));
 }
 
 export function memberOfHost(
@@ -47,14 +47,14 @@ export function memberOfHost(
   change: KnownHosts,
   members: readonly ListedMember[],
 ): ListedMember | undefined {
-  const matching = matchingMembers(name, change, members);
-  if (matching.length > 1)
+  const candidates = matchingMembers(name, change, members);
+  if (candidates.length > 1)
     throw new Refusal(
       "member-ambiguous",
-      `refusing to choose: ${matching.length} etcd members fit ${name}: ${matching.map((member) => member.id).join(", ")}; remove the wrong one by hand first`,
+      `refusing to choose: ${candidates.length} etcd members fit ${name}: ${candidates.map((member) => member.id).join(", ")}; remove the wrong one by hand first`,
       { about: name },
     );
-  return matching[0];
+  return candidates[0];
 }
 
 /** Checks whether etcd lists a member for the host. Returns undefined if etcd could not be queried. */
@@ -83,8 +83,8 @@ export function observedMembers(world: World, change: Change, etcd: EtcdFacts): 
   return etcd.members.map((member) => {
     const name = nameById.get(member.id) ?? (member.name || member.id);
     const facts = world.hosts[name];
-    const queried = hasSurveyResult(world.survey) ? world.survey.members[name] : undefined;
-    const status = queried?.id === member.id ? queried.status : undefined;
+    const surveyEntry = hasSurveyResult(world.survey) ? world.survey.members[name] : undefined;
+    const status = surveyEntry?.id === member.id ? surveyEntry.status : undefined;
     return {
       name,
       id: member.id,

@@ -29,12 +29,12 @@ export function plannedRemoval(
 function removedLines({ before, after }: FileReplacement, pattern: string): number[] {
   const oldLines = before.text.split("\n");
   const newLines = after.split("\n");
-  const stillMatching = findMatchingLines(after, pattern).map((n) => newLines[n - 1]);
-  const changed = findMatchingLines(before.text, pattern).filter((n) => {
-    const index = stillMatching.indexOf(oldLines[n - 1]);
-    if (index >= 0) stillMatching.splice(index, 1);
+  const remainingMatches = findMatchingLines(after, pattern).map((lineNumber) => newLines[lineNumber - 1]);
+  const changedLines = findMatchingLines(before.text, pattern).filter((lineNumber) => {
+    const index = remainingMatches.indexOf(oldLines[lineNumber - 1]);
+    if (index >= 0) remainingMatches.splice(index, 1);
     return index < 0;
   });
   // An edited line that still refers to the host does not count as removed.
-  return changed.slice(stillMatching.length);
+  return changedLines.slice(remainingMatches.length);
 }

@@ -33,13 +33,13 @@ export const fileEditStep = (
   host: string,
   edit: FileReplacement,
   title: string,
-  takesOut: readonly string[],
+  removedHosts: readonly string[],
 ): Step => ({
   do: "edit",
   host,
   edit,
   title: `${edit.before.path}: ${title}`,
-  takesOut,
+  takesOut: removedHosts,
 });
 
 /** Edits a list of hosts in a config file, such as the etcd client URLs or NO_PROXY. */
@@ -64,8 +64,8 @@ export function editedList(
   { toAdd, add, drop }: ListEditor & { readonly toAdd: readonly string[] },
 ): EditedList | undefined {
   const [added, dropped]: [string[], string[]] = [[], []];
-  const edit = editOfHostFile(host, file, (before) => {
-    let text = before;
+  const edit = editOfHostFile(host, file, (oldText) => {
+    let text = oldText;
     for (const name of toAdd) {
       const after = add(text, name);
       if (after !== text) added.push(name);
@@ -82,10 +82,10 @@ export function editedList(
 }
 
 /** Describes the edit for a step's title, e.g. `put master-4 into NO_PROXY, take master-1 out`. */
-export const describeListEdit = ({ added, dropped }: Omit<EditedList, "edit">, list: string): string =>
+export const describeListEdit = ({ added, dropped }: Omit<EditedList, "edit">, listName: string): string =>
   [
-    ...(added.length === 0 ? [] : [`put ${added.join(", ")} into ${list}`]),
-    ...(dropped.length === 0 ? [] : [`take ${dropped.join(", ")} out${added.length === 0 ? ` of ${list}` : ""}`]),
+    ...(added.length === 0 ? [] : [`put ${added.join(", ")} into ${listName}`]),
+    ...(dropped.length === 0 ? [] : [`take ${dropped.join(", ")} out${added.length === 0 ? ` of ${listName}` : ""}`]),
   ].join(", ");
 
 /** @throws FactsUnavailable if the host could not be queried, so that no plan is based on a guess */

@@ -32,12 +32,12 @@ import type { Change, World } from "./world.ts";
 
 /** Returns a host's names and addresses, plus any names that resolve only to this host on the load balancer. */
 export function identityAtBalancer(facts: BalancerFacts, name: string, change: KnownHosts): HostIdentity {
-  const { addresses, ...known } = identityOf(name, change);
+  const { addresses, ...identity } = identityOf(name, change);
   const hostAddresses = new Set(addresses.flatMap((address) => [...addressesAtBalancer(facts, address)]));
-  const names = Object.entries(facts.aliases).flatMap(([alias, resolved]) =>
-    resolved.length > 0 && resolved.every((address) => hostAddresses.has(canonicalAddress(address))) ? [alias] : [],
+  const names = Object.entries(facts.aliases).flatMap(([alias, ips]) =>
+    ips.length > 0 && ips.every((address) => hostAddresses.has(canonicalAddress(address))) ? [alias] : [],
   );
-  return { ...known, addresses: [...new Set([...addresses, ...hostAddresses, ...names])] };
+  return { ...identity, addresses: [...new Set([...addresses, ...hostAddresses, ...names])] };
 }
 
 /** Returns the haproxy sections where this host is the only server, and that risk (`lone-server`) is acknowledged. */
@@ -70,22 +70,22 @@ export const serverOf = ({ section, server }: PoolServer): PoolServer => ({ sect
 
 /** Returns each pool in which a leaving node is UP, with the pool's remaining servers that are UP. */
 export function poolsOfLeavingNodes(facts: BalancerFacts, change: Change): { section: string; others: PoolServer[] }[] {
-  const linesOf = (names: readonly string[]): ServerFileEntry[] =>
+  const serverLinesOf = (names: readonly string[]): ServerFileEntry[] =>
     names.flatMap((name) => hostServerEntries(facts.config, identityAtBalancer(facts, name, change)));
   const isUp = (server: PoolServer): boolean => isServerUp(facts.stats ?? [], server);
   const sections = new Set(
-    linesOf(leavingNodeNames(change))
+    serverLinesOf(leavingNodeNames(change))
       .filter(isUp)
       .map(({ section }) => section),
   );
   if (sections.size === 0) return [];
-  const leaving = linesOf(Object.keys(leavingAs(change, "master", "node")));
-  const staying = serverEntries(facts.config).filter(
-    (entry) => isUp(entry) && !leaving.some(({ file, line }) => file === entry.file && line === entry.line),
+  const leavingLines = serverLinesOf(Object.keys(leavingAs(change, "master", "node")));
+  const stayingLines = serverEntries(facts.config).filter(
+    (entry) => isUp(entry) && !leavingLines.some(({ file, line }) => file === entry.file && line === entry.line),
   );
   return [...sections].map((section) => ({
     section,
-    others: staying.filter((entry) => entry.section === section).map(serverOf),
+    others: stayingLines.filter((entry) => entry.section === section).map(serverOf),
   }));
 }
 
@@ -93,16 +93,16 @@ export function poolsOfLeavingNodes(facts: BalancerFacts, change: Change): { sec
  * Checks whether the host's haproxy servers are disabled, either in the files (by this program) or at run time.
  * @param filesOnly ignores the runtime state, which an administrator may have set
  */
-export function isOutOfPool(world: World, change: Change, balancer: string, name: string, onlyMarked = false): boolean {
+export function isOutOfPool(world: World, change: Change, balancer: string, name: string, filesOnly = false): boolean {
   const facts = requireBalancerFacts(world, change, balancer);
   const lines = toggleableApiLines(facts.config, identityAtBalancer(facts, name, change));
   return lines.some(
-    (entry) => entry.marked || (!onlyMarked && !entry.weightless && isInMaintenance(facts.stats ?? [], entry)),
+    (entry) => entry.marked || (!filesOnly && !entry.weightless && isInMaintenance(facts.stats ?? [], entry)),
   );
 }
 
 /** Returns a message for each remaining master that is disabled in a pool, such as after a failed restart. */
-export const mastersOutOfPools = (world: World, change: Change): string[] =>
+export const outOfPoolMessages = (world: World, change: Change): string[] =>
   stayingMasters(change).flatMap((host) => {
     const balancers = haproxyNames(change).filter((name) =>
       undefinedIfRefused(() => isOutOfPool(world, change, name, host, hasNoOperations(change))),

@@ -5,8 +5,8 @@ import type { Step } from "./step.ts";
 import type { World } from "./world.ts";
 
 /** Checks whether a newly computed plan still has this step. Titles are not compared, because they may change. */
-export const isStillDue = (step: Step, due: readonly Step[]): boolean =>
-  due.some((other) => stepKey(other) === stepKey(step));
+export const isStillDue = (step: Step, dueSteps: readonly Step[]): boolean =>
+  dueSteps.some((dueStep) => stepKey(dueStep) === stepKey(step));
 
 function stepKey(step: Step): string {
   const node = "node" in step ? step.node : "";

@@ -30,21 +30,21 @@ export const isRestartUnderWay = (facts: MasterFacts): boolean =>
  * True if the API uses so few etcd members that it could lose all of them while etcd still has quorum. A running API
  * never picks up new etcd endpoints. `isEdited` means that this run adds members to the API's configuration.
  */
-export function knowsTooFewMembers(facts: MasterFacts, change: Change, isEdited: boolean): boolean {
+export function usesTooFewMembers(facts: MasterFacts, change: Change, isEdited: boolean): boolean {
   const configuredUrls = () => undefinedIfRefused(() => clientUrls(facts.files.masterConfig?.text ?? ""));
   const hosts = (facts.apiEtcdUrls ?? (isEdited ? configuredUrls() : undefined) ?? []).map(
     (url) => hostAndPort(url)?.host ?? "",
   );
   if (hosts.length === 0) return false;
-  const after = hasOperation(change, "return") ? asRejoining(change) : change;
-  const members = Object.keys(stayingEtcdHosts(after)).map((name) => identityOf(name, after));
-  const knownCount = members.filter((member) => hosts.some((host) => isAddressOf(member, host))).length;
+  const finalChange = hasOperation(change, "return") ? asRejoining(change) : change;
+  const members = Object.keys(stayingEtcdHosts(finalChange)).map((name) => identityOf(name, finalChange));
+  const usedCount = members.filter((member) => hosts.some((host) => isAddressOf(member, host))).length;
   // If no URL matches a member, the API reaches etcd in another way, such as through a proxy.
-  return knownCount > 0 && knownCount <= faultTolerance(members.length);
+  return usedCount > 0 && usedCount <= faultTolerance(members.length);
 }
 
 /** Returns the masters whose API needs a restart that is postponed, because this run brings back a retired master. */
-export const mastersRestartedAfterReturn = (world: World, change: Change): string[] =>
+export const restartsAfterReturn = (world: World, change: Change): string[] =>
   hasOperation(change, "return") && change.settings.restart === "now" && !noHostEverLeft(afterReturn(change))
     ? stayingMasters(change).filter((host) => {
         const facts = ifReachable(world.hosts[host]);
@@ -55,8 +55,8 @@ export const mastersRestartedAfterReturn = (world: World, change: Change): strin
 /** Returns the masters whose running API still uses a removed host, because the setting `restart` is `later`. */
 export function mastersAwaitingRestart(world: World, change: Change): string[] {
   if (change.settings.restart === "now") return [];
-  const restartingNow = { ...change, settings: { ...change.settings, restart: "now" as const } };
+  const changeWithRestart = { ...change, settings: { ...change.settings, restart: "now" as const } };
   return change.planners
-    .masterConfig(world, restartingNow)
+    .masterConfig(world, changeWithRestart)
     .flatMap((step) => (step.do === "restart-master" ? [step.host] : []));
 }

@@ -9,13 +9,13 @@ import { stayingEtcd } from "./members.ts";
 import type { Change, World } from "./world.ts";
 
 /** Returns `on 2026-12-01`, or `earlier` if the time is unknown. */
-export const formatRetirementDate = (left = "0"): string =>
-  left === "0" ? "earlier" : `on ${new Date(Number(left) * 1000).toISOString().slice(0, 10)}`;
+export const formatRetirementDate = (retiredAt = "0"): string =>
+  retiredAt === "0" ? "earlier" : `on ${new Date(Number(retiredAt) * 1000).toISOString().slice(0, 10)}`;
 
 /** Returns a copy of the change in which the returning masters are already back, as ordinary masters. */
 export function afterReturn(change: Change): Change {
-  const returned = mapValues(returningHosts(change), ({ address, roles }) => ({ address, roles }));
-  return withStaying(withReturning(change, {}), { ...stayingHosts(change), ...returned });
+  const returnedHosts = mapValues(returningHosts(change), ({ address, roles }) => ({ address, roles }));
+  return withStaying(withReturning(change, {}), { ...stayingHosts(change), ...returnedHosts });
 }
 
 /** Returns a copy of the change in which the returning masters are back, but still have to rejoin etcd. */
@@ -46,12 +46,12 @@ export function withoutLostMember(name: string, world: World, change: Change): W
 /** Returns a change that removes a lost machine's etcd member. Any member count is allowed, as it is replaced. */
 export function lostMemberRemoval(name: string, change: Change): Change {
   const acknowledge = [...change.settings.acknowledge, "below-three-masters", "even-members"];
-  const leavingMember = asEtcdMembers(filterKeys(returningMasters(change), (other) => other === name));
+  const leavingMember = asEtcdMembers(filterKeys(returningMasters(change), (otherName) => otherName === name));
   // A half-retired master that returns in the same run still has its member, which counts for the quorum.
-  const halfRetired = mapValues(returningHosts(change), ({ address, roles, wasOut }) =>
+  const halfRetiredHosts = mapValues(returningHosts(change), ({ address, roles, wasOut }) =>
     wasOut ? undefined : { address, roles },
   );
-  const baseChange = withStaying(withReturning(change, {}), { ...stayingHosts(change), ...halfRetired });
+  const baseChange = withStaying(withReturning(change, {}), { ...stayingHosts(change), ...halfRetiredHosts });
   return withLeaving({ ...baseChange, settings: { ...change.settings, acknowledge } }, leavingMember);
 }
 

@@ -17,21 +17,21 @@ export interface ScheduleStage {
 export function scheduleOf(steps: readonly Step[], atOnce: number): ScheduleStage[] {
   const stages: { chains: Step[][]; atOnce: number; apart: boolean }[] = [];
   for (const step of steps) {
-    const apart = step.apart === true;
+    const isPerHost = step.apart === true;
     const previous = stages.at(-1);
     const chain = step.beside
       ? undefined
       : previous?.chains.find(([first]) => first !== undefined && chainKeyOf(first) === chainKeyOf(step));
     const isSameWave = step.wave !== undefined && previous?.chains[0]?.[0]?.wave?.number === step.wave.number;
-    const joinsLastStage =
+    const fitsPreviousStage =
       previous !== undefined &&
-      (apart
+      (isPerHost
         ? previous.apart
         : step.beside === true || isSameWave || (areBackups(previous.chains) && step.do === "backup" && !chain));
-    if (!joinsLastStage) stages.push({ chains: [[step]], atOnce: apart ? atOnce : 1, apart });
+    if (!fitsPreviousStage) stages.push({ chains: [[step]], atOnce: isPerHost ? atOnce : 1, apart: isPerHost });
     else if (chain) chain.push(step);
     else previous.chains.push([step]);
-    if (joinsLastStage && !apart) previous.atOnce = previous.chains.length;
+    if (fitsPreviousStage && !isPerHost) previous.atOnce = previous.chains.length;
   }
   return stages;
 }

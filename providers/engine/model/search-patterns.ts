@@ -23,10 +23,10 @@ export function leavingPatterns(world: World, change: Change): { name: string; w
     .map((name) => {
       if (keepsAnotherRole(name, world, change))
         return { name, words: etcdUrlPatterns(name, identityOf(name, change).addresses) };
-      const otherLeaving = mapValues(leavingHosts(change), (_host, other) => (other === name ? undefined : ""));
+      const otherLeavingHosts = mapValues(leavingHosts(change), (_host, other) => (other === name ? undefined : ""));
       return {
         name,
-        words: hostPatterns(name, identityOf(name, change).addresses, { ...otherHosts, ...otherLeaving }),
+        words: hostPatterns(name, identityOf(name, change).addresses, { ...otherHosts, ...otherLeavingHosts }),
       };
     });
 }

@@ -8,13 +8,13 @@ export interface SharedFacts {
   /** Which hosts this run retires, brings back or adopts. Undefined until Preflight has decided. */
   readonly decision: Decision | undefined;
   readonly hasSkippedHosts: boolean;
-  readonly known: KnownIdentities;
+  readonly identities: KnownIdentities;
   /** Where each haproxy server line is, or was before its removal, by load balancer. */
-  readonly lines: Readonly<Record<string, RecordedLines>>;
+  readonly serverLines: Readonly<Record<string, RecordedLines>>;
   /** The cluster's state when this run first queried it. */
-  readonly before: InitialClusterState;
+  readonly initialCluster: InitialClusterState;
   /** The time of each Node's last kubelet heartbeat, as read after the last restart of an API or flanneld. */
-  readonly lastHeard: Readonly<Record<string, number>>;
+  readonly heartbeats: Readonly<Record<string, number>>;
   /** The labels of the resources for which Pulumi's `check` has succeeded in this run. */
   readonly checked: readonly string[];
 }
@@ -22,9 +22,9 @@ export interface SharedFacts {
 export const noSharedFacts: SharedFacts = {
   decision: undefined,
   hasSkippedHosts: false,
-  known: {},
-  lines: {},
-  before: { pods: {} },
-  lastHeard: {},
+  identities: {},
+  serverLines: {},
+  initialCluster: { pods: {} },
+  heartbeats: {},
   checked: [],
 };

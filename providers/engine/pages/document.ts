@@ -122,7 +122,7 @@ export function planDocument(plan: Plan, createdAt: Date): PlanDocument {
     })),
     accepted: [...accepted],
     leftToYou: escapeAll([
-      ...goneMasterWarnings(plan).map((what) => `never ${what}`),
+      ...goneMasterWarnings(plan).map((warning) => `never ${warning}`),
       ...(plan.degraded ?? []),
       ...plan.left,
     ]),
@@ -132,24 +132,24 @@ export function planDocument(plan: Plan, createdAt: Date): PlanDocument {
 
 function clusterInPlan({ world, change, before }: Plan): PlanDocument["cluster"] {
   const members = currentEtcdMembers(world, change) ?? [];
-  const leaving = newlyLeavingHosts(onlyLeavingAs(change, "master"), before);
-  const membersLeave = leavingMembers(change);
-  const membersJoin = [...rejoiningMasters(change), ...Object.keys(withRole(returningHosts(change), "etcd"))];
+  const leavingNames = newlyLeavingHosts(onlyLeavingAs(change, "master"), before);
+  const removedMemberNames = leavingMembers(change);
+  const joiningMembers = [...rejoiningMasters(change), ...Object.keys(withRole(returningHosts(change), "etcd"))];
   const masters = {
     ...stayingAs(change, "master"),
     ...returningMasters(change),
-    ...Object.fromEntries(leaving.map((name) => [name, leavingHosts(change)[name]?.address ?? ""])),
+    ...Object.fromEntries(leavingNames.map((name) => [name, leavingHosts(change)[name]?.address ?? ""])),
   };
   return {
     balancers: Object.keys(change.settings.loadBalancers),
     masters: Object.entries(masters).map(([name, address]) => {
       const member = members.find((candidate) => candidate.name === name);
       const etcd = member === undefined ? "none" : member.leader ? "leader" : "member";
-      return { name, address, leaves: leaving.includes(name), etcd };
+      return { name, address, leaves: leavingNames.includes(name), etcd };
     }),
     etcd: members.filter(({ name }) => !(name in masters)).map(({ name }) => name),
-    ...(membersLeave.length > 0 && { membersLeave }),
-    ...(membersJoin.length > 0 && { membersJoin }),
+    ...(removedMemberNames.length > 0 && { membersLeave: removedMemberNames }),
+    ...(joiningMembers.length > 0 && { membersJoin: joiningMembers }),
     ...(hasOperation(change, "nodeRemoval") && { nodesLeave: leavingNodeNames(change) }),
     ...(hasOperation(change, "return") && { mastersReturn: Object.keys(returningHosts(change)) }),
   };

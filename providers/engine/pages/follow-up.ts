@@ -26,12 +26,12 @@ export function summarizeFollowUp(reports: readonly HostReport[]): string {
   });
   const credentials = records.flatMap((record) => (record.reachable ? credentialsToHandle(record) : []));
   const credentialsByAction = groupBy(credentials, ({ handling }) => (handling === "review" ? "review" : "destroy"));
-  const unreachable = records.filter(({ reachable }) => !reachable).length;
+  const goneCount = records.filter(({ reachable }) => !reachable).length;
   const tasks = [
     ...[...credentialsByAction].map(([verb, group]) => `${verb} ${pluralize(group.length, "credential")}`),
-    ...(unreachable === 0
+    ...(goneCount === 0
       ? []
-      : [`wipe the ${unreachable === 1 ? "lost disk, or rotate its" : "lost disks, or rotate their"} credentials`]),
+      : [`wipe the ${goneCount === 1 ? "lost disk, or rotate its" : "lost disks, or rotate their"} credentials`]),
     ...(places.length === 0 ? [] : [`edit ${truncatedList(places, 1)}`]),
     ...(records.some(({ notSwept }) => notSwept.length > 0) ? ["search the places that were skipped"] : []),
   ];

@@ -9,35 +9,37 @@ const splitWords = (text: string): string[] => text.match(/(?:`[^`]*`|\S)+/g) ??
 /** Wraps text to `width` columns. A word or command that is longer than that gets a line of its own. */
 export function wrapText(text: string, width: number): string[] {
   const lines: string[] = [];
-  for (const piece of splitWords(text)) {
+  for (const word of splitWords(text)) {
     const line = lines.at(-1);
-    if (line === undefined || line.length + 1 + piece.length > width) lines.push(piece);
-    else lines[lines.length - 1] = `${line} ${piece}`;
+    if (line === undefined || line.length + 1 + word.length > width) lines.push(word);
+    else lines[lines.length - 1] = `${line} ${word}`;
   }
   return lines;
 }
 
 export function truncateLines(lines: readonly string[], limit: number, width: number): string[] {
   if (lines.length <= limit) return [...lines];
-  const last = splitWords(lines[limit - 1] ?? "");
-  while (last.length > 0 && last.join(" ").length + 2 > width) last.pop();
-  return [...lines.slice(0, limit - 1), [...last, "…"].join(" ")];
+  const lastLineWords = splitWords(lines[limit - 1] ?? "");
+  while (lastLineWords.length > 0 && lastLineWords.join(" ").length + 2 > width) lastLineWords.pop();
+  return [...lines.slice(0, limit - 1), [...lastLineWords, "…"].join(" ")];
 }
 
 /** Formats a label with items to its right, each cut to `limit` lines. An overlong line is indented less, to fit. */
 export function labelledItems(label: string, items: readonly string[], limit = Infinity): string[] {
-  const [margin, hanging] = [18, 2];
-  const width = pageColumns - margin - hanging;
+  const [margin, extraIndent] = [18, 2];
+  const width = pageColumns - margin - extraIndent;
   const lines = items.flatMap((item) =>
     truncateLines(wrapText(item, width), limit, width).map((line, at) => {
-      const indent = at === 0 ? margin : margin + hanging;
+      const indent = at === 0 ? margin : margin + extraIndent;
       return " ".repeat(Math.max(6, Math.min(indent, pageColumns - line.length))) + line;
     }),
   );
-  const [first = "", ...more] = lines;
+  const [first = "", ...otherLines] = lines;
   if (lines.length === 0) return [];
-  const head = `    ${label}`;
-  return first.startsWith(" ".repeat(margin)) ? [head.padEnd(margin) + first.trimStart(), ...more] : [head, ...lines];
+  const heading = `    ${label}`;
+  return first.startsWith(" ".repeat(margin))
+    ? [heading.padEnd(margin) + first.trimStart(), ...otherLines]
+    : [heading, ...lines];
 }
 
 /** Strips the domain from host names, unless that makes them ambiguous. */
@@ -47,8 +49,8 @@ export function shortNames(names: readonly string[], allNames: readonly string[]
   return names.map((name) => (isUnique ? first(name) : name));
 }
 
-export const pluralize = (n: number, singular: string, plural = `${singular}s`): string =>
-  `${n} ${n === 1 ? singular : plural}`;
+export const pluralize = (count: number, singular: string, plural = `${singular}s`): string =>
+  `${count} ${count === 1 ? singular : plural}`;
 
 /** Formats an ISO 8601 time as `2026-11-24 02:00 UTC`. */
 export const formatUtcMinute = (at: string): string => `${at.slice(0, 16).replace("T", " ")} UTC`;

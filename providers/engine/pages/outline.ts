@@ -24,7 +24,7 @@ import { formatRetirementDate } from "../model/returns.ts";
 import { balancerBatches, scheduleOf } from "../model/schedule.ts";
 import type { Step } from "../model/step.ts";
 import { type Change, type World, isAcknowledgedGone } from "../model/world.ts";
-import { describeStatusAfter, nodesInChange } from "./cluster-status.ts";
+import { describeStatusAfter, countNodes } from "./cluster-status.ts";
 import { pluralize, shortNames } from "./layout.ts";
 
 /** A resource's row in the plan summary: a short action (`what`), and the hosts or objects that it acts on (`on`). */
@@ -88,18 +88,18 @@ export interface Outline {
 export function outlineOf(plan: Plan): Outline {
   const { world, change, before } = plan;
   const parts = outlineRows(plan);
-  const leaving = newlyLeavingHosts(change, before);
+  const leavingNames = newlyLeavingHosts(change, before);
   const removalIndex = parts.findIndex(({ steps }) => steps.some((step) => step.do === "remove-member"));
   return {
-    title: parts.length === 0 ? "Nothing to do" : headline(plan, leaving),
+    title: parts.length === 0 ? "Nothing to do" : headline(plan, leavingNames),
     warnings: parts.length === 0 ? [] : nodeWarnings(plan),
-    standing: describeStatusAfter(world, change, leaving),
+    standing: describeStatusAfter(world, change, leavingNames),
     parts,
-    seconds: sumOf(parts, ({ seconds }) => seconds) - secondsSaved(plan),
+    seconds: sumOf(parts, ({ seconds }) => seconds) - overlapSeconds(plan),
     restoreFrom: removalIndex < 0 ? undefined : removalIndex + 1,
-    goingBack: describeUndo(plan, leaving),
+    goingBack: describeUndo(plan, leavingNames),
     accepted:
-      leaving.length === 0 && !hasOperation(change, "rejoin", "return", "nodeRemoval")
+      leavingNames.length === 0 && !hasOperation(change, "rejoin", "return", "nodeRemoval")
         ? []
         : change.settings.acknowledge,
   };
@@ -107,28 +107,30 @@ export function outlineOf(plan: Plan): Outline {
 
 /** Warns if more than half of the nodes are retired, even in a small cluster. A YAML indentation error can do that. */
 function nodeWarnings({ world, change }: Plan): string[] {
-  const { nodes, retired } = nodesInChange(world, change);
-  if (retired * 2 <= nodes) return [];
-  const retiredShare =
-    nodes === 1 ? "the only Node that is not a master" : `${retired} of the ${nodes} Nodes that are not masters`;
+  const { nodeCount, retiredCount } = countNodes(world, change);
+  if (retiredCount * 2 <= nodeCount) return [];
+  const retiredText =
+    nodeCount === 1
+      ? "the only Node that is not a master"
+      : `${retiredCount} of the ${nodeCount} Nodes that are not masters`;
   return [
-    `This change retires ${retiredShare}. If that is not intended, check the indentation in openshift-masters:nodes.`,
+    `This change retires ${retiredText}. If that is not intended, check the indentation in openshift-masters:nodes.`,
   ];
 }
 
-function describeUndo({ world, change }: Plan, leaving: readonly string[]): string {
+function describeUndo({ world, change }: Plan, leavingNames: readonly string[]): string {
   const lines = (count: number): string => (count === 1 ? "the line" : "the lines");
   if (Object.values(returningHosts(change)).some(({ anew }) => anew)) return "given up by deleting its line";
   if (hasOperation(change, "return"))
     return `undone by deleting ${lines(Object.keys(returningHosts(change)).length)} again`;
   if (hasOperation(change, "nodeRemoval")) return "a deleted Node comes back only by a scale-up";
-  if (leaving.length === 0) return "";
-  const masters = leaving.filter((name) => leavesAs(name, change, "master"));
+  if (leavingNames.length === 0) return "";
+  const masters = leavingNames.filter((name) => leavesAs(name, change, "master"));
   if (masters.some((name) => isAcknowledgedGone(name, world, change)))
     return "going back takes that machine, or a new one";
-  if (masters.length === leaving.length) return `undone by putting ${lines(masters.length)} back`;
-  const isByEtcdSetting = leaving.every((name) => staysAs(name, change, "master"));
-  return isByEtcdSetting ? "undone by taking `etcd: false` out again" : "going back takes a new member";
+  if (masters.length === leavingNames.length) return `undone by putting ${lines(masters.length)} back`;
+  const areStillMasters = leavingNames.every((name) => staysAs(name, change, "master"));
+  return areStillMasters ? "undone by taking `etcd: false` out again" : "going back takes a new member";
 }
 
 /** Returns the hosts that this change removes, without those that were retired earlier. */
@@ -155,52 +157,48 @@ export const goneMasterWarnings = ({ world, change }: Pick<Plan, "world" | "chan
     );
 
 /** Describes the hosts that an earlier run retired, but that this plan still has to remove from config files. */
-export function describeEarlierLeftovers({
-  change,
-  before,
-  parts,
-}: Pick<Plan, "change" | "before" | "parts">): string[] {
+export function describeOldLeftovers({ change, before, parts }: Pick<Plan, "change" | "before" | "parts">): string[] {
   const steps = parts.flatMap((part) => part.steps);
-  const leaving = newlyLeavingHosts(change, before);
-  const retiredEarlier = new Set(
+  const leavingNames = newlyLeavingHosts(change, before);
+  const earlierHosts = new Set(
     steps
       .flatMap(({ takesOut = [] }) => takesOut)
-      .filter((name) => !leaving.includes(name) && !isLeavingNode(name, change)),
+      .filter((name) => !leavingNames.includes(name) && !isLeavingNode(name, change)),
   );
   const editedHosts = (name: string): string =>
     formatHosts(
       steps.filter(({ takesOut = [] }) => takesOut.includes(name)).map(({ host }) => host),
       change,
     );
-  return [...groupBy(retiredEarlier, editedHosts)].map(
+  return [...groupBy(earlierHosts, editedHosts)].map(
     ([hosts, names]) =>
       `${truncatedList(names, 5)} left earlier and ${names.length === 1 ? "is" : "are"} still named on ${hosts}: that is taken out too`,
   );
 }
 
-function headline({ change, before }: Plan, leaving: readonly string[]): string {
-  const withAddress = (name: string): string =>
+function headline({ change, before }: Plan, leavingNames: readonly string[]): string {
+  const nameAndAddress = (name: string): string =>
     `${name} (${(leavingHosts(change)[name] ?? stayingHosts(change)[name])?.address ?? ""})`;
-  const retiring = leaving.filter((name) => retiringHosts(change).includes(name));
+  const retiringNames = leavingNames.filter((name) => retiringHosts(change).includes(name));
   const roleSuffix = (name: string): string => (leavingMembers(change).includes(name) ? ", a host of etcd" : "");
-  const onlyLeavingEtcd = leaving.filter((name) => !retiring.includes(name));
-  const adopted = newlyAdoptedMasters(change, before);
-  const all = [
-    ...(adopted.length === 0 ? [] : [`Adopt ${adopted.join(", ")}`]),
-    ...(retiring.length === 0
+  const etcdOnlyNames = leavingNames.filter((name) => !retiringNames.includes(name));
+  const adoptedNames = newlyAdoptedMasters(change, before);
+  const sentences = [
+    ...(adoptedNames.length === 0 ? [] : [`Adopt ${adoptedNames.join(", ")}`]),
+    ...(retiringNames.length === 0
       ? []
-      : [`Retire ${retiring.map((name) => withAddress(name) + roleSuffix(name)).join(", ")}`]),
+      : [`Retire ${retiringNames.map((name) => nameAndAddress(name) + roleSuffix(name)).join(", ")}`]),
     ...nodesHeadline(change),
-    ...onlyLeavingEtcd.map((name) => `Take ${withAddress(name)} out of etcd: it stays a master`),
-    ...rejoiningMasters(change).map((name) => `Join ${withAddress(name)} to etcd again`),
+    ...etcdOnlyNames.map((name) => `Take ${nameAndAddress(name)} out of etcd: it stays a master`),
+    ...rejoiningMasters(change).map((name) => `Join ${nameAndAddress(name)} to etcd again`),
     ...Object.entries(returningHosts(change)).map(
       ([name, { address, left, wasOut, anew }]) =>
         `Bring back ${name} (${address})${anew ? " on a new machine, from its archive" : `, ${wasOut ? "" : "half "}retired ${formatRetirementDate(left)}`}`,
     ),
   ];
-  if (all.length > 0) return all.join(". ");
-  const staying = stayingMasters(change);
-  if (before === undefined) return `Adopt ${pluralize(staying.length, "master")}: nothing is changed but the backups`;
+  if (sentences.length > 0) return sentences.join(". ");
+  const masters = stayingMasters(change);
+  if (before === undefined) return `Adopt ${pluralize(masters.length, "master")}: nothing is changed but the backups`;
   return "Mend what is not as it was left";
 }
 
@@ -211,17 +209,17 @@ const maxNodeListChars = 450;
 function nodesHeadline(change: Change): string[] {
   const isRenamed = (name: string): boolean => nodeNameOf(name, change) !== name;
   const names = leavingNodeNames(change).toSorted((a, b) => Number(isRenamed(b)) - Number(isRenamed(a)));
-  const nodeOf = (name: string): string => `Node ${escapeControls(nodeNameOf(name, change))}`;
+  const nodeLabel = (name: string): string => `Node ${escapeControls(nodeNameOf(name, change))}`;
   const [firstName] = names;
   if (firstName === undefined) return [];
   if (names.length === 1) {
     const address = leavingNodes(change)[firstName]?.address ?? "";
     return [
-      `Retire the node ${firstName} (${address})${isRenamed(firstName) ? `, which is the ${nodeOf(firstName)}` : ""}`,
+      `Retire the node ${firstName} (${address})${isRenamed(firstName) ? `, which is the ${nodeLabel(firstName)}` : ""}`,
     ];
   }
-  const shortened = formatHosts(names, change).split(", ");
-  const items = names.map((name, at) => `${shortened[at] ?? name}${isRenamed(name) ? ` (${nodeOf(name)})` : ""}`);
+  const labels = formatHosts(names, change).split(", ");
+  const items = names.map((name, at) => `${labels[at] ?? name}${isRenamed(name) ? ` (${nodeLabel(name)})` : ""}`);
   let limit = maxNodesListed;
   while (limit > 1 && truncatedList(items, limit).length > maxNodeListChars) limit -= 1;
   return [`Retire ${names.length} nodes: ${truncatedList(items, limit)}`];
@@ -233,10 +231,10 @@ function outlineRows({ world, change, parts, secondsOf }: Plan): OutlineRow[] {
   const lines = types.flatMap((type) => groupIntoRows(parts.filter((part) => part.type === type)));
   return lines.map((group): OutlineRow => {
     const [steps, open] = [group.flatMap((part) => part.steps), group.flatMap((part) => part.open ?? [])];
-    const [first = ""] = [...steps.map(({ title }) => title), ...open];
+    const [firstTitle = ""] = [...steps.map(({ title }) => title), ...open];
     const brief = (steps.length > 0 ? group[0]?.summarize?.(steps, world, change) : undefined) ?? {
       what: "go on",
-      on: first,
+      on: firstTitle,
     };
     const seconds = secondsForType(group, { change, secondsOf });
     return { brief, steps, open, seconds };
@@ -256,28 +254,28 @@ function secondsForType(
   { change, secondsOf }: Pick<Plan, "change" | "secondsOf">,
 ): number {
   const seconds = new Map(parts.map(({ steps }) => [steps[0]?.host, secondsForSteps(steps, change, secondsOf)]));
-  if (parts.length < 2) return sumOf([...seconds.values()], (group) => group);
+  if (parts.length < 2) return sumOf([...seconds.values()], (duration) => duration);
   const batches = balancerBatches(Object.keys(change.settings.loadBalancers), change.settings);
   return sumOf(batches, (names) => Math.max(...names.map((name) => seconds.get(name) ?? 0)));
 }
 
-function secondsSaved(plan: Plan): number {
-  const secondsOfType = (wanted: string): number =>
+function overlapSeconds(plan: Plan): number {
+  const typeSeconds = (wantedType: string): number =>
     secondsForType(
-      plan.parts.filter(({ type }) => type === wanted),
+      plan.parts.filter(({ type }) => type === wantedType),
       plan,
     );
   const parallelTypes = new Map(
     plan.parts.flatMap(({ type, beside }) => (beside === undefined ? [] : [[type, beside] as const])),
   );
-  return sumOf([...parallelTypes], (types) => Math.min(...types.map(secondsOfType)));
+  return sumOf([...parallelTypes], (types) => Math.min(...types.map(typeSeconds)));
 }
 
 /** Estimates the duration of these steps. A parallel stage takes at least as long as its slowest sequence. */
 const secondsForSteps = (steps: readonly Step[], change: Change, secondsOf: (step: Step) => number): number =>
   sumOf(scheduleOf(steps, change.settings.flannel.atOnce), ({ chains, atOnce }) => {
-    const longest = Math.max(0, ...chains.map((chain) => sumOf(chain, secondsOf)));
-    return Math.max(longest, sumOf(chains.flat(), secondsOf) / atOnce);
+    const longestSeconds = Math.max(0, ...chains.map((chain) => sumOf(chain, secondsOf)));
+    return Math.max(longestSeconds, sumOf(chains.flat(), secondsOf) / atOnce);
   });
 
 /** Joins host names with commas, using short names if those are unique among the hosts of the change. */

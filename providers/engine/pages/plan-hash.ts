@@ -7,15 +7,15 @@ import { editsOfStep } from "./steps.ts";
 /** Returns a hash like `7f3a-91c2-0b5d` of the steps and their order. Values that vary between runs are omitted. */
 export const planHash = ({ title, parts, accepted }: Pick<Outline, "title" | "parts" | "accepted">): string => {
   const hash = sha256Hex(JSON.stringify([title, accepted, parts.map(hashInputOf)]));
-  return [0, 4, 8].map((at) => hash.slice(at, at + 4)).join("-");
+  return [0, 4, 8].map((offset) => hash.slice(offset, offset + 4)).join("-");
 };
 
 function hashInputOf({ steps, open }: OutlineRow): object {
   const stepKeys = steps.map((step) =>
     JSON.stringify([
       step.host,
-      stableText(step, step.title),
-      (step.commands ?? []).map((command) => stableText(step, command)),
+      withoutRevision(step, step.title),
+      (step.commands ?? []).map((command) => withoutRevision(step, command)),
       editsOfStep(step).map(({ before, after }) => [before.path, before.sha256, sha256Hex(after)]),
     ]),
   );
@@ -24,5 +24,5 @@ function hashInputOf({ steps, open }: OutlineRow): object {
 }
 
 /** Hides etcd's revision in a snapshot step's text, because the revision changes with every write. */
-const stableText = (step: Step, text: string): string =>
+const withoutRevision = (step: Step, text: string): string =>
   step.do === "snapshot" ? text.replaceAll(step.revision, "…") : text;

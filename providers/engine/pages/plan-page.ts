@@ -9,8 +9,8 @@ const numberWidth = 4;
 const actionWidth = 14;
 const timeWidth = 8;
 
-const wrapHanging = (text: string): string[] =>
-  wrapText(text, pageColumns - 1).map((line, at) => (at === 0 ? line : `  ${line}`));
+const wrapWithIndent = (text: string): string[] =>
+  wrapText(text, pageColumns - 1).map((line, index) => (index === 0 ? line : `  ${line}`));
 
 /** Renders the plan summary in at most 40 lines of 80 columns. */
 export function renderPlan(plan: Plan, footer?: string): string {
@@ -23,13 +23,13 @@ export function renderPlan(plan: Plan, footer?: string): string {
       ...labelledItems("left to you", left.slice(0, 4), 4),
       ...labelledItems("to know", notes.slice(0, 4), 4),
     ].join("\n");
-  const renderRows = (rows: number): string[] =>
-    parts.flatMap(({ brief, seconds }, at) => {
+  const renderRows = (maxLines: number): string[] =>
+    parts.flatMap(({ brief, seconds }, index) => {
       const width = pageColumns - numberWidth - actionWidth - timeWidth;
-      const targetLines = truncateLines(wrapText(brief.on, width), rows, width);
-      return targetLines.map((text, row) =>
-        row === 0
-          ? `${String(at + 1).padStart(3)} ${brief.what.slice(0, actionWidth - 1).padEnd(actionWidth)}${text.padEnd(width)}${formatDuration(seconds, "estimate").padStart(timeWidth)}`
+      const targetLines = truncateLines(wrapText(brief.on, width), maxLines, width);
+      return targetLines.map((text, lineIndex) =>
+        lineIndex === 0
+          ? `${String(index + 1).padStart(3)} ${brief.what.slice(0, actionWidth - 1).padEnd(actionWidth)}${text.padEnd(width)}${formatDuration(seconds, "estimate").padStart(timeWidth)}`
           : `${" ".repeat(numberWidth + actionWidth)}${text}`,
       );
     });
@@ -45,8 +45,8 @@ export function renderPlan(plan: Plan, footer?: string): string {
     ...labelledItems("room", plan.room ?? [], 4),
   ];
   const header = [
-    ...wrapHanging(title),
-    ...warnings.flatMap((warning) => ["", ...wrapHanging(`Warning: ${warning}`)]),
+    ...wrapWithIndent(title),
+    ...warnings.flatMap((warning) => ["", ...wrapWithIndent(`Warning: ${warning}`)]),
     "",
     ...(hasOperation(plan.change, "nodeRemoval") ? wrapText(standing, pageColumns - 4) : [standing]).map(
       (line) => `    ${line}`,
@@ -54,21 +54,22 @@ export function renderPlan(plan: Plan, footer?: string): string {
     `    about ${formatDuration(seconds, "estimate")}${goingBack === "" ? "" : ` · ${goingBack}`}`,
     "",
   ];
-  const freeLinesBelow = (lines: readonly string[]): number => 35 - header.length - lines.length - requiredItems.length;
-  const table = freeLinesBelow(renderRows(2)) < -1 ? renderRows(1) : renderRows(2);
-  const freeLines = freeLinesBelow(table);
+  const spareLinesAfter = (lines: readonly string[]): number =>
+    35 - header.length - lines.length - requiredItems.length;
+  const table = spareLinesAfter(renderRows(2)) < -1 ? renderRows(1) : renderRows(2);
+  const spareLineCount = spareLinesAfter(table);
   // Shorten each optional item (such as a note) until the whole plan fits on one screen.
   const optionalLines =
-    [Infinity, 4, 3, 2].map(optionalItems).find((lines) => lines.length <= freeLines) ?? optionalItems(1);
+    [Infinity, 4, 3, 2].map(optionalItems).find((lines) => lines.length <= spareLineCount) ?? optionalItems(1);
   const fittingLines =
-    optionalLines.length > freeLines
-      ? [...optionalLines.slice(0, Math.max(0, freeLines - 1)), "                  …"]
+    optionalLines.length > spareLineCount
+      ? [...optionalLines.slice(0, Math.max(0, spareLineCount - 1)), "                  …"]
       : optionalLines;
-  const shown = [...requiredItems, ...fittingLines];
+  const itemLines = [...requiredItems, ...fittingLines];
   return [
     ...header,
     ...table,
-    ...(shown.length === 0 ? [] : ["", ...shown]),
+    ...(itemLines.length === 0 ? [] : ["", ...itemLines]),
     ...(footer === undefined ? [] : ["", `    ${footer}`]),
   ].join("\n");
 }

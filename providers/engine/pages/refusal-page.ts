@@ -6,26 +6,26 @@ import { pluralize } from "./layout.ts";
 const maxReasons = 12;
 
 /** Lists the refusals, which must be in the order in which to fix them. `acceptedRisks` are those already accepted. */
-export function renderRefusals(reasons: readonly Refusal[], acknowledged: readonly string[] = []): string {
+export function renderRefusals(reasons: readonly Refusal[], acceptedRisks: readonly string[] = []): string {
   // Show every refusal that has a risk, because the suggested `acknowledge` line accepts all of these risks.
-  const shown = reasons.filter(({ risks }, at) => at < maxReasons || risks.length > 0);
-  const hiddenCount = reasons.length - shown.length;
+  const shownReasons = reasons.filter(({ risks }, index) => index < maxReasons || risks.length > 0);
+  const hiddenCount = reasons.length - shownReasons.length;
   const overflowLine = hiddenCount > 0 ? [`  … and ${pluralize(hiddenCount, "more reason")}`] : [];
-  const [firstReason = ""] = refusalTexts(shown);
-  const page =
+  const [firstReason = ""] = refusalTexts(shownReasons);
+  const lines =
     reasons.length === 1
       ? [`refused, nothing was touched: ${firstReason}`]
       : [
           `refused, nothing was touched: ${reasons.length} reasons, to be mended in this order`,
-          ...refusalTexts(shown).map((reason, at) => `  ${at + 1}. ${reason}`),
+          ...refusalTexts(shownReasons).map((reason, index) => `  ${index + 1}. ${reason}`),
           ...overflowLine,
         ];
-  const docsHints = new Set(shown.map(manualLinkOf));
-  return [...page, ...acceptanceLines(missingRisks(shown), acknowledged), "", ...docsHints].join("\n");
+  const docsHints = new Set(shownReasons.map(manualLinkOf));
+  return [...lines, ...acceptanceLines(missingRisks(shownReasons), acceptedRisks), "", ...docsHints].join("\n");
 }
 
 /** Explains how to accept the risks, with one `acknowledge` line to paste for all of them. */
-function acceptanceLines(risksToAccept: readonly string[], acknowledged: readonly string[]): string[] {
+function acceptanceLines(risksToAccept: readonly string[], acceptedRisks: readonly string[]): string[] {
   if (risksToAccept.length === 0) return [];
   const goneHosts = risksToAccept.flatMap((risk) =>
     risk.startsWith("host-gone:") ? [risk.slice("host-gone:".length)] : [],
@@ -41,6 +41,6 @@ function acceptanceLines(risksToAccept: readonly string[], acknowledged: readonl
       : []),
     `To accept ${risksToAccept.length === 1 ? "this risk" : "these risks"}, make this the only \`acknowledge\` line of Pulumi.<stack>.yaml (docs/risks.md):`,
     "",
-    acknowledgeLine(acknowledged, risksToAccept),
+    acknowledgeLine(acceptedRisks, risksToAccept),
   ];
 }

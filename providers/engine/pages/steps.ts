@@ -8,32 +8,32 @@ import type { Step } from "../model/step.ts";
 
 /** Masks secrets in a diff. A PEM key is masked completely, even if a hunk shows only its BEGIN or END line. */
 function maskLines(lines: readonly string[]): string[] {
-  const shown: string[] = [];
-  const maskAt = (at: number) => (shown[at] = `${lines[at]?.slice(0, 1) ?? ""}[masked]`);
-  let isInKey = false;
-  for (const [at, line] of lines.entries()) {
+  const maskedLines: string[] = [];
+  const maskAt = (index: number) => (maskedLines[index] = `${lines[index]?.slice(0, 1) ?? ""}[masked]`);
+  let isInPemBlock = false;
+  for (const [index, line] of lines.entries()) {
     const isHeader = line.startsWith("@@");
-    isInKey = !isHeader && (isInKey || line.includes("-----BEGIN"));
-    shown.push(isHeader ? line : maskLine(truncateLine(line, 2000)));
-    if (isInKey) maskAt(at);
+    isInPemBlock = !isHeader && (isInPemBlock || line.includes("-----BEGIN"));
+    maskedLines.push(isHeader ? line : maskLine(truncateLine(line, 2000)));
+    if (isInPemBlock) maskAt(index);
     if (!line.includes("-----END")) continue;
-    isInKey = false;
-    for (let above = at; above === at || !/^@@|-----END/.test(lines[above] ?? "@@"); above -= 1) {
-      maskAt(above);
-      if (lines[above]?.includes("-----BEGIN") === true) break;
+    isInPemBlock = false;
+    for (let row = index; row === index || !/^@@|-----END/.test(lines[row] ?? "@@"); row -= 1) {
+      maskAt(row);
+      if (lines[row]?.includes("-----BEGIN") === true) break;
     }
   }
-  return shown;
+  return maskedLines;
 }
 
 /** Returns the unified diff of an edit, with secrets masked and control characters escaped. */
 export function diffOf(edit: FileReplacement): string {
   const { path, text } = edit.before;
   const patch = createTwoFilesPatch(path, path, text, edit.after, "", "", { context: 2 });
-  const [from = "", to = "", ...rest] = patch
+  const [oldHeader = "", newHeader = "", ...hunkLines] = patch
     .split("\n")
     .filter((line) => line !== "" && !/^(Index: |===|\\ No newline)/.test(line));
-  return [from.trimEnd(), to.trimEnd(), ...maskLines(rest).map((line) => truncateLine(line, 500))]
+  return [oldHeader.trimEnd(), newHeader.trimEnd(), ...maskLines(hunkLines).map((line) => truncateLine(line, 500))]
     .map((line) => escapeControls(line))
     .join("\n");
 }
@@ -51,27 +51,27 @@ export const diffInStep = (step: Step, edit: FileReplacement): string =>
 
 export function renderSteps(steps: readonly Step[]): string {
   return steps
-    .map((step, n) => {
+    .map((step, index) => {
       const details = [
         ...(step.commands ?? []).map((command) => `$ ${escapeControls(command)}`),
         ...(step.notes ?? []).map((note) => `(${escapeControls(note)})`),
         ...editsOfStep(step).flatMap((edit) => diffInStep(step, edit).split("\n")),
       ];
-      return [`  ${n + 1}. ${escapeControls(stepLabel(step))}`, ...details].join("\n       ");
+      return [`  ${index + 1}. ${escapeControls(stepLabel(step))}`, ...details].join("\n       ");
     })
     .join("\n");
 }
 
 /** Describes a step as drift for `pulumi refresh`: what differs on the host, and what the next `up` will do. */
 export function describeStepDrift(step: Step): string {
-  const difference = differenceOnHost(step);
+  const difference = describeDifference(step);
   return difference === undefined
     ? `something is not done yet; \`pulumi up\` will do it: ${stepLabel(step)}`
     : `${difference}; \`pulumi up\` will ${step.do === "edit-inventory" ? "edit " : ""}${step.title}`;
 }
 
 /** Describes the drift that a step repairs. Undefined for the steps of an unfinished retirement. */
-function differenceOnHost(step: Step): string | undefined {
+function describeDifference(step: Step): string | undefined {
   const { host } = step;
   if (step.do === "balance")
     return step.edits.length > 0 ? `${host} has lost server lines` : `${host} runs without the last edit of its files`;

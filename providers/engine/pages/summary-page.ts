@@ -14,28 +14,28 @@ export interface RunSummaryInput {
   readonly outOfEtcd?: readonly string[];
   readonly joined?: readonly string[];
   readonly returned?: readonly string[];
-  readonly steps: number;
+  readonly stepCount: number;
   readonly seconds: number;
-  readonly standing: string;
+  readonly status: string;
   /** The faults of the masters, each with its fix. */
   readonly degraded?: readonly string[];
   /** Problems that the cluster did not have before the run. */
   readonly troubles: readonly string[];
   /** Problems that steps noticed, but that did not stop the run. */
   readonly notes?: readonly string[];
-  readonly backups: string | undefined;
+  readonly backupDir: string | undefined;
   readonly reports: readonly HostReport[];
   /** The hosts whose steps are postponed to the next `up`, each with the reason. */
-  readonly leftBehind: Readonly<Record<string, string>>;
+  readonly postponed: Readonly<Record<string, string>>;
   /** Warnings about what must never be done with a retired host. */
-  readonly never: readonly string[];
+  readonly warnings: readonly string[];
   readonly dependents?: readonly string[];
 }
 
 const maxListItems = 2;
 
 export function renderRunSummary(summary: RunSummaryInput): string {
-  const { retired, adopted, steps, seconds, standing, troubles, backups, reports, leftBehind, never } = summary;
+  const { retired, adopted, stepCount, seconds, status, troubles, backupDir, reports, postponed, warnings } = summary;
   const nodes = summary.retiredNodes ?? [];
   const achievements = [
     ...describeHosts(summary.added ?? [], "adopted"),
@@ -48,17 +48,17 @@ export function renderRunSummary(summary: RunSummaryInput): string {
   const fallback = adopted.length > 0 ? `${pluralize(adopted.length, "master")} adopted` : "mended what had changed";
   const headline = achievements.join("; ") || fallback;
   const followUp = summarizeFollowUp(reports);
-  const skipped = Object.entries(leftBehind).map(([host, reason]) => `${host}: ${reason}`);
+  const postponedLines = Object.entries(postponed).map(([host, reason]) => `${host}: ${reason}`);
   return [
-    `${headline}: ${pluralize(steps, "step")} in ${formatDuration(seconds)}`,
-    `  ${standing}`,
+    `${headline}: ${pluralize(stepCount, "step")} in ${formatDuration(seconds)}`,
+    `  ${status}`,
     ...degradedLines(summary.degraded ?? []),
     ...labelledItems("not well", troubles),
     ...labelledItems("notes", summary.notes ?? []),
-    ...labelledItems("never", never),
+    ...labelledItems("never", warnings),
     ...labelledItems("dependents", truncateItems(summary.dependents ?? [], maxListItems, `\`${reportHint}\``)),
-    ...labelledItems("backups", backups === undefined ? [] : [backups]),
-    ...labelledItems("left behind", truncateItems(skipped, maxListItems, "the next `pulumi up` does them all")),
+    ...labelledItems("backups", backupDir === undefined ? [] : [backupDir]),
+    ...labelledItems("left behind", truncateItems(postponedLines, maxListItems, "the next `pulumi up` does them all")),
     ...labelledItems("follow-up", followUp === "" ? [] : [followUp, `details: \`${reportHint}\``], 2),
   ].join("\n");
 }

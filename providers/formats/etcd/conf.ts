@@ -19,7 +19,7 @@ export interface InitialMember {
   readonly url: string;
 }
 
-export interface NamedMember {
+export interface EtcdPeer {
   readonly name: string;
   readonly peerURLs: readonly string[];
 }
@@ -46,17 +46,17 @@ export function parseInitialCluster(conf: string, reader: ConfReader = "shell"):
  */
 export function dropMember(
   conf: string,
-  member: NamedMember,
+  member: EtcdPeer,
   reader: ConfReader = "shell",
 ): { text: string; dropped: InitialMember[] } {
   const assignment = confReaders[reader](conf, CLUSTER_KEY);
   if (assignment === undefined) return { text: conf, dropped: [] };
   const { line } = assignment;
   const belongsToMember = memberMatcher(member, parseInitialCluster(conf, reader), line);
-  const { text, dropped, left } = dropItems(conf, assignment, (item) =>
+  const { text, dropped, remainingItems } = dropItems(conf, assignment, (item) =>
     belongsToMember(parseInitialMember(item, line)),
   );
-  if (dropped.length > 0 && left.length === 0) {
+  if (dropped.length > 0 && remainingItems.length === 0) {
     throw new Refusal(
       "last-initial-member",
       `refusing to leave ${CLUSTER_KEY} empty: ${member.name} is the only member it names`,
@@ -80,7 +80,7 @@ export function parseEtcdSettings(conf: string, reader: ConfReader): Record<stri
 }
 
 /** Returns the member that a master's own etcd.conf describes. @throws Refusal if it lacks a name or a peer URL */
-export function parseOwnMember(conf: string): NamedMember {
+export function parseOwnMember(conf: string): EtcdPeer {
   const requiredValue = (key: string): string => {
     const value = effectiveAssignment(conf, key)?.value ?? "";
     if (value === "") throw new Refusal("initial-member-invalid", `${key} is not set; set it as on the other members`);
@@ -90,15 +90,15 @@ export function parseOwnMember(conf: string): NamedMember {
 }
 
 /** Edits a master's etcd.conf so that it joins the cluster of `otherMembers`. @throws Refusal for an unsafe edit */
-export const confForJoining = (conf: string, others: readonly NamedMember[]): string =>
+export const editConfForJoin = (conf: string, otherMembers: readonly EtcdPeer[]): string =>
   setValue(
-    setValue(conf, CLUSTER_KEY, [...others, parseOwnMember(conf)].flatMap(formatEntries).join(",")),
+    setValue(conf, CLUSTER_KEY, [...otherMembers, parseOwnMember(conf)].flatMap(formatEntries).join(",")),
     "ETCD_INITIAL_CLUSTER_STATE",
     "existing",
   );
 
 /** Appends a member to ETCD_INITIAL_CLUSTER if the variable is set and lacks it. @throws Refusal for an unsafe edit */
-export function addInitialMember(conf: string, member: NamedMember, reader: ConfReader): string {
+export function addInitialMember(conf: string, member: EtcdPeer, reader: ConfReader): string {
   const assignment = confReaders[reader](conf, CLUSTER_KEY);
   if (assignment === undefined || parseInitialCluster(conf, reader).some(({ name }) => name === member.name))
     return conf;
@@ -106,7 +106,7 @@ export function addInitialMember(conf: string, member: NamedMember, reader: Conf
 }
 
 /** Formats a member as `name=url` entries. The values come from hosts and a shell reads them, so they are checked. */
-const formatEntries = ({ name, peerURLs }: NamedMember): string[] =>
+const formatEntries = ({ name, peerURLs }: EtcdPeer): string[] =>
   peerURLs.map((url) => {
     if (/^[\w.-]+$/.test(name) && /^https?:\/\/[\w.:[\]-]+\/?$/.test(url)) return `${name}=${url}`;
     const entry = escapeControls(`${name}=${url}`);
@@ -117,7 +117,7 @@ const formatEntries = ({ name, peerURLs }: NamedMember): string[] =>
   });
 
 function memberMatcher(
-  member: NamedMember,
+  member: EtcdPeer,
   entries: readonly InitialMember[],
   line: number,
 ): (entry: InitialMember) => boolean {
@@ -125,11 +125,11 @@ function memberMatcher(
   const peerEndpoints = new Set(member.peerURLs.map((url) => comparableHostPort(url, `peer URL of ${member.name}`)));
   const belongsToMember = ({ url }: InitialMember): boolean =>
     peerEndpoints.has(comparableHostPort(url, `line ${line}: ${CLUSTER_KEY}`));
-  const conflicting = entries.find((entry) => entry.name === member.name && !belongsToMember(entry));
-  if (conflicting === undefined) return belongsToMember;
+  const conflictingEntry = entries.find((entry) => entry.name === member.name && !belongsToMember(entry));
+  if (conflictingEntry === undefined) return belongsToMember;
   throw new Refusal(
     "initial-member-elsewhere",
-    `${CLUSTER_KEY} names ${member.name} at ${conflicting.url}, but the cluster lists that member at ` +
+    `${CLUSTER_KEY} names ${member.name} at ${conflictingEntry.url}, but the cluster lists that member at ` +
       `${member.peerURLs.join(", ")}: which entry is meant is not certain; correct the line by hand`,
   ).at(`line ${line}`);
 }

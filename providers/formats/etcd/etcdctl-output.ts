@@ -63,8 +63,8 @@ export interface SnapshotStatus {
 }
 
 /** Formats a member id for etcdctl, as unpadded lower-case hex. @throws Refusal if it is not a 64-bit number */
-export function formatMemberId(decimal: string | bigint): string {
-  const text = String(decimal);
+export function formatMemberId(decimalId: string | bigint): string {
+  const text = String(decimalId);
   if (!/^\d{1,20}$/.test(text) || BigInt(text) >= 1n << 64n)
     throw new Refusal("answer-not-understood", `"${text}" is not a 64-bit member id`);
   return BigInt(text).toString(16);
@@ -81,9 +81,9 @@ export function parseMembers(stdout: string): ListedMember[] {
   );
   if (members.length === 0)
     throw new Refusal("answer-not-understood", "member list: etcdctl printed no member at all; is its etcd running?");
-  const duplicate = members.find((member, index) => members.findIndex(({ id }) => id === member.id) !== index);
-  if (duplicate !== undefined)
-    throw new Refusal("answer-not-understood", `member list: member ${duplicate.id} is listed twice`);
+  const duplicateMember = members.find((member, index) => members.findIndex(({ id }) => id === member.id) !== index);
+  if (duplicateMember !== undefined)
+    throw new Refusal("answer-not-understood", `member list: member ${duplicateMember.id} is listed twice`);
   return members;
 }
 

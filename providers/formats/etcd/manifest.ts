@@ -8,9 +8,9 @@ import { Refusal } from "../text/refusal.ts";
 /** Returns the URLs in the liveness probe's `--endpoints`, if any. @throws Refusal if the text is not YAML */
 export function livenessEndpoints(yaml: string): string[] {
   const command = livenessCommand(yaml);
-  return command.flatMap((word, at) => {
+  return command.flatMap((word, index) => {
     const [, inlineValue] = /^--endpoints=(.*)$/s.exec(word) ?? [];
-    const urls = inlineValue ?? (word === "--endpoints" ? command[at + 1] : undefined) ?? "";
+    const urls = inlineValue ?? (word === "--endpoints" ? command[index + 1] : undefined) ?? "";
     return urls
       .replace(/^["']|["']$/g, "")
       .split(",")

@@ -22,8 +22,8 @@ export interface Bind {
  * Returns the TCP addresses at which haproxy accepts clients for the hosts, in file order. It follows listen sections,
  * `default_backend` (also from `defaults`) and literal `use_backend`. @throws Refusal for an ambiguous server line
  */
-export const bindsFor = (config: HaproxyConfig, hosts: readonly HostIdentity[]): Bind[] =>
-  linesLeadingTo(config, hosts).flatMap(parseBinds);
+export const bindsReachingHosts = (config: HaproxyConfig, hosts: readonly HostIdentity[]): Bind[] =>
+  frontendLinesOfHosts(config, hosts).flatMap(parseBinds);
 
 export const allBinds = ({ lines }: HaproxyConfig): Bind[] => lines.flatMap(parseBinds);
 
@@ -39,26 +39,26 @@ export const describeBind = ({ address, port, file, line }: Bind): string =>
   `${escapeControls(bracketIpv6(address))}:${port ?? ""} in ${file} line ${line}`;
 
 /** Returns the TLS server names (SNI) that haproxy tests for in the frontends that send clients to the hosts. */
-export function sniNamesFor(config: HaproxyConfig, hosts: readonly HostIdentity[]): string[] {
-  const lines = linesLeadingTo(config, hosts);
+export function sniNamesOfHosts(config: HaproxyConfig, hosts: readonly HostIdentity[]): string[] {
+  const lines = frontendLinesOfHosts(config, hosts);
   const sectionsWithBinds = new Set(lines.filter((line) => parseBinds(line).length > 0).map(({ section }) => section));
   const names = lines.flatMap(({ section, words }) => {
-    const at = words.findIndex((word) => /^(?:req[._]|ssl_fc_)(?:ssl_)?sni$/.test(word));
-    if (at < 0 || !sectionsWithBinds.has(section)) return [];
-    return words.slice(at + 1).filter((word) => /^[a-z\d](?:[a-z\d-]*\.)+[a-z\d-]+$/i.test(word));
+    const sniIndex = words.findIndex((word) => /^(?:req[._]|ssl_fc_)(?:ssl_)?sni$/.test(word));
+    if (sniIndex < 0 || !sectionsWithBinds.has(section)) return [];
+    return words.slice(sniIndex + 1).filter((word) => /^[a-z\d](?:[a-z\d-]*\.)+[a-z\d-]+$/i.test(word));
   });
   return [...new Set(names)];
 }
 
-function linesLeadingTo({ lines, servers }: HaproxyConfig, hosts: readonly HostIdentity[]): ConfigLine[] {
+function frontendLinesOfHosts({ lines, servers }: HaproxyConfig, hosts: readonly HostIdentity[]): ConfigLine[] {
   const hostSections = new Set(hosts.flatMap((host) => serversOfHost(servers, host)).map(({ section }) => section));
   const names = new Set([...hostSections].map(({ name }) => name));
-  const frontends = new Set(
+  const frontendSections = new Set(
     [...targetsBySection(lines)]
       .filter(([section, targets]) => hostSections.has(section) || targets.some((name) => names.has(name)))
       .map(([section]) => section),
   );
-  return lines.filter(({ section }) => frontends.has(section));
+  return lines.filter(({ section }) => frontendSections.has(section));
 }
 
 /** Returns a function that lists the ports at which clients reach a haproxy section. Only literal values count. */

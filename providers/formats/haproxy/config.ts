@@ -1,5 +1,5 @@
 import { type ConfigFile, type ConfigLine, parseConfigLines } from "./lines.ts";
-import { type ServerLine, serverLines } from "./servers.ts";
+import { type ServerLine, parseServerLines } from "./servers.ts";
 
 /** The configuration files that haproxy reads, in command-line order. They are parsed once, on first use. */
 export class HaproxyConfig<T extends ConfigFile = ConfigFile> {
@@ -17,7 +17,7 @@ export class HaproxyConfig<T extends ConfigFile = ConfigFile> {
 
   /** All `server` lines in file order. @throws Refusal if a server line has an unclosed quote or no address */
   get servers(): readonly ServerLine[] {
-    return (this.#servers ??= serverLines(this.lines));
+    return (this.#servers ??= parseServerLines(this.lines));
   }
 
   /** Returns a configuration with each file's text replaced. Unchanged files and configurations are not copied. */
@@ -26,6 +26,6 @@ export class HaproxyConfig<T extends ConfigFile = ConfigFile> {
       const text = textOf(file);
       return text === file.text ? file : { ...file, text };
     });
-    return files.every((file, at) => file === this.files[at]) ? this : new HaproxyConfig(files);
+    return files.every((file, index) => file === this.files[index]) ? this : new HaproxyConfig(files);
   }
 }

@@ -2,9 +2,9 @@ import { type HostIdentity, hostApiPort } from "../addresses.ts";
 import { clientPorts } from "./binds.ts";
 import type { HaproxyConfig } from "./config.ts";
 import type { ConfigFile, ConfigLine } from "./lines.ts";
-import { refuseOtherRoutes } from "./other-routes.ts";
+import { refuseRoutesToHost } from "./other-routes.ts";
 import { refuseReferences } from "./references.ts";
-import { isWeightless, refuseAllDisabled, refuseEmptyPool, refuseUneditable } from "./refusals.ts";
+import { hasZeroWeight, refuseDisablingPool, refuseEmptyPool, refuseUneditableLines } from "./refusals.ts";
 import { type ServerLine, portPart, serversOfHost } from "./servers.ts";
 import { haproxyWords } from "./tokens.ts";
 
@@ -47,27 +47,27 @@ export interface ServerFileEntry extends ServerEntry {
 export function dropHostServers(
   config: HaproxyConfig,
   host: HostIdentity,
-  acknowledged: readonly string[] = [],
-  emptiable?: readonly string[],
+  acceptedRisks: readonly string[] = [],
+  emptiablePools?: readonly string[],
 ): { config: HaproxyConfig; dropped: ServerFileLocation[] } {
   const { lines, servers } = config;
   const hostServers = serversOfHost(servers, host);
-  refuseUneditable(hostServers, host);
-  refuseEmptyPool(servers, hostServers, host, acknowledged, emptiable);
+  refuseUneditableLines(hostServers, host);
+  refuseEmptyPool(servers, hostServers, host, acceptedRisks, emptiablePools);
   refuseReferences(lines, servers, hostServers, host);
-  refuseOtherRoutes(lines, hostServers, host);
+  refuseRoutesToHost(lines, hostServers, host);
   const edits = new Map(hostServers.map(({ line }) => [line, undefined]));
-  return { config: withEditedLines(config, edits), dropped: hostServers.map(serverLocationOf) };
+  return { config: applyLineEdits(config, edits), dropped: hostServers.map(serverLocationOf) };
 }
 
 /** Returns the servers of all backend and listen sections, in file order. @throws Refusal for an invalid line */
 export function serverEntries({ lines, servers }: HaproxyConfig): ServerFileEntry[] {
-  return servers.map(entryBuilder(lines));
+  return servers.map(serverEntryFactory(lines));
 }
 
 /** Returns the haproxy servers that point to one host, in file order. @throws Refusal for an ambiguous line */
 export function hostServerEntries({ lines, servers }: HaproxyConfig, host: HostIdentity): ServerFileEntry[] {
-  return serversOfHost(servers, host).map(entryBuilder(lines));
+  return serversOfHost(servers, host).map(serverEntryFactory(lines));
 }
 
 /** The text that is appended to a server line to disable it. The comment shows that this program added it. */
@@ -85,21 +85,21 @@ export const withoutDisabledMark = (body: string): string => body.replace(disabl
 export function disableHostServers(
   config: HaproxyConfig,
   host: HostIdentity,
-  disabled: boolean,
+  shouldDisable: boolean,
   isSelected: (entry: ServerFileEntry) => boolean = () => true,
 ): { config: HaproxyConfig; changed: ServerFileLocation[] } {
   const { lines, servers } = config;
   const hostServers = serversOfHost(servers, host);
-  const entryOf = entryBuilder(lines);
-  const selected = hostServers.filter(
-    (server) => isSelected(entryOf(server)) && (disabled ? !server.disabled : isDisabledByUs(server)),
+  const toEntry = serverEntryFactory(lines);
+  const targets = hostServers.filter(
+    (server) => isSelected(toEntry(server)) && (shouldDisable ? !server.isDisabled : isDisabledByUs(server)),
   );
-  refuseUneditable(selected, host);
-  if (disabled) refuseAllDisabled(servers, selected, host);
+  refuseUneditableLines(targets, host);
+  if (shouldDisable) refuseDisablingPool(servers, targets, host);
   const edits = new Map(
-    selected.map(({ line }) => [line, disabled ? withDisabledMark(line.body) : withoutDisabledMark(line.body)]),
+    targets.map(({ line }) => [line, shouldDisable ? addDisabledMark(line.body) : withoutDisabledMark(line.body)]),
   );
-  return { config: withEditedLines(config, edits), changed: selected.map(serverLocationOf) };
+  return { config: applyLineEdits(config, edits), changed: targets.map(serverLocationOf) };
 }
 
 export const serverLocationOf = ({ line, name }: ServerLine): ServerFileLocation => ({
@@ -109,7 +109,7 @@ export const serverLocationOf = ({ line, name }: ServerLine): ServerFileLocation
   line: line.number,
 });
 
-function entryBuilder(lines: readonly ConfigLine[]): (server: ServerLine) => ServerFileEntry {
+function serverEntryFactory(lines: readonly ConfigLine[]): (server: ServerLine) => ServerFileEntry {
   const clientPortsOf = clientPorts(lines);
   return (server) => {
     const port = portPart(server.address);
@@ -118,15 +118,15 @@ function entryBuilder(lines: readonly ConfigLine[]): (server: ServerLine) => Ser
       address: server.address,
       port,
       clientPorts: port === undefined ? clientPortsOf(server.section) : [],
-      disabled: server.disabled,
+      disabled: server.isDisabled,
       marked: isDisabledByUs(server),
-      weightless: isWeightless(server),
+      weightless: hasZeroWeight(server),
     };
   };
 }
 
 /** Replaces the text of the given lines. A line that is mapped to undefined is deleted. */
-function withEditedLines(config: HaproxyConfig, edits: ReadonlyMap<ConfigLine, string | undefined>): HaproxyConfig {
+function applyLineEdits(config: HaproxyConfig, edits: ReadonlyMap<ConfigLine, string | undefined>): HaproxyConfig {
   const editedFiles = new Set([...edits.keys()].map((line) => line.file));
   const linesIn = (file: ConfigFile): ConfigLine[] => config.lines.filter((line) => line.file === file);
   return config.withTexts((file) => (editedFiles.has(file) ? editedText(file, linesIn(file), edits) : file.text));
@@ -137,23 +137,23 @@ function editedText(
   lines: readonly ConfigLine[],
   edits: ReadonlyMap<ConfigLine, string | undefined>,
 ): string {
-  let [result, from, to] = ["", 0, 0];
+  let [result, copyStart, lineStart] = ["", 0, 0];
   for (const line of lines) {
-    const lineEnd = to + line.body.length + line.eol.length;
+    const lineEnd = lineStart + line.body.length + line.eol.length;
     if (edits.has(line)) {
       const body = edits.get(line);
-      result += text.slice(from, to) + (body === undefined ? "" : body + line.eol);
-      from = lineEnd;
+      result += text.slice(copyStart, lineStart) + (body === undefined ? "" : body + line.eol);
+      copyStart = lineEnd;
     }
-    to = lineEnd;
+    lineStart = lineEnd;
   }
-  return result + text.slice(from);
+  return result + text.slice(copyStart);
 }
 
 /** Inserts `disabledMark` after the last word of a server line, and before any comment. */
-function withDisabledMark(body: string): string {
-  const end = haproxyWords(body).words.at(-1)?.end ?? body.length;
-  return `${body.slice(0, end)}${disabledMark}${body.slice(end)}`;
+function addDisabledMark(body: string): string {
+  const wordsEnd = haproxyWords(body).words.at(-1)?.end ?? body.length;
+  return `${body.slice(0, wordsEnd)}${disabledMark}${body.slice(wordsEnd)}`;
 }
 
 /** Returns the host's server lines for its API port. Its other server lines stay enabled during API restarts. */

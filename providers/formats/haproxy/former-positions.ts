@@ -5,11 +5,11 @@ import { alignLines } from "../text/align-lines.ts";
 import { type TextLine, eolOf } from "../text/lines.ts";
 import { maskLine } from "../text/mask.ts";
 import { Refusal } from "../text/refusal.ts";
-import { type ConfigLine, configLineAt } from "./lines.ts";
+import { type ConfigLine, parseLineAt } from "./lines.ts";
 import { type ServerLine, lineLocation } from "./servers.ts";
 
 /** A haproxy section in two versions: as saved before the host was removed (`lines`), and as it is now. */
-export interface RecordedSection {
+export interface SectionVersions {
   readonly path: string;
   readonly lines: readonly ConfigLine[];
   /** The saved lines after which the original file may have had more lines. Only part of a section is saved. */
@@ -17,7 +17,7 @@ export interface RecordedSection {
   /** The host's server lines in the saved version of the section. */
   readonly servers: readonly ServerLine[];
   /** The section's lines in the current file. Empty if the section no longer exists. */
-  readonly present: readonly ConfigLine[];
+  readonly liveLines: readonly ConfigLine[];
 }
 
 /** A saved server that its section now lacks. If another server took its name, `name` and `body` use a new name. */
@@ -34,33 +34,33 @@ export interface RestoredLine {
 }
 
 /** Returns a key for comparing lines. A server line is identified by its name, because its options may change. */
-export function lineIdentity(line: ConfigLine): string {
+export function lineKey(line: ConfigLine): string {
   return line.keyword === "server" ? `server\n${line.words[1] ?? ""}` : line.body;
 }
 
 /**
  * Finds where to insert each missing server line: after the nearest preceding line that still exists, or else before
  * the nearest following line, or else after the last server. @throws Refusal if that is between `.if` and `.endif`
- * @param keyOf maps a line of the current file to the `lineIdentity` of its saved version
+ * @param keyOf maps a line of the current file to the `lineKey` of its saved version
  */
 export function placeMissingServers(
-  section: RecordedSection,
-  missing: readonly MissingServer[],
+  section: SectionVersions,
+  missingServers: readonly MissingServer[],
   fileLines: readonly ConfigLine[],
   host: HostIdentity,
   keyOf: (line: ConfigLine) => string,
 ): RestoredLine[] {
-  const { lines, present } = section;
-  const currentLines = matchCurrentLines(section, missing, keyOf);
+  const { lines, liveLines } = section;
+  const currentLines = matchCurrentLines(section, missingServers, keyOf);
   const lineIndexes = new Map(lines.map((line, at) => [line, at]));
-  return missing.flatMap((server) => {
+  return missingServers.flatMap((server) => {
     const at = lineIndexes.get(server.line) ?? 0;
-    const anchor = insertionAnchor(at, currentLines, present);
+    const anchor = findPrecedingLine(at, currentLines, liveLines);
     if (!anchor) return [];
-    refuseConditional(anchor, fileLines[anchor.number], server, host);
+    refuseInsideIfBlock(anchor, fileLines[anchor.number], server, host);
     currentLines[at] = anchor;
     const eol = anchor.eol || fileLines[anchor.number]?.eol || eolOf(fileLines);
-    return { server, anchor, put: configLineAt({ body: server.body, eol }, anchor) };
+    return { server, anchor, put: parseLineAt({ body: server.body, eol }, anchor) };
   });
 }
 
@@ -69,11 +69,11 @@ const SECTION_END = "\n";
 
 /** Finds each saved line in the current section. The header is skipped, as it does not show where a server was. */
 function matchCurrentLines(
-  { lines, gaps, present }: RecordedSection,
-  missing: readonly ServerLine[],
+  { lines, gaps, liveLines }: SectionVersions,
+  missingServers: readonly ServerLine[],
   keyOf: (line: ConfigLine) => string,
 ): (ConfigLine | undefined)[] {
-  const missingLines = new Set(missing.map(({ line }) => line));
+  const missingLines = new Set(missingServers.map(({ line }) => line));
   const keptLines = lines.filter((line) => !missingLines.has(line));
   const gapIndexes = new Set<number>();
   let at = -1;
@@ -81,66 +81,66 @@ function matchCurrentLines(
     if (!missingLines.has(line)) at++;
     if (gaps.has(line)) gapIndexes.add(at);
   }
-  const keys = present.map(keyByAddress(keptLines, keyOf));
-  const alignment = alignLines([...keptLines.map(lineIdentity), SECTION_END], [...keys, SECTION_END], gapIndexes);
+  const keys = liveLines.map(keyByAddress(keptLines, keyOf));
+  const alignment = alignLines([...keptLines.map(lineKey), SECTION_END], [...keys, SECTION_END], gapIndexes);
   const positions = new Map(keptLines.map((line, at) => [line, alignment[at]]));
-  return lines.map((line) => (positions.get(line) ? present[positions.get(line) ?? 0] : undefined));
+  return lines.map((line) => (positions.get(line) ? liveLines[positions.get(line) ?? 0] : undefined));
 }
 
 /** Returns a key function that identifies servers by address, because the Ansible playbooks renumber server names. */
 function keyByAddress(
-  recorded: readonly ConfigLine[],
+  recordedLines: readonly ConfigLine[],
   keyOf: (line: ConfigLine) => string,
 ): (line: ConfigLine) => string {
   const servers = groupBy(
-    recorded.filter(({ keyword }) => keyword === "server"),
+    recordedLines.filter(({ keyword }) => keyword === "server"),
     ({ words }) => words[2],
   );
   return (line) => {
-    const [former, second] = (line.keyword === "server" ? servers.get(line.words[2]) : undefined) ?? [];
-    return former !== undefined && second === undefined ? lineIdentity(former) : keyOf(line);
+    const [oldServer, duplicate] = (line.keyword === "server" ? servers.get(line.words[2]) : undefined) ?? [];
+    return oldServer !== undefined && duplicate === undefined ? lineKey(oldServer) : keyOf(line);
   };
 }
 
 /** Returns the line of the current file after which to insert the saved line with the given index. */
-function insertionAnchor(
+function findPrecedingLine(
   at: number,
   currentLines: readonly (ConfigLine | undefined)[],
-  present: readonly ConfigLine[],
+  liveLines: readonly ConfigLine[],
 ): ConfigLine | undefined {
-  const above = currentLines.slice(0, at).findLast((line) => line !== undefined);
-  const below = currentLines.slice(at + 1).find((line) => line !== undefined);
-  return above ?? (below ? present[present.indexOf(below) - 1] : lastServer(present));
+  const lineAbove = currentLines.slice(0, at).findLast((line) => line !== undefined);
+  const lineBelow = currentLines.slice(at + 1).find((line) => line !== undefined);
+  return lineAbove ?? (lineBelow ? liveLines[liveLines.indexOf(lineBelow) - 1] : lastServer(liveLines));
 }
 
 function lastServer(section: readonly ConfigLine[]): ConfigLine | undefined {
   return section.findLast((line) => line.keyword === "server") ?? section.findLast((line) => line.keyword !== "");
 }
 
-export function mergeRestoredLines(fileLines: readonly ConfigLine[], added: readonly RestoredLine[]): ConfigLine[] {
-  const anchor = groupBy(added, (restored) => restored.anchor);
-  return fileLines.flatMap((line) => [line, ...(anchor.get(line) ?? []).map(({ put }) => put)]);
+export function mergeRestoredLines(fileLines: readonly ConfigLine[], newLines: readonly RestoredLine[]): ConfigLine[] {
+  const linesByAnchor = groupBy(newLines, (restoredLine) => restoredLine.anchor);
+  return fileLines.flatMap((line) => [line, ...(linesByAnchor.get(line) ?? []).map(({ put }) => put)]);
 }
 
 /** Adds a line ending to every line that lacks one, except the last line. This is needed after appending a line. */
-export function withLineEnds(fileLines: readonly TextLine[]): readonly TextLine[] {
+export function addMissingLineEnds(fileLines: readonly TextLine[]): readonly TextLine[] {
   const lastIndex = fileLines.length - 1;
   return fileLines.map((line, at) =>
     line.eol === "" && at < lastIndex ? { body: line.body, eol: fileLines[at + 1]?.eol || eolOf(fileLines) } : line,
   );
 }
 
-function refuseConditional(
-  above: ConfigLine,
-  below: ConfigLine | undefined,
+function refuseInsideIfBlock(
+  lineAbove: ConfigLine,
+  lineBelow: ConfigLine | undefined,
   { line }: ServerLine,
   host: HostIdentity,
 ): void {
-  const isInsideIf = below ? below.conditional : above.keyword !== ".endif";
-  if (!above.conditional || !isInsideIf) return;
+  const isInsideIf = lineBelow ? lineBelow.isConditional : lineAbove.keyword !== ".endif";
+  if (!lineAbove.isConditional || !isInsideIf) return;
   throw new Refusal(
     "no-way-back",
-    `${lineLocation(above)} stands between .if and .endif, and "${maskLine(line.body.trim())}" of ${host.name} has its place ` +
+    `${lineLocation(lineAbove)} stands between .if and .endif, and "${maskLine(line.body.trim())}" of ${host.name} has its place ` +
       `behind it; put it back by hand`,
   );
 }

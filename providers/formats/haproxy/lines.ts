@@ -12,7 +12,7 @@ export interface ConfigLine extends TextLine {
   readonly number: number;
   readonly section: ConfigSection;
   /** Whether the line is between `.if` and `.endif`, so that haproxy decides at startup whether to use it. */
-  readonly conditional: boolean;
+  readonly isConditional: boolean;
   /** The line's first word, or "" if the line has none. */
   readonly keyword: string;
   /** The line's words, with quotes and escapes removed. Use `haproxyWords` to get their offsets. */
@@ -51,14 +51,14 @@ export function parseConfigLines(files: readonly ConfigFile[]): ConfigLine[] {
   return files.flatMap((file) => {
     let section = NO_SECTION;
     let ifDepth = 0;
-    let number = 0;
+    let lineNumber = 0;
     return mapLines(file.text, (body, eol) => {
       const keyword = keywordOf(body);
       if (SECTION_KEYWORDS.has(keyword)) section = parseSection(haproxyWords(body).words.map((word) => word.value));
       if (keyword === ".if") ifDepth++;
-      const conditional = ifDepth > 0;
+      const isConditional = ifDepth > 0;
       if (keyword === ".endif") ifDepth = Math.max(0, ifDepth - 1);
-      return new ParsedLine(body, eol, { file, number: ++number, section }, keyword, conditional);
+      return new ParsedLine(body, eol, { file, number: ++lineNumber, section }, keyword, isConditional);
     });
   });
 }
@@ -73,22 +73,22 @@ class ParsedLine implements ConfigLine {
   readonly number: number;
   readonly section: ConfigSection;
   readonly keyword: string;
-  readonly conditional: boolean;
+  readonly isConditional: boolean;
 
   constructor(
     body: string,
     eol: string,
-    { file, number, section }: LinePosition,
+    { file, number: lineNumber, section }: LinePosition,
     keyword: string,
-    conditional: boolean,
+    isConditional: boolean,
   ) {
     this.body = body;
     this.eol = eol;
     this.file = file;
-    this.number = number;
+    this.number = lineNumber;
     this.section = section;
     this.keyword = keyword;
-    this.conditional = conditional;
+    this.isConditional = isConditional;
   }
 
   get words(): readonly string[] {
@@ -100,7 +100,7 @@ class ParsedLine implements ConfigLine {
   }
 }
 
-export const configLineAt = (line: TextLine, position: LinePosition): ConfigLine =>
+export const parseLineAt = (line: TextLine, position: LinePosition): ConfigLine =>
   new ParsedLine(line.body, line.eol, position, keywordOf(line.body), false);
 
 /** Returns a parser for section headers. A section inherits the `defaults` that `from` names, or else the latest. */
@@ -116,13 +116,13 @@ function sectionParser(): (words: readonly string[]) => ConfigSection {
       kind === "defaults" && name === "from"
         ? extraWords[0]
         : extraWords[extraWords.indexOf("from") + 1 || extraWords.length];
-    const inherited = parentName === undefined ? undefined : namedDefaults.get(parentName);
+    const namedParent = parentName === undefined ? undefined : namedDefaults.get(parentName);
     const section = {
       kind,
       name,
       title,
       occurrence,
-      defaults: inherited ?? (kind === "defaults" ? undefined : lastDefaults),
+      defaults: namedParent ?? (kind === "defaults" ? undefined : lastDefaults),
     };
     if (kind === "defaults") {
       lastDefaults = section;

@@ -40,31 +40,31 @@ function serverNamesIn(line: ConfigLine): string[] {
 
 function serversInExpressions({ body }: ConfigLine, words: readonly string[]): string[] {
   if (!body.includes("srv")) return [];
-  return [...serversInCalls(words.join(" ")), ...comparedValues(words, "srv_name"), ...wordsAfter(words, "attach-srv")];
+  return [...serversInCalls(words.join(" ")), ...aclOperands(words, "srv_name"), ...wordsAfter(words, "attach-srv")];
 }
 
 const wordsAfter = (words: readonly string[], option: string): string[] =>
-  words.filter((_, at) => words[at - 1] === option);
+  words.filter((_, index) => words[index - 1] === option);
 
 /** Finds the servers in calls such as `srv_is_up(backend/name)` and `str(backend/name),srv_queue`. */
 function serversInCalls(text: string): string[] {
   const calls = text.matchAll(/\bsrv_\w+\(\s*["']?([^),\s"']+)|\bstr\(\s*["']?([^),\s"']+)["']?\s*\),srv_queue\b/g);
-  return [...calls].map(([, fetched, converted]) => fetched ?? converted ?? "");
+  return [...calls].map(([, fetchArg, strArg]) => fetchArg ?? strArg ?? "");
 }
 
 /** Returns the values that an ACL compares with, e.g. `m1` and `m2` in `acl x srv_name m1 m2`. */
-function comparedValues(words: readonly string[], fetchName: string): string[] {
-  return words.flatMap((word, at) => {
+function aclOperands(words: readonly string[], fetchName: string): string[] {
+  return words.flatMap((word, index) => {
     if (word !== fetchName && !word.startsWith(`${fetchName},`)) return [];
-    const end = words.indexOf("}", at);
-    return words.slice(at + 1, end < 0 ? undefined : end);
+    const braceIndex = words.indexOf("}", index);
+    return words.slice(index + 1, braceIndex < 0 ? undefined : braceIndex);
   });
 }
 
 /** Returns the server ids that a line tests, as in `acl x srv_id 3`. For a range or `gt 2`, returns `[undefined]`. */
 export function testedServerIds(line: ConfigLine): (number | undefined)[] {
   if (!line.body.includes("srv_id")) return [];
-  const operands = comparedValues(line.words, "srv_id");
+  const operands = aclOperands(line.words, "srv_id");
   const ids = operands.map((pattern) => (/^\d+$/.test(pattern) ? Number(pattern) : undefined));
   return operands.some((pattern) => /^(?:[gl][et]|\d*:\d*)$/.test(pattern))
     ? [undefined]
@@ -72,10 +72,10 @@ export function testedServerIds(line: ConfigLine): (number | undefined)[] {
 }
 
 /** Returns the server ids that will refer to another server, or to none, once the leaving servers are removed. */
-export function staleServerIds(servers: readonly ServerLine[], leaving: ReadonlySet<ServerLine>): Set<number> {
-  const before = assignServerIds(servers);
-  const after = assignServerIds(servers.filter((server) => !leaving.has(server)));
-  return new Set([...before].flatMap(([number, server]) => (after.get(number) === server ? [] : [number])));
+export function staleServerIds(servers: readonly ServerLine[], leavingServers: ReadonlySet<ServerLine>): Set<number> {
+  const oldIds = assignServerIds(servers);
+  const newIds = assignServerIds(servers.filter((server) => !leavingServers.has(server)));
+  return new Set([...oldIds].flatMap(([number, server]) => (newIds.get(number) === server ? [] : [number])));
 }
 
 /** Numbers servers as haproxy does: each server without an `id` option gets the next unused id, starting at 1. */
@@ -85,10 +85,10 @@ function assignServerIds(servers: readonly ServerLine[]): Map<number, ServerLine
     const id = wordsAfter(optionsOf(server), "id")[0];
     if (id !== undefined) ids.set(Number(id), server);
   }
-  const withExplicitId = new Set(ids.values());
+  const serversWithId = new Set(ids.values());
   let nextId = 1;
   for (const server of servers) {
-    if (withExplicitId.has(server)) continue;
+    if (serversWithId.has(server)) continue;
     while (ids.has(nextId)) nextId++;
     ids.set(nextId++, server);
   }

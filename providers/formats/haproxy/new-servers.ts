@@ -5,8 +5,8 @@ import { joinLines } from "../text/lines.ts";
 import { Refusal } from "../text/refusal.ts";
 import type { HaproxyConfig } from "./config.ts";
 import { apiLines, withoutDisabledMark } from "./edit.ts";
-import { withLineEnds } from "./former-positions.ts";
-import { type ServerLine, bySection, lineRefusal, sectionKey, serversOfHost } from "./servers.ts";
+import { addMissingLineEnds } from "./former-positions.ts";
+import { type ServerLine, groupBySection, lineRefusal, sectionKey, serversOfHost } from "./servers.ts";
 import { haproxyWordValues, haproxyWords } from "./tokens.ts";
 
 /** Options that cannot be copied, because their value is specific to one server or they disable the server. */
@@ -19,17 +19,17 @@ const serverSpecificOption = /^(?:id|cookie|addr|agent-addr|track|redir|verifyho
 export function addHostServers(
   config: HaproxyConfig,
   host: HostIdentity,
-  others: readonly HostIdentity[],
+  peers: readonly HostIdentity[],
 ): HaproxyConfig {
-  const sections = bySection(config.servers);
-  const models = others.flatMap((other) => apiServersOf(config, other).map((server) => ({ server, of: other })));
+  const sections = groupBySection(config.servers);
+  const models = peers.flatMap((other) => apiServersOf(config, other).map((server) => ({ server, of: other })));
   const newLines = new Map(
     [...groupBy(models, ({ server }) => sectionKey(server.section))]
-      .filter(([, poolModels]) => new Set(poolModels.map(({ of }) => of)).size === others.length)
+      .filter(([, poolModels]) => new Set(poolModels.map(({ of }) => of)).size === peers.length)
       .map(([key, poolModels]) => {
         const lastModel = poolModels.reduce((a, b) => (b.server.line.number > a.server.line.number ? b : a));
         requireUsableModel(poolModels, lastModel, host);
-        return [lastModel.server.line, lineFromModel(lastModel, host, sections.get(key) ?? [])];
+        return [lastModel.server.line, buildServerLine(lastModel, host, sections.get(key) ?? [])];
       }),
   );
   if (newLines.size === 0)
@@ -40,11 +40,11 @@ export function addHostServers(
   return config.withTexts((file) => {
     const lines = config.lines.filter((line) => line.file === file);
     if (!lines.some((line) => newLines.has(line))) return file.text;
-    const after = lines.flatMap((line) => {
+    const editedLines = lines.flatMap((line) => {
       const body = newLines.get(line);
       return body === undefined ? [line] : [line, { body, eol: line.eol }];
     });
-    return joinLines(withLineEnds(after));
+    return joinLines(addMissingLineEnds(editedLines));
   });
 }
 
@@ -63,13 +63,13 @@ function apiServersOf(config: HaproxyConfig, host: HostIdentity): ServerLine[] {
   );
 }
 
-const optionsIn = ({ line }: ServerLine): string[] => haproxyWordValues(withoutDisabledMark(line.body)).slice(3);
+const serverOptions = ({ line }: ServerLine): string[] => haproxyWordValues(withoutDisabledMark(line.body)).slice(3);
 
 function requireUsableModel(poolModels: readonly ModelLine[], { server, of }: ModelLine, host: HostIdentity): void {
   const refusal = (reason: string): Refusal =>
     lineRefusal("server-line-missing", server.line, `${reason}, so it is no model for ${host.name}: ${manualFixHint}`);
-  const options = optionsIn(server);
-  const other = poolModels.find((model) => optionsIn(model.server).join("\n") !== options.join("\n"));
+  const options = serverOptions(server);
+  const other = poolModels.find((model) => serverOptions(model.server).join("\n") !== options.join("\n"));
   if (other !== undefined) throw refusal(`has other options than line ${other.server.line.number}`);
   if (
     options.some(
@@ -77,21 +77,21 @@ function requireUsableModel(poolModels: readonly ModelLine[], { server, of }: Mo
     )
   )
     throw refusal("has an option that is that server's alone");
-  if (server.line.conditional) throw refusal("stands between .if and .endif");
+  if (server.line.isConditional) throw refusal("stands between .if and .endif");
   if (hostApiPort(host) !== hostApiPort(of)) throw refusal(`is for an API on another port than ${hostApiPort(host)}`);
-  if (isIpLiteral(server.machine) && canonicalAddress(server.machine) !== canonicalAddress(of.addresses[0] ?? ""))
+  if (isIpLiteral(server.bareHost) && canonicalAddress(server.bareHost) !== canonicalAddress(of.addresses[0] ?? ""))
     throw refusal(`reaches ${of.name} by another address than the declared one`);
 }
 
 /** Builds the host's server line by copying another line's spacing, port and options. It uses an address, not DNS. */
-function lineFromModel({ server, of }: ModelLine, host: HostIdentity, pool: readonly ServerLine[]): string {
+function buildServerLine({ server, of }: ModelLine, host: HostIdentity, pool: readonly ServerLine[]): string {
   const body = withoutDisabledMark(server.line.body);
   const { words } = haproxyWords(body);
   const [, name, address] = words;
   const port = /:[^:\]]*$/.exec(server.address)?.[0] ?? "";
   return [
     body.slice(0, name?.start),
-    freeServerName(server.name, of, host, new Set(pool.map((other) => other.name))),
+    unusedServerName(server.name, of, host, new Set(pool.map((other) => other.name))),
     body.slice(name?.end, address?.start),
     `${bracketIpv6(host.addresses[0] ?? host.name)}${port}`,
     body.slice(address?.end, words.at(-1)?.end),
@@ -99,19 +99,19 @@ function lineFromModel({ server, of }: ModelLine, host: HostIdentity, pool: read
 }
 
 /** Picks an unused server name in the style of another server's name: the host's name, or the next free number. */
-export function freeServerName(
+export function unusedServerName(
   model: string,
   of: HostIdentity,
   host: HostIdentity,
   usedNames: ReadonlySet<string>,
 ): string {
   const shortName = ({ name }: HostIdentity): string => name.split(".")[0] ?? name;
-  const [, stem = "", digits = ""] = /^([\w.-]{0,99}?)(\d{1,6})$/.exec(model) ?? [];
+  const [, prefix = "", digits = ""] = /^([\w.-]{0,99}?)(\d{1,6})$/.exec(model) ?? [];
   const hostLabel = model === of.name ? host.name : shortName(host);
   const isNumbered = digits !== "" && model !== of.name && model !== shortName(of);
   if (!isNumbered && !usedNames.has(hostLabel)) return hostLabel;
   for (let n = Number(digits) + 1; ; n += 1) {
-    const name = isNumbered ? stem + String(n).padStart(digits.length, "0") : `${hostLabel}-${n}`;
+    const name = isNumbered ? prefix + String(n).padStart(digits.length, "0") : `${hostLabel}-${n}`;
     if (!usedNames.has(name)) return name;
   }
 }

@@ -6,20 +6,20 @@ import type { ConfigLine } from "./lines.ts";
 import { type ServerLine, addressPart, lineRefusal } from "./servers.ts";
 
 /** Refuses if a `server-template`, `dispatch`, `set-dst` or another server's health check still uses the host. */
-export function refuseOtherRoutes(
+export function refuseRoutesToHost(
   lines: readonly ConfigLine[],
-  leaving: readonly ServerLine[],
+  leavingServers: readonly ServerLine[],
   host: HostIdentity,
 ): void {
   const isHost = addressMatcher(host);
-  const removedLines = new Set(leaving.map(({ line }) => line));
+  const removedLines = new Set(leavingServers.map(({ line }) => line));
   for (const line of lines) {
     const route = removedLines.has(line) ? undefined : routeOf(line);
     if (!route || !isHost(addressPart(route.to))) continue;
     throw lineRefusal(
       "other-route",
       line,
-      `${route.does(host.name)}: "${maskLine(line.body.trim())}"; change that line first`,
+      `${route.describe(host.name)}: "${maskLine(line.body.trim())}"; change that line first`,
     );
   }
 }
@@ -27,15 +27,15 @@ export function refuseOtherRoutes(
 interface Route {
   readonly to: string;
   /** Returns the part of a refusal message that says how the line contacts the host, e.g. "sends traffic to X". */
-  readonly does: (name: string) => string;
+  readonly describe: (name: string) => string;
 }
 
 function routeOf(line: ConfigLine): Route | undefined {
   const { keyword, body } = line;
-  const trafficRoute = (to = ""): Route => ({ to, does: (name) => `sends traffic to ${name}` });
+  const trafficRoute = (to = ""): Route => ({ to, describe: (name) => `sends traffic to ${name}` });
   switch (keyword) {
     case "server-template":
-      return { to: line.words[3] ?? "", does: (name) => `makes servers of ${name} from a template` };
+      return { to: line.words[3] ?? "", describe: (name) => `makes servers of ${name} from a template` };
     case "dispatch":
       return trafficRoute(line.words[1]);
     case "tcp-request":
@@ -53,7 +53,7 @@ function routeOf(line: ConfigLine): Route | undefined {
 
 function healthCheckRoute(words: readonly string[]): Route {
   const at = words.findIndex((word, index) => index > 0 && /^(?:agent-)?addr$/.test(word));
-  return { to: words[at + 1] ?? "", does: (name) => `has the health of another server asked of ${name}` };
+  return { to: words[at + 1] ?? "", describe: (name) => `has the health of another server asked of ${name}` };
 }
 
 /** Returns the location of every `server-template`, and the address from which its servers are created. */

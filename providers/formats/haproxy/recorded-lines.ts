@@ -8,23 +8,23 @@ import { Refusal } from "../text/refusal.ts";
 import type { HaproxyConfig } from "./config.ts";
 import { type ServerFileLocation, serverLocationOf, withoutDisabledMark } from "./edit.ts";
 import {
-  type RecordedSection,
+  type SectionVersions,
   type MissingServer,
-  lineIdentity,
+  lineKey,
   mergeRestoredLines,
   placeMissingServers,
-  withLineEnds,
+  addMissingLineEnds,
 } from "./former-positions.ts";
-import { type ConfigLine, type ConfigSection, configLineAt } from "./lines.ts";
-import { freeServerName } from "./new-servers.ts";
-import { refuseUneditable } from "./refusals.ts";
+import { type ConfigLine, type ConfigSection, parseLineAt } from "./lines.ts";
+import { unusedServerName } from "./new-servers.ts";
+import { refuseUneditableLines } from "./refusals.ts";
 import {
   type ServerLine,
-  bySection,
+  groupBySection,
   lineLocation,
   optionsOf,
   sectionKey,
-  serverLines,
+  parseServerLines,
   serversOfHost,
 } from "./servers.ts";
 import { haproxyWords } from "./tokens.ts";
@@ -46,7 +46,7 @@ export function recordServerLines({ lines, servers }: HaproxyConfig, hosts: read
   return Object.fromEntries(
     [...sectionsByTitle(lines)]
       .filter(([, [header]]) => header && hostSections.has(header.section))
-      .map(([of, section]) => [of, recordSection(section, hashLine).join("\n")]),
+      .map(([label, section]) => [label, encodeSection(section, hashLine).join("\n")]),
   );
 }
 
@@ -57,16 +57,16 @@ export function recordServerLines({ lines, servers }: HaproxyConfig, hosts: read
  */
 export function restoreHostServers(
   config: HaproxyConfig,
-  recording: RecordedLines,
+  savedLines: RecordedLines,
   host: HostIdentity,
 ): { config: HaproxyConfig; restored: ServerFileLocation[] } {
   const present = sectionsByTitle(config.lines);
-  const recorded = Object.entries(recording).map(([of, text], at) => parseRecordedSection(of, text, at));
-  const servers = bySection(serversOfHost(serverLines(recorded.flatMap(({ lines }) => lines)), host));
-  const sections = recorded.flatMap(({ of, path, lines }): RecordedSection[] => {
+  const recorded = Object.entries(savedLines).map(([label, text], at) => parseRecordedSection(label, text, at));
+  const servers = groupBySection(serversOfHost(parseServerLines(recorded.flatMap(({ lines }) => lines)), host));
+  const sections = recorded.flatMap(({ label, path, lines }): SectionVersions[] => {
     const hostServers = lines[0] && servers.get(sectionKey(lines[0].section));
     return hostServers
-      ? [{ path, lines, gaps: findGaps(lines), servers: hostServers, present: present.get(of) ?? [] }]
+      ? [{ path, lines, gaps: findGaps(lines), servers: hostServers, liveLines: present.get(label) ?? [] }]
       : [];
   });
   return insertMissingLines(config, sections, host);
@@ -74,24 +74,24 @@ export function restoreHostServers(
 
 function insertMissingLines(
   config: HaproxyConfig,
-  sections: readonly RecordedSection[],
+  sections: readonly SectionVersions[],
   host: HostIdentity,
 ): { config: HaproxyConfig; restored: ServerFileLocation[] } {
   const hashLine = lineHasher();
-  const keyOf = (line: ConfigLine): string => (isStoredAsText(line) ? lineIdentity(line) : hashLine(line.body));
-  const servers = bySection(config.servers);
-  const toRestore = sections
+  const keyOf = (line: ConfigLine): string => (isStoredAsText(line) ? lineKey(line) : hashLine(line.body));
+  const servers = groupBySection(config.servers);
+  const sectionsToRestore = sections
     .map((section) => ({ ...section, missing: findMissingServers(section, servers, host) }))
     .filter(({ missing }) => missing.length > 0);
-  for (const { missing } of toRestore) refuseUneditable(missing, host);
-  const linesByFile = groupBy(toRestore.length > 0 ? config.lines : [], (line) => line.file);
-  const added = toRestore.flatMap((section) => {
-    const [header] = section.present;
+  for (const { missing } of sectionsToRestore) refuseUneditableLines(missing, host);
+  const linesByFile = groupBy(sectionsToRestore.length > 0 ? config.lines : [], (line) => line.file);
+  const newLines = sectionsToRestore.flatMap((section) => {
+    const [header] = section.liveLines;
     if (!header) return refuseMissingSection(section, host);
     return placeMissingServers(section, section.missing, linesByFile.get(header.file) ?? [], host, keyOf);
   });
   const mergedFiles = new Map(
-    [...groupBy(added, ({ put }) => put.file)].map(([file, restoredLines]) => [
+    [...groupBy(newLines, ({ put }) => put.file)].map(([file, restoredLines]) => [
       file,
       mergeRestoredLines(linesByFile.get(file) ?? [], restoredLines),
     ]),
@@ -100,9 +100,9 @@ function insertMissingLines(
   return {
     config: config.withTexts((file) => {
       const lines = mergedFiles.get(file);
-      return lines ? joinLines(withLineEnds(lines)) : file.text;
+      return lines ? joinLines(addMissingLineEnds(lines)) : file.text;
     }),
-    restored: added.map(({ server, put }) => ({
+    restored: newLines.map(({ server, put }) => ({
       ...serverLocationOf({ ...server, line: put }),
       line: lineNumbers.get(put) ?? 0,
     })),
@@ -110,26 +110,26 @@ function insertMissingLines(
 }
 
 function findMissingServers(
-  { servers: recorded, present: [header] }: RecordedSection,
+  { servers: recorded, liveLines: [header] }: SectionVersions,
   servers: ReadonlyMap<string, ServerLine[]>,
   host: HostIdentity,
 ): MissingServer[] {
-  const current = (header && servers.get(sectionKey(header.section))) ?? [];
-  const present = serversOfHost(current, host);
+  const currentServers = (header && servers.get(sectionKey(header.section))) ?? [];
+  const present = serversOfHost(currentServers, host);
   if (present.length >= recorded.length) return [];
   const hostServers = new Set(present);
-  const others = current.filter((entry) => !hostServers.has(entry));
-  const namesOfOthers = new Set(others.map(({ name }) => name));
-  const usedNames = new Set([...current, ...recorded].map(({ name }) => name));
+  const otherServers = currentServers.filter((entry) => !hostServers.has(entry));
+  const otherServerNames = new Set(otherServers.map(({ name }) => name));
+  const usedNames = new Set([...currentServers, ...recorded].map(({ name }) => name));
   return recorded
     .filter((server) => !present.some((entry) => entry.name === server.name || entry.address === server.address))
     .map((server) => {
-      const isRenamed = namesOfOthers.has(server.name);
+      const needsNewName = otherServerNames.has(server.name);
       // Servers may share a `cookie` on purpose. But a host that took this server's name needs another cookie.
-      refuseSharedOptions(server, others, isRenamed ? ["id", "cookie"] : ["id"], host);
+      refuseSharedOptions(server, otherServers, needsNewName ? ["id", "cookie"] : ["id"], host);
       const { body } = server.line;
-      if (!isRenamed) return { ...server, body };
-      const name = freeServerName(server.name, host, host, usedNames);
+      if (!needsNewName) return { ...server, body };
+      const name = unusedServerName(server.name, host, host, usedNames);
       usedNames.add(name);
       const [, oldName] = haproxyWords(body).words;
       return { ...server, name, body: body.slice(0, oldName?.start) + name + body.slice(oldName?.end) };
@@ -138,13 +138,13 @@ function findMissingServers(
 
 function refuseSharedOptions(
   server: ServerLine,
-  others: readonly ServerLine[],
+  otherServers: readonly ServerLine[],
   options: readonly string[],
   host: HostIdentity,
 ): void {
   for (const option of options) {
     const value = optionValue(server, option);
-    const other = value === undefined ? undefined : others.find((each) => optionValue(each, option) === value);
+    const other = value === undefined ? undefined : otherServers.find((each) => optionValue(each, option) === value);
     if (other === undefined) continue;
     throw new Refusal(
       "no-way-back",
@@ -159,10 +159,10 @@ function optionValue(server: ServerLine, option: string): string | undefined {
   return options.includes(option) ? options[options.indexOf(option) + 1] : undefined;
 }
 
-function refuseMissingSection({ path, servers: [first] }: RecordedSection, host: HostIdentity): never {
+function refuseMissingSection({ path, servers: [firstServer] }: SectionVersions, host: HostIdentity): never {
   throw new Refusal(
     "no-way-back",
-    `${first?.section.title ?? ""} is no longer in ${path}, so "${maskLine(first?.line.body.trim() ?? "")}" of ${host.name} ` +
+    `${firstServer?.section.title ?? ""} is no longer in ${path}, so "${maskLine(firstServer?.line.body.trim() ?? "")}" of ${host.name} ` +
       `has no place; put it back by hand`,
   );
 }
@@ -173,16 +173,16 @@ function sectionsByTitle(lines: readonly ConfigLine[]): Map<string, ConfigLine[]
   const sections = [...groupBy(lines, (line) => line.section).values()];
   return new Map(
     sections.map((section) => {
-      const of = `${section[0].file.path} ${section[0].section.title}`;
-      const ordinal = (titleCounts.get(of) ?? 0) + 1;
-      titleCounts.set(of, ordinal);
-      return [ordinal > 1 ? `${of} #${ordinal}` : of, section];
+      const label = `${section[0].file.path} ${section[0].section.title}`;
+      const ordinal = (titleCounts.get(label) ?? 0) + 1;
+      titleCounts.set(label, ordinal);
+      return [ordinal > 1 ? `${label} #${ordinal}` : label, section];
     }),
   );
 }
 
 /** Converts a section's lines to the form that is saved. A server that this program disabled is saved as enabled. */
-function recordSection(section: readonly ConfigLine[], hashLine: (body: string) => string): string[] {
+function encodeSection(section: readonly ConfigLine[], hashLine: (body: string) => string): string[] {
   const isNearServer = new Uint8Array(section.length);
   section.forEach((line, at) => {
     if (isServer(line)) isNearServer.fill(1, Math.max(0, at - CONTEXT_LINES), at + CONTEXT_LINES + 1);
@@ -207,15 +207,15 @@ function lineHasher(): (body: string) => string {
 
 /** Parses a saved section. Its real line numbers are unknown, so messages say that the line is from a saved copy. */
 function parseRecordedSection(
-  of: string,
+  label: string,
   text: string,
   occurrence: number,
-): { of: string; path: string; lines: ConfigLine[] } {
-  const [, path = of, kind = "", name = ""] = /^(.+?) (backend|listen) (.*?)(?: #\d+)?$/.exec(of) ?? [];
+): { label: string; path: string; lines: ConfigLine[] } {
+  const [, path = label, kind = "", name = ""] = /^(.+?) (backend|listen) (.*?)(?: #\d+)?$/.exec(label) ?? [];
   const file = { path: `what is remembered of ${path},`, text: "" };
   const section: ConfigSection = { kind, name, title: `${kind} ${name}`, occurrence, defaults: undefined };
-  const lines = text.split("\n").map((body, at) => configLineAt({ body, eol: "" }, { file, number: at + 1, section }));
-  return { of, path, lines };
+  const lines = text.split("\n").map((body, at) => parseLineAt({ body, eol: "" }, { file, number: at + 1, section }));
+  return { label, path, lines };
 }
 
 /**
@@ -227,8 +227,8 @@ function findGaps(lines: readonly ConfigLine[]): Set<ConfigLine> {
   let linesSinceServer = 0;
   lines.forEach((line, at) => {
     linesSinceServer = isServer(line) ? 0 : linesSinceServer + 1;
-    const nextServer = lines.slice(at + 1, at + 1 + CONTEXT_LINES).findIndex(isServer);
-    if (linesSinceServer >= CONTEXT_LINES && nextServer < 0) gaps.add(line);
+    const nextServerIndex = lines.slice(at + 1, at + 1 + CONTEXT_LINES).findIndex(isServer);
+    if (linesSinceServer >= CONTEXT_LINES && nextServerIndex < 0) gaps.add(line);
   });
   return gaps;
 }

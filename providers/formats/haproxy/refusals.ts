@@ -1,14 +1,14 @@
 import type { HostIdentity } from "../addresses.ts";
 import type { RefusalCode } from "../text/refusal-codes.ts";
 import { Refusal } from "../text/refusal.ts";
-import { type ServerLine, bySection, lineLocation, lineRefusal, optionsOf, sectionKey } from "./servers.ts";
+import { type ServerLine, groupBySection, lineLocation, lineRefusal, optionsOf, sectionKey } from "./servers.ts";
 
 /** Refuses if a server line cannot be edited safely, because it is inside `.if` or ends with a backslash. */
-export function refuseUneditable(servers: readonly ServerLine[], host: HostIdentity): void {
+export function refuseUneditableLines(servers: readonly ServerLine[], host: HostIdentity): void {
   for (const { line } of servers) {
     const refusal = (code: RefusalCode, reason: string): Refusal =>
       lineRefusal(code, line, `names ${host.name} ${reason}`);
-    if (line.conditional) throw refusal("line-conditional", "between .if and .endif; edit that block by hand");
+    if (line.isConditional) throw refusal("line-conditional", "between .if and .endif; edit that block by hand");
     if (line.body.trimEnd().endsWith("\\"))
       throw refusal("line-continued", "and ends with a backslash, which haproxy does not join; mend it first");
   }
@@ -23,17 +23,19 @@ export const loneServerRisk = (pool: string): string => `lone-server:${pool}`;
  */
 export function refuseEmptyPool(
   servers: readonly ServerLine[],
-  leaving: readonly ServerLine[],
+  leavingServers: readonly ServerLine[],
   host: HostIdentity,
-  accepted: readonly string[],
-  emptiable?: readonly string[],
+  acceptedRisks: readonly string[],
+  emptiablePools?: readonly string[],
 ): void {
-  for (const { section, line, staying } of affectedSections(servers, leaving)) {
+  for (const { section, line, staying } of affectedSections(servers, leavingServers)) {
     if (staying.some((server) => takesTraffic(server) && !optionsOf(server).includes("backup"))) continue;
-    const mayBeEmptied = emptiable?.includes(section.title) ?? staying.length === 0;
-    const risks = mayBeEmptied ? [loneServerRisk(section.name)] : [];
-    if (risks.some((risk) => accepted.includes(risk))) continue;
-    const inactive = staying.map((server) => `${server.name} (${server.disabled ? "disabled" : "backup or weight 0"})`);
+    const canBeEmptied = emptiablePools?.includes(section.title) ?? staying.length === 0;
+    const risks = canBeEmptied ? [loneServerRisk(section.name)] : [];
+    if (risks.some((risk) => acceptedRisks.includes(risk))) continue;
+    const inactive = staying.map(
+      (server) => `${server.name} (${server.isDisabled ? "disabled" : "backup or weight 0"})`,
+    );
     throw new Refusal(
       "pool-emptied",
       `${lineLocation(line)} is ${host.name}, and without it ${section.title} would have no server that takes traffic` +
@@ -45,12 +47,12 @@ export function refuseEmptyPool(
 }
 
 /** Refuses if disabling the lines would leave a section with no enabled server. Backup servers count as enabled. */
-export function refuseAllDisabled(
+export function refuseDisablingPool(
   servers: readonly ServerLine[],
-  leaving: readonly ServerLine[],
+  leavingServers: readonly ServerLine[],
   host: HostIdentity,
 ): void {
-  for (const { section, line, staying } of affectedSections(servers, leaving)) {
+  for (const { section, line, staying } of affectedSections(servers, leavingServers)) {
     if (staying.some(takesTraffic)) continue;
     const text = `is ${host.name}, the last enabled server of ${section.title}; enable another master there first`;
     throw lineRefusal("pool-disabled", line, text);
@@ -60,17 +62,17 @@ export function refuseAllDisabled(
 /** Returns the first leaving server of each section, together with that section's remaining servers. */
 function affectedSections(
   servers: readonly ServerLine[],
-  leaving: readonly ServerLine[],
+  leavingServers: readonly ServerLine[],
 ): (ServerLine & { readonly staying: readonly ServerLine[] })[] {
-  const removed = new Set(leaving);
-  const staying = bySection(servers.filter((server) => !removed.has(server)));
-  const firstLeaving = [...bySection(leaving).values()].flatMap((group) => group.slice(0, 1));
+  const removedServers = new Set(leavingServers);
+  const staying = groupBySection(servers.filter((server) => !removedServers.has(server)));
+  const firstLeaving = [...groupBySection(leavingServers).values()].flatMap((group) => group.slice(0, 1));
   return firstLeaving.map((first) => ({ ...first, staying: staying.get(sectionKey(first.section)) ?? [] }));
 }
 
-const takesTraffic = (server: ServerLine): boolean => !server.disabled && !isWeightless(server);
+const takesTraffic = (server: ServerLine): boolean => !server.isDisabled && !hasZeroWeight(server);
 
-export function isWeightless(server: ServerLine): boolean {
+export function hasZeroWeight(server: ServerLine): boolean {
   const options = optionsOf(server);
   const weightIndex = options.indexOf("weight");
   return weightIndex >= 0 && options[weightIndex + 1] === "0";

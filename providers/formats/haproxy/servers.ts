@@ -11,9 +11,9 @@ export interface ServerLine {
   /** The address without quotes: `192.168.55.12:8443`, `[fd00::12]:8443`, `ipv4@master-1.example.com:8443`. */
   readonly address: string;
   /** The address without its family prefix, brackets and port. Empty for a Unix socket. */
-  readonly machine: string;
+  readonly bareHost: string;
   /** Whether the server is disabled, by its own `disabled` option or by an earlier `default-server` line. */
-  readonly disabled: boolean;
+  readonly isDisabled: boolean;
 }
 
 const FAMILY_PREFIX = /^(?:stream\+|dgram\+)?(?:ipv[46]|(?:mp)?tcp[46]?|udp[46]?|quic[46])@/;
@@ -24,22 +24,24 @@ const OPTION_WITH_VALUE =
 const DEFAULT_SERVER_NAME = /^master\d+$/;
 
 /** Parses all `server` lines in file order. @throws Refusal if one has an unclosed quote or no address */
-export function serverLines(lines: readonly ConfigLine[]): ServerLine[] {
-  const disabledByDefault = new Map<ConfigSection, boolean>();
-  const inherited = (section: ConfigSection | undefined): boolean =>
-    section !== undefined && (disabledByDefault.get(section) ?? inherited(section.defaults));
+export function parseServerLines(lines: readonly ConfigLine[]): ServerLine[] {
+  const disabledBySection = new Map<ConfigSection, boolean>();
+  const isOffByDefault = (section: ConfigSection | undefined): boolean =>
+    section !== undefined && (disabledBySection.get(section) ?? isOffByDefault(section.defaults));
   return lines.flatMap((line) => {
     const { keyword } = line;
     if (keyword === "default-server") {
-      disabledByDefault.set(line.section, isDisabled(line.words, inherited(line.section), 1));
+      disabledBySection.set(line.section, optionsDisableServer(line.words, isOffByDefault(line.section), 1));
     }
-    return keyword === "server" && hasServers(line.section) ? [parseServerLine(line, inherited(line.section))] : [];
+    return keyword === "server" && hasServers(line.section)
+      ? [parseServerLine(line, isOffByDefault(line.section))]
+      : [];
   });
 }
 
 export const hasServers = ({ kind }: ConfigSection): boolean => kind === "backend" || kind === "listen";
 
-function parseServerLine(line: ConfigLine, inherited: boolean): ServerLine {
+function parseServerLine(line: ConfigLine, isOffByDefault: boolean): ServerLine {
   const { words } = line;
   const [, name, address] = words;
   if (line.hasOpenQuote)
@@ -51,8 +53,8 @@ function parseServerLine(line: ConfigLine, inherited: boolean): ServerLine {
     section: line.section,
     name,
     address,
-    machine: addressPart(address),
-    disabled: isDisabled(words, inherited, 3),
+    bareHost: addressPart(address),
+    isDisabled: optionsDisableServer(words, isOffByDefault, 3),
   };
 }
 
@@ -75,34 +77,34 @@ export function sectionKey(section: ConfigSection): string {
   return `${section.title}\n${section.occurrence}`;
 }
 
-export const bySection = (servers: readonly ServerLine[]): Map<string, ServerLine[]> =>
+export const groupBySection = (servers: readonly ServerLine[]): Map<string, ServerLine[]> =>
   groupBy(servers, ({ section }) => sectionKey(section));
 
 /** Returns a server line's options, which are the words after its name and address. */
 export const optionsOf = ({ line }: ServerLine): string[] => line.words.slice(3);
 
 /** Checks whether the words from index `from` on disable a server. The last `enabled` or `disabled` wins. */
-function isDisabled(words: readonly string[], inherited: boolean, from: number): boolean {
-  for (let at = words.length - 1; at >= from; at--) {
-    if (words[at] === "enabled") return false;
-    if (words[at] === "disabled" && !OPTION_WITH_VALUE.test(words[at - 1] ?? "")) return true;
+function optionsDisableServer(words: readonly string[], isOffByDefault: boolean, from: number): boolean {
+  for (let index = words.length - 1; index >= from; index--) {
+    if (words[index] === "enabled") return false;
+    if (words[index] === "disabled" && !OPTION_WITH_VALUE.test(words[index - 1] ?? "")) return true;
   }
-  return inherited;
+  return isOffByDefault;
 }
 
 /** Strips the family prefix, brackets and port from `address[:port]`. Returns "" for a socket path. */
 export function addressPart(addressText: string): string {
-  const unprefixed = addressText.replace(FAMILY_PREFIX, "");
-  if (unprefixed.includes("/") || unprefixed.includes("@")) return "";
-  const bracketed = /^\[([^\]]*)\](?::[^:]*)?$/.exec(unprefixed);
-  return bracketed?.[1] ?? unprefixed.replace(/:[^:]*$/, "");
+  const plainAddress = addressText.replace(FAMILY_PREFIX, "");
+  if (plainAddress.includes("/") || plainAddress.includes("@")) return "";
+  const bracketMatch = /^\[([^\]]*)\](?::[^:]*)?$/.exec(plainAddress);
+  return bracketMatch?.[1] ?? plainAddress.replace(/:[^:]*$/, "");
 }
 
 /** Returns the port of `address:port`, or the first port of a range. Undefined unless it is written as a number. */
 export function portPart(addressText: string): number | undefined {
-  const unprefixed = addressText.replace(FAMILY_PREFIX, "");
+  const plainAddress = addressText.replace(FAMILY_PREFIX, "");
   const port =
-    unprefixed.includes("/") || unprefixed.includes("@") ? undefined : /:(\d+)(?:-\d+)?$/.exec(unprefixed)?.[1];
+    plainAddress.includes("/") || plainAddress.includes("@") ? undefined : /:(\d+)(?:-\d+)?$/.exec(plainAddress)?.[1];
   return port === undefined ? undefined : Number(port);
 }
 
@@ -112,34 +114,34 @@ export function portPart(addressText: string): number | undefined {
  */
 export function serversOfHost(servers: readonly ServerLine[], host: HostIdentity): ServerLine[] {
   const isHost = addressMatcher(host);
-  const byAddress = servers.filter(({ machine }) => isHost(machine));
-  const byName = servers.filter((server) => server.name === host.name && !isHost(server.machine));
+  const addressMatches = servers.filter(({ bareHost }) => isHost(bareHost));
+  const nameMatches = servers.filter((server) => server.name === host.name && !isHost(server.bareHost));
   const misnamedServers = new Set(
-    byName.filter(({ machine }) => isIpLiteral(machine) && host.addresses.some(isIpLiteral)),
+    nameMatches.filter(({ bareHost }) => isIpLiteral(bareHost) && host.addresses.some(isIpLiteral)),
   );
-  refuseContradictions([...misnamedServers], byAddress, host);
-  const onlyByName = byName.filter((server) => !misnamedServers.has(server));
-  const matching = new Set([...byAddress, ...onlyByName]);
-  refuseEnvAddresses(servers, matching, host);
-  return servers.filter((server) => matching.has(server));
+  refuseContradictions([...misnamedServers], addressMatches, host);
+  const nameOnlyMatches = nameMatches.filter((server) => !misnamedServers.has(server));
+  const hostServers = new Set([...addressMatches, ...nameOnlyMatches]);
+  refuseEnvAddresses(servers, hostServers, host);
+  return servers.filter((server) => hostServers.has(server));
 }
 
 function refuseContradictions(
   misnamedServers: readonly ServerLine[],
-  byAddress: readonly ServerLine[],
+  addressMatches: readonly ServerLine[],
   host: HostIdentity,
 ): void {
   if (misnamedServers.length === 0 || DEFAULT_SERVER_NAME.test(host.name)) return;
-  const sections = bySection(byAddress);
+  const sections = groupBySection(addressMatches);
   for (const { line, section, address } of misnamedServers) {
-    const other = sections.get(sectionKey(section))?.find((each) => each.name !== host.name);
+    const otherServer = sections.get(sectionKey(section))?.find((server) => server.name !== host.name);
     const problem = `calls ${address} by the name ${host.name}`;
     const refusal = (code: RefusalCode, reason: string): Refusal =>
       lineRefusal(code, line, `${problem}, ${reason}; correct the one that is wrong, then try again`);
-    if (!other && portPart(address) === hostApiPort(host) && !sections.has(sectionKey(section)))
+    if (!otherServer && portPart(address) === hostApiPort(host) && !sections.has(sectionKey(section)))
       throw refusal("server-misnamed", `whose address is ${host.addresses.join(", ")}`);
-    if (!other) continue;
-    const reason = `but line ${other.line.number} gives ${host.name}'s address ${other.address} to ${other.name}`;
+    if (!otherServer) continue;
+    const reason = `but line ${otherServer.line.number} gives ${host.name}'s address ${otherServer.address} to ${otherServer.name}`;
     throw refusal("server-named-twice", reason);
   }
 }
@@ -147,20 +149,20 @@ function refuseContradictions(
 /** Refuses if an API pool seems to lack the host but has a `$VARIABLE` as an address, which may be the host's. */
 function refuseEnvAddresses(
   servers: readonly ServerLine[],
-  matching: ReadonlySet<ServerLine>,
+  hostServers: ReadonlySet<ServerLine>,
   host: HostIdentity,
 ): void {
   const envServers = servers.filter(
-    ({ machine, address }) => machine.includes("$") && (portPart(address) ?? hostApiPort(host)) === hostApiPort(host),
+    ({ bareHost, address }) => bareHost.includes("$") && (portPart(address) ?? hostApiPort(host)) === hostApiPort(host),
   );
   if (envServers.length === 0) return;
-  const hostSections = new Set([...matching].map((server) => sectionKey(server.section)));
-  const ambiguous = envServers.find((server) => !hostSections.has(sectionKey(server.section)));
-  if (!ambiguous) return;
+  const hostSections = new Set([...hostServers].map((server) => sectionKey(server.section)));
+  const unclearServer = envServers.find((server) => !hostSections.has(sectionKey(server.section)));
+  if (!unclearServer) return;
   throw new Refusal(
     "server-address-hidden",
-    `${lineLocation(ambiguous.line)} takes the address ${ambiguous.address} from haproxy's environment, so it cannot be told ` +
+    `${lineLocation(unclearServer.line)} takes the address ${unclearServer.address} from haproxy's environment, so it cannot be told ` +
       `whether it is ${host.name}; write the address out, then try again`,
-    { about: `${lineLocation(ambiguous.line)} ${host.name}` },
+    { about: `${lineLocation(unclearServer.line)} ${host.name}` },
   );
 }

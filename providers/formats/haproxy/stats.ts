@@ -35,11 +35,11 @@ export function parseServerStats(csv: string): ServerStats[] {
   return rows
     .filter(({ text, line }) => line > header.line && text.trim() !== "")
     .map(({ text, line }) => ({ line, row: new Map(splitCsvRow(text).map((field, at) => [columns[at] ?? "", field])) }))
-    .filter(({ row }) => isServer(row))
+    .filter(({ row }) => isServerRow(row))
     .map(({ row, line }) => parseStatsRow(row, line));
 }
 
-function isServer(row: ReadonlyMap<string, string>): boolean {
+function isServerRow(row: ReadonlyMap<string, string>): boolean {
   return !SUMMARY_ROWS.has(row.get("svname") ?? "") && (row.get("type") ?? SERVER_ROW_TYPE) === SERVER_ROW_TYPE;
 }
 

@@ -23,7 +23,7 @@ export function parseInventoryOption(text: string, path: string): string | undef
     );
   const [value] = values;
   if (value === "") throw new Refusal("ansible-cfg", `${path} says \`inventory\` without a path: ${inventoryPathHint}`);
-  return value === undefined ? undefined : singleInventory(value, path);
+  return value === undefined ? undefined : requireOneInventory(value, path);
 }
 
 /** Each Ansible login variable, with the ansible.cfg option and the environment variable that give its default. */
@@ -38,7 +38,7 @@ const loginSources = [
   ["ansible_ssh_extra_args", "ssh_connection ssh_extra_args", "ANSIBLE_SSH_EXTRA_ARGS"],
 ] as const;
 
-const variableOfOption = new Map<string, string>(loginSources.map(([variable, option]) => [option, variable]));
+const variableByOption = new Map<string, string>(loginSources.map(([variable, option]) => [option, variable]));
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -55,8 +55,8 @@ export const loginFromEnvironment = (environment: Environment): Map<string, stri
 export const expandVariables = (path: string, environment: Environment): string =>
   path.replaceAll(
     /\$(?:(\w+)|\{([^}]*)\})/g,
-    (written, plain: string | undefined, braced: string | undefined) =>
-      ownValue(environment, plain ?? braced ?? "") ?? written,
+    (rawText, plainName: string | undefined, bracedName: string | undefined) =>
+      ownValue(environment, plainName ?? bracedName ?? "") ?? rawText,
   );
 
 /** Checks whether an expanded path still contains an unset variable or another user's home (`~user`). */
@@ -66,9 +66,9 @@ export const isUnexpandedPath = (path: string): boolean => /^~[^/]|\$[\w{]/.test
 export const loginFromAnsibleCfg = (text: string, path: string): Map<string, string> =>
   new Map(
     parseCfgOptions(text, path).flatMap(({ section, key, value }): [string, string][] => {
-      const variable = variableOfOption.get(`${section} ${key}`);
-      const written = value.join(" ").trim();
-      return variable === undefined ? [] : [[variable, written.replace(/^(["'])(.*)\1$/, "$2")]];
+      const variable = variableByOption.get(`${section} ${key}`);
+      const rawText = value.join(" ").trim();
+      return variable === undefined ? [] : [[variable, rawText.replace(/^(["'])(.*)\1$/, "$2")]];
     }),
   );
 
@@ -117,7 +117,7 @@ const withoutComment = (line: string): string =>
   /^\s*#/.test(line) ? "" : line.replace(/(?:^|(?<=\s));.*$/s, "").trim();
 
 /** Returns the value if it is a single inventory path. @throws Refusal for a list, quotes or several lines */
-export function singleInventory(value: string, source: string): string {
+export function requireOneInventory(value: string, source: string): string {
   const parts = value.split(",");
   if (parts.length > 1)
     throw new Refusal(
@@ -133,10 +133,10 @@ export function singleInventory(value: string, source: string): string {
 }
 
 /** @throws Refusal if the expanded path still contains a template, an unset variable or `~user` */
-export function requireExpandedInventory(expanded: string, source: string): void {
-  if (/[{}]/.test(expanded) || isUnexpandedPath(expanded))
+export function requireExpandedInventory(expandedPath: string, source: string): void {
+  if (/[{}]/.test(expandedPath) || isUnexpandedPath(expandedPath))
     throw new Refusal(
       "ansible-cfg",
-      `${source} names the inventory ${expanded}, which has a template, an unset variable or another user's home: ${inventoryPathHint}`,
+      `${source} names the inventory ${expandedPath}, which has a template, an unset variable or another user's home: ${inventoryPathHint}`,
     );
 }

@@ -18,7 +18,7 @@ import { type KeptGroup, etcdOnlyGroups, groupsToKeep, verifyKeptGroups, verifyL
 import { findMoveToFront } from "./model/move-to-front.ts";
 import { restoreToYaml } from "./yaml/restore.ts";
 
-export interface FirstOfGroup {
+export interface GroupFirstHost {
   readonly group: string;
   readonly host: HostIdentity;
 }
@@ -38,11 +38,11 @@ export interface LeavingNames {
 }
 
 /** Finds the leaving hosts' inventory names, and the groups that they stay in. @throws Refusal if one is ambiguous */
-export function leavingNamesIn(all: Inventories, leaving: readonly LeavingIdentity[]): LeavingNames {
+export function findLeavingNames(inventories: Inventories, leavingHosts: readonly LeavingIdentity[]): LeavingNames {
   const names = { wholly: new Set<string>(), onlyEtcd: new Set<string>(), keeps: new Map<string, KeptGroup[]>() };
-  for (const host of leaving)
-    for (const name of namesInInventory(all, host)) {
-      const kept = (host.keeps ?? []).filter((group) => all.resolved.hosts.get(name)?.groups.includes(group));
+  for (const host of leavingHosts)
+    for (const name of namesInInventory(inventories, host)) {
+      const kept = (host.keeps ?? []).filter((group) => inventories.resolved.hosts.get(name)?.groups.includes(group));
       if (kept.length > 0) names.keeps.set(name, kept);
       else names[host.onlyEtcd ? "onlyEtcd" : "wholly"].add(name);
     }
@@ -54,7 +54,7 @@ export interface InventoryEdit {
   /** Whether the edit removed a leaving host from this inventory file. */
   readonly dropped: boolean;
   /** The hosts that were moved to the front of a group. */
-  readonly moved: readonly FirstOfGroup[];
+  readonly moved: readonly GroupFirstHost[];
 }
 
 export interface FileEdit extends InventoryEdit {
@@ -74,11 +74,11 @@ export interface EditedInventories {
 export function editInventory(
   text: string,
   format: InventoryFormat,
-  leaving: readonly LeavingIdentity[],
-  firstHosts: readonly FirstOfGroup[] = [],
+  leavingHosts: readonly LeavingIdentity[],
+  firstHosts: readonly GroupFirstHost[] = [],
 ): InventoryEdit {
   const before = readInventories([{ path: format === "yaml" ? ".yml" : ".ini", text }]);
-  return editInventories(before, leaving, firstHosts).edits[0] ?? { text, dropped: false, moved: [] };
+  return editInventories(before, leavingHosts, firstHosts).edits[0] ?? { text, dropped: false, moved: [] };
 }
 
 /**
@@ -87,38 +87,38 @@ export function editInventory(
  */
 export function editInventories(
   before: Inventories,
-  leaving: readonly LeavingIdentity[],
-  firstHosts: readonly FirstOfGroup[] = [],
+  leavingHosts: readonly LeavingIdentity[],
+  firstHosts: readonly GroupFirstHost[] = [],
 ): EditedInventories {
-  const { wholly: names, onlyEtcd, keeps } = leavingNamesIn(before, leaving);
-  const partlyLeaving = new Set([...onlyEtcd, ...keeps.keys()]);
-  let after = removeFromEtcd(withoutNames(before, names), onlyEtcd);
+  const { wholly: names, onlyEtcd, keeps } = findLeavingNames(before, leavingHosts);
+  const partlyLeavingNames = new Set([...onlyEtcd, ...keeps.keys()]);
+  let after = removeFromEtcd(removeHostNames(before, names), onlyEtcd);
   for (const [name, kept] of keeps) after = keepOnlyInGroups(after, name, kept);
-  const textsAfterDrop = after.files.map(({ text }) => text);
-  const moved: (FirstOfGroup & { path: string })[] = [];
-  for (const first of firstHosts) {
-    const move = findMoveToFront(after.inventory, after.resolved, first.group, first.host);
+  const textsAfterRemoval = after.files.map(({ text }) => text);
+  const movedHosts: (GroupFirstHost & { path: string })[] = [];
+  for (const firstHost of firstHosts) {
+    const move = findMoveToFront(after.inventory, after.resolved, firstHost.group, firstHost.host);
     if (move === undefined) continue;
-    const listsInGroup = ({ inventory }: Inventories["files"][number], name?: string) =>
-      inventory.hosts.some((entry) => entry.group === move.owner && (name === undefined || entry.name === name));
-    const file = after.files.find((part) => listsInGroup(part));
-    if (file === undefined || !listsInGroup(file, move.name))
+    const listsHostInGroup = ({ inventory }: Inventories["files"][number], name?: string) =>
+      inventory.hosts.some((entry) => entry.group === move.ownerGroup && (name === undefined || entry.name === name));
+    const file = after.files.find((part) => listsHostInGroup(part));
+    if (file === undefined || !listsHostInGroup(file, move.name))
       throw new Refusal(
         "first-in-other-file",
-        `${move.name} is to be the first of [${first.group}] in the inventory, which begins in ${file?.path ?? "no file"}, and ${move.name} is in another file of the folder; move its line there by hand`,
-        { about: first.group },
+        `${move.name} is to be the first of [${firstHost.group}] in the inventory, which begins in ${file?.path ?? "no file"}, and ${move.name} is in another file of the folder; move its line there by hand`,
+        { about: firstHost.group },
       );
-    moved.push({ ...first, path: file.path });
+    movedHosts.push({ ...firstHost, path: file.path });
     after = withFileTexts(after, (part) => (part === file ? file.toFront(move) : part.text));
   }
-  if (after.files.every(({ text }, at) => text === before.files[at]?.text)) return { edits: [], after };
-  const movedNames = moved.flatMap(({ host }) => [...namesInInventory(before, host)]);
+  if (after.files.every(({ text }, index) => text === before.files[index]?.text)) return { edits: [], after };
+  const movedNames = movedHosts.flatMap(({ host }) => [...namesInInventory(before, host)]);
   verifyInventoryEdit(before.resolved, after.resolved, {
     leaving: names,
-    partlyLeaving,
+    partlyLeaving: partlyLeavingNames,
     moved: new Set(movedNames),
   });
-  for (const { group, host } of moved) {
+  for (const { group, host } of movedHosts) {
     const current = after.resolved.groups.get(group)?.hosts[0] ?? "nobody";
     if (!namesInInventory(before, host).has(current))
       throw new Refusal(
@@ -127,32 +127,32 @@ export function editInventories(
         { about: group },
       );
   }
-  const isLeavingAddress = anyHostMatcher(leaving);
-  const identifiesHost = ({ path }: FileText): boolean =>
+  const isLeavingAddress = anyHostMatcher(leavingHosts);
+  const mapsNameToAddress = ({ path }: FileText): boolean =>
     before.files.some(
       (file) =>
         file.path === path &&
         file.inventory.hosts.some(
           ({ name, variables }) =>
-            (names.has(name) || partlyLeaving.has(name)) && (hasAddress(variables) || isLeavingAddress(name)),
+            (names.has(name) || partlyLeavingNames.has(name)) && (hasAddress(variables) || isLeavingAddress(name)),
         ),
     );
   const edits = after.files
-    .map(({ path, text }, at): FileEdit => ({
+    .map(({ path, text }, index): FileEdit => ({
       path,
       text,
-      dropped: textsAfterDrop[at] !== before.files[at]?.text,
-      moved: moved.filter((entry) => entry.path === path).map(({ group, host }) => ({ group, host })),
+      dropped: textsAfterRemoval[index] !== before.files[index]?.text,
+      moved: movedHosts.filter((entry) => entry.path === path).map(({ group, host }) => ({ group, host })),
     }))
-    .filter(({ text }, at) => text !== before.files[at]?.text)
-    .toSorted((a, b) => Number(identifiesHost(a)) - Number(identifiesHost(b)));
+    .filter(({ text }, index) => text !== before.files[index]?.text)
+    .toSorted((a, b) => Number(mapsNameToAddress(a)) - Number(mapsNameToAddress(b)));
   return { edits, after };
 }
 
 /** @throws Refusal if removing a host from `[etcd]` would also change its other groups or its variables */
 function removeFromEtcd(before: Inventories, names: ReadonlySet<string>): Inventories {
   if (names.size === 0) return before;
-  const after = withoutNames(before, names, etcdOnlyGroups(before.resolved));
+  const after = removeHostNames(before, names, etcdOnlyGroups(before.resolved));
   for (const name of names) verifyLeftEtcd(before, after.resolved, name);
   return after;
 }
@@ -161,12 +161,12 @@ function removeFromEtcd(before: Inventories, names: ReadonlySet<string>): Invent
 function keepOnlyInGroups(before: Inventories, name: string, groups: readonly KeptGroup[]): Inventories {
   const kept = groupsToKeep(before.resolved, groups);
   const groupsToLeave = new Set([...before.resolved.groups.keys()].filter((group) => !kept.has(group)));
-  const after = withoutNames(before, new Set([name]), groupsToLeave);
+  const after = removeHostNames(before, new Set([name]), groupsToLeave);
   verifyKeptGroups(before.resolved, after.resolved, name, groups);
   return after;
 }
 
-const withoutNames = (current: Inventories, names: ReadonlySet<string>, groups?: ReadonlySet<string>): Inventories =>
+const removeHostNames = (current: Inventories, names: ReadonlySet<string>, groups?: ReadonlySet<string>): Inventories =>
   withFileTexts(current, (file) => file.drop(names, groups).text);
 
 const hasAddress = (variables: ReadonlyMap<string, unknown>): boolean =>
@@ -174,13 +174,13 @@ const hasAddress = (variables: ReadonlyMap<string, unknown>): boolean =>
 
 function withFileTexts(current: Inventories, textOf: (file: Inventories["files"][number]) => string): Inventories {
   const texts = current.files.map(textOf);
-  if (current.files.every(({ text }, at) => text === texts[at])) return current;
+  if (current.files.every(({ text }, index) => text === texts[index])) return current;
   return joinInventories(
-    current.files.map((file, at) => {
-      const text = texts[at] ?? file.text;
+    current.files.map((file, index) => {
+      const text = texts[index] ?? file.text;
       return text === file.text ? file : readInventoryPart({ path: file.path, text }, current.files.length > 1);
     }),
-    current.beside,
+    current.varsFiles,
   );
 }
 
@@ -195,20 +195,20 @@ export interface RestoredText {
  * the group's end. A range, flow mapping or YAML anchor is restored only if the lines around it are unchanged.
  * @throws Refusal if the host's former position no longer exists or has changed, or a line cannot be parsed
  */
-export function restoreNames(
+export function restoreHostNames(
   inventory: string,
-  previous: string,
+  formerText: string,
   names: ReadonlySet<string>,
   format: InventoryFormat,
-  isWanted: (group: string) => boolean = () => true,
+  isWantedGroup: (group: string) => boolean = () => true,
 ): RestoredText {
-  if (format === "ini") return restoreToIni(inventory, previous, names, isWanted);
+  if (format === "ini") return restoreToIni(inventory, formerText, names, isWantedGroup);
   try {
-    return restoreToYaml(inventory, withoutUnwantedGroups(inventory, previous, names, isWanted), names);
+    return restoreToYaml(inventory, withoutUnwantedGroups(inventory, formerText, names, isWantedGroup), names);
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
-    const formerPlaces = readInventory(previous, format)
-      .inventory.hosts.filter(({ name, group }) => names.has(name) && isWanted(group))
+    const formerPlaces = readInventory(formerText, format)
+      .inventory.hosts.filter(({ name, group }) => names.has(name) && isWantedGroup(group))
       .map(({ group, line }) => `${group} (line ${line})`);
     throw new Refusal(
       "no-way-back",
@@ -220,14 +220,14 @@ export function restoreNames(
 /** Returns the former YAML inventory, with the host removed from the groups that it must not rejoin. */
 function withoutUnwantedGroups(
   inventory: string,
-  previous: string,
+  formerText: string,
   names: ReadonlySet<string>,
-  isWanted: (group: string) => boolean,
+  isWantedGroup: (group: string) => boolean,
 ): string {
   const groupsIn = (file: InventoryFile): string[] =>
     file.inventory.hosts.filter(({ name }) => names.has(name)).map(({ group }) => group);
-  const former = readInventory(previous, "yaml");
-  const unwanted = new Set(groupsIn(former).filter((group) => !isWanted(group)));
-  if (unwanted.size > 0) for (const group of groupsIn(readInventory(inventory, "yaml"))) unwanted.delete(group);
-  return unwanted.size === 0 ? previous : former.drop(names, unwanted).text;
+  const formerFile = readInventory(formerText, "yaml");
+  const skipGroups = new Set(groupsIn(formerFile).filter((group) => !isWantedGroup(group)));
+  if (skipGroups.size > 0) for (const group of groupsIn(readInventory(inventory, "yaml"))) skipGroups.delete(group);
+  return skipGroups.size === 0 ? formerText : formerFile.drop(names, skipGroups).text;
 }

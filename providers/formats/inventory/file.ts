@@ -1,12 +1,12 @@
 /** A parsed inventory file, either INI or YAML, and the edits that it supports. */
-import { dropFromIni, inventoryOfIni, toFrontOfIni } from "./ini/edit.ts";
+import { dropFromIni, inventoryFromIni, moveToFrontInIni } from "./ini/edit.ts";
 import { readIni } from "./ini/read.ts";
 import type { GroupLocation, Inventory, InventoryFormat } from "./model/inventory.ts";
 import type { MoveToFront } from "./model/move-to-front.ts";
 import { type ResolvedInventory, resolveInventory } from "./model/resolve.ts";
 import { readYamlPairs } from "./yaml/read.ts";
 import { dropFromYaml } from "./yaml/remove.ts";
-import { toFrontOfYaml } from "./yaml/to-front.ts";
+import { moveToFrontInYaml } from "./yaml/to-front.ts";
 
 export interface InventoryFile {
   readonly text: string;
@@ -27,9 +27,9 @@ export function readInventory(text: string, format: InventoryFormat): InventoryF
     const lines = readIni(text);
     return createInventoryFile(
       text,
-      inventoryOfIni(lines),
+      inventoryFromIni(lines),
       (names, groups) => dropFromIni(lines, names, groups),
-      (move) => toFrontOfIni(lines, move),
+      (move) => moveToFrontInIni(lines, move),
     );
   }
   const file = readYamlPairs(text);
@@ -37,24 +37,24 @@ export function readInventory(text: string, format: InventoryFormat): InventoryF
     text,
     file.inventory,
     (names, groups) => dropFromYaml(file, names, groups),
-    (move) => toFrontOfYaml(file, move),
+    (move) => moveToFrontInYaml(file, move),
   );
 }
 
 function createInventoryFile(
   text: string,
   inventory: Inventory,
-  drop: InventoryFile["drop"],
-  toFront: InventoryFile["toFront"],
+  removeHosts: InventoryFile["drop"],
+  moveToFront: InventoryFile["toFront"],
 ): InventoryFile {
-  let resolved: ResolvedInventory | undefined;
+  let cachedResolution: ResolvedInventory | undefined;
   return {
     text,
     inventory,
-    drop,
-    toFront,
+    drop: removeHosts,
+    toFront: moveToFront,
     get resolved() {
-      return (resolved ??= resolveInventory([inventory]));
+      return (cachedResolution ??= resolveInventory([inventory]));
     },
   };
 }

@@ -14,8 +14,8 @@ export interface FileText {
 
 /** Sorts paths as Ansible does: bytewise, one path component at a time. */
 export function compareAnsibleOrder(a: Pick<FileText, "path">, b: Pick<FileText, "path">): number {
-  const [first, second] = [a, b].map(({ path }) => Buffer.from(path.replaceAll("/", "\0")));
-  return first && second ? Buffer.compare(first, second) : 0;
+  const [firstPath, secondPath] = [a, b].map(({ path }) => Buffer.from(path.replaceAll("/", "\0")));
+  return firstPath && secondPath ? Buffer.compare(firstPath, secondPath) : 0;
 }
 
 /** One file of an inventory. Its hosts' groups are not resolved, because they may be declared in another file. */
@@ -27,7 +27,7 @@ export interface Inventories {
   readonly inventory: { readonly hosts: readonly HostDeclaration[] };
   readonly resolved: ResolvedInventory;
   /** The variables from the `group_vars` and `host_vars` folders next to the inventory. */
-  readonly beside: VarsFiles;
+  readonly varsFiles: VarsFiles;
 }
 
 /** Parses the files as one inventory. @throws Refusal with the location of a line that cannot be parsed */
@@ -38,8 +38,8 @@ export const readInventories = (texts: readonly FileText[], varsFiles: VarsFiles
   );
 
 export function readInventoryPart({ path, text }: FileText, isOneOfSeveral: boolean): InventoryPart {
-  const read = () => readInventory(text, detectInventoryFormat({ path, text }));
-  const file = isOneOfSeveral ? withRefusalContext(path, read) : read();
+  const parseFile = () => readInventory(text, detectInventoryFormat({ path, text }));
+  const file = isOneOfSeveral ? withRefusalContext(path, parseFile) : parseFile();
   return {
     path,
     text,
@@ -62,7 +62,7 @@ export function joinInventories(files: Inventories["files"], varsFiles: VarsFile
       files.map(({ inventory }) => inventory),
       varsFiles,
     ),
-    beside: varsFiles,
+    varsFiles,
   };
 }
 
@@ -71,10 +71,10 @@ export const namesInInventory = ({ inventory, resolved }: Inventories, host: Hos
   namesOfHost(inventory, resolved, host);
 
 /** Returns those hosts that are in an inventory group, in the group's order. @throws Refusal if one is ambiguous */
-export function hostsInGroupOrder(all: Inventories, group: string, hosts: readonly HostIdentity[]): string[] {
-  const groupHosts = all.resolved.groups.get(group)?.hosts ?? [];
+export function hostsInGroupOrder(inventories: Inventories, group: string, hosts: readonly HostIdentity[]): string[] {
+  const groupHosts = inventories.resolved.groups.get(group)?.hosts ?? [];
   return hosts
-    .map((host) => ({ host: host.name, names: namesInInventory(all, host) }))
+    .map((host) => ({ host: host.name, names: namesInInventory(inventories, host) }))
     .map(({ host, names }) => ({ host, at: groupHosts.findIndex((name) => names.has(name)) }))
     .filter(({ at }) => at >= 0)
     .sort((a, b) => a.at - b.at)
@@ -82,18 +82,18 @@ export function hostsInGroupOrder(all: Inventories, group: string, hosts: readon
 }
 
 /** Returns advice for a master that was left in `[new_masters]` after its scale-up, and undefined for other hosts. */
-export function scaleUpRemedy(all: Inventories, host: HostIdentity): string | undefined {
-  const isInGroup = (group: string): boolean => hostsInGroupOrder(all, group, [host]).length > 0;
+export function scaleUpRemedy(inventories: Inventories, host: HostIdentity): string | undefined {
+  const isInGroup = (group: string): boolean => hostsInGroupOrder(inventories, group, [host]).length > 0;
   if (!isInGroup("new_masters")) return undefined;
-  const names = namesInInventory(all, host);
-  const moves = ["masters", "nodes", "etcd"]
+  const names = namesInInventory(inventories, host);
+  const moveHints = ["masters", "nodes", "etcd"]
     .filter((group) => isInGroup(`new_${group}`) && !isInGroup(group))
     .map((group) => {
-      const entry = all.inventory.hosts.find((each) => each.group === `new_${group}` && names.has(each.name));
+      const entry = inventories.inventory.hosts.find((each) => each.group === `new_${group}` && names.has(each.name));
       const line = entry && ` (line ${entry.line}${entry.file === undefined ? "" : ` of ${entry.file}`})`;
       return `from [new_${group}]${line ?? ""} to [${group}]`;
     });
-  return `it still stands in [new_masters] after its scale-up: move its line ${moves.join(", and ")}`;
+  return `it still stands in [new_masters] after its scale-up: move its line ${moveHints.join(", and ")}`;
 }
 
 /** Returns the sorted hosts of every group, including those of child groups. `ungrouped` is left out if empty. */

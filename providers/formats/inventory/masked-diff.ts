@@ -9,20 +9,20 @@ import { type InventoryFormat, detectInventoryFormat } from "./model/inventory.t
 export function formatInventoryDiff({ before, after }: FileReplacement): string {
   const { path, text } = before;
   const form = detectInventoryFormat(before);
-  const [old, current] = [maskedLines(text, form), maskedLines(after, form)];
+  const [oldVersion, newVersion] = [maskInventory(text, form), maskInventory(after, form)];
   const { hunks } = structuredPatch(path, path, text, after, "", "", { context: 0 });
-  const lines = hunks.flatMap(({ oldStart, oldLines, newStart, newLines, lines: changed }) => {
-    const group = oldLines > 0 ? old[oldStart - 1]?.group : current[newStart - 1]?.group;
+  const lines = hunks.flatMap(({ oldStart, oldLines, newStart, newLines, lines: changedLines }) => {
+    const group = oldLines > 0 ? oldVersion[oldStart - 1]?.group : newVersion[newStart - 1]?.group;
     // As in a unified diff, a range of zero lines starts at the number of the preceding line.
     const hunkRange = (start: number, count: number): string => `${count === 0 ? start - 1 : start},${count}`;
     const shown = (version: readonly MaskedLine[], start: number, count: number, sign: string): string[] =>
       version.slice(start - 1, start - 1 + count).map((line) => sign + line.text);
-    return changed.length === 0
+    return changedLines.length === 0
       ? []
       : [
           `@@ -${hunkRange(oldStart, oldLines)} +${hunkRange(newStart, newLines)} @@${group === undefined ? "" : ` ${group}`}`,
-          ...shown(old, oldStart, oldLines, "-"),
-          ...shown(current, newStart, newLines, "+"),
+          ...shown(oldVersion, oldStart, oldLines, "-"),
+          ...shown(newVersion, newStart, newLines, "+"),
         ];
   });
   return [`--- ${path}`, `+++ ${path}`, ...lines].map((line) => escapeControls(line)).join("\n");
@@ -37,17 +37,17 @@ interface MaskedLine {
 const maxLineLength = 500;
 
 /** Masks secrets in every line, including everything that is nested under a key that looks secret. */
-function maskedLines(text: string, form: InventoryFormat): MaskedLine[] {
+function maskInventory(text: string, form: InventoryFormat): MaskedLine[] {
   const path: { indent: number; key: string }[] = [];
   let secretIndent = Infinity;
-  let inPemBlock = false;
+  let isInPemBlock = false;
   let section: string | undefined;
   return text.split("\n").map((line) => {
     const indent = line.trim() === "" ? Infinity : line.length - line.trimStart().length;
     if (indent <= secretIndent) secretIndent = Infinity;
-    inPemBlock ||= line.includes("-----BEGIN");
-    const isHidden = inPemBlock || (secretIndent < Infinity && line.trim() !== "");
-    if (line.includes("-----END")) inPemBlock = false;
+    isInPemBlock ||= line.includes("-----BEGIN");
+    const isHidden = isInPemBlock || (secretIndent < Infinity && line.trim() !== "");
+    if (line.includes("-----END")) isInPemBlock = false;
     if (form === "ini") section = /^\s*(\[[^\]\s]+\])/.exec(line)?.[1] ?? section;
     const key =
       form === "yaml" && !isHidden ? /^\s*(?:- +)?(["']?)([^\s"'#:][^"'#:]*)\1\s*:(?=\s|$)/.exec(line)?.[2] : undefined;

@@ -28,28 +28,28 @@ export const usedVariableNames: ReadonlySet<string> = new Set([
 ]);
 
 /** A placeholder for a value that only Ansible can read, such as one encrypted with ansible-vault. */
-export const opaqueValue: VariableValue = { form: "yaml", text: "!vault" };
+export const hiddenValue: VariableValue = { form: "yaml", text: "!vault" };
 
 /** Keeps only the Ansible variables that this program uses. A password is replaced by a placeholder. */
-export const usedVariables = (all: Iterable<readonly [string, VariableValue]>): Variables =>
+export const keepUsedVariables = (variables: Iterable<readonly [string, VariableValue]>): Variables =>
   new Map(
-    [...all]
+    [...variables]
       .filter(([name]) => usedVariableNames.has(name))
       .map(([name, value]) => [
         name,
-        passwordVariables.includes(name) && valueAsText(value) !== "" ? opaqueValue : value,
+        passwordVariables.includes(name) && valueAsText(value) !== "" ? hiddenValue : value,
       ]),
   );
 
 /** Returns a value without its quotes and escapes. Null gives "", and an encrypted value gives undefined. */
 export function valueAsText({ form, text }: VariableValue): string | undefined {
   if (form === "ini") {
-    const unquoted = unquotePython(text);
+    const bareText = unquotePython(text);
     // Strip a trailing comment, which Python allows after a literal such as `22` or `True`.
-    return unquoted === text ? text.replace(/^(\d+|True|False)\s*#.*$/, "$1") : unquoted.replace(/\\(["'\\])/g, "$1");
+    return bareText === text ? text.replace(/^(\d+|True|False)\s*#.*$/, "$1") : bareText.replace(/\\(["'\\])/g, "$1");
   }
   if (text.startsWith("!vault")) return undefined;
-  const untagged = text.replace(/^!\S* /, "");
-  if (untagged.startsWith('"')) return String(JSON.parse(untagged));
-  return /^(?:null|~)$/i.test(untagged) ? "" : untagged;
+  const untaggedText = text.replace(/^!\S* /, "");
+  if (untaggedText.startsWith('"')) return String(JSON.parse(untaggedText));
+  return /^(?:null|~)$/i.test(untaggedText) ? "" : untaggedText;
 }

@@ -11,15 +11,15 @@ export function splitLines(text: string): TextLine[] {
 
 /** Like `splitLines`, but converts each line immediately, so that a large file is not held in memory twice. */
 export function mapLines<T>(text: string, convert: (body: string, eol: string) => T): T[] {
-  const mapped: T[] = [];
+  const results: T[] = [];
   for (let start = 0; start < text.length;) {
     const newline = text.indexOf("\n", start);
     const end = newline < 0 ? text.length : newline;
     const eol = newline < 0 ? "" : newline > start && text.charAt(newline - 1) === "\r" ? "\r\n" : "\n";
-    mapped.push(convert(text.slice(start, eol === "\r\n" ? end - 1 : end), eol));
+    results.push(convert(text.slice(start, eol === "\r\n" ? end - 1 : end), eol));
     start = end + 1;
   }
-  return mapped;
+  return results;
 }
 
 /** Returns the line ending to use for a new line, which is the first line ending in the file. */
@@ -33,23 +33,26 @@ export function joinLines(lines: readonly TextLine[]): string {
 function insertLine(lines: readonly TextLine[], at: number, line: TextLine): TextLine[] {
   const result = [...lines.slice(0, at), line, ...lines.slice(at)];
   const eol = eolOf(lines);
-  return result.map((each, index) =>
-    each.eol === "" && index < result.length - 1 ? { body: each.body, eol: line.eol || eol } : each,
+  return result.map((current, index) =>
+    current.eol === "" && index < result.length - 1 ? { body: current.body, eol: line.eol || eol } : current,
   );
 }
 
 /** An edit that replaces `deleteCount` lines (possibly 0) with `lines`, starting at the 0-based `index`. */
 export interface Insertion {
-  readonly at: number;
-  readonly replaced: number;
+  readonly index: number;
+  readonly deleteCount: number;
   readonly lines: readonly TextLine[];
 }
 
 /** Applies the insertions to the lines. Two insertions at the same index keep their order. */
 export const withInsertions = (lines: readonly TextLine[], insertions: readonly Insertion[]): readonly TextLine[] =>
-  insertions.toSorted((a, b) => a.at - b.at).reduceRight(applyInsertion, lines);
+  insertions.toSorted((a, b) => a.index - b.index).reduceRight(applyInsertion, lines);
 
-function applyInsertion(lines: readonly TextLine[], { at, replaced, lines: added }: Insertion): readonly TextLine[] {
-  const remaining = [...lines.slice(0, at), ...lines.slice(at + replaced)];
-  return added.reduceRight<readonly TextLine[]>((result, line) => insertLine(result, at, line), remaining);
+function applyInsertion(
+  lines: readonly TextLine[],
+  { index, deleteCount, lines: newLines }: Insertion,
+): readonly TextLine[] {
+  const remainingLines = [...lines.slice(0, index), ...lines.slice(index + deleteCount)];
+  return newLines.reduceRight<readonly TextLine[]>((result, line) => insertLine(result, index, line), remainingLines);
 }

@@ -17,7 +17,7 @@ export type ShellValue = string | number | readonly string[];
 
 /** Quotes every interpolated value, as in sh`mv -- ${from} ${to}`. @throws Refusal as `quote` does */
 export function sh(parts: TemplateStringsArray, ...values: readonly ShellValue[]): string {
-  return parts.reduce((text, part, i) => text + shellWords(values[i - 1] ?? []) + part);
+  return parts.reduce((text, part, index) => text + shellWords(values[index - 1] ?? []) + part);
 }
 
 function shellWords(value: ShellValue): string {
@@ -32,27 +32,29 @@ const controlChars = /[\0-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2
  * a space, as Pulumi reads it as a color tag and may crash. With `keepLayout`, newlines and tabs are kept.
  */
 export function escapeControls(text: string, keepLayout = false): string {
-  return text.replaceAll("<{%", "<{ %").replace(controlChars, (c) => {
-    if (keepLayout && (c === "\n" || c === "\t")) return c;
-    const code = c.charCodeAt(0);
+  return text.replaceAll("<{%", "<{ %").replace(controlChars, (char) => {
+    if (keepLayout && (char === "\n" || char === "\t")) return char;
+    const code = char.charCodeAt(0);
     return code < 0x100 ? `\\x${code.toString(16).padStart(2, "0")}` : `\\u${code.toString(16).padStart(4, "0")}`;
   });
 }
 
 /** Lists the first items and counts the rest, e.g. `a, b and 3 more`. */
-export const truncatedList = (all: readonly string[], maxItems: number): string =>
-  all.length <= maxItems ? all.join(", ") : `${all.slice(0, maxItems).join(", ")} and ${all.length - maxItems} more`;
+export const truncatedList = (items: readonly string[], maxItems: number): string =>
+  items.length <= maxItems
+    ? items.join(", ")
+    : `${items.slice(0, maxItems).join(", ")} and ${items.length - maxItems} more`;
 
 /** Longer lines of output are truncated, so that a JSON document on one line does not fill the screen. */
 const maxLineChars = 400;
 
 /** Returns the last lines of a text, ignoring trailing blank lines. Each line is truncated to 400 characters. */
-export function lastLines(text: string, n: number): string[] {
+export function lastLines(text: string, lineCount: number): string[] {
   const lines = text.trimEnd().split(/\r?\n/);
   if (lines.length === 1 && lines[0] === "") return [];
   return lines
-    .slice(Math.max(0, lines.length - n))
-    .map((l) => (l.length > maxLineChars ? `${l.slice(0, maxLineChars)}…` : l));
+    .slice(Math.max(0, lines.length - lineCount))
+    .map((line) => (line.length > maxLineChars ? `${line.slice(0, maxLineChars)}…` : line));
 }
 
 /** Removes the quoted command output from the message of a RemoteError. */

@@ -39,15 +39,15 @@ export class Refusal extends Error {
   }
 
   /** Checks whether two refusals have the same `code` and `about`. The wording of the message does not matter. */
-  isSameAs(other: Refusal): boolean {
-    return this.code === other.code && this.about === other.about;
+  isSameAs(otherRefusal: Refusal): boolean {
+    return this.code === otherRefusal.code && this.about === otherRefusal.about;
   }
 }
 
 /** Thrown when planning needs data from a host that could not be queried. Preflight reports that host separately. */
 export class FactsUnavailable extends Refusal {
-  constructor(text: string, facts?: RefusalOptions) {
-    super("unanswered", text, facts);
+  constructor(text: string, options?: RefusalOptions) {
+    super("unanswered", text, options);
   }
 }
 
@@ -86,5 +86,5 @@ export const missingRisks = (refusals: readonly Refusal[]): string[] => [
 ];
 
 /** Formats the line to paste under `config:` in `Pulumi.<stack>.yaml`, including the risks already acknowledged. */
-export const acknowledgeLine = (acknowledged: readonly string[], missing: readonly string[]): string =>
-  `  openshift-masters:acknowledge: [${[...new Set([...acknowledged, ...missing])].join(", ")}]`;
+export const acknowledgeLine = (acceptedRisks: readonly string[], newRisks: readonly string[]): string =>
+  `  openshift-masters:acknowledge: [${[...new Set([...acceptedRisks, ...newRisks])].join(", ")}]`;

@@ -1,16 +1,16 @@
 /** Shell functions for scripts that must survive signals and crashes. */
 
 /** After this command, the script and its child processes ignore these signals. */
-const ignoreSignals = 'trap "" HUP INT PIPE TERM';
+const ignoreSignalsTrap = 'trap "" HUP INT PIPE TERM';
 
 const signalExitCodes = { HUP: 129, INT: 130, PIPE: 141, TERM: 143 } as const;
 const signalTraps = Object.entries(signalExitCodes).map(
-  ([signal, code]) => `trap '${ignoreSignals}; exit ${code}' ${signal}`,
+  ([signal, code]) => `trap '${ignoreSignalsTrap}; exit ${code}' ${signal}`,
 );
 
 /** Returns shell traps that run `cleanup` on exit, with signals ignored. It may use $code, but no single quotes. */
 export const cleanupOnExit = (cleanup: string): string =>
-  [`trap 'code=$?; ${ignoreSignals}; ${cleanup}' EXIT`, ...signalTraps].join("; ");
+  [`trap 'code=$?; ${ignoreSignalsTrap}; ${cleanup}' EXIT`, ...signalTraps].join("; ");
 
 /**
  * `flush PATH…` writes only these files and folders to disk. On RHEL 7, `sync PATH` flushes every file system, which

@@ -6,25 +6,25 @@ const faultPhases = ["before", "in", "after"] as const;
 /** When a fault occurs: `before` the step, `in` its first command that changes a host, or `after` it was verified. */
 export type FaultPhase = (typeof faultPhases)[number];
 
-const anyPhase = { phases: faultPhases, why: "" };
-const duringCommandOnly = (why: string) => ({ phases: ["in"] as readonly FaultPhase[], why });
+const anyPhaseRule = { phases: faultPhases, why: "" };
+const commandOnlyRule = (why: string) => ({ phases: ["in"] as readonly FaultPhase[], why });
 
 /** For each kind of fault: the phases in which it can occur, and why it cannot occur in the other phases. */
 const faultRules = {
   /** The pulumi process is killed with SIGKILL. Its provider keeps running. */
-  "kill-engine": anyPhase,
+  "kill-engine": anyPhaseRule,
   /** The provider, which runs the steps, is killed with SIGKILL. The pulumi process keeps running. */
-  "kill-provider": anyPhase,
+  "kill-provider": anyPhaseRule,
   /** The TCP connection to the step's host is destroyed. */
-  "drop-link": anyPhase,
+  "drop-link": anyPhaseRule,
   /** The host runs the command, but its response never arrives. */
-  "lose-answer": duringCommandOnly("no command was sent whose answer could get lost"),
+  "lose-answer": commandOnlyRule("no command was sent whose answer could get lost"),
   /** In the phase `in`, the command exits with 1 before it does anything. In other phases, the step throws. */
-  fail: anyPhase,
+  fail: anyPhaseRule,
   /** The command does nothing on the host, and hangs until its deadline. */
-  hang: duringCommandOnly("no command was sent that could hang"),
+  hang: commandOnlyRule("no command was sent that could hang"),
   /** For the rest of the step, every write to a file on the step's host fails. */
-  "disk-full": duringCommandOnly("nothing is written"),
+  "disk-full": commandOnlyRule("nothing is written"),
 } as const satisfies Readonly<Record<string, { readonly phases: readonly FaultPhase[]; readonly why: string }>>;
 
 export type FaultKind = keyof typeof faultRules;
@@ -55,10 +55,10 @@ export const parseFaults = (text: string): Fault[] =>
     .map(parseFault);
 
 function parseFault(text: string): Fault {
-  const [resource = "", step = "", phaseWord, kindWord, ...extra] = text.split(":");
-  const phase = faultPhases.find((word) => word === phaseWord);
-  const kind = faultKinds.find((word) => word === kindWord);
-  if (phase === undefined || kind === undefined || resource === "" || step === "" || extra.length > 0)
+  const [resource = "", step = "", phaseText, kindText, ...extraFields] = text.split(":");
+  const phase = faultPhases.find((word) => word === phaseText);
+  const kind = faultKinds.find((word) => word === kindText);
+  if (phase === undefined || kind === undefined || resource === "" || step === "" || extraFields.length > 0)
     throw new Refusal(
       "fault-injection",
       `OPENSHIFT_MASTERS_FAULT: "${text}" is not <resource>:<step>:<${faultPhases.join("|")}>:<${faultKinds.join("|")}>`,
@@ -72,12 +72,12 @@ function parseFault(text: string): Fault {
 }
 
 /** Finds the fault that is configured for this step and phase. The resource `*` matches every resource. */
-export const findFault = <F extends Fault>(faults: readonly F[], point: FaultSite, phase: FaultPhase): F | undefined =>
+export const findFault = <F extends Fault>(faults: readonly F[], site: FaultSite, phase: FaultPhase): F | undefined =>
   faults.find(
     (fault) =>
       fault.phase === phase &&
-      (fault.resource === "*" || fault.resource === point.resource) &&
-      (fault.step === String(point.number) || fault.step === point.does),
+      (fault.resource === "*" || fault.resource === site.resource) &&
+      (fault.step === String(site.number) || fault.step === site.does),
   );
 
 /** An injected hang is stopped after this many seconds, even if the command's own deadline is longer. */
@@ -88,9 +88,12 @@ export interface TimedScript {
   readonly deadline: number;
 }
 
-export const commandFaults = ["fail", "hang", "disk-full"] as const satisfies readonly FaultKind[];
+export const commandFaultKinds = ["fail", "hang", "disk-full"] as const satisfies readonly FaultKind[];
 
-export function commandWithFault(kind: (typeof commandFaults)[number], { script, deadline }: TimedScript): TimedScript {
+export function commandWithFault(
+  kind: (typeof commandFaultKinds)[number],
+  { script, deadline }: TimedScript,
+): TimedScript {
   switch (kind) {
     case "fail":
       return { script: "echo 'fault: the command ends before it does anything' >&2; exit 1", deadline };

@@ -9,7 +9,7 @@ import {
   findFault,
   faultKinds,
   parseFaults,
-  commandFaults,
+  commandFaultKinds,
   commandWithFault,
 } from "./faults.ts";
 
@@ -21,15 +21,15 @@ interface HostFaultSite extends FaultSite {
 }
 
 interface StepFaultState {
-  readonly point: HostFaultSite;
+  readonly site: HostFaultSite;
   /** True after a `disk-full` fault, which also affects all later commands of the step. */
-  full: boolean;
+  isDiskFull: boolean;
 }
 const currentStep = new AsyncLocalStorage<StepFaultState>();
 
 /** The faults that need no SSH connection, and so also apply to local commands. */
 export const localFaultKinds = ["kill-engine", "kill-provider"] as const satisfies readonly FaultKind[];
-const faultsAfterSend: readonly FaultKind[] = [...localFaultKinds, "drop-link", "lose-answer"];
+const afterSendKinds: readonly FaultKind[] = [...localFaultKinds, "drop-link", "lose-answer"];
 
 /** Loads the faults from the environment, but only in the test lab. @throws Refusal if a fault is invalid */
 export function loadFaults(isLab: boolean): void {
@@ -38,26 +38,26 @@ export function loadFaults(isLab: boolean): void {
 
 /** Runs a step and injects its faults. `disconnect` must break the connection to the step's host. */
 export async function runWithFaults<T>(
-  point: HostFaultSite,
+  site: HostFaultSite,
   work: () => Promise<T>,
   disconnect: () => Promise<void>,
 ): Promise<T> {
-  await injectAt(point, "before", disconnect);
-  const result = await currentStep.run({ point, full: false }, work);
-  await injectAt(point, "after", disconnect);
+  await injectAt(site, "before", disconnect);
+  const result = await currentStep.run({ site, isDiskFull: false }, work);
+  await injectAt(site, "after", disconnect);
   return result;
 }
 
-async function injectAt(point: FaultSite, phase: "before" | "after", disconnect: () => Promise<void>): Promise<void> {
-  const kind = triggerFault(point, phase, faultKinds);
+async function injectAt(site: FaultSite, phase: "before" | "after", disconnect: () => Promise<void>): Promise<void> {
+  const kind = triggerFault(site, phase, faultKinds);
   if (kind === "drop-link") await disconnect();
   if (kind === "fail") throw new Error(`fault: the step failed on purpose, ${phase} it was done`);
 }
 
 /** Returns the fault state of the running step, or undefined if that step does not work on `host`. */
 function faultStateOn(host: string): StepFaultState | undefined {
-  const running = currentStep.getStore();
-  return running?.point.host === host ? running : undefined;
+  const stepState = currentStep.getStore();
+  return stepState?.site.host === host ? stepState : undefined;
 }
 
 /** Returns the script and options to send. They are unchanged unless a fault is injected into this command. */
@@ -66,39 +66,39 @@ export function withCommandFault<O extends { deadline: number }>(
   script: string,
   options: O,
 ): [string, O] {
-  const running = faultStateOn(host);
-  if (running === undefined) return [script, options];
-  const kind = running.full ? "disk-full" : triggerFault(running.point, "in", commandFaults);
+  const stepState = faultStateOn(host);
+  if (stepState === undefined) return [script, options];
+  const kind = stepState.isDiskFull ? "disk-full" : triggerFault(stepState.site, "in", commandFaultKinds);
   if (kind === undefined) return [script, options];
-  running.full = kind === "disk-full";
-  const faulty = commandWithFault(kind, { script, deadline: options.deadline });
-  return [faulty.script, { ...options, deadline: faulty.deadline }];
+  stepState.isDiskFull = kind === "disk-full";
+  const faultyCommand = commandWithFault(kind, { script, deadline: options.deadline });
+  return [faultyCommand.script, { ...options, deadline: faultyCommand.deadline }];
 }
 
 /** Triggers any fault that is due after a command was sent to `host`. Network faults are left to the caller. */
-export function faultAfterSend(host: string, kinds: readonly FaultKind[] = faultsAfterSend): FaultKind | undefined {
-  const running = faultStateOn(host);
-  return running && triggerFault(running.point, "in", kinds);
+export function faultAfterSend(host: string, kinds: readonly FaultKind[] = afterSendKinds): FaultKind | undefined {
+  const stepState = faultStateOn(host);
+  return stepState && triggerFault(stepState.site, "in", kinds);
 }
 
-function triggerFault<K extends FaultKind>(point: FaultSite, phase: FaultPhase, kinds: readonly K[]): K | undefined {
-  const matching = pendingFaults.filter((each): each is Fault & { kind: K } =>
+function triggerFault<K extends FaultKind>(site: FaultSite, phase: FaultPhase, kinds: readonly K[]): K | undefined {
+  const candidates = pendingFaults.filter((each): each is Fault & { kind: K } =>
     kinds.some((kind) => kind === each.kind),
   );
-  const fault = findFault(matching, point, phase);
+  const fault = findFault(candidates, site, phase);
   if (fault === undefined) return undefined;
   pendingFaults = pendingFaults.filter((each) => each !== fault);
-  console.log(`fault: ${fault.kind} ${phase} ${point.resource} ${point.number} (${point.does})`);
+  console.log(`fault: ${fault.kind} ${phase} ${site.resource} ${site.number} (${site.does})`);
   if (fault.kind === "kill-engine") {
     // Give pulumi time to print the `fault: …` log line before it is killed, because tests wait for that line.
-    blockFor(300);
+    sleepSync(300);
     killEngine();
   }
   if (fault.kind === "kill-provider") process.kill(process.pid, "SIGKILL");
   return fault.kind;
 }
 
-function blockFor(milliseconds: number): void {
+function sleepSync(milliseconds: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, milliseconds);
 }
 
@@ -114,14 +114,14 @@ function countThreads(pid: number): number {
 function killEngine(): void {
   for (let pid = process.ppid; pid > 1;) {
     const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
-    const [, name, parent] = /^\d+ \((.*)\) \S (\d+)/.exec(stat) ?? [];
+    const [, name, parentPid] = /^\d+ \((.*)\) \S (\d+)/.exec(stat) ?? [];
     if (name === "pulumi") {
       process.kill(pid, "SIGKILL");
       // Wait for all of pulumi's threads to exit. Until then its port is open, so another step could still start.
-      for (let polls = 0; polls < 500 && countThreads(pid) > 1; polls += 1) blockFor(10);
+      for (let pollCount = 0; pollCount < 500 && countThreads(pid) > 1; pollCount += 1) sleepSync(10);
       return;
     }
-    pid = Number(parent);
+    pid = Number(parentPid);
   }
   throw new Error("fault: no pulumi above this process");
 }

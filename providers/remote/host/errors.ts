@@ -69,8 +69,8 @@ const outcomeMessages: Record<FailureOutcome, string> = {
 };
 
 function formatMessage(failure: RemoteFailure, clean: (text: string) => string, outputTail: readonly string[]): string {
-  const elapsed = failure.took === undefined ? "" : ` after ${formatSeconds(failure.took)}`;
-  const parts = [`${failure.seen}${elapsed}`, outcomeMessages[failure.outcome], failure.remedy ?? ""].filter(
+  const elapsedText = failure.took === undefined ? "" : ` after ${formatSeconds(failure.took)}`;
+  const parts = [`${failure.seen}${elapsedText}`, outcomeMessages[failure.outcome], failure.remedy ?? ""].filter(
     (part) => part !== "",
   );
   const summary = escapeControls(clean(`${failure.what} on ${failure.host} failed: ${parts.join("; ")}`));
@@ -85,8 +85,8 @@ function formatSeconds(ms: number): string {
 
 /** Removes secrets and PEM private keys. Secrets under 3 characters are kept, as they occur in many words. */
 export function redact(text: string, secrets: readonly string[]): string {
-  const longestFirst = secrets.filter((s) => s.length >= 3).sort((a, b) => b.length - a.length);
-  return longestFirst
+  const sortedSecrets = secrets.filter((s) => s.length >= 3).sort((a, b) => b.length - a.length);
+  return sortedSecrets
     .reduce((clean, secret) => clean.replaceAll(secret, "[secret]"), text)
     .replace(/-----BEGIN ([A-Z ]*PRIVATE KEY)-----[^]*?(-----END \1-----|$)/g, "[private key]");
 }

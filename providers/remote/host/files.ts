@@ -102,7 +102,7 @@ export interface ReplaceFileOptions {
   readonly expected: string;
   readonly content: Buffer;
   /** Builds a script that validates the new file at its temporary path. Unless it exits with 0, nothing changes. */
-  readonly validate?: (temporary: string) => string;
+  readonly validate?: (tempPath: string) => string;
   /** Full path for the old file's backup (mode 0600). Folders are created, and an earlier backup is renamed. */
   readonly backupPath: string;
   /** The folder for the temporary file, by default that of the old file. It must be on the same file system. */
@@ -123,20 +123,20 @@ export interface ReplaceFileOptions {
  */
 export async function replaceFile(host: ScriptRunner, options: ReplaceFileOptions): Promise<void> {
   const what = `replacing ${options.path}`;
-  const resolved = await host.ask(sh`readlink -zf -- ${options.path}`, {
+  const readlinkResult = await host.ask(sh`readlink -zf -- ${options.path}`, {
     what: `looking for ${options.path}`,
     deadline: 30,
   });
-  const path = resolved.stdout.replace(/\0$/, "");
+  const path = readlinkResult.stdout.replace(/\0$/, "");
   const { temporaryFolder = posix.dirname(path) } = options;
-  const temporary = posix.join(temporaryFolder, `.${posix.basename(path)}.${randomBytes(6).toString("hex")}`);
+  const tempPath = posix.join(temporaryFolder, `.${posix.basename(path)}.${randomBytes(6).toString("hex")}`);
   const script = replaceScript({
     path,
-    temporary,
+    temporary: tempPath,
     backupPath: options.backupPath,
     expected: options.expected,
     newSha256: sha256Hex(options.content),
-    validation: options.validate?.(temporary),
+    validation: options.validate?.(tempPath),
     remove: options.remove ?? [],
     keepsTime: options.keepsTime === true,
   });

@@ -56,13 +56,13 @@ new=${temporary}`,
 as_read() { [ "$(readlink -f -- ${path})" = ${path} ] && [ "$(hash ${path})" = ${options.expected} ]; }
 as_read || exit ${replaceFailures.changed.exit}
 cat > ${temporary} || exit ${replaceFailures.arrival.exit}`,
-    copyAttributes(path, temporary),
+    copyAttributesShell(path, temporary),
     options.keepsTime === true ? sh`touch -r ${path} -- ${temporary} || exit ${replaceFailures.attributes.exit}` : "",
     sh`[ "$(hash ${temporary})" = ${options.newSha256} ] || exit ${replaceFailures.arrival.exit}`,
     options.validation === undefined
       ? ""
       : sh`/bin/sh -c ${options.validation} </dev/null >&2 || exit ${replaceFailures.validation.exit}`,
-    backUpOldFile(path, backupPath),
+    backupShell(path, backupPath),
     flushShell,
     sh`flush ${temporary} ${backupPath} ${parentFolder(backupPath)}
 [ "$(hash ${temporary})" = ${options.newSha256} ] || exit ${replaceFailures.arrival.exit}
@@ -77,7 +77,7 @@ flush ${parentFolder(path)} || :`,
  * Copies the old file's attributes to the new file. `cp --preserve=all` ignores failures, so the SELinux label is
  * verified. The modification time is updated, because tools that watch for changes would otherwise miss the new file.
  */
-function copyAttributes(path: string, temporary: string): string {
+function copyAttributesShell(path: string, temporary: string): string {
   const { exit } = replaceFailures.attributes;
   return sh`cp --attributes-only --preserve=all -- ${path} ${temporary} || cp --attributes-only -p -- ${path} ${temporary} || exit ${exit}
 [ "$(stat -c %u:%g:%a -- ${path})" = "$(stat -c %u:%g:%a -- ${temporary})" ] || exit ${exit}
@@ -90,7 +90,7 @@ touch -- ${temporary} || exit ${exit}`;
 const parentFolder = (path: string): string => path.replace(/\/[^/]*$/, "") || "/";
 
 /** Copies the old file to `backupPath`. If a different file is already there, that file gets a numbered suffix. */
-function backUpOldFile(path: string, backupPath: string): string {
+function backupShell(path: string, backupPath: string): string {
   const { exit } = replaceFailures.keeping;
   return sh`mkdir -p -- ${parentFolder(backupPath)} || exit ${exit}
 cmp -s -- ${path} ${backupPath} || cp -pT --backup=numbered -- ${path} ${backupPath} || exit ${exit}
@@ -98,7 +98,7 @@ chmod 600 -- ${backupPath} && cmp -s -- ${path} ${backupPath} || exit ${exit}`;
 }
 
 /** Deletes the regular files among `remove`. The replacement still succeeds if one of them cannot be deleted. */
-const removeFilesScript = (path: string, { newSha256: arrives, remove }: ReplaceScriptOptions): string =>
-  sh`[ "$(hash ${path})" = ${arrives} ] || exit 0
+const removeFilesScript = (path: string, { newSha256, remove }: ReplaceScriptOptions): string =>
+  sh`[ "$(hash ${path})" = ${newSha256} ] || exit 0
 for one in ${remove}; do [ ! -f "$one" ] || [ -L "$one" ] || rm -f -- "$one" || :; done
 :`;

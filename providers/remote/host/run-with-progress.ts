@@ -22,8 +22,8 @@ export async function runWithProgress(
       stdout.destroy();
       return;
     }
-    const [first = "", ...more] = chunk.split("\n");
-    const completeLines = [partialLine + first, ...more];
+    const [firstPiece = "", ...laterPieces] = chunk.split("\n");
+    const completeLines = [partialLine + firstPiece, ...laterPieces];
     partialLine = completeLines.pop() ?? "";
     for (const line of completeLines) onLine(line);
     lines.push(...completeLines);

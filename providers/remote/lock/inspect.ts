@@ -12,9 +12,9 @@ export async function probeHostLock(host: RemoteHost): Promise<LockFacts> {
 }
 
 export type ClearLockResult =
-  | { readonly did: "free" }
-  | { readonly did: "cleared"; readonly proof: string }
-  | { readonly did: "kept"; readonly why: string };
+  | { readonly outcome: "free" }
+  | { readonly outcome: "cleared"; readonly proof: string }
+  | { readonly outcome: "kept"; readonly why: string };
 
 /**
  * Kills the process that holds the lock on a host, if the run that owns the lock is certainly gone. Only processes seen
@@ -22,15 +22,15 @@ export type ClearLockResult =
  * before the kill, the host checks that the lock file and the processes are unchanged.
  * @throws RemoteError
  */
-export async function clearHostLock(host: RemoteHost, here: () => LocalMachine): Promise<ClearLockResult> {
+export async function clearHostLock(host: RemoteHost, getMachine: () => LocalMachine): Promise<ClearLockResult> {
   const firstProbe = await probeHostLock(host);
-  if (firstProbe.state === "free") return { did: "free" };
-  const verdict = checkLockClearable(firstProbe, here());
-  if (!verdict.gone) return { did: "kept", why: verdict.why };
+  if (firstProbe.state === "free") return { outcome: "free" };
+  const verdict = checkLockClearable(firstProbe, getMachine());
+  if (!verdict.gone) return { outcome: "kept", why: verdict.why };
   await waitSeconds(1.5);
   const secondProbe = await probeHostLock(host);
-  if (secondProbe.state === "free") return { did: "free" };
-  return killLockHolders(host, firstProbe, secondProbe, checkLockClearable(secondProbe, here()));
+  if (secondProbe.state === "free") return { outcome: "free" };
+  return killLockHolders(host, firstProbe, secondProbe, checkLockClearable(secondProbe, getMachine()));
 }
 
 type HeldLockFacts = Extract<LockFacts, { state: "held" }>;
@@ -45,23 +45,23 @@ async function killLockHolders(
     firstProbe.holders.some((holder) => holder.pid === pid && holder.start === start),
   );
   if (firstProbe.line !== secondProbe.line || holders.length === 0)
-    return { did: "kept", why: "another run has taken it meanwhile: look once more" };
-  if (!verdict.gone) return { did: "kept", why: verdict.why };
+    return { outcome: "kept", why: "another run has taken it meanwhile: look once more" };
+  if (!verdict.gone) return { outcome: "kept", why: verdict.why };
   const { stdout } = await host.run(clearLockScript(secondProbe.line, holders), {
     what: "clearing the lock",
     deadline: 40,
   });
   switch (stdout.trim()) {
     case "free":
-      return { did: "free" };
+      return { outcome: "free" };
     case "cleared":
-      return { did: "cleared", proof: verdict.proof };
+      return { outcome: "cleared", proof: verdict.proof };
     case "stuck":
       return {
-        did: "kept",
+        outcome: "kept",
         why: `process ${holders[0]?.pid ?? 0} on the master does not end, not by KILL either: see what it waits for`,
       };
     default:
-      return { did: "kept", why: "another run has taken it meanwhile: nothing was ended; look once more" };
+      return { outcome: "kept", why: "another run has taken it meanwhile: nothing was ended; look once more" };
   }
 }

@@ -108,46 +108,47 @@ export function checkOwnerGone(
   sshConnection: HolderConnection | undefined,
 ): OwnerGoneVerdict {
   if (owner === undefined)
-    return ownerUncertain("the line in the file is not one of this program's: see on the host who holds it");
+    return unsureVerdict("the line in the file is not one of this program's: see on the host who holds it");
   if (sshConnection?.state === "CLOSE-WAIT")
-    return ownerGone(`${sshConnection.peer} has closed the connection it came by`);
+    return goneVerdict(`${sshConnection.peer} has closed the connection it came by`);
   const { origin } = owner;
   if (origin === undefined)
-    return ownerUncertain("an earlier version wrote its line, which holds nothing to prove it by");
-  const onOtherMachine = ownerUncertain(
+    return unsureVerdict("an earlier version wrote its line, which holds nothing to prove it by");
+  const otherMachineVerdict = unsureVerdict(
     `only on ${owner.host} it can be seen whether its process ${owner.pid} is still there: run this there`,
   );
   if (origin.boot !== local.boot && (origin.machine !== local.machine || owner.host !== local.host))
-    return onOtherMachine;
-  if (sshConnection === undefined) return ownerUncertain("the connection it came by is not found on the master");
+    return otherMachineVerdict;
+  if (sshConnection === undefined) return unsureVerdict("the connection it came by is not found on the master");
   if (!local.addresses.includes(peerAddress(sshConnection.peer)))
-    return ownerUncertain(
+    return unsureVerdict(
       `it came from ${sshConnection.peer}, which is no address of this machine: where there is a bastion or NAT between, nothing can be proved from here`,
     );
   return origin.boot === local.boot ? checkOwnerProcess(owner, origin, local) : checkRebootedSince(owner, local);
 }
 
-const ownerGone = (proof: string): OwnerGoneVerdict => ({ gone: true, proof });
-const ownerUncertain = (why: string): OwnerGoneVerdict => ({ gone: false, why });
+const goneVerdict = (proof: string): OwnerGoneVerdict => ({ gone: true, proof });
+const unsureVerdict = (why: string): OwnerGoneVerdict => ({ gone: false, why });
 
 function checkOwnerProcess({ pid }: LockOwner, origin: OwnerProcess, local: LocalMachine): OwnerGoneVerdict {
   if (origin.pidns !== local.pidns)
-    return ownerUncertain("it runs on this machine in another PID namespace (a container): run this in there");
+    return unsureVerdict("it runs on this machine in another PID namespace (a container): run this in there");
   const start = local.startTimeOf(pid);
-  if (start === undefined) return ownerGone(`process ${pid} is no longer on this machine`);
+  if (start === undefined) return goneVerdict(`process ${pid} is no longer on this machine`);
   if (start === "")
-    return ownerUncertain(
+    return unsureVerdict(
       `a process ${pid} is here, and this user may not see which one: run this as its user, or as root`,
     );
-  if (start !== origin.start) return ownerGone(`process ${pid} on this machine is another one, begun at another time`);
-  return ownerUncertain(`its process ${pid} is on this machine and runs: wait until it has ended, or end it`);
+  if (start !== origin.start)
+    return goneVerdict(`process ${pid} on this machine is another one, begun at another time`);
+  return unsureVerdict(`its process ${pid} is on this machine and runs: wait until it has ended, or end it`);
 }
 
 function checkRebootedSince(owner: LockOwner, local: LocalMachine): OwnerGoneVerdict {
   const bootTime = new Date(local.bootedAt).toISOString();
   if (local.bootedAt > Date.parse(owner.since))
-    return ownerGone(`it came from this machine, which was started since, at ${bootTime}`);
-  return ownerUncertain(`this machine was started before it, at ${bootTime}: it was another machine of the same ids`);
+    return goneVerdict(`it came from this machine, which was started since, at ${bootTime}`);
+  return unsureVerdict(`this machine was started before it, at ${bootTime}: it was another machine of the same ids`);
 }
 
 /** Extracts the address from `10.0.0.1:5`, `[::1]:5` or `[::ffff:10.0.0.1]:5`. */

@@ -1,6 +1,6 @@
 import { quote, sh } from "../../formats/text/quote.ts";
-import type { LockHolder } from "./owner.ts";
 import { runCacheShell } from "../../formats/text/run-cache.ts";
+import type { LockHolder } from "./owner.ts";
 
 export const lockPath = "/run/lock/openshift-masters.lock";
 
@@ -52,15 +52,15 @@ exit 0`;
  * because the next run could then lock a new file while the old one is still locked.
  */
 export const clearLockScript = (line: string, holders: readonly LockHolder[]): string => {
-  const perHolder = (separator: string, forHolder: (holder: LockHolder) => string) =>
-    holders.map(forHolder).join(separator);
+  const joinHolders = (separator: string, toShell: (holder: LockHolder) => string) =>
+    holders.map(toShell).join(separator);
   return `${processStartShell}
 ${lockHelpersShell}
 if is_free; then echo free; exit 0; fi
 is() { [ "$(begun "$1")" = "$2" ] && opens "$1"; }
-end() { ${perHolder(" ; ", ({ pid, start }) => sh`if is ${pid} ${start}; then kill "$1" ${pid}; fi`)}; }
-left() { ${perHolder(" || ", ({ pid, start }) => sh`is ${pid} ${start}`)}; }
-if [ "$(line)" != ${quote(line)} ] || ! { ${perHolder(" && ", ({ pid, start }) => sh`is ${pid} ${start}`)}; }; then echo changed; exit 0; fi
+end() { ${joinHolders(" ; ", ({ pid, start }) => sh`if is ${pid} ${start}; then kill "$1" ${pid}; fi`)}; }
+left() { ${joinHolders(" || ", ({ pid, start }) => sh`is ${pid} ${start}`)}; }
+if [ "$(line)" != ${quote(line)} ] || ! { ${joinHolders(" && ", ({ pid, start }) => sh`is ${pid} ${start}`)}; }; then echo changed; exit 0; fi
 end -TERM; n=0
 while left; do n=$((n + 1)); [ $n -le 60 ] || { echo stuck; exit 0; }
   [ $n -le 20 ] || end -KILL

@@ -18,7 +18,7 @@ export type LockFacts =
       readonly owner: LockOwner | undefined;
       /** The processes on the master that keep the lock file locked. */
       readonly holders: readonly (LockHolder & { readonly name: string })[];
-      readonly link: HolderConnection | undefined;
+      readonly connection: HolderConnection | undefined;
     };
 
 const linesWithKey = (stdout: string, key: string): string[] =>
@@ -31,24 +31,24 @@ export function parseLockFacts(stdout: string): LockFacts {
   const [line] = linesWithKey(stdout, "line");
   if (state !== "held" || line === undefined)
     throw new Error(`the answer is none: ${escapeControls(stdout.slice(0, 200))}`);
-  const parsed = parseLockLine(line);
-  const holders = parseHolders(stdout, parsed?.holder);
-  return { state, line, owner: parsed?.owner, holders, link: parseConnection(stdout, holders) };
+  const lockLine = parseLockLine(line);
+  const holders = parseHolders(stdout, lockLine?.holder);
+  return { state, line, owner: lockLine?.owner, holders, connection: parseConnection(stdout, holders) };
 }
 
 /**
  * Finds the processes that hold the lock, among all that have the lock file open. Linux 4.1 and later report the
  * holder. On RHEL 7 we rely on the PID in the lock file, which earlier versions of this program did not write.
  */
-function parseHolders(stdout: string, inLockFile: LockHolder | undefined): (LockHolder & { name: string })[] {
+function parseHolders(stdout: string, listedHolder: LockHolder | undefined): (LockHolder & { name: string })[] {
   const openers = linesWithKey(stdout, "open").flatMap((words) => {
     const [, pid = "", start = "", has, name = ""] = /^(\d+) (\d+) (yes|no) ?(.*)$/.exec(words) ?? [];
     return pid === "" ? [] : [{ pid: Number(pid), start, has: has === "yes", name }];
   });
-  const confirmed = openers.filter(({ has }) => has);
-  const candidates = confirmed.length > 0 ? confirmed : openers;
-  const matching = candidates.filter(({ pid, start }) => pid === inLockFile?.pid && start === inLockFile.start);
-  return (inLockFile === undefined ? candidates : matching).map(({ pid, start, name }) => ({ pid, start, name }));
+  const confirmedHolders = openers.filter(({ has }) => has);
+  const candidates = confirmedHolders.length > 0 ? confirmedHolders : openers;
+  const matches = candidates.filter(({ pid, start }) => pid === listedHolder?.pid && start === listedHolder.start);
+  return (listedHolder === undefined ? candidates : matches).map(({ pid, start, name }) => ({ pid, start, name }));
 }
 
 /**
@@ -74,14 +74,14 @@ function parseConnection(stdout: string, holders: readonly LockHolder[]): Holder
 /** Formats the lock's state for the user: who holds it, over which connection, and whether it can be cleared. */
 export function formatLock(facts: LockFacts, local: LocalMachine): string[] {
   if (facts.state === "free") return ["free"];
-  const { owner, holders, link, line } = facts;
+  const { owner, holders, connection, line } = facts;
   const verdict = checkLockClearable(facts, local);
   const ownerText =
     owner === undefined ? `somebody unknown; the file says: ${line.trim() || "nothing"}` : describeOwner(owner);
   const processes = holders.map(({ pid, name }) => `${pid} (${name})`).join(", ");
   return [
     `held by ${ownerText}`,
-    `  on the master by process ${processes || "none that can be named"}${link === undefined ? "" : `, through SSH from ${link.peer} (${describeTcpState(link)})`}`,
+    `  on the master by process ${processes || "none that can be named"}${connection === undefined ? "" : `, through SSH from ${connection.peer} (${describeTcpState(connection)})`}`,
     verdict.gone ? `  its owner is gone: ${verdict.proof}` : `  not to be cleared: ${verdict.why}`,
   ].map((text) => escapeControls(text));
 }
@@ -91,7 +91,7 @@ export function checkLockClearable(
   facts: Extract<LockFacts, { state: "held" }>,
   local: LocalMachine,
 ): OwnerGoneVerdict {
-  const verdict = checkOwnerGone(facts.owner, local, facts.link);
+  const verdict = checkOwnerGone(facts.owner, local, facts.connection);
   if (!verdict.gone || facts.holders.length > 0) return verdict;
   return {
     gone: false,

@@ -9,7 +9,7 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import type { LockHoldingCommand, RemoteHost } from "../host/host.ts";
 import { type Moment, currentMoment, elapsedSince, waitAtMost, waitSeconds } from "../machine/clock.ts";
 import { isPortOpen } from "../machine/engine.ts";
-import { localMachineFacts, ownLockIdentity } from "../machine/process.ts";
+import { localMachineFacts, createLockOwner } from "../machine/process.ts";
 import { type LockOwner, describeOwner, formatOwnerLine, parseLockLine } from "./owner.ts";
 import { lockTimeoutSeconds, lockPath, takeLockScript } from "./script.ts";
 
@@ -23,7 +23,7 @@ export interface LockTimeouts {
   /** How long to wait for the lock of a killed local run, whose provider process may still be finishing a step. */
   readonly orphanWait: number;
 }
-const defaultTimes: LockTimeouts = {
+const defaultTimeouts: LockTimeouts = {
   freedAfter: lockTimeoutSeconds,
   heartbeatInterval: 10,
   ending: 3,
@@ -32,11 +32,11 @@ const defaultTimes: LockTimeouts = {
 
 interface HostLock {
   readonly host: string;
-  readonly held: LockHoldingCommand;
+  readonly command: LockHoldingCommand;
   /** For how many seconds the lock had been free before we took it. */
   readonly freeSeconds: number;
   /** The most recent time at which the host is known to have held the lock for us. */
-  proved: Moment;
+  confirmedAt: Moment;
 }
 
 /**
@@ -46,9 +46,9 @@ interface HostLock {
 export async function lockAllHosts(
   hosts: readonly RemoteHost[],
   run: string,
-  times: LockTimeouts = defaultTimes,
+  times: LockTimeouts = defaultTimeouts,
 ): Promise<Lock> {
-  const owner = ownLockIdentity(run);
+  const owner = createLockOwner(run);
   const lock = new Lock(times);
   const sortKey = ({ address, name }: RemoteHost) => `${address} ${name}`;
   try {
@@ -64,19 +64,19 @@ export async function lockAllHosts(
 export class Lock {
   readonly #times: LockTimeouts;
   readonly #locks: HostLock[] = [];
-  readonly #heartbeat: NodeJS.Timeout;
+  readonly #heartbeatTimer: NodeJS.Timeout;
   #lost: Error | undefined;
   /** When this process was last seen running. A long gap means that the machine was suspended. */
-  #lastAwake = currentMoment();
+  #lastAwakeAt = currentMoment();
   /** Set when this process was paused so long that a host may have freed the lock. `verify` resets it. */
   #mayBeLost = false;
 
   constructor(times: LockTimeouts) {
     this.#times = times;
-    let ticks = 0;
-    this.#heartbeat = setInterval(() => {
+    let tickCount = 0;
+    this.#heartbeatTimer = setInterval(() => {
       this.#detectPause();
-      if ((ticks += 1) % 10 === 0) for (const hostLock of this.#locks) void heartbeat(hostLock);
+      if ((tickCount += 1) % 10 === 0) for (const hostLock of this.#locks) void sendHeartbeat(hostLock);
     }, times.heartbeatInterval * 100).unref();
   }
 
@@ -87,7 +87,7 @@ export class Lock {
 
   add(hostLock: HostLock): void {
     this.#locks.push(hostLock);
-    void hostLock.held.lost.then((error) => this.#markLost(error));
+    void hostLock.command.lost.then((error) => this.#markLost(error));
   }
 
   /**
@@ -113,35 +113,35 @@ export class Lock {
    */
   guard(issuedAt: Moment): Promise<void> | undefined {
     this.#detectPause();
-    return this.#mayBeLost || elapsedSince(issuedAt) > this.#maxPause ? this.verify() : undefined;
+    return this.#mayBeLost || elapsedSince(issuedAt) > this.#maxPauseMs ? this.verify() : undefined;
   }
 
   release(): void {
-    clearInterval(this.#heartbeat);
-    for (const { held } of this.#locks) held.release();
+    clearInterval(this.#heartbeatTimer);
+    for (const { command } of this.#locks) command.release();
   }
 
   /** If this process is paused for longer than this (a third of the lock's timeout), the lock is verified again. */
-  get #maxPause(): number {
+  get #maxPauseMs(): number {
     return (this.#times.freedAfter * 1000) / 3;
   }
 
   #detectPause(): void {
-    if (elapsedSince(this.#lastAwake) > this.#maxPause) this.#mayBeLost = true;
-    this.#lastAwake = currentMoment();
+    if (elapsedSince(this.#lastAwakeAt) > this.#maxPauseMs) this.#mayBeLost = true;
+    this.#lastAwakeAt = currentMoment();
   }
 
   #markLost(error: Error): void {
     this.#lost ??= error;
-    clearInterval(this.#heartbeat);
+    clearInterval(this.#heartbeatTimer);
   }
 
   /** Sends heartbeats until the host's confirmation is recent. One may not be enough if this machine was suspended. */
   async #confirm(hostLock: HostLock, maxAge: number): Promise<void> {
     const askedAt = currentMoment();
     const isRecent = () =>
-      elapsedSince(hostLock.proved) <= Math.min(Math.max(maxAge * 1000, elapsedSince(askedAt)), this.#maxPause);
-    const timeout = Math.max(2 * this.#maxPause - elapsedSince(hostLock.proved), this.#maxPause / 2);
+      elapsedSince(hostLock.confirmedAt) <= Math.min(Math.max(maxAge * 1000, elapsedSince(askedAt)), this.#maxPauseMs);
+    const timeout = Math.max(2 * this.#maxPauseMs - elapsedSince(hostLock.confirmedAt), this.#maxPauseMs / 2);
     while (!isRecent()) {
       const remainingMs = timeout - elapsedSince(askedAt);
       if (remainingMs <= 0) {
@@ -150,35 +150,35 @@ export class Lock {
         );
         return;
       }
-      await waitAtMost(remainingMs / 1000, heartbeat(hostLock));
+      await waitAtMost(remainingMs / 1000, sendHeartbeat(hostLock));
     }
   }
 
   /** Resolves when the lock is lost on any host. By then, the reason has been stored in `#lost`. */
   async #anyLost(): Promise<void> {
-    await Promise.race(this.#locks.map(({ held }) => held.lost));
+    await Promise.race(this.#locks.map(({ command }) => command.lost));
   }
 }
 
 /** Sends a one-byte heartbeat. The reply confirms that the lock was ours at the time of sending. */
-async function heartbeat(hostLock: HostLock): Promise<void> {
+async function sendHeartbeat(hostLock: HostLock): Promise<void> {
   const sentAt = currentMoment();
-  await hostLock.held.ask(".");
-  if (elapsedSince(sentAt) < elapsedSince(hostLock.proved)) hostLock.proved = sentAt;
+  await hostLock.command.ask(".");
+  if (elapsedSince(sentAt) < elapsedSince(hostLock.confirmedAt)) hostLock.confirmedAt = sentAt;
 }
 
 async function lockHost(host: RemoteHost, owner: LockOwner, times: LockTimeouts): Promise<HostLock> {
-  const started = currentMoment();
+  const startedAt = currentMoment();
   for (;;) {
-    const proved = currentMoment();
-    const held = await host.hold(takeLockScript(formatOwnerLine(owner), times.freedAfter), {
+    const confirmedAt = currentMoment();
+    const command = await host.hold(takeLockScript(formatOwnerLine(owner), times.freedAfter), {
       what: `taking the lock ${lockPath}`,
       deadline: 20,
     });
-    const [locked, freeSeconds = "0"] = /^locked(?: (-?\d+))?$/.exec(held.line) ?? [];
-    if (locked !== undefined) return { host: host.name, held, freeSeconds: Number(freeSeconds), proved };
-    held.release();
-    const line = held.line.replace(/^held ?/, "");
+    const [lockedLine, freeSeconds = "0"] = /^locked(?: (-?\d+))?$/.exec(command.line) ?? [];
+    if (lockedLine !== undefined) return { host: host.name, command, freeSeconds: Number(freeSeconds), confirmedAt };
+    command.release();
+    const line = command.line.replace(/^held ?/, "");
     const otherOwner = parseLockLine(line)?.owner;
     // An empty lock file means that another run is taking or releasing the lock right now, so wait longer.
     const timeout = (await isKilledLocalRun(otherOwner))
@@ -186,7 +186,7 @@ async function lockHost(host: RemoteHost, owner: LockOwner, times: LockTimeouts)
       : line.trim() === ""
         ? 10 * times.ending
         : times.ending;
-    if (elapsedSince(started) > timeout * 1000)
+    if (elapsedSince(startedAt) > timeout * 1000)
       throw new Refusal("lock-held", lockHeldMessage(host.name, line, otherOwner));
     await waitSeconds(Math.min(2, timeout / 5));
   }

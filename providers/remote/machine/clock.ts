@@ -13,11 +13,11 @@ export async function waitAtMost(seconds: number, work: Promise<unknown>): Promi
 /** A point in time on two clocks, because the wall clock can be changed and the uptime stops while a VM is paused. */
 export interface Moment {
   readonly wallClockMs: number;
-  readonly up: number;
+  readonly uptimeMs: number;
 }
 
-export const currentMoment = (): Moment => ({ wallClockMs: Date.now(), up: uptime() * 1000 });
+export const currentMoment = (): Moment => ({ wallClockMs: Date.now(), uptimeMs: uptime() * 1000 });
 
 /** Returns the milliseconds since `start`, including time spent suspended, by whichever clock has advanced more. */
-export const elapsedSince = (then: Moment): number =>
-  Math.max(Date.now() - then.wallClockMs, uptime() * 1000 - then.up);
+export const elapsedSince = (start: Moment): number =>
+  Math.max(Date.now() - start.wallClockMs, uptime() * 1000 - start.uptimeMs);

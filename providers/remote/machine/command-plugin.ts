@@ -9,7 +9,7 @@ import { cliCommand } from "../../formats/text/own-command.ts";
 type EngineEnvironment = Readonly<Record<string, string | undefined>>;
 
 export interface MissingPlugin {
-  readonly told: string;
+  readonly message: string;
   /** True if the Pulumi engine is not allowed to download the plugin automatically. */
   readonly cannotDownload: boolean;
 }
@@ -25,7 +25,7 @@ export function missingCommandPlugin(
   const file = `pulumi-resource-command-v${getVersion()}-linux-${process.arch === "x64" ? "amd64" : process.arch}.tar.gz`;
   return {
     cannotDownload: isTrue(environment["PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION"]),
-    told:
+    message:
       `${names.map((name) => `openshift-masters:loadBalancers.${name}`).join(" and ")} (kind: command) needs pulumi's plugin "command" ${getVersion()}, ` +
       `which is neither in ${pluginFolder(environment)} nor on PATH. To get it: \`${installCommand}\`; where there is no internet, bring ${file} ` +
       `(a release of pulumi/pulumi-command on GitHub) and \`${installCommand} --file <that file>\``,

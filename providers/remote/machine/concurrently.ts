@@ -43,17 +43,17 @@ export async function withBackgroundTasks(
 
 /** Returns a function that runs the tasks passed to it in order of arrival, at most `concurrency` at a time. */
 export function createLimiter(concurrency: number): <T>(work: () => Promise<T>) => Promise<T> {
-  const waiting: (() => void)[] = [];
+  const waiters: (() => void)[] = [];
   let freeSlots = concurrency;
   return async (work) => {
     if (freeSlots > 0) freeSlots -= 1;
-    else await new Promise<void>((wake) => waiting.push(wake));
+    else await new Promise<void>((wake) => waiters.push(wake));
     try {
       return await work();
     } finally {
-      const next = waiting.shift();
-      if (next === undefined) freeSlots += 1;
-      else next();
+      const wakeNext = waiters.shift();
+      if (wakeNext === undefined) freeSlots += 1;
+      else wakeNext();
     }
   };
 }

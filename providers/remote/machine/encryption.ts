@@ -42,7 +42,7 @@ export async function loadEncryptionKeys(file: string): Promise<EncryptionKeys> 
       `backup.encrypt: ${path} must hold one age public key (age1…, as \`age-keygen\` prints it), and has ${recipients.length}`,
     );
   const runSecretKey = await generateX25519Identity();
-  const encryption = { recipient, runSecretKey, runPublicKey: await identityToRecipient(runSecretKey) };
+  const keys = { recipient, runSecretKey, runPublicKey: await identityToRecipient(runSecretKey) };
   try {
     new Encrypter().addRecipient(recipient);
   } catch (cause) {
@@ -52,7 +52,7 @@ export async function loadEncryptionKeys(file: string): Promise<EncryptionKeys> 
       { cause },
     );
   }
-  return encryption;
+  return keys;
 }
 
 export async function* encryptBytes(

@@ -36,14 +36,14 @@ export const localRunner: ScriptRunner = {
 
 /** Runs a script with the local /bin/sh. @throws RemoteError in the same cases as `RemoteHost.run` */
 async function runLocally(script: string, options: CommandOptions, onStart: () => void): Promise<CommandResult> {
-  const started = performance.now();
+  const startedAt = performance.now();
   // Only PATH and TMPDIR are passed on, to keep out ETCD_* variables, proxy settings and secrets.
   const { PATH = "/usr/sbin:/usr/bin:/sbin:/bin", TMPDIR } = process.env;
   const env = { PATH, LC_ALL: "C", ...(TMPDIR === undefined ? {} : { TMPDIR }) };
   const child = spawn("/bin/sh", ["-c", script], { env, detached: true, cwd: "/" });
   onStart();
-  const { code, bytes, stderr, cut } = await waitForScript(child, options);
-  const took = performance.now() - started;
+  const { code, stdoutBytes, stderr, stopReason } = await waitForScript(child, options);
+  const took = performance.now() - startedAt;
   const fail = (outcome: "failed" | "unknown", seen: string, cause?: unknown) =>
     new RemoteError({
       host: localRunner.name,
@@ -55,34 +55,34 @@ async function runLocally(script: string, options: CommandOptions, onStart: () =
       took,
       cause,
     });
-  if (cut !== undefined) throw fail("unknown", `${cut.message}, so it was ended`, cut);
+  if (stopReason !== undefined) throw fail("unknown", `${stopReason.message}, so it was ended`, stopReason);
   if (code === null) throw fail("unknown", "it was killed");
   if (!isAcceptedExit(code, options.ok)) throw fail("failed", `exit ${code}`);
-  return { code, bytes, stdout: bytes.toString("utf8"), stderr, took };
+  return { code, bytes: stdoutBytes, stdout: stdoutBytes.toString("utf8"), stderr, took };
 }
 
 interface ScriptResult {
   code: number | null;
-  bytes: Buffer;
+  stdoutBytes: Buffer;
   stderr: string;
-  cut: Error | undefined;
+  stopReason: Error | undefined;
 }
 
 function waitForScript(child: ChildProcessWithoutNullStreams, options: CommandOptions): Promise<ScriptResult> {
   const output: { stdout: Buffer[]; stderr: Buffer[] } = { stdout: [], stderr: [] };
-  let [size, cut]: [number, Error | undefined] = [0, undefined];
+  let [outputBytes, stopReason]: [number, Error | undefined] = [0, undefined];
   let killTimer: NodeJS.Timeout | undefined;
-  const stop = (why: Error) => {
-    if (cut !== undefined) return;
-    cut = why;
+  const stop = (reason: Error) => {
+    if (stopReason !== undefined) return;
+    stopReason = reason;
     signalProcessGroup(child, "SIGTERM");
     killTimer = setTimeout(() => signalProcessGroup(child, "SIGKILL"), killGraceMs);
   };
   const timer = setTimeout(() => stop(new Error(`not finished within ${options.deadline} s`)), options.deadline * 1000);
   for (const name of ["stdout", "stderr"] as const)
     child[name].on("data", (chunk: Buffer) => {
-      size += chunk.length;
-      if (size > (options.limit ?? defaultOutputLimit)) stop(new Error("too much output"));
+      outputBytes += chunk.length;
+      if (outputBytes > (options.limit ?? defaultOutputLimit)) stop(new Error("too much output"));
       else output[name].push(chunk);
     });
   writeStdin(child, options.stdin, stop);
@@ -92,7 +92,7 @@ function waitForScript(child: ChildProcessWithoutNullStreams, options: CommandOp
       clearTimeout(timer);
       clearTimeout(killTimer);
       const stderr = Buffer.concat(output.stderr).toString("utf8");
-      resolve({ code, bytes: Buffer.concat(output.stdout), stderr, cut });
+      resolve({ code, stdoutBytes: Buffer.concat(output.stdout), stderr, stopReason });
     });
   });
 }
@@ -101,7 +101,7 @@ function waitForScript(child: ChildProcessWithoutNullStreams, options: CommandOp
 function writeStdin(
   child: ChildProcessWithoutNullStreams,
   stdin: CommandOptions["stdin"],
-  stop: (why: Error) => void,
+  stop: (reason: Error) => void,
 ): void {
   child.stdin.on("error", () => undefined);
   if (typeof stdin !== "function") {

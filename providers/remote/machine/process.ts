@@ -48,7 +48,7 @@ function processExists(pid: number): boolean {
 
 const sanitizeName = (text: string): string => text.replaceAll(/[^\w.@+-]/g, "_");
 
-export function ownLockIdentity(run: string): LockOwner {
+export function createLockOwner(run: string): LockOwner {
   const machine = machineIds();
   const start = startTimeOf(process.pid);
   const origin: OwnerProcess | undefined =

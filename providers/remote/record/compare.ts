@@ -1,63 +1,63 @@
 /** Detects edits to the audit record. Each line holds the previous line's hash (its seal), and hosts keep copies. */
 import { escapeControls } from "../../formats/text/quote.ts";
-import { type RecordEntry, type RunBeginEntry, truncateMiddle, formatJournalLine, sealOf } from "./entries.ts";
+import { type RecordEntry, type RunBeginEntry, truncateMiddle, formatJournalLine, auditLineHash } from "./entries.ts";
 import { type ParsedRecordLine, parseRecordLines } from "./read.ts";
 
-function* entriesIn(lines: Iterable<string>): Iterable<ParsedRecordLine> {
+function* parseValidLines(lines: Iterable<string>): Iterable<ParsedRecordLine> {
   for (const line of parseRecordLines(lines)) if ("entry" in line) yield line;
 }
 
 export interface SealCheck {
   /** One message for each place where the audit record's hash chain is broken. */
-  readonly broken: readonly string[];
+  readonly problems: readonly string[];
   /** The ids of runs whose lines contain no hashes. An early version of this program may have written them. */
-  readonly unsealed: readonly string[];
+  readonly unsealedRunIds: readonly string[];
   /** The number of runs in which each line contains the previous line's hash. */
-  readonly sealed: number;
+  readonly sealedRunCount: number;
 }
 
 export function checkSeals(lines: Iterable<string>): SealCheck {
   const runs = new Map<string, { readonly first: RecordEntry; last: ParsedRecordLine; hasSeals: boolean }>();
-  const broken: string[] = [];
-  for (const line of entriesIn(lines)) {
+  const problems: string[] = [];
+  for (const line of parseValidLines(lines)) {
     const { entry } = line;
     const run = runs.get(line.dated);
     if (run === undefined) {
       runs.set(line.dated, { first: entry, last: line, hasSeals: entry.after !== undefined });
       if (entry.kind !== "run" || entry.state !== "begin" || entry.after !== undefined)
-        broken.push(`${escapeControls(entry.run)}: its beginning is missing, before ${describePosition(entry)}`);
+        problems.push(`${escapeControls(entry.run)}: its beginning is missing, before ${describePosition(entry)}`);
       continue;
     }
-    const isSealed = entry.after !== undefined || run.last.entry.after !== undefined;
-    if (isSealed && entry.after !== sealOf(run.last.text))
-      broken.push(
+    const hasHash = entry.after !== undefined || run.last.entry.after !== undefined;
+    if (hasHash && entry.after !== auditLineHash(run.last.text))
+      problems.push(
         `${escapeControls(entry.run)}, between ${describePosition(run.last.entry)} and ${describePosition(entry)}`,
       );
-    run.hasSeals ||= isSealed;
+    run.hasSeals ||= hasHash;
     run.last = line;
   }
   const allRuns = [...runs.values()];
   // A run with only one line is skipped, because a first line has no previous line whose hash it could hold.
-  const unsealedStarts = allRuns
+  const unhashedRunStarts = allRuns
     .filter(({ first, last, hasSeals }) => !hasSeals && last.entry !== first)
     .map(({ first }) => first);
-  for (const { run } of unsealedStarts.filter(writesSeals))
-    broken.push(`${escapeControls(run)} has no seals, although its version writes them`);
+  for (const { run } of unhashedRunStarts.filter(writesHashes))
+    problems.push(`${escapeControls(run)} has no seals, although its version writes them`);
   return {
-    broken,
-    unsealed: unsealedStarts.filter((first) => !writesSeals(first)).map(({ run }) => escapeControls(run)),
-    sealed: allRuns.filter(({ hasSeals }) => hasSeals).length,
+    problems,
+    unsealedRunIds: unhashedRunStarts.filter((first) => !writesHashes(first)).map(({ run }) => escapeControls(run)),
+    sealedRunCount: allRuns.filter(({ hasSeals }) => hasSeals).length,
   };
 }
 
 /** The git commits of releases 0.2.0 and 0.12.0. They write line hashes, but record only a commit and no version. */
-const commitsWritingSeals = ["ede7d90", "b761816e"];
+const commitsWithHashing = ["ede7d90", "b761816e"];
 
 /** Checks whether the run's version is known to be 0.2.0 or later. Those versions put a hash in each audit line. */
-function writesSeals(first: RecordEntry): boolean {
+function writesHashes(first: RecordEntry): boolean {
   const { program = "", version } = first as Partial<RunBeginEntry>;
   const [, major, minor] = /^(?:version )?(\d+)\.(\d+)\./.exec(version ?? program) ?? [];
-  return Number(major) > 0 || Number(minor) >= 2 || commitsWritingSeals.some((commit) => program.startsWith(commit));
+  return Number(major) > 0 || Number(minor) >= 2 || commitsWithHashing.some((commit) => program.startsWith(commit));
 }
 
 export interface RecordComparison {
@@ -75,21 +75,21 @@ export function compareWithJournals(
   const expectedLines = new Set<string>();
   const commands = new Map<string, string>();
   const completeRuns = new Set<string>();
-  const runsInJournals = new Set([...entriesIn(Object.values(journals).flat())].map(({ entry }) => entry.run));
-  for (const { entry } of entriesIn(lines)) {
+  const runsInJournals = new Set([...parseValidLines(Object.values(journals).flat())].map(({ entry }) => entry.run));
+  for (const { entry } of parseValidLines(lines)) {
     if (!runsInJournals.has(entry.run)) continue;
     if (entry.kind === "run" && entry.state === "begin") completeRuns.add(entry.run);
     if (entry.kind === "gap") completeRuns.delete(entry.run);
     // Journals have no `begin` line for a command, so the expected `end` line must include the command's text.
-    const isEnd = entry.kind === "command" && entry.state === "end";
+    const isCommandEnd = entry.kind === "command" && entry.state === "end";
     if (entry.kind === "command" && entry.state === "begin") commands.set(`${entry.run} ${entry.id}`, entry.command);
-    const command = isEnd ? { command: commands.get(`${entry.run} ${entry.id}`) ?? "" } : {};
+    const command = isCommandEnd ? { command: commands.get(`${entry.run} ${entry.id}`) ?? "" } : {};
     expectedLines.add(formatJournalLine({ ...entry, ...command }));
   }
   let same = 0;
   const others: string[] = [];
   for (const [host, journal] of Object.entries(journals))
-    for (const { text, entry } of entriesIn(journal))
+    for (const { text, entry } of parseValidLines(journal))
       if (expectedLines.has(text)) same += 1;
       else if (completeRuns.has(entry.run))
         others.push(`${host}, ${escapeControls(entry.run)}, ${timeOfDay(entry)}: ${describeEntry(entry)}`);

@@ -137,7 +137,7 @@ export type EntryContent =
 export type RecordEntry = { readonly at: string; readonly run: string; readonly after?: string } & EntryContent;
 
 /** Returns the first half of an audit line's SHA-256. The next line stores it, so that edits can be detected. */
-export const sealOf = (line: string): string => sha256Hex(line).slice(0, 32);
+export const auditLineHash = (line: string): string => sha256Hex(line).slice(0, 32);
 
 /** Formats an entry as ASCII-only JSON, so that no terminal or log viewer interprets part of it as a control code. */
 export const formatRecordLine = (entry: RecordEntry): string =>
@@ -157,13 +157,16 @@ export function formatJournalLine(entry: RecordEntry): string {
 }
 
 function shortenLongestField(fields: Readonly<Record<string, unknown>>): Record<string, unknown> {
-  const texts = Object.entries(fields).map(
+  const flatFields = Object.entries(fields).map(
     ([key, value]) => [key, Array.isArray(value) ? truncatedList(value.map(String), 3) : value] as const,
   );
   const isLonger = (a: unknown, b: unknown) => typeof a === "string" && a.length > String(b).length;
-  const [longestKey] = texts.reduce((max, field) => (isLonger(field[1], max[1]) ? field : max), ["", ""]);
+  const [longestKey] = flatFields.reduce(
+    (longest, field) => (isLonger(field[1], longest[1]) ? field : longest),
+    ["", ""],
+  );
   return Object.fromEntries(
-    texts.map(([key, value]) => [
+    flatFields.map(([key, value]) => [
       key,
       key === longestKey && typeof value === "string"
         ? truncateMiddle(value, Math.floor(value.length / 2), "...")
@@ -178,25 +181,25 @@ const maxLineLength = 4000;
 
 /** Prepares a command for the audit record: masks likely secrets, and omits the middle of a long command. */
 export function maskedCommand(script: string): string {
-  let inPemBlock = false;
+  let isInPemBlock = false;
   const lines = script.split("\n").map((line) => {
-    inPemBlock ||= line.includes("-----BEGIN");
-    const masked = inPemBlock ? "[masked]" : maskLine(line.slice(0, maxLineLength));
-    if (line.includes("-----END")) inPemBlock = false;
-    return masked;
+    isInPemBlock ||= line.includes("-----BEGIN");
+    const maskedLine = isInPemBlock ? "[masked]" : maskLine(line.slice(0, maxLineLength));
+    if (line.includes("-----END")) isInPemBlock = false;
+    return maskedLine;
   });
   return truncateMiddle(lines.join("\n"), maxCommandLength);
 }
 
 /** Returns an error's first line, with secrets masked and cut to 500 characters. Later lines are raw host output. */
 export function maskedReason(text: string): string {
-  const [first = ""] = withoutQuotedOutput(text).split("\n");
-  return truncateMiddle(maskLine(first.slice(0, maxLineLength)), 500, " … ");
+  const [firstLine = ""] = withoutQuotedOutput(text).split("\n");
+  return truncateMiddle(maskLine(firstLine.slice(0, maxLineLength)), 500, " … ");
 }
 
 export function truncateMiddle(text: string, max: number, ellipsis?: string): string {
   if (text.length <= max) return text;
-  const mark = ellipsis ?? `\n… ${text.length - max} characters left out …\n`;
+  const separator = ellipsis ?? `\n… ${text.length - max} characters left out …\n`;
   const headLength = Math.ceil(max * 0.4);
-  return `${text.slice(0, headLength)}${mark}${text.slice(text.length - (max - headLength))}`;
+  return `${text.slice(0, headLength)}${separator}${text.slice(text.length - (max - headLength))}`;
 }

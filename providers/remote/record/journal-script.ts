@@ -17,14 +17,14 @@ $t logger -t ${journalTag}; } 2>&1 >/dev/null) || printf '%s %s\n' ${marker} "$(
 
 /** Splits stderr into the failure that `journalScript` reported, if any, and the remaining text. */
 export function splitJournalError(stderr: string, marker: string): { problem: string | undefined; rest: string } {
-  const markerAt = stderr.indexOf(`${marker} `);
-  if (markerAt < 0) return { problem: undefined, rest: stderr };
-  const lineEnd = stderr.indexOf("\n", markerAt);
-  const nextLineAt = lineEnd < 0 ? stderr.length : lineEnd + 1;
-  const problem = stderr.slice(markerAt + marker.length + 1, lineEnd < 0 ? undefined : lineEnd).trim();
+  const markerIndex = stderr.indexOf(`${marker} `);
+  if (markerIndex < 0) return { problem: undefined, rest: stderr };
+  const lineEnd = stderr.indexOf("\n", markerIndex);
+  const nextLineIndex = lineEnd < 0 ? stderr.length : lineEnd + 1;
+  const problem = stderr.slice(markerIndex + marker.length + 1, lineEnd < 0 ? undefined : lineEnd).trim();
   return {
     problem: problem === "" ? "logger did not end in time" : problem,
-    rest: stderr.slice(0, markerAt) + stderr.slice(nextLineAt),
+    rest: stderr.slice(0, markerIndex) + stderr.slice(nextLineIndex),
   };
 }
 

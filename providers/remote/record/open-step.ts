@@ -19,7 +19,7 @@ export type RecordedOutcome = Pick<CommandEndEntry, "outcome" | "exit">;
 
 export interface StepRecorder {
   /** Records that a command is about to be sent. Returns a function to call when the command has finished. */
-  command(recordable: RecordableCommand): (finish: RecordedOutcome) => void;
+  command(recordable: RecordableCommand): (outcome: RecordedOutcome) => void;
 }
 
 const currentStep = new AsyncLocalStorage<StepRecorder>();

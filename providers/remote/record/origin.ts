@@ -14,19 +14,19 @@ export type RunOrigin = Pick<
 export const approvedPlanEnvVar = "OPENSHIFT_MASTERS_APPROVED";
 
 export function runOrigin(env: Readonly<Record<string, string | undefined>> = process.env): RunOrigin {
-  const fromEnv = (key: string, name: string) => {
+  const fieldFromEnv = (key: string, name: string) => {
     const value = env[name]?.split(" ")[0] ?? "";
     return value === "" ? {} : { [key]: value.slice(0, 200) };
   };
   return {
     user: userInfo().username,
-    ...fromEnv("sudo", "SUDO_USER"),
-    ...fromEnv("from", "SSH_CONNECTION"),
+    ...fieldFromEnv("sudo", "SUDO_USER"),
+    ...fieldFromEnv("from", "SSH_CONNECTION"),
     machine: hostname(),
     pid: process.pid,
-    ...fromEnv("project", "PULUMI_NODEJS_PROJECT"),
-    ...fromEnv("stack", "PULUMI_STACK"),
-    ...fromEnv("plan", approvedPlanEnvVar),
+    ...fieldFromEnv("project", "PULUMI_NODEJS_PROJECT"),
+    ...fieldFromEnv("stack", "PULUMI_STACK"),
+    ...fieldFromEnv("plan", approvedPlanEnvVar),
   };
 }
 
@@ -35,9 +35,9 @@ const programPathspec = [".", ":(exclude,glob)Pulumi.*.yaml"];
 
 /** Returns the git commit (with `+changes` if files were modified), or the package version if git cannot be used. */
 export async function programVersion(folder: string = programRoot): Promise<string> {
-  const [pathInRepo, commit] = (await git(folder, ["rev-parse", "--show-prefix", "HEAD"]))?.split("\n") ?? [];
+  const [pathInRepo, commit] = (await runGit(folder, ["rev-parse", "--show-prefix", "HEAD"]))?.split("\n") ?? [];
   if (pathInRepo !== "" || commit === undefined || commit === "") return describeVersion(folder);
-  const gitStatus = await git(folder, ["status", "--porcelain", "--untracked-files=no", "--", ...programPathspec]);
+  const gitStatus = await runGit(folder, ["status", "--porcelain", "--untracked-files=no", "--", ...programPathspec]);
   return `${commit}${gitStatus === undefined ? ", perhaps with changes" : gitStatus === "" ? "" : "+changes"}`;
 }
 
@@ -53,7 +53,7 @@ function describeVersion(folder: string): string {
 }
 
 /** Runs git read-only, even in a checkout that another user owns. Returns undefined if git fails. */
-function git(folder: string, args: readonly string[]): Promise<string | undefined> {
+function runGit(folder: string, args: readonly string[]): Promise<string | undefined> {
   const settings = ["-c", `safe.directory=${folder}`, "-c", "core.fsmonitor=false"];
   const env = { ...process.env, GIT_OPTIONAL_LOCKS: "0", GIT_TERMINAL_PROMPT: "0", LC_ALL: "C" };
   return new Promise((resolve) => {

@@ -31,8 +31,8 @@ export interface RunSummary {
   /** The steps that have no `end` entry, by step number. */
   readonly openSteps: Map<number, StepBeginEntry>;
   /** The number of lines that the run failed to write. */
-  missed: number;
-  last: string;
+  lostLineCount: number;
+  lastLineAt: string;
   /** Set if the run was found only in the hosts' journals, which do not record how it finished. */
   fromJournals?: true;
 }
@@ -48,7 +48,7 @@ export interface RecordedRun extends RunSummary {
 export interface RecordedRuns<Run = RecordedRun> {
   readonly runs: Run[];
   /** The number of lines that are incomplete or were not written by this program. */
-  readonly unread: number;
+  readonly invalidLineCount: number;
 }
 
 export interface ParsedRecordLine {
@@ -87,14 +87,14 @@ function collectRuns<Run>(
   add: (run: Run, entry: RecordEntry) => void,
 ): RecordedRuns<Run> {
   const runs = new Map<string, Run>();
-  let unread = 0;
+  let invalidLineCount = 0;
   for (const line of parseRecordLines(lines))
     if ("entry" in line) {
       const run = runs.get(line.dated) ?? create(line);
       runs.set(line.dated, run);
       add(run, line.entry);
-    } else unread += 1;
-  return { runs: [...runs.values()], unread };
+    } else invalidLineCount += 1;
+  return { runs: [...runs.values()], invalidLineCount };
 }
 
 /** Parses one line of the audit record. Returns undefined if it is incomplete or was not written by this program. */
@@ -110,7 +110,7 @@ export function parseRecordEntry(line: string): RecordEntry | undefined {
   // A list may have been shortened to one string to fit in a journal line. Convert such a string back to a list.
   for (const key of listFields) if (isText(fields[key])) fields[key] = fields[key] === "" ? [] : [fields[key]];
   const isValidEntry =
-    ["at", "run", "kind"].every((key) => isText(fields[key])) && Object.entries(fields).every(isWellTyped);
+    ["at", "run", "kind"].every((key) => isText(fields[key])) && Object.entries(fields).every(hasExpectedType);
   return isValidEntry && hasRequiredFields(fields) ? (value as RecordEntry) : undefined;
 }
 
@@ -135,7 +135,7 @@ const textFields = new Set(
 const isText = (value: unknown): boolean => typeof value === "string";
 
 /** Checks that a known field has its expected type. Unknown fields from later versions may be strings or objects. */
-function isWellTyped([key, value]: [string, unknown]): boolean {
+function hasExpectedType([key, value]: [string, unknown]): boolean {
   if (numberFields.has(key)) return typeof value === "number";
   if (listFields.has(key)) return Array.isArray(value) && value.every(isText);
   return isText(value) || (typeof value === "object" && !textFields.has(key));
@@ -147,8 +147,8 @@ const emptySummary = ({ entry, dated }: ParsedRecordLine): RunSummary => ({
   stepCount: 0,
   commandCount: 0,
   openSteps: new Map(),
-  missed: 0,
-  last: "",
+  lostLineCount: 0,
+  lastLineAt: "",
 });
 
 const emptyRun = (line: ParsedRecordLine): RecordedRun => ({
@@ -160,7 +160,7 @@ const emptyRun = (line: ParsedRecordLine): RecordedRun => ({
 });
 
 function addToSummary(run: RunSummary, entry: RecordEntry): void {
-  run.last = entry.at;
+  run.lastLineAt = entry.at;
   if (entry.kind === "run") {
     if (entry.state === "begin") run.begin = entry;
     else run.end = entry;
@@ -171,7 +171,7 @@ function addToSummary(run: RunSummary, entry: RecordEntry): void {
     // A command has two lines, but only one has its text: `begin` in the local file, `end` in a journal. Count that
     // one.
     if (entry.command !== undefined) run.commandCount += 1;
-  } else if (entry.kind === "gap") run.missed += entry.missed;
+  } else if (entry.kind === "gap") run.lostLineCount += entry.missed;
 }
 
 function addToRun(run: RecordedRun, entry: RecordEntry): void {
@@ -184,29 +184,30 @@ function addToRun(run: RecordedRun, entry: RecordEntry): void {
 
 /** Stores a `begin` or `end` entry. If the `begin` line was lost, it is reconstructed from the `end` entry. */
 function addBeginOrEnd<B extends { state: "begin" }, E extends { state: "end" }>(
-  byNumber: Map<number, BeginAndEnd<B, E>>,
+  pairs: Map<number, BeginAndEnd<B, E>>,
   number: number,
   entry: WithTimeAndRun<B> | WithTimeAndRun<E>,
 ): void {
-  if (entry.state === "begin") byNumber.set(number, { begin: entry });
+  if (entry.state === "begin") pairs.set(number, { begin: entry });
   else {
-    const recorded = byNumber.get(number) ?? {
+    const pair = pairs.get(number) ?? {
       begin: { command: "", ...entry, state: "begin" } as unknown as WithTimeAndRun<B>,
     };
-    recorded.end = entry;
-    byNumber.set(number, recorded);
+    pair.end = entry;
+    pairs.set(number, pair);
   }
 }
 
 /** Describes how a run finished, or which step it reached. `isAlive` is whether its process is still running. */
 export function describeRunEnd(run: RunSummary, isAlive: boolean): string {
-  const missingNote = run.missed > 0 ? `, ${run.missed} lines missing` : "";
+  const missingNote = run.lostLineCount > 0 ? `, ${run.lostLineCount} lines missing` : "";
   if (run.end !== undefined) return `${run.end.result}${missingNote}`;
   if (run.fromJournals === true) return "unknown: it is in the hosts' journals alone";
-  const [first, ...more] = [...run.openSteps.values()].map(
+  const [firstStep, ...otherSteps] = [...run.openSteps.values()].map(
     (begin) => `${begin.resource} ${begin.number}/${begin.of} on ${begin.host}`,
   );
-  const inStep = first === undefined ? "" : ` in ${first}${more.length === 0 ? "" : ` and ${more.length} more`}`;
-  if (isAlive) return `under way${inStep}${missingNote}`;
-  return `${first === undefined ? "killed between two steps" : `killed${inStep}`}${missingNote}`;
+  const stepNote =
+    firstStep === undefined ? "" : ` in ${firstStep}${otherSteps.length === 0 ? "" : ` and ${otherSteps.length} more`}`;
+  if (isAlive) return `under way${stepNote}${missingNote}`;
+  return `${firstStep === undefined ? "killed between two steps" : `killed${stepNote}`}${missingNote}`;
 }

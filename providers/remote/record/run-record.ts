@@ -38,10 +38,10 @@ const stopSignals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 export class RunRecord {
   readonly #writer: RecordWriter;
   #startedAt = 0;
-  #beginning: Promise<void> | undefined;
+  #beginPromise: Promise<void> | undefined;
   #isOpen = false;
   #runningSteps = 0;
-  #failed = false;
+  #hasFailed = false;
   #isInterrupted = false;
 
   /** `backupFolder` is where the audit record is written. `log` prints warnings about failed writes. */
@@ -59,18 +59,25 @@ export class RunRecord {
   }
 
   /** Writes the run's first audit line, unless that was done already. @throws Refusal if it cannot be written */
-  begin(subject: AffectedHosts): Promise<void> {
-    this.#beginning ??= this.#begin(subject).catch((error: unknown) => {
-      this.#beginning = undefined;
+  begin(hosts: AffectedHosts): Promise<void> {
+    this.#beginPromise ??= this.#begin(hosts).catch((error: unknown) => {
+      this.#beginPromise = undefined;
       throw this.#refusal(error);
     });
-    return this.#beginning;
+    return this.#beginPromise;
   }
 
-  async #begin(subject: AffectedHosts): Promise<void> {
+  async #begin(hosts: AffectedHosts): Promise<void> {
     const program = await programVersion();
     this.#startedAt = performance.now();
-    this.#writer.open({ kind: "run", state: "begin", ...runOrigin(), program, version: packageVersion(), ...subject });
+    this.#writer.writeFirst({
+      kind: "run",
+      state: "begin",
+      ...runOrigin(),
+      program,
+      version: packageVersion(),
+      ...hosts,
+    });
     this.#isOpen = true;
     for (const signal of stopSignals) process.once(signal, this.#onSignal);
   }
@@ -90,7 +97,7 @@ export class RunRecord {
 
   /** Throws if audit lines could not be written, in which case no further step may start. */
   require(): void {
-    this.#writer.require();
+    this.#writer.throwIfWriteFailed();
   }
 
   /**
@@ -99,7 +106,7 @@ export class RunRecord {
    */
   async step<T>(position: StepPosition, step: StepToRecord, work: () => Promise<T>): Promise<T> {
     const { do: does, host, title } = step;
-    const details = { step: this.#writer.next(), ...position, does, host, title: textForRecord(title) };
+    const details = { step: this.#writer.nextId(), ...position, does, host, title: textForRecord(title) };
     const written = new RecordedStep(this.#writer, details);
     this.require();
     this.#runningSteps += 1;
@@ -118,27 +125,27 @@ export class RunRecord {
   /** Records that a resource has finished, or has failed with `error`. */
   ended(resource: string, error?: unknown): void {
     if (!this.#isOpen) return;
-    this.#failed ||= error !== undefined;
+    this.#hasFailed ||= error !== undefined;
     const outcome =
       error === undefined ? { result: "done" as const } : { result: "failed" as const, reason: reasonForRecord(error) };
     this.#writer.write({ kind: "resource", state: "end", resource, ...outcome });
   }
 
-  leftBehind(resource: string, host: string, why: string): void {
-    this.#writeHostNote("left behind", resource, host, reasonForRecord(why));
+  leftBehind(resource: string, host: string, reason: string): void {
+    this.#writeHostEvent("left behind", resource, host, reasonForRecord(reason));
   }
 
   /** Records that a step did succeed, although it was first recorded as failed because the host's response was lost. */
   readBack(resource: string, { host, title }: { readonly host: string; readonly title: string }): void {
-    this.#writeHostNote("read back", resource, host, `it shows done: ${textForRecord(title)}`);
+    this.#writeHostEvent("read back", resource, host, `it shows done: ${textForRecord(title)}`);
   }
 
   /** Records the result of the backup drill, a test that boots a control plane from this run's backups. */
-  booted(host: string, result: string): void {
-    this.#writeHostNote("booted", "EtcdSnapshot", host, textForRecord(result));
+  recordBackupDrill(host: string, result: string): void {
+    this.#writeHostEvent("booted", "EtcdSnapshot", host, textForRecord(result));
   }
 
-  #writeHostNote(state: HostEventEntry["state"], resource: string, host: string, reason: string): void {
+  #writeHostEvent(state: HostEventEntry["state"], resource: string, host: string, reason: string): void {
     if (this.#isOpen) this.#writer.write({ kind: "host", state, resource, host, reason });
   }
 
@@ -157,7 +164,7 @@ export class RunRecord {
 
   #result(): RunResult {
     if (this.#runningSteps > 0 || this.#isInterrupted) return "interrupted";
-    return this.#failed ? "failed" : "done";
+    return this.#hasFailed ? "failed" : "done";
   }
 }
 
@@ -166,7 +173,7 @@ const reasonForRecord = (error: unknown): string => escapeControls(maskedReason(
 const textForRecord = (text: string): string => truncateMiddle(escapeControls(text), 400, " … ");
 
 /** Returns the seconds since `startedAt`, which is an earlier value of `performance.now()`. */
-const secondsSince = (then: number): number => Math.round(performance.now() - then) / 1000;
+const secondsSince = (startedAt: number): number => Math.round(performance.now() - startedAt) / 1000;
 
 export type StepDescription = Omit<StepBeginEntry, "kind" | "state">;
 
@@ -184,7 +191,7 @@ class RecordedStep implements StepRecorder {
   }
 
   command({ host, journal, what, script: command }: RecordableCommand): (outcome: RecordedOutcome) => void {
-    const details = { id: this.#writer.next(), step: this.#details.step, host, what: textForRecord(what) } as const;
+    const details = { id: this.#writer.nextId(), step: this.#details.step, host, what: textForRecord(what) } as const;
     const startedAt = performance.now();
     this.#writer.write({ kind: "command", state: "begin", ...details, command });
     if (journal !== undefined && !this.#journals.has(journal)) this.#writer.queueForJournal(journal, this.#beginEntry);

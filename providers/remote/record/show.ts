@@ -6,11 +6,11 @@ import { type RecordedRun, type RunSummary, describeRunEnd } from "./read.ts";
 const maxLineWidth = 300;
 
 const sanitize = (text: string): string => {
-  const safe = escapeControls(text);
-  return safe.length > maxLineWidth ? `${safe.slice(0, maxLineWidth)}…` : safe;
+  const escapedText = escapeControls(text);
+  return escapedText.length > maxLineWidth ? `${escapedText.slice(0, maxLineWidth)}…` : escapedText;
 };
 
-export function alignedColumns(rows: readonly (readonly string[])[]): string[] {
+export function alignColumns(rows: readonly (readonly string[])[]): string[] {
   const widths = (rows[0] ?? []).map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0)));
   return rows.map((row) =>
     row.map((cell, at) => (at === row.length - 1 ? cell : cell.padEnd(widths[at] ?? 0))).join("  "),
@@ -20,7 +20,7 @@ export function alignedColumns(rows: readonly (readonly string[])[]): string[] {
 const formatTime = (at: string): string => at.slice(0, 19).replace("T", " ");
 const formatElapsed = (seconds: number | undefined): string => (seconds === undefined ? "" : `${seconds.toFixed(1)} s`);
 const shortenCommit = (program: string): string => program.replace(/^([0-9a-f]{12})[0-9a-f]{28}/, "$1");
-const hostList = (names: readonly string[] = []): string => (names.length > 0 ? truncatedList(names, 3) : "–");
+const shortHostList = (names: readonly string[] = []): string => (names.length > 0 ? truncatedList(names, 3) : "–");
 
 export function describeRunUser({ begin }: RunSummary): string {
   if (begin === undefined) return "unknown";
@@ -42,7 +42,7 @@ export function changesOfRun({ begin }: Pick<RunSummary, "begin">): { what: stri
 
 function summarizeChanges(run: RunSummary): string {
   if (run.begin?.only === "backup") return "– (backup)";
-  const changes = changesOfRun(run).map(({ what, hosts }) => `${what}: ${hostList(hosts)}`);
+  const changes = changesOfRun(run).map(({ what, hosts }) => `${what}: ${shortHostList(hosts)}`);
   return changes.length === 0 ? "–" : changes.join("; ");
 }
 
@@ -50,7 +50,7 @@ export function formatRunTable(runs: readonly RunSummary[], isAlive: (run: RunSu
   const headers = ["run", "began (UTC)", "who", "program", "change", "steps", "commands", "end"];
   const rows = runs.map((run) => [
     run.run,
-    formatTime(run.begin?.at ?? run.last),
+    formatTime(run.begin?.at ?? run.lastLineAt),
     describeRunUser(run),
     shortenCommit(run.begin?.program ?? "unknown"),
     summarizeChanges(run),
@@ -58,26 +58,26 @@ export function formatRunTable(runs: readonly RunSummary[], isAlive: (run: RunSu
     String(run.commandCount),
     describeRunEnd(run, isAlive(run)),
   ]);
-  return alignedColumns([headers, ...rows].map((row) => row.map(sanitize)));
+  return alignColumns([headers, ...rows].map((row) => row.map(sanitize)));
 }
 
 /** Formats the details of one run: a header, then each step with its commands and, optionally, their scripts. */
-export function* formatRunDetails(run: RecordedRun, isAlive: boolean, withScripts: boolean): Iterable<string> {
+export function* formatRunDetails(run: RecordedRun, isAlive: boolean, showsScripts: boolean): Iterable<string> {
   const { begin, end } = run;
-  yield* alignedColumns([
+  yield* alignColumns([
     ["run", sanitize(run.run)],
-    ["began", sanitize(`${formatTime(begin?.at ?? run.last)} UTC`)],
+    ["began", sanitize(`${formatTime(begin?.at ?? run.lastLineAt)} UTC`)],
     ["who", sanitize(`${describeRunUser(run)}, process ${begin?.pid ?? "unknown"}`)],
     ["program", sanitize(begin?.program ?? "unknown")],
     ...(begin?.stack === undefined ? [] : [["stack", sanitize(`${begin.project ?? ""}/${begin.stack}`)]]),
     ...(begin?.plan === undefined ? [] : [["approved plan", sanitize(begin.plan)]]),
-    ...changesOfRun(run).map(({ what, hosts }) => [what, sanitize(hostList(hosts))]),
+    ...changesOfRun(run).map(({ what, hosts }) => [what, sanitize(shortHostList(hosts))]),
     ...(begin?.nodes === undefined ? [] : [["as nodes", sanitize(truncatedList(begin.nodes, 10))]]),
-    ["stays", sanitize(hostList(begin?.stays))],
+    ["stays", sanitize(shortHostList(begin?.stays))],
     [
       "end",
       sanitize(
-        `${describeRunEnd(run, isAlive)}, ${formatTime(end?.at ?? run.last)} UTC${end === undefined ? " (its last line)" : `, ${formatElapsed(end.seconds)}`}`,
+        `${describeRunEnd(run, isAlive)}, ${formatTime(end?.at ?? run.lastLineAt)} UTC${end === undefined ? " (its last line)" : `, ${formatElapsed(end.seconds)}`}`,
       ),
     ],
   ]);
@@ -90,7 +90,7 @@ export function* formatRunDetails(run: RecordedRun, isAlive: boolean, withScript
     );
     if (step.end?.reason !== undefined) yield sanitize(`            ${step.end.reason}`);
     for (const command of run.commands.values())
-      if (command.begin.step === number) yield* commandLines(command, withScripts);
+      if (command.begin.step === number) yield* formatCommand(command, showsScripts);
   }
   for (const { state, resource, host, reason } of run.hosts)
     yield sanitize(`${state}  ${resource}  ${host}: ${reason}`);
@@ -98,14 +98,14 @@ export function* formatRunDetails(run: RecordedRun, isAlive: boolean, withScript
     if (result === "failed") yield sanitize(`failed  ${resource}: ${reason ?? ""}`);
 }
 
-function* commandLines(
+function* formatCommand(
   { begin, end }: { begin: CommandBeginEntry; end?: CommandEndEntry },
-  withScripts: boolean,
+  showsScripts: boolean,
 ): Iterable<string> {
   const exit = end?.exit === undefined ? "" : ` (exit ${end.exit})`;
   yield sanitize(
     `            ${end?.outcome ?? "no end"}${exit}  ${formatElapsed(end?.seconds)}  ${begin.host}: ${begin.what}`,
   );
-  if (!withScripts) return;
+  if (!showsScripts) return;
   for (const line of begin.command.split("\n")) yield sanitize(`              $ ${line}`);
 }

@@ -19,7 +19,7 @@ const { O_APPEND, O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_RDWR } = constants;
 export class Transcript {
   readonly path: string;
   /** True if the file may end in a partial line, left by a killed run or a full disk. */
-  #mayBePartial = true;
+  #mayEndMidLine = true;
 
   constructor(path: string) {
     this.path = path;
@@ -39,14 +39,15 @@ export class Transcript {
    * @param needsFsync whether the line must survive a power failure
    * @throws a file system error. Readers ignore a partly written line.
    */
-  append(line: string, durable = false): void {
+  append(line: string, needsFsync = false): void {
     this.#withFile((file) => {
-      const bytes = Buffer.from(`${this.#mayBePartial && !endsWithNewline(file) ? "\n" : ""}${line}\n`);
-      this.#mayBePartial = true;
-      const written = writeSync(file, bytes);
-      if (written < bytes.length) throw new Error(`only ${written} of ${bytes.length} bytes could be written`);
-      this.#mayBePartial = false;
-      if (durable) fsyncSync(file);
+      const bytes = Buffer.from(`${this.#mayEndMidLine && !endsWithNewline(file) ? "\n" : ""}${line}\n`);
+      this.#mayEndMidLine = true;
+      const bytesWritten = writeSync(file, bytes);
+      if (bytesWritten < bytes.length)
+        throw new Error(`only ${bytesWritten} of ${bytes.length} bytes could be written`);
+      this.#mayEndMidLine = false;
+      if (needsFsync) fsyncSync(file);
     });
   }
 

@@ -1,6 +1,6 @@
 /** Writes the audit lines of one run. A failed write is reported at once, and no further step may start after it. */
 import { messageOf } from "../../formats/text/refusal.ts";
-import { type RecordEntry, type EntryContent, formatJournalLine, formatRecordLine, sealOf } from "./entries.ts";
+import { type RecordEntry, type EntryContent, formatJournalLine, formatRecordLine, auditLineHash } from "./entries.ts";
 import type { Journal } from "./journal.ts";
 import { Transcript, transcriptPathIn } from "./transcript.ts";
 
@@ -12,7 +12,7 @@ export class RecordWriter {
   #firstEntry: RecordEntry | undefined;
   readonly #startedJournals = new WeakSet<Journal>();
   /** The hash of the last line written, which is stored in the next line. */
-  #lastSeal: string | undefined;
+  #lastLineHash: string | undefined;
   #counter = 0;
   #failedWrites = 0;
   #lastError = "";
@@ -28,7 +28,7 @@ export class RecordWriter {
   }
 
   /** Returns the next sequence number. Steps and commands share one counter. */
-  next(): number {
+  nextId(): number {
     return (this.#counter += 1);
   }
 
@@ -38,29 +38,29 @@ export class RecordWriter {
   }
 
   /** Writes the run's first line and syncs it to disk. @throws a file system error */
-  open(content: EntryContent): void {
-    const first = this.#createEntry(content);
-    this.#append(first, true);
-    this.#firstEntry = first;
+  writeFirst(content: EntryContent): void {
+    const firstEntry = this.#createEntry(content);
+    this.#append(firstEntry, true);
+    this.#firstEntry = firstEntry;
   }
 
   /** Appends an entry and never throws. Failed writes are counted, and a later `gap` entry records how many. */
-  write(content: EntryContent, durable = false): RecordEntry {
+  write(content: EntryContent, needsFsync = false): RecordEntry {
     try {
       if (this.#failedWrites > 0)
         this.#append(this.#createEntry({ kind: "gap", state: "end", missed: this.#failedWrites }));
       this.#failedWrites = 0;
-      return this.#append(this.#createEntry(content), durable);
+      return this.#append(this.#createEntry(content), needsFsync);
     } catch (error) {
       this.#noteFailedWrite(error);
       return this.#createEntry(content);
     }
   }
 
-  #append(entry: RecordEntry, durable = false): RecordEntry {
+  #append(entry: RecordEntry, needsFsync = false): RecordEntry {
     const line = formatRecordLine(entry);
-    this.#transcript.append(line, durable);
-    this.#lastSeal = sealOf(line);
+    this.#transcript.append(line, needsFsync);
+    this.#lastLineHash = auditLineHash(line);
     return entry;
   }
 
@@ -73,7 +73,7 @@ export class RecordWriter {
     );
   }
 
-  require(): void {
+  throwIfWriteFailed(): void {
     if (this.#failedWrites === 0) return;
     throw new Error(
       `the record of this run cannot be written to ${this.path} (${this.#lastError}): no further step is begun; make it writable, and run \`pulumi up\` again`,
@@ -89,7 +89,7 @@ export class RecordWriter {
   }
 
   #createEntry(content: EntryContent): RecordEntry {
-    const after = this.#lastSeal === undefined ? {} : { after: this.#lastSeal };
-    return { at: new Date().toISOString(), run: this.#run, ...after, ...content };
+    const hashField = this.#lastLineHash === undefined ? {} : { after: this.#lastLineHash };
+    return { at: new Date().toISOString(), run: this.#run, ...hashField, ...content };
   }
 }

@@ -35,13 +35,13 @@ export function parseSshArguments(text: string): SshArguments | undefined {
   return { options: new Map(pairs.toReversed()), operands: positionals };
 }
 
-const harmlessOption =
+const harmlessOptionPattern =
   /^(?:-[46AaCqTtvXx]|control\w+|serveralive\w+|connecti?\w+|forward\w+|compression|loglevel|batchmode|tcpkeepalive|identitiesonly|\w+authentications?|stricthostkeychecking|checkhostip)$/;
 
 /** Returns the options, other than those in `handled`, that can affect the destination or the login. */
 export const unhandledSshOptions = ({ options }: SshArguments, handled: readonly string[]): string[] =>
   [...options]
-    .filter(([name, value]) => !handled.includes(name) && !harmlessOption.test(name) && value !== "/dev/null")
+    .filter(([name, value]) => !handled.includes(name) && !harmlessOptionPattern.test(name) && value !== "/dev/null")
     .map(([name]) => name);
 
 export const isPortNumber = (text: string): boolean =>
@@ -49,9 +49,9 @@ export const isPortNumber = (text: string): boolean =>
 
 /** Parses `[ssh://][user@]host[:port]`. Returns undefined for any other text. */
 export function parseJumpHost(text: string): Bastion | undefined {
-  const [, user, plain, bracketed, port] =
+  const [, user, plainHost, ipv6Host, port] =
     /^(?:ssh:\/\/)?(?:(\w[\w.@-]*)@)?(?:(\w[\w.-]*)|\[([\w:.]+)\])(?::(\d{1,5}))?$/.exec(text) ?? [];
-  const host = plain ?? bracketed;
+  const host = plainHost ?? ipv6Host;
   if (host === undefined || !isPortNumber(port ?? "22")) return undefined;
   return { host, ...(user !== undefined && { user }), ...(port !== undefined && { port: Number(port) }) };
 }
@@ -59,12 +59,12 @@ export function parseJumpHost(text: string): Bastion | undefined {
 /** Extracts the bastion from `ssh -W %h:%p bastion`. Returns undefined for any other command. */
 export function parseProxyBastion(command: string): Bastion | undefined {
   const argumentText = /^\s*(?:exec\s+)?(?:\/usr\/bin\/|\/bin\/)?ssh\s([^$`;&|<>()]*)$/.exec(command)?.[1];
-  const parsed = argumentText === undefined ? undefined : parseSshArguments(argumentText);
-  if (parsed?.operands.length !== 1 || !/^(?:%h|\[%h\]):%p$/.test(parsed.options.get("-W") ?? "")) return undefined;
-  const bastion = parseJumpHost(parsed.operands.join());
-  if (bastion === undefined || unhandledSshOptions(parsed, ["-W", "user", "port", "identityfile"]).length > 0)
+  const sshArgs = argumentText === undefined ? undefined : parseSshArguments(argumentText);
+  if (sshArgs?.operands.length !== 1 || !/^(?:%h|\[%h\]):%p$/.test(sshArgs.options.get("-W") ?? "")) return undefined;
+  const bastion = parseJumpHost(sshArgs.operands.join());
+  if (bastion === undefined || unhandledSshOptions(sshArgs, ["-W", "user", "port", "identityfile"]).length > 0)
     return undefined;
-  const [user, port, privateKeyPath] = ["user", "port", "identityfile"].map((name) => parsed.options.get(name));
+  const [user, port, privateKeyPath] = ["user", "port", "identityfile"].map((name) => sshArgs.options.get(name));
   if ([user, privateKeyPath].join().includes("%") || !isPortNumber(port ?? "22")) return undefined;
   return {
     ...bastion,

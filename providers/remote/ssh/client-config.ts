@@ -41,17 +41,17 @@ export class OpenSshConfig {
    * @param user the login user, if already known, because `Match user` depends on it
    * @throws Refusal if ssh is not installed or rejects the configuration
    */
-  about(host: string, user?: string): Promise<SshConfigOptions> {
+  optionsFor(host: string, user?: string): Promise<SshConfigOptions> {
     return this.#cached(JSON.stringify([host, user]), async () => {
       const defaults = await this.defaults();
-      const effective = await querySsh(this.#file, host, user === undefined ? [] : ["-l", user]);
+      const allOptions = await querySsh(this.#file, host, user === undefined ? [] : ["-l", user]);
       const isDefault = (name: string, values: readonly string[]): boolean =>
         values.join() === (name === "hostname" ? host.toLowerCase() : defaults.get(name)?.join());
-      const configured = new Map([...effective].filter(([name, values]) => !isDefault(name, values)));
-      if (user !== undefined) configured.delete("user");
-      else if (!configured.has("user") && (await this.#hasExplicitUser(host)))
-        configured.set("user", effective.get("user") ?? []);
-      return configured;
+      const hostOptions = new Map([...allOptions].filter(([name, values]) => !isDefault(name, values)));
+      if (user !== undefined) hostOptions.delete("user");
+      else if (!hostOptions.has("user") && (await this.#hasExplicitUser(host)))
+        hostOptions.set("user", allOptions.get("user") ?? []);
+      return hostOptions;
     });
   }
 
@@ -92,8 +92,8 @@ function querySsh(file: string | undefined, host: string, extraArgs: readonly st
 }
 
 function parseOptions(stdout: string): SshConfigOptions {
-  const byName = groupBy(stdout.matchAll(/^(\w+) (.*)$/gm), ([, name = ""]) => name);
-  return new Map([...byName].map(([name, lines]) => [name, lines.map(([, , value = ""]) => value)]));
+  const linesByOption = groupBy(stdout.matchAll(/^(\w+) (.*)$/gm), ([, name = ""]) => name);
+  return new Map([...linesByOption].map(([name, lines]) => [name, lines.map(([, , value = ""]) => value)]));
 }
 
 const supportedOptions = [

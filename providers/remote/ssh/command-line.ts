@@ -28,7 +28,7 @@ const variablesToUnset = [
 ];
 
 /** Sets up a script's environment. PATH gets all standard directories, because sudo's PATH omits /usr/local/bin. */
-const commandEnvironment = `unset ${variablesToUnset.join(" ")}; PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; LC_ALL=C; export PATH LC_ALL; `;
+const envSetupShell = `unset ${variablesToUnset.join(" ")}; PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; LC_ALL=C; export PATH LC_ALL; `;
 
 /**
  * Builds the command line for a POSIX sh script. The user's login shell parses it first, and can be any shell: csh
@@ -36,10 +36,10 @@ const commandEnvironment = `unset ${variablesToUnset.join(" ")}; PATH=$PATH:/usr
  * escapes, and decoded by `printf %b`.
  */
 export function sshCommandLine(script: string, options: CommandLineOptions): string {
-  const wrapper = `${commandEnvironment}s=$(printf %b "$1"); ${options.deadline === undefined ? "" : hostTimeoutShell}exec /bin/sh -c "$s"`;
-  const sudo = options.become ? "sudo -n -- " : "";
+  const wrapperShell = `${envSetupShell}s=$(printf %b "$1"); ${options.deadline === undefined ? "" : hostTimeoutShell}exec /bin/sh -c "$s"`;
+  const sudoPrefix = options.become ? "sudo -n -- " : "";
   const stdinRedirect = options.stdin ? "" : " </dev/null";
-  return `exec ${sudo}/bin/sh -c '${wrapper}' ${String(options.deadline ?? "sh")} '${escapeOctal(script)}'${stdinRedirect}`;
+  return `exec ${sudoPrefix}/bin/sh -c '${wrapperShell}' ${String(options.deadline ?? "sh")} '${escapeOctal(script)}'${stdinRedirect}`;
 }
 
 /** Escapes as `\0ooo` every UTF-8 byte that some shell could interpret inside single quotes. */

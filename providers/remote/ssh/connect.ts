@@ -27,8 +27,8 @@ export class NoConnection extends Error {
   override readonly name = "NoConnection";
   readonly remedy: string | undefined;
 
-  constructor(seen: string, remedy?: string, cause?: unknown) {
-    super(seen, cause === undefined ? {} : { cause });
+  constructor(message: string, remedy?: string, cause?: unknown) {
+    super(message, cause === undefined ? {} : { cause });
     this.remedy = remedy;
   }
 }
@@ -46,9 +46,9 @@ export class NeedsGroupExchange extends NoConnection {}
  */
 export async function openConnection(endpoint: Endpoint, slowKex = false): Promise<SshConnection> {
   const { check } = endpoint;
-  if (check.types.length > 0 && check.algorithms.length === 0)
+  if (check.keyTypes.length > 0 && check.algorithms.length === 0)
     throw new NoConnection(
-      `${failurePrefix(endpoint)}: ${check.file} has only keys of a type that is not supported (${check.types.join(", ")})`,
+      `${failurePrefix(endpoint)}: ${check.file} has only keys of a type that is not supported (${check.keyTypes.join(", ")})`,
       "add the host's ssh-ed25519, ecdsa or rsa key",
     );
   const logIn = new LogInAttempt(endpoint.user, endpoint.identity);
@@ -83,9 +83,9 @@ export async function openConnection(endpoint: Endpoint, slowKex = false): Promi
  */
 export function openTunnel(bastion: SshConnection, address: string, port: number): Promise<Duplex> {
   return new Promise((resolve, reject) => {
-    let gaveUp = false;
+    let hasFailed = false;
     const failTunnel = (cause: Error) => {
-      gaveUp = true;
+      hasFailed = true;
       clearTimeout(timer);
       reject(
         new NoConnection(`the bastion could not reach ${address}:${String(port)} (${cause.message})`, undefined, cause),
@@ -101,20 +101,20 @@ export function openTunnel(bastion: SshConnection, address: string, port: number
         return;
       }
       channel.on("error", () => undefined);
-      if (gaveUp) channel.close();
+      if (hasFailed) channel.close();
       else resolve(channel);
     });
   });
 }
 
-const groupExchangeKex = "diffie-hellman-group-exchange-sha256";
+const groupExchangeName = "diffie-hellman-group-exchange-sha256";
 
 function clientOptions(endpoint: Endpoint, check: HostKeyCheck, logIn: LogInAttempt, slowKex: boolean): ConnectConfig {
   return {
     host: endpoint.address,
     port: endpoint.port,
     username: endpoint.user,
-    authHandler: logIn.offers(),
+    authHandler: logIn.authHandler(),
     ...(endpoint.sock ? { sock: endpoint.sock } : {}),
     agentForward: false,
     hostVerifier: (key: Buffer) => check.accepts(key),
@@ -122,8 +122,8 @@ function clientOptions(endpoint: Endpoint, check: HostKeyCheck, logIn: LogInAtte
       ...(check.algorithms.length > 0 && { serverHostKey: check.algorithms }),
       // Group exchange uses only 128-bit ciphers: for longer keys ssh2 requests a prime that takes a minute to check.
       ...(slowKex
-        ? { kex: [groupExchangeKex], cipher: ["aes128-gcm@openssh.com", "aes128-gcm", "aes128-ctr"] }
-        : { kex: { append: [], prepend: [], remove: [groupExchangeKex] } }),
+        ? { kex: [groupExchangeName], cipher: ["aes128-gcm@openssh.com", "aes128-gcm", "aes128-ctr"] }
+        : { kex: { append: [], prepend: [], remove: [groupExchangeName] } }),
     },
     // The connection is dropped at the fourth keepalive without a reply, 28 s after the last response.
     keepaliveInterval: 7_000,
@@ -147,11 +147,11 @@ function connectionFailure(endpoint: Endpoint, logIn: LogInAttempt, cause: Error
   if (keyRejection) return new ErrorClass(`${prefix}: ${keyRejection.seen}`, keyRejection.remedy, cause);
   if (/no matching host key/.test(cause.message))
     return new HostKeyMismatch(
-      `${prefix}: it has no host key of the types ${check.file} knows it by (${check.types.join(", ")})`,
+      `${prefix}: it has no host key of the types ${check.file} knows it by (${check.keyTypes.join(", ")})`,
       "this may be another machine; compare its keys on the host's own console before changing the file",
       cause,
     );
-  const authFailure = logIn.explain(cause);
+  const authFailure = logIn.explainFailure(cause);
   if (authFailure) return new NoConnection(`${prefix}: ${authFailure.seen}`, authFailure.remedy, cause);
   return new NoConnection(`${prefix}: ${cause.message === "" ? errorCode(cause) : cause.message}`, undefined, cause);
 }
@@ -161,7 +161,7 @@ const failurePrefix = ({ user, address, port }: Endpoint): string => `no SSH con
 class LogInAttempt {
   readonly #user: string;
   readonly #identity: SshIdentity;
-  #required: readonly AuthenticationType[] = [];
+  #requiredMethods: readonly AuthenticationType[] = [];
 
   constructor(user: string, identity: SshIdentity) {
     this.#user = user;
@@ -169,7 +169,7 @@ class LogInAttempt {
   }
 
   /** Tries each authentication method in turn. The last one, `none`, makes the host list the methods it requires. */
-  offers(): AuthHandlerMiddleware {
+  authHandler(): AuthHandlerMiddleware {
     const { keys, agent } = this.#identity;
     const username = this.#user;
     const attempts: AnyAuthMethod[] = [
@@ -177,14 +177,14 @@ class LogInAttempt {
       ...(agent === undefined ? [] : [{ type: "agent", username, agent } as const]),
       { type: "none", username },
     ];
-    return (remaining: readonly AuthenticationType[] | null, _partial, next) => {
-      this.#required = remaining ?? [];
+    return (methodsLeft: readonly AuthenticationType[] | null, _partial, next) => {
+      this.#requiredMethods = methodsLeft ?? [];
       next(attempts.shift() ?? (false as unknown as AuthenticationType));
     };
   }
 
   /** Explains an authentication failure. Returns undefined if the login failed for another reason. */
-  explain(cause: Error): { seen: string; remedy: string } | undefined {
+  explainFailure(cause: Error): { seen: string; remedy: string } | undefined {
     const { keys, agentKeyCount = 0, certificate, passedOver = [] } = this.#identity;
     const user = this.#user;
     if (/too many authentication failures/i.test(cause.message))
@@ -194,9 +194,9 @@ class LogInAttempt {
           "name the right one in ssh.privateKeyPath, or leave only that in the agent (ssh-add -D, then ssh-add it)",
       };
     if (!/authentication methods failed/.test(cause.message)) return undefined;
-    if (this.#required.length > 0 && !this.#required.includes("publickey"))
+    if (this.#requiredMethods.length > 0 && !this.#requiredMethods.includes("publickey"))
       return {
-        seen: `a key is not enough there for ${user}: it also asks for ${this.#required.join(" or ")}`,
+        seen: `a key is not enough there for ${user}: it also asks for ${this.#requiredMethods.join(" or ")}`,
         remedy: `let ${user} log in from here by a key alone (in its sshd_config: Match Address …, AuthenticationMethods publickey)`,
       };
     if (certificate !== undefined)

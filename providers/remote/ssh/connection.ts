@@ -14,7 +14,7 @@ export class SshConnection {
   /** True once a command has confirmed that the login shell prints no output of its own. */
   isLoginQuiet = false;
   /** The `performance.now()` at which a command last started or finished. */
-  #lastUsed = performance.now();
+  #lastUsedAt = performance.now();
   #channelLimit = maxChannels;
   #busyChannels = 0;
   readonly #waiters: (() => void)[] = [];
@@ -33,7 +33,7 @@ export class SshConnection {
     this.lost = cause;
     for (const listener of [...this.#lossListeners]) listener(cause);
     this.#lossListeners.clear();
-    for (const next of this.#waiters.splice(0)) next();
+    for (const wake of this.#waiters.splice(0)) wake();
   }
 
   /** Waits for a free channel. The connection can be lost during the wait, so check `lost` afterwards. */
@@ -41,12 +41,12 @@ export class SshConnection {
     while (this.#busyChannels >= this.#channelLimit && this.lost === undefined)
       await new Promise<void>((wake) => this.#waiters.push(wake));
     this.#busyChannels += 1;
-    this.#lastUsed = performance.now();
+    this.#lastUsedAt = performance.now();
   }
 
   releaseChannel(): void {
     this.#busyChannels -= 1;
-    this.#lastUsed = performance.now();
+    this.#lastUsedAt = performance.now();
     this.#waiters.shift()?.();
   }
 
@@ -64,15 +64,15 @@ export class SshConnection {
   }
 
   /** Closes the connection if it has been idle for at least `seconds`. The next command opens a new one. */
-  rest(seconds: number): void {
-    if (this.#busyChannels > 0 || this.lost !== undefined || performance.now() - this.#lastUsed < seconds * 1000)
+  closeIfIdle(seconds: number): void {
+    if (this.#busyChannels > 0 || this.lost !== undefined || performance.now() - this.#lastUsedAt < seconds * 1000)
       return;
     this.#markLost(new Error("nobody used it, so it was closed"));
     this.client.end();
     setTimeout(() => destroySshSocket(this.client), 2000).unref();
   }
 
-  break(): Promise<void> {
+  drop(): Promise<void> {
     this.client.destroy();
     return new Promise((resolve) => this.onLost(() => resolve()));
   }
@@ -81,9 +81,9 @@ export class SshConnection {
   close(): Promise<void> {
     if (this.lost !== undefined) return Promise.resolve();
     return new Promise((resolve) => {
-      const forceClose = setTimeout(() => destroySshSocket(this.client), 2000);
+      const destroyTimer = setTimeout(() => destroySshSocket(this.client), 2000);
       this.onLost(() => {
-        clearTimeout(forceClose);
+        clearTimeout(destroyTimer);
         resolve();
       });
       this.client.end();

@@ -34,8 +34,8 @@ export class ConnectionPool {
   readonly #slowKexQueue = createLimiter(1);
   /** Limits concurrent ProxyCommand logins. They may share a bastion, whose sshd allows only 10 (MaxStartups). */
   readonly #proxyQueue = createLimiter(5);
-  #closed = false;
-  #journalErrors = 0;
+  #isClosed = false;
+  #journalErrorCount = 0;
   #guard: HostContext["guard"] | undefined;
   readonly #log: (text: string) => void;
 
@@ -55,20 +55,20 @@ export class ConnectionPool {
   host(target: SshTarget): RemoteHost {
     const settings = sshSettingsFor(this.#settings, target.logIn);
     const key = `${target.name} ${target.address} ${JSON.stringify(target.logIn ?? {})}`;
-    const cached = this.#hosts.get(key);
-    if (cached) return cached;
+    const cachedHost = this.#hosts.get(key);
+    if (cachedHost) return cachedHost;
     const journal = new Journal((reason) => this.#warnJournal(target.name, reason));
-    const logIn = async () => this.#logIn(await this.#routes.to(target));
+    const logIn = async () => this.#logIn(await this.#routes.routeTo(target));
     const host = new SshHost(target, {
       name: target.name,
       open: () => this.#connection(key, logIn),
       openForLock: () => this.#connection(`${key} aside`, logIn),
       guard: (issuedAt) => this.#guard?.(issuedAt),
       settings,
-      sent: (changes) => {
+      onSent: (isChange) => {
         this.stats.commands += 1;
         this.sentTo.set(target.name, (this.sentTo.get(target.name) ?? 0) + 1);
-        return changes ? faultAfterSend(target.name) : undefined;
+        return isChange ? faultAfterSend(target.name) : undefined;
       },
       journal,
     });
@@ -92,9 +92,10 @@ export class ConnectionPool {
   }
 
   #warnJournal(host: string, reason: string): void {
-    this.#journalErrors += 1;
-    const lastWarningNote = this.#journalErrors === maxJournalWarnings ? "; that of other hosts is told no more" : "";
-    if (this.#journalErrors <= maxJournalWarnings)
+    this.#journalErrorCount += 1;
+    const lastWarningNote =
+      this.#journalErrorCount === maxJournalWarnings ? "; that of other hosts is told no more" : "";
+    if (this.#journalErrorCount <= maxJournalWarnings)
       this.#log(
         `[record] the journal of ${host} cannot be written (${reason}): it has no further line of this run; the transcript on this machine has them all${lastWarningNote}`,
       );
@@ -102,8 +103,8 @@ export class ConnectionPool {
 
   /** Flushes the audit lines that are still queued for the hosts' journals. Never throws. */
   async flushJournals(): Promise<void> {
-    const unflushed = [...this.#journals].filter(([, journal]) => journal.hasQueuedLines);
-    await runConcurrently(unflushed, journalConcurrency, async ([host, journal]) => {
+    const pendingJournals = [...this.#journals].filter(([, journal]) => journal.hasQueuedLines);
+    await runConcurrently(pendingJournals, journalConcurrency, async ([host, journal]) => {
       while (journal.hasQueuedLines)
         await host
           .ask(":", { what: "writing into its journal", deadline: 20 })
@@ -112,58 +113,58 @@ export class ConnectionPool {
   }
 
   /** Closes the connections that have been idle for `seconds`, except to bastions. The next command reconnects. */
-  rest(seconds: number): void {
+  closeIdle(seconds: number): void {
     for (const [key, connection] of this.#connections)
       if (!isBastion(key))
         connection.then(
-          (opened) => opened.rest(seconds),
+          (opened) => opened.closeIfIdle(seconds),
           () => undefined,
         );
   }
 
   /** Drops the connection to a host abruptly. Tests use this to mimic a network failure. */
-  async cut(name: string): Promise<void> {
+  async dropConnection(name: string): Promise<void> {
     for (const [key, connection] of this.#connections)
-      if (key.startsWith(`${name} `)) await connection.then((opened) => opened.break()).catch(() => undefined);
+      if (key.startsWith(`${name} `)) await connection.then((opened) => opened.drop()).catch(() => undefined);
   }
 
   /** Closes all connections (within 2 s each) and refuses new ones. Running commands fail as on a lost connection. */
   async close(): Promise<void> {
-    this.#closed = true;
-    const all = [...this.#connections];
+    this.#isClosed = true;
+    const entries = [...this.#connections];
     // Bastions are closed last, because the other connections go through them.
-    for (const bastionsOnly of [false, true])
+    for (const isBastionPass of [false, true])
       await Promise.all(
-        all.filter(([key]) => isBastion(key) === bastionsOnly).map(([, connection]) => disconnect(connection)),
+        entries.filter(([key]) => isBastion(key) === isBastionPass).map(([, connection]) => disconnect(connection)),
       );
   }
 
   #connection(key: string, open: () => Promise<SshConnection>): Promise<SshConnection> {
-    if (this.#closed) return Promise.reject(new NoConnection("the connections were closed"));
-    const existing = this.#connections.get(key);
-    if (existing) return existing;
+    if (this.#isClosed) return Promise.reject(new NoConnection("the connections were closed"));
+    const pooledConnection = this.#connections.get(key);
+    if (pooledConnection) return pooledConnection;
     const connection = open().then((opened) => {
       this.stats.connections += 1;
       return opened;
     });
-    const forget = () => {
+    const removeFromPool = () => {
       if (this.#connections.get(key) === connection) this.#connections.delete(key);
     };
-    connection.then((opened) => opened.onLost(forget), forget);
+    connection.then((opened) => opened.onLost(removeFromPool), removeFromPool);
     this.#connections.set(key, connection);
     return connection;
   }
 
   async #logIn(route: SshRoute): Promise<SshConnection> {
     const cacheKey = JSON.stringify(route.keys);
-    const loading = this.#identities.get(cacheKey) ?? loadIdentity(route.keys, this.#settings.sshPassphrase);
-    this.#identities.set(cacheKey, loading);
-    const identity = await loading;
+    const identityPromise = this.#identities.get(cacheKey) ?? loadIdentity(route.keys, this.#settings.sshPassphrase);
+    this.#identities.set(cacheKey, identityPromise);
+    const identity = await identityPromise;
     return this.#open(route, await loadHostKeyCheck(route.hostKey), identity).catch((error: unknown) => {
-      if (!(error instanceof NoConnection) || route.ignored.length === 0) throw error;
-      const ignored = `not taken over from ssh's configuration: ${route.ignored.join(", ")}`;
+      if (!(error instanceof NoConnection) || route.ignoredOptions.length === 0) throw error;
+      const ignoredNote = `not taken over from ssh's configuration: ${route.ignoredOptions.join(", ")}`;
       const ErrorClass = error instanceof HostKeyMismatch ? HostKeyMismatch : NoConnection;
-      throw new ErrorClass(`${error.message} (${ignored})`, error.remedy, error);
+      throw new ErrorClass(`${error.message} (${ignoredNote})`, error.remedy, error);
     });
   }
 

@@ -25,9 +25,9 @@ const killGraceMs = 1000;
 /** Starts a command. @throws StartTimeout, or ssh2's error (with a numeric `reason` if the channel was refused) */
 export function startCommand(connection: SshConnection, command: string, timeoutMs: number): Promise<RunningCommand> {
   return new Promise((resolve, reject) => {
-    let timedOut = false;
+    let hasTimedOut = false;
     const timer = setTimeout(() => {
-      timedOut = true;
+      hasTimedOut = true;
       reject(new StartTimeout("the host did not begin the command"));
     }, timeoutMs);
     // Fail when the connection is lost, because ssh2 never calls the `exec` callback on a closing connection.
@@ -44,9 +44,9 @@ export function startCommand(connection: SshConnection, command: string, timeout
       }
       channel.on("error", () => undefined);
       channel.stderr.on("error", () => undefined);
-      const running = { channel, ended: waitForEnd(connection, channel) };
-      if (timedOut) void stopCommand(running);
-      else resolve(running);
+      const runningCommand = { channel, ended: waitForEnd(connection, channel) };
+      if (hasTimedOut) void stopCommand(runningCommand);
+      else resolve(runningCommand);
     });
   });
 }

@@ -24,10 +24,10 @@ export interface HostKeyCheck {
   accepts(key: Buffer): boolean;
   /** Returns why the key was rejected, or undefined if it was accepted or the host never presented one. */
   refused(): { verdict: HostKeyVerdict; seen: string; remedy: string } | undefined;
-  readonly keys: readonly Buffer[];
+  readonly knownKeys: readonly Buffer[];
   /** The known_hosts file that the key is checked against. */
   readonly file: string;
-  readonly types: readonly string[];
+  readonly keyTypes: readonly string[];
 }
 
 const algorithmsByType: Readonly<Record<string, readonly ServerHostKeyAlgorithm[]>> = {
@@ -51,23 +51,23 @@ export async function loadHostKeyCheck(lookup: HostKeyLookup): Promise<HostKeyCh
   const lookups = (triesWithoutPort && port !== 22 ? [port, 22] : [port]).flatMap((lookupPort) =>
     contents.map(({ file, text }) => ({ file, known: findKnownKeys(text, names, lookupPort) })),
   );
-  const selected = lookups.find(({ known }) => known.types.length > 0) ?? lookups[0];
-  if (selected === undefined)
+  const chosenLookup = lookups.find(({ known }) => known.types.length > 0) ?? lookups[0];
+  if (chosenLookup === undefined)
     throw new Refusal("known-hosts", `ssh.knownHosts: ${errors[0] ?? ""}; host keys are always verified`);
-  let refused: ReturnType<HostKeyCheck["refused"]>;
+  let rejection: ReturnType<HostKeyCheck["refused"]>;
   return {
-    file: selected.file,
-    keys: selected.known.keys,
-    algorithms: selected.known.types.flatMap((type) => algorithmsByType[type] ?? []),
-    types: selected.known.types,
+    file: chosenLookup.file,
+    knownKeys: chosenLookup.known.keys,
+    algorithms: chosenLookup.known.types.flatMap((type) => algorithmsByType[type] ?? []),
+    keyTypes: chosenLookup.known.types,
     accepts(key) {
-      const { file, known } = lookups.find((each) => each.known.accepts(key) === "revoked") ?? selected;
+      const { file, known } = lookups.find((each) => each.known.accepts(key) === "revoked") ?? chosenLookup;
       const verdict = known.accepts(key);
-      refused =
+      rejection =
         verdict === "match" ? undefined : { verdict, ...hostKeyRefusal(verdict, { file, known, key, names, port }) };
       return verdict === "match";
     },
-    refused: () => refused,
+    refused: () => rejection,
   };
 }
 
@@ -83,30 +83,30 @@ function hostKeyRefusal(
   verdict: "unknown" | "mismatch" | "revoked",
   { file, known, key, names, port }: PresentedHostKey,
 ): { seen: string; remedy: string } {
-  const presented = `it showed ${keyType(key) ?? "a key"} ${keyFingerprint(key)}`;
+  const presentedText = `it showed ${keyType(key) ?? "a key"} ${keyFingerprint(key)}`;
   const entryName = port === 22 ? (names[0] ?? "") : `[${names[0] ?? ""}]:${String(port)}`;
-  const otherHost = known.ownerOf(key);
+  const otherHost = known.describeOtherOwner(key);
   const compareHint = "compare this with ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub on the host's own console";
   switch (verdict) {
     case "revoked":
       return {
-        seen: `its host key is marked @revoked in ${file} (${presented})`,
+        seen: `its host key is marked @revoked in ${file} (${presentedText})`,
         remedy: "do not log in to it; give the host new keys",
       };
     case "mismatch":
       if (otherHost !== undefined)
         return {
-          seen: `its host key is that of another host in ${file}, ${escapeControls(otherHost)} (${presented})`,
+          seen: `its host key is that of another host in ${file}, ${escapeControls(otherHost)} (${presentedText})`,
           remedy: `the address that is declared for ${names[0] ?? "it"} is probably that host's: correct the address, and leave the file as it is`,
         };
       return {
-        seen: `its host key is not the one in ${file} line ${known.lines.join(", ")} (${presented})`,
+        seen: `its host key is not the one in ${file} line ${known.lineNumbers.join(", ")} (${presentedText})`,
         remedy: `this may be another machine; ${compareHint}; only then replace the entry of ${entryName}`,
       };
     case "unknown": {
       const caNote = known.hasOnlyCaEntry ? " (only an @cert-authority, which is not supported)" : "";
       return {
-        seen: `${file} has no key for ${names.join(" or ")} at port ${String(port)}${caNote} (${presented})${otherHost === undefined ? "" : `, but the same key in ${escapeControls(otherHost)}`}`,
+        seen: `${file} has no key for ${names.join(" or ")} at port ${String(port)}${caNote} (${presentedText})${otherHost === undefined ? "" : `, but the same key in ${escapeControls(otherHost)}`}`,
         remedy: `${otherHost === undefined ? "" : "if that is another host, correct the address; else "}${compareHint}, then add it to the file under the name ${entryName}`,
       };
     }

@@ -7,7 +7,7 @@ import { memoizeRecent } from "../../formats/collections.ts";
 
 interface KnownHostsLine {
   readonly line: number;
-  readonly revoked: boolean;
+  readonly isRevoked: boolean;
   readonly hosts: string;
   readonly type: string;
   readonly key: Buffer;
@@ -19,13 +19,13 @@ export interface KnownKeys {
   /** The types of the keys (`ssh-ed25519`, `ssh-rsa`, …), in file order. Empty if the host is unknown. */
   readonly types: string[];
   readonly keys: Buffer[];
-  readonly lines: number[];
+  readonly lineNumbers: number[];
   /** True if the host matches only an `@cert-authority` line, which is not supported. */
   readonly hasOnlyCaEntry: boolean;
   /** Compares the raw key that the host presented with the host's known_hosts entries. */
   accepts(key: Buffer): HostKeyVerdict;
   /** Finds another host's entry with this key, and describes it as `line 3 (master-2.example.com)`. */
-  ownerOf(key: Buffer): string | undefined;
+  describeOtherOwner(key: Buffer): string | undefined;
 }
 
 /**
@@ -34,28 +34,30 @@ export interface KnownKeys {
  * @param port for any port other than 22, the names are looked up only as `[name]:port`
  */
 export function findKnownKeys(text: string, names: readonly string[], port: number): KnownKeys {
-  const { entries, authorities: caPatterns } = parseCached(text);
+  const { entries, caPatterns } = parseKnownHostsCached(text);
   const lookupNames = [...new Set(names.map((n) => knownHostsName(n, port)))];
-  const byName = lookupNames.map((name) => entries.filter((entry) => matchesHost(entry.hosts, name)));
-  const keys = byName.map((entries) => entries.filter((entry) => !entry.revoked));
-  const revoked = byName.flat().filter((entry) => entry.revoked);
+  const entriesPerName = lookupNames.map((name) => entries.filter((entry) => matchesHost(entry.hosts, name)));
+  const keys = entriesPerName.map((entries) => entries.filter((entry) => !entry.isRevoked));
+  const revokedEntries = entriesPerName.flat().filter((entry) => entry.isRevoked);
   const validEntries = keys.flat();
   return {
     types: [...new Set(validEntries.map((entry) => entry.type))],
     keys: [...new Set(validEntries)].map((entry) => entry.key),
-    lines: [...new Set(validEntries.map((entry) => entry.line))].sort((a, b) => a - b),
+    lineNumbers: [...new Set(validEntries.map((entry) => entry.line))].sort((a, b) => a - b),
     hasOnlyCaEntry:
       validEntries.length === 0 && lookupNames.some((name) => caPatterns.some((hosts) => matchesHost(hosts, name))),
-    ownerOf(key) {
-      const other = entries.find((entry) => entry.key.equals(key) && !entry.revoked && !validEntries.includes(entry));
-      return other && `line ${other.line}${other.hosts.startsWith("|") ? "" : ` (${other.hosts})`}`;
+    describeOtherOwner(key) {
+      const otherEntry = entries.find(
+        (entry) => entry.key.equals(key) && !entry.isRevoked && !validEntries.includes(entry),
+      );
+      return otherEntry && `line ${otherEntry.line}${otherEntry.hosts.startsWith("|") ? "" : ` (${otherEntry.hosts})`}`;
     },
     accepts(key) {
-      if (revoked.some((entry) => entry.key.equals(key))) return "revoked";
+      if (revokedEntries.some((entry) => entry.key.equals(key))) return "revoked";
       if (validEntries.length === 0) return "unknown";
       const type = keyType(key);
-      const selected = keys.find((entries) => entries.some((entry) => entry.type === type)) ?? [];
-      return selected.some((entry) => entry.key.equals(key)) ? "match" : "mismatch";
+      const candidates = keys.find((entries) => entries.some((entry) => entry.type === type)) ?? [];
+      return candidates.some((entry) => entry.key.equals(key)) ? "match" : "mismatch";
     },
   };
 }
@@ -68,18 +70,18 @@ export function keyType(key: Buffer): string | undefined {
 }
 
 export function knownHostsName(name: string, port: number): string {
-  const lower = name.toLowerCase();
-  return port === 22 ? lower : `[${lower}]:${String(port)}`;
+  const lowercaseName = name.toLowerCase();
+  return port === 22 ? lowercaseName : `[${lowercaseName}]:${String(port)}`;
 }
 
 /** Parses a known_hosts file and caches the result, because every host is looked up in the same few files. */
-const parseCached = memoizeRecent(4, parseKnownHosts);
+const parseKnownHostsCached = memoizeRecent(4, parseKnownHosts);
 
-function parseKnownHosts(text: string): { entries: KnownHostsLine[]; authorities: string[] } {
+function parseKnownHosts(text: string): { entries: KnownHostsLine[]; caPatterns: string[] } {
   const entries: KnownHostsLine[] = [];
   const caPatterns: string[] = [];
-  for (const [index, raw] of text.split("\n").entries()) {
-    const fields = raw.trim().split(/[ \t]+/);
+  for (const [index, rawLine] of text.split("\n").entries()) {
+    const fields = rawLine.trim().split(/[ \t]+/);
     const marker = fields[0]?.startsWith("@") ? fields.shift() : undefined;
     const [hosts = "", type = "", base64 = ""] = fields;
     if (hosts === "" || hosts.startsWith("#")) continue;
@@ -88,9 +90,9 @@ function parseKnownHosts(text: string): { entries: KnownHostsLine[]; authorities
     const key = Buffer.from(base64, "base64");
     // If the type inside the key differs from the type on its line, the entry is corrupt and is ignored.
     if (keyType(key) !== type) continue;
-    entries.push({ line: index + 1, revoked: marker === "@revoked", hosts, type, key });
+    entries.push({ line: index + 1, isRevoked: marker === "@revoked", hosts, type, key });
   }
-  return { entries, authorities: caPatterns };
+  return { entries, caPatterns };
 }
 
 /** A known_hosts line applies to a host if at least one of its patterns matches, and no negated pattern does. */

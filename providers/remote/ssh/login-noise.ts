@@ -21,18 +21,18 @@ export const printMarkerShell = "printf '\\036'; ";
  */
 export async function collectMarkedOutput(
   connection: SshConnection,
-  running: RunningCommand,
+  command: RunningCommand,
   options: CollectOptions,
 ): Promise<CollectedOutput> {
-  const output = await collectOutput(running, { ...options, limit: options.limit + 1 });
+  const output = await collectOutput(command, { ...options, limit: options.limit + 1 });
   if (output.stdout.length === 0) return output;
   if (output.stdout.toString("latin1", 0, 1) === marker) {
     connection.isLoginQuiet = true;
     return { ...output, stdout: output.stdout.subarray(1) };
   }
-  const [first = ""] = output.stdout.toString("utf8", 0, 200).trimStart().replace(marker, "\n").split("\n");
+  const [firstLine = ""] = output.stdout.toString("utf8", 0, 200).trimStart().replace(marker, "\n").split("\n");
   throw new NoConnection(
-    `the log-in shell there prints something before any command has run: ${escapeControls(first)}`,
+    `the log-in shell there prints something before any command has run: ${escapeControls(firstLine)}`,
     "make its rc file (~/.bashrc, /etc/bashrc, /etc/profile.d) silent where the shell is not interactive, or remove the forced command",
   );
 }
@@ -45,10 +45,10 @@ const maxBytes = 65_536;
  * Checks, with a separate command, that the login shell prints nothing. Other failures are left to the next command.
  * @throws NoConnection if the shell prints something; ssh2's error if the host has no free session
  */
-export async function requireQuietLogin(connection: SshConnection): Promise<void> {
+export async function requireSilentShell(connection: SshConnection): Promise<void> {
   const line = sshCommandLine(printMarkerShell, { become: false, stdin: false });
-  const running = await startCommand(connection, line, timeoutMs).catch((error: unknown) => {
+  const command = await startCommand(connection, line, timeoutMs).catch((error: unknown) => {
     if (isChannelRefused(error)) throw error;
   });
-  if (running) await collectMarkedOutput(connection, running, { deadline: timeoutMs, limit: maxBytes });
+  if (command) await collectMarkedOutput(connection, command, { deadline: timeoutMs, limit: maxBytes });
 }

@@ -17,21 +17,21 @@ export interface CollectOptions {
 }
 
 /** Sends stdin and collects the output, up to `limit` bytes and `deadline` milliseconds. Never rejects. */
-export async function collectOutput(running: RunningCommand, options: CollectOptions): Promise<CollectedOutput> {
-  const { channel, ended } = running;
+export async function collectOutput(command: RunningCommand, options: CollectOptions): Promise<CollectedOutput> {
+  const { channel, ended } = command;
   const stdout: Buffer[] = [];
   const stderr: Buffer[] = [];
-  let size = 0;
+  let outputBytes = 0;
   let cut: "deadline" | "limit" | undefined;
-  const stopped = deferred<CommandExit>();
+  const forcedExit = deferred<CommandExit>();
   const abort = (reason: "deadline" | "limit") => {
     cut ??= reason;
-    void stopCommand(running).then(() => stopped.resolve({ code: null }));
+    void stopCommand(command).then(() => forcedExit.resolve({ code: null }));
   };
   const appendTo = (chunks: Buffer[]) => (chunk: Buffer) => {
     if (cut === "limit") return;
-    size += chunk.length;
-    if (size > options.limit) abort("limit");
+    outputBytes += chunk.length;
+    if (outputBytes > options.limit) abort("limit");
     else chunks.push(chunk);
   };
   channel.on("data", appendTo(stdout));
@@ -41,7 +41,7 @@ export async function collectOutput(running: RunningCommand, options: CollectOpt
     const source = options.stdin();
     source.once("error", (error: Error) => {
       stdinError = error;
-      void stopCommand(running).then(() => stopped.resolve({ code: null }));
+      void stopCommand(command).then(() => forcedExit.resolve({ code: null }));
     });
     // `pipeline` is avoided because on a failure it destroys the channel, which loses the exit code and output.
     source.pipe(channel);
@@ -49,7 +49,7 @@ export async function collectOutput(running: RunningCommand, options: CollectOpt
   } else if (options.stdin !== undefined) channel.end(options.stdin);
   const timer = setTimeout(() => abort("deadline"), options.deadline);
   // Also stop waiting after an abort, because sshd does not close the channel until the command has exited.
-  const end = await Promise.race([ended, stopped.promise]);
+  const end = await Promise.race([ended, forcedExit.promise]);
   clearTimeout(timer);
   return {
     ...end,
@@ -65,17 +65,17 @@ export type AbortReason = "deadline" | "idle" | "reader";
 
 /** Streams output with back-pressure. A timeout (in ms) or a closed stream stops the command and calls `onAbort` once. */
 export function streamOutput(
-  running: RunningCommand,
+  command: RunningCommand,
   options: { deadline: number; idle: number },
   onAbort: (reason: AbortReason) => void,
 ): { stdout: PassThrough; stderr: () => string } {
-  const { channel, ended } = running;
+  const { channel, ended } = command;
   const stdout = new PassThrough();
-  let finished = false;
+  let isFinished = false;
   const abort = (reason: AbortReason) => {
-    if (finished) return;
-    finished = true;
-    void stopCommand(running);
+    if (isFinished) return;
+    isFinished = true;
+    void stopCommand(command);
     onAbort(reason);
   };
   let idleMs = 0;
@@ -93,7 +93,7 @@ export function streamOutput(
   stdout.on("error", () => undefined);
   stdout.once("close", () => abort("reader"));
   void ended.then(() => {
-    finished = true;
+    isFinished = true;
     clearInterval(idleTimer);
     clearTimeout(timer);
   });

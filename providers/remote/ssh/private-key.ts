@@ -58,32 +58,32 @@ export async function loadIdentity(settings: SshKeySettings, passphrase: string 
 
 /** Loads keys as OpenSSH does: a key file that cannot be loaded is skipped, because the agent may hold that key. */
 async function loadKeys(
-  choice: SshKeySettings,
-  ofSsh: OpenSshKeys,
+  settings: SshKeySettings,
+  openSsh: OpenSshKeys,
   passphrase: string | undefined,
 ): Promise<SshIdentity> {
-  const explicitFiles = choice.privateKeyPath === undefined ? [] : [resolve(expandHome(choice.privateKeyPath))];
-  const files = [...new Set([...explicitFiles, ...ofSsh.files.filter((file) => existsSync(file))])];
-  const loaded: SshIdentity[] = [];
+  const explicitFiles = settings.privateKeyPath === undefined ? [] : [resolve(expandHome(settings.privateKeyPath))];
+  const files = [...new Set([...explicitFiles, ...openSsh.files.filter((file) => existsSync(file))])];
+  const identities: SshIdentity[] = [];
   const passedOver: string[] = [];
   for (const file of files)
     await loadKey(file, passphrase, explicitFiles.includes(file) ? undefined : "IdentityFile").then(
-      (identity) => loaded.push(identity),
+      (identity) => identities.push(identity),
       (error: unknown) => passedOver.push(messageOf(error)),
     );
-  const socket = choice.agent === false ? "" : expandHome(ofSsh.socket ?? "");
+  const socket = settings.agent === false ? "" : expandHome(openSsh.socket ?? "");
   const agentKeyCount = socket === "" ? 0 : await countAgentKeys(socket).catch(() => 0);
-  if (loaded.length + agentKeyCount === 0) {
+  if (identities.length + agentKeyCount === 0) {
     const reason =
       passedOver.join("; ") ||
-      `there is no ${truncatedList(ofSsh.files, 2)}; name one as IdentityFile or in ssh.privateKeyPath`;
+      `there is no ${truncatedList(openSsh.files, 2)}; name one as IdentityFile or in ssh.privateKeyPath`;
     throw new Refusal("private-key", `no key to log in with, and none in an agent: ${reason}`);
   }
-  const identity = { ...loaded[0], keys: loaded.flatMap(({ keys }) => keys), passedOver };
-  if (agentKeyCount === 0 || (ofSsh.identitiesOnly && passedOver.length === 0)) return identity;
+  const identity = { ...identities[0], keys: identities.flatMap(({ keys }) => keys), passedOver };
+  if (agentKeyCount === 0 || (openSsh.identitiesOnly && passedOver.length === 0)) return identity;
   const preferred = await Promise.all(files.map(publicKeyOf));
-  const onlyPreferred = ofSsh.identitiesOnly && !preferred.includes(undefined);
-  return { ...identity, agentKeyCount, agent: new FilteringAgent(socket, preferred, onlyPreferred) };
+  const hidesOtherKeys = openSsh.identitiesOnly && !preferred.includes(undefined);
+  return { ...identity, agentKeyCount, agent: new FilteringAgent(socket, preferred, hidesOtherKeys) };
 }
 
 async function publicKeyOf(file: string): Promise<ParsedKey | undefined> {
@@ -93,23 +93,23 @@ async function publicKeyOf(file: string): Promise<ParsedKey | undefined> {
 
 /** An ssh-agent client that offers the configured keys first, or only those, because sshd allows only six attempts. */
 class FilteringAgent extends ssh2.OpenSSHAgent {
-  readonly #preferred: readonly (ParsedKey | undefined)[];
-  readonly #onlyPreferred: boolean;
+  readonly #preferredKeys: readonly (ParsedKey | undefined)[];
+  readonly #hidesOtherKeys: boolean;
 
-  constructor(socket: string, preferred: readonly (ParsedKey | undefined)[], onlyPreferred: boolean) {
+  constructor(socket: string, preferred: readonly (ParsedKey | undefined)[], hidesOtherKeys: boolean) {
     super(socket);
-    this.#preferred = preferred;
-    this.#onlyPreferred = onlyPreferred;
+    this.#preferredKeys = preferred;
+    this.#hidesOtherKeys = hidesOtherKeys;
   }
 
   override getIdentities(callback: IdentityCallback<ParsedKey>): void {
-    super.getIdentities((error, all = []) => {
-      const matching = all.filter(
+    super.getIdentities((error, agentKeys = []) => {
+      const matchingKeys = agentKeys.filter(
         (key) =>
           "getPublicSSH" in key &&
-          this.#preferred.some((preferred) => preferred?.getPublicSSH().equals(key.getPublicSSH())),
+          this.#preferredKeys.some((preferred) => preferred?.getPublicSSH().equals(key.getPublicSSH())),
       );
-      callback(error, this.#onlyPreferred ? matching : [...new Set([...matching, ...all])]);
+      callback(error, this.#hidesOtherKeys ? matchingKeys : [...new Set([...matchingKeys, ...agentKeys])]);
     });
   }
 }

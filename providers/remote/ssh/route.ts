@@ -26,7 +26,7 @@ export interface SshRoute {
   /** True if the OpenSSH configuration sets a supported option for this host. */
   readonly usesSshConfig: boolean;
   /** The options in this host's OpenSSH configuration that this program does not support. */
-  readonly ignored: readonly string[];
+  readonly ignoredOptions: readonly string[];
 }
 
 export interface BastionRoute extends SshRoute {
@@ -46,7 +46,7 @@ interface HopInput {
   /** The host's name in known_hosts. */
   readonly name: string;
   /** The host argument that was passed to `ssh -G`. */
-  readonly word: string;
+  readonly host: string;
   readonly address: string;
   readonly settings: SshSettings;
   readonly options: SshConfigOptions;
@@ -67,19 +67,19 @@ export class SshRoutes {
   }
 
   /** Determines the route to a host. @throws Refusal if the OpenSSH configuration cannot be read or applied */
-  async to({ name, address, logIn = {} }: SshTarget): Promise<SshRoute> {
+  async routeTo({ name, address, logIn = {} }: SshTarget): Promise<SshRoute> {
     const settings = sshSettingsFor(this.#settings, logIn);
     const { sshAddress } = logIn;
-    const word = sshAddress ?? name;
+    const host = sshAddress ?? name;
     const options = await (sshAddress === undefined
       ? this.#mergedOptions(name, address, settings.user)
       : this.#optionsFor(sshAddress, settings.user));
     const bastions = logIn.bastion === false ? [] : settings.bastion && [settings.bastion];
-    return this.#resolveHop({ name, word, address: sshAddress ?? address, settings, options, bastions, depth: 0 });
+    return this.#resolveHop({ name, host, address: sshAddress ?? address, settings, options, bastions, depth: 0 });
   }
 
   async #optionsFor(host: string, user: string | undefined): Promise<SshConfigOptions> {
-    return (await this.#config?.about(host, user)) ?? noOptions;
+    return (await this.#config?.optionsFor(host, user)) ?? noOptions;
   }
 
   /**
@@ -100,14 +100,14 @@ export class SshRoutes {
   }
 
   async #resolveHop(input: HopInput): Promise<SshRoute> {
-    const { name, word, settings, options, depth } = input;
+    const { name, host, settings, options, depth } = input;
     const defaults = await this.#config?.defaults();
     const option = (key: string): string | undefined => options.get(key)?.[0];
     const localUser = defaults?.get("user")?.[0] ?? "root";
     const user = settings.user ?? option("user") ?? (depth === 0 ? "root" : localUser);
     const address = option("hostname") ?? input.address;
     const port = settings.port ?? Number(option("port") ?? 22);
-    const tokens = { h: address, p: String(port), r: user, n: word, u: localUser, d: homedir(), l: hostname() };
+    const tokens = { h: address, p: String(port), r: user, n: host, u: localUser, d: homedir(), l: hostname() };
     const bastions = input.bastions ?? bastionsInOptions(options, tokens);
     const command = bastions === undefined ? option("proxycommand") : undefined;
     const through = await this.#bastionRoute(bastions ?? [], settings, depth + 1);
@@ -131,7 +131,7 @@ export class SshRoutes {
       ...(through && { through }),
       ...(command !== undefined && { proxyCommand: expandTokens(command, tokens, quote) }),
       usesSshConfig: hasSupportedOption(options),
-      ignored: ignoredOptions(options),
+      ignoredOptions: ignoredOptions(options),
     };
   }
 
@@ -141,9 +141,9 @@ export class SshRoutes {
     nextHop: SshSettings,
     depth: number,
   ): Promise<BastionRoute | undefined> {
-    const last = chain.at(-1);
-    if (last === undefined) return undefined;
-    const { host, user, port, privateKeyPath } = last;
+    const bastion = chain.at(-1);
+    if (bastion === undefined) return undefined;
+    const { host, user, port, privateKeyPath } = bastion;
     if (depth > maxBastions)
       throw new Refusal(
         "ssh-config",
@@ -152,8 +152,8 @@ export class SshRoutes {
     const settings = { ...sshSettingsFor(nextHop, { privateKeyPath }), user, port };
     const options = await this.#optionsFor(host, user);
     const bastions = chain.length > 1 ? chain.slice(0, -1) : undefined;
-    const route = await this.#resolveHop({ name: host, word: host, address: host, settings, options, bastions, depth });
-    return { ...route, id: `${route.through?.id ?? ""}${JSON.stringify(last)}` };
+    const route = await this.#resolveHop({ name: host, host, address: host, settings, options, bastions, depth });
+    return { ...route, id: `${route.through?.id ?? ""}${JSON.stringify(bastion)}` };
   }
 }
 

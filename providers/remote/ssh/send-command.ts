@@ -8,7 +8,7 @@ import { parseSudoError } from "./command-line.ts";
 import { NoConnection } from "./connect.ts";
 import type { SshConnection } from "./connection.ts";
 import { type CommandExit, type RunningCommand, StartTimeout, isChannelRefused, startCommand } from "./exec.ts";
-import { collectMarkedOutput, printMarkerShell, requireQuietLogin } from "./login-noise.ts";
+import { collectMarkedOutput, printMarkerShell, requireSilentShell } from "./login-noise.ts";
 import { type CollectOptions, type CollectedOutput, collectOutput } from "./output.ts";
 import type { SshSettings } from "./settings.ts";
 
@@ -22,13 +22,13 @@ export interface HostContext {
   /** Checks the lock before a command is sent. Returns undefined to allow it, or a promise that rejects to block it. */
   readonly guard: (issuedAt: Moment) => Promise<void> | undefined;
   /** Called after a command was sent. In the test lab, it can return a fault to inject. */
-  readonly sent: (changes: boolean) => FaultKind | undefined;
+  readonly onSent: (isChange: boolean) => FaultKind | undefined;
   readonly journal: Journal;
 }
 
 /** Returns the values to redact from messages: the command's secrets and the SSH key's passphrase. */
-export const secretsOf = ({ sshPassphrase }: SshSettings, extra: readonly string[] = []): string[] => [
-  ...extra,
+export const secretsToRedact = ({ sshPassphrase }: SshSettings, commandSecrets: readonly string[] = []): string[] => [
+  ...commandSecrets,
   ...(sshPassphrase === undefined ? [] : [sshPassphrase]),
 ];
 
@@ -52,7 +52,7 @@ type FailureDetails = Pick<RemoteFailure, "outcome" | "seen" | "remedy" | "exit"
 export interface SentCommand {
   readonly running: RunningCommand;
   /** The `performance.now()` at which the command was sent. */
-  readonly since: number;
+  readonly sentAt: number;
   readonly fail: (details: FailureDetails) => RemoteError;
   /** Reads the whole output. @throws RemoteError if the login shell prints something */
   readonly collect: (options: CollectOptions) => Promise<CollectedOutput>;
@@ -70,42 +70,42 @@ const secondsBetweenRetries = 0.2;
  */
 export async function sendCommand(context: HostContext, request: CommandToSend): Promise<SentCommand> {
   const { settings } = context;
-  const secrets = secretsOf(settings, request.secrets);
+  const secrets = secretsToRedact(settings, request.secrets);
   const issuedAt = currentMoment();
   const errorFields = { host: context.name, what: request.what, command: request.script, secrets };
   const throwNotConnected = (cause: unknown): never => {
     if (!(cause instanceof NoConnection)) throw cause;
     throw new RemoteError({ ...errorFields, outcome: "not-done", seen: cause.message, remedy: cause.remedy, cause });
   };
-  for (let refusals = 0; ;) {
+  for (let refusalCount = 0; ;) {
     const connection = await context.open().catch(throwNotConnected);
     await connection.acquireChannel();
-    let since = performance.now();
-    const elapsedMs = () => performance.now() - since;
+    let sentAt = performance.now();
+    const elapsedMs = () => performance.now() - sentAt;
     try {
       // The login shell must print nothing. A query checks that while it runs, but other commands need a check first.
       const printsMarker = request.kind === "query" && !connection.isLoginQuiet;
       if (request.kind !== "query" && !connection.isLoginQuiet && !isLost(connection)) {
-        await requireQuietLogin(connection);
-        since = performance.now();
+        await requireSilentShell(connection);
+        sentAt = performance.now();
       }
       await context.guard(issuedAt)?.catch((cause: unknown) => {
-        throw new BlockedByGuard(messageOf(cause), { cause });
+        throw new LockLostError(messageOf(cause), { cause });
       });
-      if (isLost(connection)) throw new LostBeforeSend();
-      const started = await startCommand(
+      if (isLost(connection)) throw new ConnectionLostError();
+      const command = await startCommand(
         connection,
         request.line(printsMarker ? printMarkerShell : ""),
         request.deadline * 1000,
       );
-      const fault = context.sent(request.kind === "change");
-      if (fault === "drop-link") void connection.break();
-      const running = fault === "lose-answer" || fault === "drop-link" ? withLostAnswer(started) : started;
+      const fault = context.onSent(request.kind === "change");
+      if (fault === "drop-link") void connection.drop();
+      const running = fault === "lose-answer" || fault === "drop-link" ? withLostAnswer(command) : command;
       void running.ended.then(() => connection.releaseChannel());
       const fail: SentCommand["fail"] = (details) => new RemoteError({ ...errorFields, ...details, took: elapsedMs() });
       return {
         running,
-        since,
+        sentAt,
         fail,
         collect: (options) =>
           printsMarker
@@ -114,18 +114,18 @@ export async function sendCommand(context: HostContext, request: CommandToSend):
         exitError: (end, output) => fail(describeExit(end, output, settings, connection.user)),
       };
     } catch (cause) {
-      const refused = isChannelRefused(cause) && !isLost(connection);
-      const retry = cause instanceof LostBeforeSend || (refused && connection.lowerChannelLimit());
+      const isRefused = isChannelRefused(cause) && !isLost(connection);
+      const canRetry = cause instanceof ConnectionLostError || (isRefused && connection.lowerChannelLimit());
       connection.releaseChannel();
-      if (retry) continue;
+      if (canRetry) continue;
       if (cause instanceof NoConnection) throwNotConnected(cause);
-      if (refused && (refusals += 1) <= maxRetries) {
+      if (isRefused && (refusalCount += 1) <= maxRetries) {
         await waitSeconds(secondsBetweenRetries);
         continue;
       }
       throw new RemoteError({
         ...errorFields,
-        outcome: refused || cause instanceof BlockedByGuard ? "not-done" : "unknown",
+        outcome: isRefused || cause instanceof LockLostError ? "not-done" : "unknown",
         seen: describeStartFailure(cause),
         took: elapsedMs(),
         cause,
@@ -141,10 +141,10 @@ const withLostAnswer = (running: RunningCommand): RunningCommand => ({
 });
 
 /** The command was not sent, because the lock on the masters was lost. */
-class BlockedByGuard extends Error {}
+class LockLostError extends Error {}
 
 /** The connection was lost while the command was waiting for a free channel. */
-class LostBeforeSend extends Error {}
+class ConnectionLostError extends Error {}
 
 /** This is a function because TypeScript would otherwise assume that `lost` cannot change across an `await`. */
 function isLost(connection: SshConnection): boolean {
@@ -154,8 +154,8 @@ function isLost(connection: SshConnection): boolean {
 function describeExit(end: CommandExit, output: string, settings: SshSettings, user: string): FailureDetails {
   if (end.lost)
     return { outcome: "unknown", seen: `the connection was lost (${end.lost.message})`, output, cause: end.lost };
-  const sudo = settings.become && end.code !== 0 ? parseSudoError(output, user) : undefined;
-  if (sudo) return { outcome: "not-done", exit: end.code, output, ...sudo };
+  const sudoError = settings.become && end.code !== 0 ? parseSudoError(output, user) : undefined;
+  if (sudoError) return { outcome: "not-done", exit: end.code, output, ...sudoError };
   if (end.code !== null) return { outcome: "failed", seen: `exit ${end.code}`, exit: end.code, output };
   return {
     outcome: "unknown",
@@ -165,7 +165,7 @@ function describeExit(end: CommandExit, output: string, settings: SshSettings, u
 }
 
 function describeStartFailure(cause: unknown): string {
-  if (cause instanceof BlockedByGuard) return cause.message;
+  if (cause instanceof LockLostError) return cause.message;
   if (cause instanceof StartTimeout) return "the host did not begin the command in time";
   return cause instanceof Error ? `the command could not be sent (${cause.message})` : String(cause);
 }

@@ -1,14 +1,14 @@
 /** Collects the inventory's git status, and checks the planned edit with `ansible-inventory`. */
 import { allInventoryNames, leavingIdentities } from "../../actions/inventory/leaving.ts";
 import type { ExpectedHosts } from "../../cluster/inventory/ansible-check.ts";
-import { compareInAnsible } from "../../cluster/inventory/collect.ts";
+import { verifyWithAnsible } from "../../cluster/inventory/collect.ts";
 import { type InventoryFacts, editableFiles, inventoryFiles } from "../../cluster/inventory/facts.ts";
 import type { FactSource } from "../../engine/lifecycle/fact-access.ts";
 import type { InventoryProbes } from "../../engine/lifecycle/probes.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isReachable } from "../../formats/facts.ts";
-import { leavingNamesIn } from "../../formats/inventory/edit.ts";
+import { findLeavingNames } from "../../formats/inventory/edit.ts";
 import { namesInInventory } from "../../formats/inventory/files.ts";
 import { groupsToKeep } from "../../formats/inventory/model/leave-group.ts";
 import { messageOf } from "../../formats/text/refusal.ts";
@@ -37,32 +37,32 @@ export async function checkEditsWithAnsible(
   world: World,
   change: Change,
   known = new Map<string, string>(),
-  probes: Pick<InventoryProbes, "ansible"> = { ansible: compareInAnsible },
+  probes: Pick<InventoryProbes, "ansible"> = { ansible: verifyWithAnsible },
 ): Promise<Partial<World>> {
   const { inventory } = world;
   if (!isReachable(inventory)) return {};
-  const checkWithAnsible = (facts: InventoryFacts, planned: readonly PlannedEdit[], expected: ExpectedHosts) => {
-    const edits = planned.flatMap(({ path, text }) =>
+  const checkWithAnsible = (facts: InventoryFacts, fileEdits: readonly PlannedEdit[], expected: ExpectedHosts) => {
+    const edits = fileEdits.flatMap(({ path, text }) =>
       editableFiles(facts).flatMap((before) => (before.path === path ? [{ before, after: text }] : [])),
     );
-    return probes.ansible(machine, { inventory: facts, edits, expected, known });
+    return probes.ansible(machine, { inventory: facts, edits, expected, outputCache: known });
   };
   try {
-    const uncommitted = findUncommittedEdits(inventory, world, change);
-    const removals = planRemoval(inventory, world, change, uncommitted).edits;
+    const pendingEdits = findUncommittedEdits(inventory, world, change);
+    const removals = planRemoval(inventory, world, change, pendingEdits).edits;
     const removalResult =
       removals.length === 0
         ? undefined
         : await checkWithAnsible(inventory, removals, expectedRemovals(inventory, change));
     if (removalResult !== undefined && "difference" in removalResult) return { ansible: removalResult };
-    const { edits } = planRestoreAfterRemovals(removals, { inventory, world, change }, uncommitted);
+    const { edits } = planRestoreAfterRemovals(removals, { inventory, world, change }, pendingEdits);
     if (edits[0] === undefined) return removalResult === undefined ? {} : { ansible: removalResult };
     // Restored masters are checked separately from removed hosts, so it is clear which edit caused a difference.
     const { back } = edits[0];
-    const afterRemoval = { ...inventory, texts: withEditedFiles(inventory.texts, removals) };
-    const restored = withEditedFiles(afterRemoval.texts, edits).read();
-    const names = new Set(back.flatMap((name) => [...namesInInventory(restored, identityOf(name, change))]));
-    const returnResult = await checkWithAnsible(afterRemoval, edits, { names, back: true });
+    const reducedInventory = { ...inventory, texts: withEditedFiles(inventory.texts, removals) };
+    const finalInventory = withEditedFiles(reducedInventory.texts, edits).read();
+    const names = new Set(back.flatMap((name) => [...namesInInventory(finalInventory, identityOf(name, change))]));
+    const returnResult = await checkWithAnsible(reducedInventory, edits, { names, back: true });
     const result = "agrees" in returnResult ? (removalResult ?? returnResult) : returnResult;
     return { ansible: { ...result, back, ...(removalResult && { alsoRemovesHosts: true }) } };
   } catch (error) {
@@ -72,13 +72,16 @@ export async function checkEditsWithAnsible(
 
 function expectedRemovals(inventory: InventoryFacts, change: Change): ExpectedHosts {
   const hosts = leavingIdentities(change);
-  const leavingOnlyEtcd = hosts.filter((host) => host.onlyEtcd);
-  const onlyEtcd = allInventoryNames(inventory, leavingOnlyEtcd);
-  const parsed = inventory.texts.read();
+  const etcdOnlyHosts = hosts.filter((host) => host.onlyEtcd);
+  const etcdNames = allInventoryNames(inventory, etcdOnlyHosts);
+  const inventories = inventory.texts.read();
   const keptGroups = new Map(
-    [...leavingNamesIn(parsed, hosts).keeps].map(([name, kept]) => [name, groupsToKeep(parsed.resolved, kept)]),
+    [...findLeavingNames(inventories, hosts).keeps].map(([name, kept]) => [
+      name,
+      groupsToKeep(inventories.resolved, kept),
+    ]),
   );
-  return { names: allInventoryNames(inventory, hosts), onlyEtcd, keeps: keptGroups, back: false };
+  return { names: allInventoryNames(inventory, hosts), onlyEtcd: etcdNames, keeps: keptGroups, back: false };
 }
 
 /** Adds the git status to a local inventory. If it has uncommitted changes, its backup copies are read too. */
@@ -89,7 +92,7 @@ export async function collectGitStatus(
 ): Promise<Partial<World>> {
   if (!isReachable(inventory) || change.settings.inventory.host !== undefined) return {};
   const known = await probes.git(inventory);
-  const needsNoCopies =
+  const canSkipBackups =
     inventoryFiles(known).some(({ former }) => former !== undefined) || !hasUncommittedFiles(known, change);
-  return { inventory: needsNoCopies ? known : await probes.inventoryCopies(localRunner, known) };
+  return { inventory: canSkipBackups ? known : await probes.inventoryCopies(localRunner, known) };
 }

@@ -17,66 +17,70 @@ export interface PlannedEdit extends FileText, EditedHosts {
 }
 
 /** Returns a refusal if a file that must be edited has uncommitted changes that this program did not make. */
-export function uncommittedRefusal(
+export function refuseDirtyFiles(
   inventory: InventoryFacts,
   edits: readonly PlannedEdit[],
-  uncommitted: UncommittedEdits,
+  pendingEdits: UncommittedEdits,
   change: Change,
 ): Refusal | undefined {
   if (!change.settings.inventory.commit) return undefined;
   const dirtyFile = editableFiles(inventory).find(
-    ({ path, git }) => git?.state === "changed" && !uncommitted.has(path) && edits.some((edit) => edit.path === path),
+    ({ path, git }) => git?.state === "changed" && !pendingEdits.has(path) && edits.some((edit) => edit.path === path),
   );
   if (dirtyFile === undefined) return undefined;
   const text = `${dirtyFile.path} has changes that are not committed, and inventory.commit would commit them too: commit or stash them first`;
   return new Refusal("inventory-uncommitted", text, { about: dirtyFile.path });
 }
 
-function describeEarlierEdit({ out: removed, back: restored }: EditedHosts, change: Change): string {
-  const leaving = leavingIdentities(withRetiredAsLeaving(change)).filter(({ name }) => removed.includes(name));
+function describeEarlierEdit({ out: removedNames, back: restoredNames }: EditedHosts, change: Change): string {
+  const identities = leavingIdentities(withRetiredAsLeaving(change)).filter(({ name }) => removedNames.includes(name));
   return [
-    ...(removed.length === 0 ? [] : [describeGroupRemoval(leaving)]),
-    ...(restored.length === 0 ? [] : [describeRestore(restored)]),
+    ...(removedNames.length === 0 ? [] : [describeGroupRemoval(identities)]),
+    ...(restoredNames.length === 0 ? [] : [describeRestore(restoredNames)]),
   ].join("; ");
 }
 
 function commitSubject(edits: readonly EditedHosts[], change: Change): string {
-  const removed = [...new Set(edits.flatMap((edit) => edit.out))];
-  const restored = [...new Set(edits.flatMap((edit) => edit.back))];
-  const clause = (names: readonly string[], what: string): string[] =>
+  const removedNames = [...new Set(edits.flatMap((edit) => edit.out))];
+  const restoredNames = [...new Set(edits.flatMap((edit) => edit.back))];
+  const describeHosts = (names: readonly string[], what: string): string[] =>
     names.length === 0 ? [] : [`${truncatedList(names, maxNamesInTitle)} ${what}`];
-  const outcome = removed.every((name) => staysAs(name, change, "master")) ? "out of etcd" : "retired";
-  return [...clause(removed, outcome), ...clause(restored, "put back")].join("; ");
+  const outcome = removedNames.every((name) => staysAs(name, change, "master")) ? "out of etcd" : "retired";
+  return [...describeHosts(removedNames, outcome), ...describeHosts(restoredNames, "put back")].join("; ");
 }
 
 /** Plans one commit for each git work tree. */
 export function commitSteps(
   inventory: InventoryFacts,
   edits: readonly PlannedEdit[],
-  uncommitted: UncommittedEdits,
+  pendingEdits: UncommittedEdits,
   change: Change,
 ): Step[] {
   if (!change.settings.inventory.commit) return [];
-  const earlierEdits = [...uncommitted].map(([path, hosts]) => ({
+  const earlierEdits = [...pendingEdits].map(([path, hosts]) => ({
     ...hosts,
     path,
     description: describeEarlierEdit(hosts, change),
   }));
   const allEdits = [...earlierEdits, ...edits];
-  const tracked = editableFiles(inventory).filter(
+  const trackedFiles = editableFiles(inventory).filter(
     ({ path, git }) => allEdits.some((edit) => edit.path === path) && git !== undefined && git.state !== "untracked",
   );
-  return [...groupBy(tracked, ({ git }) => git?.top ?? "")].map(([top, files]): Step => {
-    const committed = files.flatMap(({ path }) => allEdits.filter((edit) => edit.path === path));
-    const body = committed.map(({ path, description }) => `- ${path}: ${description}`).join("\n");
+  return [...groupBy(trackedFiles, ({ git }) => git?.top ?? "")].map(([workTree, files]): Step => {
+    const editsToCommit = files.flatMap(({ path }) => allEdits.filter((edit) => edit.path === path));
+    const body = editsToCommit.map(({ path, description }) => `- ${path}: ${description}`).join("\n");
     const paths = files.map(({ path, real = path }) => real);
     // If git refuses (because of a hook, or a missing author), the edit is kept and the next run retries the commit.
     return {
       do: "commit-inventory",
       host: "this machine",
       apart: true,
-      commit: { top, paths, message: `openshift-masters: ${commitSubject(committed, change)}\n\n${body}\n` },
-      title: `${top}: commit ${paths.join(", ")}`,
+      commit: {
+        top: workTree,
+        paths,
+        message: `openshift-masters: ${commitSubject(editsToCommit, change)}\n\n${body}\n`,
+      },
+      title: `${workTree}: commit ${paths.join(", ")}`,
     };
   });
 }

@@ -9,18 +9,18 @@ import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { type PlannedEdit, uncommittedRefusal } from "./plan-commit.ts";
+import { type PlannedEdit, refuseDirtyFiles } from "./plan-commit.ts";
 import { type InventoryPlan, inventorySteps, planInventory, planRemoval } from "./plan.ts";
 import {
   type EditedInventoryFile,
   describeRestore,
-  presentAndFormerNames,
+  allKnownNames,
   restoreMasters,
   withEditedFiles,
 } from "./restore-masters.ts";
 import { type UncommittedEdits, findUncommittedEdits } from "./uncommitted-edits.ts";
 
-function isWorkingMaster(world: World, name: string, change: Change): boolean {
+function isHealthyMaster(world: World, name: string, change: Change): boolean {
   const facts = world.hosts[name];
   return (
     isReachable(facts) && facts.readiness.ready && (!staysAs(name, change, "etcd") || facts.etcd?.healthy === true)
@@ -37,14 +37,14 @@ const describeReturn = ({ copies, added }: EditedInventoryFile, hosts: readonly 
 export function planRestoreAfterRemovals(
   removals: readonly PlannedEdit[],
   { inventory, world, change }: { inventory: InventoryFacts; world: World; change: Change },
-  uncommitted: UncommittedEdits,
+  pendingEdits: UncommittedEdits,
 ): InventoryPlan & { readonly notes: readonly string[] } {
-  const missing = tryMissingEntries(inventory, change).filter(
-    ({ name }) => name in returningMasters(change) || isWorkingMaster(world, name, change),
+  const absentHosts = tryMissingEntries(inventory, change).filter(
+    ({ name }) => name in returningMasters(change) || isHealthyMaster(world, name, change),
   );
-  if (missing.length === 0) return { first: [], edits: [], last: [], notes: [] };
+  if (absentHosts.length === 0) return { stepsBefore: [], edits: [], stepsAfter: [], notes: [] };
   const texts = withEditedFiles(inventory.texts, removals);
-  const { entries, files, notes } = restoreMasters(texts, missing, change, caHostsAfterReturn(world, change));
+  const { entries, files, notes } = restoreMasters(texts, absentHosts, change, caHostsAfterReturn(world, change));
   const back = namesOfEntries(entries);
   const edits = files.map((file): PlannedEdit => ({
     path: file.path,
@@ -57,22 +57,24 @@ export function planRestoreAfterRemovals(
   const problem =
     ansible?.back !== undefined && "difference" in ansible
       ? `ansible-inventory does not agree with putting it back: ${ansible.difference}; put it there by hand`
-      : uncommittedRefusal(inventory, edits, uncommitted, change)?.message;
+      : refuseDirtyFiles(inventory, edits, pendingEdits, change)?.message;
   if (problem === undefined || entries[0] === undefined)
-    return { first: planHostVarsRestore(inventory, missing, change), edits, last: [], notes };
+    return { stepsBefore: planHostVarsRestore(inventory, absentHosts, change), edits, stepsAfter: [], notes };
   const note = `${back.join(", ")}, not in [${entries[0].group}] of the inventory: ${problem}`;
-  return { first: [], edits: [], last: [], notes: [...notes, note] };
+  return { stepsBefore: [], edits: [], stepsAfter: [], notes: [...notes, note] };
 }
 
 /** Plans to move a returning master's newest saved `host_vars` files back, unless new files have replaced them. */
-function planHostVarsRestore(inventory: InventoryFacts, missing: readonly MissingEntry[], change: Change): Step[] {
+function planHostVarsRestore(inventory: InventoryFacts, absentHosts: readonly MissingEntry[], change: Change): Step[] {
   const { movedHostVars = [] } = inventory;
-  const unlistedMasters = missing.filter(({ name, group }) => group === "masters" && name in returningMasters(change));
+  const unlistedMasters = absentHosts.filter(
+    ({ name, group }) => group === "masters" && name in returningMasters(change),
+  );
   const paths = (movedHostVars.length === 0 ? [] : unlistedMasters).flatMap(({ name }) => {
-    const names = presentAndFormerNames(inventory.texts, identityOf(name, change));
-    const existing = hostVarsOf(inventory, names);
+    const names = allKnownNames(inventory.texts, identityOf(name, change));
+    const existingPaths = hostVarsOf(inventory, names);
     const savedVars = groupBy(hostVarsOf({ ...inventory, hostVars: movedHostVars }, names), originalHostVarsPath);
-    return [...savedVars].flatMap(([place, [newest]]) => (existing.includes(place) ? [] : newest));
+    return [...savedVars].flatMap(([varsPath, [newestCopy]]) => (existingPaths.includes(varsPath) ? [] : newestCopy));
   });
   if (paths.length === 0) return [];
   const { host } = change.settings.inventory;
@@ -84,9 +86,9 @@ function planHostVarsRestore(inventory: InventoryFacts, missing: readonly Missin
 export function planInventoryReturn(world: World, change: Change): Step[] {
   const { inventory } = world;
   if (!isReachable(inventory)) return [];
-  const uncommitted = findUncommittedEdits(inventory, world, change);
-  const plan = planRestoreAfterRemovals([], { inventory, world, change }, uncommitted);
-  const earlierEdits = [...uncommitted].filter(([, { back }]) => back.length > 0);
+  const pendingEdits = findUncommittedEdits(inventory, world, change);
+  const plan = planRestoreAfterRemovals([], { inventory, world, change }, pendingEdits);
+  const earlierEdits = [...pendingEdits].filter(([, { back }]) => back.length > 0);
   return inventorySteps(inventory, plan, new Map(earlierEdits), change);
 }
 
@@ -104,22 +106,22 @@ export function withMastersInInventory(world: World, change: Change): World {
 export function inventoryReturnNotes(world: World, change: Change): string[] {
   const { inventory } = world;
   if (!isReachable(inventory) || tryMissingEntries(inventory, change).length === 0) return [];
-  const uncommitted = findUncommittedEdits(inventory, world, change);
-  const removals = undefinedIfRefused(() => planRemoval(inventory, world, change, uncommitted).edits) ?? [];
-  return [...planRestoreAfterRemovals(removals, { inventory, world, change }, uncommitted).notes];
+  const pendingEdits = findUncommittedEdits(inventory, world, change);
+  const removals = undefinedIfRefused(() => planRemoval(inventory, world, change, pendingEdits).edits) ?? [];
+  return [...planRestoreAfterRemovals(removals, { inventory, world, change }, pendingEdits).notes];
 }
 
 export const planRemovalAndReturn: Planner = (world, change) => {
   const { inventory } = world;
   if (!isReachable(inventory)) return planInventory(world, change);
-  const uncommitted = findUncommittedEdits(inventory, world, change);
-  const out = planRemoval(inventory, world, change, uncommitted);
-  const back = planRestoreAfterRemovals(out.edits, { inventory, world, change }, uncommitted);
-  const edits = mergeEdits(out.edits, back.edits);
+  const pendingEdits = findUncommittedEdits(inventory, world, change);
+  const removalPlan = planRemoval(inventory, world, change, pendingEdits);
+  const back = planRestoreAfterRemovals(removalPlan.edits, { inventory, world, change }, pendingEdits);
+  const edits = mergeEdits(removalPlan.edits, back.edits);
   return inventorySteps(
     inventory,
-    { first: [...out.first, ...back.first], edits, last: out.last },
-    uncommitted,
+    { stepsBefore: [...removalPlan.stepsBefore, ...back.stepsBefore], edits, stepsAfter: removalPlan.stepsAfter },
+    pendingEdits,
     change,
   );
 };
@@ -129,16 +131,16 @@ export const planRemovalAndReturn: Planner = (world, change) => {
  * lists keep their order, so that the next run can finish an interrupted one. If they conflict, a file is written
  * twice.
  */
-function mergeEdits(removals: readonly PlannedEdit[], returns: readonly PlannedEdit[]): PlannedEdit[] {
+function mergeEdits(removals: readonly PlannedEdit[], restoreEdits: readonly PlannedEdit[]): PlannedEdit[] {
   const pendingRemovals = [...removals];
-  const merged = returns.flatMap((edit) => {
-    const dueRemovals = pendingRemovals.splice(0, pendingRemovals.findIndex(({ path }) => path === edit.path) + 1);
-    const sameFileRemoval = dueRemovals.pop();
+  const mergedEdits = restoreEdits.flatMap((edit) => {
+    const earlierRemovals = pendingRemovals.splice(0, pendingRemovals.findIndex(({ path }) => path === edit.path) + 1);
+    const sameFileRemoval = earlierRemovals.pop();
     if (sameFileRemoval === undefined) return [edit];
     return [
-      ...dueRemovals,
+      ...earlierRemovals,
       { ...edit, out: sameFileRemoval.out, description: `${sameFileRemoval.description}; ${edit.description}` },
     ];
   });
-  return [...merged, ...pendingRemovals];
+  return [...mergedEdits, ...pendingRemovals];
 }

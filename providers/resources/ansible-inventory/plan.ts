@@ -1,6 +1,6 @@
 /** Plans the removal of retired hosts from the inventory. */
 import {
-  aliasesByHostVars,
+  findHostVarsAliases,
   describeGroupRemoval,
   editedInventory,
   leavingHostVars,
@@ -25,7 +25,7 @@ import { type FileReplacement, fileWithText, isReachable } from "../../formats/f
 import type { FileEdit } from "../../formats/inventory/edit.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { FactsUnavailable, Refusal, withRefusalContext } from "../../formats/text/refusal.ts";
-import { type PlannedEdit, commitSteps, uncommittedRefusal } from "./plan-commit.ts";
+import { type PlannedEdit, commitSteps, refuseDirtyFiles } from "./plan-commit.ts";
 import { type UncommittedEdits, findUncommittedEdits } from "./uncommitted-edits.ts";
 
 declare module "../../engine/model/step.ts" {
@@ -47,9 +47,9 @@ declare module "../../engine/model/step.ts" {
 
 /** The inventory's file edits in the order in which they are written, and the steps that run before and after them. */
 export interface InventoryPlan {
-  readonly first: readonly Step[];
+  readonly stepsBefore: readonly Step[];
   readonly edits: readonly PlannedEdit[];
-  readonly last: readonly Step[];
+  readonly stepsAfter: readonly Step[];
 }
 
 /** Plans only the steps that remove leaving hosts, and ignores any masters that are missing from the inventory. */
@@ -59,9 +59,9 @@ export const planInventory: Planner = (world, change) => {
     if (noHostLeaves(change)) return [];
     throw new FactsUnavailable(`the inventory could not be read: ${inventory.unreachable}`);
   }
-  const uncommitted = findUncommittedEdits(inventory, world, change);
-  const earlierEdits = [...uncommitted].filter(([, { out: removedHosts }]) => removedHosts.length > 0);
-  return inventorySteps(inventory, planRemoval(inventory, world, change, uncommitted), new Map(earlierEdits), change);
+  const pendingEdits = findUncommittedEdits(inventory, world, change);
+  const earlierEdits = [...pendingEdits].filter(([, { out: removedHosts }]) => removedHosts.length > 0);
+  return inventorySteps(inventory, planRemoval(inventory, world, change, pendingEdits), new Map(earlierEdits), change);
 };
 
 /** Plans to remove leaving hosts from their inventory groups, and to move each CA holder to the top of its group. */
@@ -69,9 +69,9 @@ export function planRemoval(
   inventory: InventoryFacts,
   world: World,
   change: Change,
-  uncommitted: UncommittedEdits,
+  pendingEdits: UncommittedEdits,
 ): InventoryPlan {
-  if (noHostLeaves(change)) return { first: [], edits: [], last: [] };
+  if (noHostLeaves(change)) return { stepsBefore: [], edits: [], stepsAfter: [] };
   return withRefusalContext(`${inventoryHost(change)}: ${inventoryPathOf(inventory)}`, () => {
     const removedHosts = leavingHostNames(change);
     const edits = editedInventory(inventory, world, change).edits.map((edit): PlannedEdit => ({
@@ -84,29 +84,33 @@ export function planRemoval(
     // Some aliases can be matched to a leaving host only by the address in their `host_vars` file. Those files are
     // moved last, so that the next run still recognizes the aliases if this run is killed.
     const moved = change.settings.inventory.moveHostVars ? leavingHostVars(inventory, change) : [];
-    const movedLast = moved.length === 0 ? [] : hostVarsOf(inventory, aliasesByHostVars(inventory, change));
-    const movedFirst = moved.filter((path) => !movedLast.includes(path));
+    const lastPaths = moved.length === 0 ? [] : hostVarsOf(inventory, findHostVarsAliases(inventory, change));
+    const firstPaths = moved.filter((path) => !lastPaths.includes(path));
     const { ansible } = world;
     if (edits.length > 0 && ansible !== undefined && ansible.back === undefined && "difference" in ansible) {
       const text = `ansible-inventory does not agree with the edit: ${ansible.difference}; take the host out by hand`;
       throw new Refusal("ansible-disagrees", text);
     }
-    const refusal = uncommittedRefusal(inventory, edits, uncommitted, change);
+    const refusal = refuseDirtyFiles(inventory, edits, pendingEdits, change);
     if (refusal !== undefined) throw refusal;
-    return { first: moveHostVarsSteps(movedFirst, change), edits, last: moveHostVarsSteps(movedLast, change) };
+    return {
+      stepsBefore: moveHostVarsSteps(firstPaths, change),
+      edits,
+      stepsAfter: moveHostVarsSteps(lastPaths, change),
+    };
   });
 }
 
 export const inventorySteps = (
   inventory: InventoryFacts,
-  { first: movedFirst, edits, last: movedLast }: InventoryPlan,
-  uncommitted: UncommittedEdits,
+  { stepsBefore, edits, stepsAfter }: InventoryPlan,
+  pendingEdits: UncommittedEdits,
   change: Change,
 ): Step[] => [
-  ...movedFirst,
+  ...stepsBefore,
   ...editSteps(inventory, edits, change),
-  ...commitSteps(inventory, edits, uncommitted, change),
-  ...movedLast,
+  ...commitSteps(inventory, edits, pendingEdits, change),
+  ...stepsAfter,
 ];
 
 const isInventoryLocal = ({ settings }: Change): boolean => settings.inventory.host === undefined;
@@ -127,10 +131,10 @@ function editSteps(inventory: InventoryFacts, edits: readonly PlannedEdit[], cha
     const file = editableFiles(inventory).find((candidate) => candidate.path === edit.path);
     if (file === undefined) return [];
     const isSameFile = ({ path }: PlannedEdit): boolean => path === file.path;
-    const before = fileWithText(file, edits.slice(0, index).findLast(isSameFile)?.text ?? file.text);
+    const oldFile = fileWithText(file, edits.slice(0, index).findLast(isSameFile)?.text ?? file.text);
     // A later edit may need lines from the file's backup copies, so only the file's last edit deletes old copies.
-    const noPruning = edits.findLastIndex(isSameFile) > index && { kept: [] };
-    const step = inventoryEditStep({ ...file, ...before, ...noPruning }, edit.text, edit.description, change);
+    const pruneOverride = edits.findLastIndex(isSameFile) > index && { kept: [] };
+    const step = inventoryEditStep({ ...file, ...oldFile, ...pruneOverride }, edit.text, edit.description, change);
     if (inventory.ignoredFiles?.includes(file) !== true) return [step];
     const reason = "openshift-ansible's playbooks read this file, though a bare ansible does not";
     return [{ ...step, notes: [reason, ...(step.notes ?? [])] }];
@@ -145,21 +149,21 @@ const describeEdit = ({ dropped, moved }: FileEdit, change: Change): string =>
 
 function gitNotes({ git }: InventoryFileFacts, change: Change): string[] {
   if (git === undefined) return [];
-  const where = `the file is in the git work tree ${git.top}`;
-  if (git.state === "untracked") return [`${where} and not tracked: it is not committed`];
+  const gitLocationText = `the file is in the git work tree ${git.top}`;
+  if (git.state === "untracked") return [`${gitLocationText} and not tracked: it is not committed`];
   if (change.settings.inventory.commit) return [];
   return git.state === "changed"
-    ? [`${where}, with changes that are not committed: nothing is committed`]
-    : [`${where}: commit the change, or have it committed by inventory.commit`];
+    ? [`${gitLocationText}, with changes that are not committed: nothing is committed`]
+    : [`${gitLocationText}: commit the change, or have it committed by inventory.commit`];
 }
 
-function inventoryEditStep(file: InventoryFileFacts, after: string, description: string, change: Change): Step {
+function inventoryEditStep(file: InventoryFileFacts, newText: string, description: string, change: Change): Step {
   const { keep } = change.settings.backup;
   const copiesToDelete = oldCopiesToDelete(file, keep);
   return {
     do: "edit-inventory",
     host: inventoryHost(change),
-    edit: { before: { path: file.path, text: file.text, sha256: file.sha256 }, after },
+    edit: { before: { path: file.path, text: file.text, sha256: file.sha256 }, after: newText },
     local: isInventoryLocal(change),
     real: file.real ?? file.path,
     surplus: copiesToDelete,

@@ -2,11 +2,11 @@
 import type { InventoryFileFacts } from "../../cluster/inventory/facts.ts";
 import { staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
-import { type MissingEntry, isWithoutMember, namesOfEntries } from "../../engine/model/inventory.ts";
+import { type MissingEntry, wantsNoEtcdMember, namesOfEntries } from "../../engine/model/inventory.ts";
 import type { Change } from "../../engine/model/world.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
 import { fileWithText } from "../../formats/facts.ts";
-import { type FirstOfGroup, restoreNames } from "../../formats/inventory/edit.ts";
+import { type GroupFirstHost, restoreHostNames } from "../../formats/inventory/edit.ts";
 import {
   type Inventories,
   type InventoryPart,
@@ -33,13 +33,13 @@ interface RestoredFile extends FileText {
   readonly copy?: string;
 }
 
-export const withEditedFiles = (texts: InventoryFileTexts, edited: readonly FileText[]): InventoryFileTexts =>
-  edited.length === 0
+export const withEditedFiles = (texts: InventoryFileTexts, editedFiles: readonly FileText[]): InventoryFileTexts =>
+  editedFiles.length === 0
     ? texts
     : texts.other(
         texts.files.map((file) => ({
           ...file,
-          ...fileWithText(file, edited.find(({ path }) => path === file.path)?.text ?? file.text),
+          ...fileWithText(file, editedFiles.find(({ path }) => path === file.path)?.text ?? file.text),
         })),
       );
 
@@ -49,11 +49,11 @@ function restoreFromCopies(
   host: HostIdentity,
   isWanted?: (group: string) => boolean,
 ): RestoredFile[] {
-  const names = presentAndFormerNames(texts, host);
+  const names = allKnownNames(texts, host);
   return texts.files.flatMap(({ path, text, former = [] }): RestoredFile[] => {
     for (const copy of former) {
-      const after = restoreNames(text, copy.text, names, detectInventoryFormat({ path, text }), isWanted).text;
-      if (after !== text) return [{ path, text: after, copy: copy.path }];
+      const newText = restoreHostNames(text, copy.text, names, detectInventoryFormat({ path, text }), isWanted).text;
+      if (newText !== text) return [{ path, text: newText, copy: copy.path }];
     }
     return [];
   });
@@ -61,44 +61,44 @@ function restoreFromCopies(
 
 /** Restores the host in all its former groups, but in `[etcd]` only if it runs an etcd member. @throws Refusal */
 function restoreGroups(texts: InventoryFileTexts, host: HostIdentity, change: Change): RestoredFile[] {
-  if (!isWithoutMember(host.name, change)) return restoreFromCopies(texts, host);
+  if (!wantsNoEtcdMember(host.name, change)) return restoreFromCopies(texts, host);
   const etcdGroups = etcdOnlyGroups(texts.read().resolved);
-  const edited = restoreFromCopies(texts, host, (group) => group !== "etcd" && !etcdGroups.has(group));
-  const candidate = withEditedFiles(texts, edited);
+  const editedFiles = restoreFromCopies(texts, host, (group) => group !== "etcd" && !etcdGroups.has(group));
+  const candidate = withEditedFiles(texts, editedFiles);
   if (isListedIn(candidate, "etcd", host) && !isListedIn(texts, "etcd", host))
     throw new Refusal(
       "group-shared",
       "it has no etcd member, and its former lines would put it into [etcd] too: list the hosts of [etcd] separately",
     );
-  const withEtcdLine = undefinedIfRefused(() => withEditedFiles(texts, restoreFromCopies(texts, host)).read());
-  const variable = withEtcdLine && findLostVariable(withEtcdLine, candidate.read(), host);
+  const fullInventory = undefinedIfRefused(() => withEditedFiles(texts, restoreFromCopies(texts, host)).read());
+  const variable = fullInventory && findLostVariable(fullInventory, candidate.read(), host);
   if (variable !== undefined)
     throw new Refusal(
       "no-way-back",
       `it has no etcd member, and only its former line in [etcd] sets ${variable}: put it back manually`,
     );
-  return edited;
+  return editedFiles;
 }
 
 /** Finds a variable that the host needs as a master, and that it would lose without its line in `[etcd]`. */
-function findLostVariable(withEtcdLine: Inventories, without: Inventories, host: HostIdentity): string | undefined {
+function findLostVariable(fullInventory: Inventories, without: Inventories, host: HostIdentity): string | undefined {
   const variablesIn = ({ resolved }: Inventories, name: string) =>
-    new Map([...(resolved.hosts.get(name)?.own ?? [])].filter(([variable]) => !variable.startsWith("etcd_")));
-  return [...namesInInventory(withEtcdLine, host)]
+    new Map([...(resolved.hosts.get(name)?.ownVariables ?? [])].filter(([variable]) => !variable.startsWith("etcd_")));
+  return [...namesInInventory(fullInventory, host)]
     .filter((name) => without.resolved.hosts.has(name))
-    .map((name) => findDifferingKey(variablesIn(withEtcdLine, name), variablesIn(without, name)))
+    .map((name) => findDifferingKey(variablesIn(fullInventory, name), variablesIn(without, name)))
     .find((variable) => variable !== undefined);
 }
 
 /** Restores the host's `[etcd]` line, which may be in an older backup than its other lines, or writes a new line. */
 function restoreEtcdLine(texts: InventoryFileTexts, host: HostIdentity): RestoredFile[] {
-  const parsed = texts.read();
-  const etcdGroups = etcdOnlyGroups(parsed.resolved);
-  const edited = restoreFromCopies(texts, host, (group) => group === "etcd" || etcdGroups.has(group));
-  if (edited.length > 0) return edited;
-  const names = namesInInventory(parsed, host);
-  const name = parsed.resolved.groups.get("masters")?.hosts.find((listed) => names.has(listed));
-  const file = parsed.files.findLast(({ inventory }) => inventory.hosts.some(({ group }) => group === "etcd"));
+  const inventories = texts.read();
+  const etcdGroups = etcdOnlyGroups(inventories.resolved);
+  const editedFiles = restoreFromCopies(texts, host, (group) => group === "etcd" || etcdGroups.has(group));
+  if (editedFiles.length > 0) return editedFiles;
+  const names = namesInInventory(inventories, host);
+  const name = inventories.resolved.groups.get("masters")?.hosts.find((listedName) => names.has(listedName));
+  const file = inventories.files.findLast(({ inventory }) => inventory.hosts.some(({ group }) => group === "etcd"));
   if (name === undefined || file === undefined || detectInventoryFormat(file) !== "ini") return [];
   return [{ path: file.path, text: appendToIniGroup(file.text, "etcd", name) }];
 }
@@ -108,9 +108,9 @@ function restoreEntry(texts: InventoryFileTexts, { name, group }: MissingEntry, 
   const host = identityOf(name, change);
   const remedy = scaleUpRemedy(texts.read(), host);
   if (remedy !== undefined) throw new Refusal("master-not-listed", remedy);
-  const edited = group === "etcd" ? restoreEtcdLine(texts, host) : restoreGroups(texts, host, change);
-  if (edited.length === 0) return [];
-  const candidate = withEditedFiles(texts, edited).read();
+  const editedFiles = group === "etcd" ? restoreEtcdLine(texts, host) : restoreGroups(texts, host, change);
+  if (editedFiles.length === 0) return [];
+  const candidate = withEditedFiles(texts, editedFiles).read();
   const names = namesInInventory(candidate, host);
   // Some of the host's lines may exist already, so the two inventories are compared with the host removed from both.
   const without = ({ files: parsedFiles }: Inventories): Inventories =>
@@ -120,20 +120,20 @@ function restoreEntry(texts: InventoryFileTexts, { name, group }: MissingEntry, 
   });
   if (difference !== undefined)
     throw new Refusal("no-way-back", `its former lines would change more than it (${difference}): put it back by hand`);
-  return edited;
+  return editedFiles;
 }
 
 /** Returns the host's names in the inventory and its backups. An alias and its address may be in different files. */
-export function presentAndFormerNames(texts: InventoryFileTexts, host: HostIdentity): Set<string> {
+export function allKnownNames(texts: InventoryFileTexts, host: HostIdentity): Set<string> {
   const { files } = texts;
   const maxCopies = Math.max(...files.map(({ former = [] }) => former.length));
-  const candidate = Array.from({ length: maxCopies }, (_, n) =>
+  const oldVersions = Array.from({ length: maxCopies }, (_, n) =>
     files.map(({ path, text, former = [] }) => ({ path, text: (former[n] ?? former.at(-1))?.text ?? text })),
   );
-  const names = [texts, ...candidate.map((version) => new InventoryTexts(version, texts))].map(
+  const names = [texts, ...oldVersions.map((version) => new InventoryTexts(version, texts))].map(
     (version) => undefinedIfRefused(() => namesInInventory(version.read(), host)) ?? [],
   );
-  return new Set([host.name, ...host.addresses, ...names.flatMap((matching) => [...matching])]);
+  return new Set([host.name, ...host.addresses, ...names.flatMap((versionNames) => [...versionNames])]);
 }
 
 export interface EditedInventoryFile extends FileText {
@@ -154,26 +154,26 @@ export interface RestoredInventory {
 /** Adds the missing masters to the inventory's text. @param caHolders the hosts that must be first in their groups */
 export function restoreMasters(
   texts: InventoryFileTexts,
-  missing: readonly MissingEntry[],
+  missingHosts: readonly MissingEntry[],
   change: Change,
-  caHolders: readonly FirstOfGroup[],
+  caHolders: readonly GroupFirstHost[],
 ): RestoredInventory {
   const [entries, notes]: [MissingEntry[], string[]] = [[], []];
-  const restorations: (RestoredFile & MissingEntry)[] = [];
-  let current = texts;
-  for (const name of namesOfEntries(missing))
+  const restoredFiles: (RestoredFile & MissingEntry)[] = [];
+  let currentTexts = texts;
+  for (const name of namesOfEntries(missingHosts))
     for (const group of ["masters", "etcd"] as const) {
       const problem = `${name} works and is not in [${group}] of the inventory`;
       try {
-        if (!needsGroupEntry({ name, group }, missing, current, change)) continue;
-        const edited = restoreEntry(current, { name, group }, change);
-        if (edited.length === 0) {
+        if (!needsGroupEntry({ name, group }, missingHosts, currentTexts, change)) continue;
+        const editedFiles = restoreEntry(currentTexts, { name, group }, change);
+        if (editedFiles.length === 0) {
           notes.push(`${problem}, and no kept copy has it: put it there by hand`);
           break;
         }
-        restorations.push(...edited.map((file) => ({ ...file, name, group })));
+        restoredFiles.push(...editedFiles.map((file) => ({ ...file, name, group })));
         entries.push({ name, group });
-        current = withEditedFiles(current, edited);
+        currentTexts = withEditedFiles(currentTexts, editedFiles);
       } catch (error) {
         if (!(error instanceof Refusal)) throw error;
         notes.push(`${problem}: ${error.message}`);
@@ -183,9 +183,9 @@ export function restoreMasters(
   const parsedFiles =
     entries.length === 0
       ? []
-      : sortMastersFileLast(current.edited([], caHolders).after, namesOfEntries(entries), change);
+      : sortMastersFileLast(currentTexts.planEdits([], caHolders).after, namesOfEntries(entries), change);
   const files = parsedFiles.flatMap(({ path, text }) => {
-    const matching = restorations.filter((source) => source.path === path);
+    const matching = restoredFiles.filter((source) => source.path === path);
     const copies = [...new Set(matching.flatMap(({ copy }) => copy ?? []))];
     const added = namesOfEntries(matching.filter(({ copy }) => copy === undefined));
     return matching.length === 0 ? [] : [{ path, text, copies, added }];
@@ -196,23 +196,23 @@ export function restoreMasters(
 /** A restored master that runs an etcd member must also be added to `[etcd]`, if the inventory has that group. */
 function needsGroupEntry(
   { name, group }: MissingEntry,
-  missing: readonly MissingEntry[],
-  current: InventoryFileTexts,
+  missingHosts: readonly MissingEntry[],
+  currentTexts: InventoryFileTexts,
   change: Change,
 ): boolean {
-  const hasMember = staysAs(name, change, "etcd") && !isWithoutMember(name, change);
+  const hasEtcdMember = staysAs(name, change, "etcd") && !wantsNoEtcdMember(name, change);
   const isWanted =
-    missing.some((entry) => entry.name === name && entry.group === group) ||
-    (group === "etcd" && hasMember && (current.read().resolved.groups.get(group)?.hosts.length ?? 0) > 0);
-  return isWanted && !isListedIn(current, group, identityOf(name, change));
+    missingHosts.some((entry) => entry.name === name && entry.group === group) ||
+    (group === "etcd" && hasEtcdMember && (currentTexts.read().resolved.groups.get(group)?.hosts.length ?? 0) > 0);
+  return isWanted && !isListedIn(currentTexts, group, identityOf(name, change));
 }
 
 /** Puts the file with `[masters]` last, so that if this run is killed, the next run still finds the master missing. */
-function sortMastersFileLast(parsed: Inventories, hosts: readonly string[], change: Change): InventoryPart[] {
-  const names = new Set(hosts.flatMap((name) => [...namesInInventory(parsed, identityOf(name, change))]));
-  const listsMaster = ({ inventory }: InventoryPart): boolean =>
+function sortMastersFileLast(inventories: Inventories, hosts: readonly string[], change: Change): InventoryPart[] {
+  const names = new Set(hosts.flatMap((name) => [...namesInInventory(inventories, identityOf(name, change))]));
+  const hasMasterEntry = ({ inventory }: InventoryPart): boolean =>
     inventory.hosts.some((entry) => entry.group === "masters" && names.has(entry.name));
-  return parsed.files.toSorted((a, b) => Number(listsMaster(a)) - Number(listsMaster(b)));
+  return inventories.files.toSorted((a, b) => Number(hasMasterEntry(a)) - Number(hasMasterEntry(b)));
 }
 
 export const describeRestore = (hosts: readonly string[]): string =>

@@ -51,14 +51,14 @@ export const hasUncommittedFiles = (inventory: InventoryFacts, change: Change): 
 /** Returns the Change with all hosts that were retired earlier added to its leaving hosts. */
 export function withRetiredAsLeaving(change: Change): Change {
   const nodes = asNodes(addressesOf(retiredNodeBindings(change)));
-  const leaving = {
+  const leavingByName = {
     ...removedMembers(change),
     ...nodes,
     ...asMasters(retiredMasters(change)),
     ...leavingHosts(change),
   };
   const names = hostNamesOf(withNamesOfNodes(withNodesLeaving(change, nodes), hostNamesOf(change)));
-  return withHostNames(withLeaving(change, leaving), names);
+  return withHostNames(withLeaving(change, leavingByName), names);
 }
 
 /** Checks whether the inventory still lists the host in a group that the host must be removed from. */
@@ -71,9 +71,9 @@ function isStillListed(all: Inventories, host: LeavingIdentity): boolean {
 }
 
 /** A killed run may have edited all items in one file, or only the finished items. Returns both possible lists. */
-function possiblyEditedSubsets<T>(all: readonly T[], isFinished: (item: T) => boolean): (readonly T[])[] {
-  const finished = all.filter(isFinished);
-  return finished.length === all.length ? [all] : [finished, all];
+function candidateItemLists<T>(all: readonly T[], isFinished: (item: T) => boolean): (readonly T[])[] {
+  const finishedItems = all.filter(isFinished);
+  return finishedItems.length === all.length ? [all] : [finishedItems, all];
 }
 
 /** The inventory that results from replaying this program's edits on the committed files. */
@@ -86,18 +86,18 @@ const editsByPath = (files: readonly FileText[], hosts: (path: string) => Edited
   new Map(files.map(({ path }) => [path, hosts(path)]));
 
 function replayRemovals(inventory: InventoryFacts, world: World, change: Change): ReplayedInventory[] {
-  const committed = committedTexts(inventory);
+  const gitTexts = committedTexts(inventory);
   const changeWithRetired = withRetiredAsLeaving(change);
-  const isGone = (host: LeavingIdentity): boolean => !isStillListed(inventory.texts.read(), host);
-  const listed = leavingIdentities(changeWithRetired).filter(
-    (host) => isStillListed(committed.read(), host) && (isLeaving(host.name, change) || isGone(host)),
+  const isUnlisted = (host: LeavingIdentity): boolean => !isStillListed(inventory.texts.read(), host);
+  const listedHosts = leavingIdentities(changeWithRetired).filter(
+    (host) => isStillListed(gitTexts.read(), host) && (isLeaving(host.name, change) || isUnlisted(host)),
   );
-  return possiblyEditedSubsets(listed, isGone).flatMap((hosts) => {
-    const removed = hosts.map(({ name }) => name);
-    const firstHosts = caHostsToPutFirst(removed, changeWithRetired, caHoldersByGroup(world, change));
-    const edits = removed.length === 0 ? [] : undefinedIfRefused(() => committed.edited(hosts, firstHosts).edits);
+  return candidateItemLists(listedHosts, isUnlisted).flatMap((hosts) => {
+    const hostNames = hosts.map(({ name }) => name);
+    const caHolders = caHostsToPutFirst(hostNames, changeWithRetired, caHoldersByGroup(world, change));
+    const edits = hostNames.length === 0 ? [] : undefinedIfRefused(() => gitTexts.planEdits(hosts, caHolders).edits);
     return edits
-      ? [{ texts: withEditedFiles(committed, edits), changes: editsByPath(edits, () => ({ out: removed, back: [] })) }]
+      ? [{ texts: withEditedFiles(gitTexts, edits), changes: editsByPath(edits, () => ({ out: hostNames, back: [] })) }]
       : [];
   });
 }
@@ -108,10 +108,10 @@ function replayReturns(
   world: World,
   change: Change,
 ): ReplayedInventory[] {
-  const stillMissing = missingEntries(inventory.texts, change);
-  const entries = possiblyEditedSubsets(
+  const missingEntriesNow = missingEntries(inventory.texts, change);
+  const entries = candidateItemLists(
     missingEntries(texts, change),
-    ({ name, group }) => !stillMissing.some((entry) => entry.name === name && entry.group === group),
+    ({ name, group }) => !missingEntriesNow.some((entry) => entry.name === name && entry.group === group),
   );
   return entries
     .filter((subset) => subset.length > 0)
@@ -131,10 +131,10 @@ export function findUncommittedEdits(inventory: InventoryFacts, world: World, ch
   ]);
   return new Map(
     inventoryFiles(inventory).flatMap((file, index) => {
-      const match = replays.find(
+      const matchingReplay = replays.find(
         ({ texts, changes }) => changes.has(file.path) && texts.files[index]?.text === file.text,
       );
-      const hosts = match?.changes.get(file.path);
+      const hosts = matchingReplay?.changes.get(file.path);
       return hosts !== undefined && isUncommitted(file) ? [[file.path, hosts] as const] : [];
     }),
   );

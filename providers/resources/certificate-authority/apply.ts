@@ -27,7 +27,7 @@ type HandOverStep = Step<"hand-over">;
 const caFolders = { etcd: masterPaths.etcdFolder, openshift: masterPaths.masterFolder } as const;
 
 /** The time limit for sending an archive to a host. It assumes a transfer rate of at least 1 MB/s. */
-const transferSeconds = (bytes: number): number => 300 + Math.ceil(bytes / 1e6);
+const uploadTimeoutSeconds = (bytes: number): number => 300 + Math.ceil(bytes / 1e6);
 
 /** The tar stream that is sent to the new CA holder, and the location of the CA in that stream. */
 interface CaStream extends Omit<IncomingCaArchive, "digest" | "run"> {
@@ -52,7 +52,7 @@ export async function handOverCa(
     step.authority === "etcd"
       ? installEtcdCaShell({ ...installOptions, folder: folders.etcd })
       : installSerialShell({ ...installOptions, folder: folders.openshift });
-  const { stdout } = await target.run(script, { what, deadline: transferSeconds(bytes), stdin });
+  const { stdout } = await target.run(script, { what, deadline: uploadTimeoutSeconds(bytes), stdin });
   const digest = /^digest ([0-9a-f]{64})$/m.exec(stdout)?.[1];
   if (digest !== step.digest)
     throw new RemoteError({
@@ -86,14 +86,14 @@ export async function copyAdditionalCa(
   context: StepContext,
   { host, folder, from }: Step<"take-signer">,
 ): Promise<void> {
-  const parent = posix.dirname(folder);
+  const parentFolder = posix.dirname(folder);
   const name = posix.basename(folder);
   const { stdin, bytes, ...source } =
     "host" in from
-      ? await streamFromHost(context, from.host, parent, [name])
-      : await streamFromArchive(context, host, from.archive, [folder.slice(1)], parent.slice(1));
-  const script = installFolderShell({ ...source, run: context.session.run, folder: parent, name });
-  const options = { what: `taking over ${folder}`, deadline: transferSeconds(bytes), stdin };
+      ? await streamFromHost(context, from.host, parentFolder, [name])
+      : await streamFromArchive(context, host, from.archive, [folder.slice(1)], parentFolder.slice(1));
+  const script = installFolderShell({ ...source, run: context.session.run, folder: parentFolder, name });
+  const options = { what: `taking over ${folder}`, deadline: uploadTimeoutSeconds(bytes), stdin };
   await remoteHostOf(context, host).run(script, options);
 }
 
@@ -133,8 +133,8 @@ async function streamFromArchive(
     throw new Error(`${archive} is no longer what its manifest says: run this again, for an older one to be found`);
   context.log(`${archive} is what its manifest says; sending it to ${target}, which takes what it needs out of it`);
   const { identity } = context.change.settings.backup;
-  const decrypted = await openArchive(archive, decryptionOptionsFor(identity));
+  const decryptedStream = await openArchive(archive, decryptionOptionsFor(identity));
   // Errors reach whatever reads the stream later. Until then, this handler keeps an error from crashing the process.
-  decrypted.on("error", () => undefined);
-  return { stdin: () => decrypted, bytes, members: tarPaths, root, gzip: isGzipped(archive) };
+  decryptedStream.on("error", () => undefined);
+  return { stdin: () => decryptedStream, bytes, members: tarPaths, root, gzip: isGzipped(archive) };
 }

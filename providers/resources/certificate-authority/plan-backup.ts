@@ -13,11 +13,13 @@ import { ifReachable } from "../../formats/facts.ts";
 export function newCaHoldersOf(world: World, change: Change): string[] {
   if (noHostLeaves(change)) return [];
   const [openshift, etcd] = [findCaHolders(world, change, "openshift"), findCaHolders(world, change, "etcd")];
-  const hasSigners = leavingMasters(change).some(
+  const hasAdditionalCas = leavingMasters(change).some(
     (name) => (ifReachable(world.hosts[name]) ?? world.archives?.[name]?.[0])?.signers?.[0] !== undefined,
   );
-  const signerHolder = hasSigners ? openshift.order.find((host) => staysAs(host, change, "master")) : undefined;
-  return [...new Set([openshift.newHolder, etcd.newHolder, signerHolder])].filter((host) => host !== undefined);
+  const extraCaHolder = hasAdditionalCas
+    ? openshift.hostOrder.find((host) => staysAs(host, change, "master"))
+    : undefined;
+  return [...new Set([openshift.newHolder, etcd.newHolder, extraCaHolder])].filter((host) => host !== undefined);
 }
 
 export const planCaHolderBackups = (world: World, change: Change, handOvers: readonly Step[]): Step<"backup">[] =>
@@ -35,14 +37,14 @@ function isArchiveOutdated(host: string, world: World, change: Change): boolean 
   if (facts === undefined || archives === undefined) return false;
   // A master is restored from its master archive, never from its /etc/etcd archive.
   const isMaster = staysAs(host, change, "master");
-  const newest = archives.find((archive) => !isMaster || isMasterArchive(host, archive));
-  const lacksCa = facts.authority.some(
+  const newestArchive = archives.find((archive) => !isMaster || isMasterArchive(host, archive));
+  const isCaUnsaved = facts.authority.some(
     (liveCa) =>
-      !newest?.places.some(
+      !newestArchive?.places.some(
         (savedCa) => savedCa.path === liveCa.path && serialNumberOf(savedCa) === serialNumberOf(liveCa),
       ),
   );
-  return lacksCa || (isMaster && facts.signers.some((folder) => newest?.signers?.includes(folder) !== true));
+  return isCaUnsaved || (isMaster && facts.signers.some((folder) => newestArchive?.signers?.includes(folder) !== true));
 }
 
 const isMasterArchive = (host: string, { archive }: ArchivedCa): boolean =>

@@ -44,12 +44,12 @@ export const planCaHandOvers: Planner = (world, change) => {
 
 /** Plans to copy the additional CA in `folder` to the first remaining master, unless a remaining master has it. */
 function planAdditionalCa(world: World, change: Change, folder: string): Step[] {
-  const hasSigner = (host: string) => ifReachable(world.hosts[host])?.signers.includes(folder) === true;
-  const { order } = findCaHolders(world, change, "openshift");
-  const staying = order.filter((host) => staysAs(host, change, "master"));
-  const [target] = staying;
-  if (target === undefined || staying.some(hasSigner)) return [];
-  const host = order.find((name) => isLeaving(name, change) && hasSigner(name));
+  const hasThisCa = (host: string) => ifReachable(world.hosts[host])?.signers.includes(folder) === true;
+  const { hostOrder: orderedHosts } = findCaHolders(world, change, "openshift");
+  const remainingMasters = orderedHosts.filter((host) => staysAs(host, change, "master"));
+  const [target] = remainingMasters;
+  if (target === undefined || remainingMasters.some(hasThisCa)) return [];
+  const host = orderedHosts.find((name) => isLeaving(name, change) && hasThisCa(name));
   const archive = leavingHostNames(change)
     .flatMap((name) => (isReachable(world.hosts[name]) ? [] : (world.archives?.[name] ?? [])))
     .find((candidate) => candidate.signers?.includes(folder) === true && isReadableArchive(candidate, change));
@@ -68,19 +68,19 @@ function planAdditionalCa(world: World, change: Change, folder: string): Step[] 
 }
 
 function planHandOvers(world: World, change: Change, caHolders: CaHolders): Step[] {
-  const reasons = refuseCaHandover(world, change, caHolders);
-  if (reasons.length > 0) throw Refusal.ofAll("authority-kept", reasons);
+  const refusals = refuseCaHandover(world, change, caHolders);
+  if (refusals.length > 0) throw Refusal.ofAll("authority-kept", refusals);
   return caHolders.handOvers.map((transfer) => handOverStep(caHolders.name, transfer));
 }
 
 function handOverStep(authority: CaName, { source, target, replaces }: CaHandover): Step {
   const { archive, path, serial, digest, host, made } = source;
   const { what } = caDetails[authority];
-  const from =
+  const sourceText =
     archive === undefined
       ? `from ${host} (${path.replace(/\/serial$/, "")})`
       : `from the archive ${archive.archive} of ${host}, taken ${archive.takenAt}, sha256 ${archive.sha256.slice(0, 12)}`;
-  const replacedText = replaces === undefined ? "" : `, in place of serial ${replaces.serial}, which is kept`;
+  const oldSerialText = replaces === undefined ? "" : `, in place of serial ${replaces.serial}, which is kept`;
   const commonFields = { do: "hand-over", host: target, authority, place: path, serial, digest } as const;
   if (made)
     return {
@@ -92,7 +92,7 @@ function handOverStep(authority: CaName, { source, target, replaces }: CaHandove
   return {
     ...commonFields,
     from: archive === undefined ? { host } : { archive },
-    title: `take over ${what}, serial ${serial}, ${from}${replacedText}; proved by a throw-away certificate`,
+    title: `take over ${what}, serial ${serial}, ${sourceText}${oldSerialText}; proved by a throw-away certificate`,
     commands: caTransferCommands(authority, source.archive?.archive ?? `tar on ${host}`),
   };
 }

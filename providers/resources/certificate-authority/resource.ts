@@ -24,9 +24,10 @@ export const certificateAuthority = {
   },
   summarize: (steps, _world, change) => {
     const backups = steps.filter((step) => step.do === "backup");
-    const caHolders = formatStepHosts(backups, change);
-    if (backups.length === steps.length) return { what: "back up", on: `${caHolders}, with the CAs that it took over` };
-    const backupText = backups.length === 0 ? "" : `; then back up ${caHolders}`;
+    const caHolderList = formatStepHosts(backups, change);
+    if (backups.length === steps.length)
+      return { what: "back up", on: `${caHolderList}, with the CAs that it took over` };
+    const backupText = backups.length === 0 ? "" : `; then back up ${caHolderList}`;
     return { what: "hand over", on: `the certificate authorities, to ${formatStepHosts(steps, change)}${backupText}` };
   },
   actions: {
@@ -34,11 +35,11 @@ export const certificateAuthority = {
     "take-signer": { apply: copyAdditionalCa, changes: "host" },
   },
   renewsOutputs: "until a return",
-  liveOutputs: (world, change, _inputs, before) => {
-    const lastEtcdHolder = before.certificateAuthorities?.etcd ?? "";
-    const etcd =
-      currentCaHolder(world, change, "etcd") || (membersDown(change).includes(lastEtcdHolder) ? lastEtcdHolder : "");
-    return { certificateAuthorities: { openshift: currentCaHolder(world, change, "openshift"), etcd } };
+  liveOutputs: (world, change, _inputs, oldOutputs) => {
+    const oldEtcdCaHost = oldOutputs.certificateAuthorities?.etcd ?? "";
+    const etcdCaHost =
+      currentCaHolder(world, change, "etcd") || (membersDown(change).includes(oldEtcdCaHost) ? oldEtcdCaHost : "");
+    return { certificateAuthorities: { openshift: currentCaHolder(world, change, "openshift"), etcd: etcdCaHost } };
   },
   notes: (world, change, outputs) => caDriftNotes(world, change, outputs.certificateAuthorities),
 } satisfies ResourceDefinition<object, Pick<OutputsAfterReturn, "certificateAuthorities">>;

@@ -1,7 +1,7 @@
 /** Adds a master to the etcd cluster, and waits until its member has caught up with the others. */
 import { etcdRetrySeconds, backoffSeconds } from "../../actions/etcd/apply-recheck.ts";
 import { queryMember } from "../../actions/etcd/apply-view.ts";
-import { retryableEtcdErrors, requestMemberChange, waitUntilSettled } from "../../actions/etcd/apply.ts";
+import { retryableEtcdErrors, requestMemberChange, waitForStableEtcd } from "../../actions/etcd/apply.ts";
 import { memberJoinRefusals } from "../../actions/etcd/join-refusals.ts";
 import { masterLogsCommand } from "../../cluster/commands.ts";
 import { revisionOf } from "../../cluster/etcd/member-survey.ts";
@@ -16,7 +16,7 @@ import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
 type JoinStep = Step<"join-member">;
 
 /** The maximum wait for a new etcd member. It covers the kubelet's longest back-off and the copying of etcd's data. */
-const catchUpSeconds = 600;
+const memberSyncSeconds = 600;
 
 const memberAddedText = " added to cluster ";
 
@@ -36,14 +36,14 @@ export async function joinMember(context: StepContext, step: JoinStep): Promise<
       context.session.forget();
       const { world, change } = await context.session.collectFacts(context.change);
       const etcd = stayingEtcd(world, change)?.etcd;
-      const success = { done: revisionOf(etcd?.status) };
-      if (etcd && memberOfHost(step.host, change, etcd.members)) return success;
+      const doneResult = { done: revisionOf(etcd?.status) };
+      if (etcd && memberOfHost(step.host, change, etcd.members)) return doneResult;
       const refusals = memberJoinRefusals(step.host, world, change);
       if (refusals.length > 0)
         return Date.now() >= deadline ? { done: refusals } : { seen: refusalTexts(refusals).join("; ") };
       const output = await enablePodAndAddMember(context, step);
       // Do not confirm this with another query: a two-member etcd cluster does not answer until the new member runs.
-      return output.includes(memberAddedText) ? success : { seen: output };
+      return output.includes(memberAddedText) ? doneResult : { seen: output };
     },
     backoffSeconds,
   );
@@ -54,7 +54,7 @@ export async function joinMember(context: StepContext, step: JoinStep): Promise<
       `refused, ${step.host} was not added to etcd; seen just before: `,
     );
   await enableEtcdPod(context, step.host);
-  await waitUntilSettled(context, await waitUntilCaughtUp(context, step.host, revisionOrRefusals));
+  await waitForStableEtcd(context, await waitUntilCaughtUp(context, step.host, revisionOrRefusals));
 }
 
 /** Returns the output of `etcdctl member add`. If it does not report success, the caller must check the member list. */
@@ -77,12 +77,12 @@ async function enableEtcdPod(context: StepContext, host: string): Promise<void> 
 /** Waits until the host's etcd member is healthy and has reached `revision`. Returns the ids of all members. */
 function waitUntilCaughtUp(context: StepContext, host: string, revision: string): Promise<string[]> {
   const what = `the etcd member of ${host} is healthy and has revision ${revision} (\`${masterLogsCommand("etcd")}\` there tells why not; \`etcd: false\` takes it out again)`;
-  return pollUntilDone(context, what, catchUpSeconds, async () => {
+  return pollUntilDone(context, what, memberSyncSeconds, async () => {
     const { etcd, seen } = await queryMember(context, host);
     if (etcd?.healthy !== true) return { seen: etcd?.detail ?? seen };
-    const current = revisionOf(etcd.status);
-    return BigInt(current) >= BigInt(revision)
+    const memberRevision = revisionOf(etcd.status);
+    return BigInt(memberRevision) >= BigInt(revision)
       ? { done: etcd.members.map(({ id }) => id) }
-      : { seen: `revision ${current}` };
+      : { seen: `revision ${memberRevision}` };
   });
 }

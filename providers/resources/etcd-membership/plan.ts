@@ -71,7 +71,7 @@ export const planMembership: Planner = (world, change) => {
   const allMembers = observedMembers(world, change, etcdView.etcd);
   const { verdict, reasons, removals } = decideRemovals(memberRemovalInput(allMembers, change));
   if (verdict === "refuse") throw Refusal.ofAll("removal-unsafe", reasons);
-  const alreadyRemoved = Object.keys(leavingAs(change, "etcd")).filter(
+  const hostsWithoutMember = Object.keys(leavingAs(change, "etcd")).filter(
     (host) => !removals.some(({ name }) => name === host),
   );
   const removalSteps = removals.flatMap((removal, n): Step[] => {
@@ -86,7 +86,7 @@ export const planMembership: Planner = (world, change) => {
     ];
   });
   return [
-    ...alreadyRemoved.flatMap((name) => planEtcdStop(world, change, name, false)),
+    ...hostsWithoutMember.flatMap((name) => planEtcdStop(world, change, name, false)),
     ...removalSteps,
     ...planEtcdConfEdits(world, change),
   ];
@@ -137,10 +137,10 @@ function planLeaderHandover(
   );
   if (oldVersion === undefined && newLeader !== undefined)
     return { ...noHandover, steps: [moveLeaderStep(name, member.id, newLeader)] };
-  const healthyOthers = quorumState(currentMembers.filter((candidate) => candidate !== member)).healthy;
-  if (healthyOthers < quorumState(currentMembers).quorum) return { ...noHandover, note: ", which ends its leadership" };
-  const stop = stopLeaderStep(name, facts, member.id, (oldVersion ?? ["etcd", "there"]).join(" "));
-  return { steps: [stop], stopped: true, note: "" };
+  const healthyCount = quorumState(currentMembers.filter((candidate) => candidate !== member)).healthy;
+  if (healthyCount < quorumState(currentMembers).quorum) return { ...noHandover, note: ", which ends its leadership" };
+  const stopStep = stopLeaderStep(name, facts, member.id, (oldVersion ?? ["etcd", "there"]).join(" "));
+  return { steps: [stopStep], stopped: true, note: "" };
 }
 
 /** etcd and etcdctl support `move-leader` since 3.3. An unknown version is assumed to support it. */
@@ -200,14 +200,14 @@ export const planEtcdConfEdits: Planner = (world, change) =>
   });
 
 function dropFromInitialCluster(
-  conf: string,
+  confText: string,
   identity: HostIdentity,
   reader: ConfReader,
 ): ReturnType<typeof dropMember> {
-  const urls = parseInitialCluster(conf, reader)
+  const urls = parseInitialCluster(confText, reader)
     .filter((entry) => isAddressOf(identity, hostAndPort(entry.url)?.host ?? ""))
     .map((entry) => entry.url);
-  return dropMember(conf, { name: identity.name, peerURLs: urls }, reader);
+  return dropMember(confText, { name: identity.name, peerURLs: urls }, reader);
 }
 
 /** Plans to add a returning master to ETCD_INITIAL_CLUSTER. No restart is needed: etcd only reads it at first start. */
@@ -216,7 +216,7 @@ export const planEtcdConfReturn: Planner = (world, change) =>
     const { file, reader } = etcdConfOf(world, host);
     const list: ReturnListEditor = {
       ...initialClusterEditor(reader, world, asRejoining(change)),
-      where: "ETCD_INITIAL_CLUSTER (etcd is not restarted)",
+      listName: "ETCD_INITIAL_CLUSTER (etcd is not restarted)",
       role: "etcd",
     };
     return planListRestore(host, file, list, world, change) ?? [];

@@ -39,13 +39,16 @@ export const etcdMembership = {
   list: "members",
   plan: planRemovalsOrJoins,
   summarize: (steps, _world, change) => {
-    const removed = steps.flatMap((step) =>
+    const removedMembers = steps.flatMap((step) =>
       step.do === "remove-member" ? [`${step.member} (${formatHosts([step.of], change)})`] : [],
     );
-    const joining = steps.filter((step) => step.do === "join-member");
-    if (joining.length > 0)
-      return { what: "etcd", on: `join ${formatStepHosts(joining, change)}, wait until it is as far as the others` };
-    return { what: "etcd", on: removed.length > 0 ? `remove member ${removed.join(", ")}` : (steps[0]?.title ?? "") };
+    const joinSteps = steps.filter((step) => step.do === "join-member");
+    if (joinSteps.length > 0)
+      return { what: "etcd", on: `join ${formatStepHosts(joinSteps, change)}, wait until it is as far as the others` };
+    return {
+      what: "etcd",
+      on: removedMembers.length > 0 ? `remove member ${removedMembers.join(", ")}` : (steps[0]?.title ?? ""),
+    };
   },
   removals: () => [{ from: "the cluster", plan: planRemovalsOrJoins }],
   actions: {
@@ -63,10 +66,10 @@ export const etcdMembership = {
     const leader =
       Object.entries(members).find(([, member]) => member.id === etcdView?.etcd.status?.leaderId)?.[0] ?? "";
 
-    const healthy = Object.keys(members).every(
+    const isHealthy = Object.keys(members).every(
       (name) => membersDown(change).includes(name) || ifReachable(world.hosts[name])?.etcd?.healthy,
     );
     const tolerance = Math.max(0, faultTolerance(etcdView?.etcd.members.length ?? 0) - membersDown(change).length);
-    return healthy ? { etcd: { members, leader, faultTolerance: tolerance } } : {};
+    return isHealthy ? { etcd: { members, leader, faultTolerance: tolerance } } : {};
   },
 } satisfies ResourceDefinition<{ members: HostAddresses }, Pick<OutputsAfterReturn, "etcd">>;

@@ -26,11 +26,11 @@ export async function applyBackupDrill(context: StepContext, step: Step<"drill">
     log,
     warn: (text) => session.pages.log.warn(text),
   });
-  const drill = drillSummaryOf(report);
-  if (drill.result === "not tried") throw new Refusal(code, drill.message);
-  if (drill.result === "failed")
-    throw new Refusal("drill-failed", `the set ${drill.set} does not boot: ${drill.message}`);
-  session.record.booted(step.host, `the set ${drill.set}: ${drill.message}`);
-  log(drill.message);
-  return drill;
+  const drillSummary = drillSummaryOf(report);
+  if (drillSummary.result === "not tried") throw new Refusal(code, drillSummary.message);
+  if (drillSummary.result === "failed")
+    throw new Refusal("drill-failed", `the set ${drillSummary.set} does not boot: ${drillSummary.message}`);
+  session.record.recordBackupDrill(step.host, `the set ${drillSummary.set}: ${drillSummary.message}`);
+  log(drillSummary.message);
+  return drillSummary;
 }

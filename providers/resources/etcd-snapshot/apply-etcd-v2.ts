@@ -2,7 +2,7 @@
 import type { BackupOptions } from "../../backup/apply-archive.ts";
 import type { StoredCopy } from "../../backup/snapshot-record.ts";
 import { fetchBackup } from "../../backup/store/fetch.ts";
-import { gunzipped } from "../../backup/store/open-archive.ts";
+import { gunzipStream } from "../../backup/store/open-archive.ts";
 import { readEntries } from "../../backup/store/tar-entries.ts";
 import { checkCounts, discardOnFailure, parseHostOutput } from "../../backup/store/verify-copy.ts";
 import { parseArchiveCounts, parseSizeAndHash } from "../../cluster/archive/script.ts";
@@ -30,16 +30,16 @@ export async function takeV2Backup(host: RemoteHost, options: V2BackupOptions, d
   return discardOnFailure(host, location, async () => {
     const { stdout } = await host.run(v2BackupScript(location, options), { what, deadline });
     const sizeAndHash = parseHostOutput(host, what, () => parseSizeAndHash(stdout));
-    const hostCounts = parseHostOutput(host, what, () => parseArchiveCounts(stdout));
-    return fetchBackup(host, options, "etcd-v2", location, sizeAndHash, async (received) => {
+    const countsOnHost = parseHostOutput(host, what, () => parseArchiveCounts(stdout));
+    return fetchBackup(host, options, "etcd-v2", location, sizeAndHash, async (receivedFile) => {
       const localCounts = { entries: 0, files: 0 };
-      await readEntries(gunzipped(await received.open()), {
+      await readEntries(gunzipStream(await receivedFile.open()), {
         each: ({ type }) => {
           localCounts.entries += 1;
           if (type !== "folder") localCounts.files += 1;
         },
       });
-      checkCounts(host, location, localCounts, hostCounts);
+      checkCounts(host, location, localCounts, countsOnHost);
       return { entries: localCounts.entries, restore: v2RestoreCommands };
     });
   });

@@ -40,14 +40,14 @@ export interface TestRestoreOptions {
 export async function testRestore(options: TestRestoreOptions): Promise<TestRestore> {
   if (options.on === "nowhere") return { rehearsed: false, why: "backup.rehearsal is false" };
   const runner = options.on === "this machine" ? localRunner : options.on;
-  const binaries = await runner.ask(etcdBinariesScript, { what: "looking for an etcd", deadline: 120 });
-  const etcd = chooseEtcd(parseEtcdBinaries(binaries.stdout), options.clusterVersion, runner.name);
+  const binaryListing = await runner.ask(etcdBinariesScript, { what: "looking for an etcd", deadline: 120 });
+  const etcd = chooseEtcd(parseEtcdBinaries(binaryListing.stdout), options.clusterVersion, runner.name);
   if ("why" in etcd) return handleMissingEtcd(runner, etcd.why);
   options.log(`restoring the snapshot into a scratch etcd ${etcd.version} on ${runner.name}`);
   const result = await runTestRestore(runner, etcd, options);
-  const restored = { ...readRestoreResult(runner, result), where: runner.name };
-  requireMatchesCluster(runner, options, restored);
-  return { rehearsed: true, ...restored, seconds: Math.round(result.took / 100) / 10 };
+  const restoredEtcd = { ...readRestoreResult(runner, result), where: runner.name };
+  requireMatchesCluster(runner, options, restoredEtcd);
+  return { rehearsed: true, ...restoredEtcd, seconds: Math.round(result.took / 100) / 10 };
 }
 
 /** A missing etcd is an error only on a host that the user configured for the test restore. */
@@ -58,7 +58,7 @@ function handleMissingEtcd(runner: ScriptRunner, reason: string): TestRestore {
   throw testRestoreError(runner, reason, remedy);
 }
 
-const testRestoreTask = "rehearsing the restore of the snapshot";
+const taskDescription = "rehearsing the restore of the snapshot";
 
 function testRestoreError(
   runner: ScriptRunner,
@@ -68,7 +68,7 @@ function testRestoreError(
 ): RemoteError {
   return new RemoteError({
     host: runner.name,
-    what: testRestoreTask,
+    what: taskDescription,
     outcome: "failed",
     seen: problem,
     remedy,
@@ -84,7 +84,7 @@ async function runTestRestore(
   const { bytes, sha256, revision } = options;
   const script = testRestoreScript({ ...etcd, bytes, sha256, revision });
   const deadline = testRestoreLimits(bytes).whole;
-  const result = await runner.run(script, { what: testRestoreTask, deadline, stdin: options.open, ok: "any" });
+  const result = await runner.run(script, { what: taskDescription, deadline, stdin: options.open, ok: "any" });
   if (result.code === 0) return result;
   const remedy = testRestoreRemedy(result.code, etcd.version, options.clusterVersion);
   throw testRestoreError(runner, `exit ${result.code}`, remedy, { output: result.stderr, exit: result.code });
@@ -111,15 +111,17 @@ function readRestoreResult(runner: ScriptRunner, { stdout }: CommandResult): Ret
 function requireMatchesCluster(
   runner: ScriptRunner,
   options: TestRestoreOptions,
-  restored: { revision: string; keys: number },
+  restoredEtcd: { revision: string; keys: number },
 ): void {
   const remedy =
     "this snapshot would not bring the cluster back; take it again, from another member if it happens again";
   const mismatchError = (text: string): RemoteError => testRestoreError(runner, text, remedy);
-  if (restored.revision !== options.revision)
-    throw mismatchError(`the restored etcd is at revision ${restored.revision}, the snapshot at ${options.revision}`);
-  if (restored.keys !== options.keys)
+  if (restoredEtcd.revision !== options.revision)
     throw mismatchError(
-      `the restored etcd has ${restored.keys} keys at revision ${options.revision}, the live cluster had ${options.keys}`,
+      `the restored etcd is at revision ${restoredEtcd.revision}, the snapshot at ${options.revision}`,
+    );
+  if (restoredEtcd.keys !== options.keys)
+    throw mismatchError(
+      `the restored etcd has ${restoredEtcd.keys} keys at revision ${options.revision}, the live cluster had ${options.keys}`,
     );
 }

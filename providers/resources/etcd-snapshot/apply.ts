@@ -51,14 +51,14 @@ const saveTimeoutSeconds = 1800;
  * nothing in /var/lib/etcd. @throws RemoteError on failure; Refusal for invalid options
  */
 export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): Promise<SnapshotRecord> {
-  const unsafeRefusal = (reason: string): Refusal =>
+  const snapshotRefusal = (reason: string): Refusal =>
     new Refusal("snapshot-unsafe", `refusing to take a snapshot: ${reason}`);
   if (!/^https?:\/\/[^\s,/]+$/.test(options.endpoint))
-    throw unsafeRefusal(`"${options.endpoint}" is not exactly one endpoint like https://192.0.2.1:2379`);
+    throw snapshotRefusal(`"${options.endpoint}" is not exactly one endpoint like https://192.0.2.1:2379`);
   if (!/^\d+$/.test(options.liveRevision))
-    throw unsafeRefusal(`"${options.liveRevision}" is no revision to compare it with`);
+    throw snapshotRefusal(`"${options.liveRevision}" is no revision to compare it with`);
   const location = backupLocation("etcd-snapshot", host.name, options);
-  const member = await queryEndpointStatus(host, options);
+  const memberStatus = await queryEndpointStatus(host, options);
   const v2 = options.v2 ? await takeV2Backup(host, options, saveTimeoutSeconds) : null;
   const takenAt = new Date().toISOString();
   const record = await discardOnFailure(host, location, async (): Promise<SnapshotRecord> => {
@@ -70,13 +70,13 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
     const members = await listSnapshotMembers(host, options);
     options.log(`${host.name}: revision ${revision} saved, ${formatMB(snapshot.bytes)}; copying it here`);
     let rehearsal: TestRestore = { rehearsed: false, why: "not yet" };
-    const copy = await fetchBackup(host, options, "etcd-snapshot", location, snapshot, async (received) => {
-      await verifySnapshotCopy(host, location.path, received);
-      const { clusterId, memberId, version } = member;
+    const copy = await fetchBackup(host, options, "etcd-snapshot", location, snapshot, async (receivedFile) => {
+      await verifySnapshotCopy(host, location.path, receivedFile);
+      const { clusterId, memberId, version } = memberStatus;
       const log = (text: string) => options.log(`${host.name}: ${text}`);
       rehearsal = await testRestore({
-        open: () => streamFromAsync(received.open),
-        bytes: received.bytes,
+        open: () => streamFromAsync(receivedFile.open),
+        bytes: receivedFile.bytes,
         sha256: snapshot.sha256,
         revision,
         on: options.rehearsal,
@@ -85,8 +85,16 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
         log,
       });
       log(describeTestRestore(rehearsal));
-      const origin = { endpoint: options.endpoint, via: options.via, clusterId, memberId, version, members };
-      return { ...origin, revision, keys, liveKeys, rehearsal, v2, restore: snapshotRestoreCommands(snapshot.sha256) };
+      const metadata = { endpoint: options.endpoint, via: options.via, clusterId, memberId, version, members };
+      return {
+        ...metadata,
+        revision,
+        keys,
+        liveKeys,
+        rehearsal,
+        v2,
+        restore: snapshotRestoreCommands(snapshot.sha256),
+      };
     });
     return { ...copy, revision, keys, liveKeys, rehearsal, member: host.name, takenAt, v2 };
   });
@@ -130,8 +138,8 @@ async function saveSnapshotAgain(
   location: BackupLocation,
 ): Promise<SavedSnapshot> {
   options.log(`${host.name}: etcd has compacted the snapshot's revision before its keys were counted; taking it again`);
-  const retried = await saveSnapshot(host, options, location);
-  if (retried !== undefined) return retried;
+  const secondSnapshot = await saveSnapshot(host, options, location);
+  if (secondSnapshot !== undefined) return secondSnapshot;
   const seen = "the snapshot's revision was compacted before it could be done, twice";
   const remedy = "see what compacts etcd all the time, or has written nothing since, and take it again later";
   throw new RemoteError({ host: host.name, what: "counting etcd's keys", outcome: "failed", seen, remedy });
@@ -187,7 +195,7 @@ async function queryEndpointStatus(host: RemoteHost, options: SnapshotOptions): 
 }
 
 /** The snapshot must include everything written before it was requested, and must not be far behind the live member. */
-function requireNoLag(host: RemoteHost, options: SnapshotOptions, revision: string, live: EndpointStatus): void {
+function requireNoLag(host: RemoteHost, options: SnapshotOptions, revision: string, liveStatus: EndpointStatus): void {
   const lagError = (seen: string, remedy: string) =>
     new RemoteError({ host: host.name, what: "verifying etcd's snapshot", outcome: "failed", seen, remedy });
   if (BigInt(revision) < BigInt(options.liveRevision))
@@ -195,9 +203,9 @@ function requireNoLag(host: RemoteHost, options: SnapshotOptions, revision: stri
       `it holds revision ${revision}, the cluster was already at ${options.liveRevision}`,
       "this member lags; take the snapshot from the one with the highest revision",
     );
-  if (BigInt(live.revision) - BigInt(revision) > maxRevisionLag)
+  if (BigInt(liveStatus.revision) - BigInt(revision) > maxRevisionLag)
     throw lagError(
-      `it holds revision ${revision}, the member is at ${live.revision} by now`,
+      `it holds revision ${revision}, the member is at ${liveStatus.revision} by now`,
       "see what writes so much, and run this again",
     );
 }
@@ -228,9 +236,9 @@ export async function findSnapshotProblem(bytes: AsyncIterable<Buffer>): Promise
   let trailer = Buffer.alloc(0);
   for await (const chunk of bytes) {
     size += chunk.length;
-    const unhashed = Buffer.concat([trailer, chunk]);
-    trailer = unhashed.subarray(Math.max(0, unhashed.length - 32));
-    hash.update(unhashed.subarray(0, unhashed.length - trailer.length));
+    const unhashedBytes = Buffer.concat([trailer, chunk]);
+    trailer = unhashedBytes.subarray(Math.max(0, unhashedBytes.length - 32));
+    hash.update(unhashedBytes.subarray(0, unhashedBytes.length - trailer.length));
   }
   if (size < 1024 || size % 512 !== 32) return `${size} bytes are not whole pages and a 32-byte sha256`;
   const [storedHash, computedHash] = [trailer.toString("hex"), hash.digest("hex")];
@@ -240,8 +248,8 @@ export async function findSnapshotProblem(bytes: AsyncIterable<Buffer>): Promise
 }
 
 /** @throws RemoteError if the local copy is not a complete snapshot */
-async function verifySnapshotCopy(host: RemoteHost, path: string, received: ReceivedFile): Promise<void> {
-  const problem = await findSnapshotProblem((await received.open()) as AsyncIterable<Buffer>);
+async function verifySnapshotCopy(host: RemoteHost, path: string, receivedFile: ReceivedFile): Promise<void> {
+  const problem = await findSnapshotProblem((await receivedFile.open()) as AsyncIterable<Buffer>);
   if (problem === undefined) return;
   const remedy = "take it again; if it happens again, look at that host's disk";
   const what = `verifying the copy of ${path}`;

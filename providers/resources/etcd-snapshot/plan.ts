@@ -45,31 +45,31 @@ export const planSnapshot: Planner = (world, change) => {
   });
   const [newestMember] = candidates.toSorted((a, b) => Number(BigInt(b.status.revision) - BigInt(a.status.revision)));
   if (newestMember === undefined) throw new FactsUnavailable("no healthy surviving etcd member to take a snapshot of");
-  const { endpoint, named } = snapshotEndpoint(newestMember.host, world, change);
-  const v2 =
+  const { endpoint, named: isInManifest } = snapshotEndpoint(newestMember.host, world, change);
+  const needsV2Backup =
     newestMember.etcd.v2 ||
     stayingMasters(change).some((host) => requireMasterFacts(world, host).flanneld !== undefined);
-  const leaving = Object.keys(leavingAs(change, "etcd")).filter((host) => {
+  const leavingEtcdHosts = Object.keys(leavingAs(change, "etcd")).filter((host) => {
     const facts = leavingMasterFacts(world, change, host);
     if (facts === undefined || (leavesAs(host, change, "master") && lacksMasterFiles(facts))) return false;
     return facts.files.etcdConf !== undefined || !hasSeparateEtcd(stayingHosts(change));
   });
-  const configBackups = [...leaving, ...Object.keys(stayingAs(change, "etcd"))].map(etcdConfigBackupStep);
+  const configBackups = [...leavingEtcdHosts, ...Object.keys(stayingAs(change, "etcd"))].map(etcdConfigBackupStep);
   const { via } = newestMember.etcd;
   const pod = etcdPodName(requireMasterFacts(world, newestMember.host).identity.hostname);
-  const description = `snapshot of etcd at revision ${newestMember.status.revision} or later${v2 ? ", and of the v2 store" : ""}, verified off the host`;
+  const description = `snapshot of etcd at revision ${newestMember.status.revision} or later${needsV2Backup ? ", and of the v2 store" : ""}, verified off the host`;
   return [
     ...configBackups,
     {
       do: "snapshot",
       host: newestMember.host,
       beside: true,
-      v2,
+      v2: needsV2Backup,
       revision: newestMember.status.revision,
       endpoint,
       via,
       ...(via === "oc-exec" ? { pod } : {}),
-      title: `${description}; ${describePlannedTestRestore(change)}${named || !staysAs(newestMember.host, change, "master") ? "" : `; ${etcdManifest} names no endpoint, so the declared address is asked`}`,
+      title: `${description}; ${describePlannedTestRestore(change)}${isInManifest || !staysAs(newestMember.host, change, "master") ? "" : `; ${etcdManifest} names no endpoint, so the declared address is asked`}`,
       commands: [
         `etcdctl --endpoints ${endpoint} snapshot save ${masterPaths.etcdHome}/… (${describeWhereEtcdctlRuns(via, pod)})`,
       ],
@@ -86,8 +86,8 @@ function describeWhereEtcdctlRuns(via: EtcdctlVia, pod: string): string {
 function describePlannedTestRestore({ settings }: Change): string {
   const { rehearsal } = settings.backup;
   if (rehearsal === false) return "not restored on trial (backup.rehearsal is false)";
-  const where = rehearsal === true ? "this machine, if it has a fitting etcd," : rehearsal.host;
-  return `then restored on trial on ${where} and its keys counted`;
+  const locationText = rehearsal === true ? "this machine, if it has a fitting etcd," : rehearsal.host;
+  return `then restored on trial on ${locationText} and its keys counted`;
 }
 
 /** Plans the test that boots the backups. It uses a remaining master's backup, as a leaving master may be broken. */

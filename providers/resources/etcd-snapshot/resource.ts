@@ -5,7 +5,7 @@
  * altered backup unless a newer one replaces it.
  */
 import { applyPrune } from "../../backup/apply-prune.ts";
-import { leavingOutOfService } from "../../backup/in-service.ts";
+import { inactiveLeavingHosts } from "../../backup/in-service.ts";
 import { pruneStep } from "../../backup/retention.ts";
 import { describeLostBackups } from "../../backup/store/local-archive.ts";
 import {
@@ -13,13 +13,13 @@ import {
   archiveRecordsOf,
   findLostArchives,
   lostArchiveNotes,
-  withLaterArchives,
-  withoutLostRecords,
+  replaceLostArchives,
+  omitLostArchives,
 } from "../../backup/store/lost-records.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { removedHostsIn } from "../../engine/ledger/parse.ts";
 import type { LocalProbes, StoredSnapshot } from "../../engine/lifecycle/probes.ts";
-import type { KeepsFiles, ResourceDefinition, StepRecord } from "../../engine/lifecycle/resource-definition.ts";
+import type { BackupFileOwner, ResourceDefinition, StepRecord } from "../../engine/lifecycle/resource-definition.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { applyBackupDrill } from "./apply-drill.ts";
@@ -48,7 +48,7 @@ export const etcdSnapshot = {
   updateOn: ["stamp", "drill"],
   plan: (world, change) => [
     ...planSnapshot(world, change),
-    pruneStep(change.settings.backup, leavingOutOfService(world, change)),
+    pruneStep(change.settings.backup, inactiveLeavingHosts(world, change)),
   ],
   summarize: (steps, _world, change) => {
     const sourceHosts = steps.flatMap(({ do: what, host }) => (what === "snapshot" ? [host] : []));
@@ -68,11 +68,11 @@ export const etcdSnapshot = {
   },
   outputsFromSteps: (records, { snapshot, configs = {}, pending }) => ({
     snapshot: findSnapshotRecord(records) ?? snapshot,
-    configs: { ...withoutLostRecords(configs, pending), ...archiveRecordsOf(records) },
+    configs: { ...omitLostArchives(configs, pending), ...archiveRecordsOf(records) },
   }),
   superseded: async (outputs, probes) => {
     const { snapshot } = outputs;
-    const configs = await withLaterArchives(outputs.configs ?? {}, "etcd-config", probes);
+    const configs = await replaceLostArchives(outputs.configs ?? {}, "etcd-config", probes);
     return {
       ...(snapshot !== undefined && { snapshot: await probes.intactOrLaterSnapshot(snapshot) }),
       configs,
@@ -82,12 +82,12 @@ export const etcdSnapshot = {
   lost: async (outputs, probes) => {
     const { snapshot } = outputs;
     if (snapshot === undefined) return ["no snapshot is recorded: `up` takes one"];
-    const { renewable, final } = await findLostConfigBackups(outputs, probes);
+    const { recreatableLosses, permanentLosses } = await findLostConfigBackups(outputs, probes);
     const lostSnapshots = await describeLostBackups([snapshot, ...(snapshot.v2 ? [snapshot.v2] : [])], remedy, probes);
-    return [...lostSnapshots, ...renewable, ...final];
+    return [...lostSnapshots, ...recreatableLosses, ...permanentLosses];
   },
 } satisfies ResourceDefinition<Partial<Pick<Settings["backup"], "stamp" | "drill">>, SnapshotOutputs> &
-  KeepsFiles<SnapshotOutputs>;
+  BackupFileOwner<SnapshotOutputs>;
 
 function findSnapshotRecord(records: readonly StepRecord[]): StoredSnapshot | undefined {
   const [snapshot, drill] = ["snapshot", "drill"].map((kind) => records.find(({ step }) => step.do === kind)?.record);

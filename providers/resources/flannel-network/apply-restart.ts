@@ -14,12 +14,12 @@ import { FatalHostError } from "../../remote/host/errors.ts";
 import { queryHost } from "../../remote/host/host.ts";
 
 export async function restartFlannel(context: StepContext, step: Step<"restart-flannel">): Promise<void> {
-  const { host: name, spares = [] } = step;
-  if (spares.length === 0) await restartWithSystemctl(context, name);
+  const { host: name, spares: unitsToKeepUp = [] } = step;
+  if (unitsToKeepUp.length === 0) await restartWithSystemctl(context, name);
   else {
     const options = { what: "restarting flanneld", deadline: flannelRestartTimeout };
-    const { stdout } = await remoteHostOf(context, name).run(flannelRestartScript(spares), options);
-    const { harm, failed } = evaluateFlannelRestart(stdout, spares);
+    const { stdout } = await remoteHostOf(context, name).run(flannelRestartScript(unitsToKeepUp), options);
+    const { harm, failed } = evaluateFlannelRestart(stdout, unitsToKeepUp);
     if (harm !== undefined) throw new FatalHostError(`${name}: ${harm}`);
     if (failed !== undefined) throw new Error(`${name}: ${failed}`);
   }
@@ -38,20 +38,20 @@ async function restartWithSystemctl(context: StepContext, name: string): Promise
 
 /** Waits until the master's API and etcd (if any) are healthy, so that etcd is never down on two masters at once. */
 async function awaitMasterHealth(context: StepContext, name: string): Promise<void> {
-  const hasMember = staysAs(name, context.change, "etcd");
+  const hasEtcdMember = staysAs(name, context.change, "etcd");
   const host = remoteHostOf(context, name);
   const script = withFramedOutput(`${apiPortShell}${readinessShell("ready")}
 part ready ready
 ${etcdShell(host.address)}
 value via $via
 ${etcdQueries}`);
-  const what = `${name}: ${hasMember ? "etcd and API" : "API"} well after flanneld's restart`;
+  const what = `${name}: ${hasEtcdMember ? "etcd and API" : "API"} well after flanneld's restart`;
   await pollUntilDone(context, what, 120, async () => {
     const options = { what: "asking etcd and the API", deadline: 90 };
     const facts = await queryHost(host, script, options, parseMasterFacts);
     if (!isReachable(facts)) return { seen: facts.unreachable };
     const { etcd, etcdOutput, readiness: api } = facts;
-    if (hasMember && etcd?.healthy !== true) return { seen: `etcd: ${etcd?.detail ?? etcdOutput}` };
+    if (hasEtcdMember && etcd?.healthy !== true) return { seen: `etcd: ${etcd?.detail ?? etcdOutput}` };
     return api.ready ? { done: undefined } : { seen: `${api.asked}: ${api.seen}` };
   });
 }

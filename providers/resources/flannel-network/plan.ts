@@ -54,7 +54,7 @@ function planOnEveryHost(
   change: Change,
   planEdit: (host: string, file: FileFacts) => Step | undefined,
 ): Step[] {
-  const masters = stayingMasters(change).flatMap((host) => {
+  const masterSteps = stayingMasters(change).flatMap((host) => {
     const { files, flanneld } = requireMasterFacts(world, host);
     return flannelSteps(host, files.flanneld && planEdit(host, files.flanneld), flanneld);
   });
@@ -63,7 +63,7 @@ function planOnEveryHost(
       ? flannelSteps(host, facts.flanneldFile && planEdit(host, facts.flanneldFile), facts.flanneld)
       : [],
   );
-  return [...masters, ...nodes.map((step): Step => ({ ...step, apart: true }))];
+  return [...masterSteps, ...nodes.map((step): Step => ({ ...step, apart: true }))];
 }
 
 export const unreachableNodes = (world: World): Record<string, string> =>
@@ -82,7 +82,7 @@ function endpointsStep(host: string, file: FileFacts, world: World, change: Chan
 export const planFlannelReturn: Planner = (world, change) => {
   const list: ReturnListEditor = {
     ...endpointsEditor(world, asRejoining(change)),
-    where: "the etcd endpoints",
+    listName: "the etcd endpoints",
     role: "etcd",
   };
   const nodes = filterKeys(world.nodes, (host) => !staysAs(host, change, "master"));
@@ -91,12 +91,12 @@ export const planFlannelReturn: Planner = (world, change) => {
 
 /** Refuses to retire a node until `pulumi up` has stored which Node object and machine belong to its name. */
 export function refuseUnrecordedNodes(storedNodes: HostAddresses, settings: Settings): Refusal[] {
-  const declared = Object.entries(declaredHosts(settings)).flatMap(([name, { address }]) => [name, address]);
-  const namesAndAddresses = new Set(declared.map(canonicalAddress));
-  const missing = Object.entries(storedNodes).flatMap(([name, address]) =>
+  const declaredNames = Object.entries(declaredHosts(settings)).flatMap(([name, { address }]) => [name, address]);
+  const namesAndAddresses = new Set(declaredNames.map(canonicalAddress));
+  const deletedNodes = Object.entries(storedNodes).flatMap(([name, address]) =>
     [name, address].some((key) => namesAndAddresses.has(canonicalAddress(key))) ? [] : [name],
   );
-  if (!settings.retireNodes || missing.length === 0) return [];
-  const text = `${truncatedList(missing, 5)} cannot be retired yet, since this state does not know which Node and machine that is: put the line back and run \`pulumi up\`, which learns it; then delete the line again`;
+  if (!settings.retireNodes || deletedNodes.length === 0) return [];
+  const text = `${truncatedList(deletedNodes, 5)} cannot be retired yet, since this state does not know which Node and machine that is: put the line back and run \`pulumi up\`, which learns it; then delete the line again`;
   return [new Refusal("node-unlearnt", text)];
 }

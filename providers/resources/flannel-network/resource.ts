@@ -3,7 +3,7 @@
  * but never docker. Masters are updated one by one, then nodes, `flannel.atOnce` at a time. A failed or unreachable
  * node is listed in the output `left`, and the next `pulumi up` retries it.
  */
-import type { ResourceDefinition, VisitsNodes } from "../../engine/lifecycle/resource-definition.ts";
+import type { ResourceDefinition, AllNodesResource } from "../../engine/lifecycle/resource-definition.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
@@ -19,8 +19,8 @@ export const flannelNetwork = {
   updateOn: ["nodes"],
   extraFacts: ["nodes"],
   plan: planFlannel,
-  findRefusals: ({ settings }, olds, { decision }) =>
-    decision?.hadNodeRecords === false ? refuseUnrecordedNodes(olds.nodes ?? {}, settings) : [],
+  findRefusals: ({ settings }, oldInputs, { decision }) =>
+    decision?.hadNodeRecords === false ? refuseUnrecordedNodes(oldInputs.nodes ?? {}, settings) : [],
   summarize: (steps) => ({
     what: "flannel",
     on: `${pluralize(new Set(steps.map(({ host }) => host)).size, "host")}: its etcd endpoints, restart without docker`,
@@ -28,4 +28,4 @@ export const flannelNetwork = {
   removals: () => [{ from: "the cluster", plan: planFlannel }],
   actions: { "restart-flannel": { apply: restartFlannel, whyUnverified: findFlannelProblem, changes: "host" } },
   unreachableHosts: unreachableNodes,
-} satisfies ResourceDefinition<{ nodes: HostAddresses }> & VisitsNodes<{ nodes: HostAddresses }>;
+} satisfies ResourceDefinition<{ nodes: HostAddresses }> & AllNodesResource<{ nodes: HostAddresses }>;

@@ -19,10 +19,10 @@ declare module "../../engine/model/step.ts" {
 
 export const planHostsCleanup: Planner = (world, change) => {
   const edits = Object.entries(classifyHostsEntries(world, change)).flatMap(([host, { file, verdicts }]): Step[] => {
-    const deleted = verdicts.filter(({ kept }) => kept === undefined);
-    if (deleted.length === 0) return [];
-    const names = deleted.map(({ retired }) => retired);
-    const entries = deleted.flatMap((verdict) => verdict.entries);
+    const deletions = verdicts.filter(({ kept }) => kept === undefined);
+    if (deletions.length === 0) return [];
+    const names = deletions.map(({ retiredHost: retired }) => retired);
+    const entries = deletions.flatMap((verdict) => verdict.entries);
     const editedText = withoutEntries(file.text, entries);
     const title = `delete the entries of ${truncatedList(names, 5)}`;
     return [{ ...fileEditStep(host, { before: file, after: editedText }, title, names), apart: true }];

@@ -23,8 +23,8 @@ export const hostsFile = {
   summarize: (steps, _world, change) => {
     const edits = steps.filter((step) => step.do === "edit");
     const names = [...new Set(edits.flatMap(({ takesOut = [] }) => takesOut))];
-    const retiredText = names.length > 2 ? `${names.length} retired hosts` : formatHosts(names, change);
-    const summary = `${pluralize(edits.length, "host")}: delete the entries of ${retiredText}`;
+    const retiredHostList = names.length > 2 ? `${names.length} retired hosts` : formatHosts(names, change);
+    const summary = `${pluralize(edits.length, "host")}: delete the entries of ${retiredHostList}`;
     return { what: "/etc/hosts", on: edits.length === 0 ? "no entry to delete" : summary };
   },
   actions: {

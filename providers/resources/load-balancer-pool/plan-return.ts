@@ -1,5 +1,5 @@
 /** Plans to restore a returning master's server lines at their former positions, on every haproxy. */
-import { poolsToLeave, putBackStep } from "../../actions/pools/plan-out-of-service.ts";
+import { balancersToDisableIn, putBackStep } from "../../actions/pools/plan-out-of-service.ts";
 import { planBalancerReturn } from "../../actions/pools/plan-put-back.ts";
 import { returningMasters } from "../../engine/model/change-hosts.ts";
 import { isNodeRestored, savedCopiesOf } from "../../engine/model/joining.ts";
@@ -27,8 +27,14 @@ export const planPoolsReturn: Planner = (world, change) => {
   );
   return Object.keys(haproxiesIn(change.settings)).flatMap((balancer): Step[] => {
     const haproxyLines = formerServerLines(balancer, world, change);
-    const { step, missing } = planBalancerReturn({ ...world, hosts }, changeAfterReturn, balancer, haproxyLines, names);
-    for (const [name, reason] of Object.entries(missing))
+    const { step, missingHosts } = planBalancerReturn(
+      { ...world, hosts },
+      changeAfterReturn,
+      balancer,
+      haproxyLines,
+      names,
+    );
+    for (const [name, reason] of Object.entries(missingHosts))
       if (!isNodeRestored(name, world, change))
         throw new Refusal(
           "server-line-missing",
@@ -38,12 +44,12 @@ export const planPoolsReturn: Planner = (world, change) => {
     const reenableStep = (name: string): Step => putBackStep(name, balancer, change);
     // An earlier step disables the server lines of a freshly installed master. They are enabled again first, because
     // the edit was planned against the original text of haproxy.cfg.
-    const disabledByThisRun = names.filter((name) => poolsToLeave(name, world, change).includes(balancer));
+    const newlyDisabledHosts = names.filter((name) => balancersToDisableIn(name, world, change).includes(balancer));
     // A killed run may have left a master's server lines disabled in haproxy.cfg.
-    const disabledEarlier = names.filter(
-      (name) => !disabledByThisRun.includes(name) && isOutOfPool(world, changeAfterReturn, balancer, name),
+    const stillDisabledHosts = names.filter(
+      (name) => !newlyDisabledHosts.includes(name) && isOutOfPool(world, changeAfterReturn, balancer, name),
     );
-    return [...disabledByThisRun.map(reenableStep), ...(step ? [step] : []), ...disabledEarlier.map(reenableStep)];
+    return [...newlyDisabledHosts.map(reenableStep), ...(step ? [step] : []), ...stillDisabledHosts.map(reenableStep)];
   });
 };
 

@@ -47,21 +47,21 @@ export function serverLinesToStore(
   world: World,
   change: Change,
   balancer: string,
-  stored: RecordedLines,
+  oldLines: RecordedLines,
 ): RecordedLines {
   const facts = world.balancers[balancer];
-  if (!isReachable(facts) || facts.config.files.length === 0) return stored;
+  if (!isReachable(facts) || facts.config.files.length === 0) return oldLines;
   // A host that stops being a master but stays as a load balancer keeps its master role, so its lines are stored.
-  const remaining = filterKeys(
+  const remainingHosts = filterKeys(
     stayingHosts(change),
     (name) => !(leavesAs(name, change, "master") && keepsBalancer(name, change)),
   );
-  const hosts = { ...leavingHosts(change), ...remaining };
+  const hosts = { ...leavingHosts(change), ...remainingHosts };
   const names = Object.keys(withRole(hosts, "master"));
   const identities = names.map((name) => identityAtBalancer(facts, name, change));
   // While a server line is missing from haproxy.cfg, keep the stored lines, so that its position is not forgotten.
   const hasAllLines = names.every(
-    (name) => restoreLostLines(facts.config, facts, stored, name, withStaying(change, hosts)) === facts.config,
+    (name) => restoreLostLines(facts.config, facts, oldLines, name, withStaying(change, hosts)) === facts.config,
   );
-  return hasAllLines ? (undefinedIfRefused(() => recordServerLines(facts.config, identities)) ?? stored) : stored;
+  return hasAllLines ? (undefinedIfRefused(() => recordServerLines(facts.config, identities)) ?? oldLines) : oldLines;
 }

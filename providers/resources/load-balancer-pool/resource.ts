@@ -6,14 +6,14 @@
  */
 import { editPools } from "../../actions/pools/apply-edit-and-reload.ts";
 import { putBackInPools } from "../../actions/pools/apply-out-of-service.ts";
-import { planBalancer, serversNotUp } from "../../actions/pools/plan.ts";
+import { planBalancer, describeServersNotUp } from "../../actions/pools/plan.ts";
 import { backendOf } from "../../cluster/haproxy/server-state.ts";
-import type { ResourceDefinition, StoresFacts } from "../../engine/lifecycle/resource-definition.ts";
+import type { ResourceDefinition, FactKeeper } from "../../engine/lifecycle/resource-definition.ts";
 import type { PoolsOutput } from "../../engine/model/inputs.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
 import type { World } from "../../engine/model/world.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
-import { defaultApiPort, withPort } from "../../formats/addresses.ts";
+import { defaultApiPort, endpointsAtPort } from "../../formats/addresses.ts";
 import { type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { serverEntries } from "../../formats/haproxy/edit.ts";
 import type { RecordedLines } from "../../formats/haproxy/recorded-lines.ts";
@@ -37,7 +37,7 @@ export const loadBalancerPool = {
   inputs: ({ masters, loadBalancers }, loadBalancer) => {
     const entry = loadBalancers[loadBalancer];
     const { config, service } = entry?.kind === "haproxy" ? entry : {};
-    return { servers: withPort(addressesOf(masters), defaultApiPort), loadBalancer, config, service };
+    return { servers: endpointsAtPort(addressesOf(masters), defaultApiPort), loadBalancer, config, service };
   },
   outputs: ["pools"],
   list: "servers",
@@ -46,16 +46,18 @@ export const loadBalancerPool = {
   plan: (world, change, { loadBalancer, lines }) => planBalancer(loadBalancer, lines)(world, change),
   summarize: (steps, _world, change) => {
     const balancers = steps.map(({ host }) => host);
-    const removed = steps.flatMap(({ takesOut = [] }) => takesOut);
-    const added = steps.flatMap((step) => (step.do === "balance" ? (step.added ?? []) : []));
+    const removedHosts = steps.flatMap(({ takesOut = [] }) => takesOut);
+    const addedHosts = steps.flatMap((step) => (step.do === "balance" ? (step.added ?? []) : []));
     const sections = steps.flatMap((step) => (step.do === "balance" ? step.gone.map(({ section }) => section) : []));
-    const removesOnlyNodes = removed.every((name) => isLeavingNode(name, change));
-    const pools = removesOnlyNodes
+    const areAllWorkerNodes = removedHosts.every((name) => isLeavingNode(name, change));
+    const pools = areAllWorkerNodes
       ? escapeControls(truncatedList([...new Set(sections.map(backendOf))], 4))
       : "the pools";
     const clauses = [
-      ...(added.length > 0 ? [`${formatHosts(added, change)} into the pools`] : []),
-      ...(removed.length > 0 ? [`${formatHosts(removed, change)} out${added.length > 0 ? "" : ` of ${pools}`}`] : []),
+      ...(addedHosts.length > 0 ? [`${formatHosts(addedHosts, change)} into the pools`] : []),
+      ...(removedHosts.length > 0
+        ? [`${formatHosts(removedHosts, change)} out${addedHosts.length > 0 ? "" : ` of ${pools}`}`]
+        : []),
     ];
     const summary = clauses.join(", ") || "lost server lines back";
     return { what: "balancers", on: `${formatHosts(balancers, change)}: ${summary}, reload` };
@@ -67,14 +69,14 @@ export const loadBalancerPool = {
       plan: planBalancer(name),
     })),
   actions: {
-    balance: { apply: editPools, whyUnverified: serversNotUp, changes: "host" },
+    balance: { apply: editPools, whyUnverified: describeServersNotUp, changes: "host" },
     "put-back": { apply: (context, { balancer, node }) => putBackInPools(context, balancer, node), changes: "host" },
   },
   storedFacts: (world, change, { loadBalancer }, { lines = {} }) => ({
     lines: serverLinesToStore(world, change, loadBalancer, lines),
   }),
   sharedFacts: ({ loadBalancer, lines = {} }, sharedFacts) => ({
-    lines: { ...sharedFacts.lines, [loadBalancer]: lines },
+    serverLines: { ...sharedFacts.serverLines, [loadBalancer]: lines },
   }),
   notes: (world, change, { loadBalancer, lines = {} }) => describeLostServerLines(world, change, loadBalancer, lines),
   renewsOutputs: "until a return",
@@ -82,7 +84,7 @@ export const loadBalancerPool = {
     const pools = poolsOutputOf(world, loadBalancer);
     return pools ? { pools } : {};
   },
-} satisfies ResourceDefinition<PoolInputs, { pools: PoolsOutput }> & StoresFacts<PoolInputs>;
+} satisfies ResourceDefinition<PoolInputs, { pools: PoolsOutput }> & FactKeeper<PoolInputs>;
 
 export function poolsOutputOf(world: World, balancer: string): PoolsOutput | undefined {
   const facts = world.balancers[balancer];

@@ -4,7 +4,7 @@
  * one replaces it. Deleting the resource never removes a backup.
  */
 import { backUp } from "../../backup/apply-archive.ts";
-import { leavingOutOfService } from "../../backup/in-service.ts";
+import { inactiveLeavingHosts } from "../../backup/in-service.ts";
 import { planBackups } from "../../backup/plan.ts";
 import { pruneStep } from "../../backup/retention.ts";
 import {
@@ -12,12 +12,12 @@ import {
   archiveRecordsOf,
   findLostArchives,
   lostArchiveNotes,
-  withLaterArchives,
-  withoutLostRecords,
+  replaceLostArchives,
+  omitLostArchives,
 } from "../../backup/store/lost-records.ts";
 import { removedHostsIn } from "../../engine/ledger/parse.ts";
 import type { LocalProbes } from "../../engine/lifecycle/probes.ts";
-import type { KeepsFiles, ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
+import type { BackupFileOwner, ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import type { Settings } from "../../formats/settings.ts";
 
@@ -44,7 +44,7 @@ export const masterBackup = {
   updateOn: ["stamp"],
   plan: (world, change) => [
     ...planBackups(world, change),
-    pruneStep(change.settings.backup, leavingOutOfService(world, change)),
+    pruneStep(change.settings.backup, inactiveLeavingHosts(world, change)),
   ],
   summarize: (steps, _world, change) => ({
     what: "back up",
@@ -60,14 +60,14 @@ export const masterBackup = {
     },
   },
   outputsFromSteps: (records, { backups = {}, pending }) => ({
-    backups: { ...withoutLostRecords(backups, pending), ...archiveRecordsOf(records) },
+    backups: { ...omitLostArchives(backups, pending), ...archiveRecordsOf(records) },
   }),
   superseded: async (outputs, probes) => {
-    const backups = await withLaterArchives(outputs.backups ?? {}, "master", probes);
+    const backups = await replaceLostArchives(outputs.backups ?? {}, "master", probes);
     return { backups, ...lostArchiveNotes(await findLostMasterBackups({ ...outputs, backups }, probes)) };
   },
   lost: async (outputs, probes) => {
-    const { renewable, final } = await findLostMasterBackups(outputs, probes);
-    return [...renewable, ...final];
+    const { recreatableLosses, permanentLosses } = await findLostMasterBackups(outputs, probes);
+    return [...recreatableLosses, ...permanentLosses];
   },
-} satisfies ResourceDefinition<Pick<Settings["backup"], "stamp">, BackupOutputs> & KeepsFiles<BackupOutputs>;
+} satisfies ResourceDefinition<Pick<Settings["backup"], "stamp">, BackupOutputs> & BackupFileOwner<BackupOutputs>;

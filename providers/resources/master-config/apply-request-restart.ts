@@ -19,7 +19,7 @@ import type { RemoteHost } from "../../remote/host/host.ts";
 /** The data that an API restart needs. It is read in advance, while the API is still serving. */
 export interface PreparedRestart {
   /** The host's clock, in seconds since the epoch. */
-  readonly time: number;
+  readonly hostTime: number;
   readonly manifest: RemoteFile | undefined;
 }
 
@@ -28,7 +28,7 @@ export async function prepareRestart(host: RemoteHost): Promise<PreparedRestart>
     host.ask("date +%s", { what: "reading the clock", deadline: 20 }),
     readFile(host, apiManifestPath),
   ]);
-  return { time: Number(/^\d{1,12}$/m.exec(clock.stdout)?.[0] ?? 0), manifest };
+  return { hostTime: Number(/^\d{1,12}$/m.exec(clock.stdout)?.[0] ?? 0), manifest };
 }
 
 const timeoutExitCode = 124;
@@ -36,13 +36,14 @@ const timeoutExitCode = 124;
 export async function requestRestart(
   context: StepContext,
   name: string,
-  { time, manifest }: PreparedRestart,
+  { hostTime, manifest }: PreparedRestart,
 ): Promise<RestartRequest> {
   const host = remoteHostOf(context, name);
   context.log(`${name}: restarting the API`);
-  const editFailure = manifest === undefined ? "it is missing" : await annotateManifest(context, host, manifest, time);
-  if (editFailure === undefined) return { method: "new pod", time, restartOutput: "" };
-  context.session.pages.found(
+  const editFailure =
+    manifest === undefined ? "it is missing" : await annotateManifest(context, host, manifest, hostTime);
+  if (editFailure === undefined) return { method: "new pod", time: hostTime, restartOutput: "" };
+  context.session.pages.addFinding(
     `${name}: ${apiManifestPath} could not be edited (${editFailure}), so its API was restarted with master-restart`,
   );
   const { code, stderr } = await host.run(restartApiCommand, {
@@ -53,7 +54,11 @@ export async function requestRestart(
   });
   const timeoutAdvice =
     "master-restart gave up waiting for its container: stop that with crictl or docker, and run this again";
-  return { method: "master-restart", time, restartOutput: code === timeoutExitCode ? timeoutAdvice : stderr.trim() };
+  return {
+    method: "master-restart",
+    time: hostTime,
+    restartOutput: code === timeoutExitCode ? timeoutAdvice : stderr.trim(),
+  };
 }
 
 /**
@@ -66,9 +71,9 @@ async function annotateManifest(
   { session }: StepContext,
   host: RemoteHost,
   manifest: RemoteFile,
-  time: number,
+  hostTime: number,
 ): Promise<string | undefined> {
-  const text = withRestartAnnotation(manifest.text, restartAnnotationValue(time, session.run));
+  const text = withRestartAnnotation(manifest.text, restartAnnotationValue(hostTime, session.run));
   if (text === undefined) return "it is not block-style YAML";
   try {
     await replaceFile(host, {
@@ -76,7 +81,7 @@ async function annotateManifest(
       expected: manifest.sha256,
       content: encodeLikeOriginal(manifest.bytes, text),
       temporaryFolder: posix.dirname(masterPaths.pods),
-      validate: (temporary) => sh`[ "$(stat -c %d -- ${temporary})" = "$(stat -c %d -- ${manifest.path})" ]`,
+      validate: (tempFile) => sh`[ "$(stat -c %d -- ${tempFile})" = "$(stat -c %d -- ${manifest.path})" ]`,
       backupPath: `${posix.dirname(masterPaths.finished)}/${apiPod.manifest}.before-${session.run}`,
       deadline: 60,
     });

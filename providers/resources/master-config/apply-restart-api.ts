@@ -40,39 +40,39 @@ export async function restartMaster(stepContext: StepContext, step: Step<"restar
   // A returning master is already serving when this step runs, so it is counted among the remaining masters.
   const context = { ...stepContext, change: afterReturn(stepContext.change) };
   await awaitOtherMasters(context, step.node);
-  const prepared = await prepareRestart(remoteHostOf(context, step.host));
+  const restartData = await prepareRestart(remoteHostOf(context, step.host));
   await takeOutOfPools(context, step.balancers, step.node, () => awaitControllerLeaders(context, step.host));
   const oldPid = await findListeningPid(context, step.host, step.port);
   await requireChangeAllowed(context);
   await withdrawEndpoint(context, step.host);
-  await restartApi(context, step, oldPid, prepared);
+  await restartApi(context, step, oldPid, restartData);
   await putBackInAllPools(context, step.balancers, step.node);
 }
 
 /** Waits until the APIs of all other remaining masters are ready, so that two APIs are never down at once. */
 async function awaitOtherMasters(context: StepContext, node: HostIdentity): Promise<void> {
-  const others = stayingMasters(context.change).filter((name) => name !== node.name);
-  if (others.length === 0) return;
+  const otherMasters = stayingMasters(context.change).filter((name) => name !== node.name);
+  if (otherMasters.length === 0) return;
   await pollUntilDone(context, "another master's API is ready", apiRestartSeconds, async () => {
-    const answers = await Promise.all(others.map((name) => queryReadiness(context, name, "api")));
+    const answers = await Promise.all(otherMasters.map((name) => queryReadiness(context, name, "api")));
     return answers.every((answer) => answer.ready)
       ? { done: true }
-      : { seen: answers.map((answer, n) => `${others[n] ?? ""} ${answer.seen}`).join("; ") };
+      : { seen: answers.map((answer, n) => `${otherMasters[n] ?? ""} ${answer.seen}`).join("; ") };
   });
 }
 
 /** The maximum wait for the old API to stop. The kubelet reads manifests every 20 s, then allows 30 s for a shutdown. */
-const stopSeconds = 120;
+const apiStopSeconds = 120;
 
 /** Restarts the API, and waits until a process other than `oldPid` listens on its port and is ready. */
 async function restartApi(
   context: StepContext,
   { host: name, port }: Step<"restart-master">,
   oldPid: string,
-  prepared: PreparedRestart,
+  restartData: PreparedRestart,
 ): Promise<void> {
-  const request = await requestRestart(context, name, prepared);
-  const { restartOutput: requestRemark } = request;
+  const request = await requestRestart(context, name, restartData);
+  const { restartOutput: restartNote } = request;
   if (request.method === "new pod" && oldPid !== "") {
     const seen = `the old process still listens on port ${port}; check that the node service runs there`;
     const isStopped = async () =>
@@ -80,7 +80,7 @@ async function restartApi(
     await pollUntilDone(
       context,
       `${name}: the kubelet replaces the API's pod`,
-      stopSeconds,
+      apiStopSeconds,
       isStopped,
       fastPollSeconds,
     );
@@ -96,11 +96,11 @@ async function restartApi(
     async () => {
       if (!isAnswering) pid = await findListeningPid(context, name, port);
       if (pid === oldPid && pid !== "")
-        return { seen: joinClauses(`still the old process on port ${port}`, requestRemark) };
+        return { seen: joinClauses(`still the old process on port ${port}`, restartNote) };
       if (pid === "") {
         const logLines = await readLastLog();
         const logText = logLines === "" ? "" : `its API said last: ${logLines}`;
-        return { seen: joinClauses(`nothing listens on port ${port}`, requestRemark, logText) };
+        return { seen: joinClauses(`nothing listens on port ${port}`, restartNote, logText) };
       }
       const answer = await queryReadiness(context, name, port);
       isAnswering = !answer.seen.endsWith("000");
@@ -121,11 +121,11 @@ const leaderElectionSeconds = 120;
  * because they exit when their own API is down for 10 s. @param name the master whose API restarts next
  */
 export async function awaitControllerLeaders(context: StepContext, name: string): Promise<void> {
-  const [through = ""] = stayingMasters(context.change);
+  const [viaMaster = ""] = stayingMasters(context.change);
   let leases: LeaseHistories = {};
   const what = `the controllers are led before the API of ${name} restarts`;
   await pollUntilDone(context, what, leaderElectionSeconds, async () => {
-    const stdout = await queryOutput(context, through, leasesProbe(), "asking who leads the controllers", 60);
+    const stdout = await queryOutput(context, viaMaster, leasesProbe(), "asking who leads the controllers", 60);
     const now = Date.now() / 1000;
     leases = updateLeaseHistory(leases, parseRenewals(parseFramedOutput(stdout)), now);
     const staleLeases = describeStaleLeases(leases, now);
@@ -145,13 +145,13 @@ const maxCrashReports = 5;
  */
 function watchSlowStart(context: StepContext, name: string, port: number, request: RestartRequest) {
   const { log } = context.session.pages;
-  const started = Date.now();
-  const reported: string[] = [];
+  const startedAt = Date.now();
+  const reportedLogs: string[] = [];
   let [queriedAt, lastLog, isBackOffReported] = [0, "", false];
   return async (): Promise<string> => {
     const now = Date.now();
     const delaySeconds = request.method === "master-restart" ? logPollSeconds / 2 : logDelaySeconds;
-    if (now - started < delaySeconds * 1000 || now - queriedAt < logPollSeconds * 1000) return lastLog;
+    if (now - startedAt < delaySeconds * 1000 || now - queriedAt < logPollSeconds * 1000) return lastLog;
     queriedAt = now;
     const [logLines, backOffs] = await Promise.all([
       queryLastLogLines(context, name),
@@ -162,15 +162,15 @@ function watchSlowStart(context: StepContext, name: string, port: number, reques
     const isCrashing = hasCrashed(request, backOffs) || isFatal(lastLog);
     if (!isCrashing && backOff !== undefined && !isBackOffReported) {
       isBackOffReported = true;
-      await log.page(
+      await log.print(
         `${name}: the kubelet counts master-restart as a crash, and waits ${backOff} s before it starts the API. No action is needed.`,
       );
     }
-    if (isCrashing && reported.length < maxCrashReports && isNewLogMessage(lastLog, reported.at(-1) ?? "")) {
-      reported.push(lastLog);
-      const elapsedSeconds = Math.round((now - started) / 1000);
+    if (isCrashing && reportedLogs.length < maxCrashReports && isNewLogMessage(lastLog, reportedLogs.at(-1) ?? "")) {
+      reportedLogs.push(lastLog);
+      const elapsedSeconds = Math.round((now - startedAt) / 1000);
       const retryText = backOff === undefined ? "" : ` The kubelet starts it again within ${backOff} s.`;
-      await log.page(
+      await log.print(
         `${name}: its API was restarted ${elapsedSeconds} s ago and does not listen on port ${port}; it said last: ${lastLog}\n  Fix that on the host.${retryText} This run waits for ${apiRestartSeconds} s in all, and continues by itself.`,
       );
     }

@@ -4,7 +4,7 @@ import { stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts
 import { identityOf } from "../../engine/model/identity.ts";
 import { type ReturnListEditor, planListRestore, noProxyItems } from "../../engine/model/joining.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
-import { knowsTooFewMembers } from "../../engine/model/restart-reasons.ts";
+import { usesTooFewMembers } from "../../engine/model/restart-reasons.ts";
 import { afterReturn, asRejoining } from "../../engine/model/returns.ts";
 import type { Planner } from "../../engine/model/world.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
@@ -16,14 +16,14 @@ export const planMasterConfigReturn: Planner = (world, change) => {
   const rejoinChange = asRejoining(change);
   const { add, drop } = clientUrlsEditor(world, rejoinChange, () => Object.keys(stayingHosts(change)));
   const configEditor: ReturnListEditor = {
-    where: "etcdClientInfo.urls and masterCount (the API is not restarted)",
+    listName: "etcdClientInfo.urls and masterCount (the API is not restarted)",
     role: "etcd",
     prepare: (text) => withMasterCount(text, stayingMasters(rejoinChange).length),
     drop,
     add: (text, name) => (drop(text, name).text === text ? add(text, name) : text),
   };
   const envEditor: ReturnListEditor = {
-    where: "NO_PROXY (the API is not restarted)",
+    listName: "NO_PROXY (the API is not restarted)",
     role: "master",
     drop: noProxyEditor(change).drop,
     // Add nothing if NO_PROXY already has a name or address of the master, so that the list matches its original form.
@@ -49,6 +49,6 @@ export const planRestartsAfterReturn: Planner = (world, change) => {
     step.do === "edit" && step.edit.before.path === masterPaths.masterConfig ? [step.host] : [],
   );
   return mastersInRestartOrder(world, change)
-    .filter((host) => knowsTooFewMembers(requireMasterFacts(world, host), change, edits.includes(host)))
+    .filter((host) => usesTooFewMembers(requireMasterFacts(world, host), change, edits.includes(host)))
     .map((host) => restartStep(host, world, afterReturn(change)));
 };

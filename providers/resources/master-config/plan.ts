@@ -28,7 +28,7 @@ import {
 } from "../../engine/model/planner.ts";
 import { haproxyNames, isOutOfPool } from "../../engine/model/pools.ts";
 import { faultOnMaster } from "../../engine/model/read-back.ts";
-import { isApiOlderThanConfig, isRestartUnderWay, knowsTooFewMembers } from "../../engine/model/restart-reasons.ts";
+import { isApiOlderThanConfig, isRestartUnderWay, usesTooFewMembers } from "../../engine/model/restart-reasons.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
@@ -37,7 +37,7 @@ import {
   addClientUrl,
   addNoProxy,
   clientUrls,
-  dropMaster,
+  dropMasterFromConfig,
   dropNoProxy,
   isEtcdUrl,
   masterCountOf,
@@ -92,7 +92,7 @@ export const planMasterConfig: Planner = (world, change) => {
 /** Checks a master's facts for a pending API restart. After a return or an etcd rejoin, the state does not show it. */
 function hasPendingRestart(host: string, world: World, change: Change): boolean {
   const facts = ifReachable(world.hosts[host]);
-  return facts !== undefined && (isRestartUnderWay(facts) || knowsTooFewMembers(facts, change, false));
+  return facts !== undefined && (isRestartUnderWay(facts) || usesTooFewMembers(facts, change, false));
 }
 
 function planOnMaster(host: string, world: World, change: Change): { back: Step[]; steps: Step[] } {
@@ -100,26 +100,26 @@ function planOnMaster(host: string, world: World, change: Change): { back: Step[
   const { masterConfig, masterEnv } = facts.files;
   if (masterConfig === undefined)
     throw new FactsUnavailable(`${host}: ${masterPaths.masterConfig} could not be read`, { about: host });
-  const config = configStep(host, masterConfig, world, change);
-  const env = masterEnv && envStep(host, masterEnv, change);
-  const edits = [config, env].filter((step) => step !== undefined);
+  const configEdit = configStep(host, masterConfig, world, change);
+  const envEdit = masterEnv && masterEnvStep(host, masterEnv, change);
+  const edits = [configEdit, envEdit].filter((step) => step !== undefined);
   // A running API works without the endpoint of a member that rejoins, so that edit needs no restart.
-  const onlyAddsMember = noHostLeaves(change) && adoptedMasters(change).length === 0;
+  const isRejoinOnly = noHostLeaves(change) && adoptedMasters(change).length === 0;
   // The controllers never connect to etcd, so they need no restart. See origin pkg/cmd/server/start/start_master.go.
-  const isOutdated =
-    (edits.length > 0 && !onlyAddsMember) ||
+  const isApiOutdated =
+    (edits.length > 0 && !isRejoinOnly) ||
     (isApiOlderThanConfig(facts) && !noHostEverLeft(change)) ||
-    knowsTooFewMembers(facts, change, config !== undefined);
+    usesTooFewMembers(facts, change, configEdit !== undefined);
   const needsRestart =
-    isRestartUnderWay(facts) || (isOutdated && change.settings.restart === "now" && !hasOperation(change, "return"));
+    isRestartUnderWay(facts) || (isApiOutdated && change.settings.restart === "now" && !hasOperation(change, "return"));
   const restart = needsRestart ? restartStep(host, world, change) : undefined;
   // A killed run may have left the master disabled in haproxy. Re-enable it here, unless the API restart does that.
   const isDisabledIn = (name: string): boolean => isOutOfPool(world, change, name, host, hasNoOperations(change));
-  const toReenable =
+  const poolsToRejoin =
     restart !== undefined && restart.balancers.length > 0 ? [] : haproxyNames(change).filter(isDisabledIn);
   return {
-    back: toReenable.map((balancer) => putBackStep(host, balancer, change)),
-    steps: [...(onlyAddsMember ? edits.map(withFileTimeKept) : edits), ...(restart ? [restart] : [])],
+    back: poolsToRejoin.map((balancer) => putBackStep(host, balancer, change)),
+    steps: [...(isRejoinOnly ? edits.map(withFileTimeKept) : edits), ...(restart ? [restart] : [])],
   };
 }
 
@@ -161,8 +161,13 @@ export const clientUrlsEditor = (
     return url === undefined ? text : addClientUrl(text, url);
   },
   drop: (text, name) => {
-    const after = dropMaster(text, identityOf(name, change), stayingMasters(change).length, hostsToKeep(name));
-    return { text: after.text, dropped: after.dropped.filter(isEtcdUrl) };
+    const editResult = dropMasterFromConfig(
+      text,
+      identityOf(name, change),
+      stayingMasters(change).length,
+      hostsToKeep(name),
+    );
+    return { text: editResult.text, dropped: editResult.dropped.filter(isEtcdUrl) };
   },
 });
 
@@ -177,7 +182,7 @@ function configStep(host: string, file: FileFacts, world: World, change: Change)
   return list && fileEditStep(host, list.edit, describeConfigEdit(list), list.dropped);
 }
 
-function envStep(host: string, file: FileFacts, change: Change): Step | undefined {
+function masterEnvStep(host: string, file: FileFacts, change: Change): Step | undefined {
   const list = editedList(host, file, onlyLeavingAs(change, "master"), {
     ...noProxyEditor(change),
     toAdd: adoptedMasters(change),
@@ -185,11 +190,14 @@ function envStep(host: string, file: FileFacts, change: Change): Step | undefine
   return list && fileEditStep(host, list.edit, describeListEdit(list, "NO_PROXY"), list.dropped);
 }
 
-const controlPlaneHostsExcept = (leaving: string, change: Change): string[] =>
-  Object.keys(allWithRole(change, "master", "etcd")).filter((name) => name !== leaving);
+const controlPlaneHostsExcept = (excludedHost: string, change: Change): string[] =>
+  Object.keys(allWithRole(change, "master", "etcd")).filter((name) => name !== excludedHost);
 
 function describeConfigEdit(list: EditedList): string {
-  const [old, current] = [list.edit.before.text, list.edit.after].map(masterCountOf);
-  const parts = [describeListEdit(list, "etcdClientInfo.urls"), old === current ? "" : `masterCount ${current ?? ""}`];
+  const [oldCount, newCount] = [list.edit.before.text, list.edit.after].map(masterCountOf);
+  const parts = [
+    describeListEdit(list, "etcdClientInfo.urls"),
+    oldCount === newCount ? "" : `masterCount ${newCount ?? ""}`,
+  ];
   return parts.filter((part) => part !== "").join(", ");
 }

@@ -1,5 +1,5 @@
 import { posix } from "node:path";
-import { belongsInHome, locateOnHost } from "../../backup/collect-credentials.ts";
+import { isHomeFolderFile, locateOnHost } from "../../backup/collect-credentials.ts";
 import { restoreFiles, readBackup } from "../../backup/restore/apply.ts";
 import { packAsTar, readVerifiedFiles } from "../../backup/store/master-archives.ts";
 import { decryptionOptionsFor } from "../../backup/store/open-archive.ts";
@@ -21,8 +21,8 @@ export async function restoreCredentials(
   const { session, change, log } = context;
   const host = remoteHostOf(context, step.host);
   const backup = await readBackup(step.archive, decryptionOptionsFor(change.settings.backup.identity));
-  const archived = await readVerifiedFiles(backup, step.paths, change.settings, maxCredentialBytes);
-  const systemFiles = archived.filter((file) => !belongsInHome(file));
+  const archivedFiles = await readVerifiedFiles(backup, step.paths, change.settings, maxCredentialBytes);
+  const systemFiles = archivedFiles.filter((file) => !isHomeFolderFile(file));
   const { machineId, files, differences } = await locateOnHost(host, systemFiles, root);
   if (machineId !== backup.machineId)
     throw new Refusal("return-other-machine", `${step.archive} is not of the machine that answers for ${step.host}`);
@@ -35,7 +35,7 @@ export async function restoreCredentials(
     run: session.set,
     root,
   });
-  for (const { entry, bytes } of archived.filter(belongsInHome)) {
+  for (const { entry, bytes } of archivedFiles.filter(isHomeFolderFile)) {
     const options = { what: `putting back /${escapeControls(entry.path)}`, deadline: 120, stdin: bytes };
     const { stdout } = await host.run(restoreInHomeScript(entry, root), options);
     if (!/^restored$/m.test(stdout)) log(`${step.host}: ${formatSkippedKubeconfigs([`/${entry.path}`])}`);

@@ -69,6 +69,6 @@ export async function awaitNetworkBeforeApi(context: StepContext, sdn: SdnHost):
 
 async function commandSucceeds(context: StepContext, host: string, command: string, what: string): Promise<boolean> {
   const script = `{ ${command}; } >/dev/null 2>&1 && echo yes`;
-  const isYes = (stdout: string): boolean => stdout.split("\n").includes("yes");
-  return (await queryHost(remoteHostOf(context, host), script, { what, deadline: 60 }, isYes)) === true;
+  const hasYesLine = (stdout: string): boolean => stdout.split("\n").includes("yes");
+  return (await queryHost(remoteHostOf(context, host), script, { what, deadline: 60 }, hasYesLine)) === true;
 }

@@ -26,22 +26,22 @@ export async function collectReturnFacts(session: FactSource, world: World, chan
       anew === true && isStillReturning(name) && !hasApiManifest([...facts.pods, ...facts.disabledPods]);
     return isFreshInstall(facts) || isPartlyRestored ? { host: session.host(name, address), facts } : undefined;
   });
-  const fullyRetired = filterKeys(
+  const retiredHosts = filterKeys(
     returningHosts(change),
     (name, { wasOut }) => wasOut && isReachable(world.hosts[name]) && isStillReturning(name) && !(name in newMachines),
   );
   const { probes } = session.driver;
-  const peers = reachableMasters(world, change).map((master) => session.host(...master));
-  const [kept, credentials, machines] = await Promise.all([
+  const otherMasters = reachableMasters(world, change).map((master) => session.host(...master));
+  const [savedCopies, credentials, machines] = await Promise.all([
     collectBackupTexts(session, world, change),
-    mapValuesAsync(fullyRetired, (master, name) => probes.missingCredentials(session, name, master)),
-    mapValuesAsync(newMachines, ({ host, facts }) => probes.newMachine(session, host, facts, peers)),
+    mapValuesAsync(retiredHosts, (master, name) => probes.missingCredentials(session, name, master)),
+    mapValuesAsync(newMachines, ({ host, facts }) => probes.newMachine(session, host, facts, otherMasters)),
   ]);
   return {
     hosts: { ...world.hosts, ...mapValues(machines, ({ facts }) => facts) },
     returnFacts: {
-      kept,
-      credentials: mapValues(credentials, (missing) => missing),
+      kept: savedCopies,
+      credentials: mapValues(credentials, (missingFiles) => missingFiles),
       archives: mapValues(machines, ({ archive }) => archive),
     },
   };
@@ -49,17 +49,17 @@ export async function collectReturnFacts(session: FactSource, world: World, chan
 
 async function collectBackupTexts(session: FactSource, world: World, change: Change): Promise<ReturnFacts["kept"]> {
   const { settings } = change;
-  const pattern = Object.keys(returningHosts(change))
+  const hostNamePattern = Object.keys(returningHosts(change))
     .map((name) => hostPatterns(name, identityOf(name, change).addresses).short)
     .join("|");
   const hosts = { ...addressesOf(haproxiesIn(settings)), ...stayingAs(change, "master", "etcd", "node") };
-  const kept: Record<string, ReturnFacts["kept"][string]> = {};
+  const savedCopies: Record<string, ReturnFacts["kept"][string]> = {};
   await runConcurrently(Object.entries(hosts), maxParallelProbes, async ([name, address]) => {
     const paths = editedPaths(name, world);
     if (paths.length > 0)
-      kept[name] = await session.driver.probes.savedCopies(session.host(name, address), paths, pattern);
+      savedCopies[name] = await session.driver.probes.savedCopies(session.host(name, address), paths, hostNamePattern);
   });
-  return kept;
+  return savedCopies;
 }
 
 function editedPaths(name: string, { hosts, balancers, nodes }: World): string[] {

@@ -2,7 +2,7 @@
 import { masterPaths } from "../../cluster/paths.ts";
 import { retiredMasters, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
-import { type OwnListsInput, savedCopiesOf, urlDifferences } from "../../engine/model/joining.ts";
+import { type ListUpdateInput, savedCopiesOf, urlDifferences } from "../../engine/model/joining.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
 import { type HostIdentity, canonicalAddress, isAddressOf } from "../../formats/addresses.ts";
 import { addEndpoint, dropEndpoint, parseFlannelEndpoints } from "../../formats/flanneld.ts";
@@ -10,54 +10,54 @@ import {
   addClientUrl,
   addNoProxy,
   clientUrls,
-  dropMaster,
+  dropMasterFromConfig,
   dropNoProxy,
   noProxyList,
   withMasterCount,
 } from "../../formats/master-config.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 
-export function withCurrentEndpoints(text: string, lists: OwnListsInput): string {
-  const peerValue = parseFlannelEndpoints(requireMasterFacts(lists.world, lists.peer).files.flanneld?.text ?? text);
-  const { lacking, stale } = urlDifferences(parseFlannelEndpoints(text), peerValue, lists);
-  const withAdditions = lacking.reduce((current, url) => addEndpoint(current, () => url), text);
-  return stale.reduce((current, host) => dropEndpoint(current, host).text, withAdditions);
+export function withCurrentEndpoints(text: string, lists: ListUpdateInput): string {
+  const peerSetting = parseFlannelEndpoints(requireMasterFacts(lists.world, lists.peer).files.flanneld?.text ?? text);
+  const { lacking: missingUrls, stale: staleHosts } = urlDifferences(parseFlannelEndpoints(text), peerSetting, lists);
+  const longerText = missingUrls.reduce((current, url) => addEndpoint(current, () => url), text);
+  return staleHosts.reduce((current, host) => dropEndpoint(current, host).text, longerText);
 }
 
-export function withCurrentClientUrls(text: string, lists: OwnListsInput): string {
-  const peerValue = clientUrls(requireMasterFacts(lists.world, lists.peer).files.masterConfig?.text ?? text);
-  const { lacking, stale } = urlDifferences(clientUrls(text), peerValue, lists);
+export function withCurrentClientUrls(text: string, lists: ListUpdateInput): string {
+  const peerSetting = clientUrls(requireMasterFacts(lists.world, lists.peer).files.masterConfig?.text ?? text);
+  const { lacking: missingUrls, stale: staleHosts } = urlDifferences(clientUrls(text), peerSetting, lists);
   const count = stayingMasters(lists.change).length;
-  const withAdditions = lacking.reduce((current, url) => addClientUrl(current, url), withMasterCount(text, count));
-  return stale.reduce((current, host) => dropMaster(current, host, count).text, withAdditions);
+  const longerText = missingUrls.reduce((current, url) => addClientUrl(current, url), withMasterCount(text, count));
+  return staleHosts.reduce((current, host) => dropMasterFromConfig(current, host, count).text, longerText);
 }
 
-export function withCurrentNoProxy(text: string, lists: OwnListsInput): string {
+export function withCurrentNoProxy(text: string, lists: ListUpdateInput): string {
   const { peer, world, change } = lists;
-  const peerValue = requireMasterFacts(world, peer).files.masterEnv?.text ?? "";
+  const peerSetting = requireMasterFacts(world, peer).files.masterEnv?.text ?? "";
   const masters = stayingMasters(change).map((master) => identityOf(master, change));
-  const withAdditions = addNoProxy(text, (items, key) => {
+  const longerText = addNoProxy(text, (items, key) => {
     const masterItems = masters
       .filter((master) => !items.some((item) => isAddressOf(master, item)))
-      .flatMap((master) => noProxyList(peerValue, key).filter((item) => isAddressOf(master, item)));
-    const listed = new Set(items.map(canonicalAddress));
-    const wanted = new Set([...masterItems, ...newNoProxyItems(key, lists)]);
-    return [...wanted].filter((item) => !listed.has(canonicalAddress(item)));
+      .flatMap((master) => noProxyList(peerSetting, key).filter((item) => isAddressOf(master, item)));
+    const listedItems = new Set(items.map(canonicalAddress));
+    const wantedItems = new Set([...masterItems, ...newNoProxyItems(key, lists)]);
+    return [...wantedItems].filter((item) => !listedItems.has(canonicalAddress(item)));
   });
-  const isListedOnPeer = (host: HostIdentity): boolean => dropNoProxy(peerValue, host).dropped.length > 0;
+  const isListedOnPeer = (host: HostIdentity): boolean => dropNoProxy(peerSetting, host).dropped.length > 0;
   return Object.entries(retiredMasters(change))
     .map(([retired, address]): HostIdentity => ({ name: retired, addresses: [address] }))
-    .reduce((current, host) => (isListedOnPeer(host) ? current : dropNoProxy(current, host).text), withAdditions);
+    .reduce((current, host) => (isListedOnPeer(host) ? current : dropNoProxy(current, host).text), longerText);
 }
 
 /** Matches a NO_PROXY item that a shell reads the same way whether or not it is quoted. */
-const shellSafeItem = /^[\w.*:/[\]-]+$/;
+const shellSafePattern = /^[\w.*:/[\]-]+$/;
 
 /** Returns the NO_PROXY items that all remaining masters have gained since the returning master was retired. */
-function newNoProxyItems(key: string, { name, peer, world, change }: OwnListsInput): string[] {
+function newNoProxyItems(key: string, { name, peer, world, change }: ListUpdateInput): string[] {
   // Other returning masters are left out here. They have no saved file copies in `returnFacts.kept`.
-  const remaining = stayingMasters(change).filter((master) => master === peer || world.returnFacts?.kept[master]);
-  const [first = [], ...others] = remaining.map((master) =>
+  const otherMasters = stayingMasters(change).filter((master) => master === peer || world.returnFacts?.kept[master]);
+  const [first = [], ...others] = otherMasters.map((master) =>
     noProxyList(requireMasterFacts(world, master).files.masterEnv?.text ?? "", key),
   );
   const identity = identityOf(name, change);
@@ -68,5 +68,5 @@ function newNoProxyItems(key: string, { name, peer, world, change }: OwnListsInp
     .find((items) => items.some((item) => isAddressOf(identity, item)));
   return [...new Set(first)]
     .filter((item) => others.every((items) => items.includes(item)) && itemsAtRetirement?.includes(item) !== true)
-    .filter((item) => shellSafeItem.test(item) && !isAddressOf(identity, item));
+    .filter((item) => shellSafePattern.test(item) && !isAddressOf(identity, item));
 }

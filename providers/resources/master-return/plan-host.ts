@@ -65,10 +65,10 @@ export function planReturningHost(name: string, master: ReturningMaster, world: 
   const first = planFirstStart(name, facts, world, change);
   const sdn = sdnHostOf(name, world, change);
   const startSteps = startServiceSteps(name, facts, first, sdn);
-  const isFirstStartDue = first !== undefined && startSteps.length > 0;
-  const fileChanges = master.wasOut ? returningFileSteps(name, world, change, isFirstStartDue) : [];
+  const needsFirstStart = first !== undefined && startSteps.length > 0;
+  const fileSteps = master.wasOut ? planFileUpdates(name, world, change, needsFirstStart) : [];
   const isDisabled = (manifest: string): boolean =>
-    !facts.pods.includes(manifest) || fileChanges.some((step) => "manifest" in step && step.manifest === manifest);
+    !facts.pods.includes(manifest) || fileSteps.some((step) => "manifest" in step && step.manifest === manifest);
   const isMember =
     hasMember(name, world, change) === true && facts.etcd?.healthy === true && !isDisabled(etcdPod.manifest);
   const needsJoin = master.roles.includes("etcd") && !isMember && !(facts.etcdService?.active === true);
@@ -77,23 +77,23 @@ export function planReturningHost(name: string, master: ReturningMaster, world: 
     : [];
   const removalSteps = removeLostMemberSteps(name, world, change);
   // The old etcd data must not be renamed while etcd still lists its member.
-  const preparation = joinSteps.filter(
+  const preJoinSteps = joinSteps.filter(
     (step) => step.do !== "join-member" && (removalSteps.length === 0 || step.do === "edit"),
   );
-  const api = manifestStep(name, apiPod.manifest, hostApiPort(identityOf(name, change)));
+  const apiStep = manifestStep(name, apiPod.manifest, hostApiPort(identityOf(name, change)));
   const hasControllers = facts.listeners.some((listener) => listener.port === controllersPod.port);
   return [
     ...withSummaryLabel("make ready", [
       ...restoreSteps(name, world),
-      ...fileChanges,
-      ...staleEtcdSteps(name, facts, world, change),
-      ...preparation,
+      ...fileSteps,
+      ...stopUnusedEtcdSteps(name, facts, world, change),
+      ...preJoinSteps,
       ...startSteps,
       ...disableInPoolsSteps(name, world, change),
     ]),
-    ...withSummaryLabel("etcd", [...removalSteps, ...joinSteps.filter((step) => !preparation.includes(step))]),
+    ...withSummaryLabel("etcd", [...removalSteps, ...joinSteps.filter((step) => !preJoinSteps.includes(step))]),
     ...withSummaryLabel("switch on", [
-      ...(isDisabled(apiPod.manifest) ? [withNetworkWait(api, sdn)] : facts.readiness.ready ? [] : [api]),
+      ...(isDisabled(apiPod.manifest) ? [withNetworkWait(apiStep, sdn)] : facts.readiness.ready ? [] : [apiStep]),
       ...(isDisabled(controllersPod.manifest) || !hasControllers
         ? [manifestStep(name, controllersPod.manifest, controllersPod.port)]
         : []),
@@ -103,20 +103,20 @@ export function planReturningHost(name: string, master: ReturningMaster, world: 
 }
 
 /** A master that was retired while down still starts etcd at boot. Plans to stop etcd if `etcd: false` is set. */
-function staleEtcdSteps(name: string, facts: MasterFacts, world: World, change: Change): Step[] {
-  const isStale = mastersWithoutEtcd(change.settings).includes(name) && hasMember(name, world, change) === false;
-  return isStale && runsEtcd(facts) ? disableEtcdSteps(facts, name) : [];
+function stopUnusedEtcdSteps(name: string, facts: MasterFacts, world: World, change: Change): Step[] {
+  const isEtcdUnused = mastersWithoutEtcd(change.settings).includes(name) && hasMember(name, world, change) === false;
+  return isEtcdUnused && runsEtcd(facts) ? disableEtcdSteps(facts, name) : [];
 }
 
 /**
  * Plans to restore the master's credentials, and to update the etcd endpoints and NO_PROXY in its own files. On a new
  * machine flanneld is not restarted here, because `prepareFirstStart` reloads it anyway.
  */
-function returningFileSteps(name: string, world: World, change: Change, isFirstStartDue: boolean): Step[] {
+function planFileUpdates(name: string, world: World, change: Change, needsFirstStart: boolean): Step[] {
   const facts = requireMasterFacts(world, name);
   const step = (file: FileFacts | undefined, title: string, edit: (text: string) => string): Step[] => {
-    const edited = file && editOfHostFile(name, file, edit);
-    return edited ? [fileEditStep(name, edited, title, [])] : [];
+    const fileEdit = file && editOfHostFile(name, file, edit);
+    return fileEdit ? [fileEditStep(name, fileEdit, title, [])] : [];
   };
   const lists = { name, world, change: afterReturn(change), peer: stayingMasters(change)[0] ?? "" };
   const edits = [
@@ -131,14 +131,14 @@ function returningFileSteps(name: string, world: World, change: Change, isFirstS
   ];
   const [flannel] = step(facts.files.flanneld, "today's etcd endpoints", (text) => withCurrentEndpoints(text, lists));
   // A master that was retired while down boots with outdated configuration files. Stop its pods before editing them.
-  const stopPods = [
+  const stopPodSteps = [
     ...disableManifestSteps(facts, name, controllersPod.manifest, controllersPod.port, false),
     ...disableManifestSteps(facts, name, apiPod.manifest, facts.apiPort, false),
   ];
   return [
     ...credentialSteps(name, world),
-    ...(edits.length > 0 ? [...stopPods, ...edits] : []),
-    ...flannelSteps(name, flannel, isFirstStartDue ? undefined : facts.flanneld),
+    ...(edits.length > 0 ? [...stopPodSteps, ...edits] : []),
+    ...flannelSteps(name, flannel, needsFirstStart ? undefined : facts.flanneld),
   ];
 }
 
@@ -146,9 +146,9 @@ export const formatSkippedKubeconfigs = (paths: readonly string[]): string =>
   `not put back, since the user or the home folder is gone or has changed: ${escapeControls(truncatedList(paths, 12))}`;
 
 function credentialSteps(host: string, world: World): Step[] {
-  const missing = missingCredentials(host, world);
-  if (missing === undefined) return [];
-  const { archive, paths, skipped = [] } = missing;
+  const lostCredentials = missingCredentials(host, world);
+  if (lostCredentials === undefined) return [];
+  const { archive, paths, skipped = [] } = lostCredentials;
   const title = `put back ${paths.length} files with credentials that it lacks, from ${archive}`;
   const commands = [sh`tar -xpf - -C / ${paths.map((path) => path.slice(1))}`];
   const notes = skipped.length > 0 && { notes: [formatSkippedKubeconfigs(skipped)] };
@@ -216,13 +216,13 @@ function restoreNodeStep(node: string, master: ReturningMaster, world: World, ch
     ...(labels.length === 0 ? [] : [["label", "node", nodeName, "--overwrite", ...labels]]),
   ];
   const patch = { metadata: { annotations: { [returnedAnnotation]: left } }, spec: { unschedulable: null } };
-  const last = ["patch", "node", nodeName, "--type=merge", "-p", JSON.stringify(patch)];
+  const finalPatchArgs = ["patch", "node", nodeName, "--type=merge", "-p", JSON.stringify(patch)];
   return {
     do: "restore-node",
     host: stayingMasters(change)[0] ?? "",
     node,
     first,
-    last,
+    last: finalPatchArgs,
     ...(egress && { egress: { egressIPs: [], egressCIDRs: [], ...egress } }),
     ...(sdn && { sdn }),
     ...(anew && {
@@ -232,7 +232,7 @@ function restoreNodeStep(node: string, master: ReturningMaster, world: World, ch
       ],
     }),
     title: `wait until the Node ${nodeName} is Ready${sdn ? " and its pod network works" : ""}; make it schedulable${marks ? ", with the labels and taints that it had" : ""}${egress ? "; put its egress IPs back" : ""}`,
-    commands: [...first, ...(egress ? [patchSubnetArgs(nodeName, egress)] : []), last].map(ocCommand),
+    commands: [...first, ...(egress ? [patchSubnetArgs(nodeName, egress)] : []), finalPatchArgs].map(ocCommand),
   };
 }
 

@@ -29,15 +29,15 @@ export const planReturn: Planner = (world, change) => {
 export function summarizeReturn(steps: readonly Step[], _world: World, change: Change): RowSummary {
   const what = steps[0]?.line ?? "";
   const hosts = formatStepHosts(steps, change);
-  const listActions = (labels: Readonly<Partial<Record<Step["do"], string>>>): string =>
+  const describeActions = (labels: Readonly<Partial<Record<Step["do"], string>>>): string =>
     [...new Set(steps.flatMap((step) => labels[step.do] ?? []))].join(", ");
   const nodes = steps.flatMap((step) => (step.do === "restore-node" ? [step.node] : []));
   const lostMemberIds = steps.flatMap((step) => (step.do === "remove-lost-member" ? [step.member] : []));
-  const joining = steps.filter((step) => step.do === "join-member");
+  const joinSteps = steps.filter((step) => step.do === "join-member");
   const pods = steps.map((step) => ("manifest" in step && step.manifest === apiPod.manifest ? "API" : "controllers"));
   const textByLabel: Readonly<Record<string, string>> = {
     "/etc/hosts": `${pluralize(steps.length, "host")}: put back its entries`,
-    "make ready": `${hosts}: ${listActions({
+    "make ready": `${hosts}: ${describeActions({
       "restore-master": "its files from its archive",
       "take-out": "out of the pools",
       "restore-credentials": "credentials from its archive",
@@ -47,7 +47,7 @@ export function summarizeReturn(steps: readonly Step[], _world: World, change: C
       "set-aside-data": "etcd's old data aside",
       "start-node-service": "node service on",
     })}`,
-    etcd: `${lostMemberIds.map((id) => `remove dead member ${id}, `).join("")}join ${formatStepHosts(joining, change)}, wait until it is as far as the others`,
+    etcd: `${lostMemberIds.map((id) => `remove dead member ${id}, `).join("")}join ${formatStepHosts(joinSteps, change)}, wait until it is as far as the others`,
     "switch on": `${hosts}: ${[...new Set(pods)].join(", then ")}`,
     node: `${formatHosts(nodes, change)}: Node Ready, schedulable, its labels`,
     files: `${hosts}: back in their lists; no restart`,

@@ -31,9 +31,10 @@ export const masterReturn = {
   },
   renewsOutputs: "always",
   // Earlier resources wrote their outputs before the master was restored, so `afterwards` holds the current values.
-  liveOutputs: (world, change, _inputs, { afterwards: previous = {} }) => {
+  liveOutputs: (world, change, _inputs, { afterwards: oldValues = {} }) => {
     // Keep the output `afterwards` up to date until a host leaves or joins. Then the earlier resources' outputs apply.
-    const isCurrent = hasOperation(change, "return") || (hasNoOperations(change) && Object.keys(previous).length > 0);
-    return { afterwards: isCurrent ? { ...previous, ...change.planners.outputsAfterReturn(world, change) } : {} };
+    const needsUpdate =
+      hasOperation(change, "return") || (hasNoOperations(change) && Object.keys(oldValues).length > 0);
+    return { afterwards: needsUpdate ? { ...oldValues, ...change.planners.outputsAfterReturn(world, change) } : {} };
   },
 } satisfies ResourceDefinition<object, { afterwards: Partial<OutputsAfterReturn> }>;

@@ -29,17 +29,17 @@ export async function scaleWorkload(context: StepContext, step: Step<"scale">): 
     context,
     { ...waitOptions, what: `the scheduler has tried the ${from} pods of ${name}` },
     (all) => {
-      const attemptedCount = podsOfWorkload(all).filter(
+      const triedPodCount = podsOfWorkload(all).filter(
         ({ node, isUnschedulable }) => node !== "" || isUnschedulable,
       ).length;
-      return attemptedCount === from ? undefined : `${attemptedCount} were tried`;
+      return triedPodCount === from ? undefined : `${triedPodCount} were tried`;
     },
   );
-  const leaving = Object.keys(leavingHosts(withLeavingNodes(context.change))).map((node) =>
+  const leavingNodes = Object.keys(leavingHosts(withLeavingNodes(context.change))).map((node) =>
     nodeNameOf(node, context.change),
   );
-  const placed = podsOfWorkload(pods).filter(({ node }) => node !== "" && !leaving.includes(node));
-  const to = Math.max(step.to, placed.length);
+  const scheduledPods = podsOfWorkload(pods).filter(({ node }) => node !== "" && !leavingNodes.includes(node));
+  const to = Math.max(step.to, scheduledPods.length);
   if (to >= from) {
     context.log(`${name} is not scaled: each of its pods has found a host`);
     return;
@@ -58,21 +58,21 @@ const maxFailuresShown = 3;
 export async function endBlockedDrains(
   context: StepContext,
   steps: readonly Step[],
-  failed: ReadonlyMap<string, string>,
+  errorByNode: ReadonlyMap<string, string>,
 ): Promise<string> {
   const all = leavingNodeNames(context.change);
-  const drained = all.filter((name) => !failed.has(name));
-  const blocked = [...failed.keys()];
+  const drainedNodes = all.filter((name) => !errorByNode.has(name));
+  const blockedNodes = [...errorByNode.keys()];
   const uncordonMessages: string[] = [];
   for (const step of steps)
-    if (step.do === "drain-node" && step.uncordon && failed.has(step.node))
+    if (step.do === "drain-node" && step.uncordon && errorByNode.has(step.node))
       uncordonMessages.push((await makeSchedulable(context, step.node, true)).message);
-  const listNames = (items: readonly string[]): string => truncatedList(items, 8);
+  const formatNames = (items: readonly string[]): string => truncatedList(items, 8);
   return [
-    `${drained.length} of ${pluralize(all.length, "node")} drained${drained.length === 0 ? "" : `: ${listNames(drained)}`}; not drained: ${listNames(blocked)}.`,
-    ...[...failed.values()].slice(0, maxFailuresShown),
+    `${drainedNodes.length} of ${pluralize(all.length, "node")} drained${drainedNodes.length === 0 ? "" : `: ${formatNames(drainedNodes)}`}; not drained: ${formatNames(blockedNodes)}.`,
+    ...[...errorByNode.values()].slice(0, maxFailuresShown),
     ...uncordonMessages,
     `No node service was stopped and no Node deleted; ${uncordonMessages.length === 0 ? "they all" : "the others"} stay unschedulable, and all out of the pools.`,
-    `To go on: remove what blocks and run \`pulumi up\`, which finishes them all. To finish the others first: put the line of ${listNames(blocked)} back into openshift-masters:nodes and run \`pulumi up\`.`,
+    `To go on: remove what blocks and run \`pulumi up\`, which finishes them all. To finish the others first: put the line of ${formatNames(blockedNodes)} back into openshift-masters:nodes and run \`pulumi up\`.`,
   ].join("\n");
 }

@@ -32,10 +32,10 @@ export async function returnToService(context: StepContext, node: string, rollba
     );
   for (const name of names) outcomes.push(await startControllers(context, name));
   const hostList = names.join(", ");
-  const manualStep = outcomes.every(({ done }) => done) ? "" : "put back by hand what is not back, then ";
+  const manualStepText = outcomes.every(({ done }) => done) ? "" : "put back by hand what is not back, then ";
   return [
     ...outcomes.map(({ message }) => message),
-    `To go on: remove what blocks and run \`pulumi up\` again, which takes ${hostList} out anew. To keep ${hostList}: ${manualStep}put the line back into openshift-masters:masters and run \`pulumi up\`.`,
+    `To go on: remove what blocks and run \`pulumi up\` again, which takes ${hostList} out anew. To keep ${hostList}: ${manualStepText}put the line back into openshift-masters:masters and run \`pulumi up\`.`,
   ];
 }
 
@@ -53,7 +53,7 @@ async function returnToBalancer(
   try {
     session.forget();
     const { world } = await session.collectFacts(revertedChange);
-    const { step, missing } = planBalancerReturn(
+    const { step, missingHosts: failureByHost } = planBalancerReturn(
       world,
       revertedChange,
       balancer,
@@ -65,15 +65,15 @@ async function returnToBalancer(
       await requireChangeAllowed(context);
       await editPools({ ...context, change: revertedChange }, step);
     }
-    const verification = step?.on.stats === undefined ? "proved by the API through it alone" : "proved UP";
+    const howVerifiedText = step?.on.stats === undefined ? "proved by the API through it alone" : "proved UP";
     return names.map((name) => {
-      const reason = missing[name];
+      const reason = failureByHost[name];
       if (reason !== undefined)
         return {
           done: false,
           message: `${balancer}: ${name} is NOT put back: ${reason}. It stays out of its pools; put its lines back by hand.`,
         };
-      const state = step === undefined ? "has its lines there" : `is back in its pools, ${verification}`;
+      const state = step === undefined ? "has its lines there" : `is back in its pools, ${howVerifiedText}`;
       return { done: true, message: `${balancer}: ${name} ${state}.` };
     });
   } catch (error) {

@@ -16,7 +16,7 @@ const podPollSeconds = 2;
 /** Polls the pods in these namespaces, except terminating pods, until `findProblem` returns undefined. */
 export function awaitPods(
   context: StepContext,
-  wait: {
+  options: {
     readonly host: string;
     readonly what: string;
     readonly seconds: number;
@@ -25,14 +25,14 @@ export function awaitPods(
   findProblem: (pods: readonly CapacityPod[]) => string | undefined,
 ): Promise<readonly CapacityPod[]> {
   const check = async (): Promise<{ done: readonly CapacityPod[] } | { seen: string }> => {
-    context.session.interruption.require();
-    const facts = await probeWorkloads(remoteHostOf(context, wait.host), [...new Set(wait.namespaces)]);
+    context.session.interruption.throwIfCancelled();
+    const facts = await probeWorkloads(remoteHostOf(context, options.host), [...new Set(options.namespaces)]);
     if ("unknown" in facts) return { seen: facts.unknown };
     const pods = facts.pods.filter(({ ending }) => !ending);
     const problem = findProblem(pods);
     return problem === undefined ? { done: pods } : { seen: problem };
   };
-  return pollUntilDone(context, wait.what, wait.seconds, check, podPollSeconds);
+  return pollUntilDone(context, options.what, options.seconds, check, podPollSeconds);
 }
 
 /** Waits until earlier evicted pods are ready again. Without a PDB, two drains could otherwise stop an application. */
@@ -43,12 +43,14 @@ export async function awaitEvictedPods(context: StepContext, step: Step<"drain" 
   if (awaits.length > 0)
     await awaitPods(context, { host, what, seconds: timeout, namespaces }, (pods) => {
       const readyPods = pods.filter((pod) => pod.ready);
-      const byController = groupBy(readyPods, controllerKey);
-      const notReady = awaits.flatMap((wanted) => {
-        const count = byController.get(controllerKey(wanted))?.length ?? 0;
-        return count < wanted.ready ? [`${describeController(wanted)} has ${count} of ${wanted.ready} ready`] : [];
+      const podsByController = groupBy(readyPods, controllerKey);
+      const problems = awaits.flatMap((controller) => {
+        const count = podsByController.get(controllerKey(controller))?.length ?? 0;
+        return count < controller.ready
+          ? [`${describeController(controller)} has ${count} of ${controller.ready} ready`]
+          : [];
       });
-      return notReady.length === 0 ? undefined : listFirstFive(notReady);
+      return problems.length === 0 ? undefined : listFirstFive(problems);
     });
 }
 

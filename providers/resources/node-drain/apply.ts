@@ -31,10 +31,10 @@ type DrainStep = Step<"drain" | "drain-node">;
 /** The interval between two progress reports about the remaining pods. */
 const progressIntervalSeconds = 15;
 /** The extra time that terminating pods get after `oc` has stopped waiting for them. */
-const terminationSeconds = 60;
+const podExitSeconds = 60;
 
 /** The number of pods that fit into one delete command. */
-const podsPerDeletion = 200;
+const podsPerCommand = 200;
 
 /** Deletes finished pods. A failure is only logged, because the drain may still succeed, and rolls back if it fails. */
 export async function deleteFinishedPods(
@@ -42,11 +42,11 @@ export async function deleteFinishedPods(
   { host, node, pods }: Step<"delete-finished">,
 ): Promise<void> {
   for (const namespace of new Set(pods.map((pod) => pod.namespace))) {
-    const inNamespace = pods.filter((pod) => pod.namespace === namespace);
-    for (let from = 0; from < inNamespace.length; from += podsPerDeletion) {
+    const namespacePods = pods.filter((pod) => pod.namespace === namespace);
+    for (let from = 0; from < namespacePods.length; from += podsPerCommand) {
       await requireChangeAllowed(context);
       const { code, stdout } = await remoteHostOf(context, host).run(
-        deletePodsScript(nodeNameOf(node, context.change), namespace, inNamespace.slice(from, from + podsPerDeletion)),
+        deletePodsScript(nodeNameOf(node, context.change), namespace, namespacePods.slice(from, from + podsPerCommand)),
         { what: `deleting finished pods of ${node}`, deadline: 90, ok: "any" },
       );
       if (code !== 0)
@@ -54,9 +54,9 @@ export async function deleteFinishedPods(
     }
   }
   const uids = new Set(pods.map(({ uid }) => uid));
-  await pollUntilDone(context, `the finished pods of ${node} are gone`, terminationSeconds, async () => {
-    const remaining = (await queryPods(context, host, node)).filter((pod) => isFinished(pod) && uids.has(pod.uid));
-    return remaining.length === 0 ? { done: true } : { seen: listFirstFive(remaining.map(namespacedName)) };
+  await pollUntilDone(context, `the finished pods of ${node} are gone`, podExitSeconds, async () => {
+    const podsLeft = (await queryPods(context, host, node)).filter((pod) => isFinished(pod) && uids.has(pod.uid));
+    return podsLeft.length === 0 ? { done: true } : { seen: listFirstFive(podsLeft.map(namespacedName)) };
   }).catch(async (error: unknown) => {
     await requireChangeAllowed(context);
     context.log(`${messageOf(error)}; the drain is tried all the same`);
@@ -68,25 +68,25 @@ export async function deleteFinishedPods(
  * @throws Error that lists what blocks the drain and describes the host's current state
  */
 export async function drainNode(context: StepContext, step: DrainStep): Promise<void> {
-  const started = Date.now();
+  const startedAt = Date.now();
   try {
     await awaitEvictedPods(context, step);
-    const lostResult = await attemptDrain(context, step);
-    await pollUntilDone(context, `nothing left to move on ${step.node}`, terminationSeconds, async () => {
-      const remaining = await queryPodsLeft(context, step);
-      return remaining.pods.length === 0
+    const lostReplyError = await attemptDrain(context, step);
+    await pollUntilDone(context, `nothing left to move on ${step.node}`, podExitSeconds, async () => {
+      const podsLeft = await queryPodsLeft(context, step);
+      return podsLeft.pods.length === 0
         ? { done: true }
-        : { seen: describeRemainingPods(step.node, remaining.pods, remaining.budgets) };
+        : { seen: describeRemainingPods(step.node, podsLeft.pods, podsLeft.budgets) };
     }).catch((error: unknown) => {
-      throw lostResult === undefined
+      throw lostReplyError === undefined
         ? error
-        : new Error(`${lostResult.message}; ${messageOf(error)}`, { cause: lostResult });
+        : new Error(`${lostReplyError.message}; ${messageOf(error)}`, { cause: lostReplyError });
     });
   } catch (error) {
     // If Pulumi has exited or the lock is lost, change nothing more. The next run continues from the hosts' state.
     await requireChangeAllowed(context);
-    const elapsed = Math.round((Date.now() - started) / 1000);
-    throw new Error(await describeBlockedDrain(context, step, error, elapsed), { cause: error });
+    const seconds = Math.round((Date.now() - startedAt) / 1000);
+    throw new Error(await describeBlockedDrain(context, step, error, seconds), { cause: error });
   }
 }
 
@@ -97,55 +97,55 @@ async function attemptDrain(context: StepContext, step: DrainStep): Promise<Remo
     if (code !== 0) throw drainError(code, stdout);
     return undefined;
   } catch (error) {
-    const [lostResult] = unknownOutcomeErrors(error);
-    if (lostResult === undefined) throw error;
+    const [lostReplyError] = unknownOutcomeErrors(error);
+    if (lostReplyError === undefined) throw error;
     await requireChangeAllowed(context);
-    context.log(`the answer to the drain was lost (${lostResult.message}); asking what is left on ${step.node}`);
-    return lostResult;
+    context.log(`the answer to the drain was lost (${lostReplyError.message}); asking what is left on ${step.node}`);
+    return lostReplyError;
   }
 }
 
 function drainError(code: number, output: string): Error {
-  const haproxies = lastLines(output, 6).map((line) => `\n  | ${escapeControls(line)}`);
+  const outputLines = lastLines(output, 6).map((line) => `\n  | ${escapeControls(line)}`);
   return new Error(
-    `oc adm drain ended with ${code}${haproxies.length === 0 ? "" : `; its last lines:${haproxies.join("")}`}`,
+    `oc adm drain ended with ${code}${outputLines.length === 0 ? "" : `; its last lines:${outputLines.join("")}`}`,
   );
 }
 
 /** Runs `oc adm drain`, reports the remaining pods periodically, and stops the drain if Pulumi exits. */
 async function runDrain(context: StepContext, step: DrainStep): Promise<CommandResult> {
   const { node, flags, timeout } = step;
-  const keepAlive = new PassThrough();
-  const drainCommand = remoteHostOf(context, step.host).run(
+  const drainStdin = new PassThrough();
+  const runningDrain = remoteHostOf(context, step.host).run(
     evictScript(nodeNameOf(node, context.change), flags, timeout),
     {
       what: `draining ${node}`,
       deadline: timeout + 30,
-      stdin: () => keepAlive,
+      stdin: () => drainStdin,
       ok: "any",
     },
   );
-  const ended = drainCommand.then(
+  const drainEnd = runningDrain.then(
     () => "ended",
     () => "ended",
   );
-  const started = Date.now();
-  let reportedAt = started;
+  const startedAt = Date.now();
+  let reportedAt = startedAt;
   try {
     for (;;) {
-      if ((await Promise.race([ended, waitSeconds(1)])) === "ended") return await drainCommand;
+      if ((await Promise.race([drainEnd, waitSeconds(1)])) === "ended") return await runningDrain;
       await requireChangeAllowed(context);
       if (Date.now() - reportedAt < progressIntervalSeconds * 1000) continue;
       reportedAt = Date.now();
-      const remaining = await Promise.race([ended, describePodsLeft(context, step)]);
-      const elapsed = Math.round((reportedAt - started) / 1000);
-      if (remaining !== "ended")
-        context.log(`draining ${node}: ${elapsed} s so far, at most ${timeout}; still there: ${remaining}`);
+      const podsLeft = await Promise.race([drainEnd, describePodsLeft(context, step)]);
+      const seconds = Math.round((reportedAt - startedAt) / 1000);
+      if (podsLeft !== "ended")
+        context.log(`draining ${node}: ${seconds} s so far, at most ${timeout}; still there: ${podsLeft}`);
     }
   } finally {
     // Closing the command's standard input stops a drain that is still running.
-    keepAlive.end();
-    await ended;
+    drainStdin.end();
+    await drainEnd;
   }
 }
 
@@ -168,11 +168,11 @@ async function describeBlockedDrain(
   context: StepContext,
   step: DrainStep,
   error: unknown,
-  elapsed: number,
+  seconds: number,
 ): Promise<string> {
   const { node, timeout } = step;
-  const what = elapsed >= timeout ? "is blocked" : "failed";
-  const status = `draining ${node} ${what} after ${elapsed} s; still there: ${await describePodsLeft(context, step)}`;
+  const what = seconds >= timeout ? "is blocked" : "failed";
+  const status = `draining ${node} ${what} after ${seconds} s; still there: ${await describePodsLeft(context, step)}`;
   if (step.do === "drain-node") return `${status}\n${messageOf(error)}`;
   const headline = `${status}; etcd was not touched, and nothing that comes later was done.`;
   const nextSteps =

@@ -71,14 +71,14 @@ export function commonDrainFields(
 
 function describeEvictions(pods: readonly PodFacts[]): string {
   if (pods.length === 0) return "no pod to move now";
-  const shown = pods.slice(0, 5).map(namespacedName);
-  return `${pods.length} to move: ${shown.join(", ")}${pods.length > shown.length ? ", …" : ""}`;
+  const shownNames = pods.slice(0, 5).map(namespacedName);
+  return `${pods.length} to move: ${shownNames.join(", ")}${pods.length > shownNames.length ? ", …" : ""}`;
 }
 
 function describePdbs(node: string, pods: readonly PodFacts[], facts: PdbFacts | Unknown | undefined): string[] {
   if (pods.length === 0 || facts === undefined || "unknown" in facts) return [];
-  const { blocking, slow } = dryRunDrain(node, pods, facts);
-  return [...blocking, ...slow].map(
-    ({ budget, pods: held }) => `# ${held.length} of them under the budget ${describePdb(budget)}`,
+  const { blockingPdbs, slowPdbs } = dryRunDrain(node, pods, facts);
+  return [...blockingPdbs, ...slowPdbs].map(
+    ({ budget, pods: coveredPods }) => `# ${coveredPods.length} of them under the budget ${describePdb(budget)}`,
   );
 }

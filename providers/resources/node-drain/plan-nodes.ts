@@ -34,9 +34,9 @@ const maxDrainsPerMaster = 2;
 function assignWaves(nodes: readonly NodeToDrain[], maxParallel: number): NodeToDrain[][] {
   const waves: NodeToDrain[][] = [];
   for (const node of nodes) {
-    const isIndependent = (other: NodeToDrain): boolean =>
-      other.isBlocked === node.isBlocked && ![...node.podGroups].some((key) => other.podGroups.has(key));
-    const wave = waves.find((others) => others.length < maxParallel && others.every(isIndependent));
+    const isIndependent = (otherNode: NodeToDrain): boolean =>
+      otherNode.isBlocked === node.isBlocked && ![...node.podGroups].some((key) => otherNode.podGroups.has(key));
+    const wave = waves.find((waveNodes) => waveNodes.length < maxParallel && waveNodes.every(isIndependent));
     if (wave === undefined) waves.push([node]);
     else wave.push(node);
   }
@@ -54,7 +54,7 @@ export function planNodeDrains(world: World, change: Change): Step[] {
   const masters = stayingMasters(change);
   const maxParallel = Math.min(change.settings.drain.atOnce, maxDrainsPerMaster * masters.length);
   const waves = assignWaves(nodesToDrain(world, change), maxParallel);
-  const awaitedByNode = planAwaitedPods(
+  const waitsByNode = planAwaitedPods(
     [...leavingMasters(change), ...waves.flat().map(({ name }) => name)],
     world,
     change,
@@ -62,10 +62,10 @@ export function planNodeDrains(world: World, change: Change): Step[] {
   const drains = waves.flatMap((wave, number) =>
     wave.flatMap((node, index): Step[] => {
       const viaMaster = masters[index % masters.length] ?? "";
-      const awaitedPods = awaitedByNode.get(node.name) ?? [];
-      const finished = blockingFinishedPods(node.name, pods[node.name] ?? [], world.budgets);
+      const awaitedPods = waitsByNode.get(node.name) ?? [];
+      const finishedPods = blockingFinishedPods(node.name, pods[node.name] ?? [], world.budgets);
       return [
-        ...planPodDeletion(node.name, viaMaster, finished),
+        ...planPodDeletion(node.name, viaMaster, finishedPods),
         nodeDrainStep(node, viaMaster, awaitedPods, world, change),
       ].map((step) => ({ ...step, wave: { number, node: node.name } }));
     }),
@@ -82,16 +82,16 @@ function nodeDrainStep(
   change: Change,
 ): Step<"drain-node"> {
   const { commands, ...eviction } = commonDrainFields(node, pods, awaitedPods, world, change);
-  const uncordon = isSchedulable && change.settings.drain.blocked === "put-back";
+  const shouldUncordon = isSchedulable && change.settings.drain.blocked === "put-back";
   return {
     do: "drain-node",
     host: viaMaster,
     ...eviction,
-    uncordon,
+    uncordon: shouldUncordon,
     commands: [
       ...commands,
       `# if it is blocked after ${eviction.timeout} s, the other nodes are drained, nothing that comes later is done, and`,
-      uncordon ? `#   ${uncordonCommand(nodeNameOf(node, change))}` : `#   ${node} stays unschedulable`,
+      shouldUncordon ? `#   ${uncordonCommand(nodeNameOf(node, change))}` : `#   ${node} stays unschedulable`,
     ],
   };
 }

@@ -73,9 +73,9 @@ function cordonSteps({ name: node, unschedulable }: ClusterNode, change: Change)
 function planMasterDrains(world: World, change: Change): Step[] {
   const cluster = requireClusterFacts(world);
   const viaMaster = stayingMasters(change)[0] ?? "";
-  const leaving = Object.keys(leavingAs(change, "node")).filter((name) => !isLeavingNode(name, change));
-  const awaitedByNode = planAwaitedPods(leaving, world, change);
-  return leaving.flatMap((node, index): Step[] => {
+  const masterNames = Object.keys(leavingAs(change, "node")).filter((name) => !isLeavingNode(name, change));
+  const waitsByNode = planAwaitedPods(masterNames, world, change);
+  return masterNames.flatMap((node, index): Step[] => {
     const facts = cluster.nodes.find((candidate) => candidate.name === node);
     if (facts === undefined) return [];
     const cordon = cordonSteps(facts, change);
@@ -83,14 +83,14 @@ function planMasterDrains(world: World, change: Change): Step[] {
     const isDrained = facts.unschedulable && podsToMove(node, world).length === 0;
     if (isDrained || isAcknowledgedGone(node, world, change)) return cordon;
     // If this drain is blocked, the masters that would be drained later are put back into service too.
-    const toRollBack = leaving.slice(index).filter((name) => !isAcknowledgedGone(name, world, change));
-    const hosts = filterKeys(addressesOf(leavingHosts(change)), (name) => toRollBack.includes(name));
+    const mastersToRestore = masterNames.slice(index).filter((name) => !isAcknowledgedGone(name, world, change));
+    const hosts = filterKeys(addressesOf(leavingHosts(change)), (name) => mastersToRestore.includes(name));
     const rollback = { hosts, uncordon: cordon.length > 0, knownLines: world.knownLines ?? {} };
     const back = change.settings.drain.blocked === "leave" ? undefined : rollback;
     const { commands: drainCommands, ...eviction } = commonDrainFields(
       node,
       pods,
-      awaitedByNode.get(node) ?? [],
+      waitsByNode.get(node) ?? [],
       world,
       change,
     );
@@ -124,8 +124,8 @@ function describeRollback(world: World, change: Change, node: string, back: Drai
         const haproxyLines = restorableServerLines(world, change, balancer, knownLines[balancer] ?? {}, name);
         if (typeof haproxyLines === "string") return `#   ${balancer}: ${name} stays out: ${haproxyLines}`;
         const facts = requireBalancerFacts(world, change, balancer);
-        const reloadVerb = facts.canReload && !entry.restart ? "reload" : "restart";
-        return `#   ${balancer}: put ${haproxyLines.join(", ")} of ${name} back where it stood; ${configCheckCommand(facts)}; ${sh`systemctl ${reloadVerb} ${entry.service}`}; prove it UP`;
+        const systemctlAction = facts.canReload && !entry.restart ? "reload" : "restart";
+        return `#   ${balancer}: put ${haproxyLines.join(", ")} of ${name} back where it stood; ${configCheckCommand(facts)}; ${sh`systemctl ${systemctlAction} ${entry.service}`}; prove it UP`;
       });
     }),
     ...names.map((name) => `#   ${name}: ${controllersPod.manifest} back from disabled/`),

@@ -31,8 +31,11 @@ export const planNodeRemoval: Planner = (world, change) =>
     const name = nodeNameOf(node, change);
     const host = stayingMasters(change)[0] ?? "";
     const commands = [deleteNodeCommand(name)];
-    const unstopped = facts?.nodeService === undefined && ({ unstopped: true } as const);
-    return [...services, { do: "delete-node", host, node, title: `delete the Node ${name}`, commands, ...unstopped }];
+    const unstoppedFlag = facts?.nodeService === undefined && ({ unstopped: true } as const);
+    return [
+      ...services,
+      { do: "delete-node", host, node, title: `delete the Node ${name}`, commands, ...unstoppedFlag },
+    ];
   });
 
 function stopSteps(host: string, { unit, active, enabled, requiredBy = [] }: ServiceFacts): Step[] {

@@ -12,9 +12,9 @@ export const nodeRemoval = {
   plan: planNodeRemoval,
   summarize: (steps, _world, change) => {
     const nodes = steps.map((step) => (step.do === "delete-node" ? step.node : step.host));
-    const stopsFlannel = steps.some((step) => step.do === "stop-node-service" && step.unit === "flanneld");
+    const hasFlannelStop = steps.some((step) => step.do === "stop-node-service" && step.unit === "flanneld");
     const hostList = new Set(nodes).size > 3 ? `${new Set(nodes).size} hosts` : formatHosts(nodes, change);
-    return { what: "node", on: `${hostList}: node service${stopsFlannel ? " and flanneld" : ""} off, Node deleted` };
+    return { what: "node", on: `${hostList}: node service${hasFlannelStop ? " and flanneld" : ""} off, Node deleted` };
   },
   removals: () => [{ from: "the cluster", plan: planNodeRemoval }],
   actions: {

@@ -5,7 +5,7 @@ import type { DecisionFacts } from "../../engine/ledger/decision.ts";
 import { type Ledger, isUnfinished, listOperations } from "../../engine/ledger/ledger.ts";
 import {
   addedMasters,
-  begunRetirements,
+  startedRetirements,
   deletedMasters,
   deletedNodes,
   rejoinCandidates,
@@ -24,39 +24,39 @@ export async function collectDecisionFacts(
   const unfinishedJoins = listOperations(ledger).filter(
     ({ operation }) => operation.direction === "in" && isUnfinished(operation),
   );
-  const added = isFirstRun ? [] : addedMasters(ledger, settings);
-  const rejoining = rejoinCandidates(ledger, settings);
-  const deleted = deletedMasters(ledger, settings);
-  const retiring = filterKeys(begunRetirements(ledger, settings), (name) => !(name in deleted));
+  const newMasters = isFirstRun ? [] : addedMasters(ledger, settings);
+  const rejoinHosts = rejoinCandidates(ledger, settings);
+  const removedMasters = deletedMasters(ledger, settings);
+  const retiringMasters = filterKeys(startedRetirements(ledger, settings), (name) => !(name in removedMasters));
   const change = changeOf(
-    withRetirements(withoutOpenOperations(ledger), { ...retiring, ...deleted }),
+    withRetirements(withoutOpenOperations(ledger), { ...retiringMasters, ...removedMasters }),
     chain.changeBasis(settings),
   );
 
   // The cluster is queried through the first master that answers, so masters that may not have joined yet come last.
-  const maybeNotJoined = new Set([...added, ...unfinishedJoins.map(({ name }) => name)]);
-  const declared = stayingHosts(change);
-  const inQueryOrder = { ...filterKeys(declared, (name) => !maybeNotJoined.has(name)), ...declared };
+  const joiningHosts = new Set([...newMasters, ...unfinishedJoins.map(({ name }) => name)]);
+  const configuredHosts = stayingHosts(change);
+  const orderedHosts = { ...filterKeys(configuredHosts, (name) => !joiningHosts.has(name)), ...configuredHosts };
   const nodes = settings.retireNodes ? deletedNodes(ledger, settings) : {};
   const logIns = { ...mapValues(nodes, (_address, name) => ledger.hosts[name]?.node?.logIn), ...loginsOf(change) };
-  const extraFacts = isFirstRun ? (["undeclared"] as const) : maybeNotJoined.size > 0 ? (["allNodes"] as const) : [];
-  const changeToQuery = withLogIns(withRejoining(withStaying(change, inQueryOrder), rejoining), logIns);
-  const { world, change: survey } = await session.collectFacts(
+  const extraFacts = isFirstRun ? (["undeclared"] as const) : joiningHosts.size > 0 ? (["allNodes"] as const) : [];
+  const changeToQuery = withLogIns(withRejoining(withStaying(change, orderedHosts), rejoinHosts), logIns);
+  const { world, change: queriedChange } = await session.collectFacts(
     changeToQuery,
-    new Set(Object.keys(retiring)),
+    new Set(Object.keys(retiringMasters)),
     extraFacts,
   );
 
   // If a node has no Node object, only its machine id can show whether the address still belongs to that node.
   const nodeIndex = nodeIndexOf(world);
-  const withoutNode = filterKeys(nodes, (name) => {
+  const unregisteredNodes = filterKeys(nodes, (name) => {
     const { node, machine } = ledger.hosts[name]?.node ?? {};
     return machine !== undefined && nodeIndex?.byName.has(node ?? name) === false && !(name in world.hosts);
   });
-  const hasInheritedJoin = unfinishedJoins.some(({ operation }) => operation.inherited === true);
+  const hasLegacyJoin = unfinishedJoins.some(({ operation }) => operation.inherited === true);
   return {
-    survey,
-    world: { ...world, hosts: { ...world.hosts, ...(await session.hosts(withoutNode)) } },
-    wasInterrupted: hasInheritedJoin && (await session.driver.probes.wasLastRunInterrupted(session.archive)),
+    provisionalChange: queriedChange,
+    world: { ...world, hosts: { ...world.hosts, ...(await session.hosts(unregisteredNodes)) } },
+    wasInterrupted: hasLegacyJoin && (await session.driver.probes.wasLastRunInterrupted(session.archive)),
   };
 }

@@ -46,71 +46,77 @@ const hasUnreachableHosts = (world: World, change: Change): boolean =>
   membersDown(change).length > 0 ||
   (Object.values(world.nodes).some((facts) => !isReachable(facts)) && usesFlannel(world));
 
-export function decide(stored: Ledger, facts: DecisionFacts, context: DecisionContext): Decision {
-  const { world, survey } = facts;
-  const { settings } = survey;
+export function decide(oldLedger: Ledger, facts: DecisionFacts, context: DecisionContext): Decision {
+  const { world, provisionalChange } = facts;
+  const { settings } = provisionalChange;
   const newId = (role: OperationRole, name: string): string =>
     `${context.run}-${sha256Hex(`${role} ${name}`).slice(0, 8)}`;
-  const updatedLedger = resumeLegacyOperations(closeFinishedOperations(stored, world, survey), facts, newId);
+  const updatedLedger = resumeLegacyOperations(
+    closeFinishedOperations(oldLedger, world, provisionalChange),
+    facts,
+    newId,
+  );
   const closedLedger = withoutOpenOperations(updatedLedger);
-  const names = { ...fieldByHost(updatedLedger, "names"), ...hostNamesOf(survey) };
+  const names = { ...fieldByHost(updatedLedger, "names"), ...hostNamesOf(provisionalChange) };
   /** Returns a Change with the configured hosts, and with the masters that the given state lists as returning. */
-  const declaredChange = (returning: Ledger): Change =>
-    withObservedNames(world, withHostNames(changeOf(returning, survey), names));
+  const changeFromConfig = (sourceLedger: Ledger): Change =>
+    withObservedNames(world, withHostNames(changeOf(sourceLedger, provisionalChange), names));
   const initialInput: DecisionInput = {
     ledger: updatedLedger,
     world,
-    change: declaredChange(closedLedger),
+    change: changeFromConfig(closedLedger),
     isFirstRun: context.isFirstRun,
-    hasUnreachableHosts: hasUnreachableHosts(world, survey),
+    hasUnreachableHosts: hasUnreachableHosts(world, provisionalChange),
     newId,
   };
 
   // Decide first which masters return, because all other decisions depend on which masters remain.
   const returns = decideReturns(initialInput);
   const openReturns = filterKeys(returns, (_name, { state }) => state === "open");
-  const change = declaredChange(
+  const change = changeFromConfig(
     withOperations(closedLedger, "master", { ...operationsOn(closedLedger, "master"), ...openReturns }),
   );
   const input = { ...initialInput, change };
-  const retirements = decideRetirements(input, survey);
+  const retirements = decideRetirements(input, provisionalChange);
   const unfinishedReturns = decideUnfinishedReturns(input, returns);
   const adoptions = decideAdoptions(input, { ...returns, ...unfinishedReturns });
-  const masters = { ...retirements.operations, ...returns, ...unfinishedReturns, ...adoptions };
+  const masterOperations = { ...retirements.operations, ...returns, ...unfinishedReturns, ...adoptions };
   // A master can be deleted from the configuration without being retired, and may then still have an etcd member.
-  const retiring = filterKeys(retirements.candidates, (name) => masters[name]?.direction === "out");
-  const members = decideEtcdOperations(input, masters, retiring);
-  const nodes = decideNodes(input);
+  const retiringMasters = filterKeys(retirements.candidates, (name) => masterOperations[name]?.direction === "out");
+  const etcdOperations = decideEtcdOperations(input, masterOperations, retiringMasters);
+  const nodeDecision = decideNodes(input);
 
-  let ledger = withOperations(withOperations(updatedLedger, "master", masters), "etcd", members);
-  ledger = withField(withOperations(ledger, "node", nodes.operations), "node", nodes.bindings);
+  let ledger = withOperations(withOperations(updatedLedger, "master", masterOperations), "etcd", etcdOperations);
+  ledger = withField(withOperations(ledger, "node", nodeDecision.operations), "node", nodeDecision.bindings);
   ledger = withField(ledger, "identity", clearReplacedIdentities(updatedLedger, ledger, world, change));
   ledger = withDeclaredHosts(ledger, addressesOf(settings.masters), addressesOf(settings.etcd.hosts));
   ledger = withSharedBalancers(ledger, settings, context.isFirstRun);
-  const combined = combineOperations(ledger, input, nodes.present);
-  const unconfirmed = refuseUnconfirmedOperations(combined.ledger);
-  const wrongHostRefusals = [...retirements.refusals, ...nodes.refusals];
+  const combinedPlan = combineOperations(ledger, input, nodeDecision.presentNodes);
+  const resumeRefusals = refuseUnconfirmedOperations(combinedPlan.ledger);
+  const wrongHostRefusals = [...retirements.refusals, ...nodeDecision.refusals];
   const refusals =
-    wrongHostRefusals.length > 0 ? wrongHostRefusals : refuseOutdatedState(retirements, nodes.deleted, input);
+    wrongHostRefusals.length > 0
+      ? wrongHostRefusals
+      : refuseOutdatedState(retirements, nodeDecision.deletedNodes, input);
   return {
-    ledger: combined.ledger,
-    stored,
+    ledger: combinedPlan.ledger,
+    oldLedger,
     acknowledged: context.acknowledged,
-    refusals: refusals.length > 0 ? refusals : combined.refusals,
-    migrationRefusals: unconfirmed,
+    refusals: refusals.length > 0 ? refusals : combinedPlan.refusals,
+    migrationRefusals: resumeRefusals,
     remarks: {
-      notes: [...unconfirmed.map(({ message }) => message), ...nodes.notes],
-      left: [...combined.left, ...nodes.left],
+      notes: [...resumeRefusals.map(({ message }) => message), ...nodeDecision.notes],
+      left: [...combinedPlan.manualSteps, ...nodeDecision.manualSteps],
     },
-    named: retirements.named,
-    over: retirements.over,
-    presentNodes: nodes.present,
-    hadNodeRecords: Object.keys(fieldByHost(stored, "node")).length > 0,
+    staleListings: retirements.staleReferences,
+    ignoredMasters: retirements.skipReasons,
+    presentNodes: nodeDecision.presentNodes,
+    hadNodeRecords: Object.keys(fieldByHost(oldLedger, "node")).length > 0,
     hasUnreachableHosts: initialInput.hasUnreachableHosts,
   };
 }
 
-const resumeRisk = (name: string): string => `resume:${name}`;
+const resumeRiskName = (name: string): string => `resume:${name}`;
 
 /**
  * Resumes a master's return or etcd join that an older version of this program left unfinished, under a new id. Either
@@ -121,7 +127,7 @@ export const resumeLegacyOperations = (ledger: Ledger, facts: DecisionFacts, new
     if (operation.inherited !== true || operation.direction !== "in" || !isUnfinished(operation)) return undefined;
     // The last run's log is only trusted while the operation is `open`. Later, it may be the log of another run.
     const isInterrupted = facts.wasInterrupted && operation.state === "open";
-    const isConfirmed = isInterrupted || facts.survey.settings.acknowledge.includes(resumeRisk(name));
+    const isConfirmed = isInterrupted || facts.provisionalChange.settings.acknowledge.includes(resumeRiskName(name));
     return isConfirmed ? { id: newId(role, name), inherited: undefined, followUp: undefined } : undefined;
   });
 
@@ -129,6 +135,6 @@ export const resumeLegacyOperations = (ledger: Ledger, facts: DecisionFacts, new
 export const refuseUnconfirmedOperations = (ledger: Ledger): Refusal[] =>
   listOperations(ledger).flatMap(({ name, role, operation: { inherited, followUp, direction, state } }) => {
     if (inherited !== true || followUp === true || direction !== "in" || state !== "waiting") return [];
-    const text = `an earlier release began to ${role === "etcd" ? `join ${name} to etcd` : `restore ${name}`}, and did not record whether it finished. The host is not fully in service, and nothing is started there. If that run was interrupted, acknowledge \`${resumeRisk(name)}\``;
-    return new Refusal("operation-unclear", text, { about: name, risks: [resumeRisk(name)] });
+    const text = `an earlier release began to ${role === "etcd" ? `join ${name} to etcd` : `restore ${name}`}, and did not record whether it finished. The host is not fully in service, and nothing is started there. If that run was interrupted, acknowledge \`${resumeRiskName(name)}\``;
+    return new Refusal("operation-unclear", text, { about: name, risks: [resumeRiskName(name)] });
   });

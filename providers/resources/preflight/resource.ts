@@ -1,13 +1,13 @@
 /** Runs first, checks the planned change, and reports all reasons to refuse it at once. It never modifies a host. */
-import { withRememberedEgress } from "../../actions/remembered-egress.ts";
+import { withSavedEgress } from "../../actions/remembered-egress.ts";
 import { resumedRetirements, withRecordedDependents } from "../../checks/dependents/check.ts";
 import { formerMemberNotes } from "../../checks/etcd/former-members.ts";
 import { identitiesToKeep } from "../../checks/host-identities.ts";
-import { refuseDeclaredAgain } from "../../checks/list-of-masters/changed-list.ts";
+import { refuseInvalidReturn } from "../../checks/list-of-masters/changed-list.ts";
 import { refuseFreshMachines } from "../../checks/list-of-masters/new-machines.ts";
 import { refuseWrongReturnHost } from "../../checks/list-of-masters/returning-masters.ts";
 import { fieldByHost, declaredHostsIn, withField } from "../../engine/ledger/ledger.ts";
-import type { DecidesRun, ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
+import type { RunDecider, ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { withLeavingNodes } from "../../engine/model/nodes.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
@@ -53,33 +53,40 @@ export const preflight = {
     "profiles",
   ],
   plan: () => [],
-  decide: async (session, olds, stored) => {
-    const isFirstRun = !("masters" in olds);
-    const context = { run: session.set, isFirstRun, acknowledged: olds.acknowledge ?? [] };
-    return decide(stored, await collectDecisionFacts(session, stored, isFirstRun), context);
+  decide: async (session, oldInputs, oldLedger) => {
+    const isFirstRun = !("masters" in oldInputs);
+    const context = { run: session.set, isFirstRun, acknowledged: oldInputs.acknowledge ?? [] };
+    return decide(oldLedger, await collectDecisionFacts(session, oldLedger, isFirstRun), context);
   },
-  checkChange: (world, change, before, { ledger, stored, acknowledged, migrationRefusals }) => {
-    const redeclared = refuseDeclaredAgain(world, change, before, stored);
+  checkChange: (world, change, before, { ledger, oldLedger, acknowledged: acknowledgedRisks, migrationRefusals }) => {
+    const redeclareRefusals = refuseInvalidReturn(world, change, before, oldLedger);
     const earlyRefusals =
-      redeclared.length > 0
-        ? redeclared
+      redeclareRefusals.length > 0
+        ? redeclareRefusals
         : [...refuseWrongReturnHost(world, change), ...refuseFreshMachines(world, change, before)];
     if (earlyRefusals.length > 0) return { refusals: earlyRefusals, transient: [], notes: [] };
-    const resumed = resumedRetirements(stored);
-    const result = runPreflightChecks(world, change, before, fieldByHost(ledger, "identity"), acknowledged, resumed);
+    const resumedHosts = resumedRetirements(oldLedger);
+    const result = runPreflightChecks(
+      world,
+      change,
+      before,
+      fieldByHost(ledger, "identity"),
+      acknowledgedRisks,
+      resumedHosts,
+    );
     const isRefused = result.refusals.length + result.transient.length > 0;
     return isRefused ? { ...result, refusals: [...migrationRefusals, ...result.refusals] } : result;
   },
-  recordObserved: (world, change, { ledger, stored, acknowledged }) => {
-    const masters = declaredHostsIn(stored, "master");
+  recordObserved: (world, change, { ledger, oldLedger, acknowledged: acknowledgedRisks }) => {
+    const masters = declaredHostsIn(oldLedger, "master");
     const before = Object.keys(masters).length === 0 ? undefined : masters;
     const identities = identitiesToKeep(world, change, {
-      known: fieldByHost(ledger, "identity"),
+      identities: fieldByHost(ledger, "identity"),
       before,
-      acknowledged,
+      acknowledgedRisks,
     });
-    const withIdentities = withRememberedEgress(withField(ledger, "identity", identities), world, change);
-    return withRecordedDependents(withIdentities, world, withLeavingNodes(change), resumedRetirements(stored));
+    const updatedLedger = withSavedEgress(withField(ledger, "identity", identities), world, change);
+    return withRecordedDependents(updatedLedger, world, withLeavingNodes(change), resumedRetirements(oldLedger));
   },
   notes: formerMemberNotes,
-} satisfies ResourceDefinition<PreflightInputs> & DecidesRun<PreflightInputs>;
+} satisfies ResourceDefinition<PreflightInputs> & RunDecider<PreflightInputs>;

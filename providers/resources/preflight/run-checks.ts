@@ -52,7 +52,7 @@ import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { dedupeRefusals } from "../../formats/text/refusal.ts";
 
 /** Only these checks see the worker nodes that are being retired as leaving hosts. */
-const checksIncludingNodes = new Set([
+const workerNodeChecks = new Set([
   checkPoolsOfNodes,
   checkDrains,
   checkCapacity,
@@ -64,17 +64,17 @@ const checksIncludingNodes = new Set([
 
 /**
  * @param before the masters at the last `up`, or undefined on the first run for this cluster
- * @param known the hosts' identities at the last `up`
- * @param acknowledged the risks that were acknowledged at the last `up`
- * @param resumed the hosts whose retirement was unfinished at the last `up`
+ * @param identities the hosts' identities at the last `up`
+ * @param acceptedRisks the risks that were acknowledged at the last `up`
+ * @param resumedHosts the hosts whose retirement was unfinished at the last `up`
  */
 export function runPreflightChecks(
   world: World,
   change: Change,
   before: HostAddresses | undefined,
-  known: KnownIdentities = {},
-  acknowledged: readonly string[] = [],
-  resumed: readonly string[] = [],
+  identities: KnownIdentities = {},
+  acceptedRisks: readonly string[] = [],
+  resumedHosts: readonly string[] = [],
 ): PreflightResult {
   const unreachableRefusal = refuseAllUnreachable(world, change);
   if (unreachableRefusal !== undefined) return { refusals: [unreachableRefusal], transient: [], notes: [] };
@@ -133,20 +133,22 @@ export function runPreflightChecks(
     checkEarlyAcknowledgements,
   ];
   const results = checks.map((check) =>
-    runCheck(check.name, () =>
-      check(world, checksIncludingNodes.has(check) ? withLeavingNodes(change) : change, before),
+    runCheck(check.name, () => check(world, workerNodeChecks.has(check) ? withLeavingNodes(change) : change, before)),
+  );
+  results.push(runCheck("checkDependents", () => checkDependents(world, withLeavingNodes(change), resumedHosts)));
+  results.push(
+    runCheck("sameHosts", () =>
+      checkChangedHosts(world, change, { identities, before, acknowledgedRisks: acceptedRisks }),
     ),
   );
-  results.push(runCheck("checkDependents", () => checkDependents(world, withLeavingNodes(change), resumed)));
-  results.push(runCheck("sameHosts", () => checkChangedHosts(world, change, { known, before, acknowledged })));
-  const merged = mergeCheckResults(results);
-  const [refusals, transient] = [dedupeRefusals(merged.refusals), dedupeRefusals(merged.transient)];
+  const mergedResult = mergeCheckResults(results);
+  const [refusals, transient] = [dedupeRefusals(mergedResult.refusals), dedupeRefusals(mergedResult.transient)];
   const isTemporary = isElectingLeader(world, change);
   return {
-    ...merged,
+    ...mergedResult,
     refusals: isTemporary ? [] : refusals,
     transient: isTemporary ? [...refusals, ...transient] : transient,
-    notes: [...new Set(merged.notes)],
+    notes: [...new Set(mergedResult.notes)],
   };
 }
 

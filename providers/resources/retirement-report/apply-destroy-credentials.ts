@@ -34,35 +34,36 @@ export async function destroyCredentials(
   const { session, change, log } = context;
   const credentialKinds = destroyableCredentials(name, change.settings.backup.directory, retiredAs(name, change));
   const host = remoteHostOf(context, name);
-  const found = await probeDestroyableFiles(host, credentialKinds, root);
-  if (found.length === 0) {
+  const foundFiles = await probeDestroyableFiles(host, credentialKinds, root);
+  if (foundFiles.length === 0) {
     log(`${name}: none of the credentials that may be destroyed is there`);
     return;
   }
   const machine = await requireSafeToDestroy(context, name);
   const folder = join(session.archive, name);
-  const savedIds = await findArchivedFiles(folder, { name, machine }, new Set(found.flatMap(archivedFileIdsOf)));
-  if (savedIds === undefined) throw destroyRefusal(name, `no archive of it in ${folder} is whole`);
-  const archived = found
+  const savedIds = await findArchivedFiles(folder, { name, machine }, new Set(foundFiles.flatMap(archivedFileIdsOf)));
+  if (savedIds === undefined) throw shredRefusal(name, `no archive of it in ${folder} is whole`);
+  const savedFiles = foundFiles
     .filter((file) => archivedFileIdsOf(file).some((key) => savedIds.has(key)))
-    .toSorted((a, b) => destroyOrderOf(a) - destroyOrderOf(b));
-  const hashes = [...new Set(archived.map(({ sha256 }) => sha256))];
+    .toSorted((a, b) => shredOrderOf(a) - shredOrderOf(b));
+  const hashes = [...new Set(savedFiles.map(({ sha256 }) => sha256))];
   const errors: string[] = [];
-  for (let from = 0; from < hashes.length; from += filesPerCommand) {
-    const batch = hashes.slice(from, from + filesPerCommand);
-    const files = archived.filter(({ sha256 }) => batch.includes(sha256));
+  for (let offset = 0; offset < hashes.length; offset += filesPerCommand) {
+    const batch = hashes.slice(offset, offset + filesPerCommand);
+    const files = savedFiles.filter(({ sha256 }) => batch.includes(sha256));
     const { stderr } = await host.run(destroyFilesScript(machine, files, root), {
       what: "destroying credentials",
       deadline: 30 + secondsPerFile * files.length,
     });
     errors.push(...lastLines(stderr, 3));
   }
-  const stillPresent = new Set((await probeDestroyableFiles(host, credentialKinds, root)).map(({ path }) => path));
-  const remaining = archived.filter(({ path }) => stillPresent.has(path));
-  if (remaining.length > 0) throw new Error(describeRemainingFiles(name, remaining, errors));
-  log(`${name}: ${archived.length} files with credentials are destroyed; the archives in ${folder} hold them`);
-  const unsaved = found.filter((file) => !archived.includes(file)).map(({ path }) => path);
-  if (unsaved.length > 0) log(`${name}: left there, since no archive holds them: ${truncatedList(unsaved, 12)}`);
+  const remainingPaths = new Set((await probeDestroyableFiles(host, credentialKinds, root)).map(({ path }) => path));
+  const filesLeft = savedFiles.filter(({ path }) => remainingPaths.has(path));
+  if (filesLeft.length > 0) throw new Error(describeRemainingFiles(name, filesLeft, errors));
+  log(`${name}: ${savedFiles.length} files with credentials are destroyed; the archives in ${folder} hold them`);
+  const unsavedPaths = foundFiles.filter((file) => !savedFiles.includes(file)).map(({ path }) => path);
+  if (unsavedPaths.length > 0)
+    log(`${name}: left there, since no archive holds them: ${truncatedList(unsavedPaths, 12)}`);
 }
 
 /** Returns the host's machine id. @throws Refusal if its credentials must not be destroyed */
@@ -73,10 +74,14 @@ async function requireSafeToDestroy(
   session.forget();
   const { world, change } = await session.collectFacts(wanted);
   const localMachineId = await readLocalMachineId();
-  const reason = findReasonNotToDestroy(name, { world, change, known: sharedFacts.known, here: localMachineId });
-  const machine = sharedFacts.known[name]?.machine;
-  if (reason !== undefined || machine === undefined)
-    throw destroyRefusal(name, reason ?? "its machine id is not known");
+  const reason = findReasonNotToDestroy(name, {
+    world,
+    change,
+    lastUpIdentities: sharedFacts.identities,
+    localMachineId,
+  });
+  const machine = sharedFacts.identities[name]?.machine;
+  if (reason !== undefined || machine === undefined) throw shredRefusal(name, reason ?? "its machine id is not known");
   return machine;
 }
 
@@ -84,7 +89,7 @@ async function requireSafeToDestroy(
  * Users' kubeconfigs are destroyed first, because the master's own files are needed to recognize them. Next comes
  * master-config.yaml, because its absence keeps later runs from backing up the partly emptied host.
  */
-const destroyOrderOf = ({ path }: HashedFile): number =>
+const shredOrderOf = ({ path }: HashedFile): number =>
   isHomeKubeconfig(path) ? 0 : path === masterPaths.masterConfig ? 1 : 2;
 
 /** Identifies a file by content and path, because a file can only be restored if it is archived under its own path. */
@@ -95,12 +100,12 @@ const archivedFileIdsOf = ({ path, listedAs = path, sha256 }: HashedFile): strin
 const nextStepsText =
   "run `pulumi up` again; or set openshift-masters:credentials to keep, and the next `pulumi up` reports the commands to do it by hand";
 
-const destroyRefusal = (name: string, reason: string): Refusal =>
+const shredRefusal = (name: string, reason: string): Refusal =>
   new Refusal("credentials-kept", `no credential on ${name} was destroyed: ${reason}. Mend that and ${nextStepsText}`);
 
-const describeRemainingFiles = (name: string, remaining: readonly HashedFile[], errors: readonly string[]): string =>
-  `${remaining.length} files with credentials are still on ${name}${errors.length === 0 ? "" : ` (${escapeControls(errors.slice(0, 3).join("; "))})`}. ` +
-  `Destroy them there as root: ${shredFileCommands(remaining.slice(0, 12)).join("; ")}${remaining.length > 12 ? ` and ${remaining.length - 12} more` : ""}. Then ${nextStepsText}`;
+const describeRemainingFiles = (name: string, filesLeft: readonly HashedFile[], errors: readonly string[]): string =>
+  `${filesLeft.length} files with credentials are still on ${name}${errors.length === 0 ? "" : ` (${escapeControls(errors.slice(0, 3).join("; "))})`}. ` +
+  `Destroy them there as root: ${shredFileCommands(filesLeft.slice(0, 12)).join("; ")}${filesLeft.length > 12 ? ` and ${filesLeft.length - 12} more` : ""}. Then ${nextStepsText}`;
 
 const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
 const archiveManifestSchema = z.object({
@@ -126,7 +131,7 @@ interface CandidateArchive {
   readonly takenAt: string;
   /** The hash of the archive file as it is stored, whether encrypted or not. */
   readonly sha256: string;
-  readonly holds: readonly string[];
+  readonly fileIds: readonly string[];
 }
 
 /**
@@ -145,14 +150,14 @@ export async function findArchivedFiles(
     // Skip an encrypted archive if its manifest lacks the encrypted file's hash, which is needed to check the archive.
     if (data.encrypted !== undefined && data.stored === undefined) continue;
     const fileIds = restorableFileIds(data.entries).filter((key) => wanted.has(key));
-    candidates.push({ archive, takenAt: data.takenAt, sha256: (data.stored ?? data).sha256, holds: fileIds });
+    candidates.push({ archive, takenAt: data.takenAt, sha256: (data.stored ?? data).sha256, fileIds });
   }
   let savedIds: Set<string> | undefined;
   for (const candidate of candidates.toSorted((a, b) => (a.takenAt > b.takenAt ? -1 : 1))) {
-    const foundSoFar = savedIds;
-    if (foundSoFar !== undefined && candidate.holds.every((key) => foundSoFar.has(key))) continue;
+    const idsSoFar = savedIds;
+    if (idsSoFar !== undefined && candidate.fileIds.every((key) => idsSoFar.has(key))) continue;
     if ((await hashFile(candidate.archive).catch(() => "")) !== candidate.sha256) continue;
-    savedIds = new Set([...(savedIds ?? []), ...candidate.holds]);
+    savedIds = new Set([...(savedIds ?? []), ...candidate.fileIds]);
   }
   return savedIds;
 }

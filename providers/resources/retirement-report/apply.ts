@@ -12,7 +12,7 @@ import type { ClusterVerification } from "../../engine/pages/summary-page.ts";
 import { ownValue } from "../../formats/collections.ts";
 import { maxVerifySeconds } from "./plan.ts";
 import { renderReport, retirementRecord } from "./record.ts";
-import { type Regression, findRegressions, noProgress, updateProgress } from "./regressions.ts";
+import { type Regression, findRegressions, emptyProgress, updateProgress } from "./regressions.ts";
 
 /** Builds and logs the report on a retired host. If the host is unreachable, the report says so instead of failing. */
 export async function reportRetirement(context: StepContext, step: Step<"report">): Promise<RetirementRecord> {
@@ -20,10 +20,10 @@ export async function reportRetirement(context: StepContext, step: Step<"report"
   const credentialKinds = credentialsOf(step.host, backupDirectory, step.as);
   const record = retirementRecord({
     name: step.host,
-    at: new Date().toISOString(),
+    reportedAt: new Date().toISOString(),
     findings: step.findings,
     notSwept: step.notSwept,
-    seen:
+    credentialFacts:
       step.gone === undefined
         ? await probeCredentials(remoteHostOf(context, step.host), credentialKinds)
         : { unreachable: step.gone },
@@ -45,27 +45,27 @@ export async function verifyCluster(context: StepContext, step: Step<"prove-clus
     Object.entries(hostNamesOf(change)).flatMap(([name, { node }]) => (node ? [[node, name]] : [])),
   );
   const masters = stayingMasters(change);
-  const started = Date.now();
-  let [progress, queries] = [{ ...noProgress, first: sharedFacts.lastHeard }, 0];
+  const startedAt = Date.now();
+  let [progress, queryCount] = [{ ...emptyProgress, first: sharedFacts.heartbeats }, 0];
   const problems = await pollUntilDone(
     context,
     "the cluster goes on as before",
     maxVerifySeconds,
     async () => {
       // Query the masters in turn, in case one of them cannot answer.
-      const facts = await queryVerificationFacts(context, masters[queries++ % masters.length] ?? step.host);
+      const facts = await queryVerificationFacts(context, masters[queryCount++ % masters.length] ?? step.host);
       const now = Date.now() / 1000;
-      const elapsed = now - started / 1000;
+      const elapsedSeconds = now - startedAt / 1000;
       progress = updateProgress(progress, facts, now);
       const foundRegressions: Regression[] = findRegressions(facts, progress, now, {
-        before: sharedFacts.before,
-        leaving: Object.keys(leavingAs(withLeavingNodes(change), "node")),
-        declared: (node) => hostByNodeName.get(node) ?? node,
-        since: step.since,
-        elapsed,
+        initialState: sharedFacts.initialCluster,
+        leavingHosts: Object.keys(leavingAs(withLeavingNodes(change), "node")),
+        hostOfNode: (node) => hostByNodeName.get(node) ?? node,
+        lastApiStart: step.since,
+        elapsedSeconds,
       });
       // Finish just before `pollUntilDone` would time out, because problems are reported here and do not fail the run.
-      return elapsed >= maxVerifySeconds - 1 || !foundRegressions.some(({ isTransient }) => isTransient)
+      return elapsedSeconds >= maxVerifySeconds - 1 || !foundRegressions.some(({ isTransient }) => isTransient)
         ? { done: foundRegressions.map(({ message }) => message) }
         : { seen: foundRegressions.map(({ message }) => message).join("; ") };
     },

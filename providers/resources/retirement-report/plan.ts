@@ -43,23 +43,23 @@ export const planReport: Planner = (world, change) => {
     const unreachableReason = isReachable(facts) ? undefined : (facts?.unreachable ?? "it was not looked at");
     const retiredRole = retiredAs(host, change);
     // Nodes are not backed up, so their credentials are never destroyed.
-    const mayDestroy = retiredRole !== "node" && !keepsAnotherRole(host, world, change);
-    const willDestroy = change.settings.credentials === "destroy" && unreachableReason === undefined && mayDestroy;
-    const subject = willDestroy ? "which credentials are left on it" : "which credentials are on it";
+    const canShred = retiredRole !== "node" && !keepsAnotherRole(host, world, change);
+    const needsShred = change.settings.credentials === "destroy" && unreachableReason === undefined && canShred;
+    const topicText = needsShred ? "which credentials are left on it" : "which credentials are on it";
     return [
-      ...(willDestroy ? [destroyStep(host, change)] : []),
+      ...(needsShred ? [destroyStep(host, change)] : []),
       {
         do: "report",
         host,
         findings: allFindings.filter(({ leaving }) => leaving === host),
         notSwept: unsearchedPlaces(world),
         gone: unreachableReason,
-        ...(willDestroy ? { destroyed: true } : index === 0 && { beside: true }),
+        ...(needsShred ? { destroyed: true } : index === 0 && { beside: true }),
         ...(retiredRole !== "master" && { as: retiredRole }),
         title:
           retiredRole === "staying master"
             ? "report who still names its etcd; nothing is changed"
-            : `report who still names it, and ${unreachableReason === undefined ? subject : "what must be assumed to be on it"}; nothing is changed`,
+            : `report who still names it, and ${unreachableReason === undefined ? topicText : "what must be assumed to be on it"}; nothing is changed`,
       },
     ];
   });

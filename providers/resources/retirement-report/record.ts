@@ -13,10 +13,10 @@ import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 export interface RetiredHost {
   readonly name: string;
   /** The time of the report, in ISO 8601 format. */
-  readonly at: string;
+  readonly reportedAt: string;
   readonly findings: readonly Finding[];
   readonly notSwept: readonly string[];
-  readonly seen: CredentialFacts | Unreachable;
+  readonly credentialFacts: CredentialFacts | Unreachable;
   readonly backupDirectory: string;
   /** True if the previous step destroyed the host's credentials. */
   readonly destroyed?: boolean;
@@ -25,7 +25,7 @@ export interface RetiredHost {
 }
 
 export function retirementRecord(host: RetiredHost): RetirementRecord {
-  const { name, at, findings, notSwept, seen, backupDirectory, destroyed, as } = host;
+  const { name, reportedAt, findings, notSwept, credentialFacts: seen, backupDirectory, destroyed, as } = host;
   const describeOutcome = (outcome: Finding["outcome"]) =>
     needsManualFix(outcome) ? outcome.left : `${outcome.fixedBy} had to take it out`;
   const describeReferences = (isManual: boolean) =>
@@ -35,7 +35,7 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
     );
   const credentialKinds = credentialsOf(name, backupDirectory, as);
   const commonFields = {
-    at,
+    at: reportedAt,
     stillNamed: describeReferences(true),
     notMended: describeReferences(false),
     notSwept: notSwept.map((place) => escapeControls(place)),
@@ -82,14 +82,14 @@ function assumedCredentials(credential: Credential): StoredCredential[] {
 }
 
 export function renderReport(name: string, record: RetirementRecord): string[] {
-  const { credentials: remaining } = record;
-  const unfixed = record.notMended.map((place) => `STILL THERE: ${place}`);
-  const references = [...unfixed, ...record.stillNamed];
+  const { credentials: credentialsLeft } = record;
+  const unfixedPlaces = record.notMended.map((place) => `STILL THERE: ${place}`);
+  const references = [...unfixedPlaces, ...record.stillNamed];
   const lines = [
     `${name} ${record.as === "staying master" ? "is out of etcd" : "is retired"}. ${references.length === 0 ? `Nothing that was looked at names it any more.` : "It is still named in:"}`,
-    ...indented(references),
-    ...(record.notSwept.length === 0 ? [] : ["Not looked at:", ...indented(record.notSwept)]),
-    ...(record.dependents ? ["Before you turn it off or wipe it:", ...indented(record.dependents)] : []),
+    ...indentLines(references),
+    ...(record.notSwept.length === 0 ? [] : ["Not looked at:", ...indentLines(record.notSwept)]),
+    ...(record.dependents ? ["Before you turn it off or wipe it:", ...indentLines(record.dependents)] : []),
   ];
   if (record.as === "staying master") return lines;
   if (record.reachable)
@@ -98,20 +98,20 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
     lines.push(
       `It could not be looked at (${record.seen ?? "no answer"}): assume that whoever has its disks has all of these:`,
     );
-  if (remaining.length === 0) return [...lines, "  none of those that are known"];
-  lines.push(...renderByKind(remaining));
+  if (credentialsLeft.length === 0) return [...lines, "  none of those that are known"];
+  lines.push(...renderByKind(credentialsLeft));
   if (record.destroy.length > 0)
     lines.push(
       `They cannot be revoked, only destroyed${record.reachable ? "" : ", once it is under your hands again"}, on ${name} as root (backups and etcd's data last, and only when nobody needs the way back):`,
-      ...indented(record.destroy.map((command) => `$ ${command}`)),
+      ...indentLines(record.destroy.map((command) => `$ ${command}`)),
     );
   return [
     ...lines,
     record.reachable
       ? "If anybody may have copied them, or the disk leaves your hands unwiped (docs/rotate.md):"
       : "To make them worthless (docs/rotate.md):",
-    ...indented(
-      [...new Set(remaining.map(({ rotation }) => rotation))].map(
+    ...indentLines(
+      [...new Set(credentialsLeft.map(({ rotation }) => rotation))].map(
         (rotation) => `${rotation}: ${rotationAdvice[rotation]}`,
       ),
     ),
@@ -123,17 +123,17 @@ const credentialsHeading = ({ destroyed }: RetirementRecord): string =>
     ? "The credentials on it were destroyed; left are backups and etcd's data, files to review, and what no archive of it holds"
     : "Retiring ended none of the credentials on it; these are there now";
 
-const indented = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
+const indentLines = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
 
 /** Renders one line for each kind of credential, with the latest expiry date of its certificates. */
-function renderByKind(remaining: readonly StoredCredential[]): string[] {
+function renderByKind(credentialsLeft: readonly StoredCredential[]): string[] {
   const kindOf = ({ what, reason }: StoredCredential): string =>
     reason === undefined ? what : `${what} (review: ${reason})`;
-  return [...groupBy(remaining, kindOf)].map(([what, group]) => {
-    const expiries = group.flatMap(({ notAfter }) => notAfter ?? []).toSorted();
+  return [...groupBy(credentialsLeft, kindOf)].map(([what, group]) => {
+    const expiryDates = group.flatMap(({ notAfter }) => notAfter ?? []).toSorted();
     const subjects = [...new Set(group.flatMap(({ subject }) => subject ?? []))];
     const paths = group.map(({ path, files }) => (files === undefined ? path : `${path} (${files} files)`));
-    const expiryText = expiries.length === 0 ? "" : `, valid until ${expiries.at(-1)?.slice(0, 10) ?? ""}`;
+    const expiryText = expiryDates.length === 0 ? "" : `, valid until ${expiryDates.at(-1)?.slice(0, 10) ?? ""}`;
     const subjectList =
       subjects.length === 0 ? "" : ` (${subjects.slice(0, 3).join("; ")}${subjects.length > 3 ? "; …" : ""})`;
     return `  ${what}${expiryText}${subjectList}: ${truncatedList(paths, 12)}`;

@@ -18,7 +18,7 @@ export interface VerifyProgress {
   readonly first: Readonly<Record<string, number>>;
   readonly leases: LeaseHistories;
 }
-export const noProgress: VerifyProgress = { first: {}, leases: {} };
+export const emptyProgress: VerifyProgress = { first: {}, leases: {} };
 
 /** Adds the results of one query to `VerifyProgress`. @param queriedAt seconds since the epoch, by the local clock */
 export const updateProgress = (
@@ -31,17 +31,17 @@ export const updateProgress = (
 });
 
 export interface VerifyContext {
-  readonly before: InitialClusterState;
-  readonly leaving: readonly string[];
+  readonly initialState: InitialClusterState;
+  readonly leavingHosts: readonly string[];
   /** Maps a Node's name to the declared host name. */
-  readonly declared: (node: string) => string;
+  readonly hostOfNode: (node: string) => string;
   /** The time of the latest API start, in seconds since the epoch, or 0 if unknown. */
-  readonly since: number;
-  readonly elapsed: number;
+  readonly lastApiStart: number;
+  readonly elapsedSeconds: number;
 }
 
 /** The maximum expected difference between two hosts' clocks, in seconds. */
-const maxClockSkew = 60;
+const maxSkewSeconds = 60;
 /** The time that the scheduler gets to retry a pod that it could not schedule. */
 const secondsToReschedule = 30;
 const [maxNames, maxSentences] = [3, 12];
@@ -52,19 +52,19 @@ export function findRegressions(
   queriedAt: number,
   verifyContext: VerifyContext,
 ): Regression[] {
-  const all = [
+  const regressions = [
     ...facts.unknown.map((why) => transientRegression(`the cluster could not be asked: ${why}`)),
     ...nodeRegressions(facts.nodes, progress, verifyContext),
     ...describeStaleLeases(progress.leases, queriedAt).map(transientRegression),
     ...podRegressions(facts.pending, verifyContext),
   ];
-  const omitted = all.slice(maxSentences);
-  if (omitted.length === 0) return all;
+  const hiddenItems = regressions.slice(maxSentences);
+  if (hiddenItems.length === 0) return regressions;
   const summary = {
-    message: `and ${omitted.length} more`,
-    isTransient: omitted.some(({ isTransient }) => isTransient),
+    message: `and ${hiddenItems.length} more`,
+    isTransient: hiddenItems.some(({ isTransient }) => isTransient),
   };
-  return [...all.slice(0, maxSentences), summary];
+  return [...regressions.slice(0, maxSentences), summary];
 }
 
 const transientRegression = (message: string): Regression => ({ message, isTransient: true });
@@ -74,30 +74,30 @@ function nodeRegressions(
   { first }: VerifyProgress,
   verifyContext: VerifyContext,
 ): Regression[] {
-  const { before, leaving, declared, since } = verifyContext;
-  const wasReady = before.nodes ?? {};
-  const staying = nodes
+  const { initialState: before, leavingHosts: leaving, hostOfNode: declared, lastApiStart: since } = verifyContext;
+  const wasReadyByNode = before.nodes ?? {};
+  const remainingNodes = nodes
     .map((node) => ({ ...node, name: declared(node.name), first: first[node.name] ?? node.lastHeard }))
     .filter(({ name }) => !leaving.includes(name));
-  const existing = new Set(staying.map(({ name }) => name));
-  const missingNodes = Object.keys(wasReady).filter(
-    (name) => wasReady[name] && !existing.has(name) && !leaving.includes(name),
+  const existingNames = new Set(remainingNodes.map(({ name }) => name));
+  const missingNodes = Object.keys(wasReadyByNode).filter(
+    (name) => wasReadyByNode[name] && !existingNames.has(name) && !leaving.includes(name),
   );
-  const hasHeartbeat = (node: (typeof staying)[number]): boolean =>
+  const hasHeartbeat = (node: (typeof remainingNodes)[number]): boolean =>
     node.lastHeard === 0 ||
     node.lastHeard > node.first ||
-    (since > 0 && node.lastHeard > (since + maxClockSkew) * 1000);
-  const down = staying.filter(({ ready }) => !ready);
-  const alreadyDown = down.filter(({ name }) => wasReady[name] === false);
+    (since > 0 && node.lastHeard > (since + maxSkewSeconds) * 1000);
+  const notReadyNodes = remainingNodes.filter(({ ready }) => !ready);
+  const alreadyDownNodes = notReadyNodes.filter(({ name }) => wasReadyByNode[name] === false);
   const why = ({ message }: NodeHeartbeat): string => (message === "" ? "it gives no reason" : message);
   return [
     ...describeByReason(
-      down.filter((node) => !alreadyDown.includes(node)),
+      notReadyNodes.filter((node) => !alreadyDownNodes.includes(node)),
       (names, isSingle) => transientRegression(`${names} ${isSingle ? "is" : "are"} NotReady: `),
       why,
     ),
     ...describeByReason(
-      alreadyDown,
+      alreadyDownNodes,
       (names, isSingle) => ({
         message: `${names} ${isSingle ? "was" : "were"} NotReady before this run, and still ${isSingle ? "is" : "are"}: `,
         isTransient: false,
@@ -105,7 +105,7 @@ function nodeRegressions(
       why,
     ),
     ...describeByReason(
-      staying.filter((node) => node.ready && !hasHeartbeat(node)),
+      remainingNodes.filter((node) => node.ready && !hasHeartbeat(node)),
       (names, isSingle) => transientRegression(`${names} ${isSingle ? "is" : "are"} called Ready, but `),
       () => "sent no heartbeat since the last API restarted; look at the node service there",
     ),
@@ -120,16 +120,19 @@ function nodeRegressions(
 }
 
 /** Reports Pending pods that replace evicted pods. A replacement is recognized by having the same controller. */
-function podRegressions(pending: readonly PendingPod[], { before, leaving, elapsed }: VerifyContext): Regression[] {
+function podRegressions(
+  pendingPods: readonly PendingPod[],
+  { initialState: before, leavingHosts: leaving, elapsedSeconds }: VerifyContext,
+): Regression[] {
   const evictedControllers = new Set(
     leaving.flatMap((host) => (before.pods[host] ?? []).filter(isEvictable).map(controllerKey)),
   );
-  const replacements = pending.filter((pod) => pod.controller !== "" && evictedControllers.has(controllerKey(pod)));
+  const replacements = pendingPods.filter((pod) => pod.controller !== "" && evictedControllers.has(controllerKey(pod)));
   return describeByReason(
     replacements.map((pod) => ({ ...pod, name: escapeControls(`${pod.namespace}/${pod.name}`) })),
     (names, isSingle, { isScheduled, reason }) => ({
       message: `${names}, in place of ${isSingle ? "a pod" : "pods"} that the drain moved, ${isSingle ? "is" : "are"} Pending: `,
-      isTransient: isScheduled || reason === "" || elapsed < secondsToReschedule,
+      isTransient: isScheduled || reason === "" || elapsedSeconds < secondsToReschedule,
     }),
     ({ reason }) => (reason === "" ? "nobody says why" : reason),
   );

@@ -28,18 +28,19 @@ export const retirementReport = {
     ...planRecordFinished(change),
   ],
   summarize: (steps, _world, change) => {
-    const leaving = steps.flatMap(({ do: what, host }) => (what === "report" ? [host] : []));
-    if (leaving.length === 0) return { what: "report", on: "Nodes and controllers" };
+    const retiredHosts = steps.flatMap(({ do: what, host }) => (what === "report" ? [host] : []));
+    if (retiredHosts.length === 0) return { what: "report", on: "Nodes and controllers" };
     if ([...retiringHosts(change), ...leavingNodeNames(change)].length === 0)
       return {
         what: "report",
-        on: `Nodes and controllers; who still names the etcd of ${formatHosts(leaving, change)}`,
+        on: `Nodes and controllers; who still names the etcd of ${formatHosts(retiredHosts, change)}`,
       };
-    const cleared = steps.flatMap(({ do: what, host }) => (what === "destroy-credentials" ? [host] : []));
-    const where = cleared.length === leaving.length ? "there" : `on ${formatHosts(cleared, change)}`;
+    const shreddedHosts = steps.flatMap(({ do: what, host }) => (what === "destroy-credentials" ? [host] : []));
+    const locationText =
+      shreddedHosts.length === retiredHosts.length ? "there" : `on ${formatHosts(shreddedHosts, change)}`;
     return {
       what: "report",
-      on: `Nodes and controllers; who still names ${leaving.length > 2 ? "them" : formatHosts(leaving, change)}; credentials ${cleared.length === 0 ? "there" : `${where} are destroyed`}`,
+      on: `Nodes and controllers; who still names ${retiredHosts.length > 2 ? "them" : formatHosts(retiredHosts, change)}; credentials ${shreddedHosts.length === 0 ? "there" : `${locationText} are destroyed`}`,
     };
   },
   always: true,
@@ -49,9 +50,9 @@ export const retirementReport = {
     report: { apply: reportRetirement, changes: "nothing" },
     "record-end": { apply: recordEnd, changes: "nothing" },
   },
-  outputsFromSteps: (records, before, back = []) => ({
+  outputsFromSteps: (records, before, returnedHosts = []) => ({
     report: {
-      ...filterKeys(before.report ?? {}, (name, { as }) => !back.includes(name) || as === "staying master"),
+      ...filterKeys(before.report ?? {}, (name, { as }) => !returnedHosts.includes(name) || as === "staying master"),
       ...Object.fromEntries(
         records.flatMap(({ step, record }) =>
           step.do === "report" ? [[step.host, record as RetirementRecord] as const] : [],

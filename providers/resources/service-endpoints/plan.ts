@@ -13,11 +13,11 @@ export const endpointsWaitSeconds = 90;
 
 export const planEndpoints: Planner = (world, change) => {
   if (noHostLeaves(change)) return [];
-  const stayingAddresses = Object.values(stayingAs(change, "master")).toSorted();
+  const masterAddresses = Object.values(stayingAs(change, "master")).toSorted();
   const staleAddresses = requireClusterFacts(world).endpoints.addresses.filter((address) =>
     Object.values(leavingAs(change, "master")).includes(address),
   );
   if (staleAddresses.length === 0) return [];
   const title = `wait (${endpointsWaitSeconds} s at most) until the kubernetes service no longer has ${staleAddresses.join(", ")}`;
-  return [{ do: "await-endpoints", host: stayingMasters(change)[0] ?? "", addresses: stayingAddresses, title }];
+  return [{ do: "await-endpoints", host: stayingMasters(change)[0] ?? "", addresses: masterAddresses, title }];
 };

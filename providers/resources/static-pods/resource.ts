@@ -1,6 +1,6 @@
 /** Stops a leaving master's API by moving its manifest to disabled/. Other resources stop its controllers and etcd. */
 import { stopStaticPod } from "../../actions/static-pods/apply.ts";
-import { leaseNotHandedOver, planStaticPods } from "../../actions/static-pods/plan.ts";
+import { describeStuckLease, planStaticPods } from "../../actions/static-pods/plan.ts";
 import { apiPod } from "../../cluster/paths.ts";
 import type { ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
@@ -22,7 +22,7 @@ export const staticPods = {
   actions: {
     "disable-manifest": {
       apply: stopStaticPod,
-      whyUnverified: leaseNotHandedOver,
+      whyUnverified: describeStuckLease,
       settleSeconds: 60,
       changes: ({ manifest }) => (manifest === apiPod.manifest ? "host and cluster" : "host"),
     },

@@ -27,11 +27,11 @@ const nodesLeaving = (...names: string[]): Change =>
   );
 
 function pendingReasons(pods: readonly CapacityPod[], staying: readonly CapacityNode[]): string[] {
-  const { pending } = predictRescheduling(
+  const { pendingPods } = predictRescheduling(
     { ...noObjects, nodes: [capacityNodeOf("node-1"), ...staying], pods },
     nodesLeaving("node-1"),
   );
-  return pending.map(({ why }) => why);
+  return pendingPods.map(({ why }) => why);
 }
 
 describe("the output of the capacity probe", () => {
@@ -99,7 +99,7 @@ describe("a pod that would stay Pending", () => {
   const web = [{ key: "app", operator: "In", values: ["web"] }];
   const cases: readonly (readonly [Partial<CapacityPod>, Partial<CapacityNode>, string | undefined])[] = [
     [{}, {}, undefined],
-    [{}, { takesPods: false }, "no host that stays is Ready and schedulable"],
+    [{}, { canRunPods: false }, "no host that stays is Ready and schedulable"],
     [{ selector: new Map([["disk", "ssd"]]) }, {}, "no host that stays has disk=ssd"],
     [
       { nodeAffinity: [[{ key: "host", operator: "In", values: ["node-1"] }]] },
@@ -117,7 +117,7 @@ describe("a pod that would stay Pending", () => {
     [{ hostPorts: ["53/TCP"] }, {}, "its host ports (53/TCP) are taken"],
     [{ hostPorts: ["53/UDP"] }, {}, undefined],
     [{ apart: [{ by: "host", from: web }] }, {}, "its anti-affinity leaves no host"],
-    [{}, { offers: { cpu: 4, memory: 8 * gibibyte, pods: 1 } }, "its hosts have all the pods that they may have"],
+    [{}, { allocatable: { cpu: 4, memory: 8 * gibibyte, pods: 1 } }, "its hosts have all the pods that they may have"],
     [{ asks: { cpu: 3.6, memory: 0 } }, {}, "none of its hosts has 3.6 CPU free"],
     [{ asks: { cpu: 3.5, memory: 7 * gibibyte } }, {}, undefined],
     [{ asks: { cpu: 0, memory: 7.5 * gibibyte } }, {}, "none of its hosts has 7.5 GiB free"],
@@ -146,11 +146,11 @@ describe("a pod that would stay Pending", () => {
       Array.from({ length: 100 }, (_, n) => capacityPodOf(`app${n}`, name, { asks })),
     );
     const before = process.cpuUsage();
-    const { pending } = predictRescheduling(
+    const { pendingPods } = predictRescheduling(
       { ...noObjects, nodes, pods },
       nodesLeaving(...nodes.slice(0, 40).map(({ name }) => name)),
     );
-    assert.equal(pending.length, 4000 - 160 * 14);
+    assert.equal(pendingPods.length, 4000 - 160 * 14);
     assert.ok(process.cpuUsage(before).user < 5e6);
   });
 
@@ -183,12 +183,12 @@ describe("a pod that would stay Pending", () => {
     const rehearse = () => predictRescheduling(facts, nodesLeaving("node-0", "node-1", "node-2", "node-3"));
     const room = rehearse();
     assert.deepEqual(
-      room.pending.map(({ pod, why }) => `${pod.controller}: ${why}`),
+      room.pendingPods.map(({ pod, why }) => `${pod.controller}: ${why}`),
       Array(4).fill("everywhere: its anti-affinity leaves no host"),
     );
     assert.ok(lookups < 10 * pods.length, `${lookups} lookups of labels`);
     assert.equal(rehearse(), room, "Preflight and the plan share one result");
-    assert.equal(predictRescheduling(facts, nodesLeaving("node-0")).moving.length, 50);
+    assert.equal(predictRescheduling(facts, nodesLeaving("node-0")).movingPods.length, 50);
   });
 });
 

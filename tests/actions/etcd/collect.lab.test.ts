@@ -15,7 +15,7 @@ import {
   type MemberSurvey,
   compactRevisionsOf,
   groupsWithDifferentData,
-  membersAgree,
+  areMembersInSync,
   hasSurveyResult,
   revisionOf,
 } from "../../../providers/cluster/etcd/member-survey.ts";
@@ -104,7 +104,10 @@ describe("a survey of real etcd processes", { skip }, () => {
       assert.equal(revisionOf(status), "4");
       assert.ok(hash !== undefined && hash !== "none" && Number(hash.hash) > 0, JSON.stringify(hash));
     }
-    assert.deepEqual([groups(survey), compactRevisionsOf(survey.members), membersAgree(survey)], [[], ["-1"], true]);
+    assert.deepEqual(
+      [groups(survey), compactRevisionsOf(survey.members), areMembersInSync(survey)],
+      [[], ["-1"], true],
+    );
     assert.equal(countAttempts(), 3);
   });
 
@@ -146,14 +149,14 @@ describe("a survey of real etcd processes", { skip }, () => {
     );
     const survey = await runSurvey();
     assert.ok(survey.looks > 1, "settled at once");
-    assert.deepEqual([membersAgree(survey), compactRevisionsOf(survey.members), groups(survey)], [true, ["3"], []]);
+    assert.deepEqual([areMembersInSync(survey), compactRevisionsOf(survey.members), groups(survey)], [true, ["3"], []]);
   });
 
   it("makes three attempts if one member never compacts, and does not compare its data", async () => {
     etcds[0]?.ctl(3, "compact", "4");
     installEtcdctlWrapper();
     const survey = await runSurvey();
-    assert.deepEqual([survey.looks, membersAgree(survey), groups(survey)], [3, false, []]);
+    assert.deepEqual([survey.looks, areMembersInSync(survey), groups(survey)], [3, false, []]);
     assert.deepEqual(compactRevisionsOf(survey.members).toSorted(), ["3", "4"]);
     etcds[1]?.ctl(3, "compact", "4");
     etcds[2]?.ctl(3, "compact", "4");
@@ -169,7 +172,7 @@ describe("a survey of real etcd processes", { skip }, () => {
       [survey.looks, ...Object.values(survey.members).map(({ hash }) => hash)],
       [1, "none", "none", "none"],
     );
-    assert.deepEqual([groups(survey), membersAgree(survey)], [[], true]);
+    assert.deepEqual([groups(survey), areMembersInSync(survey)], [[], true]);
   });
 
   it("treats a response that cannot be parsed as no response", async () => {

@@ -28,7 +28,7 @@ const withoutFourthMember = withEtcd(four, ({ members }) => ({
 const formerAddress = "192.168.55.99";
 const decided = (known: object): Decision => ({
   ...noDecision,
-  stored: storedLedger(preflight, { masters: mastersOf(3), retired: { [m3]: formerAddress }, known }),
+  oldLedger: storedLedger(preflight, { masters: mastersOf(3), retired: { [m3]: formerAddress }, known }),
 });
 const refusalsFor = (world: World, known: object) =>
   withRefusalMessages(preflight.checkChange(world, change, mastersOf(3), decided(known))).refusals;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type LastUp, currentIdentities, identitiesToKeep } from "../../../providers/checks/host-identities.ts";
+import { type LastUpState, currentIdentities, identitiesToKeep } from "../../../providers/checks/host-identities.ts";
 import { checkChangedHosts } from "../../../providers/checks/reaching-the-hosts/changed-hosts.ts";
 import { noDecision } from "../../../providers/engine/ledger/decision.ts";
 import { fieldByHost } from "../../../providers/engine/ledger/ledger.ts";
@@ -24,9 +24,9 @@ import {
 const [lb0, m3] = ["lb-0.example.com", master(3)];
 const { world, change } = removalPlanOf(4, [3]);
 const noChange = changeWithout(4, []);
-const lastUpWith = (was: KnownIdentities, acknowledged: readonly string[] = []): LastUp => ({
-  known: was,
-  acknowledged,
+const lastUpWith = (was: KnownIdentities, acknowledgedRisks: readonly string[] = []): LastUpState => ({
+  identities: was,
+  acknowledgedRisks,
 });
 const known = identitiesToKeep(world, noChange, lastUpWith({}));
 const other = "0123456789abcdef0123456789abcdef";

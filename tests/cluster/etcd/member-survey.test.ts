@@ -11,11 +11,11 @@ import {
   commonRevision,
   compactRevisionsOf,
   groupsWithDifferentData,
-  membersAgree,
+  areMembersInSync,
   revisionOf,
   queryMembersScript,
-  withHashes,
-  withStatus,
+  addMemberHashes,
+  addMemberStatuses,
 } from "../../../providers/cluster/etcd/member-survey.ts";
 import { membersToQuery, observedMembers } from "../../../providers/engine/model/members.ts";
 import { parseHashKv } from "../../../providers/formats/etcd/etcdctl-output.ts";
@@ -177,7 +177,7 @@ describe("parsing the members' responses", () => {
   ];
   for (const [what, answers, revisions, seen] of cases)
     it(what, () => {
-      const found = Object.values(withStatus(members, probeOutput(answers)));
+      const found = Object.values(addMemberStatuses(members, probeOutput(answers)));
       assert.deepEqual(
         found.map(({ status }) => revisionOf(status)),
         revisions,
@@ -187,7 +187,7 @@ describe("parsing the members' responses", () => {
         else assert.match(found[n]?.seen ?? "", entry);
     });
 
-  const statuses = withStatus(
+  const statuses = addMemberStatuses(
     members,
     probeOutput({ "status:0": [statusJson(a, "7"), 0], "status:1": [statusJson(b, "8"), 0] }),
   );
@@ -202,13 +202,13 @@ describe("parsing the members' responses", () => {
   ];
   for (const [by, text] of unsupportedCases)
     it(`treats hashing as unsupported by ${by}`, () => {
-      const found = withHashes(statuses, probeOutput({ "hash:0": [text, 1], "hash:1": [hashJson(b, 5, -1), 0] }));
+      const found = addMemberHashes(statuses, probeOutput({ "hash:0": [text, 1], "hash:1": [hashJson(b, 5, -1), 0] }));
       assert.deepEqual([found["a"]?.hash, found["a"]?.status, found["a"]?.seen], ["none", statuses["a"]?.status, ""]);
       assert.deepEqual(found["b"]?.hash !== "none" && found["b"]?.hash?.hash, "5");
     });
   it("keeps the status and reports the error if hashing fails", () => {
     const reason = "etcdserver: mvcc: required revision has been compacted";
-    const found = withHashes(
+    const found = addMemberHashes(
       statuses,
       probeOutput({ "hash:0": [`Error: ${reason}\n[]\n`, 1], "hash:1": [hashJson(b, 5, -1), 0] }),
     );
@@ -230,7 +230,7 @@ function surveyFrom(...spec: string[]): MemberSurvey {
     const [status] =
       revision === ""
         ? []
-        : Object.values(withStatus({ m: at }, probeOutput({ "status:0": [statusJson(at.id, revision), 0] })));
+        : Object.values(addMemberStatuses({ m: at }, probeOutput({ "status:0": [statusJson(at.id, revision), 0] })));
     const hashed = hash === undefined ? undefined : parseHashKv(hashJson(at.id, Number(hash), Number(compacted)))[0];
     return [
       `m${n}`,
@@ -269,7 +269,7 @@ describe("evaluating a survey", () => {
         groupsWithDifferentData(survey).map(({ names }) => names),
         groups,
       );
-      assert.equal(membersAgree(survey), settled);
+      assert.equal(areMembersInSync(survey), settled);
     });
   it("lists each compaction revision once", () =>
     assert.deepEqual(compactRevisionsOf(surveyFrom("7:5@3", "7:5@-1", "7:5@3").members), ["3", "-1"]));
@@ -284,7 +284,7 @@ describe("the observed members", () => {
   };
   const surveyedMember = (id: string, revision: string, version: string): SurveyedMember => {
     const text = statusJson(id, revision).replace("3.2.32", version);
-    const [member] = Object.values(withStatus({ m: { id, url: "x" } }, probeOutput({ "status:0": [text, 0] })));
+    const [member] = Object.values(addMemberStatuses({ m: { id, url: "x" } }, probeOutput({ "status:0": [text, 0] })));
     assert.ok(member);
     return member;
   };

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { sectionsServedOnlyBy } from "../../../providers/cluster/haproxy/server-state.ts";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
-import { sniNamesFor } from "../../../providers/formats/haproxy/binds.ts";
+import { sniNamesOfHosts } from "../../../providers/formats/haproxy/binds.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import { apiLines, dropHostServers } from "../../../providers/formats/haproxy/edit.ts";
 
@@ -63,7 +63,7 @@ backend api
 backend apps
     server infra-1 192.0.2.21:443 check
 `;
-  const names = (rule: string) => sniNamesFor(configOf(frontend(rule)), [host, two]);
+  const names = (rule: string) => sniNamesOfHosts(configOf(frontend(rule)), [host, two]);
   assert.deepEqual(names("use_backend api if { req_ssl_sni -i openshift.example.com }"), ["openshift.example.com"]);
   assert.deepEqual(names("use_backend api if { req.ssl_sni -m str a.example.com b.example.com }"), [
     "a.example.com",

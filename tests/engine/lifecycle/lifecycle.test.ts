@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, it, mock } from "node:test";
 import { type Decision, noDecision } from "../../../providers/engine/ledger/decision.ts";
 import { updateOperations } from "../../../providers/engine/ledger/ledger.ts";
 import { Interruption } from "../../../providers/engine/lifecycle/interruption.ts";
-import type { ResourceKind, StoresFacts } from "../../../providers/engine/lifecycle/resource-definition.ts";
+import type { ResourceKind, FactKeeper } from "../../../providers/engine/lifecycle/resource-definition.ts";
 import { RunPages } from "../../../providers/engine/lifecycle/run-pages.ts";
 import type { Session } from "../../../providers/engine/lifecycle/session.ts";
 import { leavingHosts, retiredMasters, stayingAs } from "../../../providers/engine/model/change-hosts.ts";
@@ -210,7 +210,7 @@ describe("check", () => {
       given.push({ ...inputs });
       return [];
     };
-    const storeFacts: StoresFacts<Inputs>["storedFacts"] = (world, change, news, olds) => ({
+    const storeFacts: FactKeeper<Inputs>["storedFacts"] = (world, change, news, olds) => ({
       lines: {
         masters: Object.keys(world.hosts).length,
         leaving: addressesOf(leavingHosts(change)),
@@ -274,7 +274,7 @@ describe("check", () => {
       [[], {}],
       [["server"], leaves],
     ] as const) {
-      hosts.shareFacts({ decision: decisionToRetire(leaves, { named: { [m3]: at } }) });
+      hosts.shareFacts({ decision: decisionToRetire(leaves, { staleListings: { [m3]: at } }) });
       await checkInputs(
         plainProvider(loadBalancerPool, () => hosts.session),
         { servers: four },
@@ -484,12 +484,12 @@ describe("LoadBalancerPool stores the server lines of haproxy's files", () => {
   it("shares them with later resources of the run, which a blocked drain needs", async () => {
     const hosts = new FakeSession();
     const { inputs } = await checkInputs(of(hosts), {}, newsOf(4));
-    assert.deepEqual(hosts.sharedFacts.lines, { [lb]: inputs["lines"] });
+    assert.deepEqual(hosts.sharedFacts.serverLines, { [lb]: inputs["lines"] });
     // A killed run has removed the lines without recording that.
     const later = new FakeSession();
     later.world = withHaproxyConfig(later.world, lb, (text) => text.replace(/ {4}server {6}master3 .*\n/, ""));
     await checkInputs(of(later), inputs, newsOf(3));
-    assert.deepEqual(later.sharedFacts.lines, { [lb]: inputs["lines"] });
+    assert.deepEqual(later.sharedFacts.serverLines, { [lb]: inputs["lines"] });
   });
   it("keeps the stored lines while the host is unreachable or a line is missing", async () => {
     const olds = (await checkInputs(of(new FakeSession()), {}, newsOf(4))).inputs;

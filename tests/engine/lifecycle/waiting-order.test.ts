@@ -134,8 +134,8 @@ it("the plan, its details and its hash do not depend on the order in which the r
     const pages = new RunPages("/nonexistent");
     Object.assign(pages, { isPreview: true, log });
     for (const { kind, label, steps } of checked) {
-      pages.planned(kind, label, steps, true);
-      for (const { title } of steps) pages.detail(label, title);
+      pages.addPlan(kind, label, steps, true);
+      for (const { title } of steps) pages.addDetail(label, title);
     }
     assert.equal(
       await pages.showPlan(world, change, mastersOf(4), [

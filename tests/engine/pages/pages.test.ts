@@ -181,14 +181,14 @@ it("the summary at the end of a run", () => {
   const page = renderRunSummary({
     retired: ["master-3.example.com"],
     adopted: [],
-    steps: 42,
+    stepCount: 42,
     seconds: 164,
-    standing: "3 of 3 masters ready, etcd 3 of 3 healthy, 4 of 4 nodes ready",
+    status: "3 of 3 masters ready, etcd 3 of 3 healthy, 4 of 4 nodes ready",
     troubles: ["node-1.example.com is NotReady: Kubelet stopped posting node status"],
-    backups: "/srv/backups",
+    backupDir: "/srv/backups",
     reports: [],
-    leftBehind: { "node-7": "it cannot be reached" },
-    never: [],
+    postponed: { "node-7": "it cannot be reached" },
+    warnings: [],
   });
   fits(page);
   assert.equal(
@@ -211,14 +211,14 @@ it("the summary's follow-up has at most three lines, and points to the report", 
   const page = renderRunSummary({
     retired: ["master-3.example.com"],
     adopted: [],
-    steps: 42,
+    stepCount: 42,
     seconds: 164,
-    standing: "3 of 3 masters ready, etcd 3 of 3 healthy",
+    status: "3 of 3 masters ready, etcd 3 of 3 healthy",
     troubles: [],
-    backups: `/srv/${"long/".repeat(12)}backups`,
+    backupDir: `/srv/${"long/".repeat(12)}backups`,
     reports: [{ findings, record: { ...record, credentials: [credential, credential] } }],
-    leftBehind: {},
-    never: goneMasterWarnings({
+    postponed: {},
+    warnings: goneMasterWarnings({
       world: unreachable(healthyWorld(4), m3),
       change: changeWithout(4, [3], [`host-gone:${m3}`]),
     }),

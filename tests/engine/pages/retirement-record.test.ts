@@ -42,10 +42,10 @@ const finding = (what: string, outcome: Finding["outcome"]): Finding => ({
 });
 const retiredHost = (more: Partial<RetiredHost> = {}): RetiredHost => ({
   name,
-  at: "2026-11-25T00:00:00.000Z",
+  reportedAt: "2026-11-25T00:00:00.000Z",
   findings: [],
   notSwept: [],
-  seen,
+  credentialFacts: seen,
   backupDirectory: "/backup/",
   ...more,
 });
@@ -143,12 +143,12 @@ If anybody may have copied them, or the disk leaves your hands unwiped (docs/rot
   });
   it("mentions an incomplete response or a missing openssl", () =>
     assert.match(
-      messageFrom({ seen: { ...seen, whole: false, openssl: false } }),
+      messageFrom({ credentialFacts: { ...seen, whole: false, openssl: false } }),
       /there now \(its answer or the search was cut short, .*; it has no openssl: .*\):/,
     ));
   it("lists nothing to destroy or rotate if the host has no credentials", () =>
     assert.equal(
-      messageFrom({ seen: { found: [], openssl: true, whole: true } }),
+      messageFrom({ credentialFacts: { found: [], openssl: true, whole: true } }),
       `${name} is retired. Nothing that was looked at names it any more.\nRetiring ended none of the credentials on it; these are there now:\n  none of those that are known`,
     ));
   it("reports that credentials were destroyed, and lists the rest", () => {
@@ -164,7 +164,7 @@ If anybody may have copied them, or the disk leaves your hands unwiped (docs/rot
     const many = Array.from({ length: 90 }, (_, n) =>
       found(`/etc/origin/master/${n}.key`, {}, "/etc/origin/master/*.key"),
     );
-    const { destroy } = retirementRecord(retiredHost({ seen: { ...seen, found: many } }));
+    const { destroy } = retirementRecord(retiredHost({ credentialFacts: { ...seen, found: many } }));
     assert.deepEqual(
       destroy.map((command) => command.split(" ").length - 3),
       [40, 40, 10],
@@ -172,14 +172,14 @@ If anybody may have copied them, or the disk leaves your hands unwiped (docs/rot
   });
   it("gives a reason, but no command, for an item to review", () => {
     const item = found(`/backup/${name}`, { handling: "review", reason: "it is on NFS" });
-    const record = retirementRecord(retiredHost({ seen: { ...seen, found: [item] } }));
+    const record = retirementRecord(retiredHost({ credentialFacts: { ...seen, found: [item] } }));
     assert.deepEqual([record.credentials[0]?.reason, record.destroy], ["it is on NFS", []]);
     assert.match(renderReport(name, record).join("\n"), /all of etcd \(review: it is on NFS\): \/backup/);
   });
 });
 
 describe("the report on a host that is gone", () => {
-  const gone = retirementRecord(retiredHost({ seen: { unreachable: "Timed out" } }));
+  const gone = retirementRecord(retiredHost({ credentialFacts: { unreachable: "Timed out" } }));
   it("assumes that the host has every credential in the table", () => {
     assert.equal(gone.reachable, false);
     const all = table.flatMap(({ files = [], folders = [] }) => [...files, ...folders]);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
-import { bindsFor } from "../../../providers/formats/haproxy/binds.ts";
+import { bindsReachingHosts } from "../../../providers/formats/haproxy/binds.ts";
 import { HaproxyConfig } from "../../../providers/formats/haproxy/config.ts";
 import {
   disableHostServers,
@@ -286,19 +286,21 @@ describe("the binds that lead to a host", () => {
     "  server m1 api-1.internal:1",
   ];
   const binds = (...lines: string[]): string[] =>
-    bindsFor(configOf(lines, backends), [leaving]).map(
+    bindsReachingHosts(configOf(lines, backends), [leaving]).map(
       (bind) => `${bind.section} ${bind.line} ${bind.address} ${bind.port}`,
     );
 
   it("include the file, section, line, address and port", () => {
     assert.deepEqual(
-      bindsFor(configOf(["frontend f", "  bind *:8443 ssl crt /x", "  default_backend api"], backends), [leaving]),
+      bindsReachingHosts(configOf(["frontend f", "  bind *:8443 ssl crt /x", "  default_backend api"], backends), [
+        leaving,
+      ]),
       [
         { file: "/etc/haproxy/0.cfg", section: "frontend f", line: 2, address: "*", port: 8443 },
         { file: "/etc/haproxy/1.cfg", section: "listen own", line: 6, address: "", port: 22623 },
       ],
     );
-    assert.deepEqual(bindsFor(configOf(backends), [{ name: "x", addresses: ["10.9.9.9"] }]), []);
+    assert.deepEqual(bindsReachingHosts(configOf(backends), [{ name: "x", addresses: ["10.9.9.9"] }]), []);
   });
 
   const section = "listen own 6  22623";

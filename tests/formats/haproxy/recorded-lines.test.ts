@@ -254,7 +254,7 @@ describe("restoring server lines", () => {
       const before = numbered([10, 11, 12, 13, 14]);
       const { config, restored } = restore(before, numbered([11, 13, 14]));
       assert.deepEqual(
-        config.servers.map(({ name, machine }) => `${name} ${machine.slice(-2)}`),
+        config.servers.map(({ name, bareHost }) => `${name} ${bareHost.slice(-2)}`),
         ["m0 11", "m3 12", "m1 13", "m2 14"],
       );
       assert.deepEqual(restored, [{ file: path, section: "backend api", server: "m3", line: 3 }]);

@@ -5,7 +5,7 @@ import { oldCopiesToDelete } from "../../../providers/cluster/inventory/facts.ts
 import { stayingAs } from "../../../providers/engine/model/change-hosts.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import { renderSteps } from "../../../providers/engine/pages/steps.ts";
-import { type FirstOfGroup, editInventories } from "../../../providers/formats/inventory/edit.ts";
+import { type GroupFirstHost, editInventories } from "../../../providers/formats/inventory/edit.ts";
 import {
   type FileText,
   hostsInGroupOrder,
@@ -22,14 +22,14 @@ const asNamedTexts = (texts: Readonly<Record<string, string>>): FileText[] =>
 const edits = (
   texts: Readonly<Record<string, string>>,
   leaving: readonly string[],
-  firsts: readonly FirstOfGroup[] = [],
+  firsts: readonly GroupFirstHost[] = [],
 ) =>
   editInventories(
     readInventories(asNamedTexts(texts)),
     leaving.map((name) => ({ name, addresses: ["10.0.0.9"] })),
     firsts,
   ).edits.map(({ path, text }) => [path, text]);
-const first = (name: string): FirstOfGroup => ({ group: "masters", host: { name, addresses: [] } });
+const first = (name: string): GroupFirstHost => ({ group: "masters", host: { name, addresses: [] } });
 
 describe("an inventory with several files", () => {
   it("loses the host in every file that lists it, even if a file's groups are declared in another file", () =>

@@ -1,6 +1,6 @@
 /** Test helpers that apply the inventory editors to a single file. */
 import type { HostIdentity } from "../../../providers/formats/addresses.ts";
-import { type RestoredText, restoreNames } from "../../../providers/formats/inventory/edit.ts";
+import { type RestoredText, restoreHostNames } from "../../../providers/formats/inventory/edit.ts";
 import { readInventory } from "../../../providers/formats/inventory/file.ts";
 import { namesOfHost } from "../../../providers/formats/inventory/model/host-names.ts";
 import type { GroupLocation, InventoryFormat } from "../../../providers/formats/inventory/model/inventory.ts";
@@ -15,7 +15,7 @@ export function dropFromInventory(
   return file.drop(namesOfHost(file.inventory, file.resolved, host));
 }
 
-/** Calls `restoreNames` on a single file. */
+/** Calls `restoreHostNames` on a single file. */
 export function restoreToInventory(
   inventory: string,
   previous: string,
@@ -26,5 +26,5 @@ export function restoreToInventory(
     const file = readInventory(text, form);
     return namesOfHost(file.inventory, file.resolved, host);
   };
-  return restoreNames(inventory, previous, new Set([...namesIn(inventory), ...namesIn(previous)]), form);
+  return restoreHostNames(inventory, previous, new Set([...namesIn(inventory), ...namesIn(previous)]), form);
 }

@@ -12,4 +12,5 @@ export const firstHostIn = (text: string, form: InventoryFormat, group: string):
   readInventory(text, form).resolved.groups.get(group)?.hosts[0];
 
 /** Returns the variables of the host's groups, overridden by the host's own. */
-export const mergedVariables = ({ own, inherited }: ResolvedHost): Variables => new Map([...inherited, ...own]);
+export const mergedVariables = ({ ownVariables, inherited }: ResolvedHost): Variables =>
+  new Map([...inherited, ...ownVariables]);

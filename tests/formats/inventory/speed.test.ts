@@ -32,8 +32,8 @@ describe("an inventory of 5,000 hosts", () => {
     const took = cpuMilliseconds(800, () => editInventory(`${text}# ${(runs += 1)}\n`, "ini", [leaving]));
     assert.ok(took < 800, `${took.toFixed(0)} ms`);
     const texts = new InventoryTexts([{ path: "hosts", text }]);
-    texts.edited([leaving], []);
-    const again = cpuMilliseconds(5, () => texts.edited([leaving], []));
+    texts.planEdits([leaving], []);
+    const again = cpuMilliseconds(5, () => texts.planEdits([leaving], []));
     assert.ok(again < 5, `${again.toFixed(1)} ms`);
   });
 });

@@ -82,10 +82,10 @@ describe("the texts of an inventory", () => {
     const texts = new InventoryTexts([a, b]);
     const host = { name: "m1", addresses: [] };
     assert.deepEqual(inventoryGroups(texts.read()), { all: ["m1"], masters: ["m1"], etcd: ["m1"] });
-    assert.equal(texts.edited([host], []).edits.length, 2);
+    assert.equal(texts.planEdits([host], []).edits.length, 2);
     const later = new InventoryTexts([a, { ...b, text: "[etcd]\nm2\n" }], texts);
     assert.deepEqual(inventoryGroups(later.read()), { all: ["m1", "m2"], masters: ["m1"], etcd: ["m2"] });
-    assert.equal(later.edited([host], []).edits.length, 1);
+    assert.equal(later.planEdits([host], []).edits.length, 1);
     assert.deepEqual(inventoryGroups(new InventoryTexts([b], texts).read()), { all: ["m1"], etcd: ["m1"] });
   });
 

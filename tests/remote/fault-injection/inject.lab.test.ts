@@ -64,7 +64,7 @@ const readAndWrite = () =>
       await host.ask("true", { what: "looking at the file", deadline: 60 });
       await host.run(`sleep 0.5; echo x >${file("written")}`, { what: "writing the file", deadline: 60 });
     },
-    () => connections.cut(host.name),
+    () => connections.dropConnection(host.name),
   );
 const errorOf = (work: Promise<unknown>): Promise<Error> =>
   work.then(
@@ -204,7 +204,7 @@ it("no kind of fault leaves a backup under its final name, and the next backup c
           kind: "etcd-config",
           content,
         }),
-      () => connections.cut(host.name),
+      () => connections.dropConnection(host.name),
     );
   const sets = () =>
     readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".tar.gz"));

@@ -253,7 +253,7 @@ describe("inspecting the lock", () => {
         "kin 7 80",
         ...sockets,
       );
-      assert.deepEqual(collectFacts.state === "held" && collectFacts.link, {
+      assert.deepEqual(collectFacts.state === "held" && collectFacts.connection, {
         peer: "10.0.0.9:50000",
         state: "ESTAB",
         timer: "on,1.2sec,4",

@@ -75,8 +75,8 @@ describe("reporting a missing plugin", () => {
       `plugin install resource command ${version} --file `,
       `pulumi-resource-command-v${version}-linux-`,
     ])
-      assert.ok(missing.told.includes(part), `${part}\nis not in\n${missing.told}`);
-    assert.doesNotMatch(missing.told, /hunter2|loadBalancers\.lb\b/);
+      assert.ok(missing.message.includes(part), `${part}\nis not in\n${missing.message}`);
+    assert.doesNotMatch(missing.message, /hunter2|loadBalancers\.lb\b/);
   });
   it("is fatal only if the engine may not download the plugin", () => {
     const asked = (value: string) =>

@@ -130,8 +130,8 @@ describe("parsing the record", () => {
       formatRecordLine(begin),
       formatRecordLine({ ...begin, kind: "dream" } as never),
     ];
-    const { runs, unread } = parseRecord(lines);
-    assert.deepEqual([runs.length, unread], [1, 3]);
+    const { runs, invalidLineCount } = parseRecord(lines);
+    assert.deepEqual([runs.length, invalidLineCount], [1, 3]);
   });
   it("reconstructs a missing begin entry from its end entry, and rejects fields of the wrong type", () => {
     const run = only(stepEnds(1), commandEnds(2, "draining"));
@@ -140,7 +140,7 @@ describe("parsing the record", () => {
       /left behind {2}1\.3 s[^]*failed \(exit 3\).*draining/,
     );
     for (const wrong of [{ seconds: "1" }, { title: {} }])
-      assert.equal(parseRecord([formatRecordLine({ ...stepEnds(1), ...wrong } as never)]).unread, 1);
+      assert.equal(parseRecord([formatRecordLine({ ...stepEnds(1), ...wrong } as never)]).invalidLineCount, 1);
   });
   it("finds the leaving hosts in a first line that was shortened for a journal", () => {
     const stays = Array.from({ length: 9 }, (_, n) => `master-${n}.${"x".repeat(100)}.example.com`);

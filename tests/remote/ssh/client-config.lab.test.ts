@@ -43,7 +43,7 @@ async function logIn(names = ["m0"], over: Partial<SshSettings> = {}): Promise<n
 }
 
 async function describeRoute(settings: SshSettings, own: HostLogIn = {}): Promise<string> {
-  const route = await new SshRoutes(settings).to({ name: "m0", address: "192.168.55.8", logIn: own });
+  const route = await new SshRoutes(settings).routeTo({ name: "m0", address: "192.168.55.8", logIn: own });
   return `${route.user}@${route.address}:${route.port} ${route.through?.address ?? "directly"}`;
 }
 
@@ -58,7 +58,7 @@ it("a host's own settings override the common ones, which override ssh's configu
 });
 
 it("host keys are looked up in ~/.ssh/known_hosts by default", async () => {
-  const { hostKey } = await new SshRoutes({ become: false }).to({ name: "m0", address: "192.168.55.8" });
+  const { hostKey } = await new SshRoutes({ become: false }).routeTo({ name: "m0", address: "192.168.55.8" });
   assert.deepEqual(hostKey, { files: ["~/.ssh/known_hosts"], names: ["m0", "192.168.55.8"], port: 22 });
 });
 
@@ -101,8 +101,9 @@ it("at most five ProxyCommands start at a time, so that a bastion does not drop 
 it("ssh's defaults are not treated as settings, but an explicit User is, even if it is the local user", async () => {
   putInHome({ ".ssh/config": `Include ${resolve("more")}`, more: `Host m1\n User ${testUser}\n` });
   const config = new OpenSshConfig(true);
-  for (const option of ["user", "hostname", "port", "identityfile"]) assert.ok(!(await config.about("m0")).has(option));
-  assert.deepEqual((await config.about("m1")).get("user"), [testUser]);
+  for (const option of ["user", "hostname", "port", "identityfile"])
+    assert.ok(!(await config.optionsFor("m0")).has(option));
+  assert.deepEqual((await config.optionsFor("m1")).get("user"), [testUser]);
   assert.equal(await describeRoute(followed), "root@192.168.55.8:22 directly");
 });
 

@@ -62,7 +62,7 @@ test("lists the types and lines of all entries, and treats other keys as a misma
   ].join("\r\n");
   const known = findKnownKeys(text, declaredNames, 22);
   assert.deepEqual(known.types, ["ssh-ed25519", "ssh-rsa"]);
-  assert.deepEqual(known.lines, [3, 4]);
+  assert.deepEqual(known.lineNumbers, [3, 4]);
   assert.equal(known.accepts(rsa), "match");
   assert.equal(known.accepts(other), "mismatch");
   assert.equal(known.accepts(blob("ecdsa-sha2-nistp256", "x")), "mismatch");

@@ -428,20 +428,20 @@ describe("an idle connection", () => {
   test("is closed after a while, and the next command opens another", async () => {
     const { connections, host } = connect();
     await host.run("true", quick);
-    connections.rest(60);
+    connections.closeIdle(60);
     await host.run("true", quick);
     assert.equal(connections.stats.connections, 1);
-    connections.rest(0);
+    connections.closeIdle(0);
     await host.run("true", quick);
     assert.equal(connections.stats.connections, 2);
   });
   test("is replaced for a command that arrives while it is being closed", async () => {
     const { connections, host } = connect();
     await host.run("true", quick);
-    connections.rest(0);
+    connections.closeIdle(0);
     assert.equal((await host.run("echo here", quick)).stdout, "here\n");
     const coming = host.run("echo again", quick);
-    connections.rest(0);
+    connections.closeIdle(0);
     assert.equal((await coming).stdout, "again\n");
   });
   test("is not closed while a command runs", async () => {
@@ -450,7 +450,7 @@ describe("an idle connection", () => {
     const goOn = join(sshd.folder, "go on");
     const running = host.run(sh`until [ -e ${goOn} ]; do sleep 0.05; done; echo done`, quick);
     await waitUntil(() => connections.stats.commands === 2);
-    connections.rest(0);
+    connections.closeIdle(0);
     await sleep(50);
     writeFileSync(goOn, "");
     assert.equal((await running).stdout, "done\n");

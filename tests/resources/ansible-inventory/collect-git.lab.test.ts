@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSy
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import { addGitFacts, readKeptCopies } from "../../../providers/cluster/inventory/collect.ts";
+import { addGitFacts, readInventoryBackups } from "../../../providers/cluster/inventory/collect.ts";
 import {
   type InventoryFacts,
   parseInventoryFacts,
@@ -65,8 +65,8 @@ async function collectWorkTree(wanted: Change): Promise<World> {
   const { stdout } = await localRunner.ask(inventoryProbe(path), { what: "looking", deadline: 30 });
   const facts = parseInventoryFacts(stdout, path);
   assert.ok(!("unreachable" in facts));
-  const inventory = missingMasters(facts, wanted).length > 0 ? await readKeptCopies(localRunner, facts) : facts;
-  const probes = { git: (facts: InventoryFacts) => addGitFacts(facts, home), inventoryCopies: readKeptCopies };
+  const inventory = missingMasters(facts, wanted).length > 0 ? await readInventoryBackups(localRunner, facts) : facts;
+  const probes = { git: (facts: InventoryFacts) => addGitFacts(facts, home), inventoryCopies: readInventoryBackups };
   return { ...world, ...(await collectGitStatus({ ...world, inventory }, wanted, probes)) };
 }
 async function planInTree(commit = true, wanted = change): Promise<Step[]> {

@@ -17,7 +17,7 @@ import { dirname, join } from "node:path";
 import { after, before, beforeEach, describe, it } from "node:test";
 import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
 import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
-import { readKeptCopies } from "../../../providers/cluster/inventory/collect.ts";
+import { readInventoryBackups } from "../../../providers/cluster/inventory/collect.ts";
 import {
   type InventoryFacts,
   parseInventoryFacts,
@@ -104,7 +104,7 @@ async function collectRemote(change: Change): Promise<InventoryFacts> {
     parseInventoryFacts(stdout, path),
   );
   assert.ok(!("unreachable" in facts), JSON.stringify(facts));
-  return missingMasters(facts, change).length > 0 ? readKeptCopies(host, facts) : facts;
+  return missingMasters(facts, change).length > 0 ? readInventoryBackups(host, facts) : facts;
 }
 const worldOf = async (change: Change) => ({ ...world, inventory: await collectRemote(change) });
 const planRemote = async (change: Change): Promise<Step[]> => ansibleInventory.plan(await worldOf(change), change);

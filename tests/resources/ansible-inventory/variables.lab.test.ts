@@ -82,7 +82,7 @@ it("variable files have the same precedence as in Ansible, next to a file and in
   });
   for (const path of ["it's here/hosts", "it's here"]) {
     const asked = await withAnsible(path);
-    assert.equal(asked.texts.beside.byAnsible?.size, 8);
+    assert.equal(asked.texts.varsFiles.byAnsible?.size, 8);
     for (const inventory of [asked, await fromFiles(path)])
       assert.deepEqual(Object.fromEntries(hostsIn(inventory).map(({ name, logIn }) => [name, logIn.user])), winners);
   }
@@ -94,7 +94,7 @@ ansible_become: yes\nansible_host:\nansible_ssh_common_args: >\n  -o ProxyComman
 ansible_private_key_file: !vault |\n  $ANSIBLE_VAULT;1.1;AES256\n  3031\n`;
   putInHome({ hosts: "[masters]\nm\n", "group_vars/all.yml": text.replaceAll("\n", "\r\n"), "host_vars/m": "# none" });
   const [own, asked] = [await fromFiles(), await withAnsible()];
-  assert.equal(asked.texts.beside.byAnsible?.size, 1);
+  assert.equal(asked.texts.varsFiles.byAnsible?.size, 1);
   assert.deepEqual(hostsIn(own), hostsIn(asked));
   assert.deepEqual(hostsIn(own)[0]?.logIn, {
     user: "ops",
@@ -144,8 +144,8 @@ it("Ansible runs no inventory script, and is queried again only after a change",
   });
   chmodSync("d/script", 0o700);
   const first = await withAnsible("d");
-  assert.ok(first.texts.beside.byAnsible?.has("m") === true && !existsSync("ran"));
-  assert.equal((await withAnsible("d", first)).texts.beside, first.texts.beside);
+  assert.ok(first.texts.varsFiles.byAnsible?.has("m") === true && !existsSync("ran"));
+  assert.equal((await withAnsible("d", first)).texts.varsFiles, first.texts.varsFiles);
   putInHome({ "d/host_vars/m": "ansible_host: b" });
   assert.equal(hostsIn(await withAnsible("d", first))[0]?.reached, "b");
 });

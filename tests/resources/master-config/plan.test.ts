@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { endpointRemovalCommands } from "../../../providers/cluster/api/change-scripts.ts";
 import { withLeaving, withRetired } from "../../../providers/engine/model/change-edits.ts";
 import { leavingHosts } from "../../../providers/engine/model/change-hosts.ts";
-import { mastersOutOfPools } from "../../../providers/engine/model/pools.ts";
+import { outOfPoolMessages } from "../../../providers/engine/model/pools.ts";
 import { mastersAwaitingRestart } from "../../../providers/engine/model/restart-reasons.ts";
 import type { World } from "../../../providers/engine/model/world.ts";
 import { addressesOf } from "../../../providers/formats/roles.ts";
@@ -78,13 +78,13 @@ describe("after a failure", () => {
     stats: (stats ?? []).map((row) => (row.server === "master1" ? { ...row, status: "MAINT" } : row)),
   }));
   it("a master that is out of its pools is reported, with the next step", () => {
-    assert.deepEqual(mastersOutOfPools(world, change), []);
-    assert.deepEqual(mastersOutOfPools(out, change), [
+    assert.deepEqual(outOfPoolMessages(world, change), []);
+    assert.deepEqual(outOfPoolMessages(out, change), [
       "master-1.example.com is out of the pools of lb-1.example.com: `pulumi up` puts it back once its API is ready",
     ]);
   });
   it("an unreachable load balancer does not hide the state of the others", () =>
-    assert.equal(mastersOutOfPools(unreachable(out, lb0), change).length, 1));
+    assert.equal(outOfPoolMessages(unreachable(out, lb0), change).length, 1));
 });
 
 const restartCommand =

@@ -91,7 +91,7 @@ class FakeNodes {
     return applyPlannedSteps(
       { session, change, sharedFacts: noSharedFacts, log: nothing },
       { resource: "NodeDrain", steps, refused: nothing, begin: nothing, note: nothing },
-      { begun: new Map(), done: new Set(), records: [], left: new Map() },
+      { startTimes: new Map(), doneSteps: new Set(), records: [], postponed: new Map() },
     );
   }
 }

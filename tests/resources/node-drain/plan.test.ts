@@ -255,17 +255,17 @@ describe("the preview simulates the drain", () => {
           budgetsGiven.filter(({ namespace, app }) => namespace === entry.namespace && app === entry.app);
         const key = ({ namespace, name }: { namespace: string; name: string }) => `${namespace}/${name}`;
         assert.deepEqual(
-          found.withManyPdbs.map((move) => key(move.pod)),
+          found.multiPdbPods.map((move) => key(move.pod)),
           moving.filter((pod) => over(pod).length > 1).map(key),
         );
         const covered = (pod: (typeof budgetsGiven)[number]) =>
           moving.filter((some) => over(some).includes(pod)).length;
         assert.deepEqual(
-          found.blocking.map((held) => key(held.budget)),
+          found.blockingPdbs.map((held) => key(held.budget)),
           budgetsGiven.filter((fakePdb) => fakePdb.allowed === 0 && covered(fakePdb) > 0).map(key),
         );
         assert.deepEqual(
-          found.slow.map((held) => key(held.budget)),
+          found.slowPdbs.map((held) => key(held.budget)),
           budgetsGiven.filter((fakePdb) => fakePdb.allowed > 0 && covered(fakePdb) > fakePdb.allowed).map(key),
         );
       }),
@@ -456,8 +456,8 @@ describe("restoring server lines", () => {
   const back = (state: World, of = knownLines) => planBalancerReturn(state, stays, lb1, of, [node]);
 
   it("restores them byte for byte, and verifies that every server is UP", () => {
-    const { step = assert.fail("nothing comes back"), missing } = back(out);
-    assert.deepEqual(missing, {});
+    const { step = assert.fail("nothing comes back"), missingHosts } = back(out);
+    assert.deepEqual(missingHosts, {});
     assert.deepEqual(
       step.edits.map((edit) => edit.after),
       [haproxyText(4, true)],
@@ -498,8 +498,8 @@ describe("restoring server lines", () => {
   ];
   for (const [what, state, of, why] of refused)
     it(`does not restore them when ${what}, and reports that`, () => {
-      const { step, missing } = back(state, of);
+      const { step, missingHosts } = back(state, of);
       assert.equal(step, undefined);
-      assert.match(missing[node] ?? "", why);
+      assert.match(missingHosts[node] ?? "", why);
     });
 });

@@ -58,7 +58,7 @@ const retiredChange = declaredResources(retirementChain, change.settings)
   .reduce((world, { kind, inputs }) => kind.plan(world, change, inputs).reduce(worldAfter, world), before.world);
 const facts = retiredChange.hosts[name];
 const machine = isReachable(facts) ? facts.identity.machineId : assert.fail("not reachable");
-const known: KnownIdentities = { [name]: { machine } };
+const identities: KnownIdentities = { [name]: { machine } };
 
 /** Files on the fake host, by their paths below the temporary folder. */
 const saved = {
@@ -119,7 +119,7 @@ function archived(files: Readonly<Record<string, string>>, more: object = {}, fi
 const context = (world: World = retiredChange, more: object = {}): StepContext => ({
   change,
   log: (text) => lines.push(text),
-  sharedFacts: { ...noSharedFacts, known },
+  sharedFacts: { ...noSharedFacts, identities },
   session: {
     archive: host.at("archive"),
     forget: () => undefined,
@@ -301,9 +301,14 @@ describe("nothing is destroyed", () => {
   ])[] = [
     ["it has left", retiredChange, undefined],
     ["it cannot be reached", unreachable(retiredChange, name), /could not be asked \(.*Timed out/],
-    ["its machine was never seen", retiredChange, /machine id was never seen/, { known: {} }],
-    ["it is another machine", retiredChange, /another machine answers there/, { known: { [name]: { machine: "ab" } } }],
-    ["pulumi runs on it", retiredChange, /pulumi runs on it/, { here: machine }],
+    ["its machine was never seen", retiredChange, /machine id was never seen/, { lastUpIdentities: {} }],
+    [
+      "it is another machine",
+      retiredChange,
+      /another machine answers there/,
+      { lastUpIdentities: { [name]: { machine: "ab" } } },
+    ],
+    ["pulumi runs on it", retiredChange, /pulumi runs on it/, { localMachineId: machine }],
     [
       "its address is a declared node's",
       retiredChange,
@@ -343,7 +348,13 @@ describe("nothing is destroyed", () => {
   ];
   for (const [what, world, why, more] of cases)
     it(what, () => {
-      const objection = findReasonNotToDestroy(name, { world, change, known, here: "", ...more });
+      const objection = findReasonNotToDestroy(name, {
+        world,
+        change,
+        lastUpIdentities: identities,
+        localMachineId: "",
+        ...more,
+      });
       if (why === undefined) assert.equal(objection, undefined);
       else assert.match(objection ?? "", why);
     });

@@ -70,7 +70,7 @@ class FakeCluster {
     return {
       session,
       change,
-      sharedFacts: { ...this.sharedFacts, before: this.before },
+      sharedFacts: { ...this.sharedFacts, initialCluster: this.before },
       log: (text) => this.said.push(text),
     };
   }

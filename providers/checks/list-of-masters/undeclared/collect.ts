@@ -11,9 +11,9 @@ import { mastersToQuery } from "./verdicts.ts";
 export async function collectUndeclared(session: FactSource, world: World, change: Change): Promise<Partial<World>> {
   const hostsToQuery = mastersToQuery(world, change);
   if (Object.keys(hostsToQuery).length === 0) return {};
-  const notProbed = filterKeys(hostsToQuery, (name) => !(name in world.hosts));
-  const [hosts, kept] = await Promise.all([session.hosts(notProbed), collectBalancerBackups(session, world)]);
-  return { undeclared: { hosts, kept } };
+  const newHosts = filterKeys(hostsToQuery, (name) => !(name in world.hosts));
+  const [hosts, balancerBackups] = await Promise.all([session.hosts(newHosts), collectBalancerBackups(session, world)]);
+  return { undeclared: { hosts, kept: balancerBackups } };
 }
 
 function collectBalancerBackups(session: FactSource, world: World) {

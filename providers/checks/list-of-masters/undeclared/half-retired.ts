@@ -18,9 +18,9 @@ import type { UndeclaredHost } from "./hosts.ts";
 /** Checks whether the API's manifest is in `disabled/`. A retirement moves it there early in its work on the host. */
 export const isApiDisabled = (facts: MasterFacts): boolean => isManifestDisabled(facts, apiPod.manifest);
 
-export const balancersWithout = ({ sightings }: UndeclaredHost, world: World, change: Change): string[] =>
+export const balancersLackingHost = ({ sightings }: UndeclaredHost, world: World, change: Change): string[] =>
   Object.entries(world.balancers).flatMap(([name, facts]) => {
-    const isListed = sightings.some(({ place, at }) => place === "server" && at === name);
+    const isListed = sightings.some(({ place, source: at }) => place === "server" && at === name);
     return !isListed && isReachable<BalancerFacts>(facts) && hasApiPool(facts, change) ? [name] : [];
   });
 
@@ -36,22 +36,22 @@ const hasApiPool = (facts: BalancerFacts, change: Change): boolean =>
 export function findRemovalEvidence(undeclared: UndeclaredHost, world: World, change: Change): Record<string, string> {
   const aliases = new Set([undeclared.name, ...undeclared.addresses].map(canonicalAddress));
   const names = [undeclared.name, ...undeclared.sightings.flatMap(({ name }) => name ?? [])];
-  const runRetiredHost = ({ left = [] }: FileCopy) =>
+  const isFromRetirement = ({ left = [] }: FileCopy) =>
     left.some((retired) => names.some((name) => mayBeSameHost(retired, name)));
   const nodeCreatedAt = nodeOf(undeclared, world)?.created ?? 0;
   // A backup copy that is older than the Node concerns an earlier master with that name, so it is ignored.
-  const showsRemoval = (file: FileCopy) =>
+  const isRemovalEvidence = (file: FileCopy) =>
     nodeCreatedAt <= file.at &&
-    runRetiredHost(file) &&
+    isFromRetirement(file) &&
     falseIfRefused(() =>
       serverEntries(new HaproxyConfig([file])).some((entry) =>
         aliases.has(canonicalAddress(addressPart(entry.address))),
       ),
     );
   return Object.fromEntries(
-    balancersWithout(undeclared, world, change).flatMap((name) => {
-      const copy = world.undeclared?.kept[name]?.find(showsRemoval);
-      return copy === undefined ? [] : [[name, copy.path]];
+    balancersLackingHost(undeclared, world, change).flatMap((name) => {
+      const backup = world.undeclared?.kept[name]?.find(isRemovalEvidence);
+      return backup === undefined ? [] : [[name, backup.path]];
     }),
   );
 }
@@ -77,7 +77,7 @@ export function isRetirementBegun(
     hasLostMember(undeclared, host) ||
     !hasNode ||
     (hasPools
-      ? balancersWithout(undeclared, world, change).length > 0
+      ? balancersLackingHost(undeclared, world, change).length > 0
       : nodeOf(undeclared, world)?.unschedulable === true);
   return isApiDisabled(host) && isMissingElsewhere;
 }

@@ -9,37 +9,37 @@ export interface UndeclaredHost {
   readonly sightings: readonly Sighting[];
 }
 
-const namePreference = ["node", "masters", "new", "server", "member", "etcd", "initial-cluster", "client-url"] as const;
+const nameSources = ["node", "masters", "new", "server", "member", "etcd", "initial-cluster", "client-url"] as const;
 
 /** Groups the references by host. The hosts are returned in the order of their first appearance. */
 export function groupSightingsByHost(sightings: readonly Sighting[]): UndeclaredHost[] {
   let groups: Sighting[][] = [];
   for (const sighting of sightings) {
-    const matching = groups.filter((group) => group.some((other) => isSameHost(sighting, other)));
-    const [first] = matching;
-    if (first === undefined) groups.push([sighting]);
+    const matchingGroups = groups.filter((group) => group.some((otherSighting) => isSameHost(sighting, otherSighting)));
+    const [firstGroup] = matchingGroups;
+    if (firstGroup === undefined) groups.push([sighting]);
     else {
-      first.push(sighting, ...matching.slice(1).flat());
-      groups = groups.filter((group) => group === first || !matching.includes(group));
+      firstGroup.push(sighting, ...matchingGroups.slice(1).flat());
+      groups = groups.filter((group) => group === firstGroup || !matchingGroups.includes(group));
     }
   }
   return groups.map((group) => ({
-    name: namePreference.flatMap((place) => namesAt(group, place))[0] ?? "",
+    name: nameSources.flatMap((place) => namesFoundIn(group, place))[0] ?? "",
     addresses: [...new Set(group.flatMap(({ address }) => address ?? []))],
     sightings: group,
   }));
 }
 
-const isSameHost = (sighting: Sighting, other: Sighting): boolean =>
-  (sighting.name !== undefined && sighting.name === other.name) ||
-  (sighting.address !== undefined && sighting.address === other.address);
+const isSameHost = (sighting: Sighting, otherSighting: Sighting): boolean =>
+  (sighting.name !== undefined && sighting.name === otherSighting.name) ||
+  (sighting.address !== undefined && sighting.address === otherSighting.address);
 
-const namesAt = (group: readonly Sighting[], place: Sighting["place"]): string[] =>
+const namesFoundIn = (group: readonly Sighting[], place: Sighting["place"]): string[] =>
   group.flatMap((sighting) => (sighting.place === place ? (sighting.name ?? []) : []));
 
 export function findContradictions({ sightings, addresses }: UndeclaredHost): string[] {
   const nameConflicts = (["node", "masters"] as const).flatMap((place) => {
-    const names = [...new Set(namesAt(sightings, place))];
+    const names = [...new Set(namesFoundIn(sightings, place))];
     return names.length > 1
       ? [`one address has several names (${names.map((name) => describeAlias(sightings, name)).join("; ")})`]
       : [];
@@ -67,7 +67,7 @@ const placeTitles: Readonly<Record<Sighting["place"], string>> = {
   "initial-cluster": "ETCD_INITIAL_CLUSTER of",
 };
 
-const placeDetail = ({ place, at, detail }: Sighting): string => {
+const placeDetail = ({ place, source: at, detail }: Sighting): string => {
   if (place === "member") return `(member ${detail})`;
   if (place === "masters" || place === "etcd" || place === "new") return `[${at}]`;
   if (place === "server") return `${at} (${detail})`;

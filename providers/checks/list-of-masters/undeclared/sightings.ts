@@ -28,7 +28,7 @@ export type SightingPlace =
 export interface Sighting {
   readonly place: SightingPlace;
   /** The load balancer, master or inventory group where the reference was found. */
-  readonly at: string;
+  readonly source: string;
   /** The host's name in lower case. Undefined if the reference has only an address. */
   readonly name: string | undefined;
   /** The IP address in canonical form. Undefined if the reference has only a name. */
@@ -37,9 +37,9 @@ export interface Sighting {
   readonly detail: string;
 }
 
-const sightingAt = (
+const newSighting = (
   place: SightingPlace,
-  at: string,
+  source: string,
   fields: { name?: string; host?: string; detail?: string },
 ): Sighting => {
   const { name = "", host = "", detail = "" } = fields;
@@ -47,15 +47,15 @@ const sightingAt = (
   const hostName = name !== "" ? name : isIp ? "" : host;
   return {
     place,
-    at,
+    source,
     name: hostName === "" ? undefined : canonicalAddress(hostName),
     address: isIp ? canonicalAddress(host) : undefined,
     detail,
   };
 };
 
-export function undeclaredSightings(world: World, change: Change, known: HostAddresses): Sighting[] {
-  const all = { ...known, ...stayingEtcdHosts(change) };
+export function undeclaredSightings(world: World, change: Change, knownHosts: HostAddresses): Sighting[] {
+  const all = { ...knownHosts, ...stayingEtcdHosts(change) };
   const knownAliases = new Set(
     Object.entries(all).flatMap(([name, address]) =>
       [name, address, ...identityOf(name, change).addresses].map(canonicalAddress),
@@ -83,7 +83,7 @@ const emptyIfRefused = (find: () => Sighting[]): Sighting[] => undefinedIfRefuse
 function etcdSightings(world: World, change: Change): Sighting[] {
   return (stayingEtcd(world, change)?.etcd.members ?? []).map(({ id, name, peerURLs }) => {
     const hosts = peerURLs.map((url) => hostAndPort(url)?.host ?? "");
-    return sightingAt("member", "etcd", { name, host: hosts.find(isIpLiteral) ?? hosts[0] ?? "", detail: id });
+    return newSighting("member", "etcd", { name, host: hosts.find(isIpLiteral) ?? hosts[0] ?? "", detail: id });
   });
 }
 
@@ -92,8 +92,8 @@ function clusterSightings({ cluster }: World): Sighting[] {
   return [
     ...cluster.nodes
       .filter(({ master }) => master === true)
-      .map(({ name, address = "" }) => sightingAt("node", "the cluster", { name, host: address })),
-    ...cluster.endpoints.addresses.map((host) => sightingAt("endpoint", "the kubernetes service", { host })),
+      .map(({ name, address = "" }) => newSighting("node", "the cluster", { name, host: address })),
+    ...cluster.endpoints.addresses.map((host) => newSighting("endpoint", "the kubernetes service", { host })),
   ];
 }
 
@@ -109,7 +109,7 @@ function balancerSightings(name: string, facts: BalancerFacts, change: Change): 
       const resolved = facts.aliases[hostInFile.toLowerCase()] ?? [];
       const host = resolved.length === 1 ? (resolved[0] ?? "") : hostInFile;
       const detail = `${server}, line ${line}${disabled ? ", disabled" : ""}`;
-      return sightingAt(
+      return newSighting(
         "server",
         name,
         isIpLiteral(hostInFile) ? { host, detail } : { name: hostInFile, host, detail },
@@ -125,7 +125,7 @@ function inventorySightings({ inventory }: World): Sighting[] {
   return Object.entries(placeByGroup).flatMap(([group, place]) =>
     (all.resolved.groups.get(group)?.hosts ?? []).map((name) => {
       const host = inventoryAddressOf(all, name);
-      return isIpLiteral(name) ? sightingAt(place, group, { host: name }) : sightingAt(place, group, { name, host });
+      return isIpLiteral(name) ? newSighting(place, group, { host: name }) : newSighting(place, group, { name, host });
     }),
   );
 }
@@ -144,12 +144,12 @@ function fileSightings(host: string, { files }: MasterFacts): Sighting[] {
   return [
     ...emptyIfRefused(() =>
       (masterConfig === undefined ? [] : clientUrls(masterConfig.text)).map((url) =>
-        sightingAt("client-url", host, { host: hostAndPort(url)?.host ?? "" }),
+        newSighting("client-url", host, { host: hostAndPort(url)?.host ?? "" }),
       ),
     ),
     ...emptyIfRefused(() =>
       (etcdConf === undefined ? [] : parseInitialCluster(etcdConf.text)).map(({ name, url }) =>
-        sightingAt("initial-cluster", host, { name, host: hostAndPort(url)?.host ?? "" }),
+        newSighting("initial-cluster", host, { name, host: hostAndPort(url)?.host ?? "" }),
       ),
     ),
   ];

@@ -24,22 +24,22 @@ import {
   isApiDisabled,
   isRetirementBegun,
   nodeOf,
-  balancersWithout,
+  balancersLackingHost,
 } from "./half-retired.ts";
 import { type UndeclaredHost, findContradictions, groupSightingsByHost, describeSightings } from "./hosts.ts";
 import { type SightingPlace, undeclaredSightings } from "./sightings.ts";
 
 export interface UndeclaredVerdict {
-  readonly undeclared: UndeclaredHost;
+  readonly host: UndeclaredHost;
   /** `leaves`: this change retires the host. `refused`: the run is refused. `told`: the host only gets a note. */
-  readonly message: "leaves" | "refused" | "told";
+  readonly outcome: "leaves" | "refused" | "told";
   readonly text: string;
   readonly refusal?: Refusal;
 }
 
 /** Returns the hosts that the cluster refers to, except `knownHosts`, which must include all declared hosts. */
-export const undeclaredHosts = (world: World, change: Change, known: HostAddresses): UndeclaredHost[] =>
-  groupSightingsByHost(undeclaredSightings(world, change, known));
+export const undeclaredHosts = (world: World, change: Change, knownHosts: HostAddresses): UndeclaredHost[] =>
+  groupSightingsByHost(undeclaredSightings(world, change, knownHosts));
 
 const declaredMasters = (change: Change): HostAddresses => ({
   ...stayingAs(change, "master"),
@@ -50,16 +50,13 @@ const isSeenIn = ({ sightings }: UndeclaredHost, ...places: readonly SightingPla
   sightings.some(({ place }) => places.includes(place));
 
 /** Checks whether anything lists the host as a master. Being an etcd member is not enough. */
-export const isListedAsMaster = (undeclared: UndeclaredHost): boolean =>
-  isSeenIn(undeclared, "node", "server", "endpoint", "masters");
-export const isActiveInCluster = (undeclared: UndeclaredHost): boolean =>
-  isSeenIn(undeclared, "member", "node", "endpoint");
+export const isListedAsMaster = (host: UndeclaredHost): boolean =>
+  isSeenIn(host, "node", "server", "endpoint", "masters");
+export const isActiveInCluster = (host: UndeclaredHost): boolean => isSeenIn(host, "member", "node", "endpoint");
 
 /** Checks whether the host's etcd member was removed while the APIs still list it as an etcd endpoint. */
-export const isFormerMember = (undeclared: UndeclaredHost): boolean =>
-  isSeenIn(undeclared, "client-url") &&
-  isSeenIn(undeclared, "etcd", "initial-cluster") &&
-  !isSeenIn(undeclared, "member", "new");
+export const isFormerMember = (host: UndeclaredHost): boolean =>
+  isSeenIn(host, "client-url") && isSeenIn(host, "etcd", "initial-cluster") && !isSeenIn(host, "member", "new");
 
 export const firstAddressOf = ({ addresses, name }: UndeclaredHost): string => addresses[0] ?? name;
 
@@ -67,35 +64,32 @@ export const firstAddressOf = ({ addresses, name }: UndeclaredHost): string => a
 export const mastersToQuery = (world: World, change: Change): HostAddresses =>
   Object.fromEntries(
     undeclaredHosts(world, change, declaredMasters(change))
-      .filter(
-        (undeclared) =>
-          isListedAsMaster(undeclared) &&
-          !isSeenIn(undeclared, "new") &&
-          findAmbiguity(undeclared, change) === undefined,
-      )
-      .map((undeclared) => [undeclared.name, firstAddressOf(undeclared)]),
+      .filter((host) => isListedAsMaster(host) && !isSeenIn(host, "new") && findAmbiguity(host, change) === undefined)
+      .map((host) => [host.name, firstAddressOf(host)]),
   );
 
 export const halfRetiredHosts = (world: World, change: Change): HostAddresses =>
   Object.fromEntries(
     classifyUndeclared(world, change)
-      .filter(({ message }) => message === "leaves")
-      .map(({ undeclared }) => [undeclared.name, firstAddressOf(undeclared)]),
+      .filter(({ outcome }) => outcome === "leaves")
+      .map(({ host }) => [host.name, firstAddressOf(host)]),
   );
 
 /** Decides what to do about each undeclared master. A host that is only an etcd member is left to `checkMembers`. */
 export const classifyUndeclared = (world: World, change: Change): UndeclaredVerdict[] =>
-  undeclaredHosts(world, change, declaredMasters(change)).flatMap(
-    (undeclared) => classifyHost(undeclared, world, change) ?? [],
-  );
+  undeclaredHosts(world, change, declaredMasters(change)).flatMap((host) => classifyHost(host, world, change) ?? []);
 
 function classifyHost(undeclared: UndeclaredHost, world: World, change: Change): UndeclaredVerdict | undefined {
   const isActive = isActiveInCluster(undeclared);
-  const verdict = (message: "leaves" | "told", text: string): UndeclaredVerdict => ({ undeclared, message, text });
+  const verdict = (outcome: "leaves" | "told", text: string): UndeclaredVerdict => ({
+    host: undeclared,
+    outcome,
+    text,
+  });
   const refuseIfActive = (code: RefusalCode, text: string, risks: readonly string[] = []): UndeclaredVerdict => {
     if (!isActive) return verdict("told", `${text}; it stays as it is`);
     const refusal = new Refusal(code, text, { about: describeHost(undeclared), risks });
-    return { undeclared, message: "refused", text, refusal };
+    return { host: undeclared, outcome: "refused", text, refusal };
   };
   if (isSeenIn(undeclared, "new") && (isActive || isListedAsMaster(undeclared)))
     return refuseIfActive(
@@ -104,8 +98,8 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
     );
   if (!isListedAsMaster(undeclared))
     return isActive || isSeenIn(undeclared, "new") ? undefined : verdict("told", staleReferenceNote(undeclared));
-  if (isServerOfOtherRole(undeclared, change)) return undefined;
-  const aliasCandidates = possibleMastersFor(undeclared, world, change);
+  if (isPoolEntryOfNonMaster(undeclared, change)) return undefined;
+  const aliasCandidates = findAliasedMasters(undeclared, world, change);
   if (aliasCandidates.length > 0 && !change.settings.acknowledge.includes(`host-gone:${undeclared.name}`))
     return verdict(
       "told",
@@ -124,7 +118,7 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
     if (nodeOf(undeclared, world)?.ready === true)
       return refuseIfActive(
         "undeclared-working",
-        `${describeHost(undeclared)} is not declared, cannot be reached (${reason}), and works: its Node is Ready. ${declareAdvice(undeclared)}; or, if it is to go now, make SSH to it work, ` +
+        `${describeHost(undeclared)} is not declared, cannot be reached (${reason}), and works: its Node is Ready. ${adviceToDeclare(undeclared)}; or, if it is to go now, make SSH to it work, ` +
           `or switch it off and wait until its Node is NotReady${balancerWarning(undeclared.name, change)}`,
       );
     const risk = `host-gone:${undeclared.name}`;
@@ -135,7 +129,7 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
       );
     return refuseIfActive(
       "undeclared-unreachable",
-      `${describeHost(undeclared)} is not declared, is named in ${describePlaces(undeclared)}, and cannot be reached (${reason}), so whether it works cannot be told: ${declareAdvice(undeclared)}; ` +
+      `${describeHost(undeclared)} is not declared, is named in ${describePlaces(undeclared)}, and cannot be reached (${reason}), so whether it works cannot be told: ${adviceToDeclare(undeclared)}; ` +
         `or, if it is dead or was being retired, acknowledge \`${risk}\`: then \`pulumi up\` takes out what is left of it`,
       [risk],
     );
@@ -152,7 +146,7 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
   const advice =
     stayingEtcd(world, change) !== undefined && hasLostMember(undeclared, host)
       ? `etcd has no member of it, so it cannot be declared as it is: if it is to stay, add its member again, and declare it; if it is to go, move apiserver.yaml there from ${masterPaths.pods} to ${masterPaths.disabled}, and \`pulumi up\` takes out what is left of it`
-      : declareAdvice(undeclared);
+      : adviceToDeclare(undeclared);
   return refuseIfActive(
     "master-undeclared",
     `${describeHost(undeclared)} is not declared and is a master: in ${describePlaces(undeclared)}${maintenanceSigns.length === 0 ? "" : `; but ${maintenanceSigns.join(", ")}, as after maintenance`}. ` +
@@ -161,7 +155,7 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
 }
 
 /** If an inventory entry has no address, returns the declared masters for which its name could be an alias. */
-function possibleMastersFor({ addresses, sightings }: UndeclaredHost, { inventory }: World, change: Change): string[] {
+function findAliasedMasters({ addresses, sightings }: UndeclaredHost, { inventory }: World, change: Change): string[] {
   const isBareName = addresses.length === 0 && sightings.every(({ place }) => place === "masters" || place === "etcd");
   return isBareName && isReachable(inventory) ? missingMasters(inventory, change) : [];
 }
@@ -174,48 +168,48 @@ const describeHost = ({ name, addresses }: UndeclaredHost): string => {
   const label = escapeControls(name);
   return name === "" ? addresses.join(" or ") : addresses.length === 0 ? label : `${label} (${addresses.join(", ")})`;
 };
-const describePlaces = ({ sightings }: UndeclaredHost, only?: SightingPlace): string =>
-  describeSightings(sightings.filter(({ place }) => only === undefined || place === only));
+const describePlaces = ({ sightings }: UndeclaredHost, onlyPlace?: SightingPlace): string =>
+  describeSightings(sightings.filter(({ place }) => onlyPlace === undefined || place === onlyPlace));
 
-const declareAdvice = (undeclared: UndeclaredHost): string =>
-  `declare it, as \`${undeclared.name}: { address: ${firstAddressOf(undeclared)} }\` below openshift-masters:masters, run \`pulumi up\`, and delete that line again if it is to go`;
+const adviceToDeclare = (host: UndeclaredHost): string =>
+  `declare it, as \`${host.name}: { address: ${firstAddressOf(host)} }\` below openshift-masters:masters, run \`pulumi up\`, and delete that line again if it is to go`;
 
-const staleReferenceNote = (undeclared: UndeclaredHost): string =>
-  `${describeHost(undeclared)} is not declared and is named in ${describePlaces(undeclared)}, and neither etcd, nor a Node of a master, nor the kubernetes service has it: ${isFormerMember(undeclared) && !isListedAsMaster(undeclared) ? "adopting changes nothing; run `pulumi up` again afterwards, which shows what can be taken out" : "it stays as it is"}`;
+const staleReferenceNote = (host: UndeclaredHost): string =>
+  `${describeHost(host)} is not declared and is named in ${describePlaces(host)}, and neither etcd, nor a Node of a master, nor the kubernetes service has it: ${isFormerMember(host) && !isListedAsMaster(host) ? "adopting changes nothing; run `pulumi up` again afterwards, which shows what can be taken out" : "it stays as it is"}`;
 
 /** Checks whether only a haproxy pool lists the host as a master, and the host is declared in another role. */
-const isServerOfOtherRole = (undeclared: UndeclaredHost, change: Change): boolean =>
-  !isSeenIn(undeclared, "member", "node", "endpoint", "masters") && findOtherRole(undeclared, change) !== undefined;
+const isPoolEntryOfNonMaster = (host: UndeclaredHost, change: Change): boolean =>
+  !isSeenIn(host, "member", "node", "endpoint", "masters") && findOtherRole(host, change) !== undefined;
 
 function findOtherRole({ name, addresses }: UndeclaredHost, { settings }: Change): string | undefined {
-  const others = [...Object.entries<object>(settings.loadBalancers), ...Object.entries<object>(settings.nodes)];
+  const otherHosts = [...Object.entries<object>(settings.loadBalancers), ...Object.entries<object>(settings.nodes)];
   const aliases = new Set([name, ...addresses].map(canonicalAddress));
   const bastion = settings.ssh.bastion?.host;
   if (bastion !== undefined && aliases.has(canonicalAddress(bastion))) return bastion;
-  return others.find(
+  return otherHosts.find(
     ([other, entry]) =>
       aliases.has(other) || ("address" in entry && aliases.has(canonicalAddress(String(entry.address)))),
   )?.[0];
 }
 
 /** Checks whether the host is still an active master, but is declared only as a haproxy load balancer. */
-function runsDeclaredBalancer(undeclared: UndeclaredHost, { settings }: Change): boolean {
-  const entry = settings.loadBalancers[undeclared.name];
-  if (entry?.kind !== "haproxy" || undeclared.name in settings.nodes || !isActiveInCluster(undeclared)) return false;
-  return canonicalAddress(entry.address) === canonicalAddress(firstAddressOf(undeclared));
+function runsDeclaredBalancer(host: UndeclaredHost, { settings }: Change): boolean {
+  const entry = settings.loadBalancers[host.name];
+  if (entry?.kind !== "haproxy" || host.name in settings.nodes || !isActiveInCluster(host)) return false;
+  return canonicalAddress(entry.address) === canonicalAddress(firstAddressOf(host));
 }
 
-function findAmbiguity(undeclared: UndeclaredHost, change: Change): string | undefined {
-  const other = findOtherRole(undeclared, change);
-  if (other !== undefined && !runsDeclaredBalancer(undeclared, change))
+function findAmbiguity(host: UndeclaredHost, change: Change): string | undefined {
+  const other = findOtherRole(host, change);
+  if (other !== undefined && !runsDeclaredBalancer(host, change))
     return `${other} is declared, as no master, with its name or address`;
-  const reasons = findContradictions(undeclared).map((reason) => escapeControls(reason));
+  const reasons = findContradictions(host).map((reason) => escapeControls(reason));
   if (reasons.length > 0) return reasons.join("; ");
-  if (undeclared.name === "") return "nothing names it";
-  if (!isHostName(undeclared.name) || !isAddress(firstAddressOf(undeclared)))
+  if (host.name === "") return "nothing names it";
+  if (!isHostName(host.name) || !isAddress(firstAddressOf(host)))
     return "that is no host name as of RFC 1123, or no address";
-  return isReservedAddress(firstAddressOf(undeclared))
-    ? `${firstAddressOf(undeclared)} is no address of another machine`
+  return isReservedAddress(firstAddressOf(host))
+    ? `${firstAddressOf(host)} is no address of another machine`
     : undefined;
 }
 
@@ -226,11 +220,11 @@ const isReservedAddress = (address: string): boolean =>
   );
 
 /** Lists the signs that the host is out of service. Ordinary maintenance could cause each of them. */
-function signsOfMaintenance(undeclared: UndeclaredHost, world: World, change: Change, isApiOff: boolean): string[] {
-  const pools = balancersWithout(undeclared, world, change);
+function signsOfMaintenance(host: UndeclaredHost, world: World, change: Change, isApiOff: boolean): string[] {
+  const pools = balancersLackingHost(host, world, change);
   return [
-    ...(isSeenIn(undeclared, "member") ? [] : ["etcd does not have it"]),
-    ...(nodeOf(undeclared, world)?.unschedulable === true ? ["its Node is unschedulable"] : []),
+    ...(isSeenIn(host, "member") ? [] : ["etcd does not have it"]),
+    ...(nodeOf(host, world)?.unschedulable === true ? ["its Node is unschedulable"] : []),
     ...(pools.length === 0 ? [] : [`the pool of ${pools.join(", ")} does not have it`]),
     ...(isApiOff ? ["its API's manifest is in disabled/"] : []),
   ];
@@ -238,11 +232,11 @@ function signsOfMaintenance(undeclared: UndeclaredHost, world: World, change: Ch
 
 function describeHalfRetired(undeclared: UndeclaredHost, world: World, change: Change, state: string): string {
   const evidence = findRemovalEvidence(undeclared, world, change);
-  const pools = balancersWithout(undeclared, world, change).map((name) =>
+  const pools = balancersLackingHost(undeclared, world, change).map((name) =>
     evidence[name] === undefined ? `the pool of ${name}` : `the pool of ${name} (${evidence[name]} still has its line)`,
   );
   const host = world.hosts[undeclared.name] ?? world.undeclared?.hosts[undeclared.name];
-  const goneFrom = [
+  const clearedPlaces = [
     ...(isSeenIn(undeclared, "member") ? [] : ["etcd"]),
     ...(isSeenIn(undeclared, "node") ? [] : ["the Nodes"]),
     ...pools,
@@ -251,7 +245,7 @@ function describeHalfRetired(undeclared: UndeclaredHost, world: World, change: C
     ...(isSeenIn(undeclared, "masters", "etcd") ? [] : ["the inventory"]),
   ];
   return (
-    `${describeHost(undeclared)} is not declared and ${state}: gone from ${goneFrom.length === 0 ? "nothing yet" : goneFrom.join(", ")}; still in ${describePlaces(undeclared)}. ` +
+    `${describeHost(undeclared)} is not declared and ${state}: gone from ${clearedPlaces.length === 0 ? "nothing yet" : clearedPlaces.join(", ")}; still in ${describePlaces(undeclared)}. ` +
     "It leaves by this change, which does what is left"
   );
 }

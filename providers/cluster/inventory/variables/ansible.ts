@@ -1,7 +1,7 @@
 /** Reads host variables through `ansible-inventory`, which has access to the vault password and `ansible.cfg`. */
 import { z } from "zod";
 import type { VariableValue, Variables } from "../../../formats/inventory/model/inventory.ts";
-import { opaqueValue, usedVariables } from "../../../formats/inventory/variables.ts";
+import { hiddenValue, keepUsedVariables } from "../../../formats/inventory/variables.ts";
 import { sh } from "../../../formats/text/quote.ts";
 import { cleanupOnExit } from "../../../formats/text/shell-cleanup.ts";
 import { parseJsonAs } from "../../api/json.ts";
@@ -40,7 +40,7 @@ export function parseAnsibleVariables(stdout: string): Map<string, Variables> {
   return new Map(
     Object.entries(meta?.hostvars ?? {}).map(([host, variables]) => [
       host,
-      usedVariables(Object.entries(variables).map(([name, value]) => [name, toVariableValue(value)])),
+      keepUsedVariables(Object.entries(variables).map(([name, value]) => [name, toVariableValue(value)])),
     ]),
   );
 }
@@ -48,5 +48,5 @@ export function parseAnsibleVariables(stdout: string): Map<string, Variables> {
 /** Converts a value from Ansible's JSON. `!unsafe` text is unwrapped; other objects (vault values) stay opaque. */
 function toVariableValue(value: unknown): VariableValue {
   if (typeof value !== "object" || value === null) return { form: "yaml", text: JSON.stringify(value) };
-  return "__ansible_unsafe" in value ? toVariableValue(Object.values(value)[0]) : opaqueValue;
+  return "__ansible_unsafe" in value ? toVariableValue(Object.values(value)[0]) : hiddenValue;
 }

@@ -7,7 +7,7 @@ import {
   type VarsFiles,
   noVarsFiles,
 } from "../../../formats/inventory/model/inventory.ts";
-import { usedVariables } from "../../../formats/inventory/variables.ts";
+import { keepUsedVariables } from "../../../formats/inventory/variables.ts";
 import { readVariableFile } from "../../../formats/inventory/yaml/read.ts";
 import { truncatedList } from "../../../formats/text/quote.ts";
 import { Refusal } from "../../../formats/text/refusal.ts";
@@ -15,7 +15,7 @@ import { sha256Hex } from "../../../formats/text/sha256.ts";
 import { type OutputPart, maxFileBytes, partUtf8 } from "../../host/framed-output.ts";
 
 /** The maximum number of files and folders to read. Their total size is limited to `maxFileBytes`. */
-const maxEntries = 5000;
+const maxVariableEntries = 5000;
 
 /** Reads the files in `host_vars` and `group_vars` next to the inventory, except those that Ansible skips. */
 export const variableFilesProbe = `
@@ -27,7 +27,7 @@ bytes=0 entries=0
   -o -path '*/*/*' -name '*.*' ! \\( -type f \\( -name '*.yml' -o -name '*.yaml' -o -name '*.json' \\) \\) \\) -prune \\
   -o \\( -type f -o -type d \\) -printf '%y %s %p\\n' 2>/dev/null || :; } | while read -r kind size path; do
   entries=$((entries + 1))
-  if [ $entries -gt ${maxEntries} ]; then value vars-cut; break; fi
+  if [ $entries -gt ${maxVariableEntries} ]; then value vars-cut; break; fi
   value vars-path "$path"
   if [ "$kind" = d ]; then [ -r "$path" ] && [ -x "$path" ] || frame vars-file unreadable
   elif [ $((bytes + size)) -gt ${maxFileBytes} ]; then frame vars-file large
@@ -43,24 +43,24 @@ interface VariableEntry {
 
 /** Parses `host_vars` and `group_vars`. Returns `previous`, including Ansible's output, if no file has changed. */
 export function parseVarsFiles(
-  parts: readonly (readonly [string, OutputPart])[],
-  hashes: readonly string[],
+  sections: readonly (readonly [string, OutputPart])[],
+  inventoryHashes: readonly string[],
   previous?: VarsFiles,
 ): VarsFiles {
-  const entries = parts.flatMap(([name, part], index): VariableEntry[] => {
-    const [next, content] = parts[index + 1] ?? [];
-    return name === "vars-path" ? [{ path: partUtf8(part), part: next === "vars-file" ? content : undefined }] : [];
+  const entries = sections.flatMap(([name, part], index): VariableEntry[] => {
+    const [nextName, content] = sections[index + 1] ?? [];
+    return name === "vars-path" ? [{ path: partUtf8(part), part: nextName === "vars-file" ? content : undefined }] : [];
   });
   if (entries.every(({ part }) => part === undefined)) return noVarsFiles;
-  const folder = partUtf8(parts.find(([name]) => name === "beside")?.[1]);
+  const folder = partUtf8(sections.find(([name]) => name === "beside")?.[1]);
   const contents = entries.map(({ path, part }) => [path, part?.state, partUtf8(part)]);
-  const digest = sha256Hex(JSON.stringify([folder, hashes, contents]));
+  const digest = sha256Hex(JSON.stringify([folder, inventoryHashes, contents]));
   if (previous?.digest === digest) return previous;
-  if (parts.some(([name]) => name === "vars-cut"))
+  if (sections.some(([name]) => name === "vars-cut"))
     return {
       ...noVarsFiles,
       digest,
-      unread: [`${folder}/host_vars and group_vars (more than ${maxEntries} files)`],
+      unread: [`${folder}/host_vars and group_vars (more than ${maxVariableEntries} files)`],
     };
   const files = entries.toSorted(compareAnsibleOrder).map((entry) => ({ ...entry, ...readEntryVariables(entry) }));
   return {
@@ -81,7 +81,7 @@ function readEntryVariables({ part }: VariableEntry): EntryVariables {
   if (part.bytes.includes(0)) return { problem: "it holds zero bytes, as UTF-16 does: save it as UTF-8" };
   try {
     const { variables, repeated } = readVariableFile(partUtf8(part));
-    return { variables: usedVariables(variables), repeated };
+    return { variables: keepUsedVariables(variables), repeated };
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
     if (error.code === "inventory-encrypted") return { problem: "encrypted by ansible-vault" };
@@ -92,20 +92,20 @@ function readEntryVariables({ part }: VariableEntry): EntryVariables {
 
 /** As in Ansible, a host or group uses the first of `name`, `.yml`, `.yaml`, `.json`. In a folder, later files win. */
 function variablesByName(files: readonly (VariableEntry & EntryVariables)[], folder: string): Map<string, Variables> {
-  const inFolder = files.filter(({ path }) => path.startsWith(`${folder}/`));
-  const byName = groupBy(inFolder, ({ path }) => path.split("/")[1] ?? "");
-  const owners = new Map<string, Variables>();
-  for (const name of byName.keys()) {
+  const folderFiles = files.filter(({ path }) => path.startsWith(`${folder}/`));
+  const filesByName = groupBy(folderFiles, ({ path }) => path.split("/")[1] ?? "");
+  const variablesByOwner = new Map<string, Variables>();
+  for (const name of filesByName.keys()) {
     const hostOrGroup = name.replace(/\.(?:ya?ml|json)$/, "");
     const usedFiles =
-      ["", ".yml", ".yaml", ".json"].map((extension) => byName.get(hostOrGroup + extension)).find(Boolean) ?? [];
-    owners.set(hostOrGroup, new Map(usedFiles.flatMap(({ variables = [] }) => [...variables])));
+      ["", ".yml", ".yaml", ".json"].map((extension) => filesByName.get(hostOrGroup + extension)).find(Boolean) ?? [];
+    variablesByOwner.set(hostOrGroup, new Map(usedFiles.flatMap(({ variables = [] }) => [...variables])));
   }
-  return owners;
+  return variablesByOwner;
 }
 
-export const repeatedVariableNotes = ({ files, beside }: Inventories): string[] =>
-  [...files.map(({ path, inventory }) => ({ path, lines: inventory.repeated ?? [] })), ...beside.repeated]
+export const repeatedVariableNotes = ({ files, varsFiles }: Inventories): string[] =>
+  [...files.map(({ path, inventory }) => ({ path, lines: inventory.repeated ?? [] })), ...varsFiles.repeated]
     .filter(({ lines }) => lines.length > 0)
     .map(
       ({ path, lines }) =>

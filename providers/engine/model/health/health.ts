@@ -30,27 +30,27 @@ function faultsOfMaster(master: string, world: World, change: Change): MasterFau
   const facts = world.hosts[master];
   if (!isReachable(facts))
     return asMasterFaults("host", [{ problem: `${master} cannot be reached`, fix: "repair SSH to it" }]);
-  const subject = { master, facts, world, change };
-  const node = nodeFaults(subject);
+  const checkedMaster = { master, facts, world, change };
+  const node = nodeFaults(checkedMaster);
   // The pool and endpoint checks are skipped unless the API is ready, and the sdn check unless the Node is healthy.
   const isServing = facts.readiness.ready;
   return [
-    ...asMasterFaults("api", isServing ? [] : [apiFault(subject)]),
-    ...asMasterFaults("controllers", hasRunningControllers(facts) ? [] : [controllersFault(subject)]),
-    ...asMasterFaults("member", memberFaults(subject)),
+    ...asMasterFaults("api", isServing ? [] : [apiFault(checkedMaster)]),
+    ...asMasterFaults("controllers", hasRunningControllers(facts) ? [] : [controllersFault(checkedMaster)]),
+    ...asMasterFaults("member", memberFaults(checkedMaster)),
     ...asMasterFaults("node", node),
     ...asMasterFaults("pool", isServing ? findPoolFaults(master, world, change) : []),
-    ...asMasterFaults("endpoints", isServing ? endpointFaults(subject) : []),
-    ...asMasterFaults("sdn", node.length === 0 ? sdnFaults(subject) : []),
+    ...asMasterFaults("endpoints", isServing ? endpointFaults(checkedMaster) : []),
+    ...asMasterFaults("sdn", node.length === 0 ? sdnFaults(checkedMaster) : []),
   ];
 }
 
-const howToEnable = (manifest: string): string =>
+const enableHint = (manifest: string): string =>
   `move ${masterPaths.disabled}/${manifest} to ${masterPaths.pods} on that host`;
 
 const apiFault = ({ master, facts }: CheckedMaster): ComponentFault =>
   isManifestDisabled(facts, apiPod.manifest)
-    ? { problem: `the API of ${master} is disabled`, fix: `to start it, ${howToEnable(apiPod.manifest)}` }
+    ? { problem: `the API of ${master} is disabled`, fix: `to start it, ${enableHint(apiPod.manifest)}` }
     : {
         problem: `the API of ${master} is not ready (${facts.readiness.seen})`,
         fix: logsHint("api"),
@@ -59,7 +59,7 @@ const apiFault = ({ master, facts }: CheckedMaster): ComponentFault =>
 function controllersFault({ master, facts }: CheckedMaster): ComponentFault {
   const { manifest } = controllersPod;
   if (isManifestDisabled(facts, manifest))
-    return { problem: `the controllers of ${master} are disabled`, fix: `to start them, ${howToEnable(manifest)}` };
+    return { problem: `the controllers of ${master} are disabled`, fix: `to start them, ${enableHint(manifest)}` };
   const fix = facts.pods.includes(manifest)
     ? logsHint("controllers")
     : `copy ${masterPaths.pods}/${manifest} from another master`;
@@ -129,10 +129,10 @@ function sdnFaults({ master, world: { sdn }, change }: CheckedMaster): Component
 
 /** Lists the cordoned masters. A cordon is not a fault, because some clusters keep their masters unschedulable. */
 export function cordonedMasters({ cluster }: World, change: Change): string[] {
-  const cordoned = new Set(
+  const cordonedNames = new Set(
     ifReachable(cluster)?.nodes.flatMap(({ name, unschedulable }) => (unschedulable ? name : [])),
   );
-  return stayingMasters(change).filter((name) => cordoned.has(name));
+  return stayingMasters(change).filter((name) => cordonedNames.has(name));
 }
 
 const logsHint = (pod: "api" | "controllers" | "etcd"): string => `see \`${masterLogsCommand(pod)}\` on that host`;

@@ -25,10 +25,10 @@ interface PoolFault {
 /** Finds a master's faults in the haproxy pools. A fault that several load balancers have is reported once. */
 export function findPoolFaults(master: string, world: World, change: Change): ComponentFault[] {
   const faults = Object.entries(world.balancers).flatMap(([balancer, facts]) => {
-    const found = isReachable(facts)
+    const poolFaults = isReachable(facts)
       ? faultsOnBalancer(master, facts, change)
       : [{ state: "could not be checked", fix: "make the load balancer reachable" }];
-    return found.map((fault) => ({ ...fault, balancer }));
+    return poolFaults.map((fault) => ({ ...fault, balancer }));
   });
   return [...groupBy(faults, ({ state, fix }) => state + fix).values()].map((group) => ({
     problem: `${master} ${group[0].state} on ${[...new Set(group.map(({ balancer }) => balancer))].join(", ")}`,

@@ -1,7 +1,7 @@
 import { type TextLine, eolOf, joinLines } from "../../text/lines.ts";
 import { type GroupLocation, type HostDeclaration, type Inventory, refuseLine } from "../model/inventory.ts";
 import type { MoveToFront } from "../model/move-to-front.ts";
-import { patternsWithout } from "../model/ranges.ts";
+import { removeFromPattern } from "../model/ranges.ts";
 import type { IniHost, IniLine, IniSection } from "./read.ts";
 
 /** An inventory line that lists a leaving host, and its replacement: no lines, or the rest of a host range. */
@@ -22,13 +22,13 @@ export function dropFromIni(
   );
   const replacements = new Map(edits.map((edit) => [edit.line, edit.rest]));
   const defaultEol = eolOf(lines);
-  const kept = lines.flatMap((line) => {
-    const rest = replacements.get(line);
-    if (rest === undefined) return line;
-    return rest.map((body, at) => ({ body, eol: at < rest.length - 1 ? line.eol || defaultEol : line.eol }));
+  const keptLines = lines.flatMap((line) => {
+    const restLines = replacements.get(line);
+    if (restLines === undefined) return line;
+    return restLines.map((body, at) => ({ body, eol: at < restLines.length - 1 ? line.eol || defaultEol : line.eol }));
   });
   return {
-    text: joinLines(kept),
+    text: joinLines(keptLines),
     dropped: edits.map(({ line }) => ({ group: line.section.group, line: line.number })),
   };
 }
@@ -37,20 +37,20 @@ export function dropFromIni(
 export const planIniEdits = (lines: readonly IniLine[], names: ReadonlySet<string>): IniEdit[] =>
   lines
     .filter((line) => line.host?.names.some((name) => names.has(name)))
-    .map((line) => ({ line, rest: iniLineWithout(line, names) }));
+    .map((line) => ({ line, rest: removeHostsFromLine(line, names) }));
 
 /** Removes the named hosts from a line, and returns the remaining lines. @throws Refusal for a range with quotes */
-function iniLineWithout(line: IniLine, names: ReadonlySet<string>): string[] {
+function removeHostsFromLine(line: IniLine, names: ReadonlySet<string>): string[] {
   const { host, body } = line;
   if (!host || host.names.every((name) => names.has(name))) return [];
-  if (host.quoted)
+  if (host.hasInnerQuotes)
     refuseLine(
       "inventory-line-fixed",
       line.number,
       `of [${line.section.group}] holds the host in a range with quotes within`,
       "write it without quotes",
     );
-  return patternsWithout(host.pattern, (name) => names.has(name)).map((pattern) =>
+  return removeFromPattern(host.pattern, (name) => names.has(name)).map((pattern) =>
     iniLineWithPattern(body, host, pattern),
   );
 }
@@ -67,12 +67,12 @@ function firstHeaderLines(sections: readonly IniSection[]): Map<string, number> 
   return headers;
 }
 
-export function inventoryOfIni(lines: readonly IniLine[]): Inventory {
+export function inventoryFromIni(lines: readonly IniLine[]): Inventory {
   const sections = [...new Set(lines.map((line) => line.section))].filter(({ line }) => line > 0);
   return {
     hosts: lines.flatMap(({ host, section, number }) => (host ? declarationsOf(host, section.group, number) : [])),
-    known: firstHeaderLines(sections),
-    declared: firstHeaderLines(sections.filter(({ kind }) => kind !== "vars")),
+    mentionedGroups: firstHeaderLines(sections),
+    declaredGroups: firstHeaderLines(sections.filter(({ kind }) => kind !== "vars")),
     children: lines.flatMap(({ child, section, number }) =>
       child === undefined ? [] : [{ group: section.group, child, line: number, at: number }],
     ),
@@ -87,24 +87,24 @@ const declarationsOf = ({ names, port, variables }: IniHost, group: string, line
   names.map((name) => ({ group, name, line, at: line, variables, port }));
 
 /** Moves a host's line and its comments to the front of its group. @throws Refusal if a range cannot be split */
-export function toFrontOfIni(lines: readonly IniLine[], { owner, name }: MoveToFront): string {
-  const groupLines = lines.filter((line) => line.host && line.section.group === owner);
-  const first = groupLines[0];
+export function moveToFrontInIni(lines: readonly IniLine[], { ownerGroup, name }: MoveToFront): string {
+  const groupLines = lines.filter((line) => line.host && line.section.group === ownerGroup);
+  const firstLine = groupLines[0];
   const hostLine = groupLines.find((line) => line.host?.names.includes(name));
-  if (!first || !hostLine?.host) return joinLines(lines);
-  const rest = iniLineWithout(hostLine, new Set([name]));
-  const body = rest.length > 0 ? iniLineWithPattern(hostLine.body, hostLine.host, name) : hostLine.body;
-  const comments = rest.length > 0 ? [] : commentsAbove(lines, hostLine);
-  const target = commentsAbove(lines, first)[0] ?? first;
+  if (!firstLine || !hostLine?.host) return joinLines(lines);
+  const restLines = removeHostsFromLine(hostLine, new Set([name]));
+  const body = restLines.length > 0 ? iniLineWithPattern(hostLine.body, hostLine.host, name) : hostLine.body;
+  const comments = restLines.length > 0 ? [] : commentsAbove(lines, hostLine);
+  const targetLine = commentsAbove(lines, firstLine)[0] ?? firstLine;
   const eol = eolOf(lines);
   const movedLines: TextLine[] = [...comments, { body, eol: hostLine.eol }];
-  const reordered = lines.flatMap((line): TextLine[] => {
-    const remaining = line === hostLine ? rest.map((each) => ({ body: each, eol: hostLine.eol })) : [line];
-    return [...(line === target ? movedLines : []), ...(comments.includes(line) ? [] : remaining)];
+  const newLines = lines.flatMap((line): TextLine[] => {
+    const ownLines = line === hostLine ? restLines.map((each) => ({ body: each, eol: hostLine.eol })) : [line];
+    return [...(line === targetLine ? movedLines : []), ...(comments.includes(line) ? [] : ownLines)];
   });
   const finalEol = lines.at(-1)?.eol ?? "";
   return joinLines(
-    reordered.map((line, at) => ({ body: line.body, eol: at === reordered.length - 1 ? finalEol : line.eol || eol })),
+    newLines.map((line, at) => ({ body: line.body, eol: at === newLines.length - 1 ? finalEol : line.eol || eol })),
   );
 }
 

@@ -21,7 +21,7 @@ export interface IniHost extends HostPattern {
   readonly start: number;
   readonly end: number;
   /** Whether the host name has quotes or escapes inside it, so that its text in the file differs from `pattern`. */
-  readonly quoted: boolean;
+  readonly hasInnerQuotes: boolean;
 }
 
 export interface IniLine {
@@ -86,12 +86,12 @@ function refuseControlCharacter(body: string, line: number): never {
 }
 
 function parseSectionHeader(
-  [, group = "", tag = "hosts"]: RegExpExecArray,
+  [, group = "", kindName = "hosts"]: RegExpExecArray,
   line: number,
   sectionCounts: Map<string, number>,
 ): IniSection {
-  const kind = Object.hasOwn(SECTION_KINDS, tag) ? SECTION_KINDS[tag] : undefined;
-  if (!kind) return refuseLine("inventory-line", line, `opens a section of the unknown kind ":${tag}"`);
+  const kind = Object.hasOwn(SECTION_KINDS, kindName) ? SECTION_KINDS[kindName] : undefined;
+  if (!kind) return refuseLine("inventory-line", line, `opens a section of the unknown kind ":${kindName}"`);
   const id = `${group}:${kind}`;
   const occurrence = sectionCounts.get(id) ?? 0;
   sectionCounts.set(id, occurrence + 1);
@@ -111,9 +111,9 @@ function readDeclaration(
         CHILD_GROUP_LINE.exec(content)?.[1] ??
         refuseLine("inventory-line", line, `of [${group}:children] is no group name`),
     };
-  const at = content.indexOf("=");
-  if (at < 0) refuseLine("inventory-line", line, `of [${group}:vars] has no "="`);
-  return { variable: [content.slice(0, at).trim(), { form: "ini", text: content.slice(at + 1).trim() }] };
+  const separator = content.indexOf("=");
+  if (separator < 0) refuseLine("inventory-line", line, `of [${group}:vars] has no "="`);
+  return { variable: [content.slice(0, separator).trim(), { form: "ini", text: content.slice(separator + 1).trim() }] };
 }
 
 const noVariables: Variables = new Map();
@@ -124,17 +124,17 @@ function readIniHost(body: string, line: number): IniHost {
     const words = splitHostLine(body.trim());
     const nameWord = words[0];
     if (!nameWord || nameWord.value === "") throw new SyntaxError("no host name");
-    const parsed = parseHostPattern(nameWord.value);
-    if (nameWord.value.trim() === "---" || (nameWord.value.trim().endsWith(":") && parsed.port === undefined))
+    const hostPattern = parseHostPattern(nameWord.value);
+    if (nameWord.value.trim() === "---" || (nameWord.value.trim().endsWith(":") && hostPattern.port === undefined))
       throw new SyntaxError(
         `${nameWord.value} looks like YAML, which Ansible expects in files that end in .yml, .yaml or .json`,
       );
     const variables = words.length === 1 ? noVariables : readHostVariables(words);
     const rawName = body.slice(indent + nameWord.start, indent + nameWord.end);
-    const inQuotes = rawName === `"${nameWord.value}"` || rawName === `'${nameWord.value}'`;
-    const start = indent + nameWord.start + parsed.at + (inQuotes ? 1 : 0);
-    const quoted = rawName !== nameWord.value && !inQuotes;
-    return { ...parsed, variables, start, end: start + parsed.pattern.length, quoted };
+    const isQuoted = rawName === `"${nameWord.value}"` || rawName === `'${nameWord.value}'`;
+    const start = indent + nameWord.start + hostPattern.offset + (isQuoted ? 1 : 0);
+    const hasInnerQuotes = rawName !== nameWord.value && !isQuoted;
+    return { ...hostPattern, variables, start, end: start + hostPattern.pattern.length, hasInnerQuotes };
   } catch (error) {
     if (error instanceof RangeError || error instanceof SyntaxError)
       refuseLine("inventory-line", line, `cannot be understood: ${error.message}`);
@@ -144,11 +144,11 @@ function readIniHost(body: string, line: number): IniHost {
 
 function readHostVariables(words: readonly InventoryWord[]): Variables {
   const variables = new Map<string, VariableValue>();
-  for (let n = 1; n < words.length; n += 1) {
-    const word = words[n]?.value ?? "";
-    const at = word.indexOf("=");
-    if (at < 0) throw new SyntaxError(`a word behind the host name that is not key=value`);
-    variables.set(word.slice(0, at), { form: "ini", text: word.slice(at + 1) });
+  for (let index = 1; index < words.length; index += 1) {
+    const word = words[index]?.value ?? "";
+    const separator = word.indexOf("=");
+    if (separator < 0) throw new SyntaxError(`a word behind the host name that is not key=value`);
+    variables.set(word.slice(0, separator), { form: "ini", text: word.slice(separator + 1) });
   }
   return variables;
 }

@@ -18,44 +18,44 @@ interface FormerLine {
 /** Puts a removed host back into an INI inventory, at the positions that it had in `formerText`. */
 export function restoreToIni(
   text: string,
-  previous: string,
+  formerText: string,
   names: ReadonlySet<string>,
-  isWanted: (group: string) => boolean = () => true,
+  isWantedGroup: (group: string) => boolean = () => true,
 ): { text: string; restored: GroupLocation[] } {
-  const current = readIni(text);
-  const before = readIni(previous);
-  const currentGroups = new Set(planIniEdits(current, names).map(({ line }) => line.section.group));
-  const edits = planIniEdits(before, names).filter(
-    ({ line }) => !currentGroups.has(line.section.group) && isWanted(line.section.group),
+  const liveLines = readIni(text);
+  const oldLines = readIni(formerText);
+  const currentGroups = new Set(planIniEdits(liveLines, names).map(({ line }) => line.section.group));
+  const edits = planIniEdits(oldLines, names).filter(
+    ({ line }) => !currentGroups.has(line.section.group) && isWantedGroup(line.section.group),
   );
-  const insertions = edits.map((edit) => insertionOf(edit, formerLines(edit, edits, before), current));
-  const ordered = insertions.toSorted((a, b) => a.at - b.at);
-  return { text: joinLines(withInsertions(current, ordered)), restored: insertedLocations(ordered) };
+  const insertions = edits.map((edit) => insertionOf(edit, formerLines(edit, edits, oldLines), liveLines));
+  const sortedEdits = insertions.toSorted((a, b) => a.index - b.index);
+  return { text: joinLines(withInsertions(liveLines, sortedEdits)), restored: insertedLocations(sortedEdits) };
 }
 
 /** Adds a host, without variables, after the group's last host. A group without hosts is not changed. */
 export function appendToIniGroup(text: string, group: string, name: string): string {
   const lines = readIni(text);
-  const last = lines.findLast(({ host, section }) => host !== undefined && section.group === group);
-  if (last === undefined) return text;
+  const lastLine = lines.findLast(({ host, section }) => host !== undefined && section.group === group);
+  if (lastLine === undefined) return text;
   return joinLines(
-    withInsertions(lines, [{ at: last.number, replaced: 0, lines: [{ body: name, eol: eolOf(lines) }] }]),
+    withInsertions(lines, [{ index: lastLine.number, deleteCount: 0, lines: [{ body: name, eol: eolOf(lines) }] }]),
   );
 }
 
-function insertedLocations(ordered: readonly GroupInsertion[]): GroupLocation[] {
-  let shift = 0;
-  return ordered.map(({ group, at, replaced, lines }) => {
-    const line = at + shift + 1;
-    shift += lines.length - replaced;
+function insertedLocations(sortedEdits: readonly GroupInsertion[]): GroupLocation[] {
+  let lineShift = 0;
+  return sortedEdits.map(({ group, index, deleteCount, lines }) => {
+    const line = index + lineShift + 1;
+    lineShift += lines.length - deleteCount;
     return { group, line };
   });
 }
 
-function formerLines({ line }: IniEdit, edits: readonly IniEdit[], before: readonly IniLine[]): FormerLine[] {
-  return before.filter(inSectionOf(line)).flatMap((each): FormerLine[] => {
+function formerLines({ line }: IniEdit, edits: readonly IniEdit[], oldLines: readonly IniLine[]): FormerLine[] {
+  return oldLines.filter(sameSectionMatcher(line)).flatMap((each): FormerLine[] => {
     const edit = edits.find((other) => other.line === each);
-    if (!edit) return [{ key: keyOf(each) }];
+    if (!edit) return [{ key: comparisonKey(each) }];
     const [above, below] = splitAroundHost(edit);
     return [...above, { key: undefined, edit }, ...below];
   });
@@ -67,39 +67,39 @@ function splitAroundHost({ line, rest }: IniEdit): [FormerLine[], FormerLine[]] 
   const lines = rest.flatMap((body) => readIni(body));
   const hostIndex = rangeNames.findIndex((name) => !lines.some((each) => each.host?.names.includes(name)));
   const isAbove = (each: IniLine): boolean => rangeNames.indexOf(each.host?.names[0] ?? "") < hostIndex;
-  const toFormerLine = (each: IniLine): FormerLine => ({ key: keyOf(each) });
-  return [lines.filter(isAbove).map(toFormerLine), lines.filter((each) => !isAbove(each)).map(toFormerLine)];
+  const toKeyedLine = (each: IniLine): FormerLine => ({ key: comparisonKey(each) });
+  return [lines.filter(isAbove).map(toKeyedLine), lines.filter((each) => !isAbove(each)).map(toKeyedLine)];
 }
 
-function insertionOf(edit: IniEdit, former: readonly FormerLine[], current: readonly IniLine[]): GroupInsertion {
+function insertionOf(edit: IniEdit, oldSection: readonly FormerLine[], liveLines: readonly IniLine[]): GroupInsertion {
   const { line, rest } = edit;
   const { group, line: headerLine } = line.section;
-  const sectionLines = current.filter(inSectionOf(line));
+  const sectionLines = liveLines.filter(sameSectionMatcher(line));
   const headerCount = headerLine > 0 ? 1 : 0;
   if (sectionLines.length < headerCount) refuseMissingGroup(line);
-  const start = (sectionLines[0]?.number ?? 1) - 1;
+  const sectionStart = (sectionLines[0]?.number ?? 1) - 1;
   const alignment = alignLines(
-    former.map(({ key }, at) => key ?? `gap ${at}`),
-    sectionLines.map(keyOf),
+    oldSection.map(({ key }, index) => key ?? `gap ${index}`),
+    sectionLines.map(comparisonKey),
   );
-  const removedIndex = former.findIndex((each) => each.edit === edit);
-  const linesAbove = splitAroundHost(edit)[0].length;
-  const firstRestIndex = alignment[linesAbove > 0 ? removedIndex - linesAbove : removedIndex + 1];
+  const removedIndex = oldSection.findIndex((each) => each.edit === edit);
+  const countAbove = splitAroundHost(edit)[0].length;
+  const remainderIndex = alignment[countAbove > 0 ? removedIndex - countAbove : removedIndex + 1];
   if (
-    firstRestIndex !== undefined &&
+    remainderIndex !== undefined &&
     rest.length > 0 &&
-    rest.every((body, at) => sectionLines[firstRestIndex + at]?.body === body)
+    rest.every((body, index) => sectionLines[remainderIndex + index]?.body === body)
   ) {
-    return { group, at: start + firstRestIndex, replaced: rest.length, lines: [line] };
+    return { group, index: sectionStart + remainderIndex, deleteCount: rest.length, lines: [line] };
   }
   const above = alignment.slice(headerCount, removedIndex).findLast((each) => each !== undefined);
   const below = alignment.slice(removedIndex + 1).find((each) => each !== undefined);
-  const at = above !== undefined ? above + 1 : (below ?? indexAfterHosts(sectionLines, headerCount));
-  return { group, at: start + at, replaced: 0, lines: linesOfHost(edit) };
+  const index = above !== undefined ? above + 1 : (below ?? indexAfterHosts(sectionLines, headerCount));
+  return { group, index: sectionStart + index, deleteCount: 0, lines: hostLinesToRestore(edit) };
 }
 
 /** Returns the host's former line. If that was a range, returns a line for only this host. */
-function linesOfHost({ line, rest }: IniEdit): TextLine[] {
+function hostLinesToRestore({ line, rest }: IniEdit): TextLine[] {
   const { host, body, eol } = line;
   if (!host || rest.length === 0) return [line];
   const otherNames = new Set(rest.flatMap((each) => readIni(each)[0]?.host?.names ?? []));
@@ -107,13 +107,13 @@ function linesOfHost({ line, rest }: IniEdit): TextLine[] {
   return names.map((name) => ({ body: iniLineWithPattern(body, host, name), eol: eol || "\n" }));
 }
 
-function inSectionOf({ section }: IniLine): (line: IniLine) => boolean {
+function sameSectionMatcher({ section }: IniLine): (line: IniLine) => boolean {
   const { group, kind, occurrence } = section;
   return ({ section: other }) => other.group === group && other.kind === kind && other.occurrence === occurrence;
 }
 
 /** Returns a key for comparing lines. A host line's key is only its host pattern, as its variables may have changed. */
-function keyOf({ host, body }: IniLine): string {
+function comparisonKey({ host, body }: IniLine): string {
   return host ? `host ${host.pattern}` : `line ${body}`;
 }
 

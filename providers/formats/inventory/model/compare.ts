@@ -17,13 +17,13 @@ export interface IntendedChange {
 export function verifyInventoryEdit(
   before: ResolvedInventory,
   after: ResolvedInventory,
-  intended: IntendedChange,
+  intendedChange: IntendedChange,
 ): void {
-  const difference = inventoryDifference(before, after, intended);
+  const difference = inventoryDifference(before, after, intendedChange);
   if (difference !== undefined)
     throw new Refusal(
       "edit-changes-others",
-      `taking out ${truncatedList([...intended.leaving, ...(intended.partlyLeaving ?? [])], 5)} would change the inventory otherwise: ${difference}; edit it by hand`,
+      `taking out ${truncatedList([...intendedChange.leaving, ...(intendedChange.partlyLeaving ?? [])], 5)} would change the inventory otherwise: ${difference}; edit it by hand`,
     );
 }
 
@@ -31,24 +31,24 @@ export function verifyInventoryEdit(
 export function inventoryDifference(
   before: ResolvedInventory,
   after: ResolvedInventory,
-  intended: IntendedChange,
+  intendedChange: IntendedChange,
 ): string | undefined {
-  const knownEqual = new Map<Variables, Variables>();
+  const equalPairCache = new Map<Variables, Variables>();
   for (const [name, host] of before.hosts) {
-    if (intended.partlyLeaving?.has(name) === true) continue;
-    const current = after.hosts.get(name);
-    if (intended.leaving.has(name)) {
-      if (current) return `${name} would still be in ${current.groups.filter((group) => group !== "all").join(", ")}`;
+    if (intendedChange.partlyLeaving?.has(name) === true) continue;
+    const newEntry = after.hosts.get(name);
+    if (intendedChange.leaving.has(name)) {
+      if (newEntry) return `${name} would still be in ${newEntry.groups.filter((group) => group !== "all").join(", ")}`;
       continue;
     }
-    const change = current ? hostDifference(host, current, knownEqual) : "would be gone";
+    const change = newEntry ? hostDifference(host, newEntry, equalPairCache) : "would be gone";
     if (change !== undefined) return `${name} ${change}`;
   }
-  const added = [...after.hosts.keys()].find((name) => !before.hosts.has(name));
-  if (added !== undefined) return `${added} would be added`;
+  const addedHost = [...after.hosts.keys()].find((name) => !before.hosts.has(name));
+  if (addedHost !== undefined) return `${addedHost} would be added`;
   for (const [name, group] of before.groups) {
-    const current = after.groups.get(name);
-    const change = current ? groupDifference(group, current, intended) : "would be gone";
+    const newEntry = after.groups.get(name);
+    const change = newEntry ? groupDifference(group, newEntry, intendedChange) : "would be gone";
     if (change !== undefined) return `the group ${name} ${change}`;
   }
   return undefined;
@@ -58,17 +58,17 @@ export function inventoryDifference(
 function hostDifference(
   before: ResolvedHost,
   after: ResolvedHost,
-  knownEqual: Map<Variables, Variables>,
+  equalPairCache: Map<Variables, Variables>,
 ): string | undefined {
-  const leftGroup = before.groups.find((group) => !after.groups.includes(group));
-  if (leftGroup !== undefined) return `would leave the group ${leftGroup}`;
+  const lostGroup = before.groups.find((group) => !after.groups.includes(group));
+  if (lostGroup !== undefined) return `would leave the group ${lostGroup}`;
   const joinedGroup = after.groups.find((group) => !before.groups.includes(group));
   if (joinedGroup !== undefined) return `would join the group ${joinedGroup}`;
-  const isKnownEqual = knownEqual.get(before.inherited) === after.inherited;
+  const isKnownEqual = equalPairCache.get(before.inherited) === after.inherited;
   const key =
-    findDifferingKey(before.own, after.own) ??
+    findDifferingKey(before.ownVariables, after.ownVariables) ??
     (isKnownEqual ? undefined : findDifferingKey(before.inherited, after.inherited));
-  if (key === undefined) knownEqual.set(before.inherited, after.inherited);
+  if (key === undefined) equalPairCache.set(before.inherited, after.inherited);
   return key === undefined ? undefined : `would have another value of ${key}`;
 }
 
@@ -81,15 +81,15 @@ function groupDifference(
   if (key !== undefined) return `would have another value of ${key}`;
   if (before.priority !== after.priority) return "would have another priority";
   if (!isSameOrder(before.parents.toSorted(), after.parents.toSorted())) return "would have other parents";
-  const comparedHosts = (names: readonly string[]): string[] =>
+  const hostsToCompare = (names: readonly string[]): string[] =>
     names.filter((name) => !leaving.has(name) && moved?.has(name) !== true && partlyLeaving?.has(name) !== true);
-  return isSameOrder(comparedHosts(before.hosts), comparedHosts(after.hosts))
+  return isSameOrder(hostsToCompare(before.hosts), hostsToCompare(after.hosts))
     ? undefined
     : "would have its hosts in another order";
 }
 
 const isSameOrder = (a: readonly string[], b: readonly string[]): boolean =>
-  a.length === b.length && a.every((each, at) => each === b[at]);
+  a.length === b.length && a.every((item, index) => item === b[index]);
 
 export function findDifferingKey(before: Variables, after: Variables): string | undefined {
   if (before === after) return undefined;

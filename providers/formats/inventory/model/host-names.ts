@@ -23,7 +23,7 @@ export function namesOfHost(
     const declaration = declarationsOfName(inventory, name).findLast(
       ({ variables }) => variables.has("ansible_host") || variables.has("ansible_ssh_host"),
     );
-    const isFromHostVars = declaration === undefined && !isHost(ansibleHostIn(each.inherited));
+    const isFromHostVars = declaration === undefined && !isHost(ansibleHostValue(each.inherited));
     aliases.push({
       name,
       port: unquotePython(variableText(each, "ansible_port", "ansible_ssh_port") ?? "22"),
@@ -32,23 +32,23 @@ export function namesOfHost(
     });
   }
   const [first] = aliases;
-  const conflicting = aliases
+  const conflictingAlias = aliases
     .slice(1)
     .find(({ line, file, port }) => (line === first?.line && file === first.file) || port !== first?.port);
-  if (first && conflicting) {
+  if (first && conflictingAlias) {
     const locationOf = ({ line, file }: { line: number; file: string | undefined }) =>
       line > 0 ? `line ${line}${file === undefined ? "" : ` of ${file}`}` : (file ?? "a group");
     throw new Refusal(
       "host-address-shared",
-      `inventory ${locationOf(conflicting)} gives ${conflicting.name} the address of ${first.name} (${locationOf(first)}), but ` +
+      `inventory ${locationOf(conflictingAlias)} gives ${conflictingAlias.name} the address of ${first.name} (${locationOf(first)}), but ` +
         `another port or at the same place, so it cannot be told which is ${host.name}; take it out by hand`,
-      { about: locationOf(conflicting) },
+      { about: locationOf(conflictingAlias) },
     );
   }
   return new Set([...exactNames, ...aliases.map(({ name }) => name)]);
 }
 
-interface ListedHost {
+interface IndexedHost {
   readonly name: string;
   readonly each: ResolvedHost;
   /** The host's index among all hosts of the inventory. */
@@ -56,11 +56,11 @@ interface ListedHost {
 }
 
 // These lookup tables are built once per inventory, no matter how many hosts are looked up.
-const hostIndexes = new WeakMap<ResolvedInventory, ReadonlyMap<string, readonly { listed: ListedHost }[]>>();
+const hostIndexes = new WeakMap<ResolvedInventory, ReadonlyMap<string, readonly { listed: IndexedHost }[]>>();
 const declarationsByName = new WeakMap<Inventory["hosts"], ReadonlyMap<string, readonly HostDeclaration[]>>();
 
 /** Returns the inventory's hosts whose name or `ansible_host` matches this host, in inventory order. */
-function findMatchingHosts(resolved: ResolvedInventory, host: HostIdentity): ListedHost[] {
+function findMatchingHosts(resolved: ResolvedInventory, host: HostIdentity): IndexedHost[] {
   const index =
     hostIndexes.get(resolved) ??
     groupBy(
@@ -87,11 +87,11 @@ export const anyHostMatcher = (hosts: readonly HostIdentity[]): ((address: strin
   addressMatcher({ name: "", addresses: hosts.flatMap(({ name, addresses }) => [name, ...addresses]) });
 
 /** Returns the value of `ansible_host` or `ansible_ssh_host`, or "" if neither is set. */
-export const ansibleHostIn = (variables: Variables): string =>
+export const ansibleHostValue = (variables: Variables): string =>
   unquotePython((variables.get("ansible_host") ?? variables.get("ansible_ssh_host"))?.text ?? "");
 
 /** Returns the hosts whose `ansible_host` is a template or encrypted, so that only Ansible can resolve it. */
-export const templatedHosts = ({ hosts }: ResolvedInventory): string[] =>
+export const hostsWithTemplatedAddress = ({ hosts }: ResolvedInventory): string[] =>
   [...hosts].flatMap(([name, host]) =>
     addressTexts(host).some((address) => /\{[{%]|^!vault/.test(address)) ? [name] : [],
   );

@@ -68,9 +68,9 @@ export interface GroupChild {
 export interface Inventory {
   readonly hosts: readonly HostDeclaration[];
   /** Maps each group to the position in the file of its `[name]` or `[name:children]` header, or its YAML key. */
-  readonly declared: ReadonlyMap<string, number>;
+  readonly declaredGroups: ReadonlyMap<string, number>;
   /** Maps each group to the position in the file where it first appears, even in a `[name:vars]` header. */
-  readonly known: ReadonlyMap<string, number>;
+  readonly mentionedGroups: ReadonlyMap<string, number>;
   readonly children: readonly GroupChild[];
   readonly variables: readonly { readonly group: string; readonly key: string; readonly value: VariableValue }[];
   /** The groups that have a `[name:vars]` section, with the line number of its header. */
@@ -90,15 +90,15 @@ export function detectInventoryFormat({ path, text }: Readonly<Record<"path" | "
 
 /** Returns the first line that is neither blank nor a comment, trimmed. */
 export function firstContentLine(text: string): string {
-  for (let at = 0; at < text.length;) {
-    const end = text.indexOf("\n", at);
+  for (let offset = 0; offset < text.length;) {
+    const end = text.indexOf("\n", offset);
     const line = text
-      .slice(at, end < 0 ? text.length : end)
+      .slice(offset, end < 0 ? text.length : end)
       .replace(/^\ufeff/, "")
       .trim();
     if (line !== "" && !/^[#;]/.test(line)) return line;
     if (end < 0) break;
-    at = end + 1;
+    offset = end + 1;
   }
   return "";
 }

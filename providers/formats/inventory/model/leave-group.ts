@@ -16,16 +16,16 @@ const otherRoleGroups = ["masters", "nodes", "lb", "nfs", "glusterfs", "glusterf
 
 /** Returns `[etcd]` and its subgroups, except subgroups that also belong to another role, such as `[masters]`. */
 export function etcdOnlyGroups(resolved: ResolvedInventory): Set<string> {
-  const otherRoleTree = new Set(otherRoleGroups.flatMap((group) => groupWithDescendants(resolved, group)));
+  const otherRoleSubgroups = new Set(otherRoleGroups.flatMap((group) => groupWithDescendants(resolved, group)));
   return new Set(
-    groupWithDescendants(resolved, "etcd").filter((group) => group === "etcd" || !otherRoleTree.has(group)),
+    groupWithDescendants(resolved, "etcd").filter((group) => group === "etcd" || !otherRoleSubgroups.has(group)),
   );
 }
 
 /** Returns the groups that list the host, except `[etcd]` and the subgroups that belong only to `[etcd]`. */
 export const nonEtcdGroups = ({ inventory, resolved }: ParsedInventory, name: string): string[] => {
-  const own = etcdOnlyGroups(resolved);
-  return declarationsOfName(inventory, name).flatMap(({ group }) => (own.has(group) ? [] : [group]));
+  const etcdGroups = etcdOnlyGroups(resolved);
+  return declarationsOfName(inventory, name).flatMap(({ group }) => (etcdGroups.has(group) ? [] : [group]));
 };
 
 /** Verifies that the host left `[etcd]` but kept its other groups and its own variables. @throws Refusal if not */
@@ -34,18 +34,18 @@ export function verifyLeftEtcd(before: ParsedInventory, after: ResolvedInventory
   const refuse = (reason: string): never => {
     throw new Refusal("group-shared", `${name} is to leave [etcd] alone, and ${reason}`, { about: name });
   };
-  const others = nonEtcdGroups(before, name);
+  const otherGroups = nonEtcdGroups(before, name);
   if (newHost?.groups.includes("etcd") === true) {
-    const viaGroups = others.filter((group) => groupWithDescendants(after, "etcd").includes(group));
-    refuse(`[etcd] has it through [${viaGroups.join("], [")}]: list the hosts of [etcd] one by one instead`);
+    const parentGroups = otherGroups.filter((group) => groupWithDescendants(after, "etcd").includes(group));
+    refuse(`[etcd] has it through [${parentGroups.join("], [")}]: list the hosts of [etcd] one by one instead`);
   }
-  const kept = [
-    ...others.filter((group) => group !== "ungrouped"),
+  const keptGroups = [
+    ...otherGroups.filter((group) => group !== "ungrouped"),
     ...otherRoleGroups.filter((group) => oldHost?.groups.includes(group)),
   ];
-  const lost = kept.find((group) => newHost?.groups.includes(group) !== true);
-  if (lost !== undefined) refuse(`would leave [${lost}] too, since both share its line: write them apart`);
-  const key = oldHost && newHost && findDifferingKey(oldHost.own, newHost.own);
+  const lostGroup = keptGroups.find((group) => newHost?.groups.includes(group) !== true);
+  if (lostGroup !== undefined) refuse(`would leave [${lostGroup}] too, since both share its line: write them apart`);
+  const key = oldHost && newHost && findDifferingKey(oldHost.ownVariables, newHost.ownVariables);
   if (key !== undefined)
     refuse(`only its line there sets ${key}: move that to one of its other lines, or to host_vars`);
 }
@@ -57,24 +57,24 @@ export type KeptGroup = "etcd" | "lb";
 export const formatGroups = (groups: readonly string[]): string => groups.map((group) => `[${group}]`).join(" and ");
 
 /** Returns the groups that a host must stay in: the `keptGroups`, their subgroups and their parent groups. */
-export function groupsToKeep(resolved: ResolvedInventory, kept: readonly KeptGroup[]): Set<string> {
-  const ancestors = new Set<string>(kept);
+export function groupsToKeep(resolved: ResolvedInventory, keptGroups: readonly KeptGroup[]): Set<string> {
+  const ancestors = new Set<string>(keptGroups);
   for (const group of ancestors) for (const parent of resolved.groups.get(group)?.parents ?? []) ancestors.add(parent);
-  const descendants = kept.flatMap((group) => groupWithDescendants(resolved, group));
-  return new Set(kept.length === 0 ? [] : ["ungrouped", ...ancestors, ...descendants]);
+  const descendants = keptGroups.flatMap((group) => groupWithDescendants(resolved, group));
+  return new Set(keptGroups.length === 0 ? [] : ["ungrouped", ...ancestors, ...descendants]);
 }
 
 /** For each role, a function that checks whether a host in that role needs an inventory variable. */
-const isNeededBy: Readonly<Record<KeptGroup, (key: string) => boolean>> = {
+const variableTestByRole: Readonly<Record<KeptGroup, (key: string) => boolean>> = {
   etcd: (key) => !/^(?:openshift_node_|openshift_kubelet_|openshift_schedulable$|glusterfs_)/.test(key),
   lb: (key) => /^(?:ansible_|(?:r_)?openshift_loadbalancer_|openshift_(?:public_)?(?:ip|hostname)$)/.test(key),
 };
 
 /** Returns the host's own variables that its remaining roles need, and the `ansible_*` variables of its groups. */
-const neededVariables = ({ own, inherited }: ResolvedHost, kept: readonly KeptGroup[]): Variables =>
+const neededVariables = ({ ownVariables, inherited }: ResolvedHost, keptGroups: readonly KeptGroup[]): Variables =>
   new Map([
     ...[...inherited].filter(([key]) => key.startsWith("ansible_")),
-    ...[...own].filter(([key]) => kept.some((group) => isNeededBy[group](key))),
+    ...[...ownVariables].filter(([key]) => keptGroups.some((group) => variableTestByRole[group](key))),
   ]);
 
 /** Verifies that the host is still in `keptGroups` with its variables, and has no other role. @throws Refusal */
@@ -82,23 +82,23 @@ export function verifyKeptGroups(
   before: ResolvedInventory,
   after: ResolvedInventory,
   name: string,
-  kept: readonly KeptGroup[],
+  keptGroups: readonly KeptGroup[],
 ): void {
   const [oldHost, newHost] = [before.hosts.get(name), after.hosts.get(name)];
-  const groupList = formatGroups(kept);
+  const groupList = formatGroups(keptGroups);
   const refusal = (reason: string): Refusal =>
     new Refusal("group-shared", `${name} is to stay in ${groupList} alone, and ${reason}`, { about: name });
-  const lost = kept.filter((group) => newHost?.groups.includes(group) !== true);
-  if (oldHost === undefined || newHost === undefined || lost.length > 0)
-    throw refusal(`would leave ${formatGroups(lost)} too, since another group shares its line: write them apart`);
+  const lostGroups = keptGroups.filter((group) => newHost?.groups.includes(group) !== true);
+  if (oldHost === undefined || newHost === undefined || lostGroups.length > 0)
+    throw refusal(`would leave ${formatGroups(lostGroups)} too, since another group shares its line: write them apart`);
   const extraRole = [...otherRoleGroups, "etcd"].find(
-    (group) => newHost.groups.includes(group) && !kept.some((own) => own === group),
+    (group) => newHost.groups.includes(group) && !keptGroups.some((keptGroup) => keptGroup === group),
   );
   if (extraRole !== undefined)
     throw refusal(
       `its line there puts it into [${extraRole}] too: list the hosts of ${groupList} and of [${extraRole}] apart`,
     );
-  const key = findDifferingKey(neededVariables(oldHost, kept), neededVariables(newHost, kept));
+  const key = findDifferingKey(neededVariables(oldHost, keptGroups), neededVariables(newHost, keptGroups));
   if (key !== undefined)
     throw refusal(`has its ${key} from a group that it leaves: set that on its line in ${groupList}`);
 }

@@ -7,7 +7,7 @@ import type { ResolvedInventory } from "./resolve.ts";
 
 export interface MoveToFront {
   /** The group in which the host's line is moved: the requested group, or else its first child group that has hosts. */
-  readonly owner: string;
+  readonly ownerGroup: string;
   readonly name: string;
 }
 
@@ -25,14 +25,14 @@ export function findMoveToFront(
   const names = namesOfHost(inventory, resolved, host);
   const name = members.find((each) => names.has(each));
   if (name === undefined || name === members[0]) return undefined;
-  const owner = groupWithDescendants(resolved, group).find((each) =>
+  const ownerGroup = groupWithDescendants(resolved, group).find((each) =>
     inventory.hosts.some((entry) => entry.group === each),
   );
-  const isListedThere = inventory.hosts.some((each) => each.group === owner && each.name === name);
-  if (owner !== undefined && isListedThere) return { owner, name };
+  const isInGroup = inventory.hosts.some((each) => each.group === ownerGroup && each.name === name);
+  if (ownerGroup !== undefined && isInGroup) return { ownerGroup, name };
   throw new Refusal(
     "first-in-other-group",
-    `${name} is to be the first of [${group}] in the inventory, which takes its first host from [${owner ?? ""}], and ` +
+    `${name} is to be the first of [${group}] in the inventory, which takes its first host from [${ownerGroup ?? ""}], and ` +
       `${name} is not in that; put it there in front, or name its group first, by hand`,
     { about: group },
   );
@@ -40,7 +40,8 @@ export function findMoveToFront(
 
 /** Returns the group and its descendants breadth-first, which is the order in which Ansible collects their hosts. */
 export function groupWithDescendants(resolved: ResolvedInventory, group: string): string[] {
-  const visited = new Set([group]);
-  for (const each of visited) for (const child of resolved.groups.get(each)?.children ?? []) visited.add(child);
-  return [...visited];
+  const visitedGroups = new Set([group]);
+  for (const each of visitedGroups)
+    for (const child of resolved.groups.get(each)?.children ?? []) visitedGroups.add(child);
+  return [...visitedGroups];
 }

@@ -21,37 +21,37 @@ export function expandPattern(pattern: string): string[] {
 }
 
 /** Removes hosts from a pattern, with as few splits as possible: `m[1:4]` without m2 gives `m1` and `m[3:4]`. */
-export function patternsWithout(pattern: string, isRemoved: (name: string) => boolean, prefix = ""): string[] {
+export function removeFromPattern(pattern: string, isRemoved: (name: string) => boolean, prefix = ""): string[] {
   const range = firstRange(pattern);
   if (!range) return isRemoved(prefix + pattern) ? [] : [prefix + pattern];
   const tails = expandPattern(range.tail);
   const isAffected = (value: string): boolean => tails.some((tail) => isRemoved(prefix + range.head + value + tail));
-  return runsOf(range.values, isAffected).flatMap((run) => {
-    const [first = ""] = run;
-    const fixedStart = prefix + range.head;
-    return isAffected(first)
-      ? patternsWithout(range.tail, isRemoved, fixedStart + first)
-      : [fixedStart + formatRange(run, range.step) + range.tail];
+  return splitIntoRuns(range.values, isAffected).flatMap((valueRun) => {
+    const [firstValue = ""] = valueRun;
+    const fixedPrefix = prefix + range.head;
+    return isAffected(firstValue)
+      ? removeFromPattern(range.tail, isRemoved, fixedPrefix + firstValue)
+      : [fixedPrefix + formatRange(valueRun, range.step) + range.tail];
   });
 }
 
 /** Groups a range's consecutive values into lists. A value that `isAffected` selects gets a list of its own. */
-function runsOf(values: readonly string[], isAffected: (value: string) => boolean): string[][] {
-  const runs: string[][] = [];
+function splitIntoRuns(values: readonly string[], isAffected: (value: string) => boolean): string[][] {
+  const valueRuns: string[][] = [];
   let isRunOpen = false;
   for (const value of values) {
     const isKept = !isAffected(value);
-    if (isKept && isRunOpen) runs.at(-1)?.push(value);
-    else runs.push([value]);
+    if (isKept && isRunOpen) valueRuns.at(-1)?.push(value);
+    else valueRuns.push([value]);
     isRunOpen = isKept;
   }
-  return runs;
+  return valueRuns;
 }
 
-function formatRange(run: readonly string[], step: number): string {
-  const [first = ""] = run;
-  if (run.length === 1) return first;
-  return `[${first}:${run.at(-1) ?? first}${step === 1 ? "" : `:${step}`}]`;
+function formatRange(valueRun: readonly string[], step: number): string {
+  const [firstValue = ""] = valueRun;
+  if (valueRun.length === 1) return firstValue;
+  return `[${firstValue}:${valueRun.at(-1) ?? firstValue}${step === 1 ? "" : `:${step}`}]`;
 }
 
 function firstRange(pattern: string): Range | undefined {
@@ -67,25 +67,25 @@ function rangeValues(rangeText: string, pattern: string): { values: string[]; st
   if (!match) throw new RangeError(`${pattern} has a range that is not begin:end or begin:end:step`);
   const [, begin = "", end = "", stepText = "1"] = match;
   const step = Number(stepText);
-  const from = begin === "" ? "0" : begin;
-  const values = /\d/.test(from) ? numberRange(from, end, step) : letterRange(from, end, step);
+  const start = begin === "" ? "0" : begin;
+  const values = /\d/.test(start) ? numberRange(start, end, step) : letterRange(start, end, step);
   if (!values) throw new RangeError(`${pattern} has a range that begins behind its end, or mixes widths`);
   return { values, step };
 }
 
-function numberRange(from: string, end: string, step: number): string[] | undefined {
-  const isZeroPadded = from.length > 1 && from.startsWith("0");
-  if (!/^\d+$/.test(end) || (isZeroPadded && from.length !== end.length)) return undefined;
-  return countUpTo(Number(from), Number(end), step)?.map((value) =>
-    String(value).padStart(isZeroPadded ? from.length : 0, "0"),
+function numberRange(start: string, end: string, step: number): string[] | undefined {
+  const isZeroPadded = start.length > 1 && start.startsWith("0");
+  if (!/^\d+$/.test(end) || (isZeroPadded && start.length !== end.length)) return undefined;
+  return countUpTo(Number(start), Number(end), step)?.map((value) =>
+    String(value).padStart(isZeroPadded ? start.length : 0, "0"),
   );
 }
 
-function letterRange(from: string, end: string, step: number): string[] | undefined {
-  return countUpTo(LETTERS.indexOf(from), LETTERS.indexOf(end), step)?.map((at) => LETTERS.charAt(at));
+function letterRange(start: string, end: string, step: number): string[] | undefined {
+  return countUpTo(LETTERS.indexOf(start), LETTERS.indexOf(end), step)?.map((index) => LETTERS.charAt(index));
 }
 
-function countUpTo(from: number, end: number, step: number): number[] | undefined {
-  if (end < from || step < 1 || (end - from) / step >= MAX_HOSTS) return undefined;
-  return Array.from({ length: Math.floor((end - from) / step) + 1 }, (_, at) => from + at * step);
+function countUpTo(start: number, end: number, step: number): number[] | undefined {
+  if (end < start || step < 1 || (end - start) / step >= MAX_HOSTS) return undefined;
+  return Array.from({ length: Math.floor((end - start) / step) + 1 }, (_, index) => start + index * step);
 }

@@ -25,11 +25,11 @@ export interface ResolvedGroup {
 export interface ResolvedHost {
   /** The host's groups, sorted and including `all`. */
   readonly groups: readonly string[];
-  readonly own: Variables;
+  readonly ownVariables: Variables;
   /** The merged variables of the host's groups. Hosts with the same groups share one object. */
   readonly inherited: Variables;
   /** The variables that `ansible-inventory` reports for the host, or else those from its `host_vars`. */
-  readonly beside: Variables;
+  readonly hostVars: Variables;
 }
 
 export interface ResolvedInventory {
@@ -38,29 +38,29 @@ export interface ResolvedInventory {
 }
 
 export const variableOf = (host: ResolvedHost, key: string): VariableValue | undefined =>
-  host.beside.get(key) ?? host.own.get(key) ?? host.inherited.get(key);
+  host.hostVars.get(key) ?? host.ownVariables.get(key) ?? host.inherited.get(key);
 
 /** Resolves files given in Ansible's order. @throws Refusal for an undeclared group, a cycle or a bad priority */
 export function resolveInventory(files: readonly Inventory[], varsFiles: VarsFiles = noVarsFiles): ResolvedInventory {
   const graph = buildGroupGraph(files);
   const ownVariables = ownVariablesOf(files, graph);
-  const memberships = directMembersOf(files, graph);
+  const memberships = collectMemberships(files, graph);
   const groups = new Map(
     [...graph.parents.keys()].map((name) => [
       name,
-      resolveGroup(name, graph, memberships.ofGroup, ownVariables.groups.get(name)),
+      resolveGroup(name, graph, memberships.hostsByGroup, ownVariables.groups.get(name)),
     ]),
   );
   const inheritedCache = new Map<string, Pick<ResolvedHost, "groups" | "inherited">>();
   const hosts = new Map<string, ResolvedHost>();
-  for (const [name, memberOf] of memberships.ofHost) {
-    const key = memberOf.length === 1 ? (memberOf[0] ?? "") : memberOf.toSorted().join("\n");
-    const shared = inheritedCache.get(key) ?? inheritFromGroups(memberOf, graph, groups, varsFiles);
-    inheritedCache.set(key, shared);
+  for (const [name, hostGroups] of memberships.groupsByHost) {
+    const key = hostGroups.length === 1 ? (hostGroups[0] ?? "") : hostGroups.toSorted().join("\n");
+    const groupData = inheritedCache.get(key) ?? inheritFromGroups(hostGroups, graph, groups, varsFiles);
+    inheritedCache.set(key, groupData);
     hosts.set(name, {
-      ...shared,
-      own: ownVariables.hosts.get(name) ?? NO_VARIABLES,
-      beside: varsFiles.byAnsible?.get(name) ?? varsFiles.hosts.get(name) ?? NO_VARIABLES,
+      ...groupData,
+      ownVariables: ownVariables.hosts.get(name) ?? NO_VARIABLES,
+      hostVars: varsFiles.byAnsible?.get(name) ?? varsFiles.hosts.get(name) ?? NO_VARIABLES,
     });
   }
   return { hosts, groups };
@@ -74,7 +74,7 @@ interface GroupGraph {
   readonly children: ReadonlyMap<string, readonly string[]>;
   readonly depth: ReadonlyMap<string, number>;
   /** Maps each group to itself and all its ancestors. */
-  readonly above: ReadonlyMap<string, ReadonlySet<string>>;
+  readonly ancestors: ReadonlyMap<string, ReadonlySet<string>>;
 }
 
 function buildGroupGraph(files: readonly Inventory[]): GroupGraph {
@@ -84,24 +84,24 @@ function buildGroupGraph(files: readonly Inventory[]): GroupGraph {
   ]);
   const children = new Map<string, string[]>([["all", ["ungrouped"]]]);
   const addEdge = (parent: string, child: string): void => {
-    const [above, below] = [getOrCreateList(parents, child), getOrCreateList(children, parent)];
-    if (!above.includes(parent)) above.push(parent);
-    if (!below.includes(child)) below.push(child);
+    const [parentList, childList] = [getOrCreateList(parents, child), getOrCreateList(children, parent)];
+    if (!parentList.includes(parent)) parentList.push(parent);
+    if (!childList.includes(child)) childList.push(child);
   };
   const childLines = new Map<string, number>();
   for (const file of files) {
-    for (const { group, line } of file.varsSections) refuseUndeclared(file, parents, group, line);
-    for (const { child, line } of file.children) refuseUndeclared(file, parents, child, line);
+    for (const { group, line } of file.varsSections) requireDeclaredGroup(file, parents, group, line);
+    for (const { child, line } of file.children) requireDeclaredGroup(file, parents, child, line);
     const edges = sortChildEdges(file, parents);
-    for (const group of file.known.keys()) getOrCreateList(parents, group);
+    for (const group of file.mentionedGroups.keys()) getOrCreateList(parents, group);
     for (const { group, child, line } of edges) {
       childLines.set(child, line);
       addEdge(group, child);
     }
   }
-  for (const [group, above] of parents) if (group !== "all" && above.length === 0) addEdge("all", group);
-  const above = ancestorsOf(parents, childLines);
-  return { parents, children, above, depth: depthsOf(parents) };
+  for (const [group, ancestors] of parents) if (group !== "all" && ancestors.length === 0) addEdge("all", group);
+  const ancestors = ancestorsOf(parents, childLines);
+  return { parents, children, ancestors, depth: depthsOf(parents) };
 }
 
 const getOrCreateList = <K>(map: Map<K, string[]>, key: K): string[] => {
@@ -110,13 +110,13 @@ const getOrCreateList = <K>(map: Map<K, string[]>, key: K): string[] => {
   return list;
 };
 
-function refuseUndeclared(
-  { declared }: Inventory,
-  seenGroups: GroupGraph["parents"],
+function requireDeclaredGroup(
+  { declaredGroups: declared }: Inventory,
+  parentsByGroup: GroupGraph["parents"],
   group: string,
   line: number,
 ): void {
-  if (declared.has(group) || seenGroups.has(group)) return;
+  if (declared.has(group) || parentsByGroup.has(group)) return;
   throw new Refusal(
     "group-undeclared",
     `inventory line ${line} speaks of group ${group}, which is nowhere declared; mend it, then try again`,
@@ -125,10 +125,13 @@ function refuseUndeclared(
 }
 
 /** Sorts the parent-child links in Ansible's order. A link to a group that is declared later is made only then. */
-function sortChildEdges({ children, known, declared }: Inventory, seenGroups: GroupGraph["parents"]): GroupChild[] {
-  const position = ({ child, at }: GroupChild): number =>
+function sortChildEdges(
+  { children, mentionedGroups: known, declaredGroups: declared }: Inventory,
+  seenGroups: GroupGraph["parents"],
+): GroupChild[] {
+  const readOrderOf = ({ child, at }: GroupChild): number =>
     seenGroups.has(child) || (known.get(child) ?? 0) < at ? at : (declared.get(child) ?? at);
-  return children.toSorted((a, b) => position(a) - position(b));
+  return children.toSorted((a, b) => readOrderOf(a) - readOrderOf(b));
 }
 
 function ancestorsOf(
@@ -147,10 +150,10 @@ function ancestorsOf(
         { about: group },
       );
     path.add(group);
-    const all = new Set([group, ...(parents.get(group) ?? []).flatMap((parent) => [...visit(parent)])]);
+    const lineage = new Set([group, ...(parents.get(group) ?? []).flatMap((parent) => [...visit(parent)])]);
     path.delete(group);
-    ancestors.set(group, all);
-    return all;
+    ancestors.set(group, lineage);
+    return lineage;
   };
   for (const group of parents.keys()) visit(group);
   return ancestors;
@@ -179,12 +182,12 @@ function ownVariablesOf(files: readonly Inventory[], { parents }: GroupGraph): O
   const hosts = new Map<string, Variables>();
   const groups = new Map([...parents.keys()].map((name) => [name, new Map<string, VariableValue>()]));
   const seenGroups = new Set(["all", "ungrouped"]);
-  for (const { hosts: declarations, known, variables } of files) {
+  for (const { hosts: declarations, mentionedGroups: known, variables } of files) {
     for (const { name, at, variables: lineVariables, port } of declarations) {
       const isGroup = seenGroups.has(name) || (known.get(name) ?? Infinity) < at;
       const group = isGroup ? groups.get(name) : undefined;
-      const before = hosts.get(name) ?? (port === undefined || port === "0" ? NO_VARIABLES : portVariable(port));
-      hosts.set(name, group ? before : mergeVariables(before, lineVariables));
+      const oldVariables = hosts.get(name) ?? (port === undefined || port === "0" ? NO_VARIABLES : portVariable(port));
+      hosts.set(name, group ? oldVariables : mergeVariables(oldVariables, lineVariables));
       for (const [key, value] of group ? lineVariables : NO_VARIABLES) setVariable(group, key, value);
     }
     for (const { group, key, value } of variables) setVariable(groups.get(group), key, value);
@@ -194,19 +197,19 @@ function ownVariablesOf(files: readonly Inventory[], { parents }: GroupGraph): O
 }
 
 /** Merges the variables of two host lines. It avoids a copy in the common case that only one line has variables. */
-function mergeVariables(before: Variables, after: Variables): Variables {
-  if (before.size === 0) return after;
-  if (after.size === 0) return before;
-  const merged = new Map(before);
-  for (const [key, value] of after) setVariable(merged, key, value);
-  return merged;
+function mergeVariables(oldVariables: Variables, newVariables: Variables): Variables {
+  if (oldVariables.size === 0) return newVariables;
+  if (newVariables.size === 0) return oldVariables;
+  const mergedVariables = new Map(oldVariables);
+  for (const [key, value] of newVariables) setVariable(mergedVariables, key, value);
+  return mergedVariables;
 }
 
 function setVariable(variables: Map<string, VariableValue> | undefined, key: string, value: VariableValue): void {
-  const overridden = variables?.get(key);
+  const oldValue = variables?.get(key);
   variables?.set(
     key,
-    overridden !== undefined && isMapping(overridden) && isMapping(value) ? { ...value, over: overridden } : value,
+    oldValue !== undefined && isMapping(oldValue) && isMapping(value) ? { ...value, over: oldValue } : value,
   );
 }
 
@@ -214,32 +217,32 @@ const isMapping = ({ text }: VariableValue): boolean => /^\s*\{/.test(text);
 /** Turns the port of `host:port` into `ansible_port`. Ansible does this only for the first line that lists the host. */
 const portVariable = (port: string): Variables => new Map([["ansible_port", { form: "ini", text: port }]]);
 
-interface DirectMembers {
-  readonly ofHost: ReadonlyMap<string, readonly string[]>;
-  readonly ofGroup: ReadonlyMap<string, readonly string[]>;
+interface Memberships {
+  readonly groupsByHost: ReadonlyMap<string, readonly string[]>;
+  readonly hostsByGroup: ReadonlyMap<string, readonly string[]>;
 }
 
 /** Collects the direct members of each group. A host that is in any other group is not in `ungrouped`. */
-function directMembersOf(files: readonly Inventory[], { above }: GroupGraph): DirectMembers {
-  const ofHost = new Map<string, string[]>();
+function collectMemberships(files: readonly Inventory[], { ancestors }: GroupGraph): Memberships {
+  const groupsByHost = new Map<string, string[]>();
   for (const { name, group } of files.flatMap(({ hosts }) => hosts)) {
-    const groups = getOrCreateList(ofHost, name);
+    const groups = getOrCreateList(groupsByHost, name);
     if (!groups.includes(group)) groups.push(group);
   }
   const ordinaryGroups = new Set(
-    [...above].flatMap(([group, all]) =>
-      [...all].some((ancestor) => ancestor !== "all" && ancestor !== "ungrouped") ? [group] : [],
+    [...ancestors].flatMap(([group, lineage]) =>
+      [...lineage].some((ancestor) => ancestor !== "all" && ancestor !== "ungrouped") ? [group] : [],
     ),
   );
-  for (const [name, groups] of ofHost) {
+  for (const [name, groups] of groupsByHost) {
     if (groups.some((group) => ordinaryGroups.has(group))) {
       if (!groups.includes("ungrouped")) continue;
-      ofHost.set(
+      groupsByHost.set(
         name,
         groups.filter((group) => group !== "ungrouped"),
       );
     } else if (!groups.includes("ungrouped")) {
-      if (above.has(name))
+      if (ancestors.has(name))
         throw new Refusal(
           "host-named-as-group",
           `the inventory's host ${name} is in no group and a group has its name; rename one of the two`,
@@ -248,17 +251,18 @@ function directMembersOf(files: readonly Inventory[], { above }: GroupGraph): Di
       groups.push("ungrouped");
     }
   }
-  const ofGroup = new Map<string, string[]>();
-  const seenByGroup = new Map<string, Set<string>>();
+  const hostsByGroup = new Map<string, string[]>();
+  const seenHostsByGroup = new Map<string, Set<string>>();
   const addMember = (group: string, name: string): void => {
-    const names = seenByGroup.get(group) ?? new Set<string>();
-    seenByGroup.set(group, names);
-    if (!names.has(name) && ofHost.get(name)?.includes(group) === true) getOrCreateList(ofGroup, group).push(name);
+    const names = seenHostsByGroup.get(group) ?? new Set<string>();
+    seenHostsByGroup.set(group, names);
+    if (!names.has(name) && groupsByHost.get(name)?.includes(group) === true)
+      getOrCreateList(hostsByGroup, group).push(name);
     names.add(name);
   };
   for (const { name, group } of files.flatMap(({ hosts }) => hosts)) addMember(group, name);
-  for (const name of ofHost.keys()) addMember("ungrouped", name);
-  return { ofHost, ofGroup };
+  for (const name of groupsByHost.keys()) addMember("ungrouped", name);
+  return { groupsByHost, hostsByGroup };
 }
 
 const PRIORITY_KEY = "ansible_group_priority";
@@ -266,13 +270,13 @@ const PRIORITY_KEY = "ansible_group_priority";
 function resolveGroup(
   name: string,
   { parents, children }: GroupGraph,
-  memberships: DirectMembers["ofGroup"],
+  memberships: Memberships["hostsByGroup"],
   variables: ReadonlyMap<string, VariableValue> = NO_VARIABLES,
 ): ResolvedGroup {
   const subtree = new Set([name]);
-  for (const each of subtree) for (const child of children.get(each) ?? []) subtree.add(child);
+  for (const member of subtree) for (const child of children.get(member) ?? []) subtree.add(child);
   return {
-    hosts: [...new Set([...subtree].flatMap((each) => memberships.get(each) ?? []))],
+    hosts: [...new Set([...subtree].flatMap((member) => memberships.get(member) ?? []))],
     children: children.get(name) ?? [],
     parents: parents.get(name) ?? [],
     variables: new Map([...variables].filter(([key]) => key !== PRIORITY_KEY)),
@@ -294,21 +298,21 @@ function priorityOf(group: string, value: VariableValue | undefined): number {
 
 function inheritFromGroups(
   memberships: readonly string[],
-  { above, depth }: GroupGraph,
+  { ancestors, depth }: GroupGraph,
   groups: ReadonlyMap<string, ResolvedGroup>,
   varsFiles: VarsFiles,
 ): Pick<ResolvedHost, "groups" | "inherited"> {
-  const names = [...new Set(["all", ...memberships.flatMap((group) => [...(above.get(group) ?? [])])])];
+  const names = [...new Set(["all", ...memberships.flatMap((group) => [...(ancestors.get(group) ?? [])])])];
   const sortKey = (name: string): [number, number] => [depth.get(name) ?? 0, groups.get(name)?.priority ?? 1];
-  const ordered = names.toSorted((a, b) => {
+  const sortedGroups = names.toSorted((a, b) => {
     const [[depthA, priorityA], [depthB, priorityB]] = [sortKey(a), sortKey(b)];
     return depthA - depthB || priorityA - priorityB || (a < b ? -1 : 1);
   });
   return {
     groups: names.toSorted(),
     inherited: new Map([
-      ...ordered.flatMap((name) => [...(groups.get(name)?.variables ?? [])]),
-      ...ordered.flatMap((name) => [...(varsFiles.groups.get(name) ?? [])]),
+      ...sortedGroups.flatMap((name) => [...(groups.get(name)?.variables ?? [])]),
+      ...sortedGroups.flatMap((name) => [...(varsFiles.groups.get(name) ?? [])]),
     ]),
   };
 }

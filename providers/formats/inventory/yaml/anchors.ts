@@ -1,29 +1,29 @@
 /** Moves a YAML anchor (`&name`) from a removed host's entry to the first remaining alias (`*name`) that uses it. */
 import { type Alias, type Node, isAlias, isCollection, visit } from "yaml";
 import { refuseLine } from "../model/inventory.ts";
-import { type HostPair, type YamlInventory, nodesOfPair } from "./read.ts";
+import { type YamlHost, type YamlInventory, nodesOfPair } from "./read.ts";
 import { type Splice, eolOfText, lineEnd, lineStart } from "./splice.ts";
 
-export const anchorsOfPair = ({ written }: HostPair): AnchoredNode[] =>
+export const anchorsInHostEntry = ({ written }: YamlHost): AnchoredNode[] =>
   (written ? nodesOfPair(written.pair) : []).filter(
     (node): node is AnchoredNode => !isAlias(node) && node.anchor !== undefined,
   );
 type AnchoredNode = Node & { anchor: string };
 
 /** Returns the edits that move a removed entry's YAML anchor to a remaining alias. @throws Refusal if it cannot move */
-export function relocateAnchors(file: YamlInventory, pair: HostPair, leaving: readonly HostPair[]): Splice[] {
-  const anchors = anchorsOfPair(pair);
+export function relocateAnchors(file: YamlInventory, pair: YamlHost, leaving: readonly YamlHost[]): Splice[] {
+  const anchors = anchorsInHostEntry(pair);
   if (anchors.length === 0) return [];
   const names = anchors.map(({ anchor }) => anchor);
-  const usages = aliasesOf(file, names, leaving);
-  const node = anchors.find(({ anchor }) => usages.some(({ source }) => source === anchor));
-  const firstAlias = usages.find(({ source }) => source === node?.anchor);
+  const usingAliases = aliasesOf(file, names, leaving);
+  const node = anchors.find(({ anchor }) => usingAliases.some(({ source }) => source === anchor));
+  const firstAlias = usingAliases.find(({ source }) => source === node?.anchor);
   if (!node || !firstAlias) return [];
   return moveAnchor(file, pair, node, firstAlias);
 }
 
 /** Returns the YAML aliases of the named anchors in file order, except those in host entries that are removed. */
-function aliasesOf({ document }: YamlInventory, names: readonly string[], leaving: readonly HostPair[]): Alias[] {
+function aliasesOf({ document }: YamlInventory, names: readonly string[], leaving: readonly YamlHost[]): Alias[] {
   const removedNodes = new Set(leaving.flatMap(({ written }) => (written ? nodesOfPair(written.pair) : [])));
   const aliases: Alias[] = [];
   visit(document, {
@@ -34,7 +34,7 @@ function aliasesOf({ document }: YamlInventory, names: readonly string[], leavin
   return aliases.sort((a, b) => (a.range?.[0] ?? 0) - (b.range?.[0] ?? 0));
 }
 
-function moveAnchor({ text }: YamlInventory, pair: HostPair, node: AnchoredNode, alias: Alias): Splice[] {
+function moveAnchor({ text }: YamlInventory, pair: YamlHost, node: AnchoredNode, alias: Alias): Splice[] {
   const refuseMove = (): never =>
     refuseLine(
       "inventory-line-fixed",
@@ -57,17 +57,17 @@ function moveAnchor({ text }: YamlInventory, pair: HostPair, node: AnchoredNode,
   const eol = eolOfText(text);
   const indentChange = indent.length - (pair.start - lineStart(text, pair.start));
   const body = text.slice(lineEnd(text, anchorStart), lineEnd(text, pair.endOffset));
-  const lines = body.split(/(?<=\n)/).map((each) => shiftIndent(each, indentChange) ?? refuseMove());
-  const inserted = `${restOfLine.endsWith("\n") ? "" : eol}${lines.join("")}${body.endsWith("\n") ? "" : eol}`;
+  const lines = body.split(/(?<=\n)/).map((bodyLine) => shiftIndent(bodyLine, indentChange) ?? refuseMove());
+  const insertedText = `${restOfLine.endsWith("\n") ? "" : eol}${lines.join("")}${body.endsWith("\n") ? "" : eol}`;
   return [
     { from, to, text: text.slice(anchorStart, lineEnd(text, anchorStart)).trimEnd() },
-    { from: lineEnd(text, to), to: lineEnd(text, to), text: inserted },
+    { from: lineEnd(text, to), to: lineEnd(text, to), text: insertedText },
   ];
 }
 
 /** Changes a line's indentation by a number of columns. Returns undefined if it has too few leading spaces. */
-function shiftIndent(line: string, by: number): string | undefined {
+function shiftIndent(line: string, columns: number): string | undefined {
   if (line.trim() === "") return line;
-  if (by >= 0) return " ".repeat(by) + line;
-  return line.slice(0, -by).trim() === "" ? line.slice(-by) : undefined;
+  if (columns >= 0) return " ".repeat(columns) + line;
+  return line.slice(0, -columns).trim() === "" ? line.slice(-columns) : undefined;
 }

@@ -20,10 +20,10 @@ import {
   refuseLine,
 } from "../model/inventory.ts";
 import { usedVariableNames } from "../variables.ts";
-import { pairsOfMapping, resolveAlias, formatOnOneLine, type MappingPair, type OnRepeatedKey } from "./values.ts";
+import { pairsOfMapping, resolveAlias, formatOnOneLine, type MappingPair, type DuplicateKeyHandler } from "./values.ts";
 
 /** An entry of a `hosts:` mapping: a host or range, its variables, and its position in the text. */
-export interface HostPair extends HostPattern {
+export interface YamlHost extends HostPattern {
   readonly group: string;
   /** The 1-based line number of the key. */
   readonly line: number;
@@ -34,7 +34,7 @@ export interface HostPair extends HostPattern {
   readonly start: number;
   readonly endOffset: number;
   /** The offset of the host name or range in the file. Undefined if it has escapes, or is written as `hosts: name`. */
-  readonly patternAt: number | undefined;
+  readonly patternOffset: number | undefined;
   /** The parsed YAML key and value of this host entry. Undefined if the host is written as `hosts: name`. */
   readonly written: MappingPair | undefined;
 }
@@ -42,7 +42,7 @@ export interface HostPair extends HostPattern {
 export interface YamlInventory {
   readonly text: string;
   readonly document: Document.Parsed;
-  readonly pairs: readonly HostPair[];
+  readonly pairs: readonly YamlHost[];
   readonly inventory: Inventory;
 }
 
@@ -55,11 +55,11 @@ interface ParsedYaml {
 }
 
 interface YamlParseState extends ParsedYaml {
-  readonly pairs: HostPair[];
+  readonly pairs: YamlHost[];
   readonly known: Map<string, number>;
   readonly children: GroupChild[];
   readonly variables: Inventory["variables"][number][];
-  count: number;
+  nextReadOrder: number;
 }
 
 /** Parses YAML 1.1 like Ansible's `yaml` inventory plugin. @throws Refusal for an invalid or encrypted file */
@@ -70,7 +70,7 @@ export function readYamlPairs(text: string): YamlInventory {
     known: new Map(),
     children: [],
     variables: [],
-    count: 0,
+    nextReadOrder: 0,
   };
   const { document } = state;
   for (const { name, value, line } of readMappingEntries(state, document.contents, 1, "the inventory")) {
@@ -89,7 +89,15 @@ export function readYamlPairs(text: string): YamlInventory {
     text,
     document,
     pairs,
-    inventory: { hosts, known, declared: known, children, variables, varsSections: [], repeated: [...state.repeated] },
+    inventory: {
+      hosts,
+      mentionedGroups: known,
+      declaredGroups: known,
+      children,
+      variables,
+      varsSections: [],
+      repeated: [...state.repeated],
+    },
   };
 }
 
@@ -107,11 +115,11 @@ function parseAsAnsible(text: string): ParsedYaml {
   if (text.startsWith("$ANSIBLE_VAULT"))
     refuseLine("inventory-encrypted", 1, "is encrypted by ansible-vault", "decrypt the file first");
   // A lone CR ends a line for Ansible but not for the yaml package, so a comment would hide the following lines.
-  const loneCr = /\r(?!\n)/.exec(text);
-  if (loneCr !== null)
+  const loneCrMatch = /\r(?!\n)/.exec(text);
+  if (loneCrMatch !== null)
     refuseLine(
       "inventory-line",
-      text.slice(0, loneCr.index).split("\n").length,
+      text.slice(0, loneCrMatch.index).split("\n").length,
       "has U+000D alone for the end of a line",
       "save the file with line feeds",
     );
@@ -123,13 +131,13 @@ function parseAsAnsible(text: string): ParsedYaml {
   return { text, document, lineAt: (offset) => lines.linePos(offset).line, repeated: new Set() };
 }
 
-function declarationsOf({ group, line, readOrder, names, variables, port }: HostPair): HostDeclaration[] {
+function declarationsOf({ group, line, readOrder, names, variables, port }: YamlHost): HostDeclaration[] {
   return names.map((name) => ({ group, name, line, at: readOrder, variables, port }));
 }
 
 function readGroup(state: YamlParseState, group: string, node: unknown, line: number, path: readonly string[]): void {
   if (path.includes(group)) refuseLine("inventory-line", line, `makes group ${group} its own descendant`);
-  if (!state.known.has(group)) state.known.set(group, state.count++);
+  if (!state.known.has(group)) state.known.set(group, state.nextReadOrder++);
   for (const part of readMappingEntries(state, node, line, `group ${group}`)) {
     if (part.name === "hosts") readHosts(state, group, part.value, part.line);
     if (part.name === "vars")
@@ -138,34 +146,34 @@ function readGroup(state: YamlParseState, group: string, node: unknown, line: nu
     if (part.name !== "children") continue;
     for (const child of readNames(state, part.value, part.line, `children of ${group}`)) {
       readGroup(state, child.name, child.value, child.line, [...path, group]);
-      state.children.push({ group, child: child.name, line: child.line, at: state.count++ });
+      state.children.push({ group, child: child.name, line: child.line, at: state.nextReadOrder++ });
     }
   }
 }
 
-function readHosts(state: YamlParseState, group: string, node: unknown, at: number): void {
+function readHosts(state: YamlParseState, group: string, node: unknown, hostsLine: number): void {
   const { text, document } = state;
-  for (const { name, value, line, written } of readNames(state, node, at, `hosts of ${group}`)) {
+  for (const { name, value, line, written } of readNames(state, node, hostsLine, `hosts of ${group}`)) {
     const key = written?.key ?? resolveAlias(document, node);
     const start = isScalar(key) ? (key.range?.[0] ?? 0) : 0;
-    const parsed = readPairPattern(name, line);
+    const parsed = parseEntryPattern(name, line);
     const quoteLength = text.startsWith(name, start) ? 0 : text.startsWith(name, start + 1) ? 1 : undefined;
     state.pairs.push({
       ...parsed,
       group,
       line,
-      readOrder: state.count++,
+      readOrder: state.nextReadOrder++,
       variables: readVariables(state, value, line, "a host's variables"),
       start,
       // A host name from a YAML alias is written elsewhere and may be shared, so it has no text here to edit.
       endOffset: written ? pairEndOffset(text, written) : key === node && isScalar(key) ? (key.range?.[1] ?? 0) : start,
-      patternAt: written && quoteLength !== undefined ? start + quoteLength + parsed.at : undefined,
+      patternOffset: written && quoteLength !== undefined ? start + quoteLength + parsed.offset : undefined,
       written,
     });
   }
 }
 
-function readPairPattern(key: string, line: number): HostPattern {
+function parseEntryPattern(key: string, line: number): HostPattern {
   try {
     return parseHostPattern(key);
   } catch (error) {
@@ -182,26 +190,26 @@ interface YamlEntry {
 }
 
 /** Returns the entries under `hosts:` or `children:`. A single name counts as one entry without a value. */
-function readNames(state: YamlParseState, node: unknown, line: number, what: string): YamlEntry[] {
+function readNames(state: YamlParseState, node: unknown, line: number, description: string): YamlEntry[] {
   const only = resolveAlias(state.document, node);
   if (isScalar(only) && typeof only.value === "string")
     return [{ name: only.value, value: undefined, line: state.lineAt(only.range?.[0] ?? 0) }];
-  return readMappingEntries(state, node, line, what);
+  return readMappingEntries(state, node, line, description);
 }
 
-function readMappingEntries(state: YamlParseState, node: unknown, line: number, what: string): YamlEntry[] {
+function readMappingEntries(state: YamlParseState, node: unknown, line: number, description: string): YamlEntry[] {
   const { document, lineAt } = state;
-  return readMapping(document, node, line, what, refuseRepeatedKey).map((each) => {
-    const { key, value } = each;
+  return readMapping(document, node, line, description, refuseDuplicateKey).map((pair) => {
+    const { key, value } = pair;
     const keyLine = lineAt(key.range?.[0] ?? 0);
     if (typeof key.value !== "string" || key.value === "")
-      refuseLine("inventory-line", keyLine, `has a key in ${what} that is no plain name`);
-    return { name: key.value, value, line: keyLine, written: each };
+      refuseLine("inventory-line", keyLine, `has a key in ${description} that is no plain name`);
+    return { name: key.value, value, line: keyLine, written: pair };
   });
 }
 
 /** Rejects a duplicate host or group key. Ansible uses the last one, so removing it would activate the first. */
-function refuseRepeatedKey({ value }: Scalar): never {
+function refuseDuplicateKey({ value }: Scalar): never {
   throw new SyntaxError(`the key ${String(value)} twice`);
 }
 
@@ -209,20 +217,20 @@ function readMapping(
   document: Document,
   node: unknown,
   line: number,
-  what: string,
-  onRepeated: OnRepeatedKey,
+  description: string,
+  onDuplicateKey: DuplicateKeyHandler,
 ): MappingPair[] {
   const map = resolveAlias(document, node);
   if (!isNode(map) || (isScalar(map) && map.value === null) || (isCollection(map) && map.items.length === 0)) return [];
-  if (!isMap(map)) return refuseLine("inventory-line", line, `gives ${what} as something other than a mapping`);
-  return refuseIfInvalid(line, `has in ${what}`, () => pairsOfMapping(document, map, onRepeated));
+  if (!isMap(map)) return refuseLine("inventory-line", line, `gives ${description} as something other than a mapping`);
+  return refuseIfInvalid(line, `has in ${description}`, () => pairsOfMapping(document, map, onDuplicateKey));
 }
 
-function refuseIfInvalid<T>(line: number, what: string, read: () => T): T {
+function refuseIfInvalid<T>(line: number, description: string, read: () => T): T {
   try {
     return read();
   } catch (error) {
-    if (error instanceof SyntaxError) refuseLine("inventory-line", line, `${what} ${error.message}`);
+    if (error instanceof SyntaxError) refuseLine("inventory-line", line, `${description} ${error.message}`);
     throw error;
   }
 }
@@ -234,22 +242,22 @@ function readVariables(
   { document, lineAt, repeated }: ParsedYaml,
   node: unknown,
   line: number,
-  what: string,
+  description: string,
   only?: ReadonlySet<string>,
 ): Variables {
-  const onRepeated: OnRepeatedKey = (key) => void repeated.add(lineAt(key.range?.[0] ?? 0));
-  const pairs = readMapping(document, node, line, what, onRepeated).filter(
+  const onDuplicateKey: DuplicateKeyHandler = (key) => void repeated.add(lineAt(key.range?.[0] ?? 0));
+  const pairs = readMapping(document, node, line, description, onDuplicateKey).filter(
     ({ key }) => only?.has(keyText(key)) ?? true,
   );
   if (pairs.length === 0) return NO_VARIABLES;
   return refuseIfInvalid(
     line,
-    `has in ${what}`,
+    `has in ${description}`,
     () =>
       new Map(
         pairs.map(({ key, value }) => [
           keyText(key),
-          { form: "yaml", text: formatOnOneLine(document, value, onRepeated) },
+          { form: "yaml", text: formatOnOneLine(document, value, onDuplicateKey) },
         ]),
       ),
   );
@@ -259,11 +267,11 @@ const keyText = ({ value, source }: Scalar): string => (typeof value === "string
 
 /** Returns the offset where a YAML entry's last value ends. The parser's end offset may include comments. */
 function pairEndOffset(text: string, { pair }: MappingPair): number {
-  const leaves = nodesOfPair(pair).filter((node) => !isCollection(node) || node.flow);
-  const end = Math.max(...leaves.map((node) => node.range?.[1] ?? 0));
+  const leafNodes = nodesOfPair(pair).filter((node) => !isCollection(node) || node.flow);
+  const end = Math.max(...leafNodes.map((node) => node.range?.[1] ?? 0));
   const contentEnd = text.slice(0, end).trimEnd().length;
-  const colon = /^[ \t]*:/.exec(text.slice(contentEnd, contentEnd + 80));
-  return colon && !isCollection(pair.value) ? contentEnd + colon[0].length : contentEnd;
+  const colonMatch = /^[ \t]*:/.exec(text.slice(contentEnd, contentEnd + 80));
+  return colonMatch && !isCollection(pair.value) ? contentEnd + colonMatch[0].length : contentEnd;
 }
 
 export function nodesOfPair(pair: Pair): Node[] {

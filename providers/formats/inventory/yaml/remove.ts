@@ -1,9 +1,9 @@
 /** Removes a host's key-value pair from a YAML inventory, in block style or flow style. */
 import { isScalar } from "yaml";
 import { type GroupLocation, refuseLine } from "../model/inventory.ts";
-import { patternsWithout } from "../model/ranges.ts";
-import { anchorsOfPair, relocateAnchors } from "./anchors.ts";
-import type { HostPair, YamlInventory } from "./read.ts";
+import { removeFromPattern } from "../model/ranges.ts";
+import { anchorsInHostEntry, relocateAnchors } from "./anchors.ts";
+import type { YamlHost, YamlInventory } from "./read.ts";
 import { type Splice, applySplices, eolOfText, lineEnd, lineStart } from "./splice.ts";
 
 export function dropFromYaml(
@@ -11,48 +11,48 @@ export function dropFromYaml(
   names: ReadonlySet<string>,
   groups?: ReadonlySet<string>,
 ): { text: string; dropped: GroupLocation[] } {
-  const leaving = file.pairs.filter(
+  const removedPairs = file.pairs.filter(
     (pair) => groups?.has(pair.group) !== false && pair.names.some((name) => names.has(name)),
   );
-  const dropped = leaving.map(({ group, line }) => ({ group, line })).sort((a, b) => a.line - b.line);
+  const droppedLocations = removedPairs.map(({ group, line }) => ({ group, line })).sort((a, b) => a.line - b.line);
   // A YAML alias can put one host entry into several groups. It is written only once, so it is removed only once.
-  const uniquePairs = [...new Map(leaving.map((pair) => [pair.start, pair])).values()];
-  const fullyRemoved = leaving.filter((pair) => pair.names.every((name) => names.has(name)));
-  const splices = uniquePairs.flatMap((pair) => removeFromPair(file, pair, names, fullyRemoved));
-  return { text: applySplices(file.text, splices), dropped };
+  const uniquePairs = [...new Map(removedPairs.map((pair) => [pair.start, pair])).values()];
+  const deletedPairs = removedPairs.filter((pair) => pair.names.every((name) => names.has(name)));
+  const splices = uniquePairs.flatMap((pair) => removeFromEntry(file, pair, names, deletedPairs));
+  return { text: applySplices(file.text, splices), dropped: droppedLocations };
 }
 
 /** Returns the edits that remove hosts from one YAML entry. @throws Refusal if anything else would change */
-export function removeFromPair(
+export function removeFromEntry(
   file: YamlInventory,
-  pair: HostPair,
+  pair: YamlHost,
   names: ReadonlySet<string>,
-  leaving: readonly HostPair[],
+  removedPairs: readonly YamlHost[],
 ): Splice[] {
   const { text } = file;
   if (pair.written === undefined) return [removeFromScalar(pair, names)];
-  const span = rangeOfPair(file, pair);
-  const removesAll = pair.names.every((name) => names.has(name));
-  if (removesAll) return [...relocateAnchors(file, pair, leaving), ...removePair(text, span)];
-  const { patternAt } = pair;
-  if (patternAt === undefined)
+  const span = rangeOfEntry(file, pair);
+  const removesAllNames = pair.names.every((name) => names.has(name));
+  if (removesAllNames) return [...relocateAnchors(file, pair, removedPairs), ...deleteEntry(text, span)];
+  const { patternOffset } = pair;
+  if (patternOffset === undefined)
     return refuseLine("inventory-line-fixed", pair.line, "holds the host in a range with escapes", "write it without");
-  const anchor = anchorsOfPair(pair)[0]?.anchor;
-  const rest = patternsWithout(pair.pattern, (name) => names.has(name));
-  if (anchor !== undefined && rest.length > 1)
+  const anchor = anchorsInHostEntry(pair)[0]?.anchor;
+  const remainder = removeFromPattern(pair.pattern, (name) => names.has(name));
+  if (anchor !== undefined && remainder.length > 1)
     refuseLine(
       "inventory-line-fixed",
       pair.line,
       `holds the host with the anchor &${anchor}, which cannot be there twice`,
       "move the anchor first",
     );
-  refuseDuplicateKey(pair, rest);
-  const withPattern = (pattern: string): string => pairWithPattern(text, span, { ...pair, patternAt }, pattern);
-  return [{ from: span.from, to: span.to, text: joinPairs(text, span, rest.map(withPattern)) }];
+  refuseDuplicateKey(pair, remainder);
+  const withPattern = (pattern: string): string => entryWithPattern(text, span, { ...pair, patternOffset }, pattern);
+  return [{ from: span.from, to: span.to, text: joinEntries(text, span, remainder.map(withPattern)) }];
 }
 
 /** Removes hosts from the short form `hosts: m[1:3]`. If several patterns remain, they are written as a mapping. */
-function removeFromScalar({ pattern, start, endOffset, line }: HostPair, names: ReadonlySet<string>): Splice {
+function removeFromScalar({ pattern, start, endOffset, line }: YamlHost, names: ReadonlySet<string>): Splice {
   if (endOffset === start)
     return refuseLine(
       "inventory-line-fixed",
@@ -60,21 +60,21 @@ function removeFromScalar({ pattern, start, endOffset, line }: HostPair, names: 
       "gives the host through an alias, without a mapping",
       "write `hosts:` with the host below it",
     );
-  const rest = patternsWithout(pattern, (name) => names.has(name)).map((piece) =>
+  const remainder = removeFromPattern(pattern, (name) => names.has(name)).map((piece) =>
     /[[\]:]/.test(piece) ? JSON.stringify(piece) : piece,
   );
-  const text = rest.length === 1 ? rest.join() : `{${rest.map((piece) => `${piece}: {}`).join(", ")}}`;
+  const text = remainder.length === 1 ? remainder.join() : `{${remainder.map((piece) => `${piece}: {}`).join(", ")}}`;
   return { from: start, to: endOffset, text };
 }
 
 /** The offsets of a host entry: whole lines in YAML block style, or just the key and value in flow style (`{…}`). */
-export interface PairRange {
+export interface EntryRange {
   readonly from: number;
   readonly to: number;
-  readonly flow: boolean;
+  readonly isFlowStyle: boolean;
 }
 
-export function rangeOfPair({ text }: YamlInventory, { written, start, endOffset, line }: HostPair): PairRange {
+export function rangeOfEntry({ text }: YamlInventory, { written, start, endOffset, line }: YamlHost): EntryRange {
   if (written === undefined)
     return refuseLine(
       "inventory-line-fixed",
@@ -82,30 +82,30 @@ export function rangeOfPair({ text }: YamlInventory, { written, start, endOffset
       "gives the host as the only one, without a mapping",
       "write `hosts:` with the host below it",
     );
-  if (written.map.flow === true) return { from: start, to: endOffset, flow: true };
+  if (written.map.flow === true) return { from: start, to: endOffset, isFlowStyle: true };
   const from = lineStart(text, start);
   if (text.slice(from, start).trim() !== "")
     refuseLine("inventory-line-fixed", line, "holds the host behind other text", "write it on a line of its own");
-  return { from, to: lineEnd(text, endOffset), flow: false };
+  return { from, to: lineEnd(text, endOffset), isFlowStyle: false };
 }
 
-export const pairWithPattern = (
+export const entryWithPattern = (
   text: string,
-  { from, to }: PairRange,
-  { pattern, patternAt }: { readonly pattern: string; readonly patternAt: number },
+  { from, to }: EntryRange,
+  { pattern, patternOffset }: { readonly pattern: string; readonly patternOffset: number },
   newPattern: string,
-): string => text.slice(from, patternAt) + newPattern + text.slice(patternAt + pattern.length, to);
+): string => text.slice(from, patternOffset) + newPattern + text.slice(patternOffset + pattern.length, to);
 
 /** Joins host entries with commas in YAML flow style, and with line endings in block style. */
-export function joinPairs(text: string, { flow }: PairRange, pairs: readonly string[]): string {
-  if (flow) return pairs.join(", ");
+export function joinEntries(text: string, { isFlowStyle }: EntryRange, pairs: readonly string[]): string {
+  if (isFlowStyle) return pairs.join(", ");
   const eol = eolOfText(text);
-  return pairs.map((each, at) => (at < pairs.length - 1 && !each.endsWith("\n") ? each + eol : each)).join("");
+  return pairs.map((item, index) => (index < pairs.length - 1 && !item.endsWith("\n") ? item + eol : item)).join("");
 }
 
 /** Returns the edits that delete a host entry. In flow style, they also delete one comma and any emptied line. */
-export function removePair(text: string, { from, to, flow }: PairRange): Splice[] {
-  if (!flow) return [{ from, to, text: "" }];
+export function deleteEntry(text: string, { from, to, isFlowStyle }: EntryRange): Splice[] {
+  if (!isFlowStyle) return [{ from, to, text: "" }];
   const commaLength = /^\s*,/.exec(text.slice(to))?.[0].length;
   const end = to + (commaLength ?? 0);
   const start = lineStart(text, from);
@@ -119,33 +119,33 @@ export function removePair(text: string, { from, to, flow }: PairRange): Splice[
         text: "",
       };
   if (commaLength !== undefined) return [removal];
-  const comma = commaBefore(text, from);
+  const comma = findCommaBefore(text, from);
   if (comma === undefined) return [removal];
   return isAloneOnLine ? [{ from: comma, to: comma + 1, text: "" }, removal] : [{ ...removal, from: comma }];
 }
 
 /** Finds the comma before the offset `from`, skipping whitespace and comments. */
-function commaBefore(text: string, from: number): number | undefined {
-  let at = from;
+function findCommaBefore(text: string, from: number): number | undefined {
+  let index = from;
   for (;;) {
-    at = text.slice(0, at).trimEnd().length;
-    if (text.charAt(at - 1) === ",") return at - 1;
-    const start = lineStart(text, at);
-    const comment = /(^|[\s,])#/.exec(text.slice(start, at));
-    if (comment === null) return undefined;
-    at = start + comment.index + (comment[1]?.length ?? 0);
+    index = text.slice(0, index).trimEnd().length;
+    if (text.charAt(index - 1) === ",") return index - 1;
+    const start = lineStart(text, index);
+    const commentMatch = /(^|[\s,])#/.exec(text.slice(start, index));
+    if (commentMatch === null) return undefined;
+    index = start + commentMatch.index + (commentMatch[1]?.length ?? 0);
   }
 }
 
 /** Refuses if splitting a host range would create a key that the YAML mapping already has. */
-function refuseDuplicateKey({ written, line, pattern }: HostPair, rest: readonly string[]): void {
+function refuseDuplicateKey({ written, line, pattern }: YamlHost, remainder: readonly string[]): void {
   const existingKeys = (written?.map.items ?? []).map(({ key }) => (isScalar(key) ? key.value : undefined));
-  const duplicate = rest.find((each) => each !== pattern && existingKeys.includes(each));
-  if (duplicate !== undefined)
+  const duplicateKey = remainder.find((item) => item !== pattern && existingKeys.includes(item));
+  if (duplicateKey !== undefined)
     refuseLine(
       "inventory-line-fixed",
       line,
-      `holds the host in a range beside ${duplicate}, which cannot be there twice`,
+      `holds the host in a range beside ${duplicateKey}, which cannot be there twice`,
       "write that range out",
     );
 }

@@ -7,126 +7,130 @@ import { type Insertion, type TextLine, joinLines, splitLines, withInsertions } 
 import { Refusal, undefinedIfRefused } from "../../text/refusal.ts";
 import { findDifferingKey } from "../model/compare.ts";
 import type { GroupLocation } from "../model/inventory.ts";
-import { expandPattern, patternsWithout } from "../model/ranges.ts";
-import { type HostPair, type YamlInventory, readYamlPairs } from "./read.ts";
-import { joinPairs, pairWithPattern, rangeOfPair, removeFromPair } from "./remove.ts";
+import { expandPattern, removeFromPattern } from "../model/ranges.ts";
+import { type YamlHost, type YamlInventory, readYamlPairs } from "./read.ts";
+import { joinEntries, entryWithPattern, rangeOfEntry, removeFromEntry } from "./remove.ts";
 import { type Splice, applySplices, lineEnd, lineStart } from "./splice.ts";
 
 export function restoreToYaml(
   text: string,
-  previous: string,
+  formerText: string,
   names: ReadonlySet<string>,
 ): { text: string; restored: GroupLocation[] } {
   const current = readYamlPairs(text);
-  const former = readYamlPairs(previous);
-  const missing = findMissingPairs(current, former, names);
-  if (missing.length === 0) return { text, restored: [] };
+  const oldFile = readYamlPairs(formerText);
+  const lostPairs = findMissingPairs(current, oldFile, names);
+  if (lostPairs.length === 0) return { text, restored: [] };
   try {
-    return verifyRestored(undoRemoval(text, former, missing), missing);
+    return verifyRestored(undoRemoval(text, oldFile, lostPairs), lostPairs);
   } catch (error) {
-    if (!(error instanceof Refusal) || missing.every(({ rest }) => rest.length === 0)) throw error;
-    const separated = undefinedIfRefused(() => {
-      const separated = readYamlPairs(separateHostFromRanges(former, missing));
-      return verifyRestored(undoRemoval(text, separated, findMissingPairs(current, separated, names)), missing);
+    if (!(error instanceof Refusal) || lostPairs.every(({ rest }) => rest.length === 0)) throw error;
+    const splitFile = undefinedIfRefused(() => {
+      const splitFile = readYamlPairs(separateHostFromRanges(oldFile, lostPairs));
+      return verifyRestored(undoRemoval(text, splitFile, findMissingPairs(current, splitFile, names)), lostPairs);
     });
-    if (separated === undefined) throw error;
-    return separated;
+    if (splitFile === undefined) throw error;
+    return splitFile;
   }
 }
 
 /** A host's entry in the former inventory, for a group that no longer contains the host. */
 interface MissingPair {
-  readonly pair: HostPair;
+  readonly pair: YamlHost;
   /** The names of the host being restored that this entry lists. */
   readonly names: ReadonlySet<string>;
   /** The patterns that remain of the entry's host range after the host is removed. */
   readonly rest: readonly string[];
 }
 
-function findMissingPairs(current: YamlInventory, former: YamlInventory, all: ReadonlySet<string>): MissingPair[] {
-  const matches = new Set(current.inventory.hosts.filter(({ name }) => all.has(name)).map(({ group }) => group));
-  return former.pairs.flatMap((pair) => {
+function findMissingPairs(current: YamlInventory, oldFile: YamlInventory, all: ReadonlySet<string>): MissingPair[] {
+  const currentGroups = new Set(current.inventory.hosts.filter(({ name }) => all.has(name)).map(({ group }) => group));
+  return oldFile.pairs.flatMap((pair) => {
     const names = new Set(pair.names.filter((name) => all.has(name)));
-    if (names.size === 0 || matches.has(pair.group)) return [];
+    if (names.size === 0 || currentGroups.has(pair.group)) return [];
     const isWhole = names.size === pair.names.length;
-    return [{ pair, names, rest: isWhole ? [] : patternsWithout(pair.pattern, (name) => names.has(name)) }];
+    return [{ pair, names, rest: isWhole ? [] : removeFromPattern(pair.pattern, (name) => names.has(name)) }];
   });
 }
 
 /** Removes duplicate host entries, which occur when a YAML alias puts one entry into several groups. */
-const uniquePairs = (missing: readonly MissingPair[]): MissingPair[] => [
-  ...new Map(missing.map((entry) => [entry.pair.start, entry])).values(),
+const uniquePairs = (lostPairs: readonly MissingPair[]): MissingPair[] => [
+  ...new Map(lostPairs.map((entry) => [entry.pair.start, entry])).values(),
 ];
 
-function undoRemoval(text: string, former: YamlInventory, missing: readonly MissingPair[]): string {
-  const fullyRemoved = missing.filter(({ rest }) => rest.length === 0).map(({ pair }) => pair);
-  const splices = uniquePairs(missing).flatMap(({ pair, names }) => removeFromPair(former, pair, names, fullyRemoved));
-  const hunks = hunksOf(former.text, splices);
-  const base = parseKeyedLines(applyHunks(former.text, hunks));
+function undoRemoval(text: string, oldFile: YamlInventory, lostPairs: readonly MissingPair[]): string {
+  const deletedPairs = lostPairs.filter(({ rest }) => rest.length === 0).map(({ pair }) => pair);
+  const splices = uniquePairs(lostPairs).flatMap(({ pair, names }) =>
+    removeFromEntry(oldFile, pair, names, deletedPairs),
+  );
+  const hunks = splicesToHunks(oldFile.text, splices);
+  const baseLines = parseKeyedLines(applyHunks(oldFile.text, hunks));
   const lines = parseKeyedLines(text);
-  const aligned = alignLines(
-    base.map(({ key }) => key),
+  const alignment = alignLines(
+    baseLines.map(({ key }) => key),
     lines.map(({ key }) => key),
   );
-  const formerLines = parseKeyedLines(former.text);
-  const insertions = hunks.map((hunk) => insertionOf(hunk, { base, lines, aligned, then: formerLines }));
+  const formerLines = parseKeyedLines(oldFile.text);
+  const insertions = hunks.map((hunk) => planInsertion(hunk, { baseLines, lines, alignment, formerLines }));
   return joinLines(withInsertions(splitLines(text), insertions));
 }
 
 /** The inventory before the host's removal (`formerLines`), right after it (`baseLines`), and now (`lines`). */
-interface AlignedTexts {
-  readonly base: readonly KeyedLine[];
+interface InventoryVersions {
+  readonly baseLines: readonly KeyedLine[];
   readonly lines: readonly KeyedLine[];
   /** For each line of `baseLines`, its index in `lines`. */
-  readonly aligned: readonly (number | undefined)[];
-  readonly then: readonly KeyedLine[];
+  readonly alignment: readonly (number | undefined)[];
+  readonly formerLines: readonly KeyedLine[];
 }
 
-function insertionOf(hunk: Hunk, texts: AlignedTexts): Insertion {
+function planInsertion(hunk: Hunk, texts: InventoryVersions): Insertion {
   const { rest, at, lines } = hunk;
-  if (rest.length === 0) return { at: findInsertIndex(hunk, texts), replaced: 0, lines };
-  const first = texts.aligned[at];
+  if (rest.length === 0) return { index: findInsertIndex(hunk, texts), deleteCount: 0, lines };
+  const first = texts.alignment[at];
   if (first !== undefined && rest.every(({ body }, n) => texts.lines[first + n]?.body === body))
-    return { at: first, replaced: rest.length, lines };
+    return { index: first, deleteCount: rest.length, lines };
   throw new Refusal(
     "no-way-back",
-    `line ${hunk.from + 1} of the former file was "${keyOfLine(lines[0]?.body)}" and would be "${keyOfLine(rest[0]?.body)}" without it, and the inventory has neither now`,
+    `line ${hunk.from + 1} of the former file was "${yamlKeyOfLine(lines[0]?.body)}" and would be "${yamlKeyOfLine(rest[0]?.body)}" without it, and the inventory has neither now`,
   );
 }
 
 /** Returns only the YAML key of a line for use in a message, because the value may be a secret. */
-const keyOfLine = (body = ""): string => /^\s*([^:{[]*)/.exec(body)?.[1]?.trimEnd() ?? "";
+const yamlKeyOfLine = (body = ""): string => /^\s*([^:{[]*)/.exec(body)?.[1]?.trimEnd() ?? "";
 
 /** Finds where to insert a host's lines: after its former predecessor, before its successor, or at the end. */
-function findInsertIndex({ from, at }: Hunk, { base, lines, aligned, then: formerLines }: AlignedTexts): number {
+function findInsertIndex({ from, at }: Hunk, { baseLines, lines, alignment, formerLines }: InventoryVersions): number {
   const first = formerLines[from];
   if (first === undefined) return lines.length;
-  const [left, right] = [aligned[at - 1], aligned[at]];
-  const hasSameIndent = (n: number, current = aligned[n]): boolean =>
-    current !== undefined && lines[current]?.indent === base[n]?.indent;
+  const [left, right] = [alignment[at - 1], alignment[at]];
+  const hasSameIndent = (n: number, lineIndex = alignment[n]): boolean =>
+    lineIndex !== undefined && lines[lineIndex]?.indent === baseLines[n]?.indent;
   if (left !== undefined && right === left + 1 && hasSameIndent(at - 1) && hasSameIndent(at)) return right;
   const isInMapping = ({ path }: KeyedLine): boolean => path === first.path || path.startsWith(`${first.path}\0`);
-  const alignedLines = base
-    .map((line, n) => ({ line, n, now: aligned[n] }))
+  const alignedLines = baseLines
+    .map((line, n) => ({ line, n, now: alignment[n] }))
     .filter((entry): entry is { line: KeyedLine; n: number; now: number } => entry.now !== undefined);
-  const above = alignedLines.findLast(({ line, n }) => n < at && isInMapping(line));
-  const below = alignedLines.find(({ line, n }) => n >= at && line.path === first.path && line.indent === first.indent);
+  const lineAbove = alignedLines.findLast(({ line, n }) => n < at && isInMapping(line));
+  const lineBelow = alignedLines.find(
+    ({ line, n }) => n >= at && line.path === first.path && line.indent === first.indent,
+  );
   const header = alignedLines.find(({ line }) => line.childPath === first.path);
-  const neighbor = above ?? below ?? header;
+  const neighbor = lineAbove ?? lineBelow ?? header;
   if (neighbor === undefined)
     throw new Refusal(
       "no-way-back",
       `the mapping of line ${from + 1} of the former file is no longer there, so it has no place`,
     );
-  const keepsIndent =
+  const isIndentUnchanged =
     (neighbor === header ? neighbor.line.indent < first.indent : true) &&
     lines[neighbor.now]?.indent === neighbor.line.indent;
-  if (!keepsIndent)
+  if (!isIndentUnchanged)
     throw new Refusal(
       "no-way-back",
       `the mapping of line ${from + 1} of the former file is now indented otherwise, so it has no place`,
     );
-  if (neighbor === below) return neighbor.now;
+  if (neighbor === lineBelow) return neighbor.now;
   return endOfBlock(lines, neighbor.now, first.indent - (neighbor === header ? 1 : 0));
 }
 
@@ -143,30 +147,31 @@ function endOfBlock(lines: readonly KeyedLine[], from: number, indent: number): 
 }
 
 /** Rewrites the former inventory so that the host has its own entry instead of being part of a host range. */
-function separateHostFromRanges(former: YamlInventory, missing: readonly MissingPair[]): string {
-  const { text } = former;
+function separateHostFromRanges(oldFile: YamlInventory, lostPairs: readonly MissingPair[]): string {
+  const { text } = oldFile;
   return applySplices(
     text,
-    uniquePairs(missing).flatMap(({ pair, names, rest }) => {
-      if (rest.length === 0 || pair.patternAt === undefined) return [];
-      const { patternAt, pattern } = pair;
-      const span = rangeOfPair(former, pair);
+    uniquePairs(lostPairs).flatMap(({ pair, names, rest }) => {
+      if (rest.length === 0 || pair.patternOffset === undefined) return [];
+      const { patternOffset, pattern } = pair;
+      const span = rangeOfEntry(oldFile, pair);
       const all = [
         ...rest.map((word) => ({ word, first: expandPattern(word)[0] ?? word })),
         ...[...names].map((word) => ({ word, first: word })),
       ];
-      const sorted = all.toSorted((a, b) => pair.names.indexOf(a.first) - pair.names.indexOf(b.first));
-      const withPattern = (other: string): string => pairWithPattern(text, span, { pattern, patternAt }, other);
-      const pairs = sorted.map(({ word }) => withPattern(word));
-      return [{ from: span.from, to: span.to, text: joinPairs(text, span, pairs) }];
+      const sortedPatterns = all.toSorted((a, b) => pair.names.indexOf(a.first) - pair.names.indexOf(b.first));
+      const withPattern = (newPattern: string): string =>
+        entryWithPattern(text, span, { pattern, patternOffset }, newPattern);
+      const pairs = sortedPatterns.map(({ word }) => withPattern(word));
+      return [{ from: span.from, to: span.to, text: joinEntries(text, span, pairs) }];
     }),
   );
 }
 
 /** Verifies that the host is back in every group from which it was missing, with its former variables. */
-function verifyRestored(text: string, missing: readonly MissingPair[]): { text: string; restored: GroupLocation[] } {
+function verifyRestored(text: string, lostPairs: readonly MissingPair[]): { text: string; restored: GroupLocation[] } {
   const { pairs } = readRestoredText(text);
-  const restored = missing.flatMap(({ pair: { group, variables, port }, names }) =>
+  const restoredLocations = lostPairs.flatMap(({ pair: { group, variables, port }, names }) =>
     [...names].map((name) => {
       const matches = pairs.filter((pair) => pair.group === group && pair.names.includes(name));
       const restoredPair = matches.find(
@@ -182,7 +187,7 @@ function verifyRestored(text: string, missing: readonly MissingPair[]): { text: 
       );
     }),
   );
-  return { text, restored: restored.toSorted((a, b) => a.line - b.line) };
+  return { text, restored: restoredLocations.toSorted((a, b) => a.line - b.line) };
 }
 
 function readRestoredText(text: string): YamlInventory {
@@ -239,16 +244,16 @@ export interface Hunk {
 }
 
 /** Converts character-level edits to hunks of whole lines. Adjacent or overlapping edits are merged into one hunk. */
-function hunksOf(text: string, splices: readonly Splice[]): Hunk[] {
+function splicesToHunks(text: string, splices: readonly Splice[]): Hunk[] {
   const ranges: { from: number; to: number; splices: Splice[] }[] = [];
   for (const splice of splices.toSorted((a, b) => a.from - b.from || a.to - b.to)) {
     const from = lineStart(text, splice.from);
     const isWhole = splice.to === lineStart(text, splice.to);
     const to = isWhole && (splice.to > splice.from || splice.from === from) ? splice.to : lineEnd(text, splice.to);
-    const last = ranges.at(-1);
-    if (last !== undefined && from <= last.to) {
-      last.to = Math.max(last.to, to);
-      last.splices.push(splice);
+    const lastRange = ranges.at(-1);
+    if (lastRange !== undefined && from <= lastRange.to) {
+      lastRange.to = Math.max(lastRange.to, to);
+      lastRange.splices.push(splice);
     } else ranges.push({ from, to, splices: [splice] });
   }
   let lineShift = 0;

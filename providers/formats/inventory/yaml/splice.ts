@@ -15,7 +15,7 @@ export const eolOfText = (text: string): string => (text.includes("\r\n") ? "\r\
 
 /** Returns the offset at which the next line starts, after the line that contains the given offset. */
 export const lineEnd = (text: string, at: number): number => {
-  const newline = text.indexOf("\n", at);
-  return newline < 0 ? text.length : newline + 1;
+  const newlineOffset = text.indexOf("\n", at);
+  return newlineOffset < 0 ? text.length : newlineOffset + 1;
 };
 export const lineStart = (text: string, at: number): number => (at === 0 ? 0 : text.lastIndexOf("\n", at - 1) + 1);

@@ -1,15 +1,15 @@
 /** Moves a host to the front of a group in a YAML inventory. */
 import { refuseLine } from "../model/inventory.ts";
 import type { MoveToFront } from "../model/move-to-front.ts";
-import { patternsWithout } from "../model/ranges.ts";
-import type { HostPair, YamlInventory } from "./read.ts";
-import { joinPairs, pairWithPattern, rangeOfPair, removePair } from "./remove.ts";
+import { removeFromPattern } from "../model/ranges.ts";
+import type { YamlHost, YamlInventory } from "./read.ts";
+import { joinEntries, entryWithPattern, rangeOfEntry, deleteEntry } from "./remove.ts";
 import { type Splice, applySplices, lineStart } from "./splice.ts";
 
 /** @throws Refusal with the number of the line that cannot be split or moved */
-export function toFrontOfYaml(file: YamlInventory, { owner, name }: MoveToFront): string {
+export function moveToFrontInYaml(file: YamlInventory, { ownerGroup: listingGroup, name }: MoveToFront): string {
   const { text, pairs } = file;
-  const groupPairs = pairs.filter((pair) => pair.group === owner);
+  const groupPairs = pairs.filter((pair) => pair.group === listingGroup);
   const [first] = groupPairs;
   const from = groupPairs.find(({ names }) => names.includes(name));
   if (!first || !from) return text;
@@ -17,48 +17,48 @@ export function toFrontOfYaml(file: YamlInventory, { owner, name }: MoveToFront)
     refuseLine(
       "inventory-line-fixed",
       from.line,
-      `has ${name} in another mapping than the first of ${owner}`,
+      `has ${name} in another mapping than the first of ${listingGroup}`,
       "put it in front by hand",
     );
-  const after = applySplices(text, movePairToFront(file, first, from, name));
-  return text.endsWith("\n") ? after : after.replace(/\r?\n$/, "");
+  const editedText = applySplices(text, movePairToFront(file, first, from, name));
+  return text.endsWith("\n") ? editedText : editedText.replace(/\r?\n$/, "");
 }
 
-function movePairToFront(file: YamlInventory, first: HostPair, from: HostPair, name: string): Splice[] {
+function movePairToFront(file: YamlInventory, first: YamlHost, from: YamlHost, name: string): Splice[] {
   const { text } = file;
-  const span = rangeOfPair(file, from);
-  const { patternAt, pattern } = from;
-  const withPattern = (other: string): string => {
-    if (patternAt === undefined)
+  const span = rangeOfEntry(file, from);
+  const { patternOffset, pattern } = from;
+  const withPattern = (newPattern: string): string => {
+    if (patternOffset === undefined)
       return refuseLine("inventory-line-fixed", from.line, "has the host in a range with escapes", "write it without");
-    return pairWithPattern(text, span, { pattern, patternAt }, other);
+    return entryWithPattern(text, span, { pattern, patternOffset }, newPattern);
   };
-  const rest = patternsWithout(pattern, (each) => each === name);
-  if (first === from) return [{ ...span, text: joinPairs(text, span, [name, ...rest].map(withPattern)) }];
-  const target = rangeOfPair(file, first);
-  if (rest.length > 0) {
-    const inserted = joinPairs(text, span, [withPattern(name), ""]);
+  const remainder = removeFromPattern(pattern, (candidate) => candidate === name);
+  if (first === from) return [{ ...span, text: joinEntries(text, span, [name, ...remainder].map(withPattern)) }];
+  const targetRange = rangeOfEntry(file, first);
+  if (remainder.length > 0) {
+    const insertedText = joinEntries(text, span, [withPattern(name), ""]);
     return [
-      { from: target.from, to: target.from, text: inserted },
-      { ...span, text: joinPairs(text, span, rest.map(withPattern)) },
+      { from: targetRange.from, to: targetRange.from, text: insertedText },
+      { ...span, text: joinEntries(text, span, remainder.map(withPattern)) },
     ];
   }
-  const start = span.flow ? span.from : commentsAbove(text, span.from);
-  const at = target.flow ? target.from : frontOffset(text, target.from);
-  const inserted = joinPairs(text, span, [text.slice(start, span.to), ""]);
-  return [{ from: at, to: at, text: inserted }, ...removePair(text, { ...span, from: start })];
+  const start = span.isFlowStyle ? span.from : startOfCommentsAbove(text, span.from);
+  const offset = targetRange.isFlowStyle ? targetRange.from : firstHostOffset(text, targetRange.from);
+  const insertedText = joinEntries(text, span, [text.slice(start, span.to), ""]);
+  return [{ from: offset, to: offset, text: insertedText }, ...deleteEntry(text, { ...span, from: start })];
 }
 
 /** Returns the offset of the comment lines directly above the line that starts at `offset`. */
-function commentsAbove(text: string, at: number): number {
-  let start = at;
+function startOfCommentsAbove(text: string, offset: number): number {
+  let start = offset;
   while (start > 0 && /^[ \t]*#/.test(text.slice(lineStart(text, start - 1), start)))
     start = lineStart(text, start - 1);
   return start;
 }
 
 /** Returns where to insert a group's new first host. Comments directly below `hosts:` stay above it. */
-function frontOffset(text: string, at: number): number {
-  const start = commentsAbove(text, at);
-  return start > 0 && text.slice(lineStart(text, start - 1), start).trim() === "" ? start : at;
+function firstHostOffset(text: string, offset: number): number {
+  const start = startOfCommentsAbove(text, offset);
+  return start > 0 && text.slice(lineStart(text, start - 1), start).trim() === "" ? start : offset;
 }

@@ -22,51 +22,51 @@ export interface MappingPair {
   readonly map: YAMLMap;
 }
 
-export type OnRepeatedKey = (key: Scalar) => void;
+export type DuplicateKeyHandler = (key: Scalar) => void;
 
 /** @throws SyntaxError for anything that PyYAML rejects; the caller adds the line number */
 export function pairsOfMapping(
   document: Document,
   map: YAMLMap,
-  onRepeated: OnRepeatedKey,
-  enclosing: readonly YAMLMap[] = [],
+  onDuplicateKey: DuplicateKeyHandler,
+  parentMaps: readonly YAMLMap[] = [],
 ): MappingPair[] {
-  if (enclosing.includes(map)) throw new SyntaxError("an alias of itself");
+  if (parentMaps.includes(map)) throw new SyntaxError("an alias of itself");
   const ownPairs: MappingPair[] = [];
   // Duplicates are detected here, because the yaml package's own check takes quadratic time.
   const seenKeys = new Set<unknown>();
-  const merged: MappingPair[] = [];
+  const pairsFromMerge: MappingPair[] = [];
   for (const pair of map.items) {
     const { key, value } = pair;
     if (!isScalar(key)) throw new SyntaxError("a key that is no plain name");
-    if (isMergeKey(key)) merged.push(...mergedPairs(document, value, onRepeated, [...enclosing, map]));
+    if (isMergeKey(key)) pairsFromMerge.push(...resolveMergeKey(document, value, onDuplicateKey, [...parentMaps, map]));
     else {
-      if (seenKeys.size === seenKeys.add(key.value).size) onRepeated(key);
+      if (seenKeys.size === seenKeys.add(key.value).size) onDuplicateKey(key);
       ownPairs.push({ key, value: isNode(value) ? value : undefined, pair, map });
     }
   }
   // A duplicate key keeps its first position and its last value.
-  return merged.length === 0 && seenKeys.size === ownPairs.length
+  return pairsFromMerge.length === 0 && seenKeys.size === ownPairs.length
     ? ownPairs
-    : [...new Map([...merged, ...ownPairs].map((entry) => [String(entry.key.value), entry])).values()];
+    : [...new Map([...pairsFromMerge, ...ownPairs].map((entry) => [String(entry.key.value), entry])).values()];
 }
 
 const isMergeKey = (key: Scalar): boolean => key.source === "<<" && key.type === "PLAIN";
 
 /** Returns the pairs that a `<<` key merges in, in reverse order: in YAML the first wins, for callers the last. */
-function mergedPairs(
+function resolveMergeKey(
   document: Document,
   value: unknown,
-  onRepeated: OnRepeatedKey,
-  enclosing: readonly YAMLMap[],
+  onDuplicateKey: DuplicateKeyHandler,
+  parentMaps: readonly YAMLMap[],
 ): MappingPair[] {
   const target = resolveAlias(document, value);
-  if (isMap(target)) return pairsOfMapping(document, target, onRepeated, enclosing);
+  if (isMap(target)) return pairsOfMapping(document, target, onDuplicateKey, parentMaps);
   if (!isSeq(target)) throw new SyntaxError("a << that is no mapping");
   return target.items.toReversed().flatMap((item) => {
-    const each = resolveAlias(document, item);
-    if (!isMap(each)) throw new SyntaxError("a << that is no mapping");
-    return pairsOfMapping(document, each, onRepeated, enclosing);
+    const mapping = resolveAlias(document, item);
+    if (!isMap(mapping)) throw new SyntaxError("a << that is no mapping");
+    return pairsOfMapping(document, mapping, onDuplicateKey, parentMaps);
   });
 }
 
@@ -74,16 +74,16 @@ export const resolveAlias = (document: Document, node: unknown): unknown =>
   isAlias(node) ? node.resolve(document) : node;
 
 /** Formats a node as one line of flow-style YAML. Two values with the same text are equal for Ansible. */
-export function formatOnOneLine(document: Document, node: unknown, onRepeated: OnRepeatedKey): string {
+export function formatOnOneLine(document: Document, node: unknown, onDuplicateKey: DuplicateKeyHandler): string {
   const target = resolveAlias(document, node);
   if (!isNode(target)) return "null";
-  return tagOf(target) + (isScalar(target) ? scalarText(target) : collectionText(document, target, onRepeated));
+  return tagOf(target) + (isScalar(target) ? scalarText(target) : collectionText(document, target, onDuplicateKey));
 }
 
-function collectionText(document: Document, node: Node, onRepeated: OnRepeatedKey): string {
-  const format = (inner: unknown): string => formatOnOneLine(document, inner, onRepeated);
+function collectionText(document: Document, node: Node, onDuplicateKey: DuplicateKeyHandler): string {
+  const format = (child: unknown): string => formatOnOneLine(document, child, onDuplicateKey);
   if (isMap(node))
-    return `{${pairsOfMapping(document, node, onRepeated)
+    return `{${pairsOfMapping(document, node, onDuplicateKey)
       .map(({ key, value }) => `${format(key)}: ${format(value)}`)
       .join(", ")}}`;
   if (!isCollection(node)) return "null";

@@ -26,7 +26,7 @@ export async function prepareFirstStart(context: StepContext, name: string, firs
   const { stdout } = await host.run(firstStartScript(firstStart.commands), options);
   const notes = stdout.split("\n").filter((line) => line.startsWith(notePrefix));
   for (const note of notes.slice(0, firstStart.commands.length))
-    context.session.pages.found(`${name}: ${escapeControls(note.slice(notePrefix.length, 300))}`);
+    context.session.pages.addFinding(`${name}: ${escapeControls(note.slice(notePrefix.length, 300))}`);
   await requireFreePorts(context, name, firstStart);
   await requireChangeAllowed(context);
 }
@@ -35,7 +35,7 @@ const networkManagerStateCommand =
   "systemctl show -p ActiveState -p ActiveEnterTimestampMonotonic NetworkManager.service";
 
 /** NetworkManager is active before its devices are configured. A device that never comes up must not block the run. */
-const awaitDevicesCommand = "! command -v nm-online >/dev/null || nm-online -s -q -t 30 || :";
+const waitForNicsCommand = "! command -v nm-online >/dev/null || nm-online -s -q -t 30 || :";
 
 async function restartNetworkManager(context: StepContext, name: string): Promise<void> {
   const host = remoteHostOf(context, name);
@@ -44,8 +44,8 @@ async function restartNetworkManager(context: StepContext, name: string): Promis
     const properties = parseUnitProperties(stdout);
     return { state: properties.get("ActiveState") ?? "", since: properties.get("ActiveEnterTimestampMonotonic") };
   };
-  const before = await readState();
-  if (before.state !== "active") return;
+  const initialState = await readState();
+  if (initialState.state !== "active") return;
   await host
     .run(restartNetworkManagerCommand, { what: "restarting NetworkManager", deadline: 20 })
     .catch((error: unknown) => {
@@ -55,8 +55,8 @@ async function restartNetworkManager(context: StepContext, name: string): Promis
   const checkRestarted = async (): Promise<{ done: true } | { seen: string }> => {
     const { state, since } = await readState();
     if (state !== "active") return { seen: `it is ${escapeControls(state.slice(0, 40))}` };
-    if (since === before.since) return { seen: "it has not restarted" };
-    await host.ask(awaitDevicesCommand, { what: "waiting for NetworkManager's devices", deadline: 45 });
+    if (since === initialState.since) return { seen: "it has not restarted" };
+    await host.ask(waitForNicsCommand, { what: "waiting for NetworkManager's devices", deadline: 45 });
     return { done: true };
   };
   await pollUntilDone(
@@ -97,17 +97,17 @@ async function requireFreePorts(
   { from: sourceHost, ports }: FirstStart,
 ): Promise<void> {
   const [address, portStates] = [addressOf(context, name), await checkPorts(context, name, sourceHost, ports)];
-  const open = ports.filter((port) => portStates.includes(`${port} open`));
-  if (open.length > 0)
+  const openPorts = ports.filter((port) => portStates.includes(`${port} open`));
+  if (openPorts.length > 0)
     throw new Refusal(
       "return-occupied",
-      `${sourceHost} gets an answer at ${address} on port ${open.join(", ")}, where the new ${name} runs nothing: switch the old machine off`,
+      `${sourceHost} gets an answer at ${address} on port ${openPorts.join(", ")}, where the new ${name} runs nothing: switch the old machine off`,
     );
-  const blocked = ports.filter((port) => !portStates.includes(`${port} free`));
-  if (blocked.length > 0)
+  const blockedPorts = ports.filter((port) => !portStates.includes(`${port} free`));
+  if (blockedPorts.length > 0)
     throw new Refusal(
       "return-firewall",
-      `${sourceHost} does not get through to ${name} (${address}) on port ${blocked.join(", ")}: open that permanently in its firewall, then \`pulumi up\``,
+      `${sourceHost} does not get through to ${name} (${address}) on port ${blockedPorts.join(", ")}: open that permanently in its firewall, then \`pulumi up\``,
     );
 }
 
@@ -122,19 +122,19 @@ export async function checkPortsAndDns(context: StepContext, name: string, sourc
   const ports = optionalPorts.map(({ port }) => port);
   const portStates = await checkPorts(context, name, sourceHost, ports).catch(messageOf);
   if (typeof portStates === "string")
-    context.session.pages.found(`the ports ${ports.join(", ")} of ${name} could not be checked: ${portStates}`);
+    context.session.pages.addFinding(`the ports ${ports.join(", ")} of ${name} could not be checked: ${portStates}`);
   else
     for (const { port, use } of optionalPorts.filter((each) => portStates.includes(`${each.port} shut`)))
-      context.session.pages.found(
+      context.session.pages.addFinding(
         `${sourceHost} cannot reach port ${port} of ${name}: open it in the firewall, for ${use}`,
       );
-  const resolve = (host: string, tries: number) =>
+  const tryDnsLookup = (host: string, tries: number) =>
     queryHost(remoteHostOf(context, host), resolveScript(tries), { what: "resolving a name", deadline: 60 }, (stdout) =>
       stdout.trim(),
     );
   // Compare with a remaining master, since a cluster may use another domain, or its hosts may not use the cluster DNS.
-  if ((await resolve(sourceHost, 1)) === "resolved" && (await resolve(name, 5)) === "unresolved")
-    context.session.pages.found(
+  if ((await tryDnsLookup(sourceHost, 1)) === "resolved" && (await tryDnsLookup(name, 5)) === "unresolved")
+    context.session.pages.addFinding(
       `${clusterDnsName} resolves on ${sourceHost}, but not on ${name}: check /etc/resolv.conf and dnsmasq there, or it cannot pull from the cluster's registry`,
     );
 }

@@ -40,11 +40,11 @@ export async function unpackMaster(
   { archive, paths }: Pick<Step<"restore-master">, "archive" | "paths">,
   { settings, machine, run, root = "" }: UnpackOptions,
 ): Promise<void> {
-  const { listed = [] } =
+  const { listed: listedPaths = [] } =
     (await archivesOfMaster(posix.dirname(archive))).find((each) => each.archive === archive) ?? {};
   const { backup, files } = await readArchivedFiles(
     archive,
-    manifestPaths.filter((path) => listed.includes(path)),
+    manifestPaths.filter((path) => listedPaths.includes(path)),
     settings,
   );
   const entries = entriesToRestore(backup.entries, paths);
@@ -64,8 +64,8 @@ export async function unpackMaster(
   const stdin = linksInput([...new Set(folders), ...entries.links], run);
   await host.run(linksScript(root), { what: `making ${entries.links.length} links`, deadline: 300, stdin });
   // If the archive has both an enabled and a disabled copy of a manifest, use the enabled copy.
-  const byName = new Map(files.toReversed().map((file) => [posix.basename(file.entry.path), file]));
-  const manifests = [...byName]
+  const filesByName = new Map(files.toReversed().map((file) => [posix.basename(file.entry.path), file]));
+  const manifests = [...filesByName]
     .toSorted(([a], [b]) => Number(hasApiManifest([a])) - Number(hasApiManifest([b])))
     .map(([name, { entry, bytes }]) => ({
       entry: { ...entry, path: `${masterPaths.disabled.slice(1)}/${name}` },

@@ -1,5 +1,5 @@
 /** Plans to restore a freshly installed master's files, disable it in haproxy, and remove its old etcd member. */
-import { describePoolRemoval, poolsToLeave } from "../../../actions/pools/plan-out-of-service.ts";
+import { describePoolRemoval, balancersToDisableIn } from "../../../actions/pools/plan-out-of-service.ts";
 import { removeMemberCommand } from "../../../cluster/commands.ts";
 import type { MasterFacts } from "../../../cluster/master/facts.ts";
 import { type FirstStart, firstStartCommands } from "../../../cluster/master/first-start.ts";
@@ -26,10 +26,10 @@ declare module "../../../engine/model/step.ts" {
 }
 
 export function restoreSteps(host: string, world: World): Step[] {
-  const pending = pendingArchive(host, world);
-  if (pending === undefined) return [];
-  const { archive, paths, takenAt } = pending;
-  const excluded = sdnStateFiles.map((path) => sh`--exclude=${path.slice(1)}`).join(" ");
+  const archiveToRestore = pendingArchive(host, world);
+  if (archiveToRestore === undefined) return [];
+  const { archive, paths, takenAt } = archiveToRestore;
+  const excludeFlags = sdnStateFiles.map((path) => sh`--exclude=${path.slice(1)}`).join(" ");
   return [
     {
       do: "restore-master",
@@ -37,7 +37,7 @@ export function restoreSteps(host: string, world: World): Step[] {
       archive,
       paths,
       title: `put the master's files on the empty machine, from ${archive}, taken ${takenAt}; read back`,
-      commands: [`tar -xpf - ${excluded} -C / ${sh`${paths.map((path) => path.slice(1))}`}`],
+      commands: [`tar -xpf - ${excludeFlags} -C / ${sh`${paths.map((path) => path.slice(1))}`}`],
       notes: [
         `with owners, modes, links and SELinux labels; a file that is there is kept beside the new one, and the manifests go to ${masterPaths.disabled}`,
       ],
@@ -46,7 +46,7 @@ export function restoreSteps(host: string, world: World): Step[] {
 }
 
 export function disableInPoolsSteps(host: string, world: World, change: Change): Step[] {
-  const balancers = poolsToLeave(host, world, change);
+  const balancers = balancersToDisableIn(host, world, change);
   if (balancers.length === 0) return [];
   const title = `out of ${balancers.join(", ")} until its API is ready`;
   const commands = balancers.map((name) => `${name}: ${describePoolRemoval(world, name, host, afterReturn(change))}`);

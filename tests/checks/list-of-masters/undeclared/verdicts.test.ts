@@ -151,21 +151,21 @@ describe("every combination of completed retirement steps", () => {
       for (const done of grid.filter(({ length }) => length === size)) {
         const world = adopted(done, worldWithAddress);
         const [verdict] = classifyUndeclared(world, adoption());
-        counted[verdict?.message ?? "nothing"] += 1;
+        counted[verdict?.outcome ?? "nothing"] += 1;
         const result = runUp(world, adoption());
-        const context = `${done.join()}: ${verdict?.message ?? "nothing"}: ${verdict?.text ?? ""}: ${result.refusals.join("; ")}`;
+        const context = `${done.join()}: ${verdict?.outcome ?? "nothing"}: ${verdict?.text ?? ""}: ${result.refusals.join("; ")}`;
         // With the node service stopped, static pods keep running after their manifests are removed.
         const hasOrphanedPods =
           done.includes("NodeRemoval") && !(done.includes("StaticPods") && done.includes("EtcdMembership"));
-        if (verdict?.message === "leaves" && hasOrphanedPods) {
+        if (verdict?.outcome === "leaves" && hasOrphanedPods) {
           assert.match(result.refusals.join("\n"), /^the node service of .* is not running.*$/, context);
           assert.equal(result.world, world, context);
-        } else if (verdict?.message === "leaves") {
+        } else if (verdict?.outcome === "leaves") {
           assert.deepEqual(result.refusals, [], context);
           assert.deepEqual(addressesOf(leavingHosts(result.change)), { [m3]: masterAddress(3) }, context);
           assert.deepEqual(comparableFacts(result.world), expectedFacts, context);
         } else assert.equal(result.world, world, context);
-        if (verdict?.message === "refused") assert.deepEqual(result.refusals, [verdict.text], context);
+        if (verdict?.outcome === "refused") assert.deepEqual(result.refusals, [verdict.text], context);
       }
     });
   it("all parts done: nothing is found and no host leaves", () => {
@@ -180,7 +180,7 @@ describe("every combination of completed retirement steps", () => {
   for (const n of chainParts.keys())
     it(`a run that was killed before ${chainParts[n] ?? ""}: ${isIntact(n) ? "it is refused" : "it is finished"}`, () => {
       const verdict = onlyVerdict(adopted(chainParts.slice(0, n)));
-      assert.equal(verdict.message, isIntact(n) ? "refused" : "leaves", verdict.text);
+      assert.equal(verdict.outcome, isIntact(n) ? "refused" : "leaves", verdict.text);
     });
   for (const n of chainParts.keys())
     it(`a first run that is killed before ${chainParts[n] ?? ""} is finished by the next run`, () => {
@@ -214,7 +214,7 @@ describe("the preview", () => {
   });
   it("shows how to declare a working master, and says that it is not retired", () => {
     const verdict = onlyVerdict(adopted([]));
-    assert.equal(verdict.message, "refused");
+    assert.equal(verdict.outcome, "refused");
     assert.match(
       verdict.text,
       /^master-3\.example\.com \(192\.168\.55\.21\) is not declared and is a master: in etcd \(member ed4f0efd277d7599\), the Nodes, the kubernetes service, the pool of lb-0\.example\.com \(master3, line 26\), lb-1.*\. declare it, as `master-3\.example\.com: \{ address: 192\.168\.55\.21 \}` below openshift-masters:masters, run `pulumi up`, and delete that line again if it is to go\. A master is never retired only because nobody declared it$/,
@@ -224,7 +224,7 @@ describe("the preview", () => {
   it("explains how to start retiring a master that only lacks its etcd member, and that advice works", () => {
     const world = adopted(["EtcdMembership"]);
     const verdict = onlyVerdict(world);
-    assert.equal(verdict.message, "refused");
+    assert.equal(verdict.outcome, "refused");
     assert.match(
       verdict.text,
       /etcd has no member of it, so it cannot be declared as it is: if it is to stay, add its member again, and declare it; if it is to go, move apiserver\.yaml there from \/etc\/origin\/node\/pods to \/etc\/origin\/node\/pods\/disabled, and `pulumi up`/,
@@ -234,7 +234,7 @@ describe("the preview", () => {
       pods: ["controller.yaml"],
       disabledPods: ["apiserver.yaml", "etcd.yaml"],
     });
-    assert.equal(onlyVerdict(asFirstRun({ world: moved, kept: {} })).message, "leaves");
+    assert.equal(onlyVerdict(asFirstRun({ world: moved, kept: {} })).outcome, "leaves");
   });
 });
 
@@ -242,7 +242,7 @@ describe("a master that is undeclared by mistake is never retired", () => {
   const intact = partlyRetired([]).world;
   const refused = (world: World, sentence: RegExp, kept: UndeclaredFacts["kept"] = {}) => {
     const verdict = onlyVerdict(asFirstRun({ world, kept }));
-    assert.equal(verdict.message, "refused", verdict.text);
+    assert.equal(verdict.outcome, "refused", verdict.text);
     assert.match(verdict.text, sentence);
     assert.deepEqual(leavingHosts(runUp(asFirstRun({ world, kept }), adoption()).change), {});
   };
@@ -307,7 +307,7 @@ describe("a master that is undeclared by mistake is never retired", () => {
       });
     it("but the retirement counts as begun if the copy is from the run that retired it", () => {
       const kept = { [lb0]: [{ ...fileFactsOf("/k", section), at: probedAt, left: ["master-2.example.com", m3] }] };
-      assert.equal(onlyVerdict(asFirstRun({ world: withoutServerLine(intact, lb0), kept })).message, "leaves");
+      assert.equal(onlyVerdict(asFirstRun({ world: withoutServerLine(intact, lb0), kept })).outcome, "leaves");
     });
   });
 
@@ -326,7 +326,7 @@ describe("a master that is undeclared by mistake is never retired", () => {
       unreachable(withApiOff(withoutServerLine(withoutServerLine(intact, lb0), lb1)), lb0),
       lb1,
     );
-    assert.equal(onlyVerdict(asFirstRun({ world, kept: {} })).message, "refused");
+    assert.equal(onlyVerdict(asFirstRun({ world, kept: {} })).outcome, "refused");
   });
 });
 
@@ -344,7 +344,7 @@ describe("an undeclared master that is unreachable", () => {
   for (const done of [[], [pool0], ["Controllers", pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]])
     it(`with ${done.join() || "nothing"} done, is refused until host-gone is acknowledged, and then retired`, () => {
       const verdict = onlyVerdict(dead(done));
-      assert.equal(verdict.message, "refused");
+      assert.equal(verdict.outcome, "refused");
       assert.match(
         verdict.text,
         /cannot be reached \(.*handshake\).*: declare it, as .*; or, .* acknowledge `host-gone:master-3\.example\.com`/,
@@ -356,7 +356,7 @@ describe("an undeclared master that is unreachable", () => {
     });
   it("is refused while its Node is Ready, even if host-gone is acknowledged", () => {
     const verdict = onlyVerdict(unreachableAfter([]), gone);
-    assert.equal(verdict.message, "refused");
+    assert.equal(verdict.outcome, "refused");
     assert.match(
       verdict.text,
       /cannot be reached \(.*handshake\), and works: its Node is Ready\. declare it, as .*make SSH to it work/,
@@ -365,11 +365,11 @@ describe("an undeclared master that is unreachable", () => {
   });
   it("only gets a note if nothing but the inventory lists it", () => {
     const verdict = onlyVerdict(dead(chainParts.slice(0, -1)));
-    assert.equal(verdict.message, "told");
+    assert.equal(verdict.outcome, "told");
     assert.match(verdict.text, /is named in the inventory's \[masters\], \[etcd\].*; it stays as it is$/);
   });
   it("is not retired by host-gone if it turns out to be reachable", () =>
-    assert.equal(onlyVerdict(adopted([]), gone).message, "refused"));
+    assert.equal(onlyVerdict(adopted([]), gone).outcome, "refused"));
 });
 
 describe("hosts that are not half-retired masters", () => {
@@ -412,7 +412,7 @@ describe("hosts that are not half-retired masters", () => {
       ...world,
       undeclared: { hosts: { [m3]: healthyWorld(4).hosts[m3] ?? assert.fail() }, kept: {} },
     });
-    assert.equal(verdict.message, "refused");
+    assert.equal(verdict.outcome, "refused");
     assert.match(verdict.text, /is being added, as the inventory's \[new_masters\] says/);
   });
   it("an application node that was once a master only gets a note", () => {
@@ -422,7 +422,7 @@ describe("hosts that are not half-retired masters", () => {
         nodes: [...nodes, { name: m3, unschedulable: false, ready: true, master: false, address: masterAddress(3) }],
       }),
     );
-    assert.equal(onlyVerdict(world).message, "told");
+    assert.equal(onlyVerdict(world).outcome, "told");
     assert.deepEqual(runUp(world, adoption()).refusals, []);
   });
   it("a pool server that is declared in another role is ignored", () => {
@@ -436,10 +436,10 @@ describe("identifying an undeclared master", () => {
   const begun = partlyRetired(["Controllers", pool0, pool1, "NodeDrain", "StaticPods", "EtcdMembership"]);
   const refused = (world: World, sentence: RegExp) => {
     const verdict = classifyUndeclared(asFirstRun({ ...begun, world }), adoption()).find(
-      ({ message }) => message === "refused",
+      ({ outcome }) => outcome === "refused",
     );
     assert.match(verdict?.text ?? "nothing is refused", sentence);
-    const who = verdict?.undeclared.name ?? "";
+    const who = verdict?.host.name ?? "";
     assert.ok(!(who in halfRetiredHosts(asFirstRun({ ...begun, world }), adoption())));
     assert.ok(!(who in mastersToQuery(asFirstRun({ ...begun, world }), adoption())), "nobody connects there");
   };
@@ -526,7 +526,7 @@ describe("identifying an undeclared master", () => {
     const verdict = classifyUndeclared(
       asFirstRun({ ...begun, world: nodes(() => ({ name: "a\x1b[2J" })) }),
       adoption(),
-    ).find(({ message }) => message === "refused");
+    ).find(({ outcome }) => outcome === "refused");
     assert.ok(verdict?.text.includes("a\\x1b[2j"), verdict?.text);
   });
 });

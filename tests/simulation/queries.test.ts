@@ -33,15 +33,15 @@ it("the plan of a retirement sends one command to each node", async () => {
   const stop = { how: "kill", at: "backup" } as const;
   await stack.deleteLine(m3).mustUp({ skipPreview: true, stop, probes: counting(counts) });
   // The five separate searches are on the three masters and the two load balancers.
-  assert.deepEqual([counts["searchedNode"], counts["node"], counts["hostLeftovers"]], [5, undefined, 5]);
+  assert.deepEqual([counts["searchNode"], counts["node"], counts["hostLeftovers"]], [5, undefined, 5]);
 });
 
 it("doctor runs each query once for all masters", async () => {
   const [stack, counts] = [await adoptedStack({ nodes: 5 }), {} as Record<string, number>];
   const { masters } = await stack.doctor(counting(counts));
   assert.deepEqual(new Set(masters.map(({ answer }) => answer)), new Set(["yes"]));
-  const { master, searchedNode, hostLeftovers, cluster, capacity, members, clusterLeftovers } = counts;
-  assert.deepEqual([master, searchedNode, hostLeftovers, cluster], [4, 5, 6, 1]);
+  const { master, searchNode, hostLeftovers, cluster, capacity, members, clusterLeftovers } = counts;
+  assert.deepEqual([master, searchNode, hostLeftovers, cluster], [4, 5, 6, 1]);
   assert.deepEqual([capacity, members, clusterLeftovers], [1, 1, 1]);
 });
 

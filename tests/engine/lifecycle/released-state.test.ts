@@ -50,7 +50,9 @@ function settingsAt(stored: readonly Resource[]): Settings {
     inventory: { ...(asked["inventory"] as object), path: of("AnsibleInventory")["path"] },
   });
 }
-const silent = { pages: { log: { command: {} }, isDue: () => undefined, note: () => undefined } } as unknown as Session;
+const silent = {
+  pages: { log: { command: {} }, markPending: () => undefined, addNote: () => undefined },
+} as unknown as Session;
 
 for (const commit of ["3785390", "ede7d90"])
   describe(`a state of ${commit}`, () => {

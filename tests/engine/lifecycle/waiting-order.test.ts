@@ -130,7 +130,7 @@ it("the plan, its details and its hash do not depend on the order in which the r
   async function pageAfter(checked: typeof resources): Promise<string> {
     let shown = "";
     const page = (text: string): Promise<void> => Promise.resolve(void (shown = text));
-    const log = { hasEngine: true, command: { diff: true }, page };
+    const log = { hasEngine: true, command: { showsDiff: true }, print: page };
     const pages = new RunPages("/nonexistent");
     Object.assign(pages, { isPreview: true, log });
     for (const { kind, label, steps } of checked) {

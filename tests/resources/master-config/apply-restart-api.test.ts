@@ -68,7 +68,7 @@ class RestartedApi {
       run: "120000-abcdef",
       host: (name: string, address: string) => ({ name, address, ask: run, run }),
       requirePermission: () => Promise.resolve(),
-      pages: { found: show, log: { page: show } },
+      pages: { addFinding: show, log: { print: show } },
     } as unknown as StepContext["session"];
     return restartMaster(
       { session, change, sharedFacts: noSharedFacts, log: () => undefined },

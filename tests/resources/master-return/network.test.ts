@@ -34,7 +34,7 @@ function fakeContextWith(answers: Record<string, (string | Error)[]>) {
     sent.push(script);
     return ask(script, options);
   };
-  const pages = { found: (note: string) => notes.push(note) };
+  const pages = { addFinding: (note: string) => notes.push(note) };
   const session = {
     host: () => ({ ask, run }),
     requirePermission: () => Promise.resolve(),

@@ -81,7 +81,7 @@ class FakeNodes {
     const session = {
       chain: retirementChain,
       requirePermission: () => Promise.resolve(),
-      interruption: { require: nothing },
+      interruption: { throwIfCancelled: nothing },
       step: (work: () => Promise<unknown>) => work(),
       record: { require: nothing, step: (_place: unknown, _step: unknown, work: () => Promise<unknown>) => work() },
       host: (name: string) => ({ name, ask: run, run }),

@@ -473,7 +473,7 @@ describe("restoring server lines", () => {
     assert.doesNotMatch(back(less).step?.edits[0]?.after ?? "", /master1/);
   });
   it("plans nothing if the lines are already there", () =>
-    assert.deepEqual(back(world), { step: undefined, missing: {} }));
+    assert.deepEqual(back(world), { step: undefined, missingHosts: {} }));
   it("the next plan removes the restored lines again", () => {
     const step = back(out).step ?? assert.fail();
     const again = worldAfter(out, step);

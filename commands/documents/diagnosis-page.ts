@@ -62,7 +62,7 @@ function ageOf(made: string, at: string | undefined): string {
 function drillLines({ made, drills }: Diagnosis): string[] {
   if (drills === undefined) return [];
   const { passed, failed, notTried, damaged } = drills;
-  const describe = ({ at, set, message }: DrillSummary): string => {
+  const describe = ({ at, set, says: message }: DrillSummary): string => {
     const ago = daysBetween(at, made) === 0 ? "" : `, ${pluralize(daysBetween(at, made), "day")} ago`;
     return `${formatUtcMinute(at)}${ago}${set === "" ? "" : `, the set ${set}`}: ${message}`;
   };

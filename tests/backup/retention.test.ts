@@ -69,7 +69,7 @@ class BackupSite {
       at: new Date().toISOString(),
       set,
       result: boots ? "passed" : "failed",
-      message: "",
+      says: "",
     });
   }
 

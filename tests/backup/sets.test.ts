@@ -67,6 +67,12 @@ test('reports "not tried" if the set is deleted during its drill', async () => {
   assert.deepEqual(Object.keys(await lastDrillsIn(folder)), ["notTried"]);
 });
 
+test("reads the stored format of the last drills", async () => {
+  const stored = `{"passed":{"at":"2026-01-01T00:00:00.000Z","set":"${setOfDay(1)}","result":"passed","says":"it boots"}}`;
+  writeFileSync(join(folder, "_drills.json"), stored);
+  assert.deepEqual(await lastDrillsIn(folder), JSON.parse(stored));
+});
+
 test("treats a size that is one byte off as damage, both for the stored file and for its decrypted content", async () => {
   const { archive, bytes } = taken("master", "m0", 1);
   const [listed = assert.fail()] = await storedBackups(folder);
@@ -82,7 +88,7 @@ test("treats a size that is one byte off as damage, both for the stored file and
 });
 
 test("keeps both results of two simultaneous drills, and reports a damaged results file until a drill passes", async () => {
-  const summary = { at: "2026-01-01T00:00:00.000Z", set: setOfDay(1), message: "" };
+  const summary = { at: "2026-01-01T00:00:00.000Z", set: setOfDay(1), says: "" };
   const [passed, failed] = [
     { ...summary, result: "passed" },
     { ...summary, result: "failed" },
@@ -105,7 +111,7 @@ test("a missing manifest or an invalid archive fails the drill before any progra
   writeFileSync(`${master?.archive ?? ""}.json`, "{");
   const { result, cause = "", made } = await drill();
   assert.match(cause, /is damaged: its manifest \S+ is missing or cannot be read/);
-  assert.deepEqual(await lastDrillsIn(folder), { failed: { at: made, set: setOfDay(1), result, message: cause } });
+  assert.deepEqual(await lastDrillsIn(folder), { failed: { at: made, set: setOfDay(1), result, says: cause } });
 });
 
 const { probes } = sshDriver;

@@ -66,7 +66,7 @@ export const drillSummarySchema = z.object({
   at: z.iso.datetime(),
   set: stringField,
   result: drillSchema.shape.result,
-  message: stringField,
+  says: stringField,
 });
 export type DrillSummary = z.infer<typeof drillSummarySchema>;
 
@@ -76,7 +76,7 @@ export function drillSummaryOf({ made, set, result, cause = "", booted }: DrillR
     booted === undefined
       ? cause
       : `the API of ${booted.master} was ready after ${booted.seconds} s, at revision ${booted.revision}, with ${counts.join(", ")}`;
-  return { at: made, set, result, message };
+  return { at: made, set, result, says: message };
 }
 
 /** Lists the expiry dates of the certificates that the API and etcd need to start, earliest first. */

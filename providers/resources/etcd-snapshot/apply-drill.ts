@@ -27,10 +27,10 @@ export async function applyBackupDrill(context: StepContext, step: Step<"drill">
     warn: (text) => session.pages.log.warn(text),
   });
   const drillSummary = drillSummaryOf(report);
-  if (drillSummary.result === "not tried") throw new Refusal(code, drillSummary.message);
+  if (drillSummary.result === "not tried") throw new Refusal(code, drillSummary.says);
   if (drillSummary.result === "failed")
-    throw new Refusal("drill-failed", `the set ${drillSummary.set} does not boot: ${drillSummary.message}`);
-  session.record.recordBackupDrill(step.host, `the set ${drillSummary.set}: ${drillSummary.message}`);
-  log(drillSummary.message);
+    throw new Refusal("drill-failed", `the set ${drillSummary.set} does not boot: ${drillSummary.says}`);
+  session.record.recordBackupDrill(step.host, `the set ${drillSummary.set}: ${drillSummary.says}`);
+  log(drillSummary.says);
   return drillSummary;
 }

@@ -5,7 +5,7 @@ import { isServerUp, toggleableApiLines } from "../../providers/cluster/haproxy/
 import { changeOf, withRetirements } from "../../providers/engine/ledger/change.ts";
 import { emptyLedger } from "../../providers/engine/ledger/ledger.ts";
 import { declaredResources } from "../../providers/engine/lifecycle/declared-resources.ts";
-import { allWithRole, hostNamesOf } from "../../providers/engine/model/change-hosts.ts";
+import { allWithRole, aliasesByHost } from "../../providers/engine/model/change-hosts.ts";
 import { formatFault, healthComponents } from "../../providers/engine/model/check-result.ts";
 import { cordonedMasters, findMasterFaults } from "../../providers/engine/model/health/health.ts";
 import { identityAtBalancer } from "../../providers/engine/model/pools.ts";
@@ -140,7 +140,7 @@ export function hostStates(world: World, change: Change, backups: Readonly<Recor
   const [allFaults, cordoned] = [findMasterFaults(world, change), cordonedMasters(world, change)];
   return Object.entries(allWithRole(change, "master")).map(([name, address]) => {
     const facts = world.hosts[name];
-    const { node, others = [] } = hostNamesOf(change)[name] ?? {};
+    const { node, others = [] } = aliasesByHost(change)[name] ?? {};
     const member = members.find((candidate) => candidate.name === name);
     const faults = allFaults.flatMap(({ master, ...fault }) => (master === name ? fault : []));
     const common = {

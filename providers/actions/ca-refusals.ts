@@ -93,7 +93,7 @@ function refuseUncopyableCa({ name }: CaHolders, copy: CaCopy): Refusal {
         : "what it holds could not be read whole";
   return new Refusal(
     "authority-uncopied",
-    `${caDetails[name].what} cannot be handed over (${describeCaCopy(copy)}): ${reason}; copy ${caDetails[name].copied} to the next master by hand, and run this again`,
+    `${caDetails[name].what} cannot be handed over (${describeCaCopy(copy)}): ${reason}; copy ${caDetails[name].copiedPaths} to the next master by hand, and run this again`,
     { about: describeCaCopy(copy) },
   );
 }

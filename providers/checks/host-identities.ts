@@ -159,12 +159,12 @@ export function retiringIdentity(name: string, ledger: Ledger, { cluster }: Worl
  */
 export const clearReplacedIdentities = (
   before: Ledger,
-  decidedLedger: Ledger,
+  newLedger: Ledger,
   world: World,
   { settings }: Change,
 ): KnownIdentities =>
   mapValues(fieldByHost(before, "identity"), (identity, name) => {
-    const { master, etcd } = decidedLedger.hosts[name]?.operations ?? {};
+    const { master, etcd } = newLedger.hosts[name]?.operations ?? {};
     if (master?.direction === "out") return retiringIdentity(name, before, world);
     if (isReturn(master) && master.state === "open" && master.followUp !== true)
       return validIdentity({ machine: master.source === "archive" ? master.machine : identity.machine });

@@ -10,7 +10,7 @@ import {
 } from "../cluster/haproxy/server-state.ts";
 import { hasOperation, leavingMasters, stayingMasters } from "../engine/model/change-hosts.ts";
 import { type PreflightCheck, type PreflightResult, mergeCheckResults } from "../engine/model/check-result.ts";
-import { withLeavingNodes } from "../engine/model/nodes.ts";
+import { mergeLeavingNodes } from "../engine/model/nodes.ts";
 import { hasNoOperations } from "../engine/model/planner.ts";
 import { identityAtBalancer } from "../engine/model/pools.ts";
 import type { Change, World } from "../engine/model/world.ts";
@@ -208,7 +208,7 @@ export const poolsLeftEmpty = (world: World, change: Change): PoolAtRisk[] =>
     const settings = change.settings.loadBalancers[balancer];
     if (!isReachable(facts) || settings?.kind !== "haproxy") return [];
     const sections = undefinedIfRefused(() =>
-      emptiableSections(facts.config, facts, settings, withLeavingNodes(change)),
+      emptiableSections(facts.config, facts, settings, mergeLeavingNodes(change)),
     );
     return (sections ?? []).map((section) => ({ balancer, section, risk: loneServerRisk(backendOf(section)) }));
   });

@@ -21,7 +21,7 @@ import {
 import { deletedEtcdHosts, rejoinCandidates } from "../../engine/ledger/requests.ts";
 import { withHostNames, withLeaving, withRejoining, withRetired } from "../../engine/model/change-edits.ts";
 import {
-  hostNamesOf,
+  aliasesByHost,
   leavesAs,
   rejoiningMasters,
   retiredMasters,
@@ -54,7 +54,7 @@ export function decideEtcdOperations(
   const candidates = rejoinCandidates(ledger, settings).filter((name) => !(name in returns));
   const change = withHostNames(
     withRetired(input.change, { ...retiredMasters(input.change), ...addressesOf(retiringMasters) }),
-    { ...fieldByHost(ledger, "names"), ...hostNamesOf(input.change) },
+    { ...fieldByHost(ledger, "names"), ...aliasesByHost(input.change) },
   );
   const rejoins = mapValues(
     filterKeys(addressesOf(settings.masters), (name) => candidates.includes(name)),

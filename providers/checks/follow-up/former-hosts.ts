@@ -12,7 +12,7 @@ import { successorOf } from "../../engine/model/declared-hosts.ts";
 import { isTraceUnknown } from "../../engine/model/foreign-machines.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { hasMember } from "../../engine/model/members.ts";
-import { withLeavingNodes } from "../../engine/model/nodes.ts";
+import { mergeLeavingNodes } from "../../engine/model/nodes.ts";
 import type { Change, ChangeBasis, World } from "../../engine/model/world.ts";
 import { addressMatcher } from "../../formats/addresses.ts";
 import { mapValues } from "../../formats/collections.ts";
@@ -33,7 +33,7 @@ export function changeThatRetires(names: readonly string[], ledger: Ledger, basi
   const reopenedLedger = updateOperations(withoutOpenOperations(ledger), ({ operation }) =>
     operationIds.has(operation.id) ? { state: "open" } : undefined,
   );
-  return withLeavingNodes(changeOf(reopenedLedger, basis));
+  return mergeLeavingNodes(changeOf(reopenedLedger, basis));
 }
 
 export const storedMachineIdOf = ({ identity, node }: HostRecord = {}): string | undefined =>

@@ -47,7 +47,7 @@ export async function collectCleanupFacts(
   change: Change,
   keepReasons: Readonly<Record<string, string | undefined>>,
 ): Promise<HostsCleanupFacts> {
-  const holdReasons = mapValues(keepReasons, (reason, name) => reason ?? findServedVolume(name, world, change));
+  const holdReasons = mapValues(keepReasons, (reason, name) => reason ?? storageKeepReason(name, world, change));
   const readyHosts = Object.keys(keepReasons).filter((name) => !(name in holdReasons));
   if (readyHosts.length === 0) return { ready: readyHosts, held: holdReasons, files: {} };
   const { probes } = session.driver;
@@ -71,7 +71,7 @@ export async function collectCleanupFacts(
   return { ready: readyHosts, held: holdReasons, files };
 }
 
-function findServedVolume(name: string, world: World, change: Change): string | undefined {
+function storageKeepReason(name: string, world: World, change: Change): string | undefined {
   const storage = ifKnown(world.storage);
   if (storage === undefined) return "the cluster's volumes could not be listed";
   const [volume] = findServedVolumes(name, storage, world, change).found ?? [];

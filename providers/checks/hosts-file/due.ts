@@ -1,7 +1,13 @@
 /** Decides which retired hosts are due to be deleted from /etc/hosts. This needs no access to the files themselves. */
 import { etcHostsMarker, markersOnMasters } from "../../engine/ledger/finished-operations.ts";
 import { withHostNames, withLeaving } from "../../engine/model/change-edits.ts";
-import { hasOperation, hostNamesOf, leavesAs, leavingHosts, uncleanedHosts } from "../../engine/model/change-hosts.ts";
+import {
+  hasOperation,
+  aliasesByHost,
+  leavesAs,
+  leavingHosts,
+  uncleanedHosts,
+} from "../../engine/model/change-hosts.ts";
 import { successorOf } from "../../engine/model/declared-hosts.ts";
 import { isTraceUnknown } from "../../engine/model/foreign-machines.ts";
 import { isIdentifyingName } from "../../engine/model/host-names.ts";
@@ -17,7 +23,7 @@ import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 /** Marks the retired hosts that may still be in /etc/hosts as leaving, so that their names can be looked up. */
 export function withCleanupHostsLeaving(change: Change): Change {
   const retiredHosts = filterKeys(uncleanedHosts(change), (name) => !(name in leavingHosts(change)));
-  const named = withHostNames(change, { ...mapValues(retiredHosts, ({ names }) => names), ...hostNamesOf(change) });
+  const named = withHostNames(change, { ...mapValues(retiredHosts, ({ names }) => names), ...aliasesByHost(change) });
   return withLeaving(named, { ...leavingHosts(change), ...mapValues(retiredHosts, ({ host }) => host) });
 }
 

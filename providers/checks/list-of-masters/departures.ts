@@ -23,7 +23,7 @@ import {
 import { startedRetirements, deletedMasters } from "../../engine/ledger/requests.ts";
 import { withHostNames, withLeaving, withLogIns, withRejoining, withRetired } from "../../engine/model/change-edits.ts";
 import {
-  hostNamesOf,
+  aliasesByHost,
   leavingHostNames,
   leavingHosts,
   loginsOf,
@@ -77,7 +77,7 @@ export function decideRetirements(input: DecisionInput, queriedChange: Change): 
     ...retiredMasters(input.change),
     ...addressesOf(candidates),
   });
-  const names = { ...hostNamesOf(queriedChange), ...hostNamesOf(input.change) };
+  const names = { ...aliasesByHost(queriedChange), ...aliasesByHost(input.change) };
   const change = withLogIns(withHostNames(retiringChange, names), loginsOf(queriedChange));
   const verdicts = mapValues(candidates, (_host, name) => decideDeparture(name, { ...input, change }));
   const retirements = mapValues(

@@ -28,8 +28,8 @@ import {
 const identityKinds = Object.keys(identityChangeRisks) as readonly IdentityKind[];
 
 /**
- * Refuses a different machine at a known address, and also a replaced etcd member if any host leaves. The user can
- * acknowledge this for a remaining host, but not for a leaving host, since the replacement would then be retired.
+ * Refuses a different machine at a known address. If any host leaves, it also refuses a replaced etcd member.
+ * Both can be acknowledged only for a remaining host: for a leaving host, the run would retire the replacement.
  */
 export function checkChangedHosts(world: World, change: Change, lastUp: LastUpState): PreflightResult {
   const { identities, before } = lastUp;

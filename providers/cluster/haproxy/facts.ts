@@ -118,7 +118,7 @@ function parseConfigFiles(
   return { files: loadedFiles.flatMap(({ part, written }) => fileFromPart(part, written) ?? []), filesOutput: "" };
 }
 
-/** This program copies a file before each edit. A change this close in time to a copy counts as such an edit. */
+/** This program saves a copy before each edit. A file modified within this time of such a copy counts as edited by it. */
 const maxCopyToEditSeconds = 60;
 
 /** Checks whether this program edited a file after haproxy loaded it. Edits by others must not trigger a reload. */

@@ -185,7 +185,7 @@ export const caTransferCommands = (ca: CaName, sourceCommand: string): string[] 
       ];
 
 export const caDetails: Readonly<
-  Record<CaName, { what: string; role: Role; serial: RegExp; group: string; trust: string; copied: string }>
+  Record<CaName, { what: string; role: Role; serial: RegExp; group: string; trust: string; copiedPaths: string }>
 > = {
   openshift: {
     what: "OpenShift's CA (ca.serial.txt)",
@@ -193,7 +193,7 @@ export const caDetails: Readonly<
     serial: /\/ca\.serial\.txt$/,
     group: "masters",
     trust: masterPaths.masterCa,
-    copied: "ca.serial.txt",
+    copiedPaths: "ca.serial.txt",
   },
   etcd: {
     what: "etcd's CA (/etc/etcd/ca)",
@@ -201,6 +201,6 @@ export const caDetails: Readonly<
     serial: /\/etcd\/ca\/serial$/,
     group: "etcd",
     trust: masterPaths.etcdCa,
-    copied: "/etc/etcd/ca and /etc/etcd/generated_certs",
+    copiedPaths: "/etc/etcd/ca and /etc/etcd/generated_certs",
   },
 };

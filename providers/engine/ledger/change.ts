@@ -9,7 +9,7 @@ import {
   type LostRoles,
   type ReturningMaster,
   type UncleanedHost,
-  hostNamesOf,
+  aliasesByHost,
   loginsOf,
   removedMembers,
   retiredMasters,
@@ -123,7 +123,7 @@ export function changeOf(
   });
   const operationIds = listOperations(ledger).flatMap(({ operation: { id, state } }) => (state === "open" ? [id] : []));
   const change = { hosts, ...(operationIds.length > 0 && { operationIds }), settings, removals, planners };
-  return withNamesOfNodes(change, hostNamesOf(change));
+  return withNamesOfNodes(change, aliasesByHost(change));
 }
 
 export const withoutOpenOperations = (ledger: Ledger): Ledger =>
@@ -148,7 +148,7 @@ export function withRecordedNames(ledger: Ledger, change: Change): Ledger {
   const keepRetired = <T>(byHost: Record<string, T>): Record<string, T> => filterKeys(byHost, (name) => name in left);
   const updatedLedger = withField(ledger, "names", {
     ...keepRetired(fieldByHost(ledger, "names")),
-    ...hostNamesOf(change),
+    ...aliasesByHost(change),
   });
   return withField(updatedLedger, "logIn", { ...keepRetired(fieldByHost(ledger, "logIn")), ...loginsOf(change) });
 }

@@ -21,7 +21,7 @@ import { probeBalancerApi } from "../model/api-ports.ts";
 import { withLeaving } from "../model/change-edits.ts";
 import {
   allWithRole,
-  hostNamesOf,
+  aliasesByHost,
   leavingAs,
   leavingHosts,
   leavingNodes,
@@ -35,7 +35,7 @@ import {
 import { withDeclaredNames, withObservedNames } from "../model/host-names.ts";
 import { identityOf, nodeNameOf } from "../model/identity.ts";
 import { missingMasters } from "../model/inventory.ts";
-import { withLeavingNodes } from "../model/nodes.ts";
+import { mergeLeavingNodes } from "../model/nodes.ts";
 import { hasNoOperations, isStillReferenced, noHostEverLeft, noHostLeaves, usesFlannel } from "../model/planner.ts";
 import { balancerProbeOptions } from "../model/pools.ts";
 import { leavingPatterns } from "../model/search-patterns.ts";
@@ -145,11 +145,11 @@ export class FactCache {
     const pendingFacts = this.#cached(key, () => this.#collectBaseFacts(change, halfRetired));
     const [observedFacts, nodes] = await Promise.all([pendingFacts, this.#nodesIfNeeded(change, extras, pendingFacts)]);
     const initialWorld = { ...observedFacts, nodes };
-    const initialChange = withObservedNames(initialWorld, change);
+    const namedChange = withObservedNames(initialWorld, change);
     const referenced = filterKeys(
       leavingHosts(change),
       (name, host) =>
-        halfRetired.has(name) && isStillReferenced(initialWorld, withLeaving(initialChange, { [name]: host })),
+        halfRetired.has(name) && isStillReferenced(initialWorld, withLeaving(namedChange, { [name]: host })),
     );
     const baseWorld = {
       ...initialWorld,
@@ -161,7 +161,7 @@ export class FactCache {
     const collect: CollectFacts = (extra) =>
       cacheIfFresh(
         extra,
-        () => this.#collectors[extra](this.#session, baseWorld, withLeavingNodes(known), collect),
+        () => this.#collectors[extra](this.#session, baseWorld, mergeLeavingNodes(known), collect),
         apiOnlyFacts.includes(extra) ? clusterOrigin : mixedOrigin,
       );
     const extraResults = await Promise.all(extras.map(collect));
@@ -189,7 +189,7 @@ export class FactCache {
 
   async #collectBaseFacts(change: Change, halfRetired: ReadonlySet<string>): Promise<Omit<World, "nodes">> {
     const leavingNow = filterKeys(leavingAs(change, "master", "etcd"), (name) => !halfRetired.has(name));
-    const changeWithNodes = withLeavingNodes(change);
+    const changeWithNodes = mergeLeavingNodes(change);
     const nodes = addressesOf(leavingNodes(change));
     const [hosts, balancers, inventory, initialCluster, local] = await Promise.all([
       this.hosts({ ...stayingAs(change, "master", "etcd"), ...returningMasters(change), ...leavingNow, ...nodes }),
@@ -265,7 +265,7 @@ export class FactCache {
     if (!needsNodes) return {};
     // The probe also searches each node for references to the leaving hosts, so it needs those hosts' aliases.
     const world = noHostLeaves(change) ? undefined : { ...(await pendingFacts), nodes: {} };
-    const targets = world ? leavingPatterns(world, withLeavingNodes(withObservedNames(world, change))) : [];
+    const targets = world ? leavingPatterns(world, mergeLeavingNodes(withObservedNames(world, change))) : [];
     return this.#queueNodeProbe(extras.includes("nodes") ? cacheSeconds : nodeCacheSeconds, targets);
   }
 
@@ -323,7 +323,7 @@ export class FactCache {
   /** Queries the cluster through each remaining master in turn, until one returns complete facts. */
   async #probeCluster(change: Change): Promise<ClusterFacts | Unreachable> {
     let lastResult: ClusterFacts | Unreachable = { unreachable: "no master to ask" };
-    const leavingNames = Object.keys(leavingAs(withLeavingNodes(change), "node"));
+    const leavingNames = Object.keys(leavingAs(mergeLeavingNodes(change), "node"));
     const stayingAddresses = stayingAs(change, "master");
     // If no master counts as staying, because the only one is provisionally marked as returning, query that one.
     const masters = Object.keys(stayingAddresses).length > 0 ? stayingAddresses : returningMasters(change);
@@ -339,7 +339,7 @@ const hostsCacheKey = (change: Change): string =>
   JSON.stringify([
     stayingHosts(change),
     leavingHosts(change),
-    hostNamesOf(change),
+    aliasesByHost(change),
     rejoiningMasters(change),
     returningHosts(change),
     leavingNodes(change),

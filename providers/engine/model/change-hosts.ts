@@ -108,7 +108,7 @@ export const deletedSharedBalancers = nameSelector(({ sharedBalancer }) => share
 export const retiredMasters = selector(({ lost }) => lost?.master);
 export const removedMembers = selector(({ lost }) => lost?.etcd);
 export const retiredNodeBindings = selector(({ lost }) => lost?.node);
-export const hostNamesOf = selector(({ names }) => names);
+export const aliasesByHost = selector(({ names }) => names);
 export const recordedDependents = selector(({ dependents }) => dependents);
 export const uncleanedHosts = selector(({ uncleaned }) => uncleaned);
 export const loginsOf = selector(({ logIn }) => logIn);

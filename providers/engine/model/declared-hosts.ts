@@ -12,7 +12,7 @@ import {
   stayingHosts,
 } from "./change-hosts.ts";
 import { stayingEtcdHosts } from "./identity.ts";
-import { withLeavingNodes, withoutLeavingNodes } from "./nodes.ts";
+import { mergeLeavingNodes, withoutLeavingNodes } from "./nodes.ts";
 import type { Change } from "./world.ts";
 
 /** A declared host that has the name or address of a leaving host. */
@@ -78,7 +78,7 @@ function withoutReplacedHosts(change: Change): Change {
 /** Returns the change that a resource plans for. It includes leaving nodes only if the resource retires nodes. */
 export function changeToPlan({ retiresNodes }: { readonly retiresNodes?: string }, change: Change): Change {
   const hosts = withoutReplacedHosts(withoutLeavingNodes(change));
-  return retiresNodes === undefined ? hosts : withLeavingNodes(hosts);
+  return retiresNodes === undefined ? hosts : mergeLeavingNodes(hosts);
 }
 
 /** Returns a warning to add to any advice to shut this host down. Empty unless a declared haproxy runs on the host. */

@@ -12,7 +12,7 @@ import {
   type HostNames,
   type KnownHosts,
   allWithRole,
-  hostNamesOf,
+  aliasesByHost,
   leavesAs,
   leavingHosts,
   membersDown,
@@ -115,7 +115,7 @@ function factsIfSameMachine({ hosts }: HostsAndCluster, change: Change, name: st
 
 function observedNamesOf(world: HostsAndCluster, change: Change, name: string): ObservedNames {
   const facts = factsIfSameMachine(world, change, name);
-  const recordedNames = hostNamesOf(change)[name];
+  const recordedNames = aliasesByHost(change)[name];
   const others = otherNames(world, change, name);
   const nodes = possibleNodes(world, change, name);
   const [node] = nodes.length === 1 ? nodes : [];
@@ -129,7 +129,7 @@ function observedNamesOf(world: HostsAndCluster, change: Change, name: string): 
 /** Returns the host's previously recorded names, and the host names that it reports now. */
 function otherNames(world: HostsAndCluster, change: Change, name: string): string[] {
   const { hostname = "", fullName = "" } = factsIfSameMachine(world, change, name)?.identity ?? {};
-  return [...(hostNamesOf(change)[name]?.others ?? []), hostname, fullName].filter(isIdentifyingName);
+  return [...(aliasesByHost(change)[name]?.others ?? []), hostname, fullName].filter(isIdentifyingName);
 }
 
 /** Finds the Nodes that match a declared host by name, recorded Node name, reported host names or address. */
@@ -137,7 +137,7 @@ export function possibleNodes(world: HostsAndCluster, change: Change, name: stri
   if (!isReachable(world.cluster)) return [];
   const { nodes } = world.cluster;
 
-  for (const nodeName of [name, hostNamesOf(change)[name]?.node]) {
+  for (const nodeName of [name, aliasesByHost(change)[name]?.node]) {
     const node = nodes.find((candidate) => candidate.name === nodeName);
     if (node !== undefined) return [node];
   }
@@ -156,10 +156,10 @@ export function possibleNodes(world: HostsAndCluster, change: Change, name: stri
 
 /** Replaces the names of Nodes and controller lease holders with the host names in the configuration. */
 export function withDeclaredNames<T extends ClusterFacts | Unreachable>(cluster: T, change: KnownHosts): T {
-  if (!isReachable<ClusterFacts>(cluster) || Object.keys(hostNamesOf(change)).length === 0) return cluster;
+  if (!isReachable<ClusterFacts>(cluster) || Object.keys(aliasesByHost(change)).length === 0) return cluster;
   const nodes = new Map<string, string>();
   const hostByAlias = new Map<string, string>();
-  for (const [name, { node, others }] of Object.entries(hostNamesOf(change))) {
+  for (const [name, { node, others }] of Object.entries(aliasesByHost(change))) {
     if (node !== undefined) nodes.set(node, name);
     for (const alias of [node ?? name, ...others]) hostByAlias.set(alias, name);
   }

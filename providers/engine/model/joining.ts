@@ -12,7 +12,7 @@ import { Refusal, FactsUnavailable, withRefusalContext, undefinedIfRefused } fro
 import {
   adoptedMasters,
   allWithRole,
-  hostNamesOf,
+  aliasesByHost,
   leavingAs,
   rejoiningMasters,
   returningHosts,
@@ -76,7 +76,7 @@ function namesByKind(name: string, change: Change) {
   const node = nodeNameOf(name, change);
   // `others` omits a name that equals the Node's name, the declared name or the address, so fall back to those three.
   const reportedNames = (isOfKind: (value: string) => boolean): string[] => {
-    const others = (hostNamesOf(change)[name]?.others ?? []).filter(isOfKind);
+    const others = (aliasesByHost(change)[name]?.others ?? []).filter(isOfKind);
     return others.length > 0 ? others : [node, name, address].filter(isOfKind).slice(0, 1);
   };
   return {

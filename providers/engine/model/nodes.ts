@@ -17,7 +17,7 @@ export const leavingNodeNames = (change: KnownHosts): string[] => Object.keys(le
 
 export const isLeavingNode = (name: string, change: KnownHosts): boolean => Object.hasOwn(leavingNodes(change), name);
 
-export const withLeavingNodes = <T extends KnownHosts>(change: T): T =>
+export const mergeLeavingNodes = <T extends KnownHosts>(change: T): T =>
   hasOperation(change, "nodeRemoval")
     ? withLeaving(change, { ...leavingHosts(change), ...leavingNodes(change) })
     : change;

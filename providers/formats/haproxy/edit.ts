@@ -39,7 +39,7 @@ export interface ServerFileEntry extends ServerEntry {
 
 /**
  * Removes a host's `server` lines from every backend and listen section, and preserves everything else. Unchanged files
- * are not copied. Source: OpenShift 3.11 Day Two Operations Guide, "Decommissioning a master host".
+ * stay the same objects. Source: OpenShift 3.11 Day Two Operations Guide, "Decommissioning a master host".
  * @param acceptedRisks the risk `lone-server:<section name>` allows that section to be left without a server
  * @param emptiablePools the titles of the sections that may be emptied; by default, those that only this host serves
  * @throws Refusal if a section would have no active server, another line refers to the host, or a line is ambiguous

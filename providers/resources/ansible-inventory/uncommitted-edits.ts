@@ -8,7 +8,7 @@ import {
 import { type InventoryFacts, type InventoryFileFacts, inventoryFiles } from "../../cluster/inventory/facts.ts";
 import { withHostNames, withLeaving, withNodesLeaving } from "../../engine/model/change-edits.ts";
 import {
-  hostNamesOf,
+  aliasesByHost,
   isLeaving,
   leavingHosts,
   removedMembers,
@@ -57,7 +57,7 @@ export function withRetiredAsLeaving(change: Change): Change {
     ...asMasters(retiredMasters(change)),
     ...leavingHosts(change),
   };
-  const names = hostNamesOf(withNamesOfNodes(withNodesLeaving(change, nodes), hostNamesOf(change)));
+  const names = aliasesByHost(withNamesOfNodes(withNodesLeaving(change, nodes), aliasesByHost(change)));
   return withHostNames(withLeaving(change, leavingByName), names);
 }
 

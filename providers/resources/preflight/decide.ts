@@ -23,7 +23,7 @@ import {
 } from "../../engine/ledger/ledger.ts";
 import { withSharedBalancers } from "../../engine/ledger/shared-balancers.ts";
 import { withHostNames } from "../../engine/model/change-edits.ts";
-import { hostNamesOf, membersDown } from "../../engine/model/change-hosts.ts";
+import { aliasesByHost, membersDown } from "../../engine/model/change-hosts.ts";
 import { withObservedNames } from "../../engine/model/host-names.ts";
 import { usesFlannel } from "../../engine/model/planner.ts";
 import type { Change, World } from "../../engine/model/world.ts";
@@ -57,7 +57,7 @@ export function decide(oldLedger: Ledger, facts: DecisionFacts, context: Decisio
     newId,
   );
   const closedLedger = withoutOpenOperations(updatedLedger);
-  const names = { ...fieldByHost(updatedLedger, "names"), ...hostNamesOf(provisionalChange) };
+  const names = { ...fieldByHost(updatedLedger, "names"), ...aliasesByHost(provisionalChange) };
   /** Returns a Change with the configured hosts, and with the masters that the given state lists as returning. */
   const changeFromConfig = (sourceLedger: Ledger): Change =>
     withObservedNames(world, withHostNames(changeOf(sourceLedger, provisionalChange), names));

@@ -8,7 +8,7 @@ import { refuseFreshMachines } from "../../checks/list-of-masters/new-machines.t
 import { refuseWrongReturnHost } from "../../checks/list-of-masters/returning-masters.ts";
 import { fieldByHost, declaredHostsIn, withField } from "../../engine/ledger/ledger.ts";
 import type { RunDecider, ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
-import { withLeavingNodes } from "../../engine/model/nodes.ts";
+import { mergeLeavingNodes } from "../../engine/model/nodes.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
@@ -86,7 +86,7 @@ export const preflight = {
       acknowledgedRisks,
     });
     const updatedLedger = withSavedEgress(withField(ledger, "identity", identities), world, change);
-    return withRecordedDependents(updatedLedger, world, withLeavingNodes(change), resumedRetirements(oldLedger));
+    return withRecordedDependents(updatedLedger, world, mergeLeavingNodes(change), resumedRetirements(oldLedger));
   },
   notes: formerMemberNotes,
 } satisfies ResourceDefinition<PreflightInputs> & RunDecider<PreflightInputs>;

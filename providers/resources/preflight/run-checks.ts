@@ -46,7 +46,7 @@ import { etcdPod } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
 import { leavingHostNames, stayingAs } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, type PreflightResult, mergeCheckResults } from "../../engine/model/check-result.ts";
-import { withLeavingNodes } from "../../engine/model/nodes.ts";
+import { mergeLeavingNodes } from "../../engine/model/nodes.ts";
 import type { Change, KnownIdentities, World } from "../../engine/model/world.ts";
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { dedupeRefusals } from "../../formats/text/refusal.ts";
@@ -133,9 +133,9 @@ export function runPreflightChecks(
     checkEarlyAcknowledgements,
   ];
   const results = checks.map((check) =>
-    runCheck(check.name, () => check(world, workerNodeChecks.has(check) ? withLeavingNodes(change) : change, before)),
+    runCheck(check.name, () => check(world, workerNodeChecks.has(check) ? mergeLeavingNodes(change) : change, before)),
   );
-  results.push(runCheck("checkDependents", () => checkDependents(world, withLeavingNodes(change), resumedHosts)));
+  results.push(runCheck("checkDependents", () => checkDependents(world, mergeLeavingNodes(change), resumedHosts)));
   results.push(
     runCheck("sameHosts", () =>
       checkChangedHosts(world, change, { identities, before, acknowledgedRisks: acceptedRisks }),

@@ -4,8 +4,8 @@ import { probeCredentials } from "../../cluster/credentials/collect.ts";
 import { credentialsOf } from "../../cluster/credentials/table.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { pollUntilDone, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
-import { hostNamesOf, leavingAs, recordedDependents, stayingMasters } from "../../engine/model/change-hosts.ts";
-import { withLeavingNodes } from "../../engine/model/nodes.ts";
+import { aliasesByHost, leavingAs, recordedDependents, stayingMasters } from "../../engine/model/change-hosts.ts";
+import { mergeLeavingNodes } from "../../engine/model/nodes.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { RetirementRecord } from "../../engine/pages/follow-up.ts";
 import type { ClusterVerification } from "../../engine/pages/summary-page.ts";
@@ -42,7 +42,7 @@ const pollIntervalSeconds = (pollCount: number): number => (pollCount < 6 ? 1.5 
 export async function verifyCluster(context: StepContext, step: Step<"prove-cluster">): Promise<ClusterVerification> {
   const { sharedFacts, change } = context;
   const hostByNodeName = new Map(
-    Object.entries(hostNamesOf(change)).flatMap(([name, { node }]) => (node ? [[node, name]] : [])),
+    Object.entries(aliasesByHost(change)).flatMap(([name, { node }]) => (node ? [[node, name]] : [])),
   );
   const masters = stayingMasters(change);
   const startedAt = Date.now();
@@ -59,7 +59,7 @@ export async function verifyCluster(context: StepContext, step: Step<"prove-clus
       progress = updateProgress(progress, facts, now);
       const foundRegressions: Regression[] = findRegressions(facts, progress, now, {
         initialState: sharedFacts.initialCluster,
-        leavingHosts: Object.keys(leavingAs(withLeavingNodes(change), "node")),
+        leavingHosts: Object.keys(leavingAs(mergeLeavingNodes(change), "node")),
         hostOfNode: (node) => hostByNodeName.get(node) ?? node,
         lastApiStart: step.since,
         elapsedSeconds,

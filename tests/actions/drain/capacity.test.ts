@@ -11,7 +11,7 @@ import {
   parseCapacityFacts,
 } from "../../../providers/cluster/api/capacity-facts.ts";
 import { withNodesLeaving } from "../../../providers/engine/model/change-edits.ts";
-import { withLeavingNodes } from "../../../providers/engine/model/nodes.ts";
+import { mergeLeavingNodes } from "../../../providers/engine/model/nodes.ts";
 import type { Change } from "../../../providers/engine/model/world.ts";
 import { asNodes } from "../../../providers/formats/roles.ts";
 import { capacityNodeOf, capacityPodOf, routerPod } from "../../support/nodes-world.ts";
@@ -22,7 +22,7 @@ const gibibyte = 2 ** 30;
 const noObjects = { volumes: [], services: [] };
 
 const nodesLeaving = (...names: string[]): Change =>
-  withLeavingNodes(
+  mergeLeavingNodes(
     withNodesLeaving(changeWithout(4, []), asNodes(Object.fromEntries(names.map((name) => [name, name])))),
   );
 

@@ -6,7 +6,7 @@ import { type BalancerFacts, parseBalancerFacts } from "../../../providers/clust
 import { inventoryFiles } from "../../../providers/cluster/inventory/facts.ts";
 import { type MasterFacts, parseMasterFacts } from "../../../providers/cluster/master/facts.ts";
 import { withHostNames, withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
-import { type HostNames, hostNamesOf, stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
+import { type HostNames, aliasesByHost, stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
 import { withDeclaredNames, withObservedNames } from "../../../providers/engine/model/host-names.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { type HostAddresses, isReachable } from "../../../providers/formats/facts.ts";
@@ -123,7 +123,7 @@ for (const [shape, names] of Object.entries(namings))
       assert.equal(notes.join().includes(`${names.declared(1)} is the Node ${names.node(1)}`), isOther);
     });
     it("retires one of four masters, and no file that OpenShift reads refers to it afterwards", () => {
-      const { world, change, before } = buildCluster([3], names, hostNamesOf(buildCluster([], names).change));
+      const { world, change, before } = buildCluster([3], names, aliasesByHost(buildCluster([], names).change));
       assert.deepEqual(judge(world, change, before).refusals, []);
       const steps = [planDrain, ...change.removals.map(({ plan }) => plan)].flatMap((plan) => plan(world, change));
       const commands = steps.flatMap((step) => step.commands ?? []).join("\n");
@@ -178,7 +178,7 @@ it("refuses and lists both Nodes if two match a host, unless one of them was rec
   assert.deepEqual(with2(), [
     `ocp-m3 may be any of 2 Nodes: master-3 (${masterAddress(3)}, Ready), ${stale} (${masterAddress(3)}, NotReady); \`oc delete node\` those that no machine has any more, or declare the master by the name of its Node`,
   ]);
-  assert.deepEqual(with2(hostNamesOf(buildCluster([], names).change)), []);
+  assert.deepEqual(with2(aliasesByHost(buildCluster([], names).change)), []);
 });
 
 describe("APIs and load balancers on port 443, with the controllers on the default port 8444", () => {

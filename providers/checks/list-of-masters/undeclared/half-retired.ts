@@ -73,13 +73,13 @@ export function isRetirementBegun(
   if (Object.keys(findRemovalEvidence(undeclared, world, change)).length > 0) return true;
   const hasNode = undeclared.sightings.some(({ place }) => place === "node");
   const hasPools = Object.values(change.settings.loadBalancers).some(({ kind }) => kind === "haproxy");
-  const isMissingElsewhere =
+  const hasSecondSign =
     hasLostMember(undeclared, host) ||
     !hasNode ||
     (hasPools
       ? balancersLackingHost(undeclared, world, change).length > 0
       : nodeOf(undeclared, world)?.unschedulable === true);
-  return isApiDisabled(host) && isMissingElsewhere;
+  return isApiDisabled(host) && hasSecondSign;
 }
 
 const falseIfRefused = (test: () => boolean): boolean => undefinedIfRefused(test) ?? false;

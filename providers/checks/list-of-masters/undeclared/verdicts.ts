@@ -64,7 +64,7 @@ export const firstAddressOf = ({ addresses, name }: UndeclaredHost): string => a
 export const mastersToQuery = (world: World, change: Change): HostAddresses =>
   Object.fromEntries(
     undeclaredHosts(world, change, declaredMasters(change))
-      .filter((host) => isListedAsMaster(host) && !isSeenIn(host, "new") && findAmbiguity(host, change) === undefined)
+      .filter((host) => isListedAsMaster(host) && !isSeenIn(host, "new") && whyNotRetirable(host, change) === undefined)
       .map((host) => [host.name, firstAddressOf(host)]),
   );
 
@@ -105,7 +105,7 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
       "told",
       `${describeHost(undeclared)} in ${describePlaces(undeclared)} has no address there, and may be ${aliasCandidates.join(" or ")}: give it an ansible_host, or declare the master by that name`,
     );
-  const ambiguity = findAmbiguity(undeclared, change);
+  const ambiguity = whyNotRetirable(undeclared, change);
   if (ambiguity !== undefined)
     return refuseIfActive(
       "undeclared-unclear",
@@ -199,7 +199,7 @@ function runsDeclaredBalancer(host: UndeclaredHost, { settings }: Change): boole
   return canonicalAddress(entry.address) === canonicalAddress(firstAddressOf(host));
 }
 
-function findAmbiguity(host: UndeclaredHost, change: Change): string | undefined {
+function whyNotRetirable(host: UndeclaredHost, change: Change): string | undefined {
   const other = findOtherRole(host, change);
   if (other !== undefined && !runsDeclaredBalancer(host, change))
     return `${other} is declared, as no master, with its name or address`;

@@ -334,9 +334,9 @@ describe("a run killed with SIGKILL during the transfer", () => {
     writeFileSync(join(big, "file"), randomBytes(6_000_000));
     const over = { content: { paths: [big], notedIfMissing: [], packages: false } };
     // The backup runs in a separate process, like the provider, and is killed during the transfer.
-    const script = `import { Connections } from ${JSON.stringify(join(import.meta.dirname, "../../providers/remote/ssh/connections.ts"))};
+    const script = `import { ConnectionPool } from ${JSON.stringify(join(import.meta.dirname, "../../providers/remote/ssh/connections.ts"))};
       import { takeArchive } from ${JSON.stringify(join(import.meta.dirname, "../../providers/backup/apply-archive.ts"))};
-      const real = new Connections(${JSON.stringify(sshd.settings())}).host({ name: "${name}", address: "127.0.0.1" });
+      const real = new ConnectionPool(${JSON.stringify(sshd.settings())}).host({ name: "${name}", address: "127.0.0.1" });
       const slow = { name: real.name, address: real.address, run: (s, r) => real.run(s, r), ask: (s, r) => real.ask(s, r), hold: (s, r) => real.hold(s, r),
         stream: (s, r) => real.stream((${String(stalling)})(s), r) };
       await takeArchive(slow, { ...${JSON.stringify(order("killed", over))}, log: () => {} });`;

@@ -72,14 +72,14 @@ kind: ReplicationController
 metadata:
   name: router-1
   namespace: default
-  labels: { router, openshift.io/deployment-config.name: router }
+  labels: { router: router, openshift.io/deployment-config.name: router }
   annotations: { openshift.io/deployment-config.name: router, openshift.io/deployment.phase: Complete }
 spec:
   replicas: 2
-  selector: { router, deploymentconfig: router, deployment: router-1 }
+  selector: { router: router, deploymentconfig: router, deployment: router-1 }
   template:
     metadata:
-      labels: { router, deploymentconfig: router, deployment: router-1 }
+      labels: { router: router, deploymentconfig: router, deployment: router-1 }
       annotations: { openshift.io/deployment-config.name: router, openshift.io/deployment.name: router-1 }
     spec:
       serviceAccountName: router

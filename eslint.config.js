@@ -25,7 +25,8 @@ const pureInRemote = [
 /** What is pure may not touch: it is data and text, and those need no world. node:crypto is there for its hashes. */
 const effects = [
   {
-    regex: "/(remote|store|lifecycle)/|/(apply|collect)(-[^/]*)?\\.ts$|/(resource|chain|ssh-driver)\\.ts$",
+    regex:
+      "/(remote|store|lifecycle)/|/(apply|collect)(-[^/]*)?\\.ts$|/(resource|chain|ssh-driver|dynamic|runtime|engine-providers)\\.ts$",
     message: "this file is pure: effects live in apply*.ts, collect*.ts, lifecycle/, store/ and remote/",
   },
   { group: ["@pulumi/*", "ssh2"], message: "this file is pure: it knows neither the engine nor SSH" },

@@ -12,7 +12,7 @@ import { isLeavingNode } from "../engine/model/nodes.ts";
 import { type Change, type World, cannotBeDrained } from "../engine/model/world.ts";
 import { type Unknown, ifReachable, isReachable } from "../formats/facts.ts";
 import { messageOf } from "../formats/text/refusal.ts";
-import type { RemoteHost } from "../remote/host/host.ts";
+import { type RemoteHost, queryOrUnknown } from "../remote/host/host.ts";
 import { isEvictable, isFinished } from "./drain/dry-run.ts";
 
 /** Queries the PDBs and the pods of these nodes. A failed query returns `unknown` with the reason. */
@@ -24,15 +24,8 @@ export async function probePdbs(
 ): Promise<PdbFacts | Unknown> {
   // The output limit is doubled, because base64 encoding makes the output larger.
   const options = { what: "asking for the disruption budgets", deadline: 90, limit: 2 * maxPdbOutputBytes };
-  try {
-    const { stdout } = await host.ask(pdbProbe(nodes, needsJobs, nodeNamesByHost(nodes, change)), {
-      ...options,
-      ok: "any",
-    });
-    return parsePdbFacts(stdout, nodes);
-  } catch (error) {
-    return { unknown: messageOf(error) };
-  }
+  const script = pdbProbe(nodes, needsJobs, nodeNamesByHost(nodes, change));
+  return queryOrUnknown(host, script, options, (stdout) => parsePdbFacts(stdout, nodes));
 }
 
 /** Collects the PDBs (`world.budgets`) if a leaving host has a pod that a drain would evict or delete. */

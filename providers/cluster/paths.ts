@@ -52,3 +52,5 @@ export const isInVolumeFolder = (path: string): boolean => path.split("/").inclu
 export const sdnCniFile = "/etc/cni/net.d/80-openshift-network.conf";
 
 export const sdnStateFiles: readonly string[] = [sdnCniFile, "/etc/origin/openvswitch/conf.db"];
+
+export const etcdManifest = `${masterPaths.pods}/${etcdPod.manifest}`;

@@ -52,8 +52,8 @@ export function duplicatesBetween(
 }
 
 /**
- * Finds the logs of controllers that exited on their own, as they do after a long API outage. When they are told to
- * stop, the lab's controllers log nothing (see lab/openshift/main.go).
+ * Finds the logs of controllers that exited on their own, as they do after a long API outage. On a normal shutdown,
+ * the lab's controllers log nothing (see lab/openshift/main.go).
  */
 const exitedLogsScript = "grep -ls 'openshift (lab): ' /var/log/pods/kube-system_master-controllers*/*/*.log";
 

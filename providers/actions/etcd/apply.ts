@@ -1,26 +1,25 @@
 /** Removes an etcd member, verifies that the other members are healthy, and renames the removed member's data folder. */
 import { renameEtcdDataScript } from "../../cluster/etcd/shell.ts";
-import { masterPaths } from "../../cluster/paths.ts";
+import { etcdManifest, masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { remoteHostOf, requireChangeAllowed, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
+import { pollUntilDone, remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import { leavingHostNames, stayingAs } from "../../engine/model/change-hosts.ts";
-import { memberOfHost, matchingMembers } from "../../engine/model/members.ts";
+import { matchingMembers, memberOfHost } from "../../engine/model/members.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change } from "../../engine/model/world.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import { transferLeadership, waitForStepDown } from "./apply-leadership.ts";
-import { etcdRetrySeconds, backoffSeconds, recheckRemoval } from "./apply-recheck.ts";
+import { backoffSeconds, etcdRetrySeconds, recheckRemoval } from "./apply-recheck.ts";
 import {
   type MemberView,
   agreedLeader,
+  listMemberIds,
   queryMember,
   queryStayingMembers,
-  listMemberIds,
   runEtcdctl,
 } from "./apply-view.ts";
-import { etcdManifest } from "./plan.ts";
 
 /** Matches etcdctl errors that are worth a retry. The command may have worked anyway, so check the member list first. */
 export const retryableEtcdErrors =

@@ -2,7 +2,7 @@
 import { unitCommand } from "../../cluster/commands.ts";
 import { clientUrl } from "../../cluster/etcd/shell.ts";
 import { type MasterFacts, etcdConfReader, hasEtcdService } from "../../cluster/master/facts.ts";
-import { etcdPod, etcdUnit, masterPaths } from "../../cluster/paths.ts";
+import { etcdManifest, etcdPod, etcdUnit, masterPaths } from "../../cluster/paths.ts";
 import { stayingAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
@@ -38,8 +38,6 @@ export function etcdConfOf(world: World, host: string): { file: FileFacts; reade
     throw new FactsUnavailable(`${host}: ${masterPaths.etcdConf} could not be read`, { about: host });
   return { file, reader: etcdConfReader(facts) };
 }
-
-export const etcdManifest = `${masterPaths.pods}/${etcdPod.manifest}`;
 
 /**
  * Returns the etcd URL for taking a snapshot: from the static pod manifest (`named` is true), or else built from the

@@ -8,7 +8,7 @@ import {
   objectCountsProbe,
   parseObjectCounts,
 } from "../../cluster/drill/objects.ts";
-import { etcdPod, masterPaths } from "../../cluster/paths.ts";
+import { etcdManifest } from "../../cluster/paths.ts";
 import { type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
@@ -19,7 +19,7 @@ import { type BackupSet, backupSetsOf, chooseBackupSet } from "../sets.ts";
 import type { DecryptionOptions } from "../store/open-archive.ts";
 import { storedBackups } from "../store/stored-sets.ts";
 import { type BootInput, bootBackups } from "./apply-boot.ts";
-import { type ProgramSources, programsInFolder, fetchPrograms } from "./apply-programs.ts";
+import { type ProgramSources, fetchPrograms, programsInFolder } from "./apply-programs.ts";
 import { inSandbox } from "./apply-sandbox.ts";
 import { saveDrillResult } from "./collect-last-drills.ts";
 import { type CheckedDrillFile, openForBoot, verifyDrillFile } from "./collect-set.ts";
@@ -170,7 +170,7 @@ async function chooseHosts(
     const archive = await openForBoot(candidate, decryption);
     const isInPod =
       candidate.host === backup.host
-        ? masterArchive.files.read(`${masterPaths.pods}/${etcdPod.manifest}`) !== undefined
+        ? masterArchive.files.read(etcdManifest) !== undefined
         : masters.some(({ host }) => host === candidate.host);
     const member = { ...archive, ...readMemberSettings(archive.files, isInPod ? "shell" : "systemd") };
     const memberUrl = urlOfMember(master, member);

@@ -1,13 +1,13 @@
 /** Adds a master to the etcd cluster, and waits until its member has caught up with the others. */
-import { etcdRetrySeconds, backoffSeconds } from "../../actions/etcd/apply-recheck.ts";
+import { backoffSeconds, etcdRetrySeconds } from "../../actions/etcd/apply-recheck.ts";
 import { queryMember } from "../../actions/etcd/apply-view.ts";
-import { retryableEtcdErrors, requestMemberChange, waitForStableEtcd } from "../../actions/etcd/apply.ts";
+import { requestMemberChange, retryableEtcdErrors, waitForStableEtcd } from "../../actions/etcd/apply.ts";
 import { memberJoinRefusals } from "../../actions/etcd/join-refusals.ts";
 import { masterLogsCommand } from "../../cluster/commands.ts";
 import { revisionOf } from "../../cluster/etcd/member-survey.ts";
-import { etcdPod, masterPaths } from "../../cluster/paths.ts";
+import { etcdManifest, etcdPod, masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { remoteHostOf, requireChangeAllowed, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
+import { pollUntilDone, remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { sh } from "../../formats/text/quote.ts";
@@ -68,7 +68,7 @@ async function enablePodAndAddMember(context: StepContext, { host, joining, thro
 }
 
 async function enableEtcdPod(context: StepContext, host: string): Promise<void> {
-  const [from, to] = [`${masterPaths.disabled}/${etcdPod.manifest}`, `${masterPaths.pods}/${etcdPod.manifest}`];
+  const [from, to] = [`${masterPaths.disabled}/${etcdPod.manifest}`, etcdManifest];
   await requireChangeAllowed(context);
   const script = sh`[ -e ${to} ] || mv -T ${from} ${to}`;
   await remoteHostOf(context, host).run(script, { what: "moving etcd.yaml back", deadline: 30 });

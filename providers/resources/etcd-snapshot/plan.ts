@@ -1,10 +1,10 @@
 /** Plans the etcd snapshot, the backups of /etc/etcd, and a test that starts etcd and an API server from them. */
-import { etcdManifest, snapshotEndpoint } from "../../actions/etcd/plan.ts";
+import { snapshotEndpoint } from "../../actions/etcd/plan.ts";
 import { lacksMasterFiles } from "../../backup/in-service.ts";
 import { etcdConfigBackupStep, planBackups } from "../../backup/plan.ts";
 import { drillProgramNames, programCacheFolder } from "../../cluster/drill/programs.ts";
 import { type EtcdctlVia, etcdPodName } from "../../cluster/etcd/command.ts";
-import { masterPaths } from "../../cluster/paths.ts";
+import { etcdManifest, masterPaths } from "../../cluster/paths.ts";
 import {
   leavesAs,
   leavingAs,

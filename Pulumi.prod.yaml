@@ -23,14 +23,14 @@ config:
   openshift-masters:loadBalancers:
     lb-0.example.com: { address: 192.168.55.5, config: /etc/haproxy/haproxy.cfg, service: haproxy }
     lb-1.example.com: { address: 192.168.55.6, config: /etc/haproxy/haproxy.cfg, service: haproxy }
-    # any other load balancer, by your own commands (docs/load-balancers.md):
+    # any other load balancer, by your own commands (docs/how-to/use-another-load-balancer.md):
     # f5: { kind: command, set: ./f5.sh set, verify: ./f5.sh verify, environment: { F5_POOL: openshift-api } }
 
   # The other hosts of the cluster: flannel knows the masters by address on every one of them.
   openshift-masters:nodes:
     node-0.example.com: { address: 192.168.55.31 }
 
-  # With this, a line fewer above drains and retires that node (docs/nodes.md):
+  # With this, a line fewer above drains and retires that node (docs/how-to/retire-nodes.md):
   # openshift-masters:retireNodes: true
 
   # A file or folder on this machine, or { host: admin.example.com, address: 192.168.55.2, path: /etc/ansible/hosts }; {}: the one
@@ -44,10 +44,10 @@ config:
     keep: 7 # complete verified sets kept per host, there and here
     stamp: "2026-11-23" # change it and the next `up` takes a fresh set
     # encrypt: ./backup.pub # an age public key: the copies here are encrypted to it
-    # drill: true # every set is booted on this machine before anything is changed (docs/drill.md)
+    # drill: true # every set is booted on this machine before anything is changed (docs/how-to/back-up-and-test-backups.md)
     # rehearsal: { host: etcd.example.com, address: 192.168.55.40 } # where a snapshot is restored on trial, if not here
 
-  # Seconds a drain may take, and what becomes of the load balancers when it is blocked, leave or put-back (docs/drain.md):
+  # Seconds a drain may take, and what becomes of the load balancers when it is blocked, leave or put-back (docs/concepts/drain.md):
   # openshift-masters:drain: { timeout: 300, blocked: leave }
 
   # Nodes whose flannel is done at the same time:
@@ -56,7 +56,7 @@ config:
   # true: etcd's data of a removed member is renamed on its host (member.removed-<run>); false: it stays. It is never deleted:
   # openshift-masters:etcd: { purge: false }
 
-  # Deletes the entries of retired hosts from /etc/hosts on the declared hosts (docs/retired-host.md):
+  # Deletes the entries of retired hosts from /etc/hosts on the declared hosts (docs/how-to/finish-a-retirement.md):
   # openshift-masters:etcHosts: clean
 
   # Risks accepted by name, e.g. [below-three-masters, even-members]; preview names those that a change needs.

@@ -12,7 +12,8 @@ import { stayingMasters } from "../providers/engine/model/change-hosts.ts";
 import type { Step } from "../providers/engine/model/step.ts";
 import type { Change, World } from "../providers/engine/model/world.ts";
 import { pluralize } from "../providers/engine/pages/layout.ts";
-import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
+import { messageOf } from "../providers/formats/text/explained-error.ts";
+import { Refusal } from "../providers/formats/text/refusal.ts";
 import { changeBasis, retirementChain } from "../providers/resources/chain.ts";
 import { planSnapshot } from "../providers/resources/etcd-snapshot/plan.ts";
 import { etcdSnapshot } from "../providers/resources/etcd-snapshot/resource.ts";
@@ -56,7 +57,7 @@ async function takeBackupSet(
   await session.encryption();
   const first = await collectDeclaredHosts(session);
   if (stayingMasters(first.change).length === 0)
-    throw new Refusal("nobody-answers", `nothing was backed up:\n${first.missed.join("\n")}`);
+    throw new Refusal("no-host-reachable", `nothing was backed up:\n${first.missed.join("\n")}`);
   await session.requirePermission(first.change);
   // Collect the facts again, because another run may have finished while this one was acquiring the lock.
   const { world, change, missed } = await collectDeclaredHosts(session);

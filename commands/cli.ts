@@ -1,10 +1,11 @@
 #!/usr/bin/env node
 /** The entry point of `openshift-masters <command>`. It runs our own commands, and passes all others to pulumi. */
+import { ownCliVariable } from "../providers/formats/text/own-command.ts";
 import { packageVersion } from "../providers/remote/record/origin.ts";
 import { main } from "../tools/progress.ts";
-import { type OwnCommandName, generalHelp, helpByName, helpOf, isOwnCommand, withManualLine } from "./help.ts";
+import { type OwnCommandName, generalHelp, helpByName, helpOf, isOwnCommand, withErrorPage } from "./help.ts";
 import { enterFolder } from "./project.ts";
-import { takeOption, commandIndex, wantsHelp } from "./pulumi-args.ts";
+import { commandIndex, takeOption, wantsHelp } from "./pulumi-args.ts";
 
 type SubcommandRun = (args: readonly string[]) => Promise<number>;
 
@@ -45,7 +46,8 @@ function printText(text: string): number {
   return 0;
 }
 
-await main(async () => {
+async function runCommandLine(): Promise<number> {
+  process.env[ownCliVariable] = "1";
   const { value: folder, rest: allArgs } = takeOption(process.argv.slice(2), "--cwd", "-C");
   if (folder !== undefined) enterFolder(folder);
   const commandLine = allArgs.join(" ");
@@ -59,5 +61,7 @@ await main(async () => {
   if (!isOwnCommand(verb)) return (await import("./pulumi.ts")).pulumiCommand(allArgs);
   if (wantsHelp(args)) return printText(helpOf(verb));
   const run = await commands[verb]();
-  return withManualLine(verb, () => run(args));
-});
+  return withErrorPage(verb, () => run(args));
+}
+
+await main(() => withErrorPage(undefined, runCommandLine));

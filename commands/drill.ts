@@ -7,18 +7,19 @@ import { decryptionOptionsFor } from "../providers/backup/store/open-archive.ts"
 import { Session } from "../providers/engine/lifecycle/session.ts";
 import { withRole } from "../providers/formats/roles.ts";
 import { declaredHosts } from "../providers/formats/settings.ts";
-import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
+import { messageOf } from "../providers/formats/text/explained-error.ts";
+import { Refusal } from "../providers/formats/text/refusal.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { showProgress } from "../tools/progress.ts";
 import {
   type DocumentFormat,
   chosenFormat,
-  renderDocument,
   failWithManualLink,
   formatOptions,
   pathOption,
   printOrWrite,
+  renderDocument,
   requireWritable,
   stackOptions,
   stackOptionsOf,

@@ -1,6 +1,9 @@
 /** The `--help` text of each command, and the link to the manual that follows a command's refusal. */
-import { type ManualLocation, manualLink, cliCommand } from "../providers/formats/text/own-command.ts";
-import { Refusal, manualLinkOf } from "../providers/formats/text/refusal.ts";
+import { renderError } from "../providers/engine/pages/error-page.ts";
+import { ExplainedError } from "../providers/formats/text/explained-error.ts";
+import { type ManualLocation, cliCommand, manualLink } from "../providers/formats/text/own-command.ts";
+import { Refusal } from "../providers/formats/text/refusal.ts";
+import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 
 interface CommandHelp {
   readonly what: string;
@@ -26,7 +29,7 @@ export const pulumiCommandHelp = {
     usage: "[--diff]",
     details: "  --diff  every file, command and note too",
     example: "--diff",
-    manual: { page: "docs/steps.md" },
+    manual: "docs/concepts/how-it-works.md",
   },
   up: {
     what: "do it; after any interruption, go on with it",
@@ -37,20 +40,20 @@ export const pulumiCommandHelp = {
   -m          the message for \`stack history\`, in place of what was done
 The stack's outputs stay off the screen without --suppress-outputs=false.`,
     example: "--approved 7f3a-91c2-0b5d",
-    manual: { page: "docs/steps.md" },
+    manual: "docs/how-to/retire-a-master.md",
   },
   refresh: {
     what: "compare the state with the hosts, and change nothing there",
     usage: "[--yes]",
     details: "--run-program is added, so that today's log-in is used, not that of the last up.",
     example: "--yes",
-    manual: { page: "docs/steps.md", section: "What does up repair by itself?" },
+    manual: "docs/concepts/how-it-works.md#drift",
   },
   cancel: {
     what: "free the state's lock after pulumi was killed",
     usage: "[--yes]",
     example: "--yes",
-    manual: { page: "docs/resume.md", section: "Pulumi was killed" },
+    manual: "docs/how-to/recover-from-an-interrupted-run.md#pulumi-was-killed",
   },
   "stack history": {
     what: "who did what, and when",
@@ -58,7 +61,7 @@ The stack's outputs stay off the screen without --suppress-outputs=false.`,
     details: `Each up has a message: "adopt …", "retire …", "bring back …", or else "keep the
 masters as they are". A bare pulumi takes the subject of the last git commit.`,
     example: "--stack prod",
-    manual: { page: "docs/team.md", section: "Who did what?" },
+    manual: "docs/how-to/work-in-a-team.md#the-audit-record",
   },
   "stack output": {
     what: "cluster, backups and retired hosts, as of the last up",
@@ -74,13 +77,13 @@ masters as they are". A bare pulumi takes the subject of the last git commit.`,
   retired                 for each retired host its steps, and their times
   report                  what still names it, and the credentials on it`,
     example: "report",
-    manual: { page: "docs/steps.md", section: "What is there afterwards?" },
+    manual: "docs/reference/outputs.md",
   },
   destroy: {
     what: "forget the cluster; no host is touched",
     usage: "[--yes]",
     example: "--stack prod",
-    manual: { page: "docs/install.md", section: "How do I update or remove it?" },
+    manual: "docs/how-to/install.md#update-or-uninstall",
   },
 } as const satisfies Record<string, CommandHelp>;
 
@@ -101,24 +104,24 @@ in Ansible's arguments for ssh; ssh.config is set where the log-in needs
 A host's address is that in the kubernetes service, else openshift_ip, else its
 Node's, else the one nearest to the masters.`,
     example: "--inventory /etc/ansible/hosts",
-    manual: { page: "docs/install.md", section: "What does init write?" },
+    manual: "docs/how-to/install.md#create-a-project",
   },
   migrate: {
     what: "let the stack of a checkout go on from this package",
     usage: "[--stack <name>]",
     example: "--stack prod",
-    manual: { page: "docs/install.md", section: "How do I update or remove it?" },
+    manual: "docs/how-to/install.md#update-or-uninstall",
   },
   doctor: {
     what: "could a master be retired now? looks, and touches nothing",
     usage: `[--html | --json] [--output <file>]\n    ${stackUsage}`,
     details: `It also lists degraded masters, differences between the masters, certificates
-that expire within 90 days and pending certificate requests (docs/health.md).
+that expire within 90 days and pending certificate requests (docs/how-to/check-the-masters.md).
 
 Exit status: 0 when every master could be retired, at most with a risk to
 accept; 1 when something has to be mended first, or nothing could be asked.`,
     example: "--html --output doctor.html",
-    manual: { page: "docs/approval.md" },
+    manual: "docs/how-to/check-the-masters.md",
   },
   plan: {
     what: "the preview as a document, to be approved",
@@ -130,7 +133,7 @@ accept; 1 when something has to be mended first, or nothing could be asked.`,
               cluster.mastersReturn who returns
   --schema    all that the JSON holds`,
     example: "--html --output plan.html",
-    manual: { page: "docs/approval.md", section: "What does the change board approve?" },
+    manual: "docs/how-to/approve-a-plan.md",
   },
   report: {
     what: "what is left to do for the retired hosts; changes nothing",
@@ -142,7 +145,7 @@ further is run on an address whose host key or machine id has changed.
 Exit status: 0 when nothing is left but wiping the disk; 1 when anything else
 is left, or could not be checked.`,
     example: "master-3",
-    manual: { page: "docs/retired-host.md" },
+    manual: "docs/how-to/finish-a-retirement.md",
   },
   record: {
     what: "the runs that changed something, and their steps",
@@ -159,7 +162,7 @@ is left, or could not be checked.`,
 A run ended as done (nothing failed), failed, interrupted, or "pulumi is gone".
 Exit status: 1 when a line of the record was altered.`,
     example: "--html --output done.html",
-    manual: { page: "docs/team.md", section: "Who did what?" },
+    manual: "docs/how-to/work-in-a-team.md#the-audit-record",
   },
   backup: {
     what: "take a fresh set of backups, and change nothing else",
@@ -168,7 +171,7 @@ Exit status: 1 when a line of the record was altered.`,
 Exit status: 0 when every declared master and etcd are backed up; 1 when
 anything is missing: what could be taken, was.`,
     example: "--stack prod --quiet",
-    manual: { page: "docs/backups.md" },
+    manual: "docs/how-to/back-up-and-test-backups.md",
   },
   drill: {
     what: "boot the newest set of backups on this machine, closed off",
@@ -185,7 +188,7 @@ anything is missing: what could be taken, was.`,
   --quiet     print only a failure, and newer sets that were skipped
 Exit status: 0 when the set has booted; 1 when it has not, or was not tried.`,
     example: "--html --output drill.html",
-    manual: { page: "docs/drill.md" },
+    manual: "docs/how-to/back-up-and-test-backups.md",
   },
   restore: {
     what: "put a master's files back from a backup",
@@ -201,7 +204,7 @@ Exit status: 0 when the set has booted; 1 when it has not, or was not tried.`,
   --address        of a host that is no longer in the configuration
   --sha256         of an archive without its manifest`,
     example: "--host master-1.example.com --from master-1.tar.gz --skip-links --list",
-    manual: { page: "docs/restore.md", section: "A master's files" },
+    manual: "docs/how-to/restore-a-cluster.md#restore-a-masters-files",
   },
   lock: {
     what: "show who works on the masters, or clear what a dead run left",
@@ -211,7 +214,7 @@ Exit status: 0 when the set has booted; 1 when it has not, or was not tried.`,
          the connection; or, asked on the owner's machine, its process is not
          there any more, or the machine was started since`,
     example: "show",
-    manual: { page: "docs/team.md", section: "Who holds the lock?" },
+    manual: "docs/how-to/work-in-a-team.md#the-lock",
   },
 } as const satisfies Record<string, CommandHelp>;
 
@@ -259,16 +262,18 @@ pulumi's own otherwise.
 
 example: npx openshift-masters preview
 
-${manualLink({ page: "README.md" })}
+${manualLink("README.md")}
 `;
 
-/** Runs a command, and appends a link to the manual to any Refusal. A usage error links to the command's own page. */
-export async function withManualLine(name: CommandName, run: () => Promise<number>): Promise<number> {
+/** Runs a command, and prints an expected error with a link to the manual. A usage error links to the command's page. */
+export async function withErrorPage(name: CommandName | undefined, run: () => Promise<number>): Promise<number> {
   try {
     return await run();
   } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
-    const line = error.code === "usage" ? manualLink(helpByName[name].manual) : manualLinkOf(error);
-    throw new Refusal(error.code, `${error.message}\n\n${line}`, { cause: error });
+    if (!(error instanceof ExplainedError)) throw error;
+    const isUsageError = error instanceof Refusal && error.code === "usage";
+    const location = isUsageError && name !== undefined ? helpByName[name].manual : undefined;
+    process.stderr.write(`${renderError(error, terminalColumns(), location)}\n`);
+    return 1;
   }
 }

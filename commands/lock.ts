@@ -1,8 +1,8 @@
 /** `lock show` reports who holds the lock on each master. `lock clear` frees it if its owner is certainly gone. */
 import { parseArgs } from "node:util";
 import { hostLoginSettings } from "../providers/formats/settings.ts";
+import { messageOf } from "../providers/formats/text/explained-error.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
-import { messageOf } from "../providers/formats/text/refusal.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
 import { clearHostLock, probeHostLock } from "../providers/remote/lock/inspect.ts";
 import { lockPath } from "../providers/remote/lock/script.ts";

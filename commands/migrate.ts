@@ -1,8 +1,9 @@
 /** The `migrate` command rewrites a state that was created from a checkout, so that it loads the installed package. */
 import { rmSync, writeFileSync } from "node:fs";
 import { shim } from "../providers/dynamic.ts";
+import { messageOf } from "../providers/formats/text/explained-error.ts";
 import { cliCommand } from "../providers/formats/text/own-command.ts";
-import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
+import { Refusal } from "../providers/formats/text/refusal.ts";
 import { queryPulumi } from "../tools/engine.ts";
 import { usageOf } from "./help.ts";
 import { stackArgs, takeOption } from "./pulumi-args.ts";

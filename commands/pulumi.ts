@@ -2,14 +2,16 @@
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
 import { join } from "node:path";
-import { queryPulumi, pulumiProgram } from "../tools/engine.ts";
+import { ownCliVariable } from "../providers/formats/text/own-command.ts";
+import { pulumiProgram, queryPulumi } from "../tools/engine.ts";
 import { main } from "../tools/progress.ts";
-import { type CommandName, helpOf, pulumiCommandHelp, withManualLine } from "./help.ts";
+import { type CommandName, helpOf, pulumiCommandHelp, withErrorPage } from "./help.ts";
 import { workingFolder } from "./project.ts";
-import { argsFromCommand, withDefaultOptions, stackArgs, wantsHelp, needsHistoryMessage } from "./pulumi-args.ts";
+import { argsFromCommand, needsHistoryMessage, stackArgs, wantsHelp, withDefaultOptions } from "./pulumi-args.ts";
 
 /** Replaces this process with pulumi. If that is not possible, runs pulumi as a child and returns its exit status. */
 export async function pulumiCommand(args: readonly string[]): Promise<number> {
+  process.env[ownCliVariable] = "1";
   const helpArgs = args[0] === "help" ? args.slice(1) : wantsHelp(args) ? args : [];
   const helpTopic = findHelpTopic(helpArgs);
   if (helpTopic !== undefined) {
@@ -19,7 +21,7 @@ export async function pulumiCommand(args: readonly string[]): Promise<number> {
     return code;
   }
   if (args.some((arg) => arg.startsWith("--approved")))
-    return withManualLine("up", async () => {
+    return withErrorPage("up", async () => {
       const { parseApprovedOption: readApprovedOption, upApproved } = await import("./approved.ts");
       const { approved, rest } = readApprovedOption(args);
       return upApproved(approved, (more) => runInProject(rest, more));
@@ -62,7 +64,8 @@ function spawnPulumi(program: string, args: readonly string[], env: NodeJS.Proce
   });
 }
 
-if (process.argv[1] === join(import.meta.dirname, "pulumi.ts")) await main(() => pulumiCommand(process.argv.slice(2)));
+if (process.argv[1] === join(import.meta.dirname, "pulumi.ts"))
+  await main(() => withErrorPage(undefined, () => pulumiCommand(process.argv.slice(2))));
 
 /** Returns undefined if the stack cannot be read. Pulumi then reports the error itself. */
 async function tryHistoryMessage(args: readonly string[]): Promise<string | undefined> {

@@ -9,8 +9,9 @@ import { unhideProperties } from "../providers/engine/lifecycle/provider.ts";
 import { storedLedger } from "../providers/engine/lifecycle/resource-ledger.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
 import { declaredHosts } from "../providers/formats/settings.ts";
+import { messageOf } from "../providers/formats/text/explained-error.ts";
 import { escapeControls, truncatedList } from "../providers/formats/text/quote.ts";
-import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
+import { Refusal } from "../providers/formats/text/refusal.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { preflight } from "../providers/resources/preflight/resource.ts";
 import { retirementReport } from "../providers/resources/retirement-report/resource.ts";
@@ -19,10 +20,10 @@ import { withProgress } from "../tools/progress.ts";
 import {
   type DocumentFormat,
   chosenFormat,
-  renderDocument,
   formatOptions,
   pathOption,
   printOrWrite,
+  renderDocument,
   requireWritable,
   stackOptions,
   stackOptionsOf,

@@ -4,11 +4,12 @@ import {
   type Settings,
   checkSettings,
   parseConfigValue,
-  settingKeys,
   readSettings,
+  settingKeys,
 } from "../providers/formats/settings.ts";
+import { messageOf } from "../providers/formats/text/explained-error.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
-import { Refusal, messageOf } from "../providers/formats/text/refusal.ts";
+import { Refusal } from "../providers/formats/text/refusal.ts";
 import { queryPulumi } from "../tools/engine.ts";
 import { projectFolder } from "./project.ts";
 import { type StackChoice, chooseStack, readProject, readStackConfig } from "./stack-file.ts";

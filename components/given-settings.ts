@@ -3,7 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { type SettingsInput, settingKeys } from "../providers/formats/settings.ts";
 
 /**
- * The keys of docs/configure.md, with the same names and defaults. A key that is set here overrides the stack's
+ * The keys of docs/reference/configuration.md, with the same names and defaults. A key that is set here overrides the stack's
  * `openshift-masters:<key>`. Keep secrets in the stack's configuration, because a program is stored in a repository.
  */
 export type ControlPlaneSettings = { readonly [Key in keyof SettingsInput]?: SettingsInput[Key] };

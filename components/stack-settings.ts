@@ -1,20 +1,26 @@
 /** Reads and validates the stack's configuration before any resource is created. */
 import * as pulumi from "@pulumi/pulumi";
+import { pulumiIndent, renderError } from "../providers/engine/pages/error-page.ts";
 import {
   type Settings,
+  readSettings,
   refuseUnknownKeys,
   settingKeys,
-  readSettings,
   unknownKeys,
 } from "../providers/formats/settings.ts";
-import { type ManualLocation, manualLink } from "../providers/formats/text/own-command.ts";
+import type { ManualLocation } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { missingCommandPlugin } from "../providers/remote/machine/command-plugin.ts";
+import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 import { type ControlPlaneSettings, settingsReader } from "./given-settings.ts";
 
 /** Creates an error without a stack trace, because Pulumi would spend seconds and gigabytes inspecting one. */
-const refusal = (message: string, place: ManualLocation = { page: "docs/configure.md" }): Error =>
-  Object.assign(new pulumi.RunError(`${message}\n\n${manualLink(place)}`), { stack: "" });
+function asRunError(refusal: Refusal, location?: ManualLocation): Error {
+  const page = renderError(refusal, terminalColumns() - pulumiIndent, location);
+  return Object.assign(new pulumi.RunError(`The configuration was refused. Nothing was changed.\n\n${page}`), {
+    stack: "",
+  });
+}
 
 /**
  * Reads the `openshift-masters:` keys, whatever the project's name is, and merges them with the program's settings.
@@ -27,15 +33,23 @@ export function stackSettings(given: ControlPlaneSettings): {
   withRunError(() => refuseUnknownKeys(Object.keys(pulumi.runtime.allConfig())));
   const unread = unknownKeys(Object.keys(given).map((key) => `openshift-masters:${key}`));
   if (unread.length > 0)
-    throw refusal(`ControlPlane has no setting ${unread.join(", ")}; there are ${settingKeys.join(", ")}`);
+    throw asRunError(
+      new Refusal("settings", {
+        summary: `ControlPlane has no setting ${unread.join(", ")}.`,
+        fix: `Use one of these settings: ${settingKeys.join(", ")}.`,
+      }),
+    );
   const config = new pulumi.Config("openshift-masters");
   const read = settingsReader(given, (key) => config.get(key));
   const settings = withRunError(() => readSettings(read));
   const missing = missingCommandPlugin(settings, process.env);
   if (missing?.cannotDownload === true)
-    throw refusal(
-      `${missing.message}. The engine may not fetch it by itself (PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION). Nothing was touched.`,
-      { page: "docs/load-balancers.md", section: "The plugin" },
+    throw asRunError(
+      new Refusal("settings", {
+        summary: missing.message,
+        details: "Pulumi cannot download it, because PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION is set.",
+      }),
+      "docs/how-to/use-another-load-balancer.md#install-the-command-plugin",
     );
   if (missing !== undefined)
     void pulumi.log.warn(`${missing.message}. The engine tries to fetch it now; if it cannot, nothing is touched.`);
@@ -46,7 +60,7 @@ function withRunError<T>(check: () => T): T {
   try {
     return check();
   } catch (error) {
-    if (error instanceof Refusal) throw refusal(error.message);
+    if (error instanceof Refusal) throw asRunError(error);
     throw error;
   }
 }

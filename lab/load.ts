@@ -9,7 +9,7 @@ import { Agent, request } from "node:https";
 import type { Socket } from "node:net";
 import { join } from "node:path";
 import { createSecureContext } from "node:tls";
-import { messageOf } from "../providers/formats/text/refusal.ts";
+import { messageOf } from "../providers/formats/text/explained-error.ts";
 import { runCommand } from "../tools/command.ts";
 import { buildOutputs, labNetwork } from "./cluster.ts";
 import { sendAtFixedRate } from "./steady-client.ts";

@@ -15,7 +15,8 @@ import { type Inputs, type Outputs, resourceLabel } from "../providers/engine/mo
 import type { Step } from "../providers/engine/model/step.ts";
 import { filterKeys } from "../providers/formats/collections.ts";
 import type { Settings } from "../providers/formats/settings.ts";
-import { type Refusal, messageOf } from "../providers/formats/text/refusal.ts";
+import { messageOf } from "../providers/formats/text/explained-error.ts";
+import type { Refusal } from "../providers/formats/text/refusal.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { CapturedPages } from "./pages.ts";
 

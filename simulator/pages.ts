@@ -8,6 +8,7 @@ import type { Refusal } from "../providers/formats/text/refusal.ts";
 class CapturedLog implements RunLog {
   readonly hasEngine = true;
   readonly isVerbose = false;
+  readonly columns = Infinity;
   readonly command: EngineCommand;
   readonly pages: string[] = [];
 

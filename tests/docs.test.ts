@@ -71,7 +71,7 @@ test("README is short", () => {
 test("the package's lab test runs every command in the manual", () => {
   // The code blocks of these two pages are run verbatim by other tests.
   const texts = manualPages.map((page) =>
-    ["docs/restore.md", "docs/team.md"].includes(page)
+    ["docs/how-to/restore-a-cluster.md", "docs/how-to/work-in-a-team.md"].includes(page)
       ? read(page).replace(/^```(?:yaml|sh on=)[^]*?^```$/gm, "")
       : read(page),
   );
@@ -187,7 +187,7 @@ const ofAnyHost = (key: string): string =>
   key.replace(/^(?:\w+\.)+<name>\.(\w+).*$/, (whole, name: string) => (name in loginFields ? `<host>.${name}` : whole));
 
 test("the configuration page has every key, and no other", () => {
-  const messages = firstCells(sectionOf(read("docs/configure.md"), "Every key")).flatMap(codeIn);
+  const messages = firstCells(sectionOf(read("docs/reference/configuration.md"), "Every key")).flatMap(codeIn);
   assert.deepEqual(
     messages.map((key) => key.replace("<variable>", "<name>")).toSorted(),
     [...new Set(keysOf(settings).map(ofAnyHost))].toSorted(),
@@ -198,7 +198,7 @@ test("the risks page lists every accepted risk name, and no other", () => {
   const pattern = settings.properties?.["acknowledge"]?.items?.pattern ?? assert.fail("acknowledge has no pattern");
   const accepted = pattern.replace(/\[[^\]]*\]/g, "").match(/[a-z]+(?:-[a-z]+)*/g) ?? [];
   assert.ok(accepted.length > 5, pattern);
-  const messages = firstCells(read("docs/risks.md")).flatMap(codeIn);
+  const messages = firstCells(read("docs/reference/risks.md")).flatMap(codeIn);
   assert.deepEqual(messages.map((name) => name.replace(/:<\w+>/, "")).toSorted(), accepted.toSorted());
 });
 
@@ -209,7 +209,7 @@ test("the refusals that the manual quotes occur in the program's messages", () =
     .join("\n")
     .replace(/["`] \+\s*["`]/g, "");
   // A quotation counts as a message if it has at least three plain words.
-  const words = codeIn(proseOf(read("docs/refusals.md")))
+  const words = codeIn(proseOf(read("docs/reference/errors.md")))
     .filter((code) => /^(?!etcdctl|oc )\w+ \S+ \S/.test(code))
     .flatMap((code) => code.split("…"))
     .map((part) => part.trim())
@@ -222,7 +222,7 @@ test("the refusals that the manual quotes occur in the program's messages", () =
 });
 
 test("the documented figures match the last run of the fault grid", () => {
-  const figures = read("docs/figures.md").replaceAll(/\s+/g, " ");
+  const figures = read("docs/concepts/figures.md").replaceAll(/\s+/g, " ");
   for (const figure of faultSummary(readFaultRecord(read("tests/grid/faults.json"))))
-    assert.ok(figures.includes(figure), `docs/figures.md lacks: ${figure}`);
+    assert.ok(figures.includes(figure), `docs/concepts/figures.md lacks: ${figure}`);
 });

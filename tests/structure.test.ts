@@ -149,8 +149,8 @@ test("every source file that a comment mentions exists", () => {
   );
 });
 
-test("each section of docs/refusals.md has a file or folder of the same name in providers/checks", () => {
-  const headings = [...readFileSync(join(root, "docs/refusals.md"), "utf8").matchAll(/^## (?:The )?(.+)$/gm)];
+test("each section of docs/reference/errors.md has a file or folder of the same name in providers/checks", () => {
+  const headings = [...readFileSync(join(root, "docs/reference/errors.md"), "utf8").matchAll(/^## (?:The )?(.+)$/gm)];
   const names = headings.map(([, title = ""]) => title.toLowerCase().replaceAll(" ", "-"));
   assert.ok(names.length > 5, "sections are not found");
   assert.deepEqual(

@@ -147,7 +147,8 @@ it("a truncated state file blocks every stack until the command from the manual 
   await run("pulumi", "stack", "init", "besides");
   truncateSync(at(".pulumi/stacks/toy/besides.json.attrs"));
   await assert.rejects(run("pulumi", "cancel", "--yes", "--stack", "besides"), /failed to load checkpoint: EOF/);
-  const [, command = ""] = /^(find .*)$/m.exec(readFileSync(join(sourceRoot, "docs/resume.md"), "utf8")) ?? [];
+  const [, command = ""] =
+    /^(find .*)$/m.exec(readFileSync(join(sourceRoot, "docs/how-to/recover-from-an-interrupted-run.md"), "utf8")) ?? [];
   await run("sh", "-c", command.replace("<folder of the state>", localStateFolder));
   await run("pulumi", "cancel", "--yes", "--stack", "besides");
 });

@@ -3,11 +3,12 @@ import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { groupBy } from "../../providers/formats/collections.ts";
+import { messageOf } from "../../providers/formats/text/explained-error.ts";
 import { escapeControls } from "../../providers/formats/text/quote.ts";
-import { Refusal, messageOf } from "../../providers/formats/text/refusal.ts";
+import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
 import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
-import { type HostKeyCheck, loadHostKeyCheck, keyFingerprint } from "../../providers/remote/ssh/host-key.ts";
+import { type HostKeyCheck, keyFingerprint, loadHostKeyCheck } from "../../providers/remote/ssh/host-key.ts";
 import { type HostKeyVerdict, keyType, knownHostsName } from "../../providers/remote/ssh/known-hosts.ts";
 import { type SshRoute, hopsOf } from "../../providers/remote/ssh/route.ts";
 import { promptToConfirm } from "../command-line.ts";

@@ -6,8 +6,9 @@ import { probeInventory } from "../../providers/cluster/inventory/collect.ts";
 import { repeatedVariableNotes, unreadVariableNotes } from "../../providers/cluster/inventory/variables/files.ts";
 import { groupBy } from "../../providers/formats/collections.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
+import { messageOf } from "../../providers/formats/text/explained-error.ts";
 import { escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
-import { Refusal, messageOf } from "../../providers/formats/text/refusal.ts";
+import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { localRunner } from "../../providers/remote/machine/local-host.ts";
 import { type SshRoute, hopsOf } from "../../providers/remote/ssh/route.ts";
 import { withProgress } from "../../tools/progress.ts";
@@ -65,7 +66,7 @@ function requireValidConfig(setup: ProjectSetup): void {
 /** @throws Refusal if the inventory cannot be read, or has no master */
 async function listHosts(path: string, report: (notes: readonly string[]) => void): Promise<InventoryHost[]> {
   const facts = await probeInventory(localRunner, path);
-  if (!isReachable(facts)) throw new Refusal("inventory-unread", facts.unreachable);
+  if (!isReachable(facts)) throw new Refusal("inventory-unreadable", facts.unreachable);
   const all = facts.texts.read();
   report([...repeatedVariableNotes(all), ...unreadVariableNotes(all.varsFiles), ...scaleUpNotes(all)]);
   let defaults: ReadonlyMap<string, string> | undefined;

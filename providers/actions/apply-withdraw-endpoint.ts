@@ -1,9 +1,9 @@
 /** Removes an API server's address from the `kubernetes` Service. */
-import { removeEndpointScript, deleteLeaseScript } from "../cluster/api/change-scripts.ts";
+import { deleteLeaseScript, removeEndpointScript } from "../cluster/api/change-scripts.ts";
 import type { StepContext } from "../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import { stayingAs, stayingMasters } from "../engine/model/change-hosts.ts";
-import { messageOf } from "../formats/text/refusal.ts";
+import { messageOf } from "../formats/text/explained-error.ts";
 
 /**
  * Removes an API server's lease and endpoint from the `kubernetes` Service, which would otherwise send pods to the

@@ -27,7 +27,7 @@ export function refuseCaHandover(world: World, fullChange: Change, holders: CaHo
 function* handoverRefusals(world: World, change: Change, holders: CaHolders): Generator<Refusal> {
   const leavingCopies = holders.liveCopies.filter(({ host }) => isLeaving(host, change));
   for (const text of describeCaConflicts(holders))
-    yield new Refusal("authority-doubled", `${text}; move away what is not the cluster's`, { about: holders.name });
+    yield new Refusal("ca-duplicate", `${text}; move away what is not the cluster's`, { about: holders.name });
   yield* refuseUntrustedCa(world, change, holders);
   for (const copy of leavingCopies)
     if (hasCertificateAndKey(copy) && serialNumberOf(copy) === undefined) yield refuseInvalidSerial(holders, copy);
@@ -63,7 +63,7 @@ export function refuseUntrustedCa(
     });
     if (hostsWithOtherCa.length === 0) return [];
     return new Refusal(
-      "authority-distrusted",
+      "ca-untrusted",
       `${text} is not the cluster's: found ${describeCaCopy(copy)}; ${trust} is another on ${hostsWithOtherCa.join(", ")}; move away what is not the cluster's`,
       { about: describeCaCopy(copy) },
     );
@@ -72,14 +72,14 @@ export function refuseUntrustedCa(
 
 const refuseInvalidSerial = ({ name }: CaHolders, { host, path, serial }: CaCopy): Refusal =>
   new Refusal(
-    "authority-serial",
+    "ca-serial",
     `${host} leaves and holds ${caDetails[name].what} with a serial that is no hexadecimal number (${path}: "${serial}"): whether another is as new cannot be told; mend it, or move that authority away`,
     { about: `${host} ${path}` },
   );
 
 const refuseIncompleteCa = ({ name }: CaHolders, copy: CaCopy): Refusal =>
   new Refusal(
-    "authority-torn",
+    "ca-incomplete",
     `${copy.host} leaves and holds ${caDetails[name].what} without its ${copy.key ? "ca.crt" : "ca.key"} (${describeCaCopy(copy)}), and no other master holds it: put it back from a backup first`,
     { about: describeCaCopy(copy) },
   );
@@ -92,7 +92,7 @@ function refuseUncopyableCa({ name }: CaHolders, copy: CaCopy): Refusal {
         ? "it is larger than 64 MiB or has more than 5000 files"
         : "what it holds could not be read whole";
   return new Refusal(
-    "authority-uncopied",
+    "ca-not-copyable",
     `${caDetails[name].what} cannot be handed over (${describeCaCopy(copy)}): ${reason}; copy ${caDetails[name].copiedPaths} to the next master by hand, and run this again`,
     { about: describeCaCopy(copy) },
   );

@@ -11,7 +11,7 @@ import { nodeNamesByHost } from "../engine/model/identity.ts";
 import { isLeavingNode } from "../engine/model/nodes.ts";
 import { type Change, type World, cannotBeDrained } from "../engine/model/world.ts";
 import { type Unknown, ifReachable, isReachable } from "../formats/facts.ts";
-import { messageOf } from "../formats/text/refusal.ts";
+import { messageOf } from "../formats/text/explained-error.ts";
 import { type RemoteHost, queryOrUnknown } from "../remote/host/host.ts";
 import { isEvictable, isFinished } from "./drain/dry-run.ts";
 

@@ -14,16 +14,16 @@ import { probeCredentials } from "../cluster/credentials/collect.ts";
 import { parseBalancerFacts } from "../cluster/haproxy/facts.ts";
 import { balancerProbe } from "../cluster/haproxy/probe.ts";
 import {
+  probeCopyTexts,
   probeHostCertificates,
   probeHostsFile,
-  probeNewestCopies,
-  probeCopyTexts,
   probeMachine,
+  probeNewestCopies,
   probePendingRequests,
   probeSecretCertificates,
 } from "../cluster/host/collect.ts";
 import { maxFileBytes } from "../cluster/host/framed-output.ts";
-import { probeInventory, addGitFacts, verifyWithAnsible, readInventoryBackups } from "../cluster/inventory/collect.ts";
+import { addGitFacts, probeInventory, readInventoryBackups, verifyWithAnsible } from "../cluster/inventory/collect.ts";
 import { probeClusterLeftovers, probeHostLeftovers, probeNodeWithLeftovers } from "../cluster/leftovers/collect.ts";
 import { parseMasterFacts, parseNodeFacts } from "../cluster/master/facts.ts";
 import { masterProbe, nodeProbe } from "../cluster/master/probe.ts";
@@ -33,7 +33,7 @@ import { wasLastRunInterrupted } from "../engine/lifecycle/transcript-end.ts";
 import { nodeNamesByHost } from "../engine/model/identity.ts";
 import type { LocalFacts } from "../engine/model/world.ts";
 import type { Unreachable } from "../formats/facts.ts";
-import { messageOf } from "../formats/text/refusal.ts";
+import { messageOf } from "../formats/text/explained-error.ts";
 import { type RemoteHost, queryHost } from "../remote/host/host.ts";
 import { lockAllHosts } from "../remote/lock/take-lock.ts";
 import { waitSeconds } from "../remote/machine/clock.ts";

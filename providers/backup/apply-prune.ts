@@ -2,7 +2,7 @@
 import type { StepContext } from "../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import type { Step } from "../engine/model/step.ts";
-import { messageOf } from "../formats/text/refusal.ts";
+import { messageOf } from "../formats/text/explained-error.ts";
 import { createLimiter } from "../remote/machine/concurrently.ts";
 import { lastDrillsIn } from "./drill/collect-last-drills.ts";
 import { type PruneOptions, removeExpiredBackups } from "./store/retention.ts";

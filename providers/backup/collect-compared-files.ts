@@ -4,9 +4,9 @@ import { summarizeCertificates } from "../cluster/master/certificate-summary.ts"
 import type { CertsAndSecrets } from "../cluster/master/configured-files.ts";
 import { pathsOutside } from "../cluster/master/pod-mounts.ts";
 import {
+  type ComparisonQuery,
   type FileContents,
   type ProfileFacts,
-  type ComparisonQuery,
   hashOfSecret,
   parseProfile,
   profileProbe,
@@ -16,8 +16,7 @@ import type { ArchiveEntry } from "../formats/archive-entries.ts";
 import { mapValues } from "../formats/collections.ts";
 import type { Unknown } from "../formats/facts.ts";
 import type { Settings } from "../formats/settings.ts";
-import { withoutQuotedOutput } from "../formats/text/quote.ts";
-import { messageOf } from "../formats/text/refusal.ts";
+import { messageOf, withoutQuotedOutput } from "../formats/text/explained-error.ts";
 import { type RemoteHost, queryOrUnknown } from "../remote/host/host.ts";
 import { readBackup } from "./restore/apply.ts";
 import { readVerifiedFiles } from "./store/master-archives.ts";

@@ -55,7 +55,7 @@ export function hostsInService(world: World, change: Change): { change: Change; 
   const foreignMember = clusterIds.find(([, id]) => id !== clusterIds[0]?.[1]);
   if (foreignMember !== undefined)
     throw new Refusal(
-      "backup-foreign",
+      "backup-other-cluster",
       `nothing was backed up: ${clusterIds[0]?.[0] ?? ""} and ${foreignMember[0]} are members of different clusters of etcd; declare the hosts of one cluster`,
     );
   return { change: withStaying(change, liveHosts), missed: skipMessages };

@@ -17,7 +17,9 @@ export const checkCapacity: PreflightCheck = (world, change) => {
   if ("unknown" in facts) {
     const text = `whether there is room for the pods that move could not be asked (${facts.unknown})`;
     if (leavingNodeNames(change).length === 0) return { notes: [text] };
-    return { transient: [new Refusal("room-unanswered", `${text}; make \`oc get pods --all-namespaces\` work first`)] };
+    return {
+      transient: [new Refusal("capacity-query-failed", `${text}; make \`oc get pods --all-namespaces\` work first`)],
+    };
   }
   const prediction = predictRescheduling(facts, change);
   if (prediction.movingPods.length === 0) return {};

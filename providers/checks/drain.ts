@@ -79,7 +79,7 @@ function checkDrainDryRun(name: string, pods: readonly PodFacts[], world: World,
   if ("unknown" in facts) {
     const text = `the drain of ${name} cannot be rehearsed, since its disruption budgets could not be asked (${facts.unknown}); make \`oc get poddisruptionbudget --all-namespaces\` work first${cordonNote}`;
     if (pods.some((pod) => isEvictable(pod) || (isFinished(pod) && pod.owner === "Job")))
-      transient.push(new Refusal("budgets-unanswered", text, { about: name }));
+      transient.push(new Refusal("pdb-query-failed", text, { about: name }));
     return result;
   }
   const jobPods = pods.filter((pod) => isCountedByJob(pod, facts));
@@ -87,7 +87,7 @@ function checkDrainDryRun(name: string, pods: readonly PodFacts[], world: World,
   const unlabeledPods = moves.filter(({ budgets }) => budgets === undefined).map(({ pod }) => namespacedName(pod));
   for (const { pod, budgets = [] } of multiPdbPods) {
     const text = `the drain of ${name} would be blocked for ever: ${namespacedName(pod)} is selected by ${budgets.length} budgets (${listFirstFive(budgets.map(namespacedName))}), and the eviction API refuses such a pod; change their selectors so that one is left${cordonNote}`;
-    refusals.push(new Refusal("drain-blocked-for-ever", text, { about: `${name} ${namespacedName(pod)}` }));
+    refusals.push(new Refusal("drain-impossible", text, { about: `${name} ${namespacedName(pod)}` }));
   }
   for (const { budget, pods: held } of blockingPdbs) {
     const text = `the drain of ${name} would be blocked: the budget ${describePdb(budget)}${emptySelectorNote(budget)}, and it selects ${listFirstFive(held.map(namespacedName))} there; ${pdbRemedy(budget)}${cordonNote}`;
@@ -99,7 +99,7 @@ function checkDrainDryRun(name: string, pods: readonly PodFacts[], world: World,
   }
   if (unlabeledPods.length > 0) {
     const text = `the drain of ${name} cannot be rehearsed: the labels of ${listFirstFive(unlabeledPods)} were not seen; run this again${cordonNote}`;
-    transient.push(new Refusal("labels-unseen", text, { about: name }));
+    transient.push(new Refusal("pod-labels-unknown", text, { about: name }));
   }
   for (const { budget, pods: held } of slowPdbs)
     notes.push(

@@ -32,7 +32,10 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
   if (!isReachable(world.inventory))
     return {
       refusals: [
-        new Refusal("inventory-unread", `the inventory cannot be read (${location}): ${world.inventory.unreachable}`),
+        new Refusal(
+          "inventory-unreadable",
+          `the inventory cannot be read (${location}): ${world.inventory.unreachable}`,
+        ),
       ],
     };
   const { texts } = world.inventory;

@@ -84,7 +84,7 @@ function checkLoadBalancer(
     );
   if (facts.config.files.length === 0)
     return refusal(
-      "haproxy-unread",
+      "haproxy-config-unreadable",
       `${config} cannot be read (${facts.filesOutput}): correct the path in openshift-masters:loadBalancers`,
     );
   const identities = stayingMasters(change).map((host) => identityAtBalancer(facts, host, change));
@@ -113,7 +113,9 @@ function checkLoadBalancer(
     ({ port }) => port !== undefined,
   );
   if (!facts.listening || (!facts.through.ready && brokenMasters.size !== identities.length))
-    transient.push(new Refusal("api-not-through", describeNoResponse(name, facts, binds, apiAddress), { about: name }));
+    transient.push(
+      new Refusal("api-unreachable-via-balancer", describeNoResponse(name, facts, binds, apiAddress), { about: name }),
+    );
   const notes = [
     ...standbyNotes(name, facts),
     ...disabledServerNotes(name, facts, entries),

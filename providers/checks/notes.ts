@@ -43,7 +43,7 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
 const goneHostWarning =
   "Should the machine come back, do not start it on the cluster's network: its member is removed, so its etcd is told to shut down, but its API answers " +
   "as before, with the etcd endpoints of before, and its controllers want their lease. Off the network, first " +
-  `\`systemctl disable --now\` ${nodeServiceUnits.join(" or ")}, then move these manifests out of ${masterPaths.pods} (docs/retired-host.md)`;
+  `\`systemctl disable --now\` ${nodeServiceUnits.join(" or ")}, then move these manifests out of ${masterPaths.pods} (docs/how-to/finish-a-retirement.md)`;
 
 function describeSkippedCaHandOver(world: World, change: Change, name: string): string {
   const archivedCas = (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((ca) => {

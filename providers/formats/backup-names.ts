@@ -66,7 +66,7 @@ export function backupNamePattern(kind: BackupKind, hostName: string): string {
 function requireMatch(fieldName: string, value: string, pattern: RegExp): void {
   if (!pattern.test(value))
     throw new Refusal(
-      "backup-misnamed",
+      "backup-name-invalid",
       `refusing to take a backup: ${fieldName} ${JSON.stringify(value)} does not match ${pattern.source}`,
     );
 }

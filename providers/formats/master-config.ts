@@ -198,7 +198,7 @@ function blockItemRange(yaml: string, sequence: YAMLSeq, index: number, { range 
     return [lineStart, lineEnd < 0 ? yaml.length : lineEnd + 1];
   }
   const text = `${URLS_KEY} is laid out in a way that cannot be cut safely; put each URL on its own line`;
-  throw refusalAt(yaml, dashOffset, "urls-beside-others", text);
+  throw refusalAt(yaml, dashOffset, "urls-share-line", text);
 }
 
 /** Returns the offsets of an item of `[a, b]` with one comma, or of its whole line if it is alone on the line. */
@@ -242,7 +242,7 @@ function findMasterCount(yaml: string): { value: number; node: RangedNode } | un
   // A quoted number is accepted too. It does no harm, because OpenShift 3.11 no longer reads `masterCount`.
   const value = isScalar(node) && /^\d+$/.test(String(node.value)) ? Number(node.value) : undefined;
   if (value !== undefined) return { value, node };
-  throw refusalAt(yaml, node.range[0], "master-count-no-number", `${COUNT_KEY} is not a whole number`);
+  throw refusalAt(yaml, node.range[0], "master-count-not-number", `${COUNT_KEY} is not a whole number`);
 }
 
 /** Returns the node at a path of two keys, or undefined if a key is absent or the parent is null. */
@@ -258,7 +258,7 @@ function findChild(yaml: string, map: YAMLMap, key: string): RangedNode | undefi
   const matchingItems = map.items.filter((item) => isScalar(item.key) && item.key.value === key);
   if (matchingItems.length > 1) {
     const lines = matchingItems.map((item) => lineNumberAt(yaml, (item.key as RangedNode).range[0]));
-    throw new Refusal("key-twice", `${key} stands there twice, and the last one counts: take the other out`).at(
+    throw new Refusal("key-duplicate", `${key} stands there twice, and the last one counts: take the other out`).at(
       `line ${lines.join(" and line ")}`,
     );
   }
@@ -280,9 +280,9 @@ function parseRootMapping(yaml: string): YAMLMap {
   if (error !== undefined) throw refusalAt(yaml, error.pos[0], "yaml-invalid", `not valid YAML: ${error.message}`);
   const [root] = documents.map((document) => document.contents);
   if (documents.length > 1)
-    throw refusalAt(yaml, documents[1]?.range[0] ?? 0, "yaml-several", "more than one YAML document");
+    throw refusalAt(yaml, documents[1]?.range[0] ?? 0, "yaml-multiple-documents", "more than one YAML document");
   if (isMap(root)) return root;
-  throw new Refusal("yaml-no-mapping", "not a YAML mapping").at("line 1");
+  throw new Refusal("yaml-not-mapping", "not a YAML mapping").at("line 1");
 }
 
 const refusalAt = (yaml: string, offset: number, code: RefusalCode, text: string): Refusal =>

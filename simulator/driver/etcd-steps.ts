@@ -17,7 +17,8 @@ async function removeIfSafe(scope: StepScope, step: { host: string; member: stri
   const { cluster, context } = scope;
   if (!cluster.members.some(({ id }) => id === step.member)) return;
   const { refusals } = await recheckRemoval(context, step.of);
-  if (refusals.length > 0) throw Refusal.ofAll("member-kept", refusals, `etcd member ${step.member} was not removed: `);
+  if (refusals.length > 0)
+    throw Refusal.ofAll("member-not-removed", refusals, `etcd member ${step.member} was not removed: `);
   requireLeader(cluster, scope.connect(step.host));
   // This mimics etcd's --strict-reconfig-check.
   const remaining = cluster.voters.filter(({ etcdData }) => etcdData?.member !== step.member).length;
@@ -51,7 +52,10 @@ export const etcdSteps: SimulatedSteps<
   "set-aside-data": (scope, { host }) => {
     const machine = scope.connect(host);
     if (memberOfHost(host, scope.context.change, scope.cluster.members) !== undefined || isEtcdEnabled(machine))
-      throw new Refusal("member-kept", `etcd's data on ${host} stays: its member is listed, or its etcd is enabled`);
+      throw new Refusal(
+        "member-not-removed",
+        `etcd's data on ${host} stays: its member is listed, or its etcd is enabled`,
+      );
     machine.etcdData = undefined;
   },
   "join-member": async (scope, { host, joining, through }) => {

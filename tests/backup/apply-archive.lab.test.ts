@@ -283,7 +283,7 @@ describe("an archive that cannot be trusted does not get its final name", () => 
       /lie there: it is not what was copied/,
     ],
     [
-      "no-room",
+      "disk-space",
       { run: (s) => s.replace('echo "$k"', "echo 1") },
       /has 1 KiB free, twice the need of \d+ KiB is wanted/,
     ],

@@ -33,7 +33,7 @@ describe("the note about a host that is gone", () => {
         "handing over what it holds of the certificate authorities, moving controller.yaml, apiserver.yaml and etcd.yaml to disabled/, stopping and disabling its node service. " +
         "Should the machine come back, do not start it on the cluster's network: its member is removed, so its etcd is told to shut down, but its API answers as before, " +
         "with the etcd endpoints of before, and its controllers want their lease. Off the network, first `systemctl disable --now` origin-node or atomic-openshift-node, " +
-        "then move these manifests out of /etc/origin/node/pods (docs/retired-host.md)",
+        "then move these manifests out of /etc/origin/node/pods (docs/how-to/finish-a-retirement.md)",
     ]);
   });
   it("shows the archive from which a CA is taken", () => {

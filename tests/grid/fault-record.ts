@@ -1,6 +1,6 @@
 /**
  * The schema of tests/grid/faults.json, which records the faults that `npm run test:all` injected and how each
- * retirement recovered. docs/figures.md summarizes it.
+ * retirement recovered. docs/concepts/figures.md summarizes it.
  */
 import { z } from "zod";
 import { median } from "../../providers/formats/collections.ts";
@@ -47,7 +47,7 @@ export const readFaultRecord = (text: string): FaultRecord => faultRecord.parse(
 
 export const writeFaultRecord = (record: FaultRecord): string => `${JSON.stringify(record, null, 1)}\n`;
 
-/** Formats the figures as they appear in docs/figures.md. */
+/** Formats the figures as they appear in docs/concepts/figures.md. */
 export function faultSummary({ faults, runs, decommissions, acknowledged, lostWrites }: FaultRecord): string[] {
   const times = faults.flatMap(({ recovery }) => recovery ?? []);
   const number = (value: number): string => value.toLocaleString("en");

@@ -191,7 +191,7 @@ after(() => {
     faults: rows,
   };
   writeFileSync(recordFile, writeFaultRecord(record));
-  console.log(`for docs/figures.md: ${faultSummary(record).join("; ")}`);
+  console.log(`for docs/concepts/figures.md: ${faultSummary(record).join("; ")}`);
 });
 
 /** A lab that failed is left untouched, for debugging. */

@@ -9,6 +9,7 @@ import { after } from "node:test";
 import { everyHost, isMasterName, qualifiedName } from "../../lab/cluster.ts";
 import { labEnvironment } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
+import { unwrappedErrors } from "../support/environment.ts";
 
 export const checkoutRoot = join(import.meta.dirname, "../..");
 /** This folder is deleted when the test file has finished. */
@@ -31,6 +32,7 @@ export async function tryCommand(
 ): Promise<ProcessResult> {
   const { PATH = "" } = await labEnvironment();
   const environment = {
+    ...unwrappedErrors,
     PATH,
     PULUMI_HOME: join(installationFolder, "pulumi"),
     PULUMI_CONFIG_PASSPHRASE: "lab",

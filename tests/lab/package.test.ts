@@ -63,9 +63,13 @@ test("from the tarball: the manual's commands retire a master, and bring it back
   await story.test("it was refused, and the page that it names is there", async () => {
     deleteLines(whole, /^ +master-[23]\.example\.com:.*\n/gm);
     const refusal = await failed("npx openshift-masters preview");
-    assert.ok(refusal.includes(`More under "etcd" in ${installed}/docs/refusals.md\n`), refusal);
-    assert.match(readFileSync(join(installed, "docs/refusals.md"), "utf8"), /^## etcd$/m);
-    assert.ok((await typed("npx openshift-masters drill --help")).endsWith(` ${installed}/docs/drill.md\n`));
+    assert.ok(refusal.includes(`More under "etcd" in ${installed}/docs/reference/errors.md\n`), refusal);
+    assert.match(readFileSync(join(installed, "docs/reference/errors.md"), "utf8"), /^## etcd$/m);
+    assert.ok(
+      (await typed("npx openshift-masters drill --help")).endsWith(
+        ` ${installed}/docs/how-to/back-up-and-test-backups.md\n`,
+      ),
+    );
     await typed(`test -x ${installed}/examples/f5.sh && test -x ${installed}/examples/aws.sh`);
   });
 
@@ -134,7 +138,7 @@ test("from the tarball: the manual's commands retire a master, and bring it back
   });
 
   await story.test("the masters as the manual's program sets them, instead of the configuration", async () => {
-    const program = /```js\n(.*?)```/s.exec(readPage("docs/install.md"))?.[1] ?? assert.fail("no program there");
+    const program = /```js\n(.*?)```/s.exec(readPage("docs/how-to/install.md"))?.[1] ?? assert.fail("no program there");
     writeFileSync(join(where, "index.js"), program);
     const { config: keys } = parse(whole) as { config: Record<string, unknown> };
     delete keys["openshift-masters:masters"];

@@ -8,6 +8,7 @@ import { containerName } from "../../lab/hosts.ts";
 import { labEnvironment, labSshArgs } from "../../lab/lab.ts";
 import { savedOptions, stackConfig } from "../../lab/stack.ts";
 import { faultKinds } from "../../providers/remote/fault-injection/faults.ts";
+import { unwrappedErrors } from "../support/environment.ts";
 
 export interface PulumiRun {
   readonly code: number;
@@ -48,6 +49,7 @@ export class TestStack {
     mkdirSync(state, { recursive: true });
     const stack = new TestStack(name, labHosts(masters, savedOptions().shape), project, {
       ...(await labEnvironment()),
+      ...unwrappedErrors,
       PULUMI_BACKEND_URL: `file://${state}?metadata=skip`,
     });
     // Watches never close by themselves, so every drain takes its full timeout.

@@ -481,8 +481,8 @@ describe("doctor", () => {
     const { world, change } = await diagnoseWithout(master3, await stackWith(() => undefined));
     const without = (part: keyof World): World => ({ ...world, [part]: { unknown: "denied" } });
     for (const [part, code] of [
-      ["storage", "volumes-unanswered"],
-      ["egress", "egress-unanswered"],
+      ["storage", "volume-query-failed"],
+      ["egress", "egress-query-failed"],
     ] as const) {
       const { transient } = runPreflightChecks(without(part), change, undefined);
       assert.deepEqual(

@@ -108,7 +108,7 @@ it("invariant 6 fails if the advice of two refusals forms a loop", async (t) => 
   const name = masterName(0);
   t.mock.method(preflight, "checkChange", (...[, { settings }]: Parameters<typeof preflight.checkChange>) => {
     const advice = name in settings.masters ? "take its line out" : "put its line back";
-    return { refusals: [new Refusal("master-again", `${name}: ${advice}`)], transient: [], notes: [] };
+    return { refusals: [new Refusal("retired-master-active", `${name}: ${advice}`)], transient: [], notes: [] };
   });
   assert.equal(await violationIn(retirement), "6: the refusals lead in a circle");
 });

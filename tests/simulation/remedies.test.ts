@@ -90,7 +90,7 @@ const scenarios: Readonly<Record<string, Scenario>> = {
     provoke: async () => powerOff(await withEtcdApart(3), etcdName(2)).deleteLine(m3),
   },
   "a remaining member is unhealthy": {
-    codes: ["member-ill"],
+    codes: ["member-unhealthy"],
     risks: ["member-down"],
     provoke: async () => {
       const stack = await withEtcdApart(3);
@@ -99,7 +99,7 @@ const scenarios: Readonly<Record<string, Scenario>> = {
     },
   },
   "the member of a remaining master is unhealthy": {
-    codes: ["member-ill"],
+    codes: ["member-unhealthy"],
     risks: ["member-down"],
     provoke: async () => {
       const stack = await adoptedStack();
@@ -245,7 +245,7 @@ const scenarios: Readonly<Record<string, Scenario>> = {
     provoke: async () => powerOff(withBarePod(await withNodes(), node0), node0).deleteLine(node0),
   },
   "more nodes serve volumes than a page can list": {
-    codes: ["replicas-stored"],
+    codes: ["host-stores-data"],
     risks: ["lost-replicas"],
     provoke: async () => {
       const stack = await adoptedStack({ nodes: 14 }, { retireNodes: true });
@@ -265,7 +265,7 @@ const scenarios: Readonly<Record<string, Scenario>> = {
     },
   },
   "volumes and egress IPs cannot be listed": {
-    codes: ["volumes-unanswered", "egress-unanswered"],
+    codes: ["volume-query-failed", "egress-query-failed"],
     risks: ["lost-replicas", "egress-lost"],
     provoke: async () => (await adoptedStack()).deleteLine(m3),
     probes: () => ({ storage: denied, egress: denied }),
@@ -320,10 +320,10 @@ const computedCodes: Readonly<Record<string, readonly RefusalCode[]>> = {
   "cluster/etcd/quorum.ts": ["below-three-masters", "even-members"],
   "checks/certificate-authorities.ts": ["authority-lost"],
   "checks/dependents/check.ts": [
-    "replicas-stored",
-    "volumes-unanswered",
+    "host-stores-data",
+    "volume-query-failed",
     "egress-lost",
-    "egress-unanswered",
+    "egress-query-failed",
     "no-host-left",
     "pod-pinned",
   ],

@@ -51,7 +51,7 @@ function loseAndAcknowledge(stack: Stack, name: string): Stack {
   );
 }
 
-/** Replaces a machine as described in docs/replace.md, and takes a new backup a week later. */
+/** Replaces a machine as described in docs/how-to/replace-a-master.md, and takes a new backup a week later. */
 async function replaceMachine(stack: Stack, name: string, acknowledgement: "removed" | "left in"): Promise<void> {
   await quickUp(loseAndAcknowledge(stack, name));
   if (acknowledgement === "removed") stack.config.acknowledge.pop();

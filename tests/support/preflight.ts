@@ -69,4 +69,4 @@ export const refusalsWithMessages = (...texts: readonly string[]): Refusal[] =>
 
 /** Returns the end of a refusal's message, which points to this section of the manual. */
 export const manualReference = (section?: string): string =>
-  `\n\nMore ${section === undefined ? "" : `under "${section}" `}in ${join(import.meta.dirname, "../../docs/refusals.md")}`;
+  `\n\nMore ${section === undefined ? "" : `under "${section}" `}in ${join(import.meta.dirname, "../../docs/reference/errors.md")}`;

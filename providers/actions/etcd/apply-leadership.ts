@@ -108,7 +108,7 @@ export async function stopLeader(context: StepContext, step: Step<"stop-leader">
   );
   if (refusals.length > 0)
     throw Refusal.ofAll(
-      "member-kept",
+      "member-not-removed",
       refusals,
       `refused, the etcd of ${host}, which led, was not stopped and its member ${member} not removed; seen just before: `,
     );

@@ -77,7 +77,7 @@ export async function removeMember(context: StepContext, step: Step<"remove-memb
   );
   if (refusals.length > 0)
     throw Refusal.ofAll(
-      "member-kept",
+      "member-not-removed",
       refusals,
       `refused, etcd member ${step.member} of ${step.of} was not removed; seen just before: `,
     );
@@ -148,7 +148,10 @@ export async function setAsideData(context: StepContext, step: Step<"set-aside-d
       throw new Error(`etcd's data on ${host} stays: ${peer} cannot say who is a member (${seen})`);
     const member = memberOfHost(host, change, etcd.members);
     if (member !== undefined)
-      throw new Refusal("member-kept", `etcd's data on ${host} stays: ${peer} still lists its member ${member.id}`);
+      throw new Refusal(
+        "member-not-removed",
+        `etcd's data on ${host} stays: ${peer} still lists its member ${member.id}`,
+      );
   }
   await requireChangeAllowed(context);
   const renamedPath = `${masterPaths.etcdData}.removed-${context.session.run}`;

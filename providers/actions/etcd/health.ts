@@ -39,7 +39,7 @@ export const checkEtcdHealth: PreflightCheck = (world, change) => {
   if (survey === undefined) return { refusals, transient: [], notes, routine: [] };
   if (!hasSurveyResult(survey)) {
     const text = `how far the etcd members are, and whether they hold the same, could not be asked (${escapeControls(survey.unknown)}): run this again`;
-    return { refusals, transient: [new Refusal("survey-unanswered", text)], notes, routine: [] };
+    return { refusals, transient: [new Refusal("member-query-failed", text)], notes, routine: [] };
   }
   return {
     refusals: [...refusals, ...refuseDifferingData(survey, change)],
@@ -77,12 +77,12 @@ const certificateRefusal = ({ text, host, path }: CertificateExpiry): Refusal =>
   const about = `${host} ${path}`;
   return path.startsWith(`${masterPaths.etcdFolder}/`)
     ? new Refusal(
-        "etcd-certificate-ends",
+        "etcd-certificate-expiry",
         `${text}: renew etcd's certificates first (openshift-ansible's playbooks/openshift-etcd/redeploy-certificates.yml)`,
         { about },
       )
     : new Refusal(
-        "api-certificate-ends",
+        "api-certificate-expiry",
         `${text}: its API would not start again; renew the master's certificates first (openshift-ansible's playbooks/openshift-master/redeploy-certificates.yml)`,
         { about },
       );
@@ -162,7 +162,7 @@ const refuseUnresponsive = (survey: MemberSurvey, { hosts }: World, change: Chan
     .map(
       ([name, { url, seen }]) =>
         new Refusal(
-          "member-silent",
+          "member-unreachable",
           `the etcd member of ${name} could not be asked at ${url} from ${survey.through} (${seen}): how far it is, and whether its data is that of the others, is not known; make it answer there first`,
           { about: name },
         ),

@@ -44,7 +44,7 @@ export function* hostJoinRefusals(host: string, world: World, change: Change): G
   const clusterCas = ifReachable(world.hosts[stayingEtcd(world, change)?.host ?? ""])?.trust.etcd ?? [];
   if (clusterCas.length > 0 && !facts.trust.etcd.some((hash) => clusterCas.includes(hash)))
     yield refusal(
-      "join-distrusted",
+      "join-wrong-ca",
       `its ${masterPaths.etcdCa} is not that of the members, so its certificates are of another authority; ${remedy}`,
     );
   yield* refuseExpiringCerts(host, facts);

@@ -15,14 +15,14 @@ import {
   isServerUp,
 } from "../../cluster/haproxy/server-state.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { applyEdit, savedCopyPath, remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
+import { applyEdit, remoteHostOf, requireChangeAllowed, savedCopyPath } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
-import { messageOf } from "../../formats/text/refusal.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
 import { readFile } from "../../remote/host/files.ts";
 import { withBackgroundTasks } from "../../remote/machine/concurrently.ts";
 import { drainServers, undrainServers } from "./apply-drain.ts";
-import { waitForOthersUp, haproxySettings, queryBalancer, verifySeconds } from "./collect.ts";
+import { haproxySettings, queryBalancer, verifySeconds, waitForOthersUp } from "./collect.ts";
 import { serversNeedingFailover } from "./plan.ts";
 
 export const expectServers = (state: ExpectedServer["be"], servers: readonly PoolServer[]): ExpectedServer[] =>

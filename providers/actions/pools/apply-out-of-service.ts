@@ -3,21 +3,21 @@ import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import { runtimeCommandsScript } from "../../cluster/haproxy/scripts.ts";
 import {
   canSetServerState,
-  serverAddressesOf,
   runtimeCommand,
+  serverAddressesOf,
   serverStateEdits,
   toggleableApiLines,
 } from "../../cluster/haproxy/server-state.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
-import { loneServerSections, identityAtBalancer } from "../../engine/model/pools.ts";
+import { identityAtBalancer, loneServerSections } from "../../engine/model/pools.ts";
 import { balancerBatches } from "../../engine/model/schedule.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
-import { messageOf } from "../../formats/text/refusal.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
 import { runConcurrently, withBackgroundTasks } from "../../remote/machine/concurrently.ts";
 import { drainServers } from "./apply-drain.ts";
 import { editAndReload, expectServers, loadAndVerify } from "./apply-edit-and-reload.ts";
-import { waitForOthersUp, queryBalancer } from "./collect.ts";
+import { queryBalancer, waitForOthersUp } from "./collect.ts";
 
 /** Drains a master in all haproxies at once, while `sideTask` runs. If anything fails, the master is put back. */
 export async function takeOutOfPools(

@@ -151,7 +151,7 @@ async function restoreEtcd(sandbox: Sandbox, input: BootInput): Promise<string> 
   );
   if (count === 0)
     throw new Refusal(
-      "backup-foreign",
+      "backup-other-cluster",
       `${snapshot.archive} is a snapshot of another cluster, or of an empty etcd: it has no key below ${escapeControls(master.prefix)}, where ${master.backup.host} keeps its objects; see which etcd ${snapshot.host} runs`,
     );
   const command = { what: "reading the authorities in the snapshot", deadline };

@@ -11,9 +11,10 @@ import {
 import { etcdManifest } from "../../cluster/paths.ts";
 import { type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
 import type { Settings } from "../../formats/settings.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
-import { Refusal, messageOf } from "../../formats/text/refusal.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
 import { type BackupSet, backupSetsOf, chooseBackupSet } from "../sets.ts";
 import type { DecryptionOptions } from "../store/open-archive.ts";
@@ -120,7 +121,7 @@ async function bootBackupSet(
   const liveObjects = await liveQuery;
   if (isReachable(liveObjects) && liveObjects.cluster !== objects.cluster)
     throw new Refusal(
-      "backup-foreign",
+      "backup-other-cluster",
       `${snapshot.archive} boots, and is a snapshot of another cluster: its namespace kube-system has the uid ${objects.cluster}, that of the declared masters ${liveObjects.cluster}; give each cluster a backup.archive of its own, and take a fresh backup`,
     );
   const serialPaths = verifiedFiles.flatMap((file) => Object.keys(file.serials));
@@ -177,7 +178,7 @@ async function chooseHosts(
     if (memberUrl !== undefined) return { master, member, memberUrl, snapshot };
   }
   throw new Refusal(
-    "backup-foreign",
+    "backup-other-cluster",
     `${backup.host} and the members of this set are of different clusters: its etcdClientInfo.urls are ${master.etcd.urls.join(", ")}, and none is of ${members.map(({ host }) => host).join(", ")}; declare the hosts of its etcd, and take a fresh backup`,
   );
 }

@@ -12,7 +12,8 @@ import {
   programProbe,
   requireProgramSize,
 } from "../../cluster/drill/programs.ts";
-import { Refusal, messageOf } from "../../formats/text/refusal.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { expandHome } from "../../remote/machine/home.ts";
 import { hashFile, manifestPath, readManifest } from "../store/local-archive.ts";

@@ -6,14 +6,15 @@ import {
   type SandboxLayout,
   isolationProbe,
   maxSandboxOutput,
-  unshareOptions,
-  sandboxSearchPath,
   sandboxScript,
+  sandboxSearchPath,
   sandboxTools,
+  unshareOptions,
 } from "../../cluster/drill/sandbox-script.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
 import { escapeControls, lastLines, sh } from "../../formats/text/quote.ts";
-import { Refusal, messageOf } from "../../formats/text/refusal.ts";
-import { signalProcessGroup, localRunner } from "../../remote/machine/local-host.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
+import { localRunner, signalProcessGroup } from "../../remote/machine/local-host.ts";
 
 export interface SandboxResult {
   readonly code: number;

@@ -6,8 +6,9 @@ import { type ArchivedFiles, archivedFilesOf } from "../../cluster/drill/archive
 import { shouldExtract } from "../../cluster/drill/boot-scripts.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { sumOf } from "../../formats/collections.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
-import { Refusal, messageOf } from "../../formats/text/refusal.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import type { ListedBackup } from "../sets.ts";
 import { hashFile, manifestPath, readManifest } from "../store/local-archive.ts";
 import { type DecryptionOptions, openArchive, openTar } from "../store/open-archive.ts";

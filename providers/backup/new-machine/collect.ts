@@ -1,14 +1,14 @@
 /** Finds the archive to restore on a freshly installed machine, and checks that the required software is there. */
 import { join } from "node:path";
 import {
-  predictRestoredFacts,
   findArchiveProblem,
   hasApiManifest,
-  pathsToInspect,
   manifestPaths,
   manifestsIn,
   packageListPath,
+  pathsToInspect,
   pathsToRestore,
+  predictRestoredFacts,
   settingsNotBackedUp,
 } from "../../cluster/archive/master-files.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
@@ -17,7 +17,8 @@ import type { NewMachineFacts } from "../../cluster/master/return-facts.ts";
 import type { ProbeContext } from "../../engine/lifecycle/probes.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { fileFromBytes } from "../../formats/facts.ts";
-import { Refusal, messageOf } from "../../formats/text/refusal.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { probeFiles } from "../restore/apply.ts";
 import { type EntriesToRestore, type FileDifference, compareFiles, entriesToRestore } from "../restore/compare.ts";

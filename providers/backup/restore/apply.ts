@@ -5,8 +5,9 @@ import { z } from "zod";
 import { masterArchiveContent } from "../../cluster/archive/script.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { sumOf } from "../../formats/collections.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
-import { Refusal, messageOf } from "../../formats/text/refusal.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
@@ -15,7 +16,7 @@ import { type DecryptionOptions, isGzipped, openArchive, openTar } from "../stor
 import { readEntries } from "../store/tar-entries.ts";
 import { parseHostOutput } from "../store/verify-copy.ts";
 import { type FileDifference, type FileOnHost, bulletList, compareFiles, formatFileDiff } from "./compare.ts";
-import { cleanUpScript, statInput, statFilesScript, parseFileStats, restoreFileList, restoreScript } from "./script.ts";
+import { cleanUpScript, parseFileStats, restoreFileList, restoreScript, statFilesScript, statInput } from "./script.ts";
 import { findArchiveProblems, isVolumeEntry } from "./validate.ts";
 
 /** A backup archive whose hash matches its manifest, or the hash that the user gave. */

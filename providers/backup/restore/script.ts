@@ -70,7 +70,7 @@ function parseFileOnHost(answer: string): FileOnHost {
   if (answer === "special") return { is: "other", what: "it is neither a file nor a folder" };
   if (fileType === "folder" && sha256 === "") return { is: fileType, ...modeAndOwner };
   if (fileType === "file" && sha256 !== "") return { is: fileType, ...modeAndOwner, sha256 };
-  throw new Refusal("answer-not-understood", "the host did not tell of every file what it has there");
+  throw new Refusal("output-unparsable", "the host did not tell of every file what it has there");
 }
 
 export interface RestoreLocation {

@@ -5,7 +5,8 @@ import { Readable, pipeline } from "node:stream";
 import type { ReadableStream } from "node:stream/web";
 import { createGunzip } from "node:zlib";
 import { Decrypter } from "age-encryption";
-import { Refusal, messageOf } from "../../formats/text/refusal.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import { toWebStream } from "../../remote/machine/encryption.ts";
 import { expandHome } from "../../remote/machine/home.ts";
 

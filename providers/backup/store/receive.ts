@@ -98,7 +98,7 @@ async function checkLocalSpace(folder: string, transfer: FileTransfer): Promise<
   const availableBytes = await freeBytes(folder);
   if (availableBytes < 2 * transfer.announced + minFreeBytes)
     throw new Refusal(
-      "no-room",
+      "disk-space",
       `refusing to copy ${basename(transfer.into)} to ${folder}: ${formatMB(availableBytes)} free, twice its ${formatMB(transfer.announced)} and a reserve of ${formatMB(minFreeBytes)} wanted; free some, or name another backup.archive`,
     );
 }

@@ -3,11 +3,11 @@ import { rm } from "node:fs/promises";
 import { posix } from "node:path";
 import { z } from "zod";
 import { listBackupsScript, removeBackupsScript } from "../../cluster/archive/shell.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
-import { messageOf } from "../../formats/text/refusal.ts";
 import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
-import { type BackupCopy, type RetentionPolicy, expiredBackups, seriesOf, backupSetsToKeep } from "../retention.ts";
-import { type ListedBackup, backupSetsOf, backupFilesIn, isCompleteSet } from "../sets.ts";
+import { type BackupCopy, type RetentionPolicy, backupSetsToKeep, expiredBackups, seriesOf } from "../retention.ts";
+import { type ListedBackup, backupFilesIn, backupSetsOf, isCompleteSet } from "../sets.ts";
 import { manifestPath, readManifest } from "./local-archive.ts";
 import { type CheckedBackup, checkBackups, storedBackups } from "./stored-sets.ts";
 

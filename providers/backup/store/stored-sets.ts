@@ -6,9 +6,10 @@ import type { StoredSnapshot } from "../../engine/lifecycle/probes.ts";
 import type { LocalBackup } from "../../formats/archive-entries.ts";
 import { type BackupKind, parseBackupSetId } from "../../formats/backup-names.ts";
 import { isHostName } from "../../formats/settings.ts";
-import { Refusal, messageOf } from "../../formats/text/refusal.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import { errorCode } from "../../remote/host/errors.ts";
-import { type ListedBackup, backupFilesIn, backupSetsOf, isCompleteSet, newestFirst, backupSetTime } from "../sets.ts";
+import { type ListedBackup, backupFilesIn, backupSetTime, backupSetsOf, isCompleteSet, newestFirst } from "../sets.ts";
 import type { SnapshotRecord, TestRestore } from "../snapshot-record.ts";
 import { archiveState, isUnaltered, readManifest } from "./local-archive.ts";
 

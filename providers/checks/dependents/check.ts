@@ -99,7 +99,7 @@ export const checkReturningEgress: PreflightCheck = (world, change) =>
       if (master.egress === undefined || !master.wasOut || world.egress === undefined) return {};
       if ("unknown" in world.egress) {
         const text = `could not check whether the egress IPs of ${name} are free (${world.egress.unknown}); make \`oc get hostsubnets,netnamespaces\` work first`;
-        return { transient: [new Refusal("egress-unanswered", text, { about: name })] };
+        return { transient: [new Refusal("egress-query-failed", text, { about: name })] };
       }
       const { taken } = planEgressRestore(nodeNameOf(name, change), master.egress, world.egress);
       return { notes: taken.map((ip) => `${name}: ${formatTakenIp(ip)}`) };

@@ -26,7 +26,7 @@ export function findStoredData(name: string, world: World, change: Change): Depe
     text: `could not list the pods (${reason}), so their hostPath mounts, routers and registries were not checked`,
   }));
   if ("unknown" in storage) {
-    const loss = { ...dataLoss(name, "make `oc get persistentvolumes` work"), code: "volumes-unanswered" } as const;
+    const loss = { ...dataLoss(name, "make `oc get persistentvolumes` work"), code: "volume-query-failed" } as const;
     const text = `could not check which volumes are on ${name} (${storage.unknown})`;
     return joinDependents([...nonVolumeResults, { unchecked: [{ text, loss }, ...podListErrors] }]);
   }
@@ -35,7 +35,7 @@ export function findStoredData(name: string, world: World, change: Change): Depe
 }
 
 const dataLoss = (name: string, remedy = "move the data to another host"): Loss => ({
-  code: "replicas-stored",
+  code: "host-stores-data",
   risk: `lost-replicas:${name}`,
   remedy,
 });

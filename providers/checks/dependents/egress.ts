@@ -20,7 +20,7 @@ export function findEgressProjects(name: string, world: World, change: Change): 
   if (egress === undefined || !leavesAs(name, change, "node")) return {};
   const risk = `egress-lost:${name}`;
   if ("unknown" in egress) {
-    const loss: Loss = { code: "egress-unanswered", risk, remedy: "make `oc get hostsubnets,netnamespaces` work" };
+    const loss: Loss = { code: "egress-query-failed", risk, remedy: "make `oc get hostsubnets,netnamespaces` work" };
     return { unchecked: [{ text: `could not check the egress IPs of ${name} (${egress.unknown})`, loss }] };
   }
   const ownSubnet = egress.subnets.find((subnet) => subnet.name === nodeNameOf(name, change));

@@ -30,7 +30,7 @@ export function refuseNoRemainingEtcd(world: World, change: Change): Refusal[] {
   if (leavingEtcdHosts.length > 0)
     return [
       new Refusal(
-        "etcd-leaves-whole",
+        "no-etcd-host-left",
         `etcd runs on ${leavingEtcdHosts.join(", ")} alone: let openshift-ansible add members on hosts that stay, run \`pulumi up\`, and retire then`,
       ),
     ];
@@ -73,7 +73,7 @@ export function* refuseUnhealthyMember(
   const skipAdvice = files.etcdConf === undefined ? { text: "", risks: [] } : memberDownAdvice(name, world, change);
   if (etcd?.healthy !== true && !isReported)
     yield new Refusal(
-      "member-ill",
+      "member-unhealthy",
       `${etcd === undefined ? `etcd on ${name} cannot be asked (${etcdOutput})` : `the etcd member on ${name} is not healthy (${etcd.detail})`}${apiNote}: ${requirementText}; repair it first${retireInsteadAdvice(world, change, previousMasters)}${etcdHostsHint}${skipAdvice.text}`,
       { about: name, risks: skipAdvice.risks },
     );
@@ -122,7 +122,7 @@ function* refuseMembers(world: World, change: Change, previousMasters: HostAddre
     if (matchingMembers(name, change, memberList).length === 0)
       yield new Refusal(
         "member-missing",
-        `${name} is declared and is not a member of etcd: scale up with openshift-ansible first, on an inventory without [lb] (docs/replace.md), then \`pulumi up\` adopts it; or, ${noMemberAdvice(name, world, change)}`,
+        `${name} is declared and is not a member of etcd: scale up with openshift-ansible first, on an inventory without [lb] (docs/how-to/replace-a-master.md), then \`pulumi up\` adopts it; or, ${noMemberAdvice(name, world, change)}`,
         { about: name },
       );
   const idsOf = (members: readonly ListedMember[]): string[] => members.map(({ id }) => id).toSorted();
@@ -142,13 +142,13 @@ function refuseEtcdDown(world: World, change: Change): Refusal[] {
   if (stayingNames.length === 0) {
     const text =
       "no host would be left with a member of etcd that works: keep one in openshift-masters:etcd.hosts, or a master without `etcd: false`, and repair it if it is down";
-    return [new Refusal("etcd-leaves-whole", text)];
+    return [new Refusal("no-etcd-host-left", text)];
   }
   const errors = stayingNames.flatMap((name) => {
     const facts = world.hosts[name];
     return isReachable(facts) ? [`${name}: ${facts.etcd?.detail ?? facts.etcdOutput}`] : [];
   });
-  const text = `no master that stays could say who the etcd members are, since no member answers there (${truncatedList(errors, 7)}): repair etcd first, or restore it as docs/restore.md says`;
+  const text = `no master that stays could say who the etcd members are, since no member answers there (${truncatedList(errors, 7)}): repair etcd first, or restore it as docs/how-to/restore-a-cluster.md says`;
   return errors.length === 0 ? [] : [new Refusal("etcd-down", text)];
 }
 

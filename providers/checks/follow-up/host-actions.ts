@@ -13,7 +13,9 @@ export function actionsOnHost(host: FormerHost): FollowUpAction[] {
   if (state.is === "reused") return [];
   if (state.is === "unfinished") return [finishRetirementAction(name)];
   if (state.is === "rejoined") {
-    const details = [`${name} is a Node or an etcd member again. Declare it, or see docs/retired-host.md.`];
+    const details = [
+      `${name} is a Node or an etcd member again. Declare it, or see docs/how-to/finish-a-retirement.md.`,
+    ];
     return [newAction("finish-retirement", "Check why a retired host is in the cluster", { retired, details })];
   }
   const details = dataDescriptions.map((relation) => `${name} ${relation}`);
@@ -54,12 +56,15 @@ function credentialActions(name: string, { found, whole }: CredentialFacts, keep
     keepReason === undefined
       ? newAction("destroy-credentials", "Destroy the credentials that still open the cluster", {
           ...scope,
-          details: [...summariesByKind, "If somebody may have copied them, rotate them too: docs/rotate.md"],
+          details: [
+            ...summariesByKind,
+            "If somebody may have copied them, rotate them too: docs/how-to/rotate-credentials.md",
+          ],
           commands: shredCommands(filesToDestroy),
         })
       : newAction("destroy-credentials", "Take the host out of service before its credentials are destroyed", {
           ...scope,
-          details: [`${name}: ${keepReason}. See docs/retired-host.md.`],
+          details: [`${name}: ${keepReason}. See docs/how-to/finish-a-retirement.md.`],
         });
   const reviewAction = newAction(
     "review-credentials",
@@ -91,14 +96,14 @@ function wipeActions({ name, retiredRole, removal, state, keepsRole, dataDescrip
   const pastDependents = (removal.dependents ?? []).filter(
     (line) => !dataDescriptions.some((relation) => line.endsWith(relation)),
   );
-  const rotateAdvice = `If the disk of ${name} may be in other hands, rotate its credentials: docs/rotate.md`;
+  const rotateAdvice = `If the disk of ${name} may be in other hands, rotate its credentials: docs/how-to/rotate-credentials.md`;
   const details = [
     ...(filesToWipe.length === 0
       ? []
       : [`This also destroys the backups and etcd's data on ${name}, which hold every Secret.`]),
     ...pastDependents.map((line) => `Check first; at its retirement: ${line}`),
     ...(state.is === "off" && retiredRole === "master"
-      ? ["Before you start a retired master, read docs/retired-host.md."]
+      ? ["Before you start a retired master, read docs/how-to/finish-a-retirement.md."]
       : []),
     ...(state.is === "checked" ? [] : [rotateAdvice]),
   ];

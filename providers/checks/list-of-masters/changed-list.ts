@@ -41,7 +41,7 @@ export function refuseInvalidReturn(
         : ` at ${address}, and comes back only there: correct the address; or take`;
     return new Refusal(
       "declared-again",
-      `${name} was retired ${formatRetirementDate(left)}${reason} the line out, let openshift-ansible set the host up as a new master, and declare it then (docs/replace.md)`,
+      `${name} was retired ${formatRetirementDate(left)}${reason} the line out, let openshift-ansible set the host up as a new master, and declare it then (docs/how-to/replace-a-master.md)`,
       { about: name },
     );
   });

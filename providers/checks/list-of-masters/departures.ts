@@ -268,7 +268,7 @@ export const refuseNameClash = (change: Change): Refusal[] =>
     const successor = successorOf(name, change);
     if (successor === undefined) return [];
     return new Refusal(
-      "taken-from-declared",
+      "name-or-address-reused",
       `${name} leaves, and ${successor.sharedText} belongs to ${successor.name}, which is declared below openshift-masters:${successor.role}: one of the two lines is wrong; correct it`,
       { about: name },
     );

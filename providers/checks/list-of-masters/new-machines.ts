@@ -16,7 +16,7 @@ import { findBrokenHosts } from "../broken-hosts.ts";
 import { identityRiskOf } from "../host-identities.ts";
 
 export const scaleUpAdvice =
-  "take its line out, let openshift-ansible set the host up as a new master, and declare it then (docs/replace.md)";
+  "take its line out, let openshift-ansible set the host up as a new master, and declare it then (docs/how-to/replace-a-master.md)";
 
 /** A freshly installed machine gets the cluster's keys only after the user has acknowledged its machine id. */
 function refuseUnconfirmedId(name: string, address: string, { identity: { machineId } }: MasterFacts): Refusal {
@@ -28,7 +28,7 @@ function refuseUnconfirmedId(name: string, address: string, { identity: { machin
       { about: name },
     );
   const risk = `${identityRiskOf("machine", name)}:${machineId.slice(0, 12)}`;
-  const text = `${description}. If it is the new ${name}, and \`cat /etc/machine-id\` on its console says ${machineId}, acknowledge \`${risk}\`: it then gets the master's files and keys from the newest archive (docs/replace.md)`;
+  const text = `${description}. If it is the new ${name}, and \`cat /etc/machine-id\` on its console says ${machineId}, acknowledge \`${risk}\`: it then gets the master's files and keys from the newest archive (docs/how-to/replace-a-master.md)`;
   return new Refusal("machine-empty", text, { about: name, risks: [risk] });
 }
 

@@ -27,7 +27,7 @@ export const checkAdoption: PreflightCheck = (world, change, before) => {
   const isEveryApiDown = stayingMasters(change).every((name) => findBrokenHosts(world, change).withApiDown.has(name));
   const failedQueries = isReachable(world.cluster) ? world.cluster.unknown : [world.cluster.unreachable];
   const queryRefusals = (isEveryApiDown ? [] : failedQueries).map(
-    (what) => new Refusal("cluster-unanswered", `the cluster could not be asked: ${what}`, { about: what }),
+    (what) => new Refusal("cluster-query-failed", `the cluster could not be asked: ${what}`, { about: what }),
   );
   const newMasters = stayingMasters(change).filter((name) => before === undefined || !(name in before));
   const etcdGroupNotes = stayingMasters(change).flatMap((name) => etcdGroupAdvice(name, world, change));

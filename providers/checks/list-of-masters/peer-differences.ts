@@ -34,7 +34,7 @@ export function checkAgainstPeers(
     // Other checks report that the master's configuration is missing, and why it cannot be restored.
     if (facts.files.masterConfig === undefined && ifKnown(world.returnFacts?.credentials[name]) === undefined)
       return {};
-    return { refusals: [new Refusal("comparison-unanswered", `${text}: fix that first`, { about: name })] };
+    return { refusals: [new Refusal("comparison-failed", `${text}: fix that first`, { about: name })] };
   }
   const differences = compareWithPeers(name, ownProfile, peers, facts.identity.time);
   const isFromArchive = pendingArchive(name, world) !== undefined;
@@ -45,7 +45,7 @@ export function checkAgainstPeers(
         ? `Its newest archive is older than that change: ${scaleUpAdvice}`
         : `To fix it, ${formatDifferenceFix(difference)}`;
       const text = `${name} cannot come back: ${formatDifference(difference, "it")}. ${fix}`;
-      return new Refusal("return-unlike-peers", text, { about: `${name} ${difference.item}` });
+      return new Refusal("return-keys-differ", text, { about: `${name} ${difference.item}` });
     }),
     notes: differences
       .filter((difference) => !blockingDiffs.includes(difference))

@@ -162,5 +162,5 @@ function* notesOnHost({ name, peer, peerFacts }: HostAndPeer, world: World, chan
   if (marks === undefined) yield `the labels of ${name} are not remembered: its Node gets those of its kubelet alone`;
   for (const [balancer, { kind }] of Object.entries(change.settings.loadBalancers))
     if (kind === "command")
-      yield `${balancer} gets ${name} before its API runs: its own health check must keep it out until then (docs/return.md)`;
+      yield `${balancer} gets ${name} before its API runs: its own health check must keep it out until then (docs/how-to/restore-a-master.md)`;
 }

@@ -84,7 +84,7 @@ function checkUnknownMasters(world: World, change: Change, before: HostAddresses
     }
     const text = describeReappearance(host, name, change);
     const refusalSubject = [host.name, ...host.addresses].join(" ");
-    if (isEtcdMember(host)) refusals.push(new Refusal("master-again", text, { about: refusalSubject }));
+    if (isEtcdMember(host)) refusals.push(new Refusal("retired-master-active", text, { about: refusalSubject }));
     else notes.push(text);
   }
   return { refusals, notes };
@@ -92,7 +92,7 @@ function checkUnknownMasters(world: World, change: Change, before: HostAddresses
 
 const unknownMasterNote = (host: UndeclaredHost): string =>
   `${escapeControls(host.name === "" ? firstAddressOf(host) : `${host.name} (${firstAddressOf(host)})`)} is a master, in ${describeSightings(host.sightings)}, and neither the configuration nor this state knows it. ` +
-  "If a run with another state began to retire it: `pulumi destroy` forgets this state and touches no host, and the next `pulumi up` adopts the cluster and finishes that (docs/resume.md#the-state-is-old)";
+  "If a run with another state began to retire it: `pulumi destroy` forgets this state and touches no host, and the next `pulumi up` adopts the cluster and finishes that (docs/how-to/recover-from-an-interrupted-run.md#the-state-is-old)";
 
 function describeReappearance(undeclared: UndeclaredHost, name: string, change: Change): string {
   const address = undeclared.addresses[0] ?? retiredMasters(change)[name] ?? name;
@@ -108,6 +108,6 @@ function describeReappearance(undeclared: UndeclaredHost, name: string, change: 
   return (
     `${host} left, and is in ${describeSightings(undeclared.sightings)} again; nothing is done about that. If it was set up anew as a master, declare it. If the old machine was switched on, its API acts on what it ` +
     `was configured for: there move apiserver.yaml, controller.yaml and etcd.yaml out of ${masterPaths.pods}, wait until their ports are closed, and \`systemctl disable --now\` ` +
-    `${nodeServiceUnits.join(" or ")}; then \`oc delete node ${name}\` (docs/retired-host.md#may-i-switch-it-on)`
+    `${nodeServiceUnits.join(" or ")}; then \`oc delete node ${name}\` (docs/how-to/finish-a-retirement.md#start-a-retired-host)`
   );
 }

@@ -52,7 +52,7 @@ function checkMissingNode(name: string, world: World): Partial<PreflightResult> 
       notes: [`${name} has no Node, so nothing is drained or switched off there: it only leaves pools and inventory`],
     };
   const text = `${name} leaves, and the host there is the Node ${escapeControls(realNodeName(node))}, by what it calls itself: declare it by that name, run \`pulumi up\`, and delete that line then`;
-  return { refusals: [new Refusal("node-name-unlearnt", text, { about: name })] };
+  return { refusals: [new Refusal("node-name-unknown", text, { about: name })] };
 }
 
 function checkUnreachableNode(name: string, reason: string, world: World, change: Change): Partial<PreflightResult> {

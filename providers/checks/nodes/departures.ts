@@ -197,5 +197,5 @@ function manualUndoSteps(name: string, storedNode: NodeBinding, isDeclared: bool
     ...(node.unschedulable ? [`\`${uncordonCommand(realNodeName(node))}\``] : []),
     "if it ran a router, put back its server lines and the replicas",
   ];
-  return [`${name} stays, half retired: ${undoSteps.join("; ")} (docs/nodes.md)`];
+  return [`${name} stays, half retired: ${undoSteps.join("; ")} (docs/how-to/retire-nodes.md)`];
 }

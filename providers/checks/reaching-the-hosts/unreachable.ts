@@ -69,7 +69,7 @@ function refuseSharedMachine(world: World, name: string, change: Change): Refusa
     const isDistinctPair = other !== name && (other > name || !(other in remainingHosts));
     if (!isDistinctPair || id === "" || ifReachable(facts)?.identity.machineId !== id) return [];
     return new Refusal(
-      "one-machine",
+      "same-machine",
       `${name} and ${other} are one machine (machine id ${id}): one of the addresses is wrong`,
       { about: `${name} ${other}` },
     );
@@ -138,7 +138,7 @@ export function refuseAllUnreachable(world: World, change: Change): Refusal | un
   return hosts.length < 2 || causes.size > 1 || cause === ""
     ? undefined
     : new Refusal(
-        "nobody-answers",
+        "no-host-reachable",
         `none of the ${hosts.length} hosts that stay can be reached: ${escapeControls(cause)}`,
       );
 }

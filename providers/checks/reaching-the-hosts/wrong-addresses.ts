@@ -72,7 +72,7 @@ export function refuseWrongAddresses({ cluster }: World, change: Change, before:
       node === undefined || !(name in before) || cluster.nodes.some((candidate) => candidate.name === name);
     if (isKnown || staysAs(node.name, change, "master", "node")) return [];
     return new Refusal(
-      "node-name-unlearnt",
+      "node-name-unknown",
       `${name} leaves, and the cluster has its address, ${address}, under another name, ${escapeControls(node.name)}: put its line back and run \`pulumi up\`, which learns that name; then delete the line again`,
       { about: name },
     );
@@ -85,7 +85,7 @@ export function refuseWrongAddresses({ cluster }: World, change: Change, before:
     );
     if (otherHost === undefined) return [];
     return new Refusal(
-      "address-of-another",
+      "address-of-other-host",
       `the address that is declared for ${name}, ${declared}, is that of ${otherHost.name}: the cluster has ${name} at ${nodeAddress}; correct the address`,
       { about: name },
     );

@@ -200,7 +200,7 @@ export function parseSizeAndHash(stdout: string): { bytes: number; sha256: strin
   const fields = groupLinesByKey(stdout);
   const sha256 = fields.get("sha256")?.[0] ?? "";
   if (!/^[0-9a-f]{64}$/.test(sha256))
-    throw new Refusal("answer-not-understood", `the host printed no hash of the backup it took`);
+    throw new Refusal("output-unparsable", `the host printed no hash of the backup it took`);
   return { bytes: requireNumber(fields, "bytes"), sha256 };
 }
 
@@ -216,6 +216,6 @@ export function groupLinesByKey(stdout: string): ReadonlyMap<string, readonly st
 function requireNumber(fields: ReadonlyMap<string, readonly string[]>, key: string): number {
   const text = fields.get(key)?.[0] ?? "";
   if (!/^\d{1,15}$/.test(text))
-    throw new Refusal("answer-not-understood", `the host printed no ${key} of the backup it took, but "${text}"`);
+    throw new Refusal("output-unparsable", `the host printed no ${key} of the backup it took, but "${text}"`);
   return Number(text);
 }

@@ -1,7 +1,7 @@
-/** The list of credentials that remain on a retired master. A test checks that docs/rotate.md has the same list. */
+/** The list of credentials that remain on a retired master. A test checks that docs/how-to/rotate-credentials.md has the same list. */
 import { masterPaths, extraCaFolders } from "../paths.ts";
 
-/** What must be rotated to invalidate a credential. The values are the headings of docs/rotate.md. */
+/** What must be rotated to invalidate a credential. The values are the headings of docs/how-to/rotate-credentials.md. */
 export type RotationTarget =
   | "OpenShift's CA"
   | "The masters' certificates"
@@ -260,7 +260,7 @@ export const destroyableCredentials = (
     (credential) => credential.neededForUndo !== true && credential.review === undefined,
   );
 
-/** Short instructions for invalidating credentials that may have been copied. docs/rotate.md has the details. */
+/** Short instructions for invalidating credentials that may have been copied. docs/how-to/rotate-credentials.md has the details. */
 export const rotationAdvice: Readonly<Record<RotationTarget, string>> = {
   "OpenShift's CA":
     "ansible-playbook playbooks/openshift-master/redeploy-openshift-ca.yml, then ansible-playbook -e openshift_redeploy_openshift_ca=true playbooks/redeploy-certificates.yml: until the second has run, the old CA is still believed",

@@ -51,7 +51,7 @@ function requireSigned(file: CertificateFile, caFile: CertificateFile, now: numb
   const emptyFile = [file, caFile].find(({ certs }) => certs?.length === 0);
   const [leafCert] = file.certs;
   if (leafCert === undefined || emptyFile !== undefined)
-    throw new Refusal("backup-authority", `${(emptyFile ?? file).location} holds no certificate: ${fixAdvice}`);
+    throw new Refusal("backup-wrong-ca", `${(emptyFile ?? file).location} holds no certificate: ${fixAdvice}`);
   // The certificates after the first may be intermediate CAs.
   const chain = file.certs.slice(0, 10);
   const brokenLinkIndex = chain.findIndex((link, at) => at > 0 && chain[at - 1]?.verify(link.publicKey) !== true);
@@ -60,7 +60,7 @@ function requireSigned(file: CertificateFile, caFile: CertificateFile, now: numb
   );
   if (signingCas.length === 0)
     throw new Refusal(
-      "backup-authority",
+      "backup-wrong-ca",
       `wrong certificate authority: ${file.location} is signed by a "${commonName(leafCert.issuer)}" that is not in ${caFile.location}, which holds "${commonName(caFile.certs[0]?.subject)}": ${fixAdvice}`,
     );
   requireUnexpired(file, [leafCert], now);
@@ -71,7 +71,7 @@ function requireUnexpired({ location }: CertificateFile, certificates: readonly 
   const expiry = Math.max(...certificates.map(({ validTo }) => Date.parse(validTo)));
   if (expiry < now)
     throw new Refusal(
-      "backup-authority",
+      "backup-wrong-ca",
       `the certificate in ${location} ended on ${new Date(expiry).toISOString().slice(0, 10)}, and nothing starts with it: renew it, and take a fresh backup`,
     );
 }
@@ -80,7 +80,7 @@ function requireMatchingKey(files: ArchivedFiles, certificatePath: string, keyPa
   const [{ location, certs }, key] = [readCertificateFile(files, certificatePath), files.read(keyPath)];
   if (certs === undefined || key === undefined || certs.some((certificate) => isKeyOf(certificate, key))) return;
   throw new Refusal(
-    "backup-authority",
+    "backup-wrong-ca",
     `wrong certificate authority: ${keyPath} is not the key of ${location}: ${fixAdvice}`,
   );
 }
@@ -109,7 +109,7 @@ export function requireSameCluster(master: ApiSettings, caConfigMap: string, sna
   if (snapshotCas.some(({ publicKey }) => archiveCas.some((archiveCa) => archiveCa.publicKey.equals(publicKey))))
     return;
   throw new Refusal(
-    "backup-foreign",
+    "backup-other-cluster",
     `${snapshot} is a snapshot of another cluster: its APIs trusted a "${commonName(snapshotCas[0]?.subject)}" that the archive of ${master.files.host} does not have; give each cluster a backup.archive of its own, and take a fresh backup`,
   );
 }

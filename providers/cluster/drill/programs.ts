@@ -44,5 +44,5 @@ export const programCopyScript = (name: DrillProgram): string => `${findProgramS
 
 export function requireProgramSize(name: DrillProgram, bytes: number): void {
   if (bytes > maxProgramBytes)
-    throw new Refusal("answer-not-understood", `its ${name} has ${bytes} bytes, more than 1 GiB`);
+    throw new Refusal("output-unparsable", `its ${name} has ${bytes} bytes, more than 1 GiB`);
 }

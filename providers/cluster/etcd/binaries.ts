@@ -51,7 +51,7 @@ export function chooseEtcd(
 ): TestRestorePrograms | { why: string } {
   const wanted = parseVersion(clusterVersion);
   if (wanted === undefined)
-    throw new Refusal("answer-not-understood", `etcd's version "${clusterVersion.slice(0, 40)}" is not like 3.4.23`);
+    throw new Refusal("output-unparsable", `etcd's version "${clusterVersion.slice(0, 40)}" is not like 3.4.23`);
   const etcdBinaries = binaries.filter(({ program, version }) => program === "etcd" && version !== "");
   const installAdvice = `install etcd ${wanted.text} or later on ${machineName}`;
   const [firstEtcd] = etcdBinaries;

@@ -114,7 +114,7 @@ function verifyResponder<T extends { readonly memberId: string }>(
 ): T | undefined {
   const [first] = replies;
   if (first !== undefined && first.memberId !== id)
-    throw new Refusal("answer-not-understood", `member ${first.memberId} answers there, and not ${id}`);
+    throw new Refusal("output-unparsable", `member ${first.memberId} answers there, and not ${id}`);
   return first;
 }
 

@@ -144,7 +144,7 @@ function duplicateNameRefusals(leavingMembers: readonly ObservedMember[]): Refus
   return [...duplicateNames].map(
     (name) =>
       new Refusal(
-        "member-named-twice",
+        "member-name-duplicate",
         `refusing to choose between the etcd members named ${name}: remove one of them by hand first`,
         { about: name },
       ),
@@ -158,7 +158,7 @@ function healthRefusals(member: ObservedMember): Refusal[] {
     }),
   ];
   if (!member.started) return refusalFor("survivor-unstarted", "has not started", "repair it");
-  if (!member.healthy && member.down !== true) return refusalFor("survivor-ill", "is not healthy", "repair it");
+  if (!member.healthy && member.down !== true) return refusalFor("survivor-unhealthy", "is not healthy", "repair it");
   return member.learner
     ? refusalFor("survivor-learner", "is a learner, which has no vote", "promote it, or remove it,")
     : [];
@@ -236,7 +236,7 @@ function unsafeOrderRefusals(
     const first = safestOrder.find((candidate) => !removalOrder.slice(0, n + 1).includes(candidate)) ?? member;
     return [
       new Refusal(
-        "better-order",
+        "removal-order",
         `refusing to remove ${member.name} from etcd before ${first.name}: ${after.healthy} of ${after.members} members healthy would ` +
           `tolerate no failure, and with ${first.name} first etcd tolerates ${safestQuorum.tolerance}; run this again, which plans that order`,
         { about: member.name },

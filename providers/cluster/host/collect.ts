@@ -1,7 +1,7 @@
 /** Collects facts from any host: its machine id, certificates, /etc/hosts, and backup copies of edited files. */
 import type { Unknown, Unreachable } from "../../formats/facts.ts";
 import { hostsFilePath } from "../../formats/hosts-file.ts";
-import { messageOf } from "../../formats/text/refusal.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
 import { type RemoteHost, queryHost, queryOrUnknown } from "../../remote/host/host.ts";
 import { readLocalMachineId } from "../../remote/machine/local-host.ts";
 import { readJournalScript } from "../../remote/record/journal-script.ts";
@@ -22,10 +22,10 @@ import { maxFileBytes, parseFramedOutput, withFramedOutput } from "./framed-outp
 import { type HostsFileFacts, hostsFileScript, parseHostsFileFacts } from "./hosts-file.ts";
 import {
   type FileCopy,
-  parseNewestCopies,
+  copyTextsProbe,
   newestCopiesProbe,
   parseCopyTexts,
-  copyTextsProbe,
+  parseNewestCopies,
   runIdOfCopy,
 } from "./kept-copies.ts";
 import { identityProbe } from "./probe.ts";

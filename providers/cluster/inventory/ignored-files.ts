@@ -7,9 +7,10 @@ import { readInventory } from "../../formats/inventory/file.ts";
 import { type FileText, compareAnsibleOrder, namesInInventory } from "../../formats/inventory/files.ts";
 import { ansibleHostValue, anyHostMatcher } from "../../formats/inventory/model/host-names.ts";
 import { type HostDeclaration, LineRefusal, detectInventoryFormat } from "../../formats/inventory/model/inventory.ts";
-import { groupsToKeep, etcdOnlyGroups } from "../../formats/inventory/model/leave-group.ts";
-import { escapeControls, truncatedList, quote } from "../../formats/text/quote.ts";
-import { Refusal, messageOf } from "../../formats/text/refusal.ts";
+import { etcdOnlyGroups, groupsToKeep } from "../../formats/inventory/model/leave-group.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
+import { escapeControls, quote, truncatedList } from "../../formats/text/quote.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import { type InventoryFacts, type InventoryFileFacts, inventoryFiles, isPreEditCopy } from "./facts.ts";
 
 /** Backup files are never edited, because the administrator may want to restore them. */
@@ -54,7 +55,7 @@ const ignoredFilesRefusal = (files: readonly FileText[], leaving: readonly Leavi
   const names = leaving.map(({ name }) => name);
   const pronoun = paths.length === 1 ? "it" : "them";
   return new Refusal(
-    "stray-files",
+    "inventory-backup-files",
     `openshift-ansible's playbooks read ${escapedPaths(paths)} too, though a bare ansible does not, and would set ${truncatedList(names, 5)} up again${detail}: rename ${pronoun} so that neither reads ${pronoun}, with \`${renameCommand(paths)}\``,
   );
 };

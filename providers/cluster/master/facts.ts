@@ -13,30 +13,31 @@ import {
 } from "../../formats/etcd/etcdctl-output.ts";
 import type { FileFacts } from "../../formats/facts.ts";
 import { clientUrls } from "../../formats/master-config.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
-import { messageOf, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import type { EtcdctlVia } from "../etcd/command.ts";
 import {
   type IdentityFacts,
   type Readiness,
   type ServiceFacts,
   fileFromPart,
-  summarizePart,
+  parseIdentity,
+  parseReadiness,
+  parseServiceFacts,
   partLines,
   partText,
+  summarizePart,
   trimmedText,
-  parseIdentity,
-  parseServiceFacts,
-  parseReadiness,
 } from "../host/facts.ts";
 import { type OutputPart, parseFramedOutput } from "../host/framed-output.ts";
 import {
   controllersPod,
   etcdPod,
   etcdUnit,
+  extraCaFolders,
   masterPaths,
   nodeServiceUnits,
-  extraCaFolders,
   staticPodManifests,
 } from "../paths.ts";
 import { type CertificateFacts, parseCertificateFacts } from "./certificates.ts";

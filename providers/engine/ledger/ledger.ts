@@ -1,4 +1,4 @@
-/** The ledger is this program's record of each host in the Pulumi state. See docs/state.md. */
+/** The ledger is this program's record of each host in the Pulumi state. See docs/reference/state.md. */
 import { z } from "zod";
 import { hostEgressSchema } from "../../cluster/api/egress.ts";
 import { labelsAndTaintsSchema } from "../../cluster/api/node-labels.ts";

@@ -1,5 +1,5 @@
 /** If a command's response is lost, checks on the hosts whether its step took effect. The step is not retried. */
-import { messageOf } from "../../formats/text/refusal.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
 import { unknownOutcomeErrors } from "../../remote/host/errors.ts";
 import { requireEngineAlive } from "../../remote/machine/engine.ts";
 import { isStillDue } from "../model/read-back.ts";

@@ -1,5 +1,7 @@
 /** Runs a plan stage by stage, and reports its progress. */
-import { Refusal, messageOf } from "../../formats/text/refusal.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import { runWithFaults } from "../../remote/fault-injection/inject.ts";
 import { FatalHostError } from "../../remote/host/errors.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
@@ -192,8 +194,8 @@ export function applyStep(context: StepContext, step: Step, stepPosition?: StepP
 const statusTimeoutSeconds = 20;
 
 /** Describes the cluster's status after a failure, and what to do next. Empty if not running under Pulumi. */
-export async function describeClusterAfterFailure(session: Session, change: Change): Promise<string> {
-  if (!session.pages.log.hasEngine) return "";
+export async function describeClusterAfterFailure(session: Session, change: Change): Promise<string[]> {
+  if (!session.pages.log.hasEngine) return [];
   session.forget();
   const status = await Promise.race([
     session
@@ -204,8 +206,11 @@ export async function describeClusterAfterFailure(session: Session, change: Chan
         messageOf,
       ),
     new Promise<string>((resolve) =>
-      setTimeout(resolve, statusTimeoutSeconds * 1000, `it does not answer within ${statusTimeoutSeconds} s`).unref(),
+      setTimeout(resolve, statusTimeoutSeconds * 1000, `no response within ${statusTimeoutSeconds} s`).unref(),
     ),
   ]);
-  return `\nthe cluster now: ${status}\nnothing else was begun; mend the cause, then \`pulumi up\` goes on from here`;
+  return [
+    `Cluster status: ${status}`,
+    `No further step was started. Fix the cause, then run \`${pulumiCli("up")}\` to continue.`,
+  ];
 }

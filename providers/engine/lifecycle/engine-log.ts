@@ -3,6 +3,8 @@ import { existsSync, readFileSync, readlinkSync } from "node:fs";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { type EngineLogger, connectEngineLog } from "../../remote/library-internals.ts";
 import { engineAddress } from "../../remote/machine/engine.ts";
+import { terminalColumns } from "../../remote/machine/terminal.ts";
+import { pulumiIndent } from "../pages/error-page.ts";
 import { isRefreshedPlan } from "./refresh-option.ts";
 
 /** The maximum length of one log message, in characters. Pulumi's limit is 4 MiB. */
@@ -25,6 +27,11 @@ export class EngineLog {
 
   get isVerbose(): boolean {
     return !this.hasEngine || this.command.showsDiff;
+  }
+
+  /** The width to which errors are wrapped. Without Pulumi, only tests and benchmarks read them. */
+  get columns(): number {
+    return this.hasEngine ? terminalColumns() - pulumiIndent : Infinity;
   }
 
   /** Shows progress in the resource's row or as a log line. Does not wait, so a stopped Pulumi cannot block the run. */

@@ -8,20 +8,21 @@ import { defaultInventory } from "../../cluster/inventory/collect-default.ts";
 import type { InventoryFacts } from "../../cluster/inventory/facts.ts";
 import type { SearchTarget } from "../../cluster/leftovers/host-files.ts";
 import type { MasterFacts, NodeFacts } from "../../cluster/master/facts.ts";
-import { mapValuesAsync, filterKeys } from "../../formats/collections.ts";
+import { filterKeys, mapValuesAsync } from "../../formats/collections.ts";
 import { type HostAddresses, type Unreachable, isReachable } from "../../formats/facts.ts";
 import type { InventoryTexts } from "../../formats/inventory/texts.ts";
 import { type ClusterHosts, addressesOf } from "../../formats/roles.ts";
 import { haproxiesIn } from "../../formats/settings.ts";
-import { messageOf } from "../../formats/text/refusal.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
 import { runConcurrently } from "../../remote/machine/concurrently.ts";
 import { expandHome } from "../../remote/machine/home.ts";
 import { localRunner } from "../../remote/machine/local-host.ts";
 import { probeBalancerApi } from "../model/api-ports.ts";
 import { withLeaving } from "../model/change-edits.ts";
 import {
-  allWithRole,
   aliasesByHost,
+  allWithRole,
+  fullyLeavingHosts,
   leavingAs,
   leavingHosts,
   leavingNodes,
@@ -30,7 +31,6 @@ import {
   returningMasters,
   stayingAs,
   stayingHosts,
-  fullyLeavingHosts,
 } from "../model/change-hosts.ts";
 import { withDeclaredNames, withObservedNames } from "../model/host-names.ts";
 import { identityOf, nodeNameOf } from "../model/identity.ts";

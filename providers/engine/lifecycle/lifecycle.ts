@@ -6,17 +6,19 @@
 import type * as pulumi from "@pulumi/pulumi";
 import { filterKeys, sortedKeysJson } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
-import { Refusal, manualLinkOf, messageOf, refusalTexts, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { Refusal, refusalTexts, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { runOrigin } from "../../remote/record/origin.ts";
 import { changeOf, withRecordedNames, withoutOpenOperations } from "../ledger/change.ts";
 import { noDecision } from "../ledger/decision.ts";
 import {
   type Ledger,
   type ListedOperation,
   fieldByHost,
-  mustNotStartServices,
   isReturn,
   listOperations,
+  mustNotStartServices,
   withField,
 } from "../ledger/ledger.ts";
 import { type PreflightResult, mergeCheckResults } from "../model/check-result.ts";
@@ -35,8 +37,8 @@ import {
 import { hasNoOperations } from "../model/planner.ts";
 import type { Step } from "../model/step.ts";
 import type { Change, ExtraFacts, World } from "../model/world.ts";
+import { renderFailure, renderRefusals } from "../pages/error-page.ts";
 import { pluralize } from "../pages/layout.ts";
-import { renderRefusals } from "../pages/refusal-page.ts";
 import { describeStepDrift, renderSteps, stepLabel } from "../pages/steps.ts";
 import { applyPlanWithReadBack } from "./apply-read-back.ts";
 import { type PlannedSteps, type StepProgress, describeClusterAfterFailure, isSkipped } from "./apply-steps.ts";
@@ -47,14 +49,14 @@ import {
   type RetirementSteps,
   addToRetirements,
   describeCommandsSent,
+  describeRunningSteps,
   errorForPulumi,
-  postponedHosts,
   hostsRetiredBy,
   mergedOutputs,
   pendingSteps,
   plannedFileHashes,
+  postponedHosts,
   refusalOfUnshownEdit,
-  describeRunningSteps,
 } from "./outcome.ts";
 import type { LocalProbes } from "./probes.ts";
 import type { ResourceKind } from "./resource-definition.ts";
@@ -127,7 +129,7 @@ export class Lifecycle {
         ...fileRefusals,
         ...(kind.findRefusals?.(change, olds, session.sharedFacts) ?? []),
       ];
-      if (refusals.length > 0) return refusedCheck(inputs, refusals, session.settings.acknowledge);
+      if (refusals.length > 0) return this.#refusedCheck(inputs, refusals);
       session.shareFacts({ checked: [...session.sharedFacts.checked, this.#label(news)] });
       inputs = {
         ...news,
@@ -154,15 +156,25 @@ export class Lifecycle {
           const refusal = await this.#pages.showPlan(world, change, before, [
             ...resourceDependencies(session.chain, session.settings).keys(),
           ]);
-          if (refusal !== undefined) return refusedCheck(inputs, [refusal]);
+          if (refusal !== undefined) return this.#refusedCheck(inputs, [refusal]);
         } else if (!this.hasChanges(olds, inputs)) await this.#showSummary(this.#changeOf(ledger, news), olds, inputs);
       }
       const files = plannedFileHashes(isDue ? steps : []);
       return { inputs: { ...inputs, ...(Object.keys(files).length === 0 ? {} : { files }) } };
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
-      return refusedCheck(inputs, [error], session.settings.acknowledge);
+      return this.#refusedCheck(inputs, [error]);
     }
+  }
+
+  #refusedCheck(inputs: Inputs, reasons: readonly Refusal[]): pulumi.dynamic.CheckResult {
+    const page = renderRefusals(reasons, {
+      columns: this.#pages.log.columns,
+      acceptedRisks: this.#session().settings.acknowledge,
+      stack: runOrigin().stack,
+    });
+    // Pulumi puts a long prefix before the reason, so the page starts on a new line.
+    return { inputs, failures: [{ property: "", reason: escapeControls(`\n${page}`, true) }] };
   }
 
   /** Shows the final summary. Waits for new faults to clear, as controllers and health checks lag after a restart. */
@@ -357,7 +369,7 @@ export class Lifecycle {
     try {
       const { world, change, result } = await this.#collectAndCheck(() => ledger, olds, news);
       if (result.refusals.length > 0)
-        throw Refusal.ofAll("change-refused", result.refusals, "refused, nothing was touched: ");
+        throw Refusal.ofAll("change-refused", result.refusals, "The checks no longer pass, so no step was started.");
       steps = this.#plan(world, change, news);
       if (steps.length > 0) refuseSkippedResources(session, this.#label(news));
       const context = {
@@ -436,12 +448,12 @@ export class Lifecycle {
     } catch (error) {
       session.record.ended(kind.type, error);
       const left = steps.filter((step) => !progress.doneSteps.has(step));
-      const clusterStatus =
-        progress.startTimes.size === 0 || error instanceof Interrupted
-          ? ""
-          : await describeClusterAfterFailure(session, baseChange);
-      const docsHint = error instanceof Refusal ? `\n\n${manualLinkOf(error)}` : "";
-      const message = `${messageOf(error)}${describeRunningSteps(left, progress.startTimes)}${clusterStatus}${docsHint}`;
+      const hasStarted = progress.startTimes.size > 0 && !(error instanceof Interrupted);
+      const aftermath = [
+        ...describeRunningSteps(left, progress.startTimes),
+        ...(hasStarted ? await describeClusterAfterFailure(session, baseChange) : []),
+      ];
+      const message = renderFailure(error, aftermath, this.#pages.log.columns);
       // The report and a node's retirement must be retried, even if the next run finds the host already retired.
       const hasUnprocessedNode =
         kind.retiresNodes === "until done" && this.#newOperations(olds, news).some(({ role }) => role === "node");
@@ -542,15 +554,6 @@ async function checkBackupFiles(
   const newerBackups = { ...(await kind.superseded(outputs, probes)) };
   return { newerBackups, lostFiles: (await kind.lost?.({ ...outputs, ...newerBackups }, probes)) ?? [] };
 }
-
-const refusedCheck = (
-  inputs: Inputs,
-  reasons: readonly Refusal[],
-  acceptedRisks: readonly string[] = [],
-): pulumi.dynamic.CheckResult => ({
-  inputs,
-  failures: [{ property: "", reason: escapeControls(renderRefusals(reasons, acceptedRisks), true) }],
-});
 
 /** On a lab cluster, this environment variable allows a run that skips some resources. */
 const partialRunVariable = "OPENSHIFT_MASTERS_PARTS";

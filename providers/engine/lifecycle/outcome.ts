@@ -1,6 +1,7 @@
 /** Builds the state that is stored after a resource's update, whether it succeeded or failed. */
 import { filterKeys, groupBy, mapValues, sumOf } from "../../formats/collections.ts";
-import { escapeControls, withoutQuotedOutput } from "../../formats/text/quote.ts";
+import { withoutQuotedOutput } from "../../formats/text/explained-error.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { legacyKeys } from "../ledger/migrate.ts";
 import { isLeaving, retiringHosts } from "../model/change-hosts.ts";
@@ -113,14 +114,13 @@ export function errorForPulumi(
 }
 
 /** Describes the steps that were running at the time of a failure, and for how long. */
-export function describeRunningSteps(left: readonly Step[], startTimes: ReadonlyMap<Step, number>): string {
-  const descriptions = left.flatMap((step) => {
+export function describeRunningSteps(left: readonly Step[], startTimes: ReadonlyMap<Step, number>): string[] {
+  return left.flatMap((step) => {
     const startedAt = startTimes.get(step);
     return startedAt === undefined || step.apart === true || step.wave !== undefined
       ? []
-      : [`${stepLabel(step)}, ${((Date.now() - startedAt) / 1000).toFixed(1)} s after it began`];
+      : [`The step that was running (for ${((Date.now() - startedAt) / 1000).toFixed(1)} s): ${stepLabel(step)}`];
   });
-  return descriptions.length === 0 ? "" : `\nin this step: ${descriptions.join("; ")}`;
 }
 
 /** Returns the hosts whose steps are postponed to the next run, each with a one-line reason. */

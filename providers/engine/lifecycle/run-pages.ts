@@ -157,7 +157,7 @@ export class RunPages {
     const planFile = process.env[planFileVariable];
     if (planFile !== undefined)
       writeFileSync(planFile, JSON.stringify(planDocument(plan, new Date())), { mode: 0o600 });
-    const name = planHash(outlineOf(plan));
+    const name = planHash(outlineOf(plan), change);
     const refusal = refusalUnlessApproved(name);
     if (refusal !== undefined) return refusal;
     const diffHint = this.log.command.showsDiff ? [] : ["every file and command: --diff"];

@@ -93,7 +93,7 @@ export function planDocument(plan: Plan, createdAt: Date): PlanDocument {
   const escapeAll = (lines: readonly string[]): string[] => lines.map((line) => escapeControls(line));
   return {
     format: 1,
-    plan: planHash(outline),
+    plan: planHash(outline, plan.change),
     made: createdAt.toISOString(),
     title,
     ...(warnings.length > 0 && { warnings: escapeAll(warnings) }),

@@ -48,7 +48,7 @@ export interface StoredCredential {
   readonly notAfter?: string;
   /** The number of files, if the path is a folder. */
   readonly files?: number;
-  /** The heading in docs/rotate.md of the procedure that invalidates any copy of this credential. */
+  /** The heading in docs/how-to/rotate-credentials.md of the procedure that invalidates any copy of this credential. */
   readonly rotation: RotationTarget;
   /** What the administrator must do with the credential. Undefined in records that earlier releases wrote. */
   readonly handling?: CredentialHandling;

@@ -153,7 +153,7 @@ export const goneMasterWarnings = ({ world, change }: Pick<Plan, "world" | "chan
     .filter((name) => isAcknowledgedGone(name, world, change))
     .map(
       (name) =>
-        `start ${name} on the cluster's network: its API and its controllers would work again (docs/retired-host.md)`,
+        `start ${name} on the cluster's network: its API and its controllers would work again (docs/how-to/finish-a-retirement.md)`,
     );
 
 /** Describes the hosts that an earlier run retired, but that this plan still has to remove from config files. */

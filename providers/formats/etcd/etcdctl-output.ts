@@ -66,7 +66,7 @@ export interface SnapshotStatus {
 export function formatMemberId(decimalId: string | bigint): string {
   const text = String(decimalId);
   if (!/^\d{1,20}$/.test(text) || BigInt(text) >= 1n << 64n)
-    throw new Refusal("answer-not-understood", `"${text}" is not a 64-bit member id`);
+    throw new Refusal("output-unparsable", `"${text}" is not a 64-bit member id`);
   return BigInt(text).toString(16);
 }
 
@@ -80,10 +80,10 @@ export function parseMembers(stdout: string): ListedMember[] {
     (line) => parseV2Member(line) ?? parseV3Member(line) ?? refuseOutput("member list", line),
   );
   if (members.length === 0)
-    throw new Refusal("answer-not-understood", "member list: etcdctl printed no member at all; is its etcd running?");
+    throw new Refusal("output-unparsable", "member list: etcdctl printed no member at all; is its etcd running?");
   const duplicateMember = members.find((member, index) => members.findIndex(({ id }) => id === member.id) !== index);
   if (duplicateMember !== undefined)
-    throw new Refusal("answer-not-understood", `member list: member ${duplicateMember.id} is listed twice`);
+    throw new Refusal("output-unparsable", `member list: member ${duplicateMember.id} is listed twice`);
   return members;
 }
 
@@ -118,7 +118,7 @@ function member(id: string, name = "", peers = "", clients = "", started: boolea
 export function parseEndpointStatus(json: string): EndpointStatus[] {
   const outputText = trimmedLines(json).find((line) => line.startsWith("[") || line === "null") ?? json;
   const list = parseExactJson(outputText, "endpoint status") ?? [];
-  if (!Array.isArray(list)) throw new Refusal("answer-not-understood", "endpoint status: not a list of endpoints");
+  if (!Array.isArray(list)) throw new Refusal("output-unparsable", "endpoint status: not a list of endpoints");
   return list.map((element: unknown) => {
     const entry = fieldsOf(element);
     const status = fieldsOf(entry["Status"]);
@@ -144,7 +144,7 @@ export function parseEndpointStatus(json: string): EndpointStatus[] {
  */
 export function parseHashKv(json: string): EndpointHash[] {
   const list = parseExactJson(json, "endpoint hashkv") ?? [];
-  if (!Array.isArray(list)) throw new Refusal("answer-not-understood", "endpoint hashkv: not a list of endpoints");
+  if (!Array.isArray(list)) throw new Refusal("output-unparsable", "endpoint hashkv: not a list of endpoints");
   return list.map((element: unknown) => {
     const entry = fieldsOf(element);
     const hashFields = fieldsOf(entry["HashKV"]);
@@ -263,7 +263,7 @@ const withoutLogLines = (output: string): string[] =>
 
 function refuseOutput(command: string, line: string): never {
   throw new Refusal(
-    "answer-not-understood",
+    "output-unparsable",
     `${command}: cannot make out "${line.slice(0, 200)}"; nothing is decided on an answer that is not understood`,
   );
 }

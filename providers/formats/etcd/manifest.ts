@@ -51,7 +51,7 @@ export function findOwnEndpoint(yaml: string, host: HostIdentity): string | unde
   const endpoint = endpoints.find((url) => isAddressOf(host, parseUrlHost(url)));
   if (endpoint !== undefined || endpoints.length === 0) return endpoint;
   throw new Refusal(
-    "manifest-names-others",
+    "manifest-wrong-endpoint",
     `the liveness probe of etcd asks ${escapeControls(endpoints.join(", "))}, which is not ${host.name} (${host.addresses.join(", ")}); put this host's own endpoint there, or correct its address in openshift-masters:masters`,
   );
 }

@@ -139,7 +139,7 @@ function refuseInsideIfBlock(
   const isInsideIf = lineBelow ? lineBelow.isConditional : lineAbove.keyword !== ".endif";
   if (!lineAbove.isConditional || !isInsideIf) return;
   throw new Refusal(
-    "no-way-back",
+    "lines-not-restorable",
     `${lineLocation(lineAbove)} stands between .if and .endif, and "${maskLine(line.body.trim())}" of ${host.name} has its place ` +
       `behind it; put it back by hand`,
   );

@@ -147,7 +147,7 @@ function refuseSharedOptions(
     const other = value === undefined ? undefined : otherServers.find((each) => optionValue(each, option) === value);
     if (other === undefined) continue;
     throw new Refusal(
-      "no-way-back",
+      "lines-not-restorable",
       `${lineLocation(other.line)} already has a server ${other.name} at ${other.address} with the \`${option}\` that ${host.name} had; ` +
         `add a line for ${server.address} manually, with a name and \`${option}\` of its own`,
     );
@@ -161,7 +161,7 @@ function optionValue(server: ServerLine, option: string): string | undefined {
 
 function refuseMissingSection({ path, servers: [firstServer] }: SectionVersions, host: HostIdentity): never {
   throw new Refusal(
-    "no-way-back",
+    "lines-not-restorable",
     `${firstServer?.section.title ?? ""} is no longer in ${path}, so "${maskLine(firstServer?.line.body.trim() ?? "")}" of ${host.name} ` +
       `has no place; put it back by hand`,
   );

@@ -26,7 +26,7 @@ export function refuseReferences(
     if (!referringLine) continue;
     const target = `${name} of ${section.title} (${host.name}, ${relativeLocation(referringLine, server.line)})`;
     const text = `refers to ${target}: "${maskLine(referringLine.body.trim())}"; change that line first`;
-    throw lineRefusal("server-referred-to", referringLine, text);
+    throw lineRefusal("server-referenced", referringLine, text);
   }
   refuseShiftedIds(stayingLines, servers, leavingServers, host);
 }

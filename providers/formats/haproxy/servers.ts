@@ -45,7 +45,7 @@ function parseServerLine(line: ConfigLine, isOffByDefault: boolean): ServerLine 
   const { words } = line;
   const [, name, address] = words;
   if (line.hasOpenQuote)
-    throw lineRefusal("quote-open", line, "has a quote that is never closed; close it, then try again");
+    throw lineRefusal("quote-unclosed", line, "has a quote that is never closed; close it, then try again");
   if (!name || !address)
     throw lineRefusal("server-line-incomplete", line, "is a server line without a name and an address; mend it first");
   return {
@@ -142,7 +142,7 @@ function refuseContradictions(
       throw refusal("server-misnamed", `whose address is ${host.addresses.join(", ")}`);
     if (!otherServer) continue;
     const reason = `but line ${otherServer.line.number} gives ${host.name}'s address ${otherServer.address} to ${otherServer.name}`;
-    throw refusal("server-named-twice", reason);
+    throw refusal("server-name-duplicate", reason);
   }
 }
 

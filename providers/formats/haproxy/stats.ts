@@ -28,7 +28,7 @@ export function parseServerStats(csv: string): ServerStats[] {
   const header = rows.find(({ text }) => text.startsWith("# pxname,svname"));
   if (!header)
     throw new Refusal(
-      "answer-not-understood",
+      "output-unparsable",
       `haproxy's answer to "show stat" has no header "# pxname,svname": "${rows[0]?.text ?? ""}"`,
     );
   const columns = header.text.slice("# ".length).split(",");
@@ -50,7 +50,7 @@ function parseStatsRow(row: ReadonlyMap<string, string>, line: number): ServerSt
   const sessions = row.get("scur") ?? "";
   if (server === "" || status === "" || !/^\d+$/.test(sessions)) {
     throw new Refusal(
-      "answer-not-understood",
+      "output-unparsable",
       `line ${line} of haproxy's "show stat" is cut off or not a server's row: "${backend},${server},…"`,
     );
   }

@@ -211,7 +211,7 @@ export function restoreHostNames(
       .inventory.hosts.filter(({ name, group }) => names.has(name) && isWantedGroup(group))
       .map(({ group, line }) => `${group} (line ${line})`);
     throw new Refusal(
-      "no-way-back",
+      "lines-not-restorable",
       `${error.message}; put it back by hand, where the former file has it: ${formerPlaces.join(", ")}`,
     );
   }

@@ -15,12 +15,18 @@ export const cliCommand = (verb: string, ...words: readonly string[]): string =>
     ? ["npm", "run", verb, ...(words.length === 0 ? [] : ["--", ...words])].join(" ")
     : ["npx", "openshift-masters", ...(verb === "pulumi" ? [] : [verb]), ...words].join(" ");
 
-export interface ManualLocation {
-  /** The path of the documentation file, relative to the root of the package. */
-  readonly page: string;
-  readonly section?: string;
-}
+/** Our command line sets this variable, which pulumi and the providers inherit. */
+export const ownCliVariable = "OPENSHIFT_MASTERS_CLI";
 
-/** Formats the pointer to the manual that ends a refusal or help text. The path comes last, so it is easy to copy. */
-export const manualLink = ({ page, section }: ManualLocation): string =>
-  `More ${section === undefined ? "" : `under "${section}" `}in ${programRoot}/${page}`;
+/** Returns one of pulumi's commands as this user types it: through our command line, or else as `pulumi up`. */
+export const pulumiCli = (...words: readonly string[]): string =>
+  process.env[ownCliVariable] === undefined ? ["pulumi", ...words].join(" ") : cliCommand("pulumi", ...words);
+
+/** A page of the manual, relative to the root of the package, with an optional anchor. */
+export type ManualLocation = `${string}.md${"" | `#${string}`}`;
+
+/** Returns the absolute path of a page of the manual, so that it can be opened from any folder. */
+export const manualPath = (location: ManualLocation): string => `${programRoot}/${location}`;
+
+/** Formats the pointer to the manual that ends an error or a help text. The path comes last, so it is easy to copy. */
+export const manualLink = (location: ManualLocation): string => `See ${manualPath(location)}`;

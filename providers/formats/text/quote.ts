@@ -57,9 +57,6 @@ export function lastLines(text: string, lineCount: number): string[] {
     .map((line) => (line.length > maxLineChars ? `${line.slice(0, maxLineChars)}…` : line));
 }
 
-/** Removes the quoted command output from the message of a RemoteError. */
-export const withoutQuotedOutput = (message: string): string => message.replace(/; last lines:\n[^]*/, "");
-
 /** Converts one of this program's path patterns to a regular expression. `*` matches anything except a slash. */
 export const globToRegExp = (glob: string): RegExp =>
   new RegExp(`^${glob.replace(/[.+()|^$?{}[\]\\]/g, "\\$&").replaceAll("*", "[^/]*")}$`);

@@ -1,5 +1,5 @@
-import { manualLink } from "./own-command.ts";
-import { type RefusalCode, manualLocationByCode } from "./refusal-codes.ts";
+import { ExplainedError, type Explanation, verbatim } from "./explained-error.ts";
+import type { RefusalCode } from "./refusal-codes.ts";
 
 export interface RefusalOptions {
   /** The host, member, pool or line that distinguishes this refusal from others with the same code. */
@@ -9,33 +9,35 @@ export interface RefusalOptions {
   readonly cause?: unknown;
 }
 
-/**
- * An error for an action that a safety rule forbids. Nothing was changed. The message is one sentence for the
- * administrator: what was attempted, where (host, file, line, key), what was found, and what to do.
- */
-export class Refusal extends Error {
+/** An error for an action that a safety rule forbids. The action was not started. */
+export class Refusal extends ExplainedError {
   override readonly name = "Refusal";
   readonly code: RefusalCode;
   readonly about: string;
   readonly risks: readonly string[];
 
-  constructor(code: RefusalCode, text: string, { about = "", risks = [], cause }: RefusalOptions = {}) {
-    super(text, cause === undefined ? undefined : { cause });
+  constructor(
+    code: RefusalCode,
+    explanation: Explanation | string,
+    { about = "", risks = [], cause }: RefusalOptions = {},
+  ) {
+    super(typeof explanation === "string" ? { summary: explanation } : explanation, { cause });
     this.code = code;
     this.about = about;
     this.risks = risks;
   }
 
-  /** Combines several refusals into one that has all of their messages and risks. */
-  static ofAll(code: RefusalCode, reasons: readonly Refusal[], prefix = ""): Refusal {
+  /** Combines several refusals into one that lists them all, and has all of their risks. */
+  static ofAll(code: RefusalCode, reasons: readonly Refusal[], summary: string): Refusal {
     const risks = reasons.flatMap((reason) => reason.risks);
-    return new Refusal(code, prefix + refusalTexts(reasons).join("; "), { risks });
+    return new Refusal(code, { summary, details: refusalTexts(reasons).map((text) => `- ${text}`) }, { risks });
   }
 
-  /** Returns a copy of this refusal with a location, such as a host or a file, prefixed to its message and `about`. */
+  /** Returns a copy of this refusal with a location, such as a host or a file, prefixed to its summary and `about`. */
   at(location: string): Refusal {
     const about = this.about === "" ? location : `${location}: ${this.about}`;
-    return new Refusal(this.code, `${location}: ${this.message}`, { about, risks: this.risks });
+    const summary = `${location}: ${this.explanation.summary}`;
+    return new Refusal(this.code, { ...this.explanation, summary }, { about, risks: this.risks });
   }
 
   /** Checks whether two refusals have the same `code` and `about`. The wording of the message does not matter. */
@@ -46,13 +48,10 @@ export class Refusal extends Error {
 
 /** Thrown when planning needs data from a host that could not be queried. Preflight reports that host separately. */
 export class FactsUnavailable extends Refusal {
-  constructor(text: string, options?: RefusalOptions) {
-    super("unanswered", text, options);
+  constructor(explanation: Explanation | string, options?: RefusalOptions) {
+    super("facts-unavailable", explanation, options);
   }
 }
-
-/** Returns the link to the manual that is printed as the last line of a refusal. */
-export const manualLinkOf = ({ code }: Refusal): string => manualLink(manualLocationByCode[code]);
 
 export const refusalTexts = (refusals: readonly Refusal[]): string[] => refusals.map(({ message }) => message);
 
@@ -78,8 +77,6 @@ export function withRefusalContext<T>(location: string, work: () => T): T {
   }
 }
 
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
-
 /** Returns the distinct risks that the user would have to acknowledge, in the order of the refusals. */
 export const missingRisks = (refusals: readonly Refusal[]): string[] => [
   ...new Set(refusals.flatMap(({ risks }) => risks)),
@@ -87,4 +84,4 @@ export const missingRisks = (refusals: readonly Refusal[]): string[] => [
 
 /** Formats the line to paste under `config:` in `Pulumi.<stack>.yaml`, including the risks already acknowledged. */
 export const acknowledgeLine = (acceptedRisks: readonly string[], newRisks: readonly string[]): string =>
-  `  openshift-masters:acknowledge: [${[...new Set([...acceptedRisks, ...newRisks])].join(", ")}]`;
+  verbatim(`openshift-masters:acknowledge: [${[...new Set([...acceptedRisks, ...newRisks])].join(", ")}]`);

@@ -1,3 +1,4 @@
+import { ExplainedError, type Explanation } from "../../formats/text/explained-error.ts";
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";
 
 /**
@@ -7,7 +8,7 @@ import { escapeControls, lastLines } from "../../formats/text/quote.ts";
 export type FailureOutcome = "not-done" | "failed" | "unknown";
 
 /** A step damaged its host and could damage other hosts too. The run stops instead of skipping the failed host. */
-export class FatalHostError extends Error {
+export class FatalHostError extends ExplainedError {
   override readonly name = "Harm";
 }
 
@@ -18,6 +19,7 @@ export interface RemoteFailure {
   readonly outcome: FailureOutcome;
   /** The observed failure: `exit 2`, `the connection was lost`. */
   readonly seen: string;
+  /** What the user can do about it, in full sentences. */
   readonly remedy?: string | undefined;
   readonly command?: string | undefined;
   /** The exit code, or null if none was received. */
@@ -31,7 +33,7 @@ export interface RemoteFailure {
 }
 
 /** A failure on a host or on the connection to it. Secrets are redacted, so the message is safe to show. */
-export class RemoteError extends Error {
+export class RemoteError extends ExplainedError {
   override readonly name = "RemoteError";
   readonly host: string;
   readonly what: string;
@@ -45,7 +47,7 @@ export class RemoteError extends Error {
   constructor(failure: RemoteFailure) {
     const clean = (text: string) => redact(text, failure.secrets ?? []);
     const outputTail = lastLines(clean(failure.output ?? ""), 8).map((line) => escapeControls(line));
-    super(formatMessage(failure, clean, outputTail), failure.cause === undefined ? {} : { cause: failure.cause });
+    super(explainFailure(failure, clean, outputTail), { cause: failure.cause });
     this.host = failure.host;
     this.what = clean(failure.what);
     this.outcome = failure.outcome;
@@ -63,20 +65,26 @@ export function unknownOutcomeErrors(error: unknown): readonly RemoteError[] {
 }
 
 const outcomeMessages: Record<FailureOutcome, string> = {
-  "not-done": "nothing was done",
+  "not-done": "The command was not run.",
   failed: "",
-  unknown: "how much of it was done is unknown",
+  unknown: "The command may have run completely, partly or not at all.",
 };
 
-function formatMessage(failure: RemoteFailure, clean: (text: string) => string, outputTail: readonly string[]): string {
-  const elapsedText = failure.took === undefined ? "" : ` after ${formatSeconds(failure.took)}`;
-  const parts = [`${failure.seen}${elapsedText}`, outcomeMessages[failure.outcome], failure.remedy ?? ""].filter(
-    (part) => part !== "",
-  );
-  const summary = escapeControls(clean(`${failure.what} on ${failure.host} failed: ${parts.join("; ")}`));
-  return outputTail.length === 0
-    ? summary
-    : `${summary}; last lines:\n${outputTail.map((line) => `  | ${line}`).join("\n")}`;
+function explainFailure(
+  failure: RemoteFailure,
+  clean: (text: string) => string,
+  output: readonly string[],
+): Explanation {
+  const { what, host, seen, took, outcome, remedy = "" } = failure;
+  const elapsedText = took === undefined ? "" : ` after ${formatSeconds(took)}`;
+  const safe = (text: string): string => escapeControls(clean(text));
+  const action = safe(what).replace(/^[a-z](?=[a-z]*ing\b)/, (letter) => letter.toUpperCase());
+  return {
+    summary: `${action} ${safe(`on ${host} failed${elapsedText}: ${seen}`)}`,
+    details: outcomeMessages[outcome],
+    output,
+    fix: safe(remedy),
+  };
 }
 
 function formatSeconds(ms: number): string {

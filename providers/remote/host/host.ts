@@ -1,6 +1,6 @@
 import type { Readable } from "node:stream";
 import type { Unknown, Unreachable } from "../../formats/facts.ts";
-import { messageOf } from "../../formats/text/refusal.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
 import type { RemoteError } from "./errors.ts";
 
 export interface CommandOptions {

@@ -1,4 +1,4 @@
-import { messageOf } from "../../formats/text/refusal.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
 
 /**
  * Calls `run` for each item, at most `concurrency` at a time, and returns the results in the same order. After a

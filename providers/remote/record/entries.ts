@@ -1,6 +1,7 @@
 /** The lines of a run's audit record. They are written to a local file (the transcript) and to the hosts' journals. */
+import { withoutQuotedOutput } from "../../formats/text/explained-error.ts";
 import { maskLine } from "../../formats/text/mask.ts";
-import { truncatedList, withoutQuotedOutput } from "../../formats/text/quote.ts";
+import { truncatedList } from "../../formats/text/quote.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 
 /** `left behind` means that the step failed and its host was skipped. The next run retries that host. */

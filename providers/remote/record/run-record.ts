@@ -3,19 +3,20 @@
  * record shows where a killed run stopped. If a line cannot be written, a warning is printed immediately, the current
  * step finishes, and no further step starts.
  */
+import { messageOf } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
-import { Refusal, messageOf } from "../../formats/text/refusal.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import {
   type HostEventEntry,
   type RunBeginEntry,
   type RunResult,
   type StepBeginEntry,
   type StepResult,
-  truncateMiddle,
   maskedReason,
+  truncateMiddle,
 } from "./entries.ts";
 import type { Journal } from "./journal.ts";
-import { type StepRecorder, type RecordableCommand, type RecordedOutcome, runInStep } from "./open-step.ts";
+import { type RecordableCommand, type RecordedOutcome, type StepRecorder, runInStep } from "./open-step.ts";
 import { packageVersion, programVersion, runOrigin } from "./origin.ts";
 import { RecordWriter } from "./writer.ts";
 

@@ -1,6 +1,6 @@
 /** Writes the audit lines of one run. A failed write is reported at once, and no further step may start after it. */
-import { messageOf } from "../../formats/text/refusal.ts";
-import { type RecordEntry, type EntryContent, formatJournalLine, formatRecordLine, auditLineHash } from "./entries.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
+import { type EntryContent, type RecordEntry, auditLineHash, formatJournalLine, formatRecordLine } from "./entries.ts";
 import type { Journal } from "./journal.ts";
 import { Transcript, transcriptPathIn } from "./transcript.ts";
 

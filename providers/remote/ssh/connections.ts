@@ -3,12 +3,12 @@
  * lost. Host keys are always verified, the agent is never forwarded, and commands time out both here and on the host.
  */
 import type { Duplex } from "node:stream";
-import { messageOf } from "../../formats/text/refusal.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
 import { faultAfterSend } from "../fault-injection/inject.ts";
 import type { RemoteHost } from "../host/host.ts";
-import { runConcurrently, createLimiter } from "../machine/concurrently.ts";
+import { createLimiter, runConcurrently } from "../machine/concurrently.ts";
 import { Journal } from "../record/journal.ts";
-import { NoConnection, NeedsGroupExchange, HostKeyMismatch, openConnection, openTunnel } from "./connect.ts";
+import { HostKeyMismatch, NeedsGroupExchange, NoConnection, openConnection, openTunnel } from "./connect.ts";
 import type { SshConnection } from "./connection.ts";
 import { type HostKeyCheck, loadHostKeyCheck } from "./host-key.ts";
 import { type SshIdentity, loadIdentity } from "./private-key.ts";

@@ -2,8 +2,9 @@ import { existsSync } from "node:fs";
 import { readFile, stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import ssh2, { type BaseAgent, type IdentityCallback, type ParsedKey } from "ssh2";
+import { messageOf } from "../../formats/text/explained-error.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
-import { Refusal, messageOf } from "../../formats/text/refusal.ts";
+import { Refusal } from "../../formats/text/refusal.ts";
 import { errorCode } from "../host/errors.ts";
 import { expandHome } from "../machine/home.ts";
 

@@ -1,7 +1,7 @@
 import { performance } from "node:perf_hooks";
-import { messageOf } from "../../formats/text/refusal.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
 import type { FaultKind } from "../fault-injection/faults.ts";
-import { type RemoteFailure, RemoteError } from "../host/errors.ts";
+import { RemoteError, type RemoteFailure } from "../host/errors.ts";
 import { type Moment, currentMoment, waitSeconds } from "../machine/clock.ts";
 import type { Journal } from "../record/journal.ts";
 import { parseSudoError } from "./command-line.ts";

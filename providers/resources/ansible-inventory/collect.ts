@@ -11,7 +11,7 @@ import { isReachable } from "../../formats/facts.ts";
 import { findLeavingNames } from "../../formats/inventory/edit.ts";
 import { namesInInventory } from "../../formats/inventory/files.ts";
 import { groupsToKeep } from "../../formats/inventory/model/leave-group.ts";
-import { messageOf } from "../../formats/text/refusal.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
 import type { ScriptRunner } from "../../remote/host/host.ts";
 import { localRunner } from "../../remote/machine/local-host.ts";
 import type { PlannedEdit } from "./plan-commit.ts";

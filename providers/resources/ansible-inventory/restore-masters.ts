@@ -74,7 +74,7 @@ function restoreGroups(texts: InventoryFileTexts, host: HostIdentity, change: Ch
   const variable = fullInventory && findLostVariable(fullInventory, candidate.read(), host);
   if (variable !== undefined)
     throw new Refusal(
-      "no-way-back",
+      "lines-not-restorable",
       `it has no etcd member, and only its former line in [etcd] sets ${variable}: put it back manually`,
     );
   return editedFiles;
@@ -119,7 +119,10 @@ function restoreEntry(texts: InventoryFileTexts, { name, group }: MissingEntry, 
     leaving: new Set(),
   });
   if (difference !== undefined)
-    throw new Refusal("no-way-back", `its former lines would change more than it (${difference}): put it back by hand`);
+    throw new Refusal(
+      "lines-not-restorable",
+      `its former lines would change more than it (${difference}): put it back by hand`,
+    );
   return editedFiles;
 }
 

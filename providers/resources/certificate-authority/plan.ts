@@ -69,7 +69,7 @@ function planAdditionalCa(world: World, change: Change, folder: string): Step[] 
 
 function planHandOvers(world: World, change: Change, caHolders: CaHolders): Step[] {
   const refusals = refuseCaHandover(world, change, caHolders);
-  if (refusals.length > 0) throw Refusal.ofAll("authority-kept", refusals);
+  if (refusals.length > 0) throw Refusal.ofAll("ca-not-handed-over", refusals, "The CA cannot be handed over.");
   return caHolders.handOvers.map((transfer) => handOverStep(caHolders.name, transfer));
 }
 

@@ -70,7 +70,7 @@ export const planMembership: Planner = (world, change) => {
   if (etcdView === undefined) throw new FactsUnavailable("no healthy etcd member that stays could be asked");
   const allMembers = observedMembers(world, change, etcdView.etcd);
   const { verdict, reasons, removals } = decideRemovals(memberRemovalInput(allMembers, change));
-  if (verdict === "refuse") throw Refusal.ofAll("removal-unsafe", reasons);
+  if (verdict === "refuse") throw Refusal.ofAll("removal-unsafe", reasons, "It is not safe to remove the etcd member.");
   const hostsWithoutMember = Object.keys(leavingAs(change, "etcd")).filter(
     (host) => !removals.some(({ name }) => name === host),
   );

@@ -98,5 +98,5 @@ export function refuseUnrecordedNodes(storedNodes: HostAddresses, settings: Sett
   );
   if (!settings.retireNodes || deletedNodes.length === 0) return [];
   const text = `${truncatedList(deletedNodes, 5)} cannot be retired yet, since this state does not know which Node and machine that is: put the line back and run \`pulumi up\`, which learns it; then delete the line again`;
-  return [new Refusal("node-unlearnt", text)];
+  return [new Refusal("node-not-recorded", text)];
 }

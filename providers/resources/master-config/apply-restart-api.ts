@@ -1,38 +1,38 @@
 /** Restarts the API of a remaining master, which is taken out of every load balancer during the restart. */
 import { withdrawEndpoint } from "../../actions/apply-withdraw-endpoint.ts";
 import { putBackInAllPools, takeOutOfPools } from "../../actions/pools/apply-out-of-service.ts";
-import { queryReadiness, findListeningPid, apiRestartSeconds } from "../../actions/static-pods/collect-api.ts";
+import { apiRestartSeconds, findListeningPid, queryReadiness } from "../../actions/static-pods/collect-api.ts";
 import {
   type LeaseHistories,
-  parseRenewals,
   describeStaleLeases,
+  parseRenewals,
   updateLeaseHistory,
 } from "../../cluster/api/leases.ts";
 import { leasesProbe } from "../../cluster/api/probe.ts";
 import { parseFramedOutput } from "../../cluster/host/framed-output.ts";
 import {
   type RestartRequest,
+  apiLogTailScript,
   backOffsScript,
   hasCrashed,
   isFatal,
   isNewLogMessage,
   lastErrorIn,
-  apiLogTailScript,
   parseBackOffs,
 } from "../../cluster/master/crash-log.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import {
+  fastPollSeconds,
+  pollUntilDone,
   queryOutput,
   remoteHostOf,
   requireChangeAllowed,
-  fastPollSeconds,
-  pollUntilDone,
 } from "../../engine/lifecycle/step-context.ts";
 import { stayingMasters } from "../../engine/model/change-hosts.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
-import { messageOf } from "../../formats/text/refusal.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
 import { redact } from "../../remote/host/errors.ts";
 import { type PreparedRestart, prepareRestart, requestRestart } from "./apply-request-restart.ts";
 

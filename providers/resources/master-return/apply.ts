@@ -1,17 +1,17 @@
 /** Starts a retired master's node service and static pods again, and restores its Node. */
 import { formatTakenIp, planEgressRestore } from "../../actions/remembered-egress.ts";
 import { moveManifestBack } from "../../actions/static-pods/apply.ts";
-import { queryReadiness, findListeningPid, apiRestartSeconds } from "../../actions/static-pods/collect-api.ts";
+import { apiRestartSeconds, findListeningPid, queryReadiness } from "../../actions/static-pods/collect-api.ts";
 import { probeEgress } from "../../cluster/api/collect.ts";
 import { type EgressFacts, patchSubnetArgs } from "../../cluster/api/egress.ts";
 import type { ClusterNode } from "../../cluster/api/facts.ts";
 import { masterLogsCommand, ocAsAdmin, unitCommand } from "../../cluster/commands.ts";
 import { apiPod } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { remoteHostOf, requireChangeAllowed, queryNodes, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
+import { pollUntilDone, queryNodes, remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Step } from "../../engine/model/step.ts";
-import { messageOf } from "../../formats/text/refusal.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
 import { awaitNetwork, awaitNetworkBeforeApi, pollCluster, removeStaleCniFile } from "./apply-network.ts";
 import { checkPortsAndDns, prepareFirstStart } from "./new-machine/apply-first-start.ts";
 

@@ -3,8 +3,8 @@ import { PassThrough } from "node:stream";
 import { probePdbs } from "../../actions/collect-cluster.ts";
 import {
   describeRemainingPods,
-  listFirstFive,
   isFinished,
+  listFirstFive,
   mustMove,
   namespacedName,
 } from "../../actions/drain/dry-run.ts";
@@ -18,8 +18,8 @@ import { pollUntilDone, queryPods, remoteHostOf, requireChangeAllowed } from "..
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Unknown } from "../../formats/facts.ts";
+import { messageOf } from "../../formats/text/explained-error.ts";
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";
-import { messageOf } from "../../formats/text/refusal.ts";
 import { type RemoteError, unknownOutcomeErrors } from "../../remote/host/errors.ts";
 import type { CommandResult } from "../../remote/host/host.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";

@@ -54,6 +54,7 @@ export function commonDrainFields(
     node,
     flags,
     timeout,
+    evicts: podsToMove(node, world).map(namespacedName).toSorted(),
     awaits: awaitedPods,
     pinned: pinnedControllers(node, world),
     ...(awaitedPods.length > 0 && {

@@ -44,6 +44,8 @@ declare module "../../engine/model/step.ts" {
       readonly flags: readonly string[];
       /** The timeout in seconds. */
       readonly timeout: number;
+      /** The pods to evict when the plan was made, as `namespace/name`. An approval covers only these. */
+      readonly evicts: readonly string[];
       /** The controllers of the pods that earlier drains evicted. This drain waits until their pods are ready again. */
       readonly awaits: readonly AwaitedController[];
       /** Controllers that recreate their pods on this Node. The drain does not wait for those pods to disappear. */

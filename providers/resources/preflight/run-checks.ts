@@ -3,7 +3,7 @@
  * reported, because other refusals would be misleading. Work done by an interrupted run never causes a refusal.
  */
 import { checkEtcdHealth } from "../../actions/etcd/health.ts";
-import { checkBackupSpace } from "../../checks/backups-and-room.ts";
+import { checkBackupSpace } from "../../checks/backups.ts";
 import { checkCapacity } from "../../checks/capacity.ts";
 import { checkCaHandOver } from "../../checks/certificate-authorities.ts";
 import { checkCordonedMasters, checkDegradedMasters } from "../../checks/degraded-masters.ts";
@@ -41,7 +41,7 @@ import {
   refuseUnknownAddresses,
   refuseWrongAddresses,
 } from "../../checks/reaching-the-hosts/wrong-addresses.ts";
-import { checkLeftovers, refuseOcOnLeavingMaster } from "../../checks/who-still-asks-a-leaving-master.ts";
+import { checkLeftovers, refuseOcOnLeavingMaster } from "../../checks/kubeconfigs.ts";
 import { etcdPod } from "../../cluster/paths.ts";
 import { onlyLeavingAs } from "../../engine/model/change-edits.ts";
 import { leavingHostNames, stayingAs } from "../../engine/model/change-hosts.ts";

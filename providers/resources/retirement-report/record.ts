@@ -108,8 +108,8 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
   return [
     ...lines,
     record.reachable
-      ? "If anybody may have copied them, or the disk leaves your hands unwiped (docs/rotate.md):"
-      : "To make them worthless (docs/rotate.md):",
+      ? "If anybody may have copied them, or the disk leaves your hands unwiped (docs/how-to/rotate-credentials.md):"
+      : "To make them worthless (docs/how-to/rotate-credentials.md):",
     ...indentLines(
       [...new Set(credentialsLeft.map(({ rotation }) => rotation))].map(
         (rotation) => `${rotation}: ${rotationAdvice[rotation]}`,

@@ -50,7 +50,7 @@ describe("a retired master is declared again with another address", () => {
   for (const [what, world] of worlds)
     it(what, () =>
       assert.deepEqual(refusalsFor(world, { [m3]: { member: memberIdOf(3), left: String(probedAt) } }), [
-        `${m3} was retired on 2023-11-15 at ${formerAddress}, and comes back only there: correct the address; or take the line out, let openshift-ansible set the host up as a new master, and declare it then (docs/replace.md)`,
+        `${m3} was retired on 2023-11-15 at ${formerAddress}, and comes back only there: correct the address; or take the line out, let openshift-ansible set the host up as a new master, and declare it then (docs/how-to/replace-a-master.md)`,
       ]),
     );
   it("is refused without a date if an earlier release retired it", () =>

@@ -70,7 +70,7 @@ describe("a master that was retired after the state was written", () => {
     const { refusals } = judge(retiredWorld, changeWithout(4, []), four);
     assert.ok(
       refusals.includes(
-        `${m3} is declared and is not a member of etcd: scale up with openshift-ansible first, on an inventory without [lb] (docs/replace.md), then \`pulumi up\` adopts it; or, as its API's manifest is in disabled/ like that of a retired master, delete its line`,
+        `${m3} is declared and is not a member of etcd: scale up with openshift-ansible first, on an inventory without [lb] (docs/how-to/replace-a-master.md), then \`pulumi up\` adopts it; or, as its API's manifest is in disabled/ like that of a retired master, delete its line`,
       ),
       refusals.join("\n"),
     );

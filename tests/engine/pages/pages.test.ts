@@ -1,9 +1,9 @@
 /** Tests the full text of each page, for a terminal of 80 columns, of which Pulumi uses four for indentation. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { renderRefusals } from "../../../providers/engine/pages/error-page.ts";
 import { type PlannedResource, goneMasterWarnings, outlineOf } from "../../../providers/engine/pages/outline.ts";
 import { renderPlan } from "../../../providers/engine/pages/plan-page.ts";
-import { renderRefusals } from "../../../providers/engine/pages/refusal-page.ts";
 import { renderRunSummary } from "../../../providers/engine/pages/summary-page.ts";
 import { Refusal } from "../../../providers/formats/text/refusal.ts";
 import { runPreflightChecks } from "../../../providers/resources/preflight/run-checks.ts";
@@ -158,7 +158,7 @@ describe("a refusal", () => {
     assert.match(page, /\n\nIf you did not mean to go below three, put the line back\.\nTo accept these risks, /);
   });
   it("ends with the manual's sections for its reasons, each listed once", () => {
-    const reasons = (["quorum-lost", "no-room", "member-ill"] as const).map((code) => new Refusal(code, "so"));
+    const reasons = (["quorum-lost", "disk-space", "member-unhealthy"] as const).map((code) => new Refusal(code, "so"));
     assert.equal(
       renderRefusals(reasons).split("3. so")[1],
       manualReference("etcd") + manualReference("Backups and room").slice(1),
@@ -229,7 +229,7 @@ it("the summary's follow-up has at most three lines, and points to the report", 
   3 of 3 masters ready, etcd 3 of 3 healthy
     never         start master-3.example.com on the cluster's network:
                     its API and its controllers would work again
-                    (docs/retired-host.md)
+                    (docs/how-to/finish-a-retirement.md)
     backups
       /srv/long/long/long/long/long/long/long/long/long/long/long/long/backups
     follow-up     destroy 2 credentials; edit /etc/hosts on 2 hosts and 2

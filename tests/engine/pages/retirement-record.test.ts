@@ -126,7 +126,7 @@ They cannot be revoked, only destroyed, on ${name} as root (backups and etcd's d
   $ find /etc/etcd/generated_certs -xdev -type f -exec shred -u -- {} +
   $ find /backup/${name} -xdev -type f -exec shred -u -- {} +
   $ find /var/lib/etcd -xdev -type f -exec shred -u -- {} +
-If anybody may have copied them, or the disk leaves your hands unwiped (docs/rotate.md):
+If anybody may have copied them, or the disk leaves your hands unwiped (docs/how-to/rotate-credentials.md):
   OpenShift's CA: ansible-playbook playbooks/openshift-master/redeploy-openshift-ca.yml, then ansible-playbook -e openshift_redeploy_openshift_ca=true playbooks/redeploy-certificates.yml: until the second has run, the old CA is still believed
   etcd's CA: ansible-playbook playbooks/openshift-etcd/redeploy-ca.yml, then ansible-playbook playbooks/openshift-etcd/redeploy-certificates.yml
   All of it: each of the others, and every Secret of the cluster's applications`,

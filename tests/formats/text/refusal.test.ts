@@ -10,7 +10,7 @@ import {
 } from "../../../providers/formats/text/refusal.ts";
 
 const risk = "local-data:m-1";
-const line = new Refusal("key-twice", "etcd stands there twice", { about: "line 3" });
+const line = new Refusal("key-duplicate", "etcd stands there twice", { about: "line 3" });
 
 describe("a refusal", () => {
   it("has a code, a subject and risks", () => {
@@ -60,15 +60,15 @@ describe("several refusals combined into one", () => {
     assert.deepEqual([message, code, risks], ["four; a pod", "removal-unsafe", ["even-members", risk]]);
   });
   it("can have a prefix that says what was refused", () =>
-    assert.equal(Refusal.ofAll("member-kept", both, "not removed: ").message, "not removed: four; a pod"));
+    assert.equal(Refusal.ofAll("member-not-removed", both, "not removed: ").message, "not removed: four; a pod"));
   it("report each missing risk once", () => assert.deepEqual(missingRisks([...both, ...both]), ["even-members", risk]));
 });
 
 describe("duplicate refusals", () => {
   const found = [
     line,
-    new Refusal("key-twice", "the same in other words", { about: "line 3" }),
-    new Refusal("key-twice", "etcd stands there twice", { about: "line 4" }),
+    new Refusal("key-duplicate", "the same in other words", { about: "line 3" }),
+    new Refusal("key-duplicate", "etcd stands there twice", { about: "line 4" }),
     new Refusal("key-merged", "etcd stands there twice", { about: "line 3" }),
     line,
   ];

@@ -3,7 +3,7 @@
  * one JSON line each. Its arguments are the engine's address (or `-`) and an Order as JSON.
  */
 import { createInterface } from "node:readline";
-import { messageOf } from "../../../providers/formats/text/refusal.ts";
+import { messageOf } from "../../../providers/formats/text/explained-error.ts";
 import { type Lock, type LockTimeouts, lockAllHosts } from "../../../providers/remote/lock/take-lock.ts";
 import { ConnectionPool } from "../../../providers/remote/ssh/connections.ts";
 import type { SshSettings } from "../../../providers/remote/ssh/settings.ts";

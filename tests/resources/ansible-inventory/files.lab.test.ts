@@ -21,10 +21,10 @@ import { afterEach, beforeEach, describe, it } from "node:test";
 import { hostPatterns } from "../../../providers/cluster/host/patterns.ts";
 import {
   type InventoryFacts,
-  parseInventoryFacts,
+  inventoryCopiesProbe,
   inventoryFiles,
   inventoryProbe,
-  inventoryCopiesProbe,
+  parseInventoryFacts,
   withInventoryCopies,
 } from "../../../providers/cluster/inventory/facts.ts";
 import type { StepContext } from "../../../providers/engine/lifecycle/session.ts";
@@ -34,8 +34,8 @@ import type { Step } from "../../../providers/engine/model/step.ts";
 import { renderSteps } from "../../../providers/engine/pages/steps.ts";
 import { fileFromBytes } from "../../../providers/formats/facts.ts";
 import { InventoryTexts } from "../../../providers/formats/inventory/texts.ts";
+import { messageOf } from "../../../providers/formats/text/explained-error.ts";
 import { sh } from "../../../providers/formats/text/quote.ts";
-import { messageOf } from "../../../providers/formats/text/refusal.ts";
 import type { ScriptRunner } from "../../../providers/remote/host/host.ts";
 import { localRunner } from "../../../providers/remote/machine/local-host.ts";
 import { moveHostVars, replaceInventoryFile } from "../../../providers/resources/ansible-inventory/apply.ts";

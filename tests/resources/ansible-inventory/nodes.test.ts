@@ -54,7 +54,9 @@ describe("a node that keeps its etcd member", () => {
     const beside = (text: string) =>
       worldWithInventory(inventoryText(3) + etcd, { ignoredFiles: [fileFactsOf("/h.bak", text)] });
     assert.equal(planInventory(beside(etcd), change).length, 1);
-    assert.throws(() => planInventory(beside("[nodes]\nnode-0.example.com\n"), change), { code: "stray-files" });
+    assert.throws(() => planInventory(beside("[nodes]\nnode-0.example.com\n"), change), {
+      code: "inventory-backup-files",
+    });
   });
 });
 

@@ -1,6 +1,6 @@
 /**
  * Tests the search for credentials with the real sh and openssl on generated keys, the parser on malicious output, and
- * that docs/rotate.md matches the table of credentials.
+ * that docs/how-to/rotate-credentials.md matches the table of credentials.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -146,8 +146,8 @@ describe("untrusted output from a host", () => {
   });
 });
 
-describe("docs/rotate.md", () => {
-  const page = readFileSync(join(import.meta.dirname, "../../../docs/rotate.md"), "utf8");
+describe("docs/how-to/rotate-credentials.md", () => {
+  const page = readFileSync(join(import.meta.dirname, "../../../docs/how-to/rotate-credentials.md"), "utf8");
   const named = credentialTable("<host>", "<backup.directory>").flatMap(
     ({ files = [], folders = [], searchFolders = [] }) => [...searchFolders, ...files, ...folders],
   );

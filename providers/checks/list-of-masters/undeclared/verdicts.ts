@@ -108,7 +108,7 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
   const ambiguity = whyNotRetirable(undeclared, change);
   if (ambiguity !== undefined)
     return refuseIfActive(
-      "undeclared-unclear",
+      "undeclared-ambiguous",
       `${describeHost(undeclared)} is not declared, and which host it is cannot be told: ${ambiguity} (seen in ${describePlaces(undeclared)}): correct what is wrong there, or declare it`,
     );
   const host = world.hosts[undeclared.name] ?? world.undeclared?.hosts[undeclared.name];
@@ -117,7 +117,7 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
     // The kubelet still reports to the cluster, so the machine is not gone.
     if (nodeOf(undeclared, world)?.ready === true)
       return refuseIfActive(
-        "undeclared-working",
+        "undeclared-running",
         `${describeHost(undeclared)} is not declared, cannot be reached (${reason}), and works: its Node is Ready. ${adviceToDeclare(undeclared)}; or, if it is to go now, make SSH to it work, ` +
           `or switch it off and wait until its Node is NotReady${balancerWarning(undeclared.name, change)}`,
       );

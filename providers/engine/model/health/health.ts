@@ -69,9 +69,9 @@ function controllersFault({ master, facts }: CheckedMaster): ComponentFault {
 function memberFaults({ master, facts, world, change }: CheckedMaster): ComponentFault[] {
   if (!Object.hasOwn(stayingEtcdHosts(change), master)) return [];
   if (hasMember(master, world, change) === false)
-    return [{ problem: `${master} has no etcd member`, fix: "join it again (docs/etcd.md)" }];
+    return [{ problem: `${master} has no etcd member`, fix: "join it again (docs/how-to/remove-an-etcd-member.md)" }];
   if (facts.etcd?.healthy === true) return [];
-  const fix = `${logsHint("etcd")}, and docs/etcd.md`;
+  const fix = `${logsHint("etcd")}, and docs/how-to/remove-an-etcd-member.md`;
   return [{ problem: `the etcd member of ${master} is not healthy`, fix }];
 }
 

@@ -45,7 +45,7 @@ function removeHostsFromLine(line: IniLine, names: ReadonlySet<string>): string[
   if (!host || host.names.every((name) => names.has(name))) return [];
   if (host.hasInnerQuotes)
     refuseLine(
-      "inventory-line-fixed",
+      "inventory-line-uneditable",
       line.number,
       `of [${line.section.group}] holds the host in a range with quotes within`,
       "write it without quotes",

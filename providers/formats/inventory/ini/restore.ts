@@ -123,7 +123,7 @@ function indexAfterHosts(sectionLines: readonly IniLine[], headerCount: number):
 
 function refuseMissingGroup({ section, number, body }: IniLine): never {
   throw new Refusal(
-    "no-way-back",
+    "lines-not-restorable",
     `[${section.group}] is no longer in the inventory, so "${body.trim().split(/\s/)[0] ?? ""}" (line ${number} of the ` +
       `former file) has no place; put it back by hand`,
   );

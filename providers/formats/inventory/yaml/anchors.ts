@@ -37,7 +37,7 @@ function aliasesOf({ document }: YamlInventory, names: readonly string[], leavin
 function moveAnchor({ text }: YamlInventory, pair: YamlHost, node: AnchoredNode, alias: Alias): Splice[] {
   const refuseMove = (): never =>
     refuseLine(
-      "inventory-line-fixed",
+      "inventory-line-uneditable",
       pair.line,
       `holds the host with the anchor &${node.anchor}, which other lines need`,
       "move the anchor to one of them first",

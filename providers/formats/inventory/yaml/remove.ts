@@ -36,12 +36,17 @@ export function removeFromEntry(
   if (removesAllNames) return [...relocateAnchors(file, pair, removedPairs), ...deleteEntry(text, span)];
   const { patternOffset } = pair;
   if (patternOffset === undefined)
-    return refuseLine("inventory-line-fixed", pair.line, "holds the host in a range with escapes", "write it without");
+    return refuseLine(
+      "inventory-line-uneditable",
+      pair.line,
+      "holds the host in a range with escapes",
+      "write it without",
+    );
   const anchor = anchorsInHostEntry(pair)[0]?.anchor;
   const remainder = removeFromPattern(pair.pattern, (name) => names.has(name));
   if (anchor !== undefined && remainder.length > 1)
     refuseLine(
-      "inventory-line-fixed",
+      "inventory-line-uneditable",
       pair.line,
       `holds the host with the anchor &${anchor}, which cannot be there twice`,
       "move the anchor first",
@@ -55,7 +60,7 @@ export function removeFromEntry(
 function removeFromScalar({ pattern, start, endOffset, line }: YamlHost, names: ReadonlySet<string>): Splice {
   if (endOffset === start)
     return refuseLine(
-      "inventory-line-fixed",
+      "inventory-line-uneditable",
       line,
       "gives the host through an alias, without a mapping",
       "write `hosts:` with the host below it",
@@ -77,7 +82,7 @@ export interface EntryRange {
 export function rangeOfEntry({ text }: YamlInventory, { written, start, endOffset, line }: YamlHost): EntryRange {
   if (written === undefined)
     return refuseLine(
-      "inventory-line-fixed",
+      "inventory-line-uneditable",
       line,
       "gives the host as the only one, without a mapping",
       "write `hosts:` with the host below it",
@@ -85,7 +90,7 @@ export function rangeOfEntry({ text }: YamlInventory, { written, start, endOffse
   if (written.map.flow === true) return { from: start, to: endOffset, isFlowStyle: true };
   const from = lineStart(text, start);
   if (text.slice(from, start).trim() !== "")
-    refuseLine("inventory-line-fixed", line, "holds the host behind other text", "write it on a line of its own");
+    refuseLine("inventory-line-uneditable", line, "holds the host behind other text", "write it on a line of its own");
   return { from, to: lineEnd(text, endOffset), isFlowStyle: false };
 }
 
@@ -143,7 +148,7 @@ function refuseDuplicateKey({ written, line, pattern }: YamlHost, remainder: rea
   const duplicateKey = remainder.find((item) => item !== pattern && existingKeys.includes(item));
   if (duplicateKey !== undefined)
     refuseLine(
-      "inventory-line-fixed",
+      "inventory-line-uneditable",
       line,
       `holds the host in a range beside ${duplicateKey}, which cannot be there twice`,
       "write that range out",

@@ -91,7 +91,7 @@ function planInsertion(hunk: Hunk, texts: InventoryVersions): Insertion {
   if (first !== undefined && rest.every(({ body }, n) => texts.lines[first + n]?.body === body))
     return { index: first, deleteCount: rest.length, lines };
   throw new Refusal(
-    "no-way-back",
+    "lines-not-restorable",
     `line ${hunk.from + 1} of the former file was "${yamlKeyOfLine(lines[0]?.body)}" and would be "${yamlKeyOfLine(rest[0]?.body)}" without it, and the inventory has neither now`,
   );
 }
@@ -119,7 +119,7 @@ function findInsertIndex({ from, at }: Hunk, { baseLines, lines, alignment, form
   const neighbor = lineAbove ?? lineBelow ?? header;
   if (neighbor === undefined)
     throw new Refusal(
-      "no-way-back",
+      "lines-not-restorable",
       `the mapping of line ${from + 1} of the former file is no longer there, so it has no place`,
     );
   const isIndentUnchanged =
@@ -127,7 +127,7 @@ function findInsertIndex({ from, at }: Hunk, { baseLines, lines, alignment, form
     lines[neighbor.now]?.indent === neighbor.line.indent;
   if (!isIndentUnchanged)
     throw new Refusal(
-      "no-way-back",
+      "lines-not-restorable",
       `the mapping of line ${from + 1} of the former file is now indented otherwise, so it has no place`,
     );
   if (neighbor === lineBelow) return neighbor.now;
@@ -180,7 +180,7 @@ function verifyRestored(text: string, lostPairs: readonly MissingPair[]): { text
       if (restoredPair !== undefined) return { group, line: restoredPair.line };
       const key = findDifferingKey(variables, matches[0]?.variables ?? new Map());
       throw new Refusal(
-        "no-way-back",
+        "lines-not-restorable",
         matches.length === 0
           ? `with its former lines ${name} would not be in ${group}`
           : `with its former lines ${name} would have another value of ${key ?? "ansible_port"} than it had`,
@@ -195,7 +195,7 @@ function readRestoredText(text: string): YamlInventory {
     return readYamlPairs(text);
   } catch (error) {
     if (error instanceof Refusal)
-      throw new Refusal("no-way-back", `with its former lines it would not be understood (${error.message})`);
+      throw new Refusal("lines-not-restorable", `with its former lines it would not be understood (${error.message})`);
     throw error;
   }
 }

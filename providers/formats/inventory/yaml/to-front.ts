@@ -15,7 +15,7 @@ export function moveToFrontInYaml(file: YamlInventory, { ownerGroup: listingGrou
   if (!first || !from) return text;
   if (first.written?.map !== from.written?.map)
     refuseLine(
-      "inventory-line-fixed",
+      "inventory-line-uneditable",
       from.line,
       `has ${name} in another mapping than the first of ${listingGroup}`,
       "put it in front by hand",
@@ -30,7 +30,12 @@ function movePairToFront(file: YamlInventory, first: YamlHost, from: YamlHost, n
   const { patternOffset, pattern } = from;
   const withPattern = (newPattern: string): string => {
     if (patternOffset === undefined)
-      return refuseLine("inventory-line-fixed", from.line, "has the host in a range with escapes", "write it without");
+      return refuseLine(
+        "inventory-line-uneditable",
+        from.line,
+        "has the host in a range with escapes",
+        "write it without",
+      );
     return entryWithPattern(text, span, { pattern, patternOffset }, newPattern);
   };
   const remainder = removeFromPattern(pattern, (candidate) => candidate === name);

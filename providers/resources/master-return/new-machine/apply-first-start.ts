@@ -4,15 +4,16 @@ import {
   clusterDnsName,
   firstStartScript,
   notePrefix,
+  optionalPorts,
   reloadUnitsCommand,
   restartNetworkManagerCommand,
-  optionalPorts,
 } from "../../../cluster/master/first-start.ts";
 import type { StepContext } from "../../../engine/lifecycle/session.ts";
 import { pollUntilDone, remoteHostOf, requireChangeAllowed } from "../../../engine/lifecycle/step-context.ts";
 import { returningHosts } from "../../../engine/model/change-hosts.ts";
+import { messageOf } from "../../../formats/text/explained-error.ts";
 import { escapeControls, sh } from "../../../formats/text/quote.ts";
-import { Refusal, messageOf } from "../../../formats/text/refusal.ts";
+import { Refusal } from "../../../formats/text/refusal.ts";
 import { parseUnitProperties } from "../../../formats/unit-properties.ts";
 import { unknownOutcomeErrors } from "../../../remote/host/errors.ts";
 import { queryHost } from "../../../remote/host/host.ts";

@@ -43,7 +43,7 @@ describe("a retired master", () => {
     assert.deepEqual(refusals, []);
     assert.match(
       notes.join(),
-      /^master-3\S+ \(192\.168\.55\.21\) left, and is in the Nodes, the kubernetes service again; .*move apiserver\.yaml, .*`systemctl disable --now` origin-node or .*`oc delete node master-3\.example\.com` \(docs\/retired-host\.md#may-i-switch-it-on\)$/,
+      /^master-3\S+ \(192\.168\.55\.21\) left, and is in the Nodes, the kubernetes service again; .*move apiserver\.yaml, .*`systemctl disable --now` origin-node or .*`oc delete node master-3\.example\.com` \(docs\/retired-host\.md#start-a-retired-host\)$/,
     );
   });
 

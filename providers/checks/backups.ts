@@ -23,7 +23,7 @@ export const checkBackupSpace: PreflightCheck = (world, change) => {
   const requireSpace = (name: string, folder: string, free: number | undefined, need: number, hint = ""): void => {
     if (free === undefined || free >= need) return;
     const shortageText = `${formatMebibytes(free)} are free for backups below ${folder} and ${formatMebibytes(need)} are needed`;
-    refusals.push(new Refusal("no-room", `${name}: ${shortageText}: make room first${hint}`, { about: name }));
+    refusals.push(new Refusal("disk-space", `${name}: ${shortageText}: make room first${hint}`, { about: name }));
   };
   for (const { name, free, files, dbSize } of hostSizes) requireSpace(name, directory, free, 2 * (files + dbSize));
   requireSpace("this machine", archive, freeBackupBytes, neededLocalBytes, ", or name another backup.archive");

@@ -15,14 +15,14 @@ import { describeFindings, unsearchedPlaces } from "./leftovers/format.ts";
 /** The refusal for each client that uses a leaving master's API, in the order in which the user should fix them. */
 const refusalByClient: Readonly<Record<ApiClientKind, { readonly code: RefusalCode; readonly what: string }>> = {
   oc: {
-    code: "oc-asks-leaving",
+    code: "oc-uses-leaving-master",
     what: "`oc` of a master that stays asks a master that leaves, and this program would lose the cluster half-way",
   },
   controllers: {
-    code: "controllers-ask-leaving",
+    code: "controllers-use-leaving-master",
     what: "the API and the controllers of a master that stays ask a master that leaves",
   },
-  kubelet: { code: "kubelet-asks-leaving", what: "a kubelet that stays asks a master that leaves" },
+  kubelet: { code: "kubelet-uses-leaving-master", what: "a kubelet that stays asks a master that leaves" },
 };
 
 const describeWithAdvice = (findings: readonly Finding[]): string[] =>

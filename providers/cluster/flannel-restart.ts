@@ -42,32 +42,33 @@ export function evaluateFlannelRestart(stdout: string, units: readonly string[])
   const sections = parseFramedOutput(stdout);
   const sectionText = (name: string) => partUtf8(sections.get(name));
   const [unitsBefore, unitsAfter] = [parseUnitStates(sectionText("before")), parseUnitStates(sectionText("after"))];
+  const continueAdvice = `Then run \`${pulumiCli("up")}\` again to continue with the other hosts.`;
   const missingUnits = units.filter((unit) => !unitsBefore.has(unit) || !unitsAfter.has(unit));
   if (missingUnits.length > 0)
     return {
-      harm: `flanneld was restarted alone, and the host does not tell whether ${missingUnits.join(", ")} ran on. Look there before the next \`pulumi up\` goes on with the other hosts`,
+      harm: `flanneld was restarted, but the host did not report whether ${missingUnits.join(", ")} kept running. Check this on the host. ${continueAdvice}`,
     };
   const hasChanged = (unit: string) => !hasSameProperties(unitsBefore.get(unit), unitsAfter.get(unit));
   const restartedUnits = units.filter(hasChanged);
   if (restartedUnits.length > 0)
     return {
-      harm: `${restartedUnits.join(", ")} did not run on while flanneld was restarted alone: its containers were stopped. Find out why (\`journalctl -u flanneld -u ${restartedUnits.join(" -u ")}\`) before the next \`pulumi up\` goes on with the other hosts`,
+      harm: `${restartedUnits.join(", ")} stopped unexpectedly while flanneld was restarted, so the host's containers were stopped too. Find the cause with \`journalctl -u flanneld -u ${restartedUnits.join(" -u ")}\`. ${continueAdvice}`,
     };
   const [oldSubnet, newSubnet] = [sectionText("subnet:before").trim(), sectionText("subnet:after").trim()];
   if (oldSubnet !== "" && newSubnet !== "" && oldSubnet !== newSubnet)
     return {
-      harm: `flannel gave the host another subnet, ${escapeControls(newSubnet)} for ${escapeControls(oldSubnet)}: its containers are out of reach of other hosts until docker is restarted, which is left to you (it stops them all). Find out why before the next \`pulumi up\` goes on with the other hosts`,
+      harm: `flannel changed the host's subnet from ${escapeControls(oldSubnet)} to ${escapeControls(newSubnet)}. Other hosts cannot reach this host's containers until you restart docker manually, which stops all of those containers. Find out why the subnet changed. ${continueAdvice}`,
     };
   const restartResult = sections.get("restart");
   const lastLinesOf = (name: string) => escapeControls(lastLines(sectionText(name), 3).join(" / "));
   if (restartResult === undefined)
     return {
-      failed: `flanneld was not restarted: its unit did not take Restart=no for that time (${lastLinesOf("once")})`,
+      failed: `flanneld was not restarted, because Restart=no could not be set temporarily on its systemd unit. Output: ${lastLinesOf("once") || "none"}`,
     };
   const flannelState = unitsAfter.get("flanneld.service")?.get("ActiveState") ?? "unknown";
   if (restartResult.state === 0 && hasChanged("flanneld.service") && flannelState === "active") return {};
   return {
-    failed: `flanneld did not come back (${escapeControls(flannelState)}; ${lastLinesOf("restart")}); ${units.join(", ")} and all containers run on. See \`journalctl -u flanneld\`, and mend it before docker is restarted: docker does not start without it`,
+    failed: `flanneld did not restart successfully, and its state is ${escapeControls(flannelState)}. ${units.join(", ")} and all containers are still running. Check \`journalctl -u flanneld\`, and repair flanneld before docker is restarted, because docker cannot start without it. Output of systemctl: ${lastLinesOf("restart") || "none"}`,
   };
 }
 

@@ -21,7 +21,7 @@ for attempt in 1 2; do
   all=$(o get endpoints kubernetes -o 'jsonpath={range .subsets[0].addresses[*]}{.ip}{"\\n"}{end}') || exit 1
   at=$(printf '%s\\n' "$all" | grep -nxF -e "$ip" | cut -d: -f1)
   if [ -z "$at" ]; then exit 0; fi
-  if [ "$(printf '%s\\n' "$all" | grep -c .)" = 1 ]; then echo "it is the only one" >&2; exit 1; fi
+  if [ "$(printf '%s\\n' "$all" | grep -c .)" = 1 ]; then echo "$ip was not removed, because it is the only address in the kubernetes Endpoints" >&2; exit 1; fi
   place=/subsets/0/addresses/$((at - 1))
   o patch endpoints kubernetes --type=json -p "[{\\"op\\":\\"test\\",\\"path\\":\\"$place/ip\\",\\"value\\":\\"$ip\\"},{\\"op\\":\\"remove\\",\\"path\\":\\"$place\\"}]" >/dev/null && exit 0
 done
@@ -29,7 +29,7 @@ exit 1`;
 
 /** Returns the commands, as shown in the plan, that remove an API server from the `kubernetes` Endpoints. */
 export const endpointRemovalCommands = (apiAddress: string): string =>
-  sh`etcdctl del ${`/kubernetes.io/masterleases/${apiAddress}`}; oc patch endpoints kubernetes -n default … # without ${apiAddress}: no pod is sent there any more`;
+  sh`etcdctl del ${`/kubernetes.io/masterleases/${apiAddress}`}; oc patch endpoints kubernetes -n default …   # removes ${apiAddress}, so that pods stop using this API server`;
 
 /** Runs `oc adm drain`. It is killed if stdin closes, so that evictions stop when the SSH connection is lost. */
 export const evictScript = (node: string, flags: readonly string[], timeoutSeconds: number): string =>

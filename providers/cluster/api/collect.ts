@@ -8,7 +8,7 @@ import { type SdnFacts, parseSdnPods, sdnProbe } from "./sdn.ts";
 import { type StorageFacts, parseServerAddresses, parseVolumes, storageServersProbe, volumeProbe } from "./storage.ts";
 
 export const probeSdnPods = (host: RemoteHost): Promise<SdnFacts | Unknown> =>
-  queryOrUnknown(host, sdnProbe(), { what: "listing the SDN's pods", deadline: 60, limit: 2 ** 24 }, parseSdnPods);
+  queryOrUnknown(host, sdnProbe(), { what: "listing the SDN pods", deadline: 60, limit: 2 ** 24 }, parseSdnPods);
 
 const queryOptions = (what: string) => ({ what, deadline: 200, limit: 2 ** 26 });
 
@@ -19,22 +19,26 @@ export async function probeStorage(
 ): Promise<StorageFacts | Unknown> {
   const volumes =
     capacity?.volumes ??
-    (await queryOrUnknown(host, volumeProbe(), queryOptions("asking for the cluster's volumes"), parseVolumes));
+    (await queryOrUnknown(host, volumeProbe(), queryOptions("listing the PersistentVolumes"), parseVolumes));
   if ("unknown" in volumes) return volumes;
   const script = storageServersProbe([...volumes, ...(capacity?.pods ?? []).map((pod) => pod.volumes)]);
   if (script === undefined) return { volumes, endpoints: new Map(), resolved: new Map() };
-  const options = queryOptions("asking for the addresses of storage servers");
+  const options = queryOptions("looking up the addresses of storage servers");
   const addresses = await queryOrUnknown(host, script, options, parseServerAddresses);
   return "unknown" in addresses ? addresses : { volumes, ...addresses };
 }
 
 export const probeEgress = (host: RemoteHost): Promise<EgressFacts | Unknown> =>
-  queryOrUnknown(host, egressProbe(), queryOptions("asking for the egress IPs"), parseEgress);
+  queryOrUnknown(host, egressProbe(), queryOptions("listing the egress IPs"), parseEgress);
 
 /** The size limit of the capacity probe's base64 output. It is enough for 100,000 pods. */
 const maxCapacityBytes = 2 ** 27;
 
-const capacityOptions = (deadline: number) => ({ what: "asking what pods want", deadline, limit: maxCapacityBytes });
+const capacityOptions = (deadline: number) => ({
+  what: "listing the pods and their resource requests",
+  deadline,
+  limit: maxCapacityBytes,
+});
 
 export const probeCapacity = (host: RemoteHost): Promise<CapacityFacts | Unknown> =>
   queryOrUnknown(host, capacityProbe(), capacityOptions(capacityProbeTimeout), parseCapacityFacts);

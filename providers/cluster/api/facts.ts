@@ -90,7 +90,10 @@ export function parseClusterFacts(
     },
     controllers: parseLeases(sections),
     pods: Object.fromEntries(pods),
-    unknown: [...errors, ...requiredQueries.filter((name) => !sections.has(name)).map((name) => `${name}: no answer`)],
+    unknown: [
+      ...errors,
+      ...requiredQueries.filter((name) => !sections.has(name)).map((name) => `${name}: no response`),
+    ],
   };
 }
 

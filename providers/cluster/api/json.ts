@@ -23,7 +23,7 @@ export function parseJsonAs<T>(text: string, schema: z.ZodType<T>): T | undefine
 /** Returns the error of a failed `oc get`, without the rows or JSON that it printed before it failed. */
 export function ocFailure(section: OutputPart | undefined): Unknown {
   const messages = partUtf8(section).replace(/^(?:row&.*|end|[{}]|[ \t].*)$\n?/gm, "");
-  return { unknown: escapeControls(lastLines(messages, 2).join(" / ")) || "no answer" };
+  return { unknown: escapeControls(lastLines(messages, 2).join(" / ")) || "no response" };
 }
 
 export function parseJsonPart<T>(section: OutputPart | undefined, schema: z.ZodType<T>): T | Unknown {
@@ -31,6 +31,8 @@ export function parseJsonPart<T>(section: OutputPart | undefined, schema: z.ZodT
   // Warnings may come before or after the JSON. `oc` indents everything but the outermost braces.
   const lines = partUtf8(section).split("\n");
   const [first, last] = [lines.indexOf("{"), lines.lastIndexOf("}")];
-  if (last < 0) return { unknown: "the answer was cut off" };
-  return parseJsonAs(lines.slice(first, last + 1).join("\n"), schema) ?? { unknown: "the answer is not understood" };
+  if (last < 0) return { unknown: "the command output was truncated" };
+  return (
+    parseJsonAs(lines.slice(first, last + 1).join("\n"), schema) ?? { unknown: "the output of oc could not be parsed" }
+  );
 }

@@ -72,9 +72,9 @@ const hostOfIdentity = (identity: string): string =>
 
 /** Describes the leases that `host` still holds, for a message. Undefined only if it is known to hold none. */
 export function describeHeldLeases(leases: Leases, host: string): string | undefined {
-  if (Object.keys(leases).length === 0) return "nobody that can be asked";
+  if (Object.keys(leases).length === 0) return "could not query which host holds the controller leases";
   const heldLeases = leasesHeldBy(leases, host);
-  return heldLeases.length === 0 ? undefined : `${host} (${heldLeases.join(", ")})`;
+  return heldLeases.length === 0 ? undefined : `${host} is still the leader for ${heldLeases.join(", ")}`;
 }
 
 /** Returns the leases that a host holds, under its short or its full name. */
@@ -115,10 +115,10 @@ export function updateLeaseHistory(histories: LeaseHistories, renewals: LeaseRen
 
 /** Returns a message for each controller lease that has no holder or was not renewed recently. */
 export function describeStaleLeases(leases: LeaseHistories, at: number): string[] {
-  if (Object.keys(leases).length === 0) return ["who leads the controllers cannot be asked"];
+  if (Object.keys(leases).length === 0) return ["could not query which host holds the controller leases"];
   return Object.entries(leases).flatMap(([name, { holder, firstSeenAt, hasChanged }]) => {
-    if (holder === "") return [`nobody holds the lease ${name}`];
+    if (holder === "") return [`no host holds the leader lease ${name}`];
     if (hasChanged && at - firstSeenAt <= renewDeadlineSeconds) return [];
-    return [`the lease ${name} is with ${holder}, which did not renew it for ${Math.round(at - firstSeenAt)} s`];
+    return [`${holder} holds the leader lease ${name}, but has not renewed it for ${Math.round(at - firstSeenAt)} s`];
   });
 }

@@ -54,7 +54,7 @@ function rowLines(part: OutputPart | undefined): string[] | Unknown {
   // Other lines are dropped, because the warnings of `oc` are mixed into the output.
   return lines.includes("end")
     ? lines.filter((line) => line.startsWith("row&"))
-    : { unknown: "the answer was cut off" };
+    : { unknown: "the command output was truncated" };
 }
 
 /** Parses each row in one section of a probe's output. Returns `unknown` if the query failed or was truncated. */
@@ -71,10 +71,10 @@ export function readRows(stdout: string, requiredSection: string): RowReader | U
   const linesBySection = new Map<string, string[]>();
   for (const [name, part] of parseFramesInOrder(stdout)) {
     const lines = rowLines(part);
-    if ("unknown" in lines) return { unknown: `${name}: ${lines.unknown}` };
+    if ("unknown" in lines) return { unknown: `listing ${name} failed: ${lines.unknown}` };
     linesBySection.set(name, (linesBySection.get(name) ?? []).concat(lines));
   }
-  if (!linesBySection.has(requiredSection)) return { unknown: "no answer" };
+  if (!linesBySection.has(requiredSection)) return { unknown: "no response" };
   return (name, parse, kinds) =>
     (linesBySection.get(name) ?? [])
       .filter((line) => kinds?.some((kind) => line.startsWith(`row&kind=${kind}&`)) ?? true)

@@ -72,8 +72,10 @@ export function settingsNotBackedUp(entries: readonly ArchiveEntry[], texts: Arc
 export function findArchiveProblem(entries: readonly ArchiveEntry[], texts: ArchivedTexts): string | undefined {
   const [unit] = nodeServiceUnits.flatMap((name) => texts.get(systemdUnitPath(name)) ?? []);
   if (unit === undefined || !entries.some(({ path }) => path === "usr/local/bin/master-restart"))
-    return "lacks the node's unit or /usr/local/bin/master-restart, as all do that a release before 0.8.0 took";
-  return unit.text.includes("/var/lib/containers/atomic") ? "is of an Atomic Host, whose node is not in it" : undefined;
+    return "does not contain the node service's systemd unit or /usr/local/bin/master-restart (releases before 0.8.0 did not back them up)";
+  return unit.text.includes("/var/lib/containers/atomic")
+    ? "is from an Atomic Host, where the node service runs in a container that is not backed up"
+    : undefined;
 }
 
 /** Predicts what `masterProbe` will report once the archive is restored on a new machine, before its pods start. */
@@ -103,28 +105,34 @@ export function predictRestoredFacts(
 }
 
 const reloadAdviceByPath: readonly [pathPattern: RegExp, advice: string][] = [
-  [/^etc\/etcd(\/|$)/, "etcd, one master after the other: /usr/local/bin/master-restart etcd"],
+  [/^etc\/etcd(\/|$)/, "etcd: run `/usr/local/bin/master-restart etcd`, on one master at a time."],
   [
     /^etc\/origin\/master(\/|$)/,
-    "API and controllers, one master after the other: /usr/local/bin/master-restart api; /usr/local/bin/master-restart controllers",
+    "API server and controllers: run `/usr/local/bin/master-restart api; /usr/local/bin/master-restart controllers`, on one master at a time.",
   ],
-  [/^etc\/origin\/node\/pods(\/|$)/, "nothing: the node service has seen the static pods' manifests by itself"],
+  [
+    /^etc\/origin\/node\/pods(\/|$)/,
+    "Static pods: no action is needed. The node service detects changed manifests automatically.",
+  ],
   [
     /^etc\/(origin\/node(?!\/pods(\/|$))|cni)(\/|$)/,
-    "the node service: systemctl restart origin-node (atomic-openshift-node)",
+    "Node service: run `systemctl restart origin-node` (or atomic-openshift-node).",
   ],
   [
     /^etc\/sysconfig\/flanneld$/,
-    "flannel: systemctl --job-mode=ignore-dependencies restart flanneld (a plain restart takes docker and every container along)",
+    "flannel: run `systemctl --job-mode=ignore-dependencies restart flanneld`. A plain restart would also restart docker and every container.",
   ],
-  [/^etc\/sysconfig\/docker/, "docker: systemctl restart docker (it restarts every container)"],
-  [/^etc\/sysconfig\/iptables/, "iptables: systemctl restart iptables, then docker and the node service"],
-  [/^etc\/firewalld(\/|$)/, "firewalld, if it is active: firewall-cmd --reload"],
-  [/^etc\/multipath\.conf$/, "multipathd: systemctl reload multipathd"],
-  [/^etc\/tuned(\/|$)/, "tuned: systemctl restart tuned"],
-  [/^etc\/systemd\//, "systemd: systemctl daemon-reload, then restart that unit"],
-  [/^etc\/dnsmasq\./, "dnsmasq: systemctl restart dnsmasq"],
-  [/^etc\/pki\/ca-trust(\/|$)/, "the trust store: update-ca-trust extract"],
+  [/^etc\/sysconfig\/docker/, "docker: run `systemctl restart docker`. This restarts every container."],
+  [
+    /^etc\/sysconfig\/iptables/,
+    "iptables: run `systemctl restart iptables`, then restart docker and the node service.",
+  ],
+  [/^etc\/firewalld(\/|$)/, "firewalld: if it is active, run `firewall-cmd --reload`."],
+  [/^etc\/multipath\.conf$/, "multipathd: run `systemctl reload multipathd`."],
+  [/^etc\/tuned(\/|$)/, "tuned: run `systemctl restart tuned`."],
+  [/^etc\/systemd\//, "systemd: run `systemctl daemon-reload`, then restart the unit whose file was restored."],
+  [/^etc\/dnsmasq\./, "dnsmasq: run `systemctl restart dnsmasq`."],
+  [/^etc\/pki\/ca-trust(\/|$)/, "CA trust store: run `update-ca-trust extract`."],
 ];
 
 /** Returns instructions for reloading each service that reads one of these restored files. */

@@ -74,9 +74,9 @@ export function prepareArchiveScript(location: BackupLocation, content: ArchiveC
   const toRelativePaths = (paths: readonly string[]) => paths.map((path) => path.replace(/^\/+|\/+$/g, ""));
   return [
     beginBackupShell(location),
-    sh`cd / && : >"$work/absent.txt" || die "$work cannot be written"
+    sh`cd / && : >"$work/absent.txt" || die "could not write to $work"
 for path in ${toRelativePaths([...content.paths, ...content.notedIfMissing])}; do
-  [ -e "$path" ] || [ -L "$path" ] || echo "/$path" >>"$work/absent.txt" || die "$work cannot be written"
+  [ -e "$path" ] || [ -L "$path" ] || echo "/$path" >>"$work/absent.txt" || die "could not write to $work"
 done
 set --
 for path in ${toRelativePaths(content.paths)}; do`,
@@ -85,7 +85,7 @@ for path in ${toRelativePaths(content.paths)}; do`,
   set -- "$@" "$path"
   [ -L "$path" ] && target=$(readlink -e -- "$path" | cut -c 2-) && case $target in "" | -*) ;; *) set -- "$@" "$target" ;; esac
 done
-[ $# -gt 0 ] || die "none of the paths to save is there; is this the right host?"
+[ $# -gt 0 ] || die "none of the paths to back up exists. Check that this is the right host."
 # what lies in another of them comes with it; a link brings nothing of what it points to
 for path; do
   shift; within=
@@ -117,8 +117,8 @@ landed=yes`,
 
 /** Lists the packages with rpm. Falls back to dpkg if rpm is missing, or is installed but lists no packages. */
 const packageListShell = String.raw`rpm -qa >"$work/packages" 2>/dev/null || : >"$work/packages"
-[ -s "$work/packages" ] || dpkg-query -W >"$work/packages" 2>/dev/null || echo "neither rpm nor dpkg lists packages here" >"$work/packages"
-sort "$work/packages" >"$work/packages.txt" && packages=$(wc -l <"$work/packages.txt") || die "packages.txt cannot be written"
+[ -s "$work/packages" ] || dpkg-query -W >"$work/packages" 2>/dev/null || echo "could not list the packages with rpm or dpkg" >"$work/packages"
+sort "$work/packages" >"$work/packages.txt" && packages=$(wc -l <"$work/packages.txt") || die "could not write to packages.txt"
 own="packages.txt absent.txt"`;
 
 /** Defines `copy`, which copies stdin to the backup file and to stdout. It prefers Perl, as tee is a third slower. */
@@ -135,14 +135,14 @@ export function streamArchiveScript(location: BackupLocation, extension: BackupE
     resumeBackupShell(location),
     tarAttributesShell,
     teeShell,
-    String.raw`cd / && : >"$part" && chmod 600 -- "$part" || die "$part cannot be written"
+    String.raw`cd / && : >"$part" && chmod 600 -- "$part" || die "could not write to $part"
 pass() {
   tar $kept --numeric-owner --sparse ${excludeVolumesOption} -b 128 -v --index-file="$work/list" -cf - -C "$work" $(cat "$work/own") -C / -T "$work/paths" 2>"$work/said"
   echo $? >"$work/code"
 }`,
-    `pass | ${extension === "tar.gz" ? "gzip -1 | " : ""}copy || die "writing $part failed; is its disk full?"`,
+    `pass | ${extension === "tar.gz" ? "gzip -1 | " : ""}copy || die "could not write $part. Check whether the disk is full."`,
     String.raw`code=$(cat "$work/code")
-[ "$code" -le 1 ] || { tail -n 6 "$work/said" >&2; die "tar gave up with exit $code"; }
+[ "$code" -le 1 ] || { tail -n 6 "$work/said" >&2; die "tar failed with exit status $code"; }
 printf '\nentries %s\nfiles %s\n' "$(wc -l <"$work/list")" "$(grep -vc '/$' "$work/list")" >&2
 head -n 40 "$work/said" | cut -c 1-300 | sed 's/^/note /' >&2
 landed=yes`,
@@ -200,7 +200,9 @@ export function parseSizeAndHash(stdout: string): { bytes: number; sha256: strin
   const fields = groupLinesByKey(stdout);
   const sha256 = fields.get("sha256")?.[0] ?? "";
   if (!/^[0-9a-f]{64}$/.test(sha256))
-    throw new Refusal("output-unparsable", `the host printed no hash of the backup it took`);
+    throw new Refusal("output-unparsable", {
+      summary: "The host did not report the SHA-256 checksum of the new backup.",
+    });
   return { bytes: requireNumber(fields, "bytes"), sha256 };
 }
 
@@ -216,6 +218,9 @@ export function groupLinesByKey(stdout: string): ReadonlyMap<string, readonly st
 function requireNumber(fields: ReadonlyMap<string, readonly string[]>, key: string): number {
   const text = fields.get(key)?.[0] ?? "";
   if (!/^\d{1,15}$/.test(text))
-    throw new Refusal("output-unparsable", `the host printed no ${key} of the backup it took, but "${text}"`);
+    throw new Refusal("output-unparsable", {
+      summary: "Could not parse the host's report about the new backup.",
+      details: `The value of \`${key}\` should be a number, but it is "${text}".`,
+    });
   return Number(text);
 }

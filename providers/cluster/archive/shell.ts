@@ -26,13 +26,13 @@ export function beginBackupShell(place: BackupLocation, tempPaths: readonly stri
     sh`folder=${place.folder}; part=${place.part}; work=${place.work}
 clean() { rm -rf -- ${tempPaths}; [ -n "$landed" ] || rm -rf -- "$work" "$part"; }
 stamp=${place.stamp}`,
-    String.raw`mkdir -p -- "$folder" || die "the folder cannot be made"
-[ -d "$folder" ] && [ ! -L "$folder" ] && [ "$(stat -c %u -- "$folder")" = "$(id -u)" ] || die "$folder is not our own folder; see who made it and move it away"
+    String.raw`mkdir -p -- "$folder" || die "could not create the backup folder $folder"
+[ -d "$folder" ] && [ ! -L "$folder" ] && [ "$(stat -c %u -- "$folder")" = "$(id -u)" ] || die "$folder is a symbolic link, is not a folder, or belongs to another user. Find out who created it, and move it away."
 ${cleanupOnExit("clean")}
 sweep() { for old; do case $old in *-"$stamp".*) ;; *) rm -rf -- "$old" || return ;; esac; done; }
-chmod 700 -- "$folder" && sweep ${unfinishedFileGlobs.join(" ")} && clean && mkdir -- "$work" || die "$folder cannot be written"
+chmod 700 -- "$folder" && sweep ${unfinishedFileGlobs.join(" ")} && clean && mkdir -- "$work" || die "could not write to $folder"
 left() { df -Pk -- "$1" | { read -r _; read -r _ _ _ k _; echo "$k"; }; }
-room() { has=$(left "$1"); [ "$has" -ge $(($2 * 2)) ] || die "$1 has $has KiB free, twice the need of $2 KiB is wanted; free some, or name another backup directory"; }`,
+room() { has=$(left "$1"); [ "$has" -ge $(($2 * 2)) ] || die "not enough disk space in $1: $has KiB is free, but the backup needs twice its size of $2 KiB. Free some space, or set backup.directory to another folder."; }`,
   ].join("\n");
 }
 
@@ -58,18 +58,18 @@ for option in --xattrs --acls --selinux; do tar $option -cf /dev/null -T /dev/nu
  */
 export const packShell = String.raw`${tarAttributesShell}
 pack() {
-  { tar $kept --numeric-owner --sparse -cf - "$@" 2>"$work/said"; echo $? >"$work/code"; } | gzip -1 >"$part" || die "writing $part failed; is its disk full?"
+  { tar $kept --numeric-owner --sparse -cf - "$@" 2>"$work/said"; echo $? >"$work/code"; } | gzip -1 >"$part" || die "could not write $part. Check whether the disk is full."
   code=$(cat "$work/code")
-  [ "$code" -le 1 ] || { tail -n 6 "$work/said" >&2; die "tar gave up with exit $code"; }
-  tar -tzf "$part" >"$work/list" || die "the archive just written cannot be read back"
+  [ "$code" -le 1 ] || { tail -n 6 "$work/said" >&2; die "tar failed with exit status $code"; }
+  tar -tzf "$part" >"$work/list" || die "could not read back the new archive"
   entries=$(wc -l <"$work/list"); files=$(grep -vc '/$' "$work/list")
 }`;
 
 /** Flushes the backup file ($part) to disk, and prints its size and hash. The file is kept for the download. */
 export const flushAndHashShell = String.raw`${sha256Shell}
 ${flushShell}
-chmod 600 -- "$part" && flush "$part" || die "$part cannot be brought to disk"
-bytes=$(stat -c %s -- "$part") && hash=$(sum <"$part") && [ -n "$hash" ] || die "$part cannot be read back"
+chmod 600 -- "$part" && flush "$part" || die "could not flush $part to disk"
+bytes=$(stat -c %s -- "$part") && hash=$(sum <"$part") && [ -n "$hash" ] || die "could not read back $part"
 printf 'bytes %s\nsha256 %s\n' "$bytes" "$hash"
 landed=yes`;
 
@@ -81,7 +81,7 @@ head -n 40 "$work/said" | cut -c 1-300 | sed 's/^/note /'`;
 export const verifyBackupScript = (place: BackupLocation): string =>
   [
     resumeBackupShell(place),
-    sh`[ -f "$part" ] && [ ! -L "$part" ] || die "$part is not there any more"`,
+    sh`[ -f "$part" ] && [ ! -L "$part" ] || die "the unfinished backup $part no longer exists"`,
     flushAndHashShell,
   ].join("\n");
 
@@ -90,7 +90,7 @@ export const finalizeBackupScript = (place: BackupLocation): string =>
   [
     resumeBackupShell(place),
     flushShell,
-    sh`mv -fT -- "$part" ${place.path} || die "$part cannot be renamed"
+    sh`mv -fT -- "$part" ${place.path} || die "could not rename $part"
 landed=yes; rm -rf -- "$work"
 flush "$folder" "$folder/.."`,
   ].join("\n");

@@ -12,7 +12,7 @@ import {
 import { listingLimits } from "./listing-shell.ts";
 import type { Credential } from "./table.ts";
 
-const listingOptions = { what: "looking for credentials", deadline: 2 * listingLimits.seconds };
+const listingOptions = { what: "searching for credentials", deadline: 2 * listingLimits.seconds };
 
 /** Finds the credential files on a host, by their path and content. Never throws. */
 export function probeCredentials(
@@ -33,6 +33,10 @@ export async function probeDestroyableFiles(
 ): Promise<HashedFile[]> {
   const { stdout } = await host.ask(hashedFilesScript(knownCredentials, testRoot), { ...listingOptions, ok: "any" });
   const files = parseHashedFiles(stdout, knownCredentials);
-  if (files === undefined) throw new Error(`${host.name}: its credentials could not be listed: the answer ended early`);
+  if (files === undefined)
+    throw new ExplainedError({
+      summary: `Could not list the credentials on ${host.name}.`,
+      details: "The output of the listing command was truncated.",
+    });
   return files;
 }

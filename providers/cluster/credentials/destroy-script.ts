@@ -44,7 +44,7 @@ export function destroyFilesScript(machineId: string, files: readonly HashedFile
   const pathsWithHash = (hash: string) => systemFiles.filter(({ sha256 }) => sha256 === hash).map(({ path }) => path);
   return [
     localPathsShell(testRoot),
-    sh`[ "$(head -c 64 etc/machine-id 2>/dev/null)" = ${machineId} ] || { echo "this is another machine" >&2; exit 3; }`,
+    sh`[ "$(head -c 64 etc/machine-id 2>/dev/null)" = ${machineId} ] || { echo "the machine ID has changed, so this is a different machine and no file was destroyed" >&2; exit 3; }`,
     destroyShell,
     ...files.filter(({ inUserHome }) => inUserHome).map(({ sha256, path }) => sh`destroy_in_home ${sha256} ${path}`),
     ...[...new Set(systemFiles.map(({ sha256 }) => sha256))].map((hash) => sh`destroy ${hash} ${pathsWithHash(hash)}`),
@@ -105,8 +105,8 @@ export function unprobedShredCommands(table: readonly Credential[]): string[] {
 }
 
 const contentDescriptions = {
-  secret: "those that hold a cloud key or a password",
-  kubeconfig: "kubeconfigs that open only this cluster",
+  secret: "files that contain a cloud key or a password",
+  kubeconfig: "kubeconfigs that are for this cluster alone",
   key: "private keys",
 } as const;
 

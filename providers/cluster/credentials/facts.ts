@@ -121,11 +121,11 @@ function parseCredentials(lines: readonly string[], table: readonly Credential[]
 }
 
 const reviewReasons: ReadonlyMap<string, string> = new Map([
-  ["mount", "it is on a network or shared file system, and was not checked"],
-  ["link", "it is reached through a symbolic link"],
-  ["hardlink", "it has another hard link, which may be somebody else's file"],
+  ["mount", "it is on a network or shared file system, so it was not checked"],
+  ["link", "its path goes through a symbolic link"],
+  ["hardlink", "it has another hard link, which may be another user's file"],
   ["mixed", "it also has entries for another cluster"],
-  ["other", "its entries are for another cluster, or for an earlier CA"],
+  ["other", "its entries are for another cluster, or use an earlier CA"],
   ["unsure", "it has an entry that may be for another cluster"],
   ["none", "its cluster entries could not be read"],
 ]);
@@ -135,10 +135,10 @@ function parseDetails(path: string, credential: Credential, details: readonly st
     details.find((line) => line.startsWith(`${word} `))?.slice(word.length + 1, 410);
   const [code, realPath] = [findDetail("review"), findDetail("real")];
   const reason =
-    (code === undefined ? undefined : (reviewReasons.get(code) ?? "the host's answer was not understood")) ??
+    (code === undefined ? undefined : (reviewReasons.get(code) ?? "the host's output for it could not be parsed")) ??
     credential.review ??
     (isSafePath(path) && isSafePath(realPath ?? path) ? undefined : "its path has unusual characters") ??
-    (isStaticPodPath(path) ? "a return needs the manifests of the static pods" : undefined);
+    (isStaticPodPath(path) ? "the static pod manifests are needed to restore the master" : undefined);
   return details.reduce<FoundCredential>((found, line) => ({ ...found, ...parseCertificateLine(line) }), {
     path: escapeControls(path),
     of: credential,

@@ -6,7 +6,7 @@ const localFileSystems = "ext2 ext3 ext4 xfs btrfs zfs f2fs jfs reiserfs vfat tm
 
 /**
  * Changes to the root folder, so paths must be written as `.$path`. Turns off globbing, and splits words at newlines
- * only. Exits if the mount table cannot be read. If a folder has several mounts, the last one is used.
+ * only. Exits if could not read the mount table (/proc/mounts). If a folder has several mounts, the last one is used.
  *
  * `resolve PATH` resolves the path one component at a time, and sets $real. It returns 1 if the path does not exist,
  * and 2 if it is on a non-local file system. It sets $linked if the file itself is a link, or if the path passes
@@ -19,7 +19,7 @@ nl='
 IFS=$nl; set -f; me=$(id -u)
 foreign=$(awk '{ sub(/\\040\(deleted\)$/, "", $2); type[$2] = $3 }
   END { if (!("/" in type)) exit 1; for (at in type) if (type[at] !~ /^(${localFileSystems.join("|")})$/) print at }' proc/mounts) ||
-  { echo "the mount table cannot be read" >&2; exit 1; }
+  { echo "could not read the mount table (/proc/mounts)" >&2; exit 1; }
 foreign=$nl$(printf %b "$(printf %s "$foreign" | sed 's/\\/\\0/g')")$nl
 is_foreign() { case $foreign in *"$nl$1$nl"*) return 0 ;; esac; return 1; }
 resolve() { real=; rest=$1/; hops=0; linked=

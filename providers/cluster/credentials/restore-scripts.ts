@@ -59,20 +59,20 @@ part chosen list`);
 export const restoreInHomeScript = (entry: ArchiveEntry, root = ""): string => String.raw`${localPathsShell(root)}
 ${findHomeShell}
 die() { printf '%s\n' "$*" >&2; exit 1; }
-enter() { cd -P "./$1" && [ "$(pwd -P)" = "$root$2" ] || die "$2 cannot be entered, or is a link"; }
+enter() { cd -P "./$1" && [ "$(pwd -P)" = "$root$2" ] || die "the folder $2 is not accessible, or is a symbolic link"; }
 ${findHomeCommand(entry)} || { cat >/dev/null; echo skipped; exit 0; }
 ${sh`file=${fileNameOf(entry)}; owner=${`${entry.uid}:${entry.gid}`}; mode=${entry.mode}; hash=${entry.sha256 ?? ""}`}
 umask 077; scratch=.openshift-masters-restore; made=
 enter "$home" "$home"
 [ -d .kube ] || { mkdir .kube && made=yes; }
 enter .kube "$home/.kube"
-[ -z "$made" ] || chown "$uid:${"${owner#*:}"}" . || die "the owner of $home/.kube cannot be set"
+[ -z "$made" ] || chown "$uid:${"${owner#*:}"}" . || die "could not set the owner of $home/.kube"
 [ -d $scratch ] || mkdir $scratch
 enter $scratch "$home/.kube/$scratch"
-case $(stat -c %u:%a .) in "$me":700 | "$me":2700) ;; *) die "$home/.kube/$scratch is not our own folder; move it away" ;; esac
+case $(stat -c %u:%a .) in "$me":700 | "$me":2700) ;; *) die "$home/.kube/$scratch has the wrong owner or permissions. Move it away." ;; esac
 rm -f new && cat >new && [ "$(sha256sum <new | cut -c 1-64)" = "$hash" ] && chown "$owner" new && chmod "$mode" new &&
   mv -nT new "../$file" && [ ! -e new ]
 status=$?
 rm -f new; cd -P .. && rmdir $scratch
-[ $status = 0 ] || die "$home/.kube/$file cannot be written"
+[ $status = 0 ] || die "could not write to $home/.kube/$file"
 sync; echo restored`;

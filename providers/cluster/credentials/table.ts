@@ -43,7 +43,7 @@ const userAndTempFolders = ["~", "/home", "/etc/ansible", "/tmp", "/var/tmp"];
 /** Lists all known credentials. Kubernetes 1.11 cannot revoke client certificates, so they work until they expire. */
 export const credentialTable = (host: string, backupDirectory: string): readonly Credential[] => [
   {
-    what: "cluster administrator, may do everything",
+    what: "cluster administrator credentials (full access)",
     rotation: "OpenShift's CA",
     files: [
       "/etc/origin/master/admin.kubeconfig",
@@ -54,23 +54,23 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
     folders: ["/etc/origin/generated-configs"],
   },
   {
-    what: "a user's kubeconfig, often the cluster administrator's",
+    what: "a user's kubeconfig (often with cluster administrator access)",
     rotation: "OpenShift's CA",
     files: ["~/.kube/config*"],
     content: "kubeconfig",
   },
   {
-    what: "key of OpenShift's CA, signs cluster administrators",
+    what: "OpenShift's CA key (can issue cluster administrator certificates)",
     rotation: "OpenShift's CA",
     files: ["/etc/origin/master/ca.key", "/etc/origin/master/legacy-ca/*-ca.key"],
   },
   {
-    what: "the API's client at every kubelet, enters every pod",
+    what: "the API server's kubelet client key (gives access to every pod)",
     rotation: "OpenShift's CA",
     files: ["/etc/origin/master/master.kubelet-client.key"],
   },
   {
-    what: "front proxy, speaks to the API as any user",
+    what: "front proxy credentials (can call the API as any user)",
     rotation: "The masters' certificates",
     files: [
       "/etc/origin/master/master.proxy-client.key",
@@ -80,17 +80,17 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
     ],
   },
   {
-    what: "signs tokens of every service account",
+    what: "service account signing key (can issue a token for any service account)",
     rotation: "The service accounts' key",
     files: ["/etc/origin/master/serviceaccounts.private.key"],
   },
   {
-    what: "signs certificates of every Service",
+    what: "service signer key (can issue a certificate for any Service)",
     rotation: "OpenShift's CA",
     files: ["/etc/origin/master/service-signer.key"],
   },
   {
-    what: "etcd client or member, reads and writes every Secret",
+    what: "etcd client and member keys (can read and write every Secret)",
     rotation: "etcd's CA",
     files: [
       "/etc/etcd/peer.key",
@@ -101,7 +101,7 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
     folders: ["/etc/etcd/generated_certs", "/etc/origin/master/etc/etcd/generated_certs"],
   },
   {
-    what: "key of etcd's CA, signs members and clients",
+    what: "etcd's CA key (can issue etcd member and client certificates)",
     rotation: "etcd's CA",
     files: ["/etc/etcd/ca/ca.key", "/etc/origin/master/etc/etcd/ca/ca.key"],
   },
@@ -112,33 +112,33 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
     folders: ["/etc/etcd/ca.before-*", "/etc/etcd/generated_certs.before-*"],
   },
   {
-    what: "asks for certificates of nodes; on a master often a copy of admin.kubeconfig",
+    what: "bootstrap kubeconfig (can request node certificates; on a master, often a copy of admin.kubeconfig)",
     rotation: "The bootstrap token",
     files: ["/etc/origin/node/bootstrap.kubeconfig", "/etc/origin/master/bootstrap.kubeconfig"],
   },
   {
-    what: "the node itself, may register again and read what its pods may",
+    what: "node credentials (can register the Node again, and read what its pods can read)",
     rotation: "OpenShift's CA",
     files: ["/etc/origin/node/*.kubeconfig", "/etc/origin/node/*.key", "/etc/origin/node/certificates/*.pem"],
   },
   {
-    what: "other keys of a master, stand for its servers (API, registry, router)",
+    what: "other master keys (can impersonate the API server, the registry or the router)",
     rotation: "The masters' certificates",
     files: ["/etc/origin/master/*.key"],
     folders: ["/etc/origin/master/named_certificates"],
   },
   {
-    what: "CAs of logging and the service catalog, sign their clients and servers",
+    what: "logging and service catalog CAs (can issue their client and server certificates)",
     rotation: "Logging and the service catalog",
     folders: extraCaFolders,
   },
   {
-    what: "encryption configuration, decrypts the Secrets in etcd's data",
+    what: "encryption configuration (can decrypt the Secrets in etcd's data)",
     rotation: "The encryption key",
     files: ["/etc/origin/master/*encryption-config*"],
   },
   {
-    what: "passwords and session keys of the logins, clouds and registries",
+    what: "passwords and session keys for logins, cloud providers and registries",
     rotation: "Passwords and other logins",
     files: [
       "/etc/origin/master/master-config.yaml",
@@ -170,13 +170,13 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
     rotation: "Passwords and other logins",
     files: ["/etc/sysconfig/docker*", "/etc/sysconfig/crio*"],
     content: "secret",
-    review: "the container runtime still needs the file's other settings",
+    review: "the container runtime still needs the other settings in the file",
   },
   {
-    what: "ssh key, opens whatever trusts it",
+    what: "SSH private key (can log in to any host that trusts it)",
     rotation: "Passwords and other logins",
     files: ["~/.ssh/id_dsa", "~/.ssh/id_ecdsa", "~/.ssh/id_ed25519", "~/.ssh/id_rsa"],
-    review: "it may open hosts outside this cluster",
+    review: "it may give access to hosts outside this cluster",
   },
   {
     what: "openshift-ansible's backups of certificates and keys",
@@ -184,42 +184,42 @@ export const credentialTable = (host: string, backupDirectory: string): readonly
     files: ["/etc/origin/*-backup-*.tgz"],
   },
   {
-    what: "backups: all of the above, and all of etcd",
+    what: "backups (contain the host's credentials and all etcd data)",
     rotation: "All of it",
     folders: [`${backupDirectory.replace(/\/+$/, "")}/${host}`],
     neededForUndo: true,
   },
   {
-    what: "etcd's data as it was, every Secret in it",
+    what: "old etcd data (contains every Secret)",
     rotation: "All of it",
     folders: [masterPaths.etcdHome],
     neededForUndo: true,
   },
   {
-    what: "other kubeconfig in the cluster's folders",
+    what: "other kubeconfig in /etc/origin or /etc/etcd",
     rotation: "OpenShift's CA",
     searchFolders: clusterConfigFolders,
     content: "kubeconfig",
   },
   {
-    what: "other private key in the cluster's folders",
+    what: "other private key in /etc/origin or /etc/etcd",
     rotation: "All of it",
     searchFolders: clusterConfigFolders,
     content: "key",
   },
   {
-    what: "kubeconfig outside the cluster's folders",
+    what: "kubeconfig outside /etc/origin and /etc/etcd",
     rotation: "OpenShift's CA",
     searchFolders: userAndTempFolders,
     content: "kubeconfig",
-    review: "it is outside the folders that a backup holds",
+    review: "it is in a folder that is not backed up",
   },
   {
     what: "unknown private key",
     rotation: "Passwords and other logins",
     searchFolders: userAndTempFolders,
     content: "key",
-    review: "it is not known what the key opens",
+    review: "the purpose of this key is unknown",
   },
 ];
 
@@ -263,19 +263,19 @@ export const destroyableCredentials = (
 /** Short instructions for invalidating credentials that may have been copied. docs/how-to/rotate-credentials.md has the details. */
 export const rotationAdvice: Readonly<Record<RotationTarget, string>> = {
   "OpenShift's CA":
-    "ansible-playbook playbooks/openshift-master/redeploy-openshift-ca.yml, then ansible-playbook -e openshift_redeploy_openshift_ca=true playbooks/redeploy-certificates.yml: until the second has run, the old CA is still believed",
-  "The masters' certificates": "ansible-playbook playbooks/redeploy-certificates.yml",
+    "Run `ansible-playbook playbooks/openshift-master/redeploy-openshift-ca.yml`, then `ansible-playbook -e openshift_redeploy_openshift_ca=true playbooks/redeploy-certificates.yml`. The cluster trusts the old CA until the second playbook has run.",
+  "The masters' certificates": "Run `ansible-playbook playbooks/redeploy-certificates.yml`.",
   "etcd's CA":
-    "ansible-playbook playbooks/openshift-etcd/redeploy-ca.yml, then ansible-playbook playbooks/openshift-etcd/redeploy-certificates.yml",
+    "Run `ansible-playbook playbooks/openshift-etcd/redeploy-ca.yml`, then `ansible-playbook playbooks/openshift-etcd/redeploy-certificates.yml`.",
   "The service accounts' key":
-    "no playbook: one new pair by `oc adm ca create-key-pair`, copied to every master, every token Secret deleted, every pod restarted",
+    "There is no playbook for this. Create one new key pair with `oc adm ca create-key-pair` and copy it to every master. Then delete every token Secret and restart every pod.",
   "The bootstrap token":
-    "oc delete the node-bootstrapper-token Secrets in openshift-infra, then a new bootstrap.kubeconfig for the nodes",
+    "Delete the node-bootstrapper-token Secrets in openshift-infra with `oc delete`. Then give the nodes a new bootstrap.kubeconfig.",
   "Logging and the service catalog":
-    "move /etc/origin/logging and /etc/origin/service-catalog away on the first master, then ansible-playbook playbooks/openshift-logging/redeploy-certificates.yml and playbooks/openshift-service-catalog/redeploy-certificates.yml",
+    "On the first master, move /etc/origin/logging and /etc/origin/service-catalog elsewhere. Then run `ansible-playbook playbooks/openshift-logging/redeploy-certificates.yml` and `ansible-playbook playbooks/openshift-service-catalog/redeploy-certificates.yml`.",
   "The encryption key":
-    "no playbook: a new key in encryption-config.yaml on every master, then every Secret written again",
+    "There is no playbook for this. Put a new key into encryption-config.yaml on every master. Then rewrite every Secret, so that it is encrypted with the new key.",
   "Passwords and other logins":
-    "change each where it is kept: LDAP bind password, htpasswd, cloud, proxy, registry, named certificates at their own CA, authorized_keys",
-  "All of it": "each of the others, and every Secret of the cluster's applications",
+    "Change each of these in the system that manages it: the LDAP bind password, htpasswd passwords, cloud, proxy and registry credentials, named certificates (at the CA that issued them), and SSH keys in authorized_keys.",
+  "All of it": "Rotate every kind of credential above, and every Secret of the applications in the cluster.",
 };

@@ -78,14 +78,15 @@ const kubeconfigSchema = z.object({
 });
 
 const unusableFileRefusal = ({ host }: ArchivedFiles, path: string, problem: string): Refusal =>
-  new Refusal(
-    "drill-failed",
-    `${host}: ${escapeControls(path)} in its archive ${problem}; look at that file on the host, and take a fresh backup`,
-  );
+  new Refusal("drill-failed", {
+    summary: `${escapeControls(path)} in the archive of ${host} ${problem}.`,
+    details: "The drill needs this file to start the control plane from the backup.",
+    fix: `Check this file on ${host}, then take a new backup.`,
+  });
 
 function requiredText(files: ArchivedFiles, path: string): string {
   const text = files.read(path);
-  if (text === undefined) throw unusableFileRefusal(files, path, "is missing, or larger than 1 MiB");
+  if (text === undefined) throw unusableFileRefusal(files, path, "is missing or larger than 1 MiB");
   return text;
 }
 
@@ -97,11 +98,11 @@ function readYaml<T>(files: ArchivedFiles, path: string, schema: z.ZodType<T>): 
     value = parse(text, { uniqueKeys: false, merge: true, logLevel: "error" });
   } catch (error) {
     const line = error instanceof YAMLParseError ? ` (line ${error.linePos?.[0].line ?? 1})` : "";
-    throw unusableFileRefusal(files, path, `is no YAML${line}`);
+    throw unusableFileRefusal(files, path, `is not valid YAML${line}`);
   }
   const { data, error } = schema.safeParse(value);
   if (error === undefined) return data;
-  throw unusableFileRefusal(files, path, `has no usable ${error.issues[0]?.path.join(".") || "content"}`);
+  throw unusableFileRefusal(files, path, `has no valid ${error.issues[0]?.path.join(".") || "content"}`);
 }
 
 function currentContextOf(files: ArchivedFiles, path: string): { server: string } & ApiSettings["admin"] {
@@ -110,7 +111,7 @@ function currentContextOf(files: ArchivedFiles, path: string): { server: string 
   const { cluster } = config.clusters.find(({ name }) => name === context?.cluster) ?? {};
   const { user } = config.users.find(({ name }) => name === context?.user) ?? {};
   if (cluster === undefined || user === undefined || !urlSchema.safeParse(cluster.server).success)
-    throw unusableFileRefusal(files, path, "has no server and user in its current-context");
+    throw unusableFileRefusal(files, path, "has no valid server and user for its current-context");
   const caPem = cluster["certificate-authority-data"];
   return { server: cluster.server, authority: caPem, certificate: user["client-certificate-data"] };
 }
@@ -141,7 +142,7 @@ export function readApiSettings(files: ArchivedFiles): ApiSettings {
 /** @throws Refusal if the archived etcd.conf is missing or lacks a required setting */
 export function readMemberSettings(files: ArchivedFiles, reader: ConfReader): MemberSettings {
   const etcdConfText = requiredText(files, masterPaths.etcdConf);
-  const settings = withRefusalContext(`${files.host}: ${masterPaths.etcdConf} in its archive`, () =>
+  const settings = withRefusalContext(`${masterPaths.etcdConf} in the archive of ${files.host}`, () =>
     parseEtcdSettings(etcdConfText, reader),
   );
   const missingKey = ["ETCD_NAME", "ETCD_LISTEN_CLIENT_URLS", "ETCD_INITIAL_ADVERTISE_PEER_URLS"].find(

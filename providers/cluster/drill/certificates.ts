@@ -15,7 +15,7 @@ interface CertificateFile {
 }
 
 const toCertificateFile = (host: string, path: string, text: string | undefined): CertificateFile => ({
-  location: `${escapeControls(path)} of ${host}`,
+  location: `${escapeControls(path)} in the backup of ${host}`,
   certs: text === undefined ? undefined : parsePemCertificates(text).slice(0, maxCertsPerBundle),
 });
 const readCertificateFile = (files: ArchivedFiles, path = ""): CertificateFile =>
@@ -23,7 +23,7 @@ const readCertificateFile = (files: ArchivedFiles, path = ""): CertificateFile =
 
 const commonName = (name: string | undefined): string => escapeControls(/^CN=(.{1,100})/m.exec(name ?? "")?.[1] ?? "?");
 
-const fixAdvice = "mend it on that host, and take a fresh backup";
+const fixAdvice = "Fix the file on that host, then take a new backup.";
 
 /** Throws a Refusal if an archived certificate has expired or does not match its CA. `now` is in milliseconds. */
 export function requireMatchingCas(master: ApiSettings, { files, settings }: MemberSettings, now: number): void {
@@ -51,7 +51,10 @@ function requireSigned(file: CertificateFile, caFile: CertificateFile, now: numb
   const emptyFile = [file, caFile].find(({ certs }) => certs?.length === 0);
   const [leafCert] = file.certs;
   if (leafCert === undefined || emptyFile !== undefined)
-    throw new Refusal("backup-wrong-ca", `${(emptyFile ?? file).location} holds no certificate: ${fixAdvice}`);
+    throw new Refusal("backup-wrong-ca", {
+      summary: `${(emptyFile ?? file).location} contains no certificate.`,
+      fix: fixAdvice,
+    });
   // The certificates after the first may be intermediate CAs.
   const chain = file.certs.slice(0, 10);
   const brokenLinkIndex = chain.findIndex((link, at) => at > 0 && chain[at - 1]?.verify(link.publicKey) !== true);
@@ -59,10 +62,11 @@ function requireSigned(file: CertificateFile, caFile: CertificateFile, now: numb
     chain.slice(0, brokenLinkIndex < 0 ? undefined : brokenLinkIndex).some((link) => link.verify(ca.publicKey)),
   );
   if (signingCas.length === 0)
-    throw new Refusal(
-      "backup-wrong-ca",
-      `wrong certificate authority: ${file.location} is signed by a "${commonName(leafCert.issuer)}" that is not in ${caFile.location}, which holds "${commonName(caFile.certs[0]?.subject)}": ${fixAdvice}`,
-    );
+    throw new Refusal("backup-wrong-ca", {
+      summary: `${file.location} is signed by the wrong CA.`,
+      details: `Its issuer is "${commonName(leafCert.issuer)}". That CA is not in ${caFile.location}, which contains "${commonName(caFile.certs[0]?.subject)}". Different CAs can have the same name.`,
+      fix: "Fix the certificate or the CA file on its host, then take a new backup.",
+    });
   requireUnexpired(file, [leafCert], now);
   requireUnexpired(caFile, signingCas, now);
 }
@@ -70,19 +74,21 @@ function requireSigned(file: CertificateFile, caFile: CertificateFile, now: numb
 function requireUnexpired({ location }: CertificateFile, certificates: readonly X509Certificate[], now: number): void {
   const expiry = Math.max(...certificates.map(({ validTo }) => Date.parse(validTo)));
   if (expiry < now)
-    throw new Refusal(
-      "backup-wrong-ca",
-      `the certificate in ${location} ended on ${new Date(expiry).toISOString().slice(0, 10)}, and nothing starts with it: renew it, and take a fresh backup`,
-    );
+    throw new Refusal("backup-wrong-ca", {
+      summary: `The certificate ${location} has expired.`,
+      details: `It expired on ${new Date(expiry).toISOString().slice(0, 10)}. The control plane cannot start with an expired certificate.`,
+      fix: "Renew the certificate, then take a new backup.",
+    });
 }
 
 function requireMatchingKey(files: ArchivedFiles, certificatePath: string, keyPath: string): void {
   const [{ location, certs }, key] = [readCertificateFile(files, certificatePath), files.read(keyPath)];
   if (certs === undefined || key === undefined || certs.some((certificate) => isKeyOf(certificate, key))) return;
-  throw new Refusal(
-    "backup-wrong-ca",
-    `wrong certificate authority: ${keyPath} is not the key of ${location}: ${fixAdvice}`,
-  );
+  throw new Refusal("backup-wrong-ca", {
+    summary: `The CA key ${keyPath} does not match its certificate.`,
+    details: `The certificate is ${location}.`,
+    fix: fixAdvice,
+  });
 }
 
 function isKeyOf(certificate: X509Certificate, key: string): boolean {
@@ -108,8 +114,9 @@ export function requireSameCluster(master: ApiSettings, caConfigMap: string, sna
   if (snapshotCas.length === 0 || archiveCas.length === 0) return;
   if (snapshotCas.some(({ publicKey }) => archiveCas.some((archiveCa) => archiveCa.publicKey.equals(publicKey))))
     return;
-  throw new Refusal(
-    "backup-other-cluster",
-    `${snapshot} is a snapshot of another cluster: its APIs trusted a "${commonName(snapshotCas[0]?.subject)}" that the archive of ${master.files.host} does not have; give each cluster a backup.archive of its own, and take a fresh backup`,
-  );
+  throw new Refusal("backup-other-cluster", {
+    summary: `The etcd snapshot is from a different cluster than the archive of ${master.files.host}.`,
+    details: `According to the snapshot ${snapshot}, its API servers trusted the CA "${commonName(snapshotCas[0]?.subject)}". The archive does not contain that CA.`,
+    fix: "Give each cluster its own `backup.archive` folder, then take a new backup.",
+  });
 }

@@ -52,14 +52,14 @@ export function parseObjectCounts(stdout: string): CountedObjects | Unreachable 
   const sections = parseFramedOutput(stdout);
   const cluster = trimmedText(sections.get("cluster"));
   if (!/^[0-9a-f-]{36}$/.test(cluster))
-    return { unreachable: lastErrorIn(trimmedText(sections.get("silent"))) || "no answer" };
+    return { unreachable: lastErrorIn(trimmedText(sections.get("silent"))) || "no response" };
   const [counts, unread]: [Record<string, number>, Record<string, string>] = [{}, {}];
   for (const [kind, resource] of Object.entries(resourceByKind)) {
     const lines = partLines(sections.get(resource));
     const [countText = "", exitLine] = lines.slice(-2).reverse();
     const errors = lines.slice(0, -2).join("\n");
     if (exitLine === "exit 0" && /^\d{1,9}$/.test(countText)) counts[kind] = Number(countText);
-    else if (!errors.includes("doesn't have a resource type")) unread[kind] = lastErrorIn(errors) || "no answer";
+    else if (!errors.includes("doesn't have a resource type")) unread[kind] = lastErrorIn(errors) || "no response";
   }
   return { cluster, counts, unread };
 }
@@ -68,6 +68,7 @@ export function parseObjectCounts(stdout: string): CountedObjects | Unreachable 
 export const describeUnreadKinds = (restored: CountedObjects, live: CountedObjects | undefined): string[] =>
   Object.keys(resourceByKind).flatMap((kind) => {
     const isMissing = !(kind in restored.counts) && live !== undefined && kind in live.counts;
-    const reason = restored.unread[kind] ?? (isMissing ? "it does not know them" : undefined);
+    const reason =
+      restored.unread[kind] ?? (isMissing ? "the restored API server does not have this resource type" : undefined);
     return reason === undefined ? [] : `${kind} (${reason})`;
   });

@@ -20,7 +20,7 @@ const maxProgramBytes = 2 ** 30;
  */
 function findProgramShell(name: DrillProgram): string {
   const failShell = (message: string): string => `{ echo "${message}" >&2; exit 1; }`;
-  if (name === "oc") return `path=$(command -v oc) || ${failShell("there is no oc")}`;
+  if (name === "oc") return `path=$(command -v oc) || ${failShell("oc is not installed")}`;
   const setupShell =
     name === "openshift"
       ? `${apiPortShell}\nport=$(api_port); path=`
@@ -28,13 +28,13 @@ function findProgramShell(name: DrillProgram): string {
   return String.raw`${setupShell}
 if [ -z "$path" ]; then
   pid=$(ss -ltnp "sport = :$port" | sed -n 's/.*pid=\([0-9]*\).*/\1/p' | head -n 1)
-  [ -n "$pid" ] || ${failShell("no process is seen to listen on port $port")}
+  [ -n "$pid" ] || ${failShell("found no process that listens on port $port")}
   for folder in $(tr '\0' '\n' <"/proc/$pid/environ" | sed -n 's/^PATH=//p' | tr : ' '); do
     file=/proc/$pid/root$folder/${name}
     if [ -f "$file" ] && [ ! -L "$file" ]; then path=$file; break; fi
   done
 fi
-[ -n "$path" ] || ${failShell(`what listens on port $port has no file ${name} on its PATH`)}`;
+[ -n "$path" ] || ${failShell(`could not find ${name} in the PATH of the process that listens on port $port`)}`;
 }
 
 export const programProbe = (name: DrillProgram): string =>
@@ -44,5 +44,8 @@ export const programCopyScript = (name: DrillProgram): string => `${findProgramS
 
 export function requireProgramSize(name: DrillProgram, bytes: number): void {
   if (bytes > maxProgramBytes)
-    throw new Refusal("output-unparsable", `its ${name} has ${bytes} bytes, more than 1 GiB`);
+    throw new Refusal("output-unparsable", {
+      summary: `The host's ${name} binary is too large to copy for the drill.`,
+      details: `Its size is ${bytes} bytes, and the limit is 1 GiB.`,
+    });
 }

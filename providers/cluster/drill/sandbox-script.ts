@@ -60,8 +60,8 @@ printf '%s\\n' "$mounts" | while IFS= read -r path; do mount -o remount,bind,ro 
 }
 
 /** Checks that the sandbox is isolated, and prints one line for each problem. It runs before any other script. */
-export const isolationProbe = String.raw`links=$(ip -o link show up) && routes=$(ip -o route show table all) || echo "its network cannot be listed"
+export const isolationProbe = String.raw`links=$(ip -o link show up) && routes=$(ip -o route show table all) || echo "could not list the network interfaces and routes of the sandbox"
 printf '%s\n' "$links" | grep -v '^[0-9]*: lo: '
 printf '%s\n' "$routes" | grep -v ' dev lo '
-grep -q '^CapPrm:[[:space:]]*0*$' /proc/self/status || echo "its processes have capabilities"
-for path in /usr/bin /proc/sys/kernel/core_pattern; do [ ! -w $path ] || echo "$path can be written"; done`;
+grep -q '^CapPrm:[[:space:]]*0*$' /proc/self/status || echo "processes in the sandbox have Linux capabilities"
+for path in /usr/bin /proc/sys/kernel/core_pattern; do [ ! -w $path ] || echo "$path is writable in the sandbox"; done`;

@@ -51,11 +51,14 @@ export function chooseEtcd(
 ): TestRestorePrograms | { why: string } {
   const wanted = parseVersion(clusterVersion);
   if (wanted === undefined)
-    throw new Refusal("output-unparsable", `etcd's version "${clusterVersion.slice(0, 40)}" is not like 3.4.23`);
+    throw new Refusal("output-unparsable", {
+      summary: "Could not parse the cluster's etcd version.",
+      details: `Expected a version such as 3.4.23, but got "${clusterVersion.slice(0, 40)}".`,
+    });
   const etcdBinaries = binaries.filter(({ program, version }) => program === "etcd" && version !== "");
-  const installAdvice = `install etcd ${wanted.text} or later on ${machineName}`;
+  const installAdvice = `Install etcd ${wanted.text} or later on ${machineName}`;
   const [firstEtcd] = etcdBinaries;
-  if (firstEtcd === undefined) return { why: `no etcd on ${machineName}: install etcd ${wanted.text} or later` };
+  if (firstEtcd === undefined) return { why: `etcd was not found on ${machineName}. ${installAdvice}` };
   const compatibleEtcds = etcdBinaries
     .filter(({ version }) => parseVersion(version)?.major === wanted.major && minorVersion(version) >= wanted.minor)
     .toSorted((a, b) => minorVersion(a.version) - minorVersion(b.version));
@@ -63,14 +66,14 @@ export function chooseEtcd(
   if (closestEtcd === undefined) {
     const hasOtherMajor = parseVersion(firstEtcd.version)?.major !== wanted.major;
     return {
-      why: `etcd ${firstEtcd.version} on ${machineName} is ${hasOtherMajor ? "of another major release" : "older"} than the cluster's ${clusterVersion}: ${installAdvice}`,
+      why: `etcd ${firstEtcd.version} on ${machineName} is ${hasOtherMajor ? "a different major version" : "older"} than the cluster's etcd ${clusterVersion}. ${installAdvice}`,
     };
   }
   const programSets = compatibleEtcds.flatMap((etcd) => findMatchingTools(etcd, binaries) ?? []);
   const tools = minorVersion(closestEtcd.version) >= 6 ? "etcdctl and etcdutl" : "etcdctl";
   return (
     programSets[0] ?? {
-      why: `etcd ${closestEtcd.version} on ${machineName} has no ${tools} of its own release: install ${tools} there`,
+      why: `etcd ${closestEtcd.version} on ${machineName} needs ${tools} of the same minor version. Install ${tools} on ${machineName}`,
     }
   );
 }

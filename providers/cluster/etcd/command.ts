@@ -46,10 +46,10 @@ export function etcdctlCommand(
     case "oc-exec":
       // oc would treat a name that begins with a dash as an option.
       if (!/^[a-z0-9][a-z0-9.-]*$/.test(pod))
-        throw new Refusal(
-          "command-unsafe",
-          `refusing to run etcdctl by oc exec: "${pod}" is no pod name; name the pod of a running etcd`,
-        );
+        throw new Refusal("command-unsafe", {
+          summary: "Cannot run etcdctl through `oc exec`.",
+          details: `It needs the name of a running etcd pod, but "${pod}" is not a valid pod name.`,
+        });
       return `${adminEnvironment} oc exec ${quote(pod)} -n kube-system -c etcd -- env ${command}`;
   }
 }

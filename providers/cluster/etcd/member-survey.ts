@@ -96,7 +96,7 @@ function parseMemberReplies<T extends MemberAddress & Partial<SurveyedMember>>(
     const { id, url, status } = member;
     const failedResult = (seen: string): SurveyedMember => ({ id, url, status, hash: undefined, seen });
     const section = sections.get(`${query}:${n}`);
-    if (section === undefined) return failedResult("no answer");
+    if (section === undefined) return failedResult("no response");
     try {
       return parseReply(member, partUtf8(section));
     } catch (error) {
@@ -114,7 +114,9 @@ function verifyResponder<T extends { readonly memberId: string }>(
 ): T | undefined {
   const [first] = replies;
   if (first !== undefined && first.memberId !== id)
-    throw new Refusal("output-unparsable", `member ${first.memberId} answers there, and not ${id}`);
+    throw new Refusal("output-unparsable", {
+      summary: `The response came from etcd member ${first.memberId} instead of ${id}.`,
+    });
   return first;
 }
 

@@ -94,11 +94,9 @@ export function decideRemovals(request: MemberRemovalRequest): RemovalDecision {
     after: quorumAfter(n + 1),
   }));
   const remaining = staying.filter((member) => !member.learner).length;
-  const lastMemberMessage =
-    "refusing to remove the last etcd member: the cluster's data would be gone; keep one master";
   const reasons = [
     ...duplicateNameRefusals(leavingMembers),
-    ...(remaining === 0 ? [new Refusal("last-member", lastMemberMessage)] : []),
+    ...(remaining === 0 ? [lastMemberRefusal()] : []),
     ...staying.flatMap(healthRefusals),
     ...lagRefusals(members, staying),
     ...members.flatMap(alarmRefusals),
@@ -138,6 +136,13 @@ const membersWithout = (members: readonly ObservedMember[], excluded: readonly O
 
 const memberLabel = ({ name, id }: ObservedMember): string => `${name || "(no name)"} (${id})`;
 
+const lastMemberRefusal = (): Refusal =>
+  new Refusal("last-member", {
+    summary: "The last etcd member cannot be removed.",
+    details: "All of the cluster's data would be lost.",
+    fix: "Keep at least one master in the stack configuration.",
+  });
+
 function duplicateNameRefusals(leavingMembers: readonly ObservedMember[]): Refusal[] {
   const names = leavingMembers.map((member) => member.name);
   const duplicateNames = new Set(names.filter((name, index) => names.indexOf(name) !== index));
@@ -145,22 +150,33 @@ function duplicateNameRefusals(leavingMembers: readonly ObservedMember[]): Refus
     (name) =>
       new Refusal(
         "member-name-duplicate",
-        `refusing to choose between the etcd members named ${name}: remove one of them by hand first`,
+        {
+          summary: `More than one etcd member is named ${name}.`,
+          details: "It is not clear which of these members should be removed.",
+          fix: "Find their IDs with `etcdctl member list`, and remove one of them manually with `etcdctl member remove`.",
+        },
         { about: name },
       ),
   );
 }
 
 function healthRefusals(member: ObservedMember): Refusal[] {
-  const refusalFor = (code: RefusalCode, state: string, remedy: string) => [
-    new Refusal(code, `refusing to remove a member while survivor ${memberLabel(member)} ${state}: ${remedy} first`, {
-      about: member.id,
-    }),
+  const refusalFor = (code: RefusalCode, state: string, fix: string) => [
+    new Refusal(
+      code,
+      {
+        summary: `The remaining etcd member ${memberLabel(member)} ${state}.`,
+        details: "An etcd member can only be removed while all remaining members are healthy and can vote.",
+        fix,
+      },
+      { about: member.id },
+    ),
   ];
-  if (!member.started) return refusalFor("survivor-unstarted", "has not started", "repair it");
-  if (!member.healthy && member.down !== true) return refusalFor("survivor-unhealthy", "is not healthy", "repair it");
+  const repairAdvice = "Repair this etcd member first.";
+  if (!member.started) return refusalFor("survivor-unstarted", "has not started", repairAdvice);
+  if (!member.healthy && member.down !== true) return refusalFor("survivor-unhealthy", "is not healthy", repairAdvice);
   return member.learner
-    ? refusalFor("survivor-learner", "is a learner, which has no vote", "promote it, or remove it,")
+    ? refusalFor("survivor-learner", "is a non-voting learner", "Promote the learner to a voting member, or remove it.")
     : [];
 }
 
@@ -172,8 +188,11 @@ function lagRefusals(members: readonly ObservedMember[], staying: readonly Obser
     if (lag <= maxMemberLag) return [];
     return new Refusal(
       "survivor-behind",
-      `refusing to remove a member while survivor ${memberLabel(member)} is ${lag} revisions behind the newest ` +
-        `(it has ${member.revision}, another ${newestRevision}): wait until it has caught up, or repair it, first`,
+      {
+        summary: `The remaining etcd member ${memberLabel(member)} is ${lag} revisions behind.`,
+        details: `It is at revision ${member.revision}, but another member is at ${newestRevision}. An etcd member can only be removed while all remaining members are up to date.`,
+        fix: "Wait until this member has caught up, or repair it.",
+      },
       { about: member.id },
     );
   });
@@ -184,7 +203,11 @@ function alarmRefusals(member: ObservedMember): Refusal[] {
   return [
     new Refusal(
       "member-alarm",
-      `refusing to change membership while ${memberLabel(member)} has an alarm (${member.alarms.join(", ")}): clear its cause and disarm it first`,
+      {
+        summary: `etcd member ${memberLabel(member)} has an active alarm: ${member.alarms.join(", ")}.`,
+        details: "etcd members cannot be added or removed safely while an alarm is active.",
+        fix: "Fix the cause of the alarm, then clear it with `etcdctl alarm disarm`.",
+      },
       { about: member.id },
     ),
   ];
@@ -197,25 +220,29 @@ export const hasMixedVersions = (members: readonly ObservedMember[]): boolean =>
 function versionRefusals(members: readonly ObservedMember[]): Refusal[] {
   if (!hasMixedVersions(members)) return [];
   const membersWithVersion = members.filter(({ version }) => version !== "");
-  const versions = membersWithVersion.map((member) => `${memberLabel(member)} ${member.version}`).join(", ");
+  const versions = membersWithVersion.map((member) => `- ${memberLabel(member)} runs ${member.version}`);
   return [
-    new Refusal(
-      "versions-differ",
-      `refusing to change membership while the etcd members run different versions (${versions}): bring all to one version first`,
-    ),
+    new Refusal("versions-differ", {
+      summary: "The etcd members run different versions of etcd.",
+      details: ["Members cannot be added or removed safely while the versions differ:", ...versions],
+      fix: "Upgrade all etcd members to the same version first.",
+    }),
   ];
 }
 
 /** Refuses the first removal that has no quorum before or after it. Later removals would fail in the same way. */
 function quorumRefusals(removals: readonly MemberRemoval[]): Refusal[] {
   for (const { name, before, after } of removals) {
-    const [when, state] = before.tolerance < 0 ? ["before", before] : ["after", after];
+    const [when, state] = before.tolerance < 0 ? ["Before", before] : ["After", after];
     if (state.tolerance < 0)
       return [
         new Refusal(
           "quorum-lost-by-removal",
-          `refusing to remove ${name} from etcd: losing quorum: ${state.healthy} of ${state.members} members healthy, ` +
-            `quorum needs ${state.quorum} ${when} the removal; repair the unhealthy members first`,
+          {
+            summary: `etcd would not have quorum if ${name} were removed.`,
+            details: `${when} the removal, only ${state.healthy} of ${state.members} members would be healthy, but quorum needs ${state.quorum}.`,
+            fix: "Repair the unhealthy etcd members first.",
+          },
           { about: name },
         ),
       ];
@@ -237,8 +264,11 @@ function unsafeOrderRefusals(
     return [
       new Refusal(
         "removal-order",
-        `refusing to remove ${member.name} from etcd before ${first.name}: ${after.healthy} of ${after.members} members healthy would ` +
-          `tolerate no failure, and with ${first.name} first etcd tolerates ${safestQuorum.tolerance}; run this again, which plans that order`,
+        {
+          summary: `It is not safe to remove ${member.name} from etcd before ${first.name}.`,
+          details: `In the planned order, ${after.healthy} of ${after.members} members would be healthy, so one more failure would break quorum. If ${first.name} is removed first, ${safestQuorum.tolerance} more can fail.`,
+          fix: `Run \`${pulumiCli("up")}\` again. It will plan the safer order.`,
+        },
         { about: member.name },
       ),
     ];
@@ -248,15 +278,26 @@ function unsafeOrderRefusals(
 
 /** Refuses a final member count that is even or below three, unless acknowledged. Interim counts are not checked. */
 function memberCountRefusals(count: number, hostNoun: string, acknowledge: readonly string[]): Refusal[] {
-  const remaining = count === 1 ? `1 ${hostNoun} is` : `${count} ${hostNoun}s are`;
-  const refuseUnlessAccepted = (name: "below-three-masters" | "even-members", reason: string): Refusal[] => {
-    const text = `\`${name}\` is not acknowledged: ${reason}; add it to acknowledge to accept that`;
-    return acknowledge.includes(name) ? [] : [new Refusal(name, text, { risks: [name] })];
+  const refuseUnlessAccepted = (
+    risk: "below-three-masters" | "even-members",
+    summary: string,
+    details: string,
+  ): Refusal[] => {
+    const fix = `To continue anyway, acknowledge \`${risk}\`.`;
+    return acknowledge.includes(risk) ? [] : [new Refusal(risk, { summary, details, fix }, { risks: [risk] })];
   };
-  const tooFewReason = `only ${remaining} left, fewer than the three of a highly available cluster`;
-  const evenCountReason = `${count} etcd members tolerate no more failures than ${count - 1}`;
+  const tooFewRefusals = refuseUnlessAccepted(
+    "below-three-masters",
+    `Only ${count} ${hostNoun}${count === 1 ? "" : "s"} would remain.`,
+    "A highly available cluster needs at least three.",
+  );
+  const evenCountRefusals = refuseUnlessAccepted(
+    "even-members",
+    `etcd would have an even number of members (${count}).`,
+    `A cluster of ${count} etcd members tolerates no more failures than a cluster of ${count - 1}.`,
+  );
   return [
-    ...(count > 0 && count < 3 ? refuseUnlessAccepted("below-three-masters", tooFewReason) : []),
-    ...(count > 0 && count % 2 === 0 ? refuseUnlessAccepted("even-members", evenCountReason) : []),
+    ...(count > 0 && count < 3 ? tooFewRefusals : []),
+    ...(count > 0 && count % 2 === 0 ? evenCountRefusals : []),
   ];
 }

@@ -32,8 +32,8 @@ checked alarms e3 alarm list`;
 /** Renames etcd's data folder, if it exists. Exits with 1 if etcd may be using it, or if the new name is taken. */
 export const renameEtcdDataScript = ({ from, to, manifest }: { from: string; to: string; manifest: string }): string =>
   sh`[ -e ${from} ] || exit 0
-if [ -e ${manifest} ]; then echo 'etcd.yaml is still among the static pods' >&2; exit 1; fi
+if [ -e ${manifest} ]; then echo 'etcd may still be running: etcd.yaml is still in the static pod folder' >&2; exit 1; fi
 out=$(ss -ltn 'sport = :2379') || exit 1
-if printf '%s' "$out" | grep -q LISTEN; then echo 'port 2379 is still open' >&2; exit 1; fi
-if [ -e ${to} ]; then echo ${to} is there already >&2; exit 1; fi
+if printf '%s' "$out" | grep -q LISTEN; then echo 'etcd may still be running: port 2379 is still open' >&2; exit 1; fi
+if [ -e ${to} ]; then echo ${to} already exists >&2; exit 1; fi
 mv -T ${from} ${to} && [ ! -e ${from} ] && [ -e ${to} ]`;

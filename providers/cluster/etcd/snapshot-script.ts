@@ -18,7 +18,7 @@ export interface SnapshotSource {
 
 /** Checks the disk space, after deleting temporary files older than an hour. Newer ones may still be in use. */
 const prepareDiskShell = sh`find ${etcdDataDir} -xdev -mindepth 1 -maxdepth 1 -name 'openshift-masters-*' -mmin +60 -exec rm -rf -- {} +
-need=$(du -skx -- ${etcdDataDir}/member | cut -f 1) && [ -n "$need" ] || die "etcd's data is not in ${etcdDataDir}/member"
+need=$(du -skx -- ${etcdDataDir}/member | cut -f 1) && [ -n "$need" ] || die "no etcd data was found in ${etcdDataDir}/member"
 room ${etcdDataDir} "$need"; room "$folder" "$need"`;
 
 /**
@@ -37,9 +37,9 @@ export function snapshotScript(location: BackupLocation, source: SnapshotSource)
     sh`: >${tempPath}.part`,
     `${saveCommand} >"$work/said" 2>&1; code=$?`,
     sh`grep -q 'Snapshot saved' "$work/said" && [ -f ${tempPath} ] && [ ! -L ${tempPath} ] || {
-  tail -n 6 "$work/said" >&2; die "etcdctl (exit $code) did not say that the snapshot is saved, or it is not there"; }`,
-    `status=$(${statusCommand} 2>"$work/said") && [ -n "$status" ] || { tail -n 6 "$work/said" >&2; die "snapshot status did not take it for a snapshot"; }`,
-    sh`mv -fT -- ${tempPath} "$part" || die "the snapshot cannot be moved out of ${etcdDataDir}"`,
+  tail -n 6 "$work/said" >&2; die "etcdctl did not report a saved snapshot, or the snapshot file is missing (exit status $code)"; }`,
+    `status=$(${statusCommand} 2>"$work/said") && [ -n "$status" ] || { tail -n 6 "$work/said" >&2; die "etcdctl snapshot status could not read the new snapshot"; }`,
+    sh`mv -fT -- ${tempPath} "$part" || die "could not move the snapshot out of ${etcdDataDir}"`,
     flushAndHashShell,
     String.raw`printf 'status %s\n' "$(printf %s "$status" | tr -d '\r\n')"`,
   ].join("\n");
@@ -57,10 +57,10 @@ export function v2BackupScript(location: BackupLocation, source: Omit<SnapshotSo
     beginBackupShell(location, [tempPath]),
     packShell,
     prepareDiskShell,
-    sh`mkdir -- ${tempPath} || die "${tempPath} cannot be made"`,
+    sh`mkdir -- ${tempPath} || die "could not create ${tempPath}"`,
     `{ ${backupCommand}; echo "exit $?"; } 2>&1 | tail -n 6 >"$work/backup"`,
     sh`grep -qx 'exit 0' "$work/backup" && [ -d ${tempPath}/member/snap ] && [ -n "$(find ${tempPath}/member/wal -name '*.wal' -size +0)" ] || {
-  cat "$work/backup" >&2; die "etcdctl backup left no member folder with a log"; }
+  cat "$work/backup" >&2; die "etcdctl backup failed, or did not create a member folder with a write-ahead log"; }
 pack -C ${tempPath} member`,
     flushAndHashShell,
     printCountsShell,
@@ -70,10 +70,11 @@ pack -C ${tempPath} member`,
 /** Returns the commands for a manual restore: start one etcd member from the snapshot, and then add the others. */
 export function snapshotRestoreCommands(sha256: string): string[] {
   return [
-    `sha256sum <file>   # must be ${sha256}; stop etcd on every member first (move its static pod's manifest away)`,
-    "mv /var/lib/etcd /var/lib/etcd.old   # on the one host that begins anew; keep it",
+    "# First stop etcd on every member, by moving its static pod manifest out of the pods folder.",
+    `sha256sum <file>   # must print ${sha256}`,
+    "mv /var/lib/etcd /var/lib/etcd.old   # only on the host that starts the new etcd cluster; keep the old data",
     "ETCDCTL_API=3 etcdctl snapshot restore <file> --data-dir /var/lib/etcd --name <member> --initial-cluster <member>=https://<ip>:2380 --initial-advertise-peer-urls https://<ip>:2380",
-    "set ETCD_INITIAL_CLUSTER in /etc/etcd/etcd.conf to that one member, then bring its static pod back",
-    "add the others one by one with etcdctl member add, each with an empty /var/lib/etcd",
+    "# Set ETCD_INITIAL_CLUSTER in /etc/etcd/etcd.conf to only that member, then move its static pod manifest back.",
+    "# Add the other members one at a time with `etcdctl member add`. Each must start with an empty /var/lib/etcd.",
   ];
 }

@@ -35,10 +35,10 @@ export interface TestRestoreLimits {
 /** @throws Refusal if the size exceeds etcd's own limit of 8 GiB */
 export function testRestoreLimits(bytes: number): TestRestoreLimits {
   if (!Number.isSafeInteger(bytes) || bytes < 1 || bytes > 8.5 * 1024 * MiB)
-    throw new Refusal(
-      "snapshot-unsafe",
-      `refusing to rehearse the restore of ${bytes} bytes: no etcd holds more than 8 GiB`,
-    );
+    throw new Refusal("snapshot-unsafe", {
+      summary: `Cannot run a test restore of a snapshot of ${bytes} bytes.`,
+      details: "This is not a valid size for an etcd snapshot. etcd stores at most 8 GiB.",
+    });
   const timeoutFor = (minimum: number, bytesPerSecond: number) => Math.max(minimum, Math.ceil(bytes / bytesPerSecond));
   const [receive, restore, serve] = [timeoutFor(120, 6 * MiB), timeoutFor(120, 10 * MiB), timeoutFor(60, 20 * MiB)];
   return {
@@ -68,27 +68,27 @@ const memberOptions = sh`--name rehearsal --initial-cluster ${`rehearsal=${peerS
 const diskCheckShell = (requiredKiB: number) => sh`set -u; umask 077; LC_ALL=C; export LC_ALL
 die() { printf '%s\\n' "$*" >&2; exit "\${bad:-1}"; }
 base=\${TMPDIR:-/var/tmp}; etcd=; scratch=
-case $base in /*) ;; *) die "TMPDIR is $base and should be an absolute path" ;; esac
-[ -d "$base" ] && [ -w "$base" ] || die "$base cannot be written: set TMPDIR to a folder that can"
+case $base in /*) ;; *) die "TMPDIR must be an absolute path, but it is $base" ;; esac
+[ -d "$base" ] && [ -w "$base" ] || die "$base is not a writable folder. Set TMPDIR to a writable folder."
 find "$base" -mindepth 1 -maxdepth 1 -type d -user "$(id -u)" -name ${`${testRestoreFolderPrefix}*`} -mmin +60 -exec rm -rf -- {} + 2>/dev/null
 free=$(df -Pk -- "$base" | { read -r _; read -r _ _ _ k _; echo "$k"; })
-[ "$free" -ge ${requiredKiB} ] || die "$base has $free KiB free, and three times the snapshot and 192 MiB are wanted, ${requiredKiB} KiB: free some, or set TMPDIR"
+[ "$free" -ge ${requiredKiB} ] || die "not enough disk space in $base: $free KiB is free, but the test restore needs ${requiredKiB} KiB (three times the snapshot size plus 192 MiB). Free some space, or set TMPDIR to another folder."
 clean() {
   [ -z "$etcd" ] || { kill -TERM "$etcd"; wait "$etcd"; } 2>/dev/null
-  cd /; [ -z "$scratch" ] || rm -rf -- "$scratch" || { echo "$scratch cannot be removed: remove it by hand, it holds the cluster's data" >&2; exit 1; }
+  cd /; [ -z "$scratch" ] || rm -rf -- "$scratch" || { echo "could not delete $scratch. Delete it manually, because it contains the cluster's data." >&2; exit 1; }
   exit "$code"; }
 `;
 
 const tempFolderShell = sh`# ended between making the folder and telling its name, mktemp would leave it
-scratch=$(trap '' HUP INT PIPE TERM; exec mktemp -d "$base/${testRestoreFolderPrefix}XXXXXX") && cd "$scratch" && mkdir work || die "no folder can be made in $base"`;
+scratch=$(trap '' HUP INT PIPE TERM; exec mktemp -d "$base/${testRestoreFolderPrefix}XXXXXX") && cd "$scratch" && mkdir work || die "could not create a temporary folder in $base"`;
 
 /** Reads at most one byte more than the expected size, so that the sender cannot fill the disk. */
 const receiveShell = (
   options: TestRestoreScriptOptions,
   seconds: number,
-) => sh`timeout --foreground -k 2 ${seconds} head -c ${options.bytes + 1} >work/snapshot.db || die "the snapshot did not come within ${seconds} s, or cannot be written to $scratch"
+) => sh`timeout --foreground -k 2 ${seconds} head -c ${options.bytes + 1} >work/snapshot.db || die "the snapshot was not received within ${seconds} s, or could not be written to $scratch"
 bytes=$(stat -c %s work/snapshot.db); sum=$(sha256sum <work/snapshot.db | cut -c 1-64)
-[ "$bytes" = ${options.bytes} ] && [ "$sum" = ${options.sha256} ] || die "$bytes bytes of sha256 $sum came, expected were ${options.bytes} of ${options.sha256}"`;
+[ "$bytes" = ${options.bytes} ] && [ "$sum" = ${options.sha256} ] || die "the received snapshot differs from the original: got $bytes bytes with SHA-256 $sum, but expected ${options.bytes} bytes with SHA-256 ${options.sha256}"`;
 
 /**
  * If run as root, switches to the user `nobody` with a separate group. Other processes of `nobody` then cannot reach
@@ -100,8 +100,8 @@ if [ "$(id -u)" = 0 ]; then
   group=$((60706 + $$ % 470))
   as="setpriv --reuid=65534 --regid=$group --clear-groups --no-new-privs"; owner=65534
   $as true 2>/dev/null || { as="runuser -u nobody --"; owner=$(id -u nobody); group=$(id -g nobody); }
-  $as true 2>/dev/null || die "etcd must not run as root, and neither setpriv nor runuser can make it nobody here"
-  chgrp "$group" . && chmod 710 . && chown -R "$owner:$group" work || die "$scratch cannot be given to nobody"
+  $as true 2>/dev/null || die "the temporary etcd must not run as root, but neither setpriv nor runuser could switch to the user nobody"
+  chgrp "$group" . && chmod 710 . && chown -R "$owner:$group" work || die "could not give the user nobody access to $scratch"
 fi
 part() { cd work || exit 1; ulimit -c 0; ulimit -d ${Math.ceil(limits.memory / 1024)}; ulimit -f ${Math.ceil(limits.file / 512)}
   limit=$1; shift
@@ -111,8 +111,8 @@ touch .`;
 const restoreShell = (options: TestRestoreScriptOptions, seconds: number) => `bad=${testRestoreExitCodes.restore}
 ( part ${seconds} ${quote(options.restorer)} snapshot restore snapshot.db ${memberOptions} ) >restored 2>&1 </dev/null; code=$?
 [ "$code" = 0 ] && [ -d work/data/member ] || { tail -n 6 restored >&2
-  [ "$code" -ne 124 ] || die "restoring did not end within ${seconds} s"
-  die "restoring failed with exit $code"; }
+  [ "$code" -ne 124 ] || die "the snapshot restore did not finish within ${seconds} s"
+  die "the snapshot restore failed with exit status $code"; }
 rm -f work/snapshot.db; touch .`;
 
 /** Starts the restored etcd, and counts its keys. etcd resets all TTLs at startup, so no key expires before that. */
@@ -121,10 +121,10 @@ part ${seconds} ${quote(options.etcd)} ${memberOptions} --listen-client-urls ${c
 until [ -S ${clientSocketPath} ] && ( part 30 ${quote(options.etcdctl)} --endpoints ${clientSocketUrl} --command-timeout 25s \\
   get '' --prefix --rev=${options.revision} --keys-only --limit=1 -w json ) >answer 2>asked </dev/null
 do
-  ! grep -q 'required revision' asked 2>/dev/null || { tail -n 1 asked >&2; die "the restored etcd does not hold revision ${options.revision}"; }
+  ! grep -q 'required revision' asked 2>/dev/null || { tail -n 1 asked >&2; die "the restored etcd does not have revision ${options.revision}"; }
   kill -0 "$etcd" 2>/dev/null || { wait "$etcd"; code=$?; etcd=; cat served asked 2>/dev/null | tail -n 6 >&2
-    [ "$code" -ne 124 ] || die "etcd did not answer within ${seconds} s"
-    die "etcd ended with exit $code"; }
+    [ "$code" -ne 124 ] || die "the restored etcd did not respond within ${seconds} s"
+    die "the restored etcd stopped with exit status $code"; }
   sleep 0.2
 done`;
 
@@ -132,7 +132,7 @@ done`;
 const keyCountShell = (
   options: TestRestoreScriptOptions,
 ) => String.raw`revision=$(sed -n 's/.*"revision":\([0-9]\{1,20\}\).*/\1/p' answer); count=$(sed -n 's/.*"count":\([0-9]\{1,20\}\).*/\1/p' answer)
-[ -n "$revision" ] || die "etcdctl gave no revision"
+[ -n "$revision" ] || die "etcdctl did not report the revision of the restored etcd"
 [ -n "$count" ] || count=0
 printf 'etcd %s\nrevision %s\ncount %s\n' ${quote(options.version)} "$revision" "$count"`;
 
@@ -142,10 +142,10 @@ printf 'etcd %s\nrevision %s\ncount %s\n' ${quote(options.version)} "$revision" 
  */
 export function testRestoreScript(options: TestRestoreScriptOptions): string {
   if (!/^[0-9a-f]{64}$/.test(options.sha256) || !/^\d{1,19}$/.test(options.revision))
-    throw new Refusal(
-      "snapshot-unsafe",
-      `refusing to rehearse a restore: "${options.sha256}" is no sha256, or "${options.revision}" no revision`,
-    );
+    throw new Refusal("snapshot-unsafe", {
+      summary: "Cannot run a test restore, because the snapshot's checksum or revision is invalid.",
+      details: `The SHA-256 checksum is "${options.sha256}", and the revision is "${options.revision}".`,
+    });
   const limits = testRestoreLimits(options.bytes);
   return [
     diskCheckShell(Math.ceil(limits.room / 1024)),
@@ -163,9 +163,9 @@ export function parseTestRestoreOutput(stdout: string): { etcd: string; revision
   const [, etcd, revision, count] =
     /^etcd ([0-9A-Za-z.+-]{1,40})\nrevision (\d{1,19})\ncount (\d{1,15})\n?$/.exec(stdout) ?? [];
   if (etcd === undefined || revision === undefined || count === undefined)
-    throw new Refusal(
-      "snapshot-unsafe",
-      `the rehearsal printed "${stdout.slice(0, 200)}" instead of a version, a revision and a count`,
-    );
+    throw new Refusal("snapshot-unsafe", {
+      summary: "Could not parse the output of the test restore.",
+      details: `Expected an etcd version, a revision and a key count, but got "${stdout.slice(0, 200)}".`,
+    });
   return { etcd, revision, keys: Number(count) };
 }

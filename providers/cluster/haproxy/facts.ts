@@ -94,6 +94,11 @@ export function parseBalancerFacts(stdout: string, path: string, api?: string): 
 const configFileNumbers = (sections: ReadonlyMap<string, OutputPart>): number[] =>
   [...sections.keys()].flatMap((name) => (name.startsWith("config:") ? [Number(name.slice("config:".length))] : []));
 
+function describeUnreadableFile(state: OutputPart["state"] | undefined): string {
+  if (state === "absent") return "does not exist";
+  return state === "large" ? "is over the limit of 4 MiB per file or 64 files" : "is not a readable file";
+}
+
 /** Returns haproxy's configuration files. Returns none if haproxy does not load `path`, as edits would do nothing. */
 function parseConfigFiles(
   sections: ReadonlyMap<string, OutputPart>,
@@ -103,17 +108,20 @@ function parseConfigFiles(
     const written = escapeControls(partText(sections.get(`path:${n}`)));
     return { written, real: trimmedText(sections.get(`real:${n}`)), part: sections.get(`config:${n}`) };
   });
-  if (loadedFiles.length === 0) return { files: [], filesOutput: "no answer" };
+  if (loadedFiles.length === 0) return { files: [], filesOutput: "no response" };
   const expectedPath = trimmedText(sections.get("configured"));
   const isConfiguredPathLoaded =
     expectedPath !== "" && loadedFiles.some(({ real }) => real === expectedPath || real.startsWith(`${expectedPath}/`));
   const unreadableFile = loadedFiles.find(({ part }) => part?.state !== 0);
   if (unreadableFile !== undefined)
-    return { files: [], filesOutput: `${unreadableFile.written}: ${String(unreadableFile.part?.state)}` };
+    return {
+      files: [],
+      filesOutput: `${unreadableFile.written} ${describeUnreadableFile(unreadableFile.part?.state)}`,
+    };
   if (!isConfiguredPathLoaded && path !== loadedFiles[0]?.written)
     return {
       files: [],
-      filesOutput: `haproxy there reads ${loadedFiles.map(({ written }) => written).join(" and ")} instead`,
+      filesOutput: `the running haproxy uses ${loadedFiles.map(({ written }) => written).join(" and ")} instead`,
     };
   return { files: loadedFiles.flatMap(({ part, written }) => fileFromPart(part, written) ?? []), filesOutput: "" };
 }

@@ -14,7 +14,7 @@ while True:
     b=s.recv(65536)
     if not b: break
     getattr(sys.stdout,"buffer",sys.stdout).write(b)' "$1" "$2"; return; done
-    echo "neither socat nor python is on this host"; return 1; fi; }
+    echo "cannot use the haproxy socket: neither socat nor python is installed on this host"; return 1; fi; }
 `;
 
 /**

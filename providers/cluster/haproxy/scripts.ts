@@ -21,7 +21,7 @@ const qualifiedServerName = ({ section, server }: PoolServer): string => `${back
 const sendCommandsShell = (socket: string): string => `${querySocketShell}
 socket=${quote(socket)}
 tell() { for order in "$@"; do said=$(ask "$socket" "$order" 2>&1) && [ -z "$(printf %s "$said" | tr -d '[:space:]')" ] && continue
-  undo; printf '%s\\n' "haproxy was told: $order; it said: $said" | head -n 5; exit ${balancerExitCodes.refused}; done; }
+  undo; printf '%s\\n' "the haproxy command '$order' failed: $said" | head -n 5; exit ${balancerExitCodes.refused}; done; }
 undo() { :; }
 `;
 
@@ -80,7 +80,7 @@ case $(systemctl show -p ActiveState ${unit}) in
 esac
 # a start that failed may have used up systemd's patience
 [ $how = reload ] || systemctl reset-failed ${unit} 2>/dev/null || :
-said=$(timeout 60 systemctl "$how" ${unit} 2>&1) || { printf '%s\\n' "systemctl $how ${service}: $said"; journalctl -u ${unit} -n 5 --no-pager -o cat 2>/dev/null; exit ${balancerExitCodes.reload}; }
+said=$(timeout 60 systemctl "$how" ${unit} 2>&1) || { printf '%s\\n' "systemctl $how ${service} failed: $said"; journalctl -u ${unit} -n 5 --no-pager -o cat 2>/dev/null; exit ${balancerExitCodes.reload}; }
 `;
 }
 
@@ -103,20 +103,20 @@ export interface BalancerVerification {
 /** Prints each server that is in the wrong state. UP with check status `INI` (not checked yet) does not count as up. */
 const checkStatsShell = `awk -F, 'NR == 1 { for (i = 1; i <= NF; i++) { name = $i; sub(/^# */, "", name); at[name] = i } next }
   NF > 5 { k = $1 "/" $2; is[k] = $(at["status"]); by[k] = ("check_status" in at) ? $(at["check_status"]) : "" }
-  END { if (!("status" in at)) { print "its stats socket gives no statistics"; exit }
+  END { if (!("status" in at)) { print "the haproxy stats socket returned no statistics"; exit }
     n = split(ENVIRON["WANTED"], want, " ")
-    for (i = 1; i < n; i += 2) { k = want[i + 1]; s = (k in is) ? is[k] : "not there"
-      if (want[i] == "gone") { if (k in is) print k " is still there" }
-      else if (want[i] == "out") { if (s !~ /^(MAINT|DRAIN)/) print k " is " s }
-      else if (s != "no check" && s !~ /^UP( \\(via .*)?$/) print k " is " s
-      else if (by[k] ~ /INI$/) print k " is not checked yet" } }'`;
+    for (i = 1; i < n; i += 2) { k = want[i + 1]; s = (k in is) ? is[k] : "missing from haproxy"
+      if (want[i] == "gone") { if (k in is) print "server " k " is still in haproxy" }
+      else if (want[i] == "out") { if (s !~ /^(MAINT|DRAIN)/) print "server " k " is " s ", but should be in MAINT or DRAIN" }
+      else if (s != "no check" && s !~ /^UP( \\(via .*)?$/) print "server " k " is " s ", but should be UP"
+      else if (by[k] ~ /INI$/) print "server " k " has not had its first health check yet" } }'`;
 
 /** Checks that a keepalived standby listens on the virtual IP. The API check is skipped until it holds that IP. */
 const standbyCheckShell = ({ standbyFor, api }: BalancerVerification): string =>
   standbyFor === undefined
     ? ""
     : virtualIpShell(portOfApi(api)) +
-      sh`  listens_at ${standbyFor} || { echo ${`nothing listens at ${standbyFor}, port ${portOfApi(api)}`}; return; }
+      sh`  listens_at ${standbyFor} || { echo ${`nothing listens on the virtual IP ${standbyFor}, port ${portOfApi(api)}`}; return; }
   if held_elsewhere ${standbyFor}; then return; fi
 `;
 
@@ -129,23 +129,23 @@ begun=$(date +%s)
 ${options.first.script}
 look() {
   state=$(systemctl show -p ActiveState ${quote(unit)} | cut -d= -f2)
-  case $state in active|reloading) ;; *) echo "the unit is $state"; return ;; esac
+  case $state in active|reloading) ;; *) echo "the haproxy service is $state"; return ;; esac
   ss -ltn ${quote(`sport = :${portOfApi(options.api)}`)} | tail -n +2 | grep -q . || { echo "nothing listens on port ${portOfApi(options.api)}"; return; }
 ${
   options.first.reloads
     ? `  main=$(systemctl show -p MainPID ${quote(unit)} | cut -d= -f2)
-  [ "$(born)" -ge $((begun - 1)) ] || { echo "no process was started by the reload"; return; }\n`
+  [ "$(born)" -ge $((begun - 1)) ] || { echo "the reload did not start a new haproxy process"; return; }\n`
     : ""
 }${
     options.socket === ""
       ? ""
-      : `  rows=$(ask ${quote(options.socket)} 'show stat') || { echo "its stats socket does not answer"; return; }
+      : `  rows=$(ask ${quote(options.socket)} 'show stat') || { echo "the haproxy stats socket does not respond"; return; }
   rows=$(printf '%s\\n' "$rows" | tr -d '\\r' | WANTED=${quote(expectedStates)} ${checkStatsShell})
   [ -z "$rows" ] || { printf '%s\\n' "$rows"; return; }\n`
   }${standbyCheckShell(options)}  answer=$(through)
   case $answer in *"
 ok
-200") ;; *) printf '%s\\n' "the API through ${options.api} (/$(printf '%s' "$answer" | head -n 1)): HTTP $(printf '%s' "$answer" | tail -n 1)" ;; esac
+200") ;; *) printf '%s\\n' "the API is not ready through ${options.api}: /$(printf '%s' "$answer" | head -n 1) returned HTTP $(printf '%s' "$answer" | tail -n 1)" ;; esac
 }
 end=$(( $(date +%s) + ${options.seconds} ))
 while :; do

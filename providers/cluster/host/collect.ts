@@ -32,9 +32,11 @@ import { identityProbe } from "./probe.ts";
 
 export async function probeMachine(host: RemoteHost): Promise<MachineProbeResult> {
   try {
-    const options = { what: "reading the machine id", deadline: 30, limit: 2 ** 16, ok: "any" } as const;
+    const options = { what: "reading the machine ID", deadline: 30, limit: 2 ** 16, ok: "any" } as const;
     const parts = parseFramedOutput((await host.ask(withFramedOutput(identityProbe), options)).stdout);
-    return parts.size === 0 ? { unreachable: "its answer was cut off" } : { machineId: parseIdentity(parts).machineId };
+    return parts.size === 0
+      ? { unreachable: "the command output was truncated" }
+      : { machineId: parseIdentity(parts).machineId };
   } catch (error) {
     const hasOtherHostKey = error instanceof Error && error.cause instanceof HostKeyMismatch;
     return hasOtherHostKey ? { hasOtherHostKey } : { unreachable: messageOf(error) };
@@ -56,7 +58,7 @@ export const probeSecretCertificates = (host: RemoteHost): Promise<CertificateLi
   queryOrUnknown(host, secretCertificatesProbe(), listingOptions("the certificates in Secrets"), parseCertificateList);
 
 export const probePendingRequests = (host: RemoteHost): Promise<PendingRequests | Unknown> =>
-  queryOrUnknown(host, pendingRequestsProbe(), listingOptions("certificate requests"), parsePendingRequests);
+  queryOrUnknown(host, pendingRequestsProbe(), listingOptions("certificate signing requests"), parsePendingRequests);
 
 export async function probeHostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable> {
   const localMachineId = await readLocalMachineId();
@@ -69,13 +71,21 @@ export function probeCopyTexts(
   paths: readonly string[],
   pattern: string,
 ): Promise<CopyTexts | Unknown> {
-  const options = { what: "reading what retirements kept", deadline: 60, limit: 16 * maxFileBytes };
+  const options = {
+    what: "reading the file copies (.before-*) that earlier retirements saved",
+    deadline: 60,
+    limit: 16 * maxFileBytes,
+  };
   const parse = (stdout: string): CopyTexts => ({ texts: parseCopyTexts(stdout, paths) });
   return queryOrUnknown(host, copyTextsProbe(paths, pattern), options, parse);
 }
 
 export async function probeNewestCopies(host: RemoteHost, paths: readonly string[]): Promise<FileCopy[]> {
-  const options = { what: "reading what earlier runs kept", deadline: 60, limit: 8 * maxFileBytes };
+  const options = {
+    what: "reading the file copies (.before-*) that earlier runs saved",
+    deadline: 60,
+    limit: 8 * maxFileBytes,
+  };
   const fileCopies = await queryHost(host, newestCopiesProbe(paths), options, parseNewestCopies);
   return "unreachable" in fileCopies ? [] : addRetiredHosts(host, fileCopies);
 }
@@ -85,7 +95,7 @@ const maxJournalBytes = 2 ** 20;
 /** For each backup copy of a file (`.before-<run>`), looks up which hosts that run retired. */
 async function addRetiredHosts(host: RemoteHost, fileCopies: readonly FileCopy[]): Promise<FileCopy[]> {
   const runIds = [...new Set(fileCopies.flatMap((file) => runIdOfCopy(file) ?? []))];
-  const options = { what: "reading whom earlier runs retired", deadline: 60, limit: 2 * maxJournalBytes };
+  const options = { what: "reading the audit records of earlier runs", deadline: 60, limit: 2 * maxJournalBytes };
   const retiredHostsByRun = new Map<string, readonly string[]>();
   for (const runId of runIds) {
     const names = await queryHost(host, readJournalScript(runId, maxJournalBytes), options, (stdout) =>

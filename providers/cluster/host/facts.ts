@@ -42,7 +42,7 @@ export const trimmedText = (part: OutputPart | undefined): string => partText(pa
 export const partLines = (part: OutputPart | undefined): string[] => partText(part).split("\n").filter(Boolean);
 
 export const summarizePart = (part: OutputPart | undefined): string =>
-  escapeControls(lastLines(partText(part), 2).join(" / ")) || "no answer";
+  escapeControls(lastLines(partText(part), 2).join(" / ")) || "no response";
 
 export const fileFromPart = (part: OutputPart | undefined, path: string): FileFacts | undefined =>
   part?.state === 0 ? fileFromBytes(path, part.bytes) : undefined;
@@ -83,7 +83,7 @@ export function parseReadiness(part: OutputPart | undefined): Readiness {
   return {
     ready: httpStatus === "200" && body.trim() === "ok",
     asked: `/${path}`,
-    seen: `HTTP ${httpStatus === "" || httpStatus === "000" ? "no answer" : escapeControls(httpStatus)}`,
+    seen: httpStatus === "" || httpStatus === "000" ? "no HTTP response" : `HTTP ${escapeControls(httpStatus)}`,
   };
 }
 

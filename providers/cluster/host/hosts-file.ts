@@ -38,7 +38,7 @@ const readOnlyReasons: Readonly<Record<string, string>> = {
   "cloud-init": "cloud-init manages it",
   puppet: "Puppet manages it",
   mount: "it is a mount point",
-  immutable: "it is immutable",
+  immutable: "it has the immutable attribute (chattr +i)",
 };
 
 /**
@@ -80,7 +80,7 @@ export function findManagerComment(text: string): string | undefined {
 export function parseHostsFileFacts(stdout: string, localMachineId = ""): HostsFileFacts | Unreachable {
   const sections = parseFramedOutput(stdout);
   const [hostsSection, resolvedPath] = [sections.get("hosts"), trimmedText(sections.get("path"))];
-  if (hostsSection === undefined || !sections.has("owner")) return { unreachable: "its answer was cut off" };
+  if (hostsSection === undefined || !sections.has("owner")) return { unreachable: "the command output was truncated" };
   const path = /^\/[\x21-\x7e]{1,400}$/.test(resolvedPath) ? resolvedPath : hostsFilePath;
   const file = fileFromPart(hostsSection, path) ?? { path, text: "", sha256: "" };
   const readError = hostsSection.state === "large" ? "it is larger than 4 MiB" : "it cannot be read";

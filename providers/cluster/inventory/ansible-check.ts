@@ -71,11 +71,11 @@ for n in before after; do frame "$n" "$(cat "$n.exit")"; cat "$n.out"; done`);
 
 export function parseAnsibleVerdict(stdout: string, expected: ExpectedHosts): AnsibleVerdict {
   const sections = parseFramedOutput(stdout);
-  if (sections.has("absent")) return { unanswered: "it is not installed there" };
+  if (sections.has("absent")) return { unanswered: "it is not installed on the machine that has the inventory" };
   const before = parseInventoryList(sections.get("before"));
-  if (typeof before === "string") return { unanswered: `it cannot read the inventory as it is (${before})` };
+  if (typeof before === "string") return { unanswered: `it cannot read the current inventory (${before})` };
   const after = parseInventoryList(sections.get("after"));
-  if (typeof after === "string") return { difference: `it could not read the inventory any more (${after})` };
+  if (typeof after === "string") return { difference: `it cannot read the edited inventory (${after})` };
   const difference = unexpectedDifference(before, after, expected);
   return difference === undefined ? { agrees: true } : { difference };
 }
@@ -86,8 +86,9 @@ interface AnsibleInventoryList {
 }
 
 function parseInventoryList(part: OutputPart | undefined): AnsibleInventoryList | string {
-  if (part === undefined) return "no answer";
-  if (part.state !== 0) return part.state === 124 ? `not within ${ansibleTimeoutSeconds} s` : `exit ${part.state}`;
+  if (part === undefined) return "no response";
+  if (part.state !== 0)
+    return part.state === 124 ? `timed out after ${ansibleTimeoutSeconds} s` : `exit status ${part.state}`;
   try {
     const { _meta, ...groups } = JSON.parse(partUtf8(part)) as Record<string, ListedGroup>;
     return {
@@ -97,7 +98,7 @@ function parseInventoryList(part: OutputPart | undefined): AnsibleInventoryList 
       variables: _meta?.hostvars ?? {},
     };
   } catch {
-    return "its answer is no JSON";
+    return "its output is not valid JSON";
   }
 }
 interface ListedGroup {
@@ -112,7 +113,7 @@ function unexpectedDifference(
   { names: hosts, back, onlyEtcd, keeps }: ExpectedHosts,
 ): string | undefined {
   if (back && countMemberships(after, hosts) <= countMemberships(before, hosts))
-    return `${[...hosts].join(", ")} would not be there`;
+    return `${[...hosts].join(", ")} would still be missing from the inventory`;
   for (const name of new Set([...before.groups.keys(), ...after.groups.keys()])) {
     const [oldState, newState] = [before.groups.get(name), after.groups.get(name)];
     const staysInGroup = (host: string): boolean => keeps?.get(host)?.has(name) === true;
@@ -121,15 +122,15 @@ function unexpectedDifference(
     );
     if (targetHost !== undefined && !back) return `${targetHost} would still be in the group ${name}`;
     if (targetHost !== undefined && newState?.hosts.includes(targetHost) !== true)
-      return `${targetHost} would leave the group ${name}`;
+      return `${targetHost} would be removed from the group ${name}`;
     const unaffectedNames = (names: readonly string[] = []): Set<string> =>
       new Set(names.filter((item) => (!hosts.has(item) || staysInGroup(item)) && item !== "ungrouped"));
     for (const kind of ["hosts", "children"] as const) {
       const [oldNames, newNames] = [unaffectedNames(oldState?.[kind]), unaffectedNames(newState?.[kind])];
       const lostName = [...oldNames].find((item) => !newNames.has(item));
-      if (lostName !== undefined) return `${lostName} would leave the group ${name}`;
+      if (lostName !== undefined) return `${lostName} would be removed from the group ${name}`;
       const addedName = [...newNames].find((item) => !oldNames.has(item));
-      if (addedName !== undefined) return `${addedName} would join the group ${name}`;
+      if (addedName !== undefined) return `${addedName} would be added to the group ${name}`;
     }
   }
   for (const [host, oldState] of Object.entries(before.variables)) {
@@ -138,7 +139,7 @@ function unexpectedDifference(
     const changedVariable = [...new Set([...Object.keys(oldState), ...Object.keys(newState)])].find(
       (variable) => sortedKeysJson(oldState[variable]) !== sortedKeysJson(newState[variable]),
     );
-    if (changedVariable !== undefined) return `${host} would have another value of ${changedVariable}`;
+    if (changedVariable !== undefined) return `the value of ${changedVariable} would change for ${host}`;
   }
   return undefined;
 }

@@ -26,7 +26,7 @@ export interface AnsibleContext {
 
 export interface DefaultInventory {
   readonly path: string;
-  /** How the inventory was found, as a phrase for messages, such as "which ansible.cfg names". */
+  /** How the inventory was found, as a phrase for messages, such as "which is set in ansible.cfg". */
   readonly through: string;
 }
 
@@ -54,17 +54,20 @@ export function defaultInventory(context: AnsibleContext = currentContext()): De
       context.folder,
       "ANSIBLE_INVENTORY",
     );
-    return { path, through: "which ANSIBLE_INVENTORY of pulumi's environment names" };
+    return { path, through: "which is set by the environment variable ANSIBLE_INVENTORY" };
   }
   const { config, passedOver } = findAnsibleCfg(context);
-  const skipNote = passedOver === undefined ? "" : `; ${passedOver} is not read, since everybody may write its folder`;
+  const skipNote = passedOver === undefined ? "" : ` (${passedOver} is ignored, because its folder is world-writable)`;
   const systemInventory = join(context.system, "hosts");
   if (config === undefined)
-    return { path: systemInventory, through: `Ansible's default: there is no ansible.cfg${skipNote}` };
+    return {
+      path: systemInventory,
+      through: `which is Ansible's default, because no ansible.cfg was found${skipNote}`,
+    };
   const value = parseInventoryOption(readAnsibleCfg(config), config);
   return value === undefined
-    ? { path: systemInventory, through: `Ansible's default: ${config} names none${skipNote}` }
-    : { path: resolvePath(value, dirname(config), config), through: `which ${config} names${skipNote}` };
+    ? { path: systemInventory, through: `which is Ansible's default, because ${config} sets no inventory${skipNote}` }
+    : { path: resolvePath(value, dirname(config), config), through: `which is set in ${config}${skipNote}` };
 }
 
 /** Lists the folders from which Ansible is likely to be run for this inventory. */
@@ -89,7 +92,12 @@ export function defaultLoginSettings(inventory: string): Map<string, string> {
 }
 
 function readAnsibleCfg(path: string): string {
-  if (statSync(path).size > maxFileBytes) throw new Refusal("ansible-cfg", `${path} is larger than 4 MiB`);
+  if (statSync(path).size > maxFileBytes)
+    throw new Refusal("ansible-cfg", {
+      summary: `${path} is too large to read.`,
+      details: "The limit for an Ansible configuration file is 4 MiB.",
+      fix: "Make the file smaller, or set ANSIBLE_CONFIG to another file.",
+    });
   return readFileSync(path, "utf8");
 }
 

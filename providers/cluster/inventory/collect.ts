@@ -58,7 +58,7 @@ function probeVariables(machine: ScriptRunner, path: string): Promise<Map<string
   const stdin = environmentAsInput(isLocal ? envWithoutSecrets() : {});
   const script = ansibleVariablesScript(path, isLocal ? process.cwd() : ".");
   const options = {
-    what: "asking ansible-inventory",
+    what: "running ansible-inventory",
     deadline: ansibleTimeoutSeconds + 20,
     limit: 256 * 2 ** 20,
     stdin,
@@ -69,7 +69,7 @@ function probeVariables(machine: ScriptRunner, path: string): Promise<Map<string
 /** Adds the git state of each inventory file. If git fails, the facts are returned unchanged. Never throws. */
 export async function addGitFacts(facts: InventoryFacts, home = homedir()): Promise<InventoryFacts> {
   const paths = editableFiles(facts).map(({ path, real = path }) => real);
-  const options = { what: "asking git for the inventory", deadline: 30, limit: 8 * maxFileBytes };
+  const options = { what: "checking the git status of the inventory", deadline: 30, limit: 8 * maxFileBytes };
   const result = await queryHost(localRunner, gitProbe(paths, home), options, (stdout) =>
     parseGitFacts(stdout, paths.length),
   );
@@ -78,7 +78,11 @@ export async function addGitFacts(facts: InventoryFacts, home = homedir()): Prom
 
 /** Adds the content of the inventory's `.before-*` copies to the facts, if they can be read. Never throws. */
 export async function readInventoryBackups(machine: ScriptRunner, facts: InventoryFacts): Promise<InventoryFacts> {
-  const options = { what: "reading kept copies of the inventory", deadline: 60, limit: 8 * maxFileBytes };
+  const options = {
+    what: "reading the saved copies of the inventory (.before-*)",
+    deadline: 60,
+    limit: 8 * maxFileBytes,
+  };
   const read = await queryHost(machine, inventoryCopiesProbe(facts), options, (stdout) =>
     withInventoryCopies(facts, stdout),
   );
@@ -102,7 +106,7 @@ export async function verifyWithAnsible(
   const [script, stdin] = [ansibleCheckScript(files), ansibleCheckInput(files)];
   const cacheKey = `${sha256Hex(script)} ${sha256Hex(stdin)}`;
   const options = {
-    what: "asking ansible-inventory",
+    what: "running ansible-inventory",
     deadline: 2 * ansibleTimeoutSeconds + 20,
     stdin,
     limit: 256 * 2 ** 20,

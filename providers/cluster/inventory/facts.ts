@@ -150,8 +150,9 @@ export function parseInventoryFacts(
   const parts = new Map(sections);
   const isFolder = parts.has("folder");
   const count = Number(partUtf8(parts.get("count")));
-  if (!(count >= 0) || !parts.has("count")) return { unreachable: `the answer about ${path} is not understood` };
-  if (count > maxFiles) return { unreachable: `${path} has more than ${maxFiles} files; name one file` };
+  if (!(count >= 0) || !parts.has("count"))
+    return { unreachable: `could not parse the output of the command that reads ${path}` };
+  if (count > maxFiles) return { unreachable: `the folder ${path} has more than ${maxFiles} files. ${useFileAdvice}` };
   const valuesOf = (name: string): string[] => sections.filter(([of]) => of === name).map(([, part]) => partUtf8(part));
   const skippedPaths = valuesOf("ignored");
   const files: InventoryFileFacts[] = [];
@@ -169,14 +170,14 @@ export function parseInventoryFacts(
   const duplicateFile = files.find((file, at) => files.findIndex(({ real }) => real === file.real) < at);
   if (duplicateFile !== undefined)
     return {
-      unreachable: `${duplicateFile.path} is ${duplicateFile.real ?? ""} once more; take one of the two links away`,
+      unreachable: `${duplicateFile.path} is in the inventory twice, because two paths lead to ${duplicateFile.real ?? ""}. Remove one of the two links`,
     };
   const extraFiles = parseIgnoredFiles(parts);
   if (files.length === 0 && scripts[0] !== undefined)
     return { unreachable: findFileProblem(scripts[0], { state: "script", bytes: new Uint8Array() }) ?? "" };
   if (files.length === 0)
     return {
-      unreachable: `the folder ${path} has no file that Ansible would read${describeSkipped([...skippedPaths, ...extraFiles.ignoredFiles.map((file) => file.path)])}; name a file`,
+      unreachable: `the folder ${path} has no file that Ansible would read${describeSkipped([...skippedPaths, ...extraFiles.ignoredFiles.map((file) => file.path)])}. ${useFileAdvice}`,
     };
   const hashes = files.map(({ sha256 }) => sha256);
   return {
@@ -237,20 +238,24 @@ export const hostVarsOf = ({ hostVars = [] }: InventoryFacts, names: ReadonlySet
 export const originalHostVarsPath = (movedPath: string): string => movedPath.replace(/\/[^/]+(\/[^/]+)$/, "$1");
 
 const describeSkipped = (skippedPaths: readonly string[]): string =>
-  skippedPaths.length === 0 ? "" : ` (not read: ${skippedPaths.map((name) => escapeControls(name)).join(", ")})`;
+  skippedPaths.length === 0 ? "" : ` (Ansible ignores ${skippedPaths.map((name) => escapeControls(name)).join(", ")})`;
+
+const useFileAdvice = "Configure a single inventory file instead";
+const dynamicInventoryAdvice =
+  "Remove the host from the source of the dynamic inventory, and configure a static inventory file instead";
 
 function findFileProblem(path: string, part: OutputPart | undefined): string | undefined {
-  if (part === undefined || part.state === "absent") return `${path} is not there`;
+  if (part === undefined || part.state === "absent") return `${path} does not exist`;
   if (part.state === "large")
-    return `${path} is larger than ${maxFileBytes / 2 ** 20} MiB, or its folder than ${maxTotalBytes / 2 ** 20} MiB`;
+    return `${path} is too large. The limits are ${maxFileBytes / 2 ** 20} MiB for one inventory file and ${maxTotalBytes / 2 ** 20} MiB for an inventory folder`;
   if (part.state === "script")
-    return `${path} is a script that prints an inventory: it is not run, and what it prints cannot be edited; take the host out at its source, and name a file here`;
-  if (part.state !== 0) return `${path} is no readable file`;
+    return `${path} is a dynamic inventory script, which this program does not run and cannot edit. ${dynamicInventoryAdvice}`;
+  if (part.state !== 0) return `${path} is not a readable file`;
   if (part.bytes.includes(0))
-    return `${path} holds zero bytes, as UTF-16 of Windows does, and Ansible cannot read it: save it as UTF-8`;
+    return `${path} contains NUL bytes, so Ansible cannot read it. It may have been saved as UTF-16 on Windows. Save it as UTF-8`;
   const text = partUtf8(part);
   return detectInventoryFormat({ path, text }) === "yaml" && /^["']?plugin["']?\s*:\s*\S/m.test(text)
-    ? `${path} is the configuration of an inventory plugin: the hosts come from elsewhere; take the host out there, and name a file here`
+    ? `${path} configures a dynamic inventory plugin, so the hosts are not listed in this file. ${dynamicInventoryAdvice}`
     : undefined;
 }
 

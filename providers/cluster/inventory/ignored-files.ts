@@ -39,25 +39,44 @@ export function editInventoryFolder(
       .planEdits(leaving, firstHosts).edits;
   } catch (error) {
     if (error instanceof Refusal)
-      throw ignoredFilesRefusal(ignoredFiles, leaving, `; they cannot be edited: ${messageOf(error)}`);
+      throw ignoredFilesRefusal(ignoredFiles, leaving, `The automatic edit is not possible: ${messageOf(error)}`);
     throw error;
   }
   const hasSameEdits = files.every(({ path }) => editedTextOf(regularResult.edits, path) === editedTextOf(edits, path));
-  if (!hasSameEdits) throw ignoredFilesRefusal(ignoredFiles, leaving, "; with them the groups have another order");
+  if (!hasSameEdits)
+    throw ignoredFilesRefusal(
+      ignoredFiles,
+      leaving,
+      "The automatic edit is not possible, because the order of the hosts in the groups depends on which files are read.",
+    );
   return { edits, after: regularResult.after };
 }
 
 const editedTextOf = (edits: readonly FileEdit[], path: string): string | undefined =>
   edits.find((edit) => edit.path === path)?.text;
 
-const ignoredFilesRefusal = (files: readonly FileText[], leaving: readonly LeavingIdentity[], detail = ""): Refusal => {
+const ignoredFilesRefusal = (
+  files: readonly FileText[],
+  leaving: readonly LeavingIdentity[],
+  ...reasons: readonly string[]
+): Refusal => {
   const paths = files.map(({ path }) => path);
-  const names = leaving.map(({ name }) => name);
-  const pronoun = paths.length === 1 ? "it" : "them";
-  return new Refusal(
-    "inventory-backup-files",
-    `openshift-ansible's playbooks read ${escapedPaths(paths)} too, though a bare ansible does not, and would set ${truncatedList(names, 5)} up again${detail}: rename ${pronoun} so that neither reads ${pronoun}, with \`${renameCommand(paths)}\``,
+  const names = truncatedList(
+    leaving.map(({ name }) => name),
+    5,
   );
+  const [extraFiles, pronoun] = paths.length === 1 ? ["An extra file", "it"] : ["Extra files", "them"];
+  return new Refusal("inventory-backup-files", {
+    summary: `${extraFiles} in the inventory folder would still list ${names}.`,
+    details: [
+      `Plain Ansible ignores ${escapedPaths(paths)}, but the openshift-ansible playbooks read ${pronoun}, and would reinstall ${names}.`,
+      ...reasons,
+    ],
+    fix: [
+      `Rename ${pronoun}, so that both Ansible and openshift-ansible ignore ${pronoun}:`,
+      verbatim(renameCommand(paths)),
+    ],
+  });
 };
 
 const escapedPaths = (paths: readonly string[]): string => paths.map((path) => escapeControls(path)).join(", ");

@@ -18,7 +18,7 @@ import {
 type LeftoverSearch<T> = (host: RemoteHost, retiring: readonly SearchTarget[]) => Promise<T | Unreachable>;
 
 const searchOptions = (deadline: number) => ({
-  what: "looking for who names the leaving hosts",
+  what: "searching for references to the hosts being retired",
   deadline,
   limit: 2 ** 20,
 });

@@ -115,7 +115,7 @@ function parseApiNames(text: string): ApiName[] {
 const unreadReasons: Readonly<Record<string, string>> = {
   "could-not-be-read": "could not be read",
   "larger-than-4-MiB": "is larger than 4 MiB",
-  "odd-name": "has a name that is no plain text",
+  "odd-name": "has unprintable characters in its name",
 };
 
 /** Parses the output of `hostLeftoversScript`. @param leaving the host names, in the same order as their patterns */
@@ -125,7 +125,7 @@ export function parseHostLeftovers(stdout: string, leaving: readonly string[]): 
   const lines = sectionText("leftovers").split("\n").slice(0, 2000);
   const mentions = new Map<string, FileMention>();
   const unreadFiles = new Set<string>();
-  let stopReason = lines.includes("end") ? "" : "its answer ended early";
+  let stopReason = lines.includes("end") ? "" : "the command output was truncated";
   let findingsLeft = maxFindings;
   for (const line of lines) {
     const [, n = "", lineList = "", path = ""] = /^named (\d{1,4}) ((?:\d{1,9},)+) (\/.{0,400})$/.exec(line) ?? [];
@@ -136,13 +136,13 @@ export function parseHostLeftovers(stdout: string, leaving: readonly string[]): 
       findingsLeft -= lineNumbers.length;
       if (lineNumbers.length > 0)
         mentions.set(`${n} ${path}`, { leaving: name, path: escapeControls(path), lines: lineNumbers });
-      if (findingsLeft <= 0) stopReason = `more than ${maxFindings} places`;
+      if (findingsLeft <= 0) stopReason = `the search stopped after ${maxFindings} matches`;
     }
     const [, reason = "", file = ""] = /^unread ([\w-]+) (\/.{0,400}|-)$/.exec(line) ?? [];
     if (reason in unreadReasons)
       unreadFiles.add(`${file === "-" ? "a file" : escapeControls(file)} ${unreadReasons[reason] ?? ""}`);
-    if (line === "cut found") stopReason = `more than ${maxFindings} places`;
-    if (line === "cut late") stopReason = `${searchTimeoutSeconds} s were over`;
+    if (line === "cut found") stopReason = `the search stopped after ${maxFindings} matches`;
+    if (line === "cut late") stopReason = `the search timed out after ${searchTimeoutSeconds} s`;
   }
   const apiNames = parseApiNames(sectionText("api"));
   const kubeconfigs = parseKubeconfigFacts(sectionText("kubeconfigs"));

@@ -27,15 +27,23 @@ interface KnownFile {
   advice(facts: AdviceContext): string;
 }
 
-const oneAtATimeAdvice = "one master at a time, each ready before the next";
+const restartMasterAdvice = (commands: string): string =>
+  `Then run ${commands}. Do this on one master at a time, and wait until it is ready before you continue.`;
+const restartBothAdvice = restartMasterAdvice("`master-restart api` and `master-restart controllers`");
+
+const noProxyAdvice = "This is probably a NO_PROXY list, where an extra name does no harm. Remove the name from it.";
 
 /** Explains how to change a kubeconfig's server. The command sets KUBECONFIG, as 3.11 names the flag differently. */
-function kubeconfigAdvice({ path, api, kubeconfig }: AdviceContext, reload: string): string {
+function kubeconfigAdvice({ path, api, kubeconfig }: AdviceContext, ...reloadAdvice: readonly string[]): string {
   if (kubeconfig?.isCurrent === false)
-    return "it is the server of another cluster in that file than the one its current context leads to, which does no harm";
-  const setCommand = (cluster: string) => sh`KUBECONFIG=${path} oc config set-cluster ${cluster} --server=${api.url}`;
-  if (kubeconfig !== undefined) return `run \`${setCommand(kubeconfig.cluster)}\` there${api.placeholderHelp}${reload}`;
-  return `which cluster its current context leads to is not understood: \`${sh`KUBECONFIG=${path} oc config view --minify`}\` shows it. Run \`${setCommand("<its name>")}\` there${api.placeholderHelp}${reload}`;
+    return "No action is needed. The reference is in a cluster entry that the kubeconfig's current context does not use.";
+  const setAdvice = (cluster: string): string =>
+    `run \`${sh`KUBECONFIG=${path} oc config set-cluster ${cluster} --server=${api.url}`}\`${api.placeholderHelp}.`;
+  const editAdvice =
+    kubeconfig === undefined
+      ? `Could not determine the cluster of this kubeconfig's current context. On that host, find the cluster's name with \`${sh`KUBECONFIG=${path} oc config view --minify`}\`, then ${setAdvice("<cluster name>")}`
+      : `On that host, ${setAdvice(kubeconfig.cluster)}`;
+  return [editAdvice, ...reloadAdvice].join(" ");
 }
 
 /** The files to search, each with its advice. If several entries match a path, the first is used. */
@@ -43,111 +51,111 @@ const knownFiles: readonly KnownFile[] = [
   {
     globs: ["/etc/origin/master/master-config.yaml", "/etc/origin/master/*.env"],
     advice: ({ api }) =>
-      `MasterConfig changes etcdClientInfo.urls, masterCount and NO_PROXY only: change that line by hand (a public URL becomes ${api.url}${api.placeholderHelp}), then \`master-restart api\` and \`master-restart controllers\`, ${oneAtATimeAdvice}`,
+      `Edit the line manually, because only etcdClientInfo.urls, masterCount and NO_PROXY are updated automatically. If it is a public URL, change it to ${api.url}${api.placeholderHelp}. ${restartBothAdvice}`,
   },
   {
     globs: ["/etc/origin/master/*.yaml"],
-    advice: () => `change that line by hand, then \`master-restart api\`, ${oneAtATimeAdvice}`,
+    advice: () => `Edit the line manually. ${restartMasterAdvice("`master-restart api`")}`,
   },
   {
     globs: ["/etc/origin/node/*.kubeconfig"],
     advice: (facts) =>
       kubeconfigAdvice(
         facts,
-        `, then \`systemctl restart ${facts.unit}\`; a pod of openshift-sdn there keeps the old address until it is deleted`,
+        `Then run \`systemctl restart ${facts.unit}\`. An openshift-sdn pod on that host uses the old address until you delete the pod.`,
       ),
   },
   {
     globs: [masterPaths.controllersKubeconfig],
-    advice: (facts) =>
-      kubeconfigAdvice(facts, `, then \`master-restart api\` and \`master-restart controllers\`, ${oneAtATimeAdvice}`),
+    advice: (facts) => kubeconfigAdvice(facts, restartBothAdvice),
   },
   {
     globs: ["/etc/origin/master/*.kubeconfig", "/root/.kube/config"],
-    advice: (facts) => kubeconfigAdvice(facts, ""),
+    advice: (facts) => kubeconfigAdvice(facts),
   },
   {
     globs: ["/etc/origin/node/pods/*.yaml"],
     advice: () =>
-      `edit the manifest by hand, ${oneAtATimeAdvice}: the node service restarts that pod as soon as the file is written`,
+      "Edit the manifest manually. The node service restarts the pod as soon as you save the file, so edit one master at a time, and wait until it is ready before you continue.",
   },
   {
     globs: ["/etc/origin/node/*dnsmasq*", "/etc/dnsmasq.d/*"],
     advice: ({ leaving }) =>
-      `take the line out (names are asked of ${leaving} no longer), then \`systemctl restart dnsmasq\``,
+      `Remove the line, so that DNS queries are no longer sent to ${leaving}. Then run \`systemctl restart dnsmasq\`.`,
   },
   {
     globs: ["/etc/origin/node/*.yaml"],
     advice: ({ unit }) =>
-      `node-config.yaml is written anew from the ConfigMap of its node group: \`oc edit configmap <node group> -n openshift-node\`; any other file: change the line by hand and \`systemctl restart ${unit}\``,
+      `If the file is node-config.yaml, run \`oc edit configmap <node group> -n openshift-node\`, because the file is regenerated from that ConfigMap. For any other file, edit the line manually and run \`systemctl restart ${unit}\`.`,
   },
   {
     globs: ["/etc/sysconfig/flanneld"],
     advice: () =>
-      "FlannelNetwork changes FLANNEL_ETCD and FLANNEL_ETCD_ENDPOINTS only: change that line by hand, then `systemctl --job-mode=ignore-dependencies restart flanneld` (a plain restart takes docker and every container along)",
+      "Edit the line manually, because only FLANNEL_ETCD and FLANNEL_ETCD_ENDPOINTS are updated automatically. Then run `systemctl --job-mode=ignore-dependencies restart flanneld`. A plain restart would also restart docker and every container.",
   },
   {
     globs: ["/etc/sysconfig/docker", "/etc/sysconfig/docker-*"],
     advice: () =>
-      "most likely NO_PROXY, where a name too many does no harm: take it out; docker reads it when it next starts (drain the node before)",
+      `${noProxyAdvice} The change takes effect when docker next starts. Drain the node before you restart docker.`,
   },
   {
     globs: ["/etc/sysconfig/atomic-openshift*", "/etc/sysconfig/origin*"],
-    advice: () => "change that line by hand; the service of that name reads it when it next starts",
+    advice: () => "Edit the line manually. The change takes effect when the service that uses this file next starts.",
   },
   {
     globs: [masterPaths.etcdConf],
     advice: () =>
-      "EtcdMembership changes ETCD_INITIAL_CLUSTER only: change that line by hand; etcd reads it when it next starts, and need not be restarted for it",
+      "Edit the line manually, because only ETCD_INITIAL_CLUSTER is updated automatically. You do not need to restart etcd. It reads the file when it next starts.",
   },
   {
     globs: ["/etc/cni/net.d/*"],
     advice: () =>
-      "calico writes this file from the ConfigMap calico-config: mend that one (`oc edit configmap calico-config -n kube-system`), then delete that node's calico-node pod; without calico change it by hand",
+      "If you use Calico, it generates this file from a ConfigMap. Run `oc edit configmap calico-config -n kube-system`, then delete the calico-node pod on that node. Without Calico, edit the file manually.",
   },
   {
     globs: ["/etc/calico/*"],
-    advice: () => "take its URL out of etcdEndpoints by hand: calicoctl reads it at every call",
+    advice: () => "Remove the host's URL from etcdEndpoints manually. calicoctl reads this file every time it runs.",
   },
   {
     globs: ["/etc/hosts"],
-    advice: () => "delete the line, or remove the name from it if the line has other names too",
+    advice: () => "Delete the line. If the line also lists other hosts, remove only this host's name.",
   },
   {
     globs: ["/etc/fstab", "/etc/auto.*"],
-    advice: () => "move the data to another server, change that line, and mount the file system again",
+    advice: () => "Move the data to another server, update the line, and mount the file system again.",
   },
   {
     globs: ["/etc/resolv.conf"],
     advice: ({ leaving }) =>
-      `take ${leaving} off the name servers where the file comes from (DHCP, or \`nmcli connection modify <connection> ipv4.dns …\`): every look-up waits for it first`,
+      `Remove ${leaving} from the name servers in the source of this file (DHCP, or \`nmcli connection modify <connection> ipv4.dns …\`). Until then, every DNS lookup first waits for that host.`,
   },
   {
     globs: ["/etc/haproxy/*.cfg", "/etc/haproxy/conf.d/*"],
     advice: () =>
-      "LoadBalancerPool takes out server lines of the files that the running haproxy reads, and no other line or file: change it by hand, `haproxy -c -f <file>`, then reload",
+      "Edit the file manually, because only server lines in the files that the running haproxy uses are removed automatically. Check the result with `haproxy -c -f <file>`, then reload haproxy.",
   },
   {
     globs: ["/etc/keepalived/*"],
     advice: () =>
-      "take it out of unicast_peer (or the virtual_server) by hand on every peer, then `systemctl reload keepalived`",
+      "On every keepalived peer, remove the host from unicast_peer (or from the virtual_server) manually. Then run `systemctl reload keepalived`.",
   },
   {
     globs: ["/etc/ansible/hosts"],
     advice: () =>
-      "not the inventory that openshift-masters:inventory names: take the host out there too, or remove a copy nobody uses: a playbook that is run with it would set the host up again",
+      "Remove the host from this file too, or delete the file if nobody uses it. It is not the inventory in `openshift-masters:inventory`, so it is not edited automatically. A playbook run with this file would reinstall the host.",
   },
   {
     globs: ["/etc/systemd/system/*.service.d/*"],
-    advice: () => "change that line by hand, then `systemctl daemon-reload`; the service reads it when it next starts",
+    advice: () =>
+      "Edit the line manually, then run `systemctl daemon-reload`. The change takes effect when the service next starts.",
   },
   {
     globs: ["/etc/environment"],
-    advice: () => "most likely NO_PROXY, where a name too many does no harm: take it out",
+    advice: () => noProxyAdvice,
   },
   {
     globs: ["/etc/crontab", "/etc/cron.d/*", "/var/spool/cron/*"],
-    advice: () => "change or remove that job by hand: it asks a host that answers no more",
+    advice: () => "Change or remove this cron job manually. It refers to a host that will no longer respond.",
   },
 ];
 
@@ -156,7 +164,7 @@ export const knownGlobs: readonly string[] = [...new Set(knownFiles.flatMap((fil
 /** Returns the instructions for manually removing a reference to a leaving host from this file. */
 export const adviceFor = (facts: AdviceContext): string =>
   knownFiles.find((file) => file.globs.some((glob) => globToRegExp(glob).test(facts.path)))?.advice(facts) ??
-  "change that line by hand";
+  "Edit the line manually.";
 
 export const kubeconfigGlobs: readonly string[] = knownGlobs.filter((glob) => /kube(?:config$|\/)/.test(glob));
 

@@ -10,7 +10,7 @@ export const objectArgs = ({ kind, namespace, name }: ObjectMention): string[] =
 
 interface KnownObject {
   readonly is: (mention: ObjectMention) => boolean;
-  /** Returns what to change in the object. The caller puts the `oc edit` command in front of it. */
+  /** Returns what to change in the object, starting in lower case. The caller puts "Run `oc edit …` and" before it. */
   readonly advice: (mention: ObjectMention) => string;
 }
 
@@ -19,21 +19,20 @@ const namespaceMatcher =
   (mention: ObjectMention): boolean =>
     mention.namespace === namespace && (name === undefined || mention.name === name);
 
-const publicUrlPhrase =
-  "the URL by which browsers reach the masters that stay, the same as masterPublicURL in their master-config.yaml";
+const publicUrlPhrase = "the public URL of the remaining masters (masterPublicURL in their master-config.yaml)";
 const consoleAdvice = (namespace: string): string =>
-  `put there ${publicUrlPhrase}, or nobody can log in to that console; then \`oc delete pods --all -n ${namespace}\`: new ones read it`;
+  `replace the URL with ${publicUrlPhrase}. Otherwise nobody can log in to this console. Then run \`oc delete pods --all -n ${namespace}\`, so that new pods load the change.`;
 
 /** The objects that have specific advice. If several entries match an object, the first is used. */
 const knownObjects: readonly KnownObject[] = [
   {
     is: namespaceMatcher("kube-service-catalog"),
-    advice: () => "take its URL out of --etcd-servers; the pods are replaced by themselves",
+    advice: () => "remove the host's URL from --etcd-servers. The pods are replaced automatically.",
   },
   {
     is: namespaceMatcher("kube-system", "calico-config"),
     advice: ({ key, namespace }) =>
-      `take its URL out of ${key}, then delete the pods of calico-node (one node after the other) and of calico-kube-controllers in ${namespace}`,
+      `remove the host's URL from ${key}. Then delete the calico-node pods (one node at a time) and the calico-kube-controllers pods in ${namespace}.`,
   },
   ...["openshift-web-console", "openshift-console"].map((namespace) => ({
     is: namespaceMatcher(namespace),
@@ -42,12 +41,12 @@ const knownObjects: readonly KnownObject[] = [
   {
     is: namespaceMatcher("openshift-monitoring"),
     advice: () =>
-      "take its address out of etcd.targets.ips: the monitoring operator does the rest (a mere label `cluster:` does no harm)",
+      "remove the host's address from etcd.targets.ips. The monitoring operator applies the change. If the host only appears in a `cluster:` label, no action is needed.",
   },
   {
     is: ({ kind }) => kind === "OAuthClient",
     advice: () =>
-      `have in redirectURIs ${publicUrlPhrase}, or a log-in ends at a host that is gone; no pod has to restart`,
+      `make sure that redirectURIs contains ${publicUrlPhrase}. Otherwise logins are redirected to the retired host. No pod needs a restart.`,
   },
 ];
 
@@ -55,11 +54,11 @@ export function objectAdvice(mention: ObjectMention): string {
   const { kind, namespace, name, key } = mention;
   if (kind === "DeploymentConfig") {
     const setEnvCommand = sh`oc set env ${`deploymentconfig/${name}`} -n ${namespace} ${`${key}=<URL>`}`;
-    return `\`${setEnvCommand}\`, where <URL> is ${publicUrlPhrase}; its pods are replaced by themselves`;
+    return `Run \`${setEnvCommand}\`, where <URL> is ${publicUrlPhrase}. The pods are replaced automatically.`;
   }
   const editCommand = `\`${sh`oc edit ${objectArgs(mention)}`}\``;
   const advice = knownObjects.find(({ is }) => is(mention))?.advice(mention);
   return advice === undefined
-    ? `it follows by itself where the Service of that name has a selector; otherwise take the address out: ${editCommand}`
-    : `${editCommand}: ${advice}`;
+    ? `If the Service with the same name has a selector, this object is updated automatically. Otherwise run ${editCommand} and remove the host's address.`
+    : `Run ${editCommand} and ${advice}`;
 }

@@ -19,7 +19,7 @@ set --
 for name in ${names}; do`,
     String.raw`  if [ -e "$name" ] || [ -L "$name" ]; then set -- "$@" "$name"; fi
 done
-[ $# -gt 0 ] || { echo "nothing of it is there any more" >&2; exit 1; }`,
+[ $# -gt 0 ] || { echo "the CA files no longer exist on this host" >&2; exit 1; }`,
     tarAttributesShell,
     `tar $kept --numeric-owner --hard-dereference -cf - "$@"`,
   ].join("\n");
@@ -48,15 +48,15 @@ export function installEtcdCaShell(options: IncomingCaArchive & { folder: string
     digestShell,
     unpackShell(options),
     sh`new=$scratch/unpacked/${options.root}
-[ "$(tree "$new")" = ${options.digest} ] || die "what arrived is not what was read: did the authority change meanwhile?"`,
+[ "$(tree "$new")" = ${options.digest} ] || die "the copied CA files do not have the expected checksum. The CA may have changed since the plan was made."`,
     signingRequestShell,
     etcdSigningTestShell,
     sh`flush_unpacked
 keep generated_certs
-[ ! -d "$new/generated_certs" ] || mv -T -- "$new/generated_certs" "$folder/generated_certs" || die "generated_certs cannot be put into $folder"
+[ ! -d "$new/generated_certs" ] || mv -T -- "$new/generated_certs" "$folder/generated_certs" || die "could not move generated_certs into $folder"
 flush "$folder"
 keep ca
-mv -T -- "$new/ca" "$folder/ca" || die "ca cannot be put into $folder"
+mv -T -- "$new/ca" "$folder/ca" || die "could not move the ca folder into $folder"
 flush "$folder"
 printf 'digest %s\n' "$(tree "$folder")"`,
   ].join("\n");
@@ -69,12 +69,12 @@ export function installSerialShell(options: IncomingCaArchive & { folder: string
     digestShell,
     unpackShell(options),
     sh`new=$scratch/unpacked/${options.root}/ca.serial.txt
-[ -f "$new" ] && [ "$(sum "$new")" = ${options.digest} ] || die "what arrived is not what was read: did the serial change meanwhile?"`,
+[ -f "$new" ] && [ "$(sum "$new")" = ${options.digest} ] || die "the copied ca.serial.txt does not have the expected checksum. The serial number may have changed since the plan was made."`,
     signingRequestShell,
     serialSigningTestShell,
     sh`flush_unpacked
 keep ca.serial.txt
-mv -T -- "$new" "$folder/ca.serial.txt" || die "ca.serial.txt cannot be put into $folder"
+mv -T -- "$new" "$folder/ca.serial.txt" || die "could not move ca.serial.txt into $folder"
 flush "$folder"
 printf 'digest %s\n' "$(sum "$folder/ca.serial.txt")"`,
   ].join("\n");
@@ -87,11 +87,11 @@ export function installFolderShell(
   return [
     tempFolderShell(options),
     sh`new=$scratch/unpacked/${options.root}/${options.name}; place=$folder/${options.name}
-die() { printf '%s; copy it to %s on this host by hand, and run this again\n' "$*" "$place" >&2; exit 1; }`,
+die() { printf '%s. Copy the CA folder to %s on this host manually, then try again.\n' "$*" "$place" >&2; exit 1; }`,
     unpackShell(options),
-    String.raw`[ -d "$new" ] || die "it is not in what arrived"
+    String.raw`[ -d "$new" ] || die "the CA folder is missing from the transferred archive"
 flush_unpacked
-[ -e "$place" ] || mv -T -- "$new" "$place" || die "it cannot be put into $folder"
+[ -e "$place" ] || mv -T -- "$new" "$place" || die "could not move the CA folder into $folder"
 flush "$folder"`,
   ].join("\n");
 }
@@ -100,9 +100,9 @@ flush "$folder"`,
 const signingSetupShell = (options: Omit<IncomingCaArchive, "digest"> & { folder: string }): string =>
   [
     tempFolderShell(options),
-    String.raw`command -v openssl >/dev/null 2>&1 || die "openssl is not there"
-[ -s "$folder/ca.crt" ] || die "$folder/ca.crt, which the cluster trusts, is not there"
-mkdir -- "$scratch/proof" || die "$folder cannot be written"`,
+    String.raw`command -v openssl >/dev/null 2>&1 || die "openssl is not installed"
+[ -s "$folder/ca.crt" ] || die "$folder/ca.crt (the CA certificate that the cluster trusts) is missing or empty"
+mkdir -- "$scratch/proof" || die "could not write to $folder"`,
   ].join("\n");
 
 /** Creates a temporary folder inside the target folder, so that moves are atomic. Removes any left by killed runs. */
@@ -112,15 +112,15 @@ function tempFolderShell(options: Omit<IncomingCaArchive, "digest"> & { folder: 
 folder=${options.folder}; run=${options.run}; scratch=$folder/.openshift-masters-authority.${options.run}`,
     String.raw`die() { printf '%s\n' "$*" >&2; exit 1; }
 clean() { rm -rf -- "$folder"/.openshift-masters-authority.*; }
-[ -d "$folder" ] || die "$folder is not there"
+[ -d "$folder" ] || die "the folder $folder does not exist"
 ${cleanupOnExit("clean")}
-clean && mkdir -- "$scratch" "$scratch/unpacked" || die "$folder cannot be written"
+clean && mkdir -- "$scratch" "$scratch/unpacked" || die "could not write to $folder"
 ${flushShell}
 flush_unpacked() { find "$scratch/unpacked" -exec sh -c ${quote(`${flushShell}; flush "$@"`)} flush {} + || sync; }
 keep() { if [ -e "$folder/$1" ] || [ -L "$folder/$1" ]; then
     k=$folder/$1.before-$run; n=0
     while [ -e "$k" ] || [ -L "$k" ]; do n=$((n + 1)); k=$folder/$1.before-$run.$n; done
-    mv -T -- "$folder/$1" "$k" || die "the old $1 cannot be kept"
+    mv -T -- "$folder/$1" "$k" || die "could not rename the old $1 to keep it as a backup"
   fi; }`,
     tarAttributesShell,
   ].join("\n");
@@ -130,56 +130,56 @@ keep() { if [ -e "$folder/$1" ] || [ -L "$folder/$1" ]; then
 const unpackShell = (options: Omit<IncomingCaArchive, "digest">): string =>
   [
     sh`tar --xattrs --xattrs-include='*' -cf /dev/null -T /dev/null 2>/dev/null && kept="$kept --xattrs-include=*"
-( set -f; exec tar -C "$scratch/unpacked" $kept --numeric-owner -p ${options.gzip ? "-xzf" : "-xf"} - ${options.members} 2>"$scratch/said" ) || { tail -n 4 "$scratch/said" >&2; die "the archive cannot be unpacked"; }`,
+( set -f; exec tar -C "$scratch/unpacked" $kept --numeric-owner -p ${options.gzip ? "-xzf" : "-xf"} - ${options.members} 2>"$scratch/said" ) || { tail -n 4 "$scratch/said" >&2; die "could not extract the archive"; }`,
     String.raw`odd=$(find "$scratch/unpacked" -mindepth 1 ! -type f ! -type d -print | head -n 1)
-[ -z "$odd" ] || die "the archive holds something that is no file and no folder: $(printf %s "$odd" | cut -c $((${"$"}{#scratch} + 11))-)"`,
+[ -z "$odd" ] || die "the archive has an entry that is not a regular file or a folder: $(printf %s "$odd" | cut -c $((${"$"}{#scratch} + 11))-)"`,
   ].join("\n");
 
 /** Creates a test key and signing request with its own openssl.cnf, as the default may be missing or interactive. */
-const signingRequestShell = String.raw`cd "$scratch/proof" || die "$scratch is gone"
+const signingRequestShell = String.raw`cd "$scratch/proof" || die "the temporary folder $scratch no longer exists"
 HOME=$scratch/proof; SAN=DNS:openshift-masters.invalid; export HOME SAN
 name=openshift-masters-proof-$run
 said() { tail -n 4 said | cut -c 1-300 >&2; die "$*"; }
 printf '[req]\ndistinguished_name=dn\nprompt=no\n[dn]\nCN=%s\n' "$name" >request.cnf
-openssl req -new -newkey rsa:2048 -nodes -config request.cnf -keyout key -out request </dev/null >said 2>&1 || said "a throw-away request cannot be made"
-prove() { openssl verify -CAfile "$folder/ca.crt" certificate >said 2>&1 </dev/null && [ "$(cat said)" = "certificate: OK" ] || said "a certificate that it signed is not one of the cluster's (openssl verify -CAfile $folder/ca.crt)"
-  openssl x509 -in certificate -noout -subject 2>/dev/null | grep -qF -- "$name" && [ "$(openssl x509 -in certificate -noout -pubkey)" = "$(openssl req -in request -noout -pubkey)" ] || die "what it signed is not what was asked for"; }`;
+openssl req -new -newkey rsa:2048 -nodes -config request.cnf -keyout key -out request </dev/null >said 2>&1 || said "could not create a test certificate request (openssl req)"
+prove() { openssl verify -CAfile "$folder/ca.crt" certificate >said 2>&1 </dev/null && [ "$(cat said)" = "certificate: OK" ] || said "the cluster does not trust a test certificate that the copied CA signed (openssl verify -CAfile $folder/ca.crt)"
+  openssl x509 -in certificate -noout -subject 2>/dev/null | grep -qF -- "$name" && [ "$(openssl x509 -in certificate -noout -pubkey)" = "$(openssl req -in request -noout -pubkey)" ] || die "the test certificate that the copied CA signed does not match the request"; }`;
 
 /**
  * Signs as openshift-ansible does, with `openssl ca` and the CA's openssl.cnf, but on copies of the index and serial.
  * The CA's section is appended a second time, which overrides all the paths in the original file.
  */
-const etcdSigningTestShell = String.raw`[ -s "$new/ca/ca.key" ] && [ -s "$new/ca/ca.crt" ] || die "its ca.key or ca.crt is missing"
+const etcdSigningTestShell = String.raw`[ -s "$new/ca/ca.key" ] && [ -s "$new/ca/ca.crt" ] || die "the copied CA has no ca.key or no ca.crt"
 if [ -f "$new/ca/openssl.cnf" ]; then
   section=$(sed -n 's/^[[:space:]]*\[[[:space:]]*\(etcd_ca\)[[:space:]]*\].*/\1/p' "$new/ca/openssl.cnf" | head -n 1)
   [ -n "$section" ] || section=$(sed -n 's/^[[:space:]]*default_ca[[:space:]]*=[[:space:]]*\([A-Za-z0-9_.-]*\).*/\1/p' "$new/ca/openssl.cnf" | tail -n 1)
-  [ -n "$section" ] || die "its openssl.cnf has neither a section etcd_ca nor a default_ca"
-  mkdir signed && cp -- "$new/ca/serial" serial && cp -- "$new/ca/index.txt" index.txt || die "its serial or index.txt is missing"
+  [ -n "$section" ] || die "the openssl.cnf of the copied CA has neither an etcd_ca section nor a default_ca setting"
+  mkdir signed && cp -- "$new/ca/serial" serial && cp -- "$new/ca/index.txt" index.txt || die "the copied CA has no serial file or no index.txt"
   [ ! -f "$new/ca/index.txt.attr" ] || cp -- "$new/ca/index.txt.attr" index.txt.attr
   { cat -- "$new/ca/openssl.cnf"; printf '\n[ %s ]\ndir = .\ndatabase = index.txt\nserial = serial\nnew_certs_dir = signed\ncertificate = %s\nprivate_key = %s\nRANDFILE = random\n' "$section" ca.crt ca.key; } >signing.cnf
-  ln -s -- "$new/ca/ca.crt" ca.crt && ln -s -- "$new/ca/ca.key" ca.key || die "$scratch cannot be written"
-  openssl ca -batch -notext -config signing.cnf -name "$section" -days 1 -in request -out certificate </dev/null >said 2>&1 || said "it cannot sign (openssl ca)"
+  ln -s -- "$new/ca/ca.crt" ca.crt && ln -s -- "$new/ca/ca.key" ca.key || die "could not write to $scratch"
+  openssl ca -batch -notext -config signing.cnf -name "$section" -days 1 -in request -out certificate </dev/null >said 2>&1 || said "the copied CA could not sign a test certificate (openssl ca)"
 else
   serial=$(tr -d '[:space:]' <"$new/ca/serial")
-  openssl x509 -req -sha256 -in request -CA "$new/ca/ca.crt" -CAkey "$new/ca/ca.key" -set_serial "0x$serial" -days 1 -out certificate </dev/null >said 2>&1 || said "it cannot sign (openssl x509 -req)"
+  openssl x509 -req -sha256 -in request -CA "$new/ca/ca.crt" -CAkey "$new/ca/ca.key" -set_serial "0x$serial" -days 1 -out certificate </dev/null >said 2>&1 || said "the copied CA could not sign a test certificate (openssl x509 -req)"
 fi
 prove`;
 
 /** Signs a test certificate with the transferred serial. Every master already has the CA's certificate and key. */
-const serialSigningTestShell = String.raw`[ -s "$folder/ca.key" ] || die "$folder/ca.key is not there"
+const serialSigningTestShell = String.raw`[ -s "$folder/ca.key" ] || die "$folder/ca.key is missing or empty"
 serial=$(tr -d '[:space:]' <"$new")
-openssl x509 -req -sha256 -in request -CA "$folder/ca.crt" -CAkey "$folder/ca.key" -set_serial "0x$serial" -days 1 -out certificate </dev/null >said 2>&1 || said "it cannot sign (openssl x509 -req)"
+openssl x509 -req -sha256 -in request -CA "$folder/ca.crt" -CAkey "$folder/ca.key" -set_serial "0x$serial" -days 1 -out certificate </dev/null >said 2>&1 || said "the copied CA could not sign a test certificate (openssl x509 -req)"
 prove`;
 
 export const caTransferCommands = (ca: CaName, sourceCommand: string): string[] =>
   ca === "etcd"
     ? [
-        `${sourceCommand} | tar -x ca generated_certs   # into a private folder in /etc/etcd`,
-        "openssl ca …; openssl verify -CAfile /etc/etcd/ca.crt …   # on a copy of index and serial",
+        `${sourceCommand} | tar -x ca generated_certs   # extracts into a private temporary folder in /etc/etcd`,
+        "openssl ca …; openssl verify -CAfile /etc/etcd/ca.crt …   # signs a test certificate, using copies of the index and serial files",
         "mv … /etc/etcd/generated_certs; mv … /etc/etcd/ca",
       ]
     : [
-        `${sourceCommand} | tar -x ca.serial.txt   # into a private folder in /etc/origin/master`,
+        `${sourceCommand} | tar -x ca.serial.txt   # extracts into a private temporary folder in /etc/origin/master`,
         "openssl x509 -req …; openssl verify -CAfile /etc/origin/master/ca.crt …",
         "mv … /etc/origin/master/ca.serial.txt",
       ];

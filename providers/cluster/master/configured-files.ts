@@ -107,14 +107,14 @@ interface ComparedItem {
 
 export const comparedItems = {
   "front-proxy-ca": { title: "the front-proxy CA", harm: "aggregated APIs, such as metrics, reject requests" },
-  "service-signer": { title: "the service signer", harm: "certificates of Services are not trusted" },
-  "ca-bundle": { title: "the CA bundle", harm: "pods get a bundle that lacks a current CA" },
-  "service-account-keys": { title: "the service account keys", harm: "tokens of service accounts are rejected" },
+  "service-signer": { title: "the service signer CA", harm: "the serving certificates of Services are not trusted" },
+  "ca-bundle": { title: "the CA bundle", harm: "pods get a CA bundle in which a current CA is missing" },
+  "service-account-keys": { title: "the service account keys", harm: "service account tokens are rejected" },
   "session-secrets": { title: "the session secrets", harm: "logins through a load balancer fail" },
   "encryption-config": { title: "the encryption configuration", harm: "Secrets cannot be decrypted" },
-  "identity-files": { title: "the files of identity providers" },
+  "identity-files": { title: "the identity provider files" },
   "named-certificates": { title: "the named certificates" },
-  image: { title: "an image" },
+  image: { title: "a container image" },
   "node-package": { title: "the node package" },
 } as const satisfies Record<string, ComparedItem>;
 

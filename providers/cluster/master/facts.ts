@@ -158,33 +158,42 @@ export const hasEtcdManifest = ({ pods, disabledPods }: MasterFacts): boolean =>
 export const etcdConfReader = (facts: MasterFacts): ConfReader =>
   facts.etcdService !== undefined && !hasEtcdManifest(facts) ? "systemd" : "shell";
 
+/** The configuration files that `masterProbe` reads, by the name of their section in its output. */
+const configPathBySection = {
+  "etcd.conf": masterPaths.etcdConf,
+  "master-config": masterPaths.masterConfig,
+  "master.env": masterPaths.masterEnv,
+  flanneld: masterPaths.flanneld,
+  manifest: `${masterPaths.pods}/etcd.yaml`,
+};
+
 /** Parses the output of `masterProbe`. If a section of the output is missing or malformed, its facts are empty. */
 export function parseMasterFacts(stdout: string): MasterFacts {
   const parts = parseFramedOutput(stdout);
-  const file = (name: string, path: string) => fileFromPart(parts.get(name), path);
+  const file = (name: keyof typeof configPathBySection) => fileFromPart(parts.get(name), configPathBySection[name]);
   const [dfLine = "", ...duLines] = partLines(parts.get("free"));
   // The free space is the number before the percentage. The line is not split, as a device name may have spaces.
   const [, freeKiB] = /^\S.*?\s(\d+)\s+\d+%\s/.exec(dfLine) ?? [];
   const configFiles = {
-    etcdConf: file("etcd.conf", masterPaths.etcdConf),
-    masterConfig: file("master-config", masterPaths.masterConfig),
-    masterEnv: file("master.env", masterPaths.masterEnv),
-    flanneld: file("flanneld", masterPaths.flanneld),
-    manifest: file("manifest", `${masterPaths.pods}/etcd.yaml`),
+    etcdConf: file("etcd.conf"),
+    masterConfig: file("master-config"),
+    masterEnv: file("master.env"),
+    flanneld: file("flanneld"),
+    manifest: file("manifest"),
   };
   const { etcd, seen: etcdOutput } = parseEtcdFacts(parts);
   const etcdService = parseServiceFacts(parts, etcdUnit);
   const finishedIds = partText(parts.get("finished")).split(/\s+/).filter(Boolean);
-  const loadedConfig = file("config-at-start", masterPaths.masterConfig);
+  const loadedConfig = fileFromPart(parts.get("config-at-start"), masterPaths.masterConfig);
   const apiEtcdUrls = loadedConfig && undefinedIfRefused(() => clientUrls(loadedConfig.text));
   const restartRequested = restartRequestedAt(partText(parts.get("mounts:apiserver.yaml")));
   return {
     identity: parseIdentity(parts),
     files: filterKeys(configFiles, (_key, facts) => facts !== undefined),
-    unreadable: ["etcd.conf", "master-config", "master.env", "flanneld", "manifest"].flatMap((name) => {
+    unreadable: Object.entries(configPathBySection).flatMap(([name, path]) => {
       const state = parts.get(name)?.state;
-      if (state === "large") return [`${name} is larger than 4 MiB`];
-      return state === "unreadable" ? [`${name} is no readable file`] : [];
+      if (state === "large") return [`${path} is larger than 4 MiB`];
+      return state === "unreadable" ? [`${path} is not a readable file`] : [];
     }),
     manifests: staticPodManifests.map((name) => partText(parts.get(`mounts:${name}`))).filter(Boolean),
     pods: partLines(parts.get("pods")),
@@ -249,7 +258,7 @@ const parseTrustedHashes = (part: OutputPart | undefined, path: string): string[
 function parseEtcdFacts(parts: ReadonlyMap<string, OutputPart>): { etcd: EtcdFacts | undefined; seen: string } {
   const via = trimmedText(parts.get("via"));
   if (via !== "host" && via !== "master-exec" && via !== "oc-exec")
-    return { etcd: undefined, seen: "neither etcdctl nor master-exec nor oc is there" };
+    return { etcd: undefined, seen: "none of etcdctl, master-exec and oc is installed" };
   const [list, status, health, alarms] = ["members", "status", "health", "alarms"].map((name) => parts.get(name));
   // master-exec exits with 0 even if the pod is missing, so the output is checked too.
   if (list === undefined) return { etcd: undefined, seen: "nothing listens on port 2379" };

@@ -12,15 +12,17 @@ export const firstStartScript = (commands: readonly string[]): string =>
 /** Lists the commands that prepare a new machine for its node service, for display in the plan. */
 export const formatFirstStart = ({ restartsNetworkManager, commands }: FirstStart): string[] => [
   reloadUnitsCommand,
-  ...(restartsNetworkManager ? [`${restartNetworkManagerCommand}   # if it is active; then reconnect`] : []),
+  ...(restartsNetworkManager
+    ? [`${restartNetworkManagerCommand}   # only if NetworkManager is active; SSH then reconnects`]
+    : []),
   ...commands,
 ];
 
 /** Ports that may be blocked without breaking a master, each with the feature that needs the port. */
 export const optionalPorts = [
-  { port: 10250, use: "`oc logs`, `oc exec` and metrics of its pods" },
-  { port: controllersPod.port, use: "metrics of its controllers" },
-  { port: 8053, use: "DNS queries to its API" },
+  { port: 10250, use: "`oc logs`, `oc exec` and pod metrics" },
+  { port: controllersPod.port, use: "controller metrics" },
+  { port: 8053, use: "DNS queries to the API server" },
 ] as const;
 
 export const clusterDnsName = "kubernetes.default.svc.cluster.local";

@@ -12,12 +12,12 @@ export interface PodMounts {
 
 /** Mounted paths that are not backed up, each with the reason. The first match wins; "" means: back it up. */
 const skippedPathRules: readonly [prefix: RegExp, reason: string][] = [
-  [/^\/var\/lib\/etcd(\/|$)/, "etcd's data: the snapshot holds it"],
+  [/^\/var\/lib\/etcd(\/|$)/, "etcd data, which is in the etcd snapshot"],
   [/^\/usr\/(?:libexec\/kubernetes|local\/etc)(\/|$)/, ""],
-  [/^\/(?:usr|bin|sbin|lib|lib64|opt|boot)(\/|$)/, "programs: packages bring them"],
-  [/^\/(?:dev|proc|run|sys|tmp|var\/run|var\/tmp)(\/|$)/, "of the running system"],
+  [/^\/(?:usr|bin|sbin|lib|lib64|opt|boot)(\/|$)/, "programs, which are installed from packages"],
+  [/^\/(?:dev|proc|run|sys|tmp|var\/run|var\/tmp)(\/|$)/, "runtime or temporary files"],
   [/^\/var\/log(\/|$)/, "logs"],
-  [/^\/var\/lib\/(?:docker|containers|containerd|kubelet)(\/|$)/, "containers' data"],
+  [/^\/var\/lib\/(?:docker|containers|containerd|kubelet)(\/|$)/, "container data"],
   [/^\/$/, "the whole file system"],
 ];
 
@@ -32,8 +32,8 @@ export function mountsOf(manifests: readonly string[]): PodMounts {
 }
 
 function reasonToSkip(path: string): string {
-  if (!/^\/[A-Za-z0-9@%+=:,._/-]*$/.test(path) || path.split("/").includes("..")) return "no plain absolute path";
-  if (isInVolumeFolder(path)) return "containers' data";
+  if (!/^\/[A-Za-z0-9@%+=:,._/-]*$/.test(path) || path.split("/").includes("..")) return "not a plain absolute path";
+  if (isInVolumeFolder(path)) return "container data";
   return skippedPathRules.find(([prefix]) => prefix.test(path))?.[1] ?? "";
 }
 

@@ -64,7 +64,10 @@ const parsePackages = (lines: readonly string[]): InstalledPackage[] =>
 /** Lists the packages of `packageList` (packages.txt) and the images that the host lacks. Throws if truncated. */
 export function parseMissingSoftware(stdout: string, packageList: string, images: readonly string[]): MissingSoftware {
   const parts = parseFramedOutput(stdout);
-  if (!parts.has("images")) throw new Refusal("output-unparsable", "it did not list its packages and images");
+  if (!parts.has("images"))
+    throw new Refusal("output-unparsable", {
+      summary: "The host returned an incomplete list of its packages and images.",
+    });
   const installedNames = new Set(
     parsePackages(partLines(parts.get("packages"))).flatMap(({ name, versionedName }) => [name, versionedName]),
   );

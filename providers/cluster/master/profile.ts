@@ -60,7 +60,7 @@ part package timeout 30 rpm -q --qf '%{NAME}-%{VERSION}-%{RELEASE}\\n' atomic-op
 
 export function parseProfile(stdout: string, query: ComparisonQuery): ProfileFacts | Unknown {
   const parts = parseFramedOutput(stdout);
-  if (!parts.has("package")) return { unknown: "its answer was cut off" };
+  if (!parts.has("package")) return { unknown: "the command output was truncated" };
   const parseSections = <T>(
     kind: string,
     names: readonly string[],

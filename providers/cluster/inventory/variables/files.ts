@@ -76,9 +76,9 @@ type EntryVariables = Partial<ReturnType<typeof readVariableFile>> & { readonly 
 
 function readEntryVariables({ part }: VariableEntry): EntryVariables {
   if (part === undefined) return {};
-  if (part.state === "large") return { problem: `with it they are larger than ${maxFileBytes / 2 ** 20} MiB` };
-  if (part.state !== 0) return { problem: "it may not be read" };
-  if (part.bytes.includes(0)) return { problem: "it holds zero bytes, as UTF-16 does: save it as UTF-8" };
+  if (part.state === "large") return { problem: `the variable files total more than ${maxFileBytes / 2 ** 20} MiB` };
+  if (part.state !== 0) return { problem: "no read permission" };
+  if (part.bytes.includes(0)) return { problem: "it contains NUL bytes and may be UTF-16; save it as UTF-8" };
   try {
     const { variables, repeated } = readVariableFile(partUtf8(part));
     return { variables: keepUsedVariables(variables), repeated };
@@ -109,12 +109,12 @@ export const repeatedVariableNotes = ({ files, varsFiles }: Inventories): string
     .filter(({ lines }) => lines.length > 0)
     .map(
       ({ path, lines }) =>
-        `${path} sets a variable a second time in line ${truncatedList(lines.map(String), 10)}: the last value counts, as for Ansible`,
+        `${path} sets a variable more than once (line ${truncatedList(lines.map(String), 10)}). The last value is used, as in Ansible.`,
     );
 
 export const unreadVariableNotes = ({ unread }: VarsFiles): string[] =>
   unread.length === 0
     ? []
     : [
-        `the variables in ${truncatedList(unread, 4)} were not read: if an address or a log-in stands there, make \`ansible-inventory --list\` work in the project's folder without a question (for a vault, by ANSIBLE_CONFIG or ANSIBLE_VAULT_PASSWORD_FILE)`,
+        `Could not read the Ansible variables in ${truncatedList(unread, 4)}. If they include host addresses or SSH login settings, make sure that \`ansible-inventory --list\` runs in the project folder without a prompt. For a vault, set ANSIBLE_CONFIG or ANSIBLE_VAULT_PASSWORD_FILE.`,
       ];

@@ -107,7 +107,7 @@ async function probeFormerHost(
   const { probes } = session.driver;
   const host = session.host(name, address);
   const machineFacts = await probes.machine(host);
-  if ("hasOtherHostKey" in machineFacts) return { is: "replaced", why: "its host key has changed" };
+  if ("hasOtherHostKey" in machineFacts) return { is: "replaced", why: "its SSH host key has changed" };
   if (!isReachable(machineFacts)) {
     const last = ownValue(reports, name);
     const isKnownGone = session.settings.acknowledge.includes(`host-gone:${name}`) || last?.reachable === false;
@@ -138,12 +138,15 @@ async function searchReferences(hosts: readonly FormerHost[], context: CheckCont
   const { session, idleChange, ledger } = context;
   const names = hosts.map(({ name }) => name);
   const change = withObservedNames(context.world, changeThatRetires(names, ledger, { ...idleChange, removals: [] }));
-  const retiredHostFacts = Object.fromEntries(names.map((name) => [name, { unreachable: "it is retired" }]));
+  const retiredHostFacts = Object.fromEntries(names.map((name) => [name, { unreachable: "the host is retired" }]));
   const declaredHosts = addressesOf(stayingHosts(change));
   const worldWithRetired: World = { ...context.world, hosts: { ...retiredHostFacts, ...context.world.hosts } };
   const cleanupBlocker = findCleanupBlocker(context.world, idleChange);
   const keepReasons = Object.fromEntries(
-    hosts.map(({ name, keepsRole }) => [name, keepsRole ? "that host is still in use" : cleanupBlocker]),
+    hosts.map(({ name, keepsRole }) => [
+      name,
+      keepsRole ? "the host still has another role in the cluster" : cleanupBlocker,
+    ]),
   );
   const [leftovers, hostsCleanup] = await Promise.all([
     searchForLeftovers(session, worldWithRetired, change, declaredHosts),

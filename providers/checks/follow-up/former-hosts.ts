@@ -53,7 +53,10 @@ export function stateInCluster(
     successor.role !== "nodes" &&
     successor.role !== "masters";
   if (successor !== undefined && !isSameHost)
-    return { is: "reused", why: `${successor.sharedText} is declared in openshift-masters:${successor.role}` };
+    return {
+      is: "reused",
+      why: `${successor.sharedText} is now used by an entry in \`openshift-masters:${successor.role}\``,
+    };
   if (isTraceUnknown(world, change)) return { is: "unchecked", why: "the cluster could not be queried" };
   if (removal.state === "open" && !removal.inherited && !removal.followUp) return { is: "unfinished" };
   const matchesHost = addressMatcher(identityOf(name, change));
@@ -64,5 +67,5 @@ export function stateInCluster(
   if (node === undefined && !isMember) return undefined;
   if (removal.state === "open" || removal.state === "waiting") return { is: "unfinished" };
   if (node === undefined || node.machine === undefined || node.machine === machine) return { is: "rejoined" };
-  return { is: "reused", why: `the Node ${escapeControls(node.name)} has its name or address` };
+  return { is: "reused", why: `its name or address is now used by Node ${escapeControls(node.name)}` };
 }

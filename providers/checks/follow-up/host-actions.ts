@@ -14,11 +14,13 @@ export function actionsOnHost(host: FormerHost): FollowUpAction[] {
   if (state.is === "unfinished") return [finishRetirementAction(name)];
   if (state.is === "rejoined") {
     const details = [
-      `${name} is a Node or an etcd member again. Declare it, or see docs/how-to/finish-a-retirement.md.`,
+      `${name} was retired, but it is a Node or an etcd member again. To keep it, add it to the stack configuration. Otherwise, see docs/how-to/finish-a-retirement.md.`,
     ];
-    return [newAction("finish-retirement", "Check why a retired host is in the cluster", { retired, details })];
+    return [
+      newAction("finish-retirement", "Find out why a retired host is in the cluster again", { retired, details }),
+    ];
   }
-  const details = dataDescriptions.map((relation) => `${name} ${relation}`);
+  const details = dataDescriptions.map((relation) => `${name} ${relation}.`);
   return [
     ...(state.is === "unchecked" ? [recheckAction(name, state.why)] : []),
     ...(dataDescriptions.length === 0
@@ -38,8 +40,8 @@ const recheckAction = (name: string, reason: string): FollowUpAction =>
   newAction("check-again", "Check the retired host again", {
     retired: [name],
     details: [
-      `The credentials on ${name} could not be checked: ${reason}`,
-      "If a host is off for good, wipe its disk and add `host-gone:<name>` to openshift-masters:acknowledge.",
+      `Could not check which credentials remain on ${name}: ${reason}`,
+      "If a host is permanently powered off, wipe its disk and add `host-gone:<name>` to `openshift-masters:acknowledge`.",
     ],
   });
 
@@ -54,17 +56,20 @@ function credentialActions(name: string, { found, whole }: CredentialFacts, keep
   );
   const destroyAction =
     keepReason === undefined
-      ? newAction("destroy-credentials", "Destroy the credentials that still open the cluster", {
+      ? newAction("destroy-credentials", "Destroy the credentials that still give access to the cluster", {
           ...scope,
           details: [
             ...summariesByKind,
-            "If somebody may have copied them, rotate them too: docs/how-to/rotate-credentials.md",
+            "If somebody may have copied these credentials, also rotate them. See docs/how-to/rotate-credentials.md.",
           ],
           commands: shredCommands(filesToDestroy),
         })
-      : newAction("destroy-credentials", "Take the host out of service before its credentials are destroyed", {
+      : newAction("destroy-credentials", "Take the host out of service before you destroy its credentials", {
           ...scope,
-          details: [`${name}: ${keepReason}. See docs/how-to/finish-a-retirement.md.`],
+          details: [
+            `Do not destroy the credentials on ${name} yet: ${keepReason}`,
+            "See docs/how-to/finish-a-retirement.md.",
+          ],
         });
   const reviewAction = newAction(
     "review-credentials",
@@ -72,12 +77,12 @@ function credentialActions(name: string, { found, whole }: CredentialFacts, keep
     {
       ...scope,
       details: filesToReview.map(
-        (credential) => `${name}: ${pathOf(credential)}: ${credential.reason ?? credential.of.what}`,
+        (credential) => `${pathOf(credential)} on ${name}: ${credential.reason ?? credential.of.what}`,
       ),
     },
   );
   return [
-    ...(whole ? [] : [recheckAction(name, "the search was cut short")]),
+    ...(whole ? [] : [recheckAction(name, "the search for them did not finish")]),
     ...(filesToDestroy.length === 0 ? [] : [destroyAction]),
     ...(filesToReview.length === 0 ? [] : [reviewAction]),
   ];
@@ -89,30 +94,41 @@ function wipeActions({ name, retiredRole, removal, state, keepsRole, dataDescrip
     state.is === "checked" ? state.credentials.found.filter(({ handling }) => handling === "wipe") : [];
   if (keepsRole) {
     const commands = wipeCommands(filesToWipe);
-    const title = "Destroy the backups and etcd's data when you no longer need them";
-    const details = [`${name} still has another role, so do not wipe its disk.`];
+    const title = "Destroy the backups and the etcd data when you no longer need them";
+    const details = [`${name} still has another role in the cluster, so do not wipe its disk.`];
     return filesToWipe.length === 0 ? [] : [newAction("wipe-disk", title, { ...scope, details, commands })];
   }
   const pastDependents = (removal.dependents ?? []).filter(
     (line) => !dataDescriptions.some((relation) => line.endsWith(relation)),
   );
-  const rotateAdvice = `If the disk of ${name} may be in other hands, rotate its credentials: docs/how-to/rotate-credentials.md`;
+  const rotateAdvice = `If somebody else may have access to the disk of ${name}, rotate the credentials that were on it. See docs/how-to/rotate-credentials.md.`;
   const details = [
     ...(filesToWipe.length === 0
       ? []
-      : [`This also destroys the backups and etcd's data on ${name}, which hold every Secret.`]),
-    ...pastDependents.map((line) => `Check first; at its retirement: ${line}`),
+      : [
+          `Wiping the disk also destroys the backups and the etcd data on ${name}, which contain every Secret of the cluster.`,
+        ]),
+    ...pastDependents.map(
+      (line) => `Before you wipe the disk, check this finding from the time of the retirement: ${line}`,
+    ),
     ...(state.is === "off" && retiredRole === "master"
-      ? ["Before you start a retired master, read docs/how-to/finish-a-retirement.md."]
+      ? ["Before you power on a retired master, read docs/how-to/finish-a-retirement.md."]
       : []),
     ...(state.is === "checked" ? [] : [rotateAdvice]),
   ];
   return [
     state.is === "replaced"
-      ? newAction("wipe-disk", "Make sure that the old disk was wiped; another machine has the address now", {
-          retired: [name],
+      ? newAction(
+          "wipe-disk",
+          "Verify that the retired host's disk was wiped (a different machine now has its address)",
+          {
+            retired: [name],
+            details,
+          },
+        )
+      : newAction("wipe-disk", "Wipe the disk when you are sure that you will not restore the host", {
+          ...scope,
           details,
-        })
-      : newAction("wipe-disk", "Wipe the disk, once you are sure that the host will not return", { ...scope, details }),
+        }),
   ];
 }

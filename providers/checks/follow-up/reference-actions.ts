@@ -24,7 +24,13 @@ export function referenceActions(search: ReferenceSearch, context: ReferenceCont
   return [
     ...(uncheckedPlaces.length === 0
       ? []
-      : [newAction("check-again", "Search these places again, or manually", { details: uncheckedPlaces })]),
+      : [
+          newAction(
+            "check-again",
+            "Search these places for references to the retired hosts (run the report again, or search manually)",
+            { details: uncheckedPlaces },
+          ),
+        ]),
     ...Object.keys(search.hostsFiles).flatMap((host) => deletionActions(host, search, context)),
     ...hostsFileFindings.flatMap((finding) => keptEntryActions(finding, search)),
     ...findings.filter(({ what }) => what !== hostsFilePath).map(adviceAction),
@@ -36,10 +42,14 @@ const formatLineNumbers = ({ lines }: Pick<Finding, "lines">): string =>
 
 function adviceAction(finding: Finding): FollowUpAction {
   const { leaving, on, what, lines, outcome } = finding;
-  if (!needsManualFix(outcome)) return finishRetirementAction(leaving, [`${what} on ${on} has not been edited yet`]);
+  if (!needsManualFix(outcome))
+    return finishRetirementAction(leaving, [`The retirement has not yet updated ${what} on ${on}.`]);
   const scope = { retired: [leaving], on: on === "the cluster" ? [] : [on] };
   const place = lines.length === 0 ? what : `${what}, ${formatLineNumbers(finding)}`;
-  return newAction("remove-references", `Remove the reference in ${place}`, { ...scope, details: [outcome.left] });
+  return newAction("remove-references", `Remove the reference to the retired host from ${place}`, {
+    ...scope,
+    details: [outcome.left],
+  });
 }
 
 /** Returns a sed expression that deletes the entry by its content, which is safe even if line numbers have changed. */
@@ -56,10 +66,12 @@ function deletionActions(host: string, search: ReferenceSearch, context: Referen
       const expressions = [...new Set(group.flatMap(({ entries }) => entries.map(sedDeleteExpression)))];
       const firstStep =
         context.settings.etcHosts === "clean" ? "run" : "set `openshift-masters:etcHosts: clean` and run";
-      return newAction("remove-references", `Delete the entries from ${hostsFilePath}`, {
+      return newAction("remove-references", `Delete the retired host's entries from ${hostsFilePath}`, {
         retired: group.map(({ retiredHost: retired }) => retired),
         on: [host],
-        details: wasCleaned ? [] : [`Either ${firstStep} \`${upCommand}\`, or paste this on each host.`],
+        details: wasCleaned
+          ? []
+          : [`Either ${firstStep} \`${upCommand}\`, or run the following command on each of these hosts.`],
         // sed keeps a copy of the file with this suffix. If the master returns, its entries are restored from that copy.
         commands: [
           sh`sed -r ${`-i.before-${context.timestamp}`} ${expressions.flatMap((script) => ["-e", script])} ${path}`,
@@ -73,16 +85,30 @@ function keptEntryActions(finding: Finding, { keepReasons: held, hostsFiles }: R
   const scope = { retired: [finding.leaving], on: [finding.on] };
   const keepReason = held[finding.leaving];
   if (keepReason !== undefined)
-    return [newAction("remove-references", `Delete the entries from ${hostsFilePath} later: ${keepReason}`, scope)];
+    return [
+      newAction(
+        "remove-references",
+        `Wait before you delete the retired host's entries from ${hostsFilePath}: ${keepReason}`,
+        scope,
+      ),
+    ];
   const { entries = [], kept } =
     hostsFiles[finding.on]?.verdicts.find(({ retiredHost: retired }) => retired === finding.leaving) ?? {};
   const lines = finding.lines.filter((line) => !entries.some((entry) => entry.line === line));
-  const sharedLineTitle = `Remove the name or address from ${hostsFilePath}, ${formatLineNumbers({ lines })}`;
-  const details = ["A line that has other names too, or another host's address, is never deleted automatically."];
+  const sharedLineTitle = `Remove the retired host's name or address from ${hostsFilePath}, ${formatLineNumbers({ lines })}`;
+  const details = [
+    "A line is never deleted automatically if it also contains other names, or the address of another host.",
+  ];
   return [
     ...(kept === undefined
       ? []
-      : [newAction("remove-references", `Remove the entries from ${hostsFilePath} manually: ${kept}`, scope)]),
+      : [
+          newAction(
+            "remove-references",
+            `Manually delete the retired host's entries from ${hostsFilePath}: ${kept}`,
+            scope,
+          ),
+        ]),
     ...(lines.length === 0 ? [] : [newAction("remove-references", sharedLineTitle, { ...scope, details })]),
   ];
 }

@@ -31,10 +31,16 @@ export function followUpReport(facts: FollowUpFacts, settings: Pick<Settings, "e
   const { hosts, searches, mastersToRestart } = facts;
   const createdAt = now.toISOString();
   const timestamp = createdAt.slice(0, 19).replaceAll(/\D/g, "");
-  const restartAction = newAction("restart-apis", "Restart the APIs, which still use the old list of etcd members", {
-    details: [`Set \`openshift-masters:restart: now\`. This restarts ${mastersToRestart.join(", ")}, one at a time.`],
-    commands: [upCommand],
-  });
+  const restartAction = newAction(
+    "restart-apis",
+    "Restart the API servers, which still use the old list of etcd members",
+    {
+      details: [
+        `Set \`openshift-masters:restart: now\` and run the following command. It restarts the API server on ${mastersToRestart.join(", ")}, one master at a time.`,
+      ],
+      commands: [upCommand],
+    },
+  );
   const actions = groupActions([
     ...(mastersToRestart.length === 0 ? [] : [restartAction]),
     ...hosts.flatMap(actionsOnHost),

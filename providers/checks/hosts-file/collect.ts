@@ -63,7 +63,7 @@ export async function collectCleanupFacts(
     for (const chunk of splitIntoChunks(searchTerms, maxNamesPerSearch)) {
       const found = await probes.hostLeftovers(host, chunk);
       if (!isReachable(found)) return found;
-      if (found.cut !== "") return { unreachable: `the search of its files was incomplete (${found.cut})` };
+      if (found.cut !== "") return { unreachable: `the search of the host's files did not finish (${found.cut})` };
       references.push(...referencesInUse(found));
     }
     return { ...facts, references };
@@ -75,7 +75,7 @@ function storageKeepReason(name: string, world: World, change: Change): string |
   const storage = ifKnown(world.storage);
   if (storage === undefined) return "the cluster's volumes could not be listed";
   const [volume] = findServedVolumes(name, storage, world, change).found ?? [];
-  return volume && `that host ${volume.relation}`;
+  return volume && `the retired host ${volume.relation}`;
 }
 
 /** Returns the references that depend on /etc/hosts. In a kubeconfig, only the current context's server counts. */

@@ -37,21 +37,23 @@ export function hostsDueForCleanup(world: World, change: Change): string[] {
 
 /** Returns why /etc/hosts must not be cleaned now, such as an API that needs the old etcd names until it restarts. */
 export function findCleanupBlocker(world: World, change: Change): string | undefined {
-  if (hasOperation(change, "return")) return "a master is returning";
+  if (hasOperation(change, "return")) return "a master is being restored";
   const pendingRestarts = undefinedIfRefused(() => mastersAwaitingRestart(world, change));
-  return pendingRestarts?.length === 0 ? undefined : "an API restart is pending (openshift-masters:restart is later)";
+  return pendingRestarts?.length === 0
+    ? undefined
+    : "the API servers must be restarted first (`openshift-masters:restart` is set to `later`)";
 }
 
 /** Describes what will still use a retired host's name or address. `cleanupChange` must list the host as leaving. */
 export function findClusterUse(name: string, world: World, change: Change, cleanupChange: Change): string | undefined {
   if (isTraceUnknown(world, cleanupChange)) return "the cluster could not be queried";
   if (hasMember(name, world, cleanupChange) && !leavesAs(name, change, "etcd"))
-    return "an etcd member stays on that host";
+    return "the host still runs an etcd member";
   const matchesHost = addressMatcher(identityOf(name, cleanupChange));
   const isUsed = ifReachable(world.cluster)?.nodes.some(
     (node) =>
       !leavesAs(node.name, change, "node") &&
       [node.name, node.called ?? "", node.address ?? ""].filter(isIdentifyingName).some(matchesHost),
   );
-  return isUsed ? "a Node has its name or address" : undefined;
+  return isUsed ? "a Node still uses the host's name or address" : undefined;
 }

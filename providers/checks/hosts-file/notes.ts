@@ -11,8 +11,10 @@ import { findRestorations, classifyHostsEntries } from "./verdicts.ts";
 type HostReasons = readonly (readonly [name: string, reason: string])[];
 
 const sentencesByReason = (reasons: HostReasons, formatSentence: (names: string, reason: string) => string): string[] =>
-  [...groupBy(reasons, ([, reason]) => reason)].map(([reason, group]) =>
-    formatSentence(truncatedList(shortNames([...new Set(group.map(([name]) => name))]), 3), escapeControls(reason)),
+  [...groupBy(reasons, ([, reason]) => reason)].flatMap(([reason, group]) =>
+    linesOfParagraphs(
+      formatSentence(truncatedList(shortNames([...new Set(group.map(([name]) => name))]), 3), escapeControls(reason)),
+    ),
   );
 
 function cleanupNotes(world: World, change: Change): string[] {
@@ -24,11 +26,17 @@ function cleanupNotes(world: World, change: Change): string[] {
     verdicts.flatMap((verdict): HostReasons => (verdict.kept === undefined ? [] : [[host, verdict.kept]])),
   );
   return [
-    ...sentencesByReason(Object.entries(held), (names, reason) => `/etc/hosts keeps ${names} for now: ${reason}`),
-    ...sentencesByReason(keepReasons, (hosts, reason) => `/etc/hosts on ${hosts} is not cleaned up: ${reason}`),
+    ...sentencesByReason(
+      Object.entries(held),
+      (names, reason) => `The /etc/hosts entries for ${names} will not be deleted yet: ${reason}`,
+    ),
+    ...sentencesByReason(
+      keepReasons,
+      (hosts, reason) => `A retired host will stay in /etc/hosts on ${hosts}: ${reason}`,
+    ),
     ...sentencesByReason(
       unreachableHosts,
-      (hosts) => `/etc/hosts on ${hosts} could not be checked; the next run tries again`,
+      (hosts) => `Could not check /etc/hosts on ${hosts} for retired hosts. The next run will try again.`,
     ),
   ];
 }
@@ -42,7 +50,8 @@ export const checkHostsFiles: PreflightCheck = (world, change) => {
     notes: cleanupNotes(world, change),
     left: sentencesByReason(
       restoreFailures,
-      (hosts, reason) => `put ${returningNames} back into /etc/hosts on ${hosts} manually: ${reason}`,
+      (hosts, reason) =>
+        `Add ${returningNames} back to /etc/hosts on ${hosts} manually. This run cannot edit the file: ${reason}`,
     ),
   };
 };

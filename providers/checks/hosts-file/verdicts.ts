@@ -75,7 +75,9 @@ function findSshUse(
   if (isIpLiteral(logIn?.sshAddress ?? addressInChange(retired, change) ?? retired)) return undefined;
   const bastion = logIn?.bastion ?? change.settings.ssh.bastion;
   const isBastion = bastion !== undefined && bastion !== false && isAddressOf(identityOf(host, change), bastion.host);
-  return facts.isThisMachine || isBastion ? "this program uses it to log in to the retired host by name" : undefined;
+  return facts.isThisMachine || isBastion
+    ? "this program needs the entry to connect to the retired host over SSH"
+    : undefined;
 }
 
 /** Returns a reason to keep the /etc/hosts entry if another file uses the name. haproxy would not start without it. */
@@ -90,7 +92,7 @@ function findRemainingReference(
     const removed = plannedRemoval(plans, host, path, namePatterns(retired, change).short)?.lines ?? [];
     return lines.some((line) => !removed.includes(line));
   });
-  return remainingReference && `${remainingReference.path} still uses that name`;
+  return remainingReference && `${remainingReference.path} still uses the retired host's name`;
 }
 
 /** Returns, for each host, the edit that restores a returning master's /etc/hosts entries, or why that is impossible. */
@@ -99,7 +101,7 @@ export function findRestorations(world: World, change: Change): Record<string, F
   if (Object.keys(hostsRestore).length === 0) return {};
   const ownerOf = entryOwnerFinder(world, change);
   return mapValues(hostsRestore, (facts, host) => {
-    if (!isReachable(facts)) return "the host did not answer";
+    if (!isReachable(facts)) return "the host is unreachable";
     const edit = editOfHostFile(host, facts.file, (originalText) =>
       Object.keys(returningHosts(change)).reduce(
         (text, name) => withRestoredEntries(text, facts.copies, (entry) => ownerOf(entry) === name),

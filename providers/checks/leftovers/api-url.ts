@@ -36,7 +36,7 @@ export function apiUrlChooser(world: World, change: Change): (host: string) => A
 
 const placeholderUrl = (master: ApiServer | undefined): ApiUrl => ({
   url: `https://<name of the API>:${master?.facts.apiPort ?? defaultApiPort}`,
-  placeholderHelp: `, where <name of the API> is one that leads to the masters that stay and is in their certificates: \`openssl x509 -noout -text -in ${apiCertificatePath} | grep -A1 "Alternative Name"\` on ${master?.name ?? "one of them"} lists those`,
+  placeholderHelp: `, replacing <name of the API> with a DNS name that resolves to the remaining masters and is in their certificates. To list those names, run \`openssl x509 -noout -text -in ${apiCertificatePath} | grep -A1 "Alternative Name"\` on ${master?.name ?? "a remaining master"}`,
 });
 
 /** Finds an API URL that every master's certificate covers. It prefers URLs in use, and avoids a single master's name. */

@@ -29,7 +29,7 @@ export async function searchForLeftovers(
   const hostsToSearch = filterKeys(staying, (name) => !leavesAs(name, change, "master"));
   const searches = probeHosts(session, world, hostsToSearch, async (host, name) => {
     const facts = factsInAnyRole(world, name);
-    if (facts === undefined) return { unreachable: "it was not looked at" };
+    if (facts === undefined) return { unreachable: "the host was not checked" };
     return cachedSearch(facts, patterns) ?? session.driver.probes.hostLeftovers(host, patterns);
   });
   const [hosts, cluster] = await Promise.all([searches, searchCluster(session, world, change, patterns)]);
@@ -54,7 +54,7 @@ async function searchCluster(
   const failure = isReachable(cluster) ? cluster.unknown[0] : cluster.unreachable;
   // The cluster has just failed to respond, so each of the many queries would only wait for its own timeout.
   if (failure !== undefined) return { unreachable: failure };
-  let result: Leftovers["cluster"] = { unreachable: "no master to ask" };
+  let result: Leftovers["cluster"] = { unreachable: "no master is available to run the query" };
   for (const [name, address] of reachableMasters(world, change).slice(0, 2)) {
     result = await session.driver.probes.clusterLeftovers(session.host(name, address), targets);
     if (isReachable(result) && result.unknown.length === 0) return result;

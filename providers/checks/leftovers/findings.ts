@@ -54,7 +54,7 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
       const left = lines.filter((line) => !removedLines.has(line) && !serverLines.has(line));
       const kubeconfig = parsedKubeconfig && { cluster: parsedKubeconfig.cluster, isCurrent: false };
       const caveat = keepsBalancer(leaving, change)
-        ? "keep it if it refers to the load balancer on that host; otherwise "
+        ? "If this refers to the load balancer on that host, keep it. Otherwise: "
         : "";
       const advice = caveat + adviceFor({ path, leaving, ...adviceContext, ...(kubeconfig && { kubeconfig }) });
       const harmlessField = parsedKubeconfig && ({ isHarmless: true } as const);
@@ -136,12 +136,12 @@ function apiNameFindings({ hosts }: Leftovers, change: Change, patterns: Readonl
         const isOwnName = findMatchingLines(name, patterns.get(host.name)?.short ?? "$^").length > 0;
         if (leavingIps.length === 0 || isOwnName || host.own.has(canonicalAddress(name))) return [];
         const others = addresses.filter((address) => !leaving.some((each) => each.own.has(canonicalAddress(address))));
-        const place = { leaving: host.name, on: hostName, what: `the name ${name}`, lines: [] };
+        const place = { leaving: host.name, on: hostName, what: `DNS name ${name}`, lines: [] };
         const asks = clientUsingName({ name, leaving: host.name }, hostName, facts, change);
         if (asks === undefined) return [];
-        const dnsAdvice = `it leads to ${leavingIps.join(", ")} alone: let DNS have the masters that stay`;
+        const dnsAdvice = `This name resolves only to ${leavingIps.join(", ")}. Change it in DNS so that it resolves to the remaining masters.`;
         if (others.length === 0) return [{ ...place, asks, outcome: { left: dnsAdvice } }];
-        const left = `take ${leavingIps.join(", ")} out of it in DNS before this is run, and wait until that is known everywhere: a client that tries that address first has to wait`;
+        const left = `Before the retirement, remove ${leavingIps.join(", ")} from this name in DNS, and wait until the change has propagated. Otherwise, clients that try that address first will be delayed.`;
         return [{ ...place, outcome: { left } }];
       }),
     ),
@@ -174,13 +174,13 @@ function objectFinding(mention: ObjectMention, plans: RemovalSteps): Finding {
       return hasStep(plans, "ServiceEndpoints", (step) => step.do === "await-endpoints")
         ? { fixedBy: "ServiceEndpoints" }
         : {
-            left: `\`oc get ${objectArgs(mention).join(" ")}\`: the API there still runs, or its lease has not run out`,
+            left: `The API server on that host is still running, or its lease has not expired yet. Check with \`oc get ${objectArgs(mention).join(" ")}\`.`,
           };
     if (key === "leader" || key === "holderIdentity")
       return hasStep(plans, "Controllers", (step) => step.do === "disable-manifest" && step.lease)
         ? { fixedBy: "Controllers" }
         : {
-            left: "it runs out by itself within a minute and another host takes it; if it does not, nobody runs what it stands for: look at the controllers' logs of the masters that stay",
+            left: "This leader lease should expire within a minute, and another host then takes it over. If that does not happen, the component has no active leader. In that case, check the logs of the controllers on the remaining masters.",
           };
     return { left: objectAdvice(mention) };
   })();
@@ -199,7 +199,7 @@ function nodeFindings(world: World, change: Change, plans: RemovalSteps): Findin
       lines: [],
       outcome: hasStep(plans, "NodeRemoval", (step) => step.do === "delete-node" && step.node === name)
         ? { fixedBy: "NodeRemoval" }
-        : { left: `\`${deleteNodeCommand(nodeNameOf(name, change))}\`` },
+        : { left: `Delete the Node with \`${deleteNodeCommand(nodeNameOf(name, change))}\`.` },
     }));
 }
 

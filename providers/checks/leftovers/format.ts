@@ -11,14 +11,14 @@ export function unsearchedPlaces(world: World): string[] {
   const hosts = Object.entries(leftovers.hosts).flatMap(([name, facts]) =>
     isReachable(facts)
       ? [
-          ...(facts.cut === "" ? [] : [`${name}, of which only a part was told (${facts.cut})`]),
+          ...(facts.cut === "" ? [] : [`${name}: the search results are incomplete (${facts.cut})`]),
           ...(facts.unread.length === 0 ? [] : [`${name}: ${truncatedList(facts.unread, 3)}`]),
         ]
-      : [`${name} (${facts.unreachable})`],
+      : [`${name}: ${facts.unreachable}`],
   );
   const cluster = isReachable(leftovers.cluster)
     ? leftovers.cluster.unknown.map((reason) => `the cluster: ${reason}`)
-    : [`the cluster's objects (${leftovers.cluster.unreachable})`];
+    : [`the cluster's objects: ${leftovers.cluster.unreachable}`];
   return limitList([...hosts, ...cluster], 12, "more");
 }
 
@@ -33,7 +33,7 @@ const mergeByPlace = (findings: readonly Finding[], describe: (outcome: FindingO
     lines: [...new Set(group.flatMap(({ lines }) => lines))].toSorted((a, b) => a - b),
   }));
 
-/** Returns one sentence for each place, such as `/etc/hosts:7 on master-0, master-1: delete the line …`. */
+/** Returns one line for each place, such as `/etc/hosts:7 on master-0, master-1: <advice>`. */
 export function describeFindings(
   findings: readonly Finding[],
   describe: (outcome: FindingOutcome) => string,

@@ -17,8 +17,16 @@ export const checkListChange: PreflightCheck = (_world, change, previousMasters)
     (name) => name in previousMasters && previousMasters[name] !== stayingHosts(change)[name]?.address,
   );
   const refusals = movedMasters.map((name) => {
-    const text = `the address of ${name} changes from ${previousMasters[name] ?? ""} to ${stayingHosts(change)[name]?.address ?? ""}: giving a master another address is not a change of the list; put the old address back`;
-    return new Refusal("address-changed", text, { about: name });
+    const [oldAddress = "", newAddress = ""] = [previousMasters[name], stayingHosts(change)[name]?.address];
+    return new Refusal(
+      "address-changed",
+      {
+        summary: `The address of ${name} was changed in the stack configuration.`,
+        details: `It was ${oldAddress} at the last run, and is now ${newAddress}. This program cannot change the address of a master.`,
+        fix: `Set the address back to ${oldAddress} in \`openshift-masters:masters\`.`,
+      },
+      { about: name },
+    );
   });
   return { refusals };
 };
@@ -35,15 +43,21 @@ export function refuseInvalidReturn(
     if (!isNewMaster(name, change, previousMasters)) return [];
     const hadMember = storedState.hosts[name]?.identity?.member !== undefined;
     if (!hasLeftCluster(name, world, change, hadMember)) return refuseReusedName(name, removal, change, storedState);
-    const reason =
-      stayingHosts(change)[name]?.address === address
-        ? ", and is a Node that is no master now: take"
-        : ` at ${address}, and comes back only there: correct the address; or take`;
-    return new Refusal(
-      "declared-again",
-      `${name} was retired ${formatRetirementDate(left)}${reason} the line out, let openshift-ansible set the host up as a new master, and declare it then (docs/how-to/replace-a-master.md)`,
-      { about: name },
-    );
+    const retirementText = `${name} was retired ${formatRetirementDate(left)}`;
+    const newAddress = stayingHosts(change)[name]?.address;
+    const explanation =
+      newAddress === address
+        ? {
+            summary: `${name} cannot be restored, because it is now an ordinary node.`,
+            details: `${retirementText}. The cluster now has a Node for this host that is not a master.`,
+            fix: scaleUpAdvice(name),
+          }
+        : {
+            summary: `${name} cannot be restored at a different address.`,
+            details: `${retirementText}, when its address was ${address}. The stack configuration now has ${newAddress ?? "another address"}.`,
+            fix: [`Set the address back to ${address}.`, scaleUpAlternative(name)],
+          };
+    return new Refusal("declared-again", explanation, { about: name });
   });
 }
 
@@ -59,8 +73,17 @@ function refuseReusedName(
   if (inherited === true || newNode === oldNode || newNode === name || stayingHosts(change)[name]?.address !== address)
     return [];
   const newNodeText = escapeControls(newNode);
-  const text = `${name} was retired ${formatRetirementDate(left)}, and its address now belongs to another master, the Node ${newNodeText}. Take that line out, and declare that master under its own name: \`${newNodeText}: { address: ${address} }\``;
-  return [new Refusal("declared-again", text, { about: name })];
+  return [
+    new Refusal(
+      "declared-again",
+      {
+        summary: `The address of ${name} now belongs to a different master.`,
+        details: `${name} was retired ${formatRetirementDate(left)}. The master at ${address} is now Node ${newNodeText}, and must be configured under its own name.`,
+        fix: [`Delete the entry of ${name}.`, ...addMasterEntryAdvice(newNodeText, address)],
+      },
+      { about: name },
+    ),
+  ];
 }
 
 /** If the host had an etcd member, only its membership is checked, because a deleted Node may register again. */

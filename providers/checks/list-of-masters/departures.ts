@@ -144,14 +144,23 @@ export function refuseOutdatedState(
   return Object.entries({ masters, nodes }).flatMap(([list, hosts]) => {
     const workingHosts = Object.keys(hosts);
     if (departedMasters.length === 0 || workingHosts.length === 0) return [];
-    const lines = truncatedList(
-      workingHosts.map((name) => `\`${name}: { address: ${hosts[name] ?? ""} }\``),
-      10,
-    );
+    const shownHosts = workingHosts.slice(0, 10);
+    const hiddenCount = workingHosts.length - shownHosts.length;
     return new Refusal(
       "state-old",
-      `this state is older than the cluster: ${departedMasters.join(", ")}, which it lists, left without it. So it cannot tell whether ${truncatedList(workingHosts, 10)} ${workingHosts.length === 1 ? "is" : "are"} to go, or ` +
-        `forgotten in the configuration: put ${lines} back below openshift-masters:${list}, run \`pulumi up\`, and delete that line then if the host is to go`,
+      {
+        summary: "The Pulumi state is older than the cluster.",
+        details: [
+          `The state still lists ${departedMasters.join(", ")}, which the cluster no longer has, so the stack configuration may be outdated too.`,
+          `The configuration has no entry for ${truncatedList(workingHosts, 10)}. That normally starts a retirement, but here it could be a mistake.`,
+        ],
+        fix: [
+          `Put ${workingHosts.length === 1 ? "this entry" : "these entries"} back in \`openshift-masters:${list}\`:`,
+          ...shownHosts.map((name) => hostEntryYaml(name, hosts[name] ?? "")),
+          ...(hiddenCount === 0 ? [] : [`Do the same for ${pluralize(hiddenCount, "more host")}.`]),
+          `Then run \`${pulumiCli("up")}\` to update the state. If you do want to retire a host, delete its entry again afterwards.`,
+        ],
+      },
       { about: list },
     );
   });
@@ -174,8 +183,7 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
   if (successor !== undefined) {
     // The leaving master shares a name, address or machine with an existing master. Another check refuses that.
     if (successor.role === "masters" && wasDeclared && successor.name in previousMasters) return { is: "leaving" };
-    const subject = successor.name === name ? "it" : `${successor.sharedText} now belongs to ${successor.name}, which`;
-    const why = `${name} has left, and ${subject} is declared below openshift-masters:${successor.role}: nothing of that is touched`;
+    const why = `${name} was retired, and ${successor.sharedText} now belongs to the entry of ${successor.name} in \`openshift-masters:${successor.role}\`. The retirement will not change that host.`;
     // A changed identity shows that a new master has replaced the old one.
     if (other !== undefined || !isActive || (successor.role === "masters" && !wasDeclared)) return { is: "over", why };
     return {
@@ -185,18 +193,23 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
   }
   if (isTraceUnknown(world, change)) return { is: "leaving" };
   if (other !== undefined && isActive) {
-    const why = `${name} (${address}) ${wasDeclared ? "was a master of the last `pulumi up`" : "has left"}, and what works there now is another: ${other.text}`;
-    if (!wasDeclared) return { is: "over", why };
-    const remedy = replacementRemedy(name, change, other.risks);
-    return { is: "refused", why: new Refusal("master-replaced", `${why}. ${remedy}`, { about: name }) };
+    const finding = `A different master now runs at ${address}: ${other.text}.`;
+    if (!wasDeclared) return { is: "over", why: `${name} was retired. ${finding}` };
+    const { consequence, fix } = replacementRemedy(name, change, other.risks);
+    const explanation = {
+      summary: `${name} has been replaced since the last run.`,
+      details: [finding, consequence],
+      fix,
+    };
+    return { is: "refused", why: new Refusal("master-replaced", explanation, { about: name }) };
   }
   if (isActive) return { is: "leaving" };
   const otherNode = findSuccessorNode(trace, world, address);
   if (otherNode !== undefined) {
     const manualStepText = isInMemberLists(name, world, change)
-      ? "; files of hosts that stay still have it among the members of etcd: take it out there"
+      ? ` Files on the remaining hosts still list ${name} as an etcd member. Remove it from those files manually.`
       : "";
-    const why = `${name} (${address}) has left, and its place now belongs to the Node ${escapeControls(otherNode.name)}, which is no master: that is not touched${manualStepText}`;
+    const why = `${name} (${address}) is no longer a master. Its name or address now belongs to the ordinary Node ${escapeControls(otherNode.name)}, which will not be changed.${manualStepText}`;
     return { is: "over", why };
   }
   const references = findMasterReferences(name, world, change);
@@ -239,20 +252,20 @@ function differenceFromLastUp(
   const changes = [
     ...(other === undefined ? [] : [{ risk: "machine" as const, text: other }]),
     ...(member !== undefined && members.length > 0 && !hasStoredMember
-      ? [{ risk: "member" as const, text: `its etcd member is ${members.join(", ")}, and was ${member}` }]
+      ? [{ risk: "member" as const, text: `its etcd member id changed from ${member} to ${members.join(", ")}` }]
       : []),
   ];
   if (changes.length > 0)
     return { risks: changes.map(({ risk }) => risk), text: changes.map(({ text }) => text).join("; ") };
   if (hasStoredMember || created === undefined || !node?.created || String(node.created) === created) return undefined;
-  const text = `its Node was created at ${formatTime(node.created)}, and the one before at ${formatTime(Number(created))}`;
+  const text = `its Node was created at ${formatTime(node.created)}, but the previous Node was created at ${formatTime(Number(created))}`;
   return { risks: [], text };
 }
 
 /** Detects a reinstalled master: the host has an etcd member now, but had none when its retirement began. */
 const findNewMember = ({ members }: ClusterTrace, { member }: Identity): HostDifference | undefined =>
   member === undefined && members.length > 0
-    ? { risks: ["member"], text: `its etcd member is ${members.join(", ")}, and it had none` }
+    ? { risks: ["member"], text: `it has the etcd member ${members.join(", ")}, but the retired master had no member` }
     : undefined;
 
 const formatTime = (seconds: number): string => new Date(seconds * 1000).toISOString().replace(".000Z", "Z");
@@ -260,7 +273,7 @@ const formatTime = (seconds: number): string => new Date(seconds * 1000).toISOSt
 function findMasterOnMachine(world: World, change: Change, machine: string | undefined): Successor | undefined {
   if (machine === undefined) return undefined;
   const name = stayingMasters(change).find((other) => ifReachable(world.hosts[other])?.identity.machineId === machine);
-  return name === undefined ? undefined : { name, role: "masters", sharedText: `the machine ${machine}` };
+  return name === undefined ? undefined : { name, role: "masters", sharedText: `the machine id ${machine}` };
 }
 
 export const refuseNameClash = (change: Change): Refusal[] =>
@@ -269,7 +282,11 @@ export const refuseNameClash = (change: Change): Refusal[] =>
     if (successor === undefined) return [];
     return new Refusal(
       "name-or-address-reused",
-      `${name} leaves, and ${successor.sharedText} belongs to ${successor.name}, which is declared below openshift-masters:${successor.role}: one of the two lines is wrong; correct it`,
+      {
+        summary: `${name} is being retired, but its name or address is still configured.`,
+        details: `The entry of ${successor.name} in \`openshift-masters:${successor.role}\` also uses ${successor.sharedText}. Either that entry or the deleted entry of ${name} is wrong.`,
+        fix: "Check both entries, and correct the wrong one.",
+      },
       { about: name },
     );
   });
@@ -277,18 +294,33 @@ export const refuseNameClash = (change: Change): Refusal[] =>
 const refuseRenamedMaster = (name: string, address: string, successor: Successor): Refusal =>
   new Refusal(
     "master-renamed",
-    `${successor.name} is ${name} under a new name: ${successor.sharedText} belongs to both. A master is not renamed by its line: put \`${name}: { address: ${address} }\` back below openshift-masters:masters, in place of ${successor.name}`,
+    {
+      summary: `${name} was renamed to ${successor.name} in the stack configuration.`,
+      details: `Both names refer to the same master, because they share ${successor.sharedText}. You cannot rename a master by editing its entry.`,
+      fix: [
+        `Delete the entry of ${successor.name}. Put the entry of ${name} back in \`openshift-masters:masters\`:`,
+        hostEntryYaml(name, address),
+      ],
+    },
     { about: name },
   );
 
 const refuseMoved = (name: string, successor: Successor): Refusal =>
   new Refusal(
     "master-moved",
-    `${name} is declared below openshift-masters:${successor.role} now${successor.name === name ? "" : `, as ${successor.name},`} and still works as a master. A line that moves does not change what a host is: put it back below ` +
-      `openshift-masters:masters. To give the host another role, delete its line, run \`pulumi up\`, set it up for that role with openshift-ansible, and declare it then` +
-      (successor.role === "loadBalancers"
-        ? ". If haproxy runs on it already, run `pulumi up` with both lines, and then delete the master's line"
-        : ""),
+    {
+      summary: `${name} is still a master, but its entry was moved to another list.`,
+      details: `It is now configured in \`openshift-masters:${successor.role}\`${successor.name === name ? "" : `, as ${successor.name}`}. Moving an entry does not change the role of a host.`,
+      fix: [
+        `Put the entry of ${name} back in \`openshift-masters:masters\`.`,
+        `To give the host another role, first retire it: delete its entry and run \`${pulumiCli("up")}\`. Then set it up for the new role with openshift-ansible, and add its new entry.`,
+        ...(successor.role === "loadBalancers"
+          ? [
+              `If haproxy already runs on the host, run \`${pulumiCli("up")}\` with both entries in place, and then delete only the master's entry.`,
+            ]
+          : []),
+      ],
+    },
     { about: name },
   );
 

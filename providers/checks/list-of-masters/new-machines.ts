@@ -15,21 +15,38 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { findBrokenHosts } from "../broken-hosts.ts";
 import { identityRiskOf } from "../host-identities.ts";
 
-export const scaleUpAdvice =
-  "take its line out, let openshift-ansible set the host up as a new master, and declare it then (docs/how-to/replace-a-master.md)";
-
 /** A freshly installed machine gets the cluster's keys only after the user has acknowledged its machine id. */
 function refuseUnconfirmedId(name: string, address: string, { identity: { machineId } }: MasterFacts): Refusal {
-  const description = `${name} (${address}) is an empty machine, without master-config.yaml and manifests`;
+  const details = `The machine at ${address} looks freshly installed. It has no master-config.yaml and no static pod manifests.`;
   if (!/^[0-9a-f]{32}$/.test(machineId))
     return new Refusal(
       "machine-empty",
-      `${description}, and has no id in /etc/machine-id: \`systemd-machine-id-setup\` there`,
+      {
+        summary: `${name} is an empty machine without a machine id.`,
+        details: [
+          details,
+          "Its /etc/machine-id contains no valid id, so you cannot confirm that it is the right machine.",
+        ],
+        fix: "Run `systemd-machine-id-setup` on that machine.",
+      },
       { about: name },
     );
   const risk = `${identityRiskOf("machine", name)}:${machineId.slice(0, 12)}`;
-  const text = `${description}. If it is the new ${name}, and \`cat /etc/machine-id\` on its console says ${machineId}, acknowledge \`${risk}\`: it then gets the master's files and keys from the newest archive (docs/how-to/replace-a-master.md)`;
-  return new Refusal("machine-empty", text, { about: name, risks: [risk] });
+  return new Refusal(
+    "machine-empty",
+    {
+      summary: `${name} is an empty machine whose identity you must confirm.`,
+      details: [
+        details,
+        `Once you confirm it, the files and private keys of ${name} are restored onto it from the newest backup archive.`,
+      ],
+      fix: [
+        `If this is the new ${name}, run \`cat /etc/machine-id\` on its console. If that prints ${machineId}, acknowledge \`${risk}\`.`,
+        "See docs/how-to/replace-a-master.md.",
+      ],
+    },
+    { about: name, risks: [risk] },
+  );
 }
 
 /** Refuses a freshly installed machine that is unacknowledged or has no backup. Other errors would follow from this. */
@@ -45,15 +62,26 @@ export function refuseFreshMachines(world: World, change: Change, before?: HostA
   const returnRefusals = Object.entries(returningHosts(change)).flatMap(([name, { address, machine }]) => {
     const [facts, archive] = [ifReachable<MasterFacts>(world.hosts[name]), world.returnFacts?.archives?.[name]];
     if (facts === undefined || archive === undefined) return [];
-    const refusal = (code: "return-no-archive" | "return-occupied", reason: string): Refusal =>
-      new Refusal(code, `${name} cannot come back on the machine at ${address}: ${reason}`, { about: name });
     if (facts.nodeService?.active === true)
-      return refusal(
+      return new Refusal(
         "return-occupied",
-        `${facts.nodeService.unit} runs there; if it is no node of any cluster, \`systemctl disable --now\` it`,
+        {
+          summary: `${name} cannot be restored onto a machine that runs a node service.`,
+          details: `${facts.nodeService.unit} is running on the machine at ${address}, so that machine may be in use.`,
+          fix: `If the machine is not a node of any cluster, run \`systemctl disable --now ${facts.nodeService.unit}\` on it.`,
+        },
+        { about: name },
       );
     if ("unknown" in archive)
-      return refusal("return-no-archive", `${escapeControls(archive.unknown)}; mend that, or ${scaleUpAdvice}`);
+      return new Refusal(
+        "return-no-archive",
+        {
+          summary: `${name} cannot be restored without a usable backup archive.`,
+          details: `The new machine at ${address} needs the master's files from an archive, but none can be used: ${escapeControls(archive.unknown)}`,
+          fix: ["Fix that problem and try again.", scaleUpAlternative(name)],
+        },
+        { about: name },
+      );
     return machine !== "" && facts.identity.machineId === machine ? [] : refuseUnconfirmedId(name, address, facts);
   });
   return [...stayingRefusals, ...returnRefusals];
@@ -65,8 +93,20 @@ function refuseWrongHostName(name: string, world: World, change: Change): Refusa
   if (identity === undefined || identity.hostname === "") return [];
   if ([name, ...identityOf(name, change).addresses].some((known) => hasHostName(identity, known))) return [];
   const node = escapeControls(nodeNameOf(name, change));
-  const text = `the new machine of ${name} has the host name ${escapeControls(identity.hostname)}, so it would not register as the Node ${node}. If it is the right machine, run \`hostnamectl set-hostname ${node}\` there; otherwise take its line out`;
-  return [new Refusal("return-other-name", text, { about: name })];
+  return [
+    new Refusal(
+      "return-other-name",
+      {
+        summary: `The new machine for ${name} has the wrong host name.`,
+        details: `Its host name is ${escapeControls(identity.hostname)}, so it would not register as Node ${node}.`,
+        fix: [
+          `If it is the right machine, run \`hostnamectl set-hostname ${node}\` on it.`,
+          `Otherwise, delete the entry of ${name} from \`openshift-masters:masters\`.`,
+        ],
+      },
+      { about: name },
+    ),
+  ];
 }
 
 /** Checks the new machine's packages and images, that the old machine is off, and that the old member can be removed. */
@@ -78,36 +118,50 @@ export function checkNewMachine(name: string, world: World, change: Change): Par
   const archive = pendingArchive(name, world);
   if (archive === undefined) return memberResult;
   const { packages, images, withoutDigest = [], optionalMissing } = archive.lacks;
-  const refuseMissing = (what: string, commands: readonly string[], remark = ""): Refusal[] => {
-    const text = `the new ${name} lacks ${what}, and nothing is installed by this program; run there: ${commands.map((command) => `\`${escapeControls(command)}\``).join(", ")}${remark}`;
-    return commands.length === 0 ? [] : [new Refusal("return-not-installed", text, { about: `${name} ${what}` })];
+  const refuseMissing = (what: string, commands: readonly string[], remarks: readonly string[] = []): Refusal[] => {
+    const explanation = {
+      summary: `The new machine for ${name} is missing ${what}.`,
+      details: ["This program does not install packages or pull images.", ...remarks],
+      fix: ["Run this on the new machine:", ...commands.map((command) => verbatim(escapeControls(command)))],
+    };
+    return commands.length === 0
+      ? []
+      : [new Refusal("return-not-installed", explanation, { about: `${name} ${what}` })];
   };
-  const tagWarning =
+  const tagWarnings =
     withoutDigest.length === 0
-      ? ""
-      : `. No other master knows a digest of ${escapeControls(withoutDigest.join(", "))}, and a tag may have moved: prefer a copy of another master's image`;
-  const stillRunningText = `the Node ${name} is still Ready, so its old machine may be running: switch that off for good; a dead one is NotReady within a minute`;
+      ? []
+      : [
+          `No other master knows the digest of ${escapeControls(withoutDigest.join(", "))}, and a tag may point to a different image by now. It is safer to copy the image from another master.`,
+        ];
+  const stillRunning = {
+    summary: `The old machine of ${name} may still be running.`,
+    details: `Node ${name} is still Ready. A Node becomes NotReady within a minute after its machine stops.`,
+    fix: "Power off the old machine permanently, and wait until the Node is NotReady.",
+  };
   const holdsCa = (ifReachable(world.hosts[name])?.authority.length ?? 0) > 0;
   return mergeCheckResults([
     memberResult,
     {
       refusals: [
         ...refuseWrongHostName(name, world, change),
-        ...refuseMissing("packages of the old one", packages === undefined ? [] : [packages]),
-        ...refuseMissing("images that a master needs", images, tagWarning),
+        ...refuseMissing("packages that the old machine had", packages === undefined ? [] : [packages]),
+        ...refuseMissing("images that a master needs", images, tagWarnings),
       ],
       transient:
         clusterTraceOf(name, world, change).node?.ready === true
-          ? [new Refusal("return-still-alive", stillRunningText, { about: name })]
+          ? [new Refusal("return-still-alive", stillRunning, { about: name })]
           : [],
       notes: [
-        `${name} gets its files as they were on ${archive.takenAt.slice(0, 10)}${holdsCa ? ", the serials of its certificate authorities too" : ""}: what was changed there since is not in them`,
-        ...archive.passedOver.map((reason) => `a newer archive of ${name} is passed over: ${escapeControls(reason)}`),
+        `The files of ${name}${holdsCa ? ", including the serial numbers of its CAs," : ""} will be restored from the backup of ${archive.takenAt.slice(0, 10)}. Later changes are not included.`,
+        ...archive.passedOver.map(
+          (reason) => `A newer backup archive of ${name} was skipped: ${escapeControls(reason)}`,
+        ),
         ...(archive.notes ?? []).map((note) => escapeControls(note)),
         ...(optionalMissing.length === 0
           ? []
           : [
-              `the old ${name} had ${pluralize(optionalMissing.length, "more package")}: ${truncatedList(optionalMissing, 5)}; packages.txt of its archive lists all`,
+              `The new machine for ${name} lacks ${pluralize(optionalMissing.length, "optional package")} that the old one had: ${truncatedList(optionalMissing, 5)}. The full list is in packages.txt in the backup archive.`,
             ]),
       ],
     },

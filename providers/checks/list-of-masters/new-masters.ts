@@ -27,7 +27,16 @@ export const checkAdoption: PreflightCheck = (world, change, before) => {
   const isEveryApiDown = stayingMasters(change).every((name) => findBrokenHosts(world, change).withApiDown.has(name));
   const failedQueries = isReachable(world.cluster) ? world.cluster.unknown : [world.cluster.unreachable];
   const queryRefusals = (isEveryApiDown ? [] : failedQueries).map(
-    (what) => new Refusal("cluster-query-failed", `the cluster could not be asked: ${what}`, { about: what }),
+    (what) =>
+      new Refusal(
+        "cluster-query-failed",
+        {
+          summary: "Could not query the cluster.",
+          details: `The checks need information from the cluster, but a query failed: ${what}`,
+          fix: "Fix the cause and try again.",
+        },
+        { about: what },
+      ),
   );
   const newMasters = stayingMasters(change).filter((name) => before === undefined || !(name in before));
   const etcdGroupNotes = stayingMasters(change).flatMap((name) => etcdGroupAdvice(name, world, change));
@@ -47,15 +56,29 @@ export const checkAdoption: PreflightCheck = (world, change, before) => {
 };
 
 function* refuseIncompleteMaster(name: string, { cluster, balancers }: World, change: Change): Generator<Refusal> {
+  const address = stayingHosts(change)[name]?.address ?? "";
   if (isReachable(cluster) && cluster.unknown.length === 0) {
     if (!cluster.nodes.some((node) => node.name === name))
-      yield new Refusal("node-missing", `${name} is declared and has no Node object: register its node first`, {
-        about: name,
-      });
-    if (!cluster.endpoints.addresses.includes(stayingHosts(change)[name]?.address ?? ""))
+      yield new Refusal(
+        "node-missing",
+        {
+          summary: `${name} has no Node object in the cluster.`,
+          details:
+            "A master that you add to `openshift-masters:masters` must already be a working part of the cluster.",
+          fix: `Register ${name} as a Node first.`,
+        },
+        {
+          about: name,
+        },
+      );
+    if (!cluster.endpoints.addresses.includes(address))
       yield new Refusal(
         "endpoint-missing",
-        `${name} is declared and ${stayingHosts(change)[name]?.address ?? ""} is not among the addresses of the kubernetes service (${cluster.endpoints.addresses.join(", ")})`,
+        {
+          summary: `${name} is not an endpoint of the kubernetes service.`,
+          details: `Its configured address is ${address}, but the service has these endpoints: ${cluster.endpoints.addresses.join(", ")}.`,
+          fix: `Check that the API server is running on ${name}, and that its address in \`openshift-masters:masters\` is correct.`,
+        },
         { about: name },
       );
   }
@@ -65,7 +88,11 @@ function* refuseIncompleteMaster(name: string, { cluster, balancers }: World, ch
     if (!trueUnlessRefused(() => hostServerEntries(facts.config, identityAtBalancer(facts, name, change)).length > 0))
       yield new Refusal(
         "server-line-missing",
-        `${name} is declared and ${balancer} has no server line for ${stayingHosts(change)[name]?.address ?? ""}: add it to the pool first`,
+        {
+          summary: `${name} is missing from the load balancer ${balancer}.`,
+          details: `${name} is in \`openshift-masters:masters\`, but the haproxy configuration has no server line for ${address}.`,
+          fix: `Add a server line for ${name} to the haproxy backend on ${balancer} first.`,
+        },
         { about: `${name} ${balancer}` },
       );
   }
@@ -75,7 +102,7 @@ function* refuseIncompleteMaster(name: string, { cluster, balancers }: World, ch
 function missingFlannelNotes(name: string, { hosts }: World, change: Change): string[] {
   const hasFlannel = (master: string): boolean => ifReachable(hosts[master])?.flanneld?.active === true;
   return isReachable(hosts[name]) && !hasFlannel(name) && stayingMasters(change).some(hasFlannel)
-    ? [`${name} runs no flanneld, as other masters do: set it up there`]
+    ? [`Set up flanneld on ${name}. It is running on other masters, but not on this one.`]
     : [];
 }
 
@@ -88,7 +115,7 @@ function etcdGroupAdvice(name: string, world: World, change: Change): string[] {
   );
   const needsManualEdit =
     listedHosts?.length === 0 && undefinedIfRefused(() => change.planners.inventoryReturn(world, change))?.length === 0;
-  return needsManualEdit ? [`${name} has a member of etcd: put it into [etcd] of the inventory`] : [];
+  return needsManualEdit ? [`Add ${name} to the [etcd] group of the inventory, because it runs an etcd member.`] : [];
 }
 
 function* wrongCountNotes(name: string, world: World, change: Change): Generator<string> {
@@ -99,16 +126,16 @@ function* wrongCountNotes(name: string, world: World, change: Change): Generator
   const expectedCount = stayingMasters(change).length;
   const memberCount = Object.keys(stayingEtcdHosts(change)).length;
   if (masterCount !== undefined && masterCount !== expectedCount)
-    yield `${name}: masterCount is ${masterCount}, ${expectedCount} masters are declared`;
+    yield `masterCount is ${masterCount} in master-config.yaml on ${name}, but the stack configuration has ${pluralize(expectedCount, "master")}.`;
   if (urlCount !== undefined && urlCount !== memberCount)
-    yield `${name}: etcdClientInfo.urls has ${urlCount} entries, ${memberCount} ${hasSeparateEtcd(stayingHosts(change)) ? "hosts of etcd" : "masters"} are declared`;
+    yield `etcdClientInfo.urls has ${pluralize(urlCount, "URL")} in master-config.yaml on ${name}, but the stack configuration has ${pluralize(memberCount, hasSeparateEtcd(stayingHosts(change)) ? "etcd host" : "master")}.`;
 }
 
 export const checkNodeNames: PreflightCheck = (_world, change, before = {}) => {
   const nameNotes = Object.keys(allWithRole(change, "master")).flatMap((name) => {
     const node = nodeNameOf(name, change);
     const needsNote = !(name in before) || leavesAs(name, change, "master");
-    return node === name || !needsNote ? [] : [`${name} is the Node ${escapeControls(node)}`];
+    return node === name || !needsNote ? [] : [`The Node name of ${name} is ${escapeControls(node)}.`];
   });
-  return { notes: nameNotes.length === 0 ? [] : [nameNotes.join(", ")] };
+  return { notes: nameNotes.length === 0 ? [] : [nameNotes.join(" ")] };
 };

@@ -29,29 +29,41 @@ export function checkAgainstPeers(
     const reasons = Object.entries(profiles).flatMap(([host, profile]) =>
       "unknown" in profile ? `${host}: ${escapeControls(profile.unknown)}` : [],
     );
-    const text = `${name} could not be compared with the other masters (${reasons.join("; ")})`;
-    if (!willStartApi) return { notes: [text] };
+    const summary = `Could not compare ${name} with the other masters.`;
+    if (!willStartApi) return { notes: [explanationAsNote({ summary, details: reasons })] };
     // Other checks report that the master's configuration is missing, and why it cannot be restored.
     if (facts.files.masterConfig === undefined && ifKnown(world.returnFacts?.credentials[name]) === undefined)
       return {};
-    return { refusals: [new Refusal("comparison-failed", `${text}: fix that first`, { about: name })] };
+    const explanation = {
+      summary,
+      details: [
+        "Before a master is restored, its keys and certificates must be checked against those of the other masters.",
+        ...reasons.map((reason) => `- ${reason}`),
+      ],
+      fix: "Fix the cause and try again.",
+    };
+    return { refusals: [new Refusal("comparison-failed", explanation, { about: name })] };
   }
   const differences = compareWithPeers(name, ownProfile, peers, facts.identity.time);
   const isFromArchive = pendingArchive(name, world) !== undefined;
   const blockingDiffs = differences.filter(({ isHarmful }) => isHarmful && willStartApi);
   return {
     refusals: blockingDiffs.map((difference) => {
-      const fix = isFromArchive
-        ? `Its newest archive is older than that change: ${scaleUpAdvice}`
-        : `To fix it, ${formatDifferenceFix(difference)}`;
-      const text = `${name} cannot come back: ${formatDifference(difference, "it")}. ${fix}`;
-      return new Refusal("return-keys-differ", text, { about: `${name} ${difference.item}` });
+      const explanation = {
+        summary: `${name} cannot be restored, because it differs from the other masters.`,
+        details: [
+          `${formatDifference(difference)}.`,
+          ...(isFromArchive ? ["Its newest backup archive was made before this changed on the other masters."] : []),
+        ],
+        fix: isFromArchive ? scaleUpAdvice(name) : `On ${name}, ${formatDifferenceFix(difference)}.`,
+      };
+      return new Refusal("return-keys-differ", explanation, { about: `${name} ${difference.item}` });
     }),
     notes: differences
       .filter((difference) => !blockingDiffs.includes(difference))
       .map((difference) => {
-        const afterRunPrefix = isFromArchive && difference.files.length > 0 ? "after the run, " : "";
-        return `${formatDifference(difference)}: ${afterRunPrefix}${formatDifferenceFix(difference)}`;
+        const lead = isFromArchive && difference.files.length > 0 ? "After the run" : "To fix this";
+        return `${formatDifference(difference)}. ${lead}, ${formatDifferenceFix(difference)}.`;
       }),
     left: expiredKubeletAdvice(name, ownProfile, facts.identity.time),
   };
@@ -62,6 +74,6 @@ function expiredKubeletAdvice(name: string, { certificates }: MasterProfile, now
   const [servingCert] = certificates[kubeletCertificatePaths.server] ?? [];
   if (servingCert === undefined || servingCert.expires > now) return [];
   return [
-    `the kubelet's serving certificate on ${name} has expired: after the run, approve its request (\`oc get csr\`), or logs, exec and metrics fail for its pods`,
+    `After the run, approve the certificate signing request of ${name} (see \`oc get csr\`). Its kubelet serving certificate has expired, so logs, exec and metrics fail for its pods until you do.`,
   ];
 }

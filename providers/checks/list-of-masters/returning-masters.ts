@@ -30,15 +30,36 @@ import { checkAgainstPeers } from "./peer-differences.ts";
 export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
   return Object.entries(returningHosts(change)).flatMap(([name, { address, left, machine, anew }]) => {
     const facts = world.hosts[name];
-    const subject = `${name} ${anew ? "is being put on a new machine" : `was retired ${formatRetirementDate(left)} and is to come back`}`;
+    const context = anew
+      ? `This run would restore ${name} onto a new machine.`
+      : `${name} was retired ${formatRetirementDate(left)}. It is in the stack configuration again, so this run would restore it.`;
     if (!isReachable(facts)) {
-      const text = `${subject}, and cannot be reached (${facts?.unreachable ?? "it was not looked at"}): make it answer, or take its line out`;
-      return new Refusal("return-unreachable", text, { about: name });
+      return new Refusal(
+        "return-unreachable",
+        {
+          summary: `${name} cannot be restored, because it is unreachable.`,
+          details: [context, `Could not connect to it: ${facts?.unreachable ?? "the host was not checked"}`],
+          fix: `Make the host reachable over SSH, or delete the entry of ${name} from \`openshift-masters:masters\`.`,
+        },
+        { about: name },
+      );
     }
     if (world.returnFacts?.archives?.[name] !== undefined) return [];
     const other = describeMachineChange(facts.identity.machineId, machine || undefined);
-    const text = `${subject}, and ${address} is another machine now, and not an empty one: ${other ?? ""}; ${scaleUpAdvice}`;
-    return other === undefined ? [] : new Refusal("return-other-machine", text, { about: name });
+    if (other === undefined) return [];
+    return new Refusal(
+      "return-other-machine",
+      {
+        summary: `${name} cannot be restored, because a different machine has its address.`,
+        details: [
+          context,
+          `The machine at ${address} is not the expected one: ${other}.`,
+          "It is not freshly installed either, so a backup cannot be restored onto it.",
+        ],
+        fix: scaleUpAdvice(name),
+      },
+      { about: name },
+    );
   });
 }
 
@@ -81,8 +102,8 @@ interface HostAndPeer {
 
 function* refuseUnusableHost(host: HostAndPeer, world: World, change: Change): Generator<Refusal> {
   const { name, facts, hasEtcd, peer, peerFacts } = host;
-  const refusal = (code: RefusalCode, reason: string): Refusal =>
-    new Refusal(code, `${name} cannot come back: ${reason}`, { about: `${name} ${reason}` });
+  const refusal = (code: RefusalCode, subject: string, explanation: Explanation): Refusal =>
+    new Refusal(code, explanation, { about: `${name} ${subject}` });
   const needsEtcd = hasEtcd && facts.etcd?.healthy !== true;
   const manifests = [apiPod.manifest, controllersPod.manifest, ...(needsEtcd ? [etcdPod.manifest] : [])];
   const missingItems = [
@@ -90,17 +111,27 @@ function* refuseUnusableHost(host: HostAndPeer, world: World, change: Change): G
       .filter((manifest) => ![...facts.pods, ...facts.disabledPods].includes(manifest))
       .map((manifest) => `${masterPaths.disabled}/${manifest}`),
     ...(needsEtcd && facts.files.etcdConf === undefined ? [masterPaths.etcdConf] : []),
-    ...(facts.nodeService === undefined ? ["its node service"] : []),
+    ...(facts.nodeService === undefined ? ["the node service"] : []),
   ];
   if (missingItems.length > 0)
-    yield refusal(
-      "return-incomplete",
-      `it lacks ${missingItems.join(", ")}; put that back from its backup, or ${scaleUpAdvice}`,
-    );
-  for (const reason of facts.unreadable) yield refusal("file-unreadable", reason);
+    yield refusal("return-incomplete", missingItems.join(", "), {
+      summary: `${name} cannot be restored, because required files are missing.`,
+      details: ["The host is missing:", ...missingItems.map((item) => `- ${item}`)],
+      fix: ["Copy what is missing from the master's backup to the host.", scaleUpAlternative(name)],
+    });
+  for (const reason of facts.unreadable)
+    yield refusal("file-unreadable", reason, {
+      summary: `${name} cannot be restored, because one of its files cannot be read.`,
+      details: reason,
+      fix: `Repair that file on ${name}.`,
+    });
   const credentials = world.returnFacts?.credentials[name];
   if (credentials !== undefined && "unknown" in credentials)
-    yield refusal("return-no-credentials", `${escapeControls(credentials.unknown)}; mend that, or ${scaleUpAdvice}`);
+    yield refusal("return-no-credentials", "credentials", {
+      summary: `${name} cannot be restored, because its credentials are unavailable.`,
+      details: `Its credentials could not be checked, or could not be restored from a backup: ${escapeControls(credentials.unknown)}`,
+      fix: ["Fix that problem and try again.", scaleUpAlternative(name)],
+    });
   if (returningHosts(change)[name]?.wasOut !== true) return;
   const etcdHostFacts = ifReachable(world.hosts[stayingEtcd(world, change)?.host ?? ""]);
   const caFiles = [
@@ -110,16 +141,35 @@ function* refuseUnusableHost(host: HostAndPeer, world: World, change: Change): G
   for (const [path, peerValues, ownHashes] of caFiles)
     // The first hash covers the whole CA file. Skip it if hashes of the individual certificates follow.
     if (!peerValues.slice(peerValues.length > 1 ? 1 : 0).every((hash) => ownHashes.includes(hash)))
-      yield refusal("return-outdated", `its ${path} lacks the cluster's authority of today; ${scaleUpAdvice}`);
-  for (const { message } of refuseExpiringCerts(name, facts, hasEtcd, true))
-    yield refusal("return-outdated", `${message.replace(/ by the clock of that host.*/, "")}; ${scaleUpAdvice}`);
-  for (const [image, other] of differingImages(facts, peerFacts))
+      yield refusal("return-outdated", path, {
+        summary: `${name} cannot be restored, because it has an outdated CA.`,
+        details: `Its ${path} does not contain the CA that the cluster uses now.`,
+        fix: scaleUpAdvice(name),
+      });
+  for (const { about, explanation } of refuseExpiringCerts(name, facts, hasEtcd, true))
+    yield refusal("return-outdated", `certificate ${about}`, {
+      summary: `${name} cannot be restored with an expired or expiring certificate.`,
+      details: [explanation.summary, ...linesOfParagraphs(explanation.details)],
+      fix: scaleUpAdvice(name),
+    });
+  for (const [image, other] of differingImages(facts, peerFacts)) {
+    const summary = `${name} cannot be restored, because it would run a different version.`;
+    const imageText = `uses the image ${escapeControls(image)}, but ${peer} runs ${escapeControls(other)}.`;
     yield refusal(
       "return-outdated",
+      image,
       pendingArchive(name, world) === undefined
-        ? `a manifest in ${masterPaths.disabled} has the image ${escapeControls(image)}, and ${peer} runs ${escapeControls(other)}; copy that master's manifest there, or ${scaleUpAdvice}`
-        : `its archive has the image ${escapeControls(image)}, and ${peer} runs ${escapeControls(other)}; ${scaleUpAdvice}`,
+        ? {
+            summary,
+            details: `A static pod manifest in ${masterPaths.disabled} ${imageText}`,
+            fix: [
+              `Copy the corresponding manifest from ${peer} to that directory on ${name}.`,
+              scaleUpAlternative(name),
+            ],
+          }
+        : { summary, details: `A static pod manifest in its backup archive ${imageText}`, fix: scaleUpAdvice(name) },
     );
+  }
 }
 
 /** Refuses if a port that the master needs is in use, by another service or by a static pod that is still stopping. */
@@ -135,8 +185,12 @@ function refuseBusyPorts({ name, facts, hasEtcd }: HostAndPeer): Refusal[] {
         !facts.pods.includes(manifest) && facts.listeners.some((listener) => listener.port === port),
     )
     .map(([manifest, port]) => {
-      const text = `${name} cannot come back: something else listens there on port ${port}, which ${manifest} needs; end that, or take its line out`;
-      return new Refusal("return-occupied", text, { about: `${name} ${port}` });
+      const explanation = {
+        summary: `${name} cannot be restored, because port ${port} is in use.`,
+        details: `Another process on ${name} listens on this port, which the static pod in ${manifest} needs.`,
+        fix: `Stop that process, or delete the entry of ${name} from \`openshift-masters:masters\`.`,
+      };
+      return new Refusal("return-occupied", explanation, { about: `${name} ${port}` });
     });
 }
 
@@ -158,9 +212,10 @@ function* notesOnHost({ name, peer, peerFacts }: HostAndPeer, world: World, chan
     { text: peerFacts.files.masterConfig?.text ?? "", host: identityOf(peer, hosts) },
   );
   if (changedSettings.length > 0)
-    yield `master-config.yaml of ${name} differs from that of ${peer} in ${escapeControls(changedSettings.join(", "))}: if that was changed meanwhile, change it there first`;
-  if (marks === undefined) yield `the labels of ${name} are not remembered: its Node gets those of its kubelet alone`;
+    yield `These settings in master-config.yaml differ between ${name} and ${peer}: ${escapeControls(changedSettings.join(", "))}. If they were changed while ${name} was retired, update them on ${name} first.`;
+  if (marks === undefined)
+    yield `No Node labels were saved for ${name}, so its Node will only get the labels that its kubelet sets.`;
   for (const [balancer, { kind }] of Object.entries(change.settings.loadBalancers))
     if (kind === "command")
-      yield `${balancer} gets ${name} before its API runs: its own health check must keep it out until then (docs/how-to/restore-a-master.md)`;
+      yield `${name} will be added to the load balancer ${balancer} before its API server runs. Until then, the load balancer's health check must keep traffic away from it. See docs/how-to/restore-a-master.md.`;
 }

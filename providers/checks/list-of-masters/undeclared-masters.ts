@@ -29,14 +29,18 @@ export const checkUndeclaredMasters: PreflightCheck = (world, change, before) =>
   const unplannedRefusals = verdicts
     .filter((verdict) => verdict.outcome === "leaves" && !isPlanned(verdict))
     .map(({ host, text }) => {
-      const outcome = `${text}; that was not so a moment ago, and it is not in this plan: run this again`;
-      return new Refusal("retirement-unplanned", outcome, { about: host.name });
+      const explanation = {
+        summary: `The state of ${escapeControls(host.name)} changed while the plan was being made.`,
+        details: [text, "This was not the case a moment ago, so the plan does not include its retirement."],
+        fix: "Run the same command again.",
+      };
+      return new Refusal("retirement-unplanned", explanation, { about: host.name });
     });
   return {
     refusals: [...verdicts.flatMap(({ refusal }) => refusal ?? []), ...unplannedRefusals],
     notes: verdicts
       .filter((verdict) => verdict.outcome === "told" || (verdict.outcome === "leaves" && isPlanned(verdict)))
-      .map(({ text }) => text),
+      .map(({ outcome, text }) => (outcome === "leaves" ? `${text} This run will finish retiring it.` : text)),
   };
 };
 
@@ -82,32 +86,37 @@ function checkUnknownMasters(world: World, change: Change, before: HostAddresses
       if (isActiveInCluster(host)) notes.push(unknownMasterNote(host));
       continue;
     }
-    const text = describeReappearance(host, name, change);
     const refusalSubject = [host.name, ...host.addresses].join(" ");
-    if (isEtcdMember(host)) refusals.push(new Refusal("retired-master-active", text, { about: refusalSubject }));
-    else notes.push(text);
+    const address = host.addresses[0] ?? retiredMasters(change)[name] ?? name;
+    if (isEtcdMember(host))
+      refusals.push(
+        new Refusal("retired-master-active", explainActiveAgain(host, name, address), { about: refusalSubject }),
+      );
+    else notes.push(reappearanceNote(host, name, address));
   }
   return { refusals, notes };
 }
 
 const unknownMasterNote = (host: UndeclaredHost): string =>
-  `${escapeControls(host.name === "" ? firstAddressOf(host) : `${host.name} (${firstAddressOf(host)})`)} is a master, in ${describeSightings(host.sightings)}, and neither the configuration nor this state knows it. ` +
-  "If a run with another state began to retire it: `pulumi destroy` forgets this state and touches no host, and the next `pulumi up` adopts the cluster and finishes that (docs/how-to/recover-from-an-interrupted-run.md#the-state-is-old)";
+  `${escapeControls(host.name === "" ? firstAddressOf(host) : `${host.name} (${firstAddressOf(host)})`)} is a master, but neither the stack configuration nor the Pulumi state lists it. It appears in ${describeSightings(host.sightings)}. ` +
+  `If a run with a different Pulumi state began to retire it, run \`${pulumiCli("destroy")}\`, which only clears this state and changes no host. Then run \`${pulumiCli("up")}\` to adopt the cluster and finish the retirement. See docs/how-to/recover-from-an-interrupted-run.md#the-state-is-old`;
 
-function describeReappearance(undeclared: UndeclaredHost, name: string, change: Change): string {
-  const address = undeclared.addresses[0] ?? retiredMasters(change)[name] ?? name;
-  const host = `${name} (${address})`;
-  if (isEtcdMember(undeclared)) {
-    const places = describeSightings(
-      undeclared.sightings.filter(({ place }) => place === "member" || place === "node"),
-    );
-    return `${host} left, and is a master of the cluster again, in ${places}: declare it, as \`${name}: { address: ${address} }\` below openshift-masters:masters`;
-  }
+function explainActiveAgain({ sightings }: UndeclaredHost, name: string, address: string): Explanation {
+  const places = describeSightings(sightings.filter(({ place }) => place === "member" || place === "node"));
+  return {
+    summary: `${name} was retired, but it is a master of the cluster again.`,
+    details: `${name} (${address}) appears in ${places}, but it is not in the stack configuration.`,
+    fix: addMasterEntryAdvice(name, address),
+  };
+}
+
+function reappearanceNote(undeclared: UndeclaredHost, name: string, address: string): string {
+  const finding = `${name} (${address}) was retired, but appears again in ${describeSightings(undeclared.sightings)}. This run will not change that.`;
   if (!isActiveInCluster(undeclared))
-    return `${host} left, and is named again in ${describeSightings(undeclared.sightings)}; nothing is done about that: take it out there, or, if it is a master again, declare it`;
+    return `${finding} Remove these references manually or, if it is a master again, add it to \`openshift-masters:masters\`.`;
   return (
-    `${host} left, and is in ${describeSightings(undeclared.sightings)} again; nothing is done about that. If it was set up anew as a master, declare it. If the old machine was switched on, its API acts on what it ` +
-    `was configured for: there move apiserver.yaml, controller.yaml and etcd.yaml out of ${masterPaths.pods}, wait until their ports are closed, and \`systemctl disable --now\` ` +
-    `${nodeServiceUnits.join(" or ")}; then \`oc delete node ${name}\` (docs/how-to/finish-a-retirement.md#start-a-retired-host)`
+    `${finding} If you reinstalled it as a master, add it to \`openshift-masters:masters\`. If the old machine was powered on, its API server is running with its old configuration. ` +
+    `To stop it, move apiserver.yaml, controller.yaml and etcd.yaml out of ${masterPaths.pods} on that host, wait until their ports are closed, and run \`systemctl disable --now\` for ` +
+    `${nodeServiceUnits.join(" or ")}. Then run \`oc delete node ${name}\`. See docs/how-to/finish-a-retirement.md#start-a-retired-host`
   );
 }

@@ -29,9 +29,9 @@ export function collectProfiles(
 ): Promise<Record<string, MasterProfile | Unknown>> {
   return mapValuesAsync(masters, async (address, name) => {
     const host = world.hosts[name];
-    if (!isReachable(host)) return { unknown: "it cannot be reached" };
+    if (!isReachable(host)) return { unknown: "the host is unreachable" };
     const config = ownMasterConfig(name, world);
-    if (config === undefined) return { unknown: "it has no master-config.yaml" };
+    if (config === undefined) return { unknown: "master-config.yaml is missing" };
     const files = findConfiguredFiles(config.text);
     const { certificates, secrets } = allConfiguredFiles(files);
     const restored = ifKnown(world.returnFacts?.archives?.[name]) ?? ifKnown(world.returnFacts?.credentials[name]);

@@ -144,17 +144,17 @@ export const compareWithPeers = (
     return isInSync ? [] : differenceBetween(comparison, own, majority, now);
   });
 
-export function formatDifference(difference: MasterDifference, subject = difference.masters.join(", ")): string {
+export function formatDifference(difference: MasterDifference): string {
   const { item, masters, peers, details, isHarmful } = difference;
   const itemInfo = comparedItems[item];
-  const harmText = isHarmful && "harm" in itemInfo ? `, which can mean that ${itemInfo.harm}` : "";
+  const harmText = isHarmful && "harm" in itemInfo ? `, so there is a risk that ${itemInfo.harm}` : "";
   const verb = masters.length === 1 ? "differs" : "differ";
-  return `${subject} ${verb} from ${peers.join(", ")} in ${itemInfo.title} (${truncatedList(details, 3)})${harmText}`;
+  return `${masters.join(", ")} ${verb} from ${peers.join(", ")} in ${itemInfo.title} (${truncatedList(details, 3)})${harmText}`;
 }
 
 export function formatDifferenceFix({ item, peers: [peer = ""], files }: MasterDifference): string {
-  if (item === "image") return `pull the image that ${peer} has, by its digest`;
-  if (item === "node-package") return `install the version that ${peer} has`;
-  if (files.length === 0) return `remove that setting from master-config.yaml, as on ${peer}`;
+  if (item === "image") return `pull the same image as on ${peer}, using its digest`;
+  if (item === "node-package") return `install the same package version as on ${peer}`;
+  if (files.length === 0) return `remove that setting from master-config.yaml, because ${peer} does not have it`;
   return `copy ${files.join(", ")} from ${peer}, and check that master-config.yaml refers to the same files`;
 }

@@ -53,7 +53,14 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUpSt
     (name) =>
       new Refusal(
         "balancer-forgotten",
-        `the load balancer ${name} is no longer declared, so its pools would keep ${masters.join(", ")}: put its line back into openshift-masters:loadBalancers, or, if it serves nobody any more, acknowledge \`${forgottenBalancerRisk(name)}\``,
+        {
+          summary: `The load balancer ${name} was deleted from the stack configuration.`,
+          details: `This run would not update it, so its pools would still contain ${masters.join(", ")} after the retirement.`,
+          fix: [
+            `Put the entry of ${name} back in \`openshift-masters:loadBalancers\`.`,
+            `If no client uses this load balancer any more, acknowledge \`${forgottenBalancerRisk(name)}\` instead.`,
+          ],
+        },
         { about: name, risks: [forgottenBalancerRisk(name)] },
       ),
   );
@@ -63,7 +70,7 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUpSt
       const risk = identityRiskOf(idKind, name);
       const entries = change.settings.acknowledge.filter((entry) => entry === risk || entry.startsWith(`${risk}:`));
       return currentId[idKind] !== undefined && currentId[idKind] === identities[name]?.[idKind]
-        ? entries.map((entry) => `\`${entry}\` is acknowledged and needed no more: take it out of acknowledge`)
+        ? entries.map((entry) => `Remove \`${entry}\` from \`openshift-masters:acknowledge\`. It is no longer needed.`)
         : [];
     }),
   );
@@ -77,7 +84,8 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUpSt
     notes: [...(hasRemoval ? [] : refusalTexts(refuseChangedIds("member"))), ...unneededRiskNotes],
     left: Object.keys(returningHosts(change)).flatMap((master) =>
       forgottenBalancers.map(
-        (name) => `the load balancer ${name} is no longer declared: if it is in use, add ${master} to its pools`,
+        (name) =>
+          `If the load balancer ${name} is still in use, add ${master} to its pools manually. ${name} is no longer in the stack configuration.`,
       ),
     ),
   };
@@ -93,7 +101,7 @@ export const checkEarlyAcknowledgements: PreflightCheck = (_world, change) => ({
     const mayLeave =
       name in change.settings.etcd.hosts || (change.settings.retireNodes && name in change.settings.nodes);
     if (!hasRole({ ...stayingHosts(change), ...returningHosts(change) }, name, "master") && !mayLeave) return [];
-    return `\`${risk}\` is acknowledged, and ${name} stays: take it out of acknowledge, or the risk passes unnoticed when it leaves`;
+    return `Remove \`${risk}\` from \`openshift-masters:acknowledge\`. ${name} is not being retired now, and a later retirement would accept this risk without warning you.`;
   }),
 });
 
@@ -121,29 +129,56 @@ function compareIdentity(
   const wasRiskUsed = acknowledge.includes(risk);
   const requiredRisk = wasRiskUsed ? `${risk}:${currentId.slice(0, 8)}` : risk;
   const acknowledgeHint = wasRiskUsed
-    ? `\`${risk}\` was acknowledged for the one before: to accept this one, acknowledge \`${requiredRisk}\``
-    : `acknowledge \`${requiredRisk}\` until the next \`pulumi up\` is through`;
-  const idChangeText = `${idKind === "machine" ? "its machine id" : "its id"} is ${currentId}, and was ${storedId}`;
-  const subject =
+    ? `acknowledge \`${requiredRisk}\`. The existing \`${risk}\` only covered the previous replacement.`
+    : `acknowledge \`${requiredRisk}\`. You can remove the acknowledgement after the next successful run.`;
+  const { summary, details, ifUnexpected, ifExpected } =
     idKind === "machine"
-      ? `${hostLabel} is another machine than at the last \`pulumi up\`: ${idChangeText}`
-      : `the etcd member of ${hostLabel} is another than at the last \`pulumi up\`: ${idChangeText}`;
+      ? {
+          summary: `${hostLabel} is a different machine now.`,
+          details: `Its machine id is ${currentId}, but the last run saw ${storedId}.`,
+          ifUnexpected: "If its address in the stack configuration is wrong, correct it.",
+          ifExpected: "If you reinstalled the host",
+        }
+      : {
+          summary: `The etcd member on ${hostLabel} has been replaced.`,
+          details: `Its member id is ${currentId}, but the last run saw ${storedId}.`,
+          ifUnexpected: "If you did not expect this, find out who replaced the member.",
+          ifExpected: "If it was replaced on purpose",
+        };
   const code = identityChangeRisks[idKind];
-  if (isHostLeaving)
-    return [new Refusal(code, `${subject}. ${replacementRemedy(name, change, [idKind])}`, { about: name })];
-  const text =
-    idKind === "machine"
-      ? `${subject}. If that address is wrong, correct it; if the host was installed anew, ${acknowledgeHint}`
-      : `${subject}. If nobody replaced it, find out who did; if it was replaced on purpose, ${acknowledgeHint}`;
-  return [new Refusal(code, text, { about: name, risks: [requiredRisk] })];
+  if (isHostLeaving) {
+    const { consequence, fix } = replacementRemedy(name, change, [idKind]);
+    return [new Refusal(code, { summary, details: [details, consequence], fix }, { about: name })];
+  }
+  const fix = [ifUnexpected, `${ifExpected}, ${acknowledgeHint}`];
+  return [new Refusal(code, { summary, details, fix }, { about: name, risks: [requiredRisk] })];
 }
 
-/** Explains how to retire the machine that has replaced a master. */
-export function replacementRemedy(name: string, change: Change, idKinds: readonly IdentityKind[]): string {
+/** Explains why the machine that has replaced a master is not retired, and how to retire it. */
+export function replacementRemedy(
+  name: string,
+  change: Change,
+  idKinds: readonly IdentityKind[],
+): { consequence: string; fix: string[] } {
   const risks = idKinds.map((kind) => `\`${identityRiskOf(kind, name)}\``).join(" and ");
-  const upAdvice = `run \`pulumi up\`${risks === "" ? "" : ` with ${risks} acknowledged`}`;
+  const upAdvice = `Then ${risks === "" ? "" : `add ${risks} to \`openshift-masters:acknowledge\` and `}run \`${pulumiCli("up")}\`, so that the replacement is recorded.`;
   if (!retiringHosts(change).includes(name))
-    return `The replacement is not taken out instead of the old member. Take \`etcd: false\` out of its line and ${upAdvice}; if it is to go, put that key back then`;
-  const [role, settingName] = leavingMasters(change).includes(name) ? ["master", "masters"] : ["host", "etcd.hosts"];
-  return `The replacement is not retired instead of the old ${role}. Put \`${name}: { address: ${leavingHosts(change)[name]?.address ?? ""} }\` back below openshift-masters:${settingName} and ${upAdvice}; if it is to go, delete the line again then`;
+    return {
+      consequence: "You asked to remove the old etcd member, so its replacement is not removed automatically.",
+      fix: [
+        `Remove \`etcd: false\` from the entry of ${name}. ${upAdvice}`,
+        "To remove the new member too, set `etcd: false` again afterwards.",
+      ],
+    };
+  const [role, settingName] = leavingMasters(change).includes(name)
+    ? ["master", "masters"]
+    : ["etcd host", "etcd.hosts"];
+  return {
+    consequence: `You asked to retire the old ${role}, so its replacement is not retired automatically.`,
+    fix: [
+      `Put the entry of ${name} back in \`openshift-masters:${settingName}\`:`,
+      hostEntryYaml(name, leavingHosts(change)[name]?.address ?? ""),
+      `${upAdvice} To retire the replacement too, delete the entry again afterwards.`,
+    ],
+  };
 }

@@ -17,9 +17,12 @@ export const maxClockSkewSeconds = 60;
 export const checkClocks: PreflightCheck = (world, change) => {
   const skewedClocks = findWrongClocks(world, change);
   if (noHostLeaves(change)) return { notes: skewedClocks.map(({ text }) => text) };
-  const remedy = "set it right first (chronyd or ntpd): certificates, leases and the order of backups go by it";
+  const details = "Certificates, leases and the order of backups all depend on correct clocks.";
+  const fix = "Synchronize the clocks with chronyd or ntpd first.";
   return {
-    refusals: skewedClocks.map(({ name, text }) => new Refusal("clock-wrong", `${text}; ${remedy}`, { about: name })),
+    refusals: skewedClocks.map(
+      ({ name, text }) => new Refusal("clock-wrong", { summary: text, details, fix }, { about: name }),
+    ),
   };
 };
 
@@ -35,7 +38,7 @@ function findWrongClocks(world: World, change: Change): { name: string; text: st
   if (skewedClocks.length > 0)
     return skewedClocks.map(({ name, clockOffset }) => ({
       name,
-      text: `the clock of ${name} is ${describeSkew(clockOffset)} this machine's`,
+      text: `The clock on ${name} is ${describeSkew(clockOffset)} the local machine's clock.`,
     }));
   const fastestClock = clocks.toSorted((a, b) => b.clockOffset.least - a.clockOffset.least)[0];
   const slowestClock = clocks.toSorted((a, b) => a.clockOffset.most - b.clockOffset.most)[0];
@@ -48,7 +51,7 @@ function findWrongClocks(world: World, change: Change): { name: string; text: st
     ? [
         {
           name: fastestClock.name,
-          text: `the clock of ${fastestClock.name} is ${describeSkew(clockSpread)} that of ${slowestClock.name}`,
+          text: `The clock on ${fastestClock.name} is ${describeSkew(clockSpread)} the clock on ${slowestClock.name}.`,
         },
       ]
     : [];
@@ -57,6 +60,6 @@ function findWrongClocks(world: World, change: Change): { name: string; text: st
 function describeSkew({ least, most }: ClockDifference): string {
   const skewSeconds = Math.round((least + most) / 2);
   const seconds = Math.abs(skewSeconds);
-  const duration = seconds >= 120 ? `${Math.round(seconds / 60)} minutes` : `${seconds} s`;
+  const duration = seconds >= 120 ? `${Math.round(seconds / 60)} minutes` : `${seconds} seconds`;
   return `${duration} ${skewSeconds < 0 ? "behind" : "ahead of"}`;
 }

@@ -32,8 +32,18 @@ export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
     // A master with an unhealthy etcd member is already refused for that reason.
     if (!isReachable(facts) || facts.readiness.ready || findBrokenHosts(world, change).withEtcdDown.has(name))
       return [];
-    const text = `the API of ${name} is not ready (${describeReadiness(facts)}): repair it first`;
-    return new Refusal("api-not-ready", text, { about: name });
+    return new Refusal(
+      "api-not-ready",
+      {
+        summary: `The API server on ${name} is not ready.`,
+        details: [
+          "The API server must be ready on every remaining master.",
+          `The readiness check failed: ${describeReadiness(facts)}`,
+        ],
+        fix: `Repair the API server on ${name} first.`,
+      },
+      { about: name },
+    );
   }),
 });
 
@@ -44,18 +54,37 @@ function* refuseBrokenHost(name: string, world: World, change: Change, before?: 
     const { text, risks } = isMaster ? { text: "", risks: [] } : memberDownAdvice(name, world, change);
     yield new Refusal(
       "host-unreachable",
-      `${name} cannot be reached, and every ${isMaster ? "master" : "host of etcd"} that stays must be: ${facts?.unreachable ?? "not asked"}; make it answer${retireInsteadAdvice(world, change, before)}${text}`,
+      {
+        summary: `${name} is unreachable.`,
+        details: [
+          `Every remaining ${isMaster ? "master" : "etcd host"} must be reachable over SSH.`,
+          `Could not connect to ${name}: ${facts?.unreachable ?? "the host was not checked"}`,
+        ],
+        fix: [`Make ${name} reachable and try again.`, retireInsteadAdvice(world, change, before), text],
+      },
       { about: name, risks },
     );
     return;
   }
   if (staysAs(name, change, "etcd")) yield* refuseUnhealthyMember(name, world, change, before);
   for (const reason of facts.unreadable)
-    yield new Refusal("file-unreadable", `${name}: ${reason}, so it cannot be edited`, { about: `${name} ${reason}` });
+    yield new Refusal(
+      "file-unreadable",
+      {
+        summary: `A file on ${name} cannot be read, so it cannot be edited.`,
+        details: reason,
+        fix: `Repair that file on ${name}.`,
+      },
+      { about: `${name} ${reason}` },
+    );
   if (isMaster && facts.files.masterConfig === undefined)
     yield new Refusal(
       "master-config-missing",
-      `${name}: ${masterPaths.masterConfig} is not there: is this a master of OpenShift 3.11?`,
+      {
+        summary: `${name} has no master-config.yaml.`,
+        details: `${masterPaths.masterConfig} does not exist on the host.`,
+        fix: `Check that ${name} is an OpenShift 3.11 master.`,
+      },
       { about: name },
     );
   yield* refuseSharedMachine(world, name, change);
@@ -70,7 +99,11 @@ function refuseSharedMachine(world: World, name: string, change: Change): Refusa
     if (!isDistinctPair || id === "" || ifReachable(facts)?.identity.machineId !== id) return [];
     return new Refusal(
       "same-machine",
-      `${name} and ${other} are one machine (machine id ${id}): one of the addresses is wrong`,
+      {
+        summary: `${name} and ${other} are the same machine.`,
+        details: `Both report the machine id ${id}, so one of the two addresses is wrong.`,
+        fix: "Correct the wrong address in the stack configuration.",
+      },
       { about: `${name} ${other}` },
     );
   });
@@ -84,15 +117,22 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
     if (facts === undefined || isReachable(facts) || isAcknowledgedGone(name, world, change)) continue;
     const reason = facts.unreachable;
     if (isStillInCluster(name, world, change, before)) {
-      const text = `${name} leaves and cannot be reached (${reason}): bring it back, or acknowledge \`host-gone:${name}\`; then its own steps and its backup are skipped and everything else is done`;
-      refusals.push(new Refusal("leaving-unreachable", text, { about: name, risks: [`host-gone:${name}`] }));
+      const explanation = {
+        summary: `${name} is being retired, but it is unreachable.`,
+        details: `Could not connect to it: ${reason}`,
+        fix: [
+          `Make ${name} reachable and try again.`,
+          `If the machine is permanently down, acknowledge \`host-gone:${name}\`. The retirement then skips the backup of ${name} and the steps that run on it, and does everything else.`,
+        ],
+      };
+      refusals.push(new Refusal("leaving-unreachable", explanation, { about: name, risks: [`host-gone:${name}`] }));
     } else if (name in (before ?? {}))
       notes.push(
-        `${name} leaves, cannot be reached (${reason}), and nothing in the cluster names it any more: it was retired already, after this state was written`,
+        `${name} was already retired after the Pulumi state was last saved, and nothing in the cluster refers to it any more. It is unreachable: ${reason}`,
       );
     else if (!leavesAs(name, change, "master"))
       notes.push(
-        `${name} is no member of etcd any more and cannot be reached (${reason}): if its etcd is still enabled, \`systemctl disable --now ${etcdUnit}\` there`,
+        `${name} is no longer an etcd member. If etcd is still enabled on that host, run \`systemctl disable --now ${etcdUnit}\` there. This run cannot check, because the host is unreachable: ${reason}`,
       );
   }
   return {
@@ -110,8 +150,17 @@ function refuseGoneButRunning(name: string, world: World, change: Change): Refus
   if (!isAcknowledgedGone(name, world, change)) return [];
   const { node, isApiEndpoint } = clusterTraceOf(name, world, change);
   if (node?.ready !== true || !isApiEndpoint) return [];
-  const text = `${name} cannot be reached and \`host-gone:${name}\` is acknowledged, but the master is still running: its Node is Ready, and its API is in the kubernetes service. Repair SSH to it, or power the machine off${balancerWarning(name, change)}`;
-  return [new Refusal("gone-host-running", text, { about: name })];
+  return [
+    new Refusal(
+      "gone-host-running",
+      {
+        summary: `${name} is acknowledged as gone, but it is still running.`,
+        details: `The host is unreachable over SSH, and \`host-gone:${name}\` is acknowledged. However, its Node is Ready, and its API server is still an endpoint of the kubernetes service.`,
+        fix: [`Repair SSH access to ${name}, or power the machine off.`, balancerWarning(name, change)],
+      },
+      { about: name },
+    ),
+  ];
 }
 
 /** Checks whether etcd or the cluster still refers to the host. If not, a retired host does not have to be reachable. */
@@ -137,8 +186,9 @@ export function refuseAllUnreachable(world: World, change: Change): Refusal | un
   const [cause = ""] = causes;
   return hosts.length < 2 || causes.size > 1 || cause === ""
     ? undefined
-    : new Refusal(
-        "no-host-reachable",
-        `none of the ${hosts.length} hosts that stay can be reached: ${escapeControls(cause)}`,
-      );
+    : new Refusal("no-host-reachable", {
+        summary: `None of the ${hosts.length} remaining hosts is reachable.`,
+        details: `Every connection failed for the same reason: ${escapeControls(cause)}`,
+        fix: "Check the network connection and the settings in `openshift-masters:ssh`.",
+      });
 }

@@ -41,7 +41,11 @@ export function refuseMixedUpAddresses({ hosts, cluster }: World, change: Change
     const sshAddress = loginsOf(change)[name]?.sshAddress ?? address;
     return new Refusal(
       "addresses-mixed-up",
-      `the host that answers for ${name} at ${sshAddress} is ${escapeControls(otherHost)}, by what it calls itself: the addresses of both are mixed up; correct \`address\` or \`sshAddress\``,
+      {
+        summary: `The address of ${name} leads to a different host.`,
+        details: `The host at ${sshAddress} reports the host name of ${escapeControls(otherHost)}, so the addresses of the two hosts seem to be mixed up.`,
+        fix: "Correct `address` or `sshAddress` in the stack configuration.",
+      },
       { about: name },
     );
   });
@@ -57,7 +61,11 @@ export const refuseAmbiguousNodes = (world: World, change: Change): Refusal[] =>
     );
     return new Refusal(
       "node-ambiguous",
-      `${name} may be any of ${nodes.length} Nodes: ${candidates.join(", ")}; \`oc delete node\` those that no machine has any more, or declare the master by the name of its Node`,
+      {
+        summary: `${name} matches ${nodes.length} Nodes, so its own Node cannot be identified.`,
+        details: ["These Nodes match:", ...candidates.map((candidate) => `- ${candidate}`)],
+        fix: "Delete the Nodes whose machines no longer exist, with `oc delete node`. Alternatively, use the name of the correct Node as the master's name in `openshift-masters:masters`.",
+      },
       { about: name },
     );
   });
@@ -73,7 +81,11 @@ export function refuseWrongAddresses({ cluster }: World, change: Change, before:
     if (isKnown || staysAs(node.name, change, "master", "node")) return [];
     return new Refusal(
       "node-name-unknown",
-      `${name} leaves, and the cluster has its address, ${address}, under another name, ${escapeControls(node.name)}: put its line back and run \`pulumi up\`, which learns that name; then delete the line again`,
+      {
+        summary: `${name} cannot be retired yet, because its Node name is not recorded.`,
+        details: `The cluster has no Node called ${name}. Its address, ${address}, belongs to Node ${escapeControls(node.name)}.`,
+        fix: `Put the entry of ${name} back and run \`${pulumiCli("up")}\`, which records the Node name. Then delete the entry again.`,
+      },
       { about: name },
     );
   });
@@ -86,7 +98,11 @@ export function refuseWrongAddresses({ cluster }: World, change: Change, before:
     if (otherHost === undefined) return [];
     return new Refusal(
       "address-of-other-host",
-      `the address that is declared for ${name}, ${declared}, is that of ${otherHost.name}: the cluster has ${name} at ${nodeAddress}; correct the address`,
+      {
+        summary: `The configured address of ${name} belongs to ${otherHost.name}.`,
+        details: `The stack configuration has ${declared} for ${name}, but its Node has the address ${nodeAddress}.`,
+        fix: `Correct the address in the entry of ${name}.`,
+      },
       { about: name },
     );
   });
@@ -107,7 +123,15 @@ export function refuseUnknownAddresses({ cluster }: World, change: Change): Refu
     if (isKnown || !isEndpoint(nodeAddress)) return [];
     return new Refusal(
       "address-unknown",
-      `the cluster has ${name} at ${nodeAddress}, and ${declared} is declared: if only SSH uses that one, write \`${name}: { address: ${nodeAddress}, sshAddress: ${declared} }\``,
+      {
+        summary: `The configured address of ${name} is not its address in the cluster.`,
+        details: `The stack configuration has ${declared}, but the cluster knows ${name} as ${nodeAddress}.`,
+        fix: [
+          `If ${declared} is only used for SSH, change the entry in \`openshift-masters:masters\` to:`,
+          verbatim(`${name}: { address: ${nodeAddress}, sshAddress: ${declared} }`),
+          "Otherwise, correct the address.",
+        ],
+      },
       { about: name },
     );
   });

@@ -135,6 +135,12 @@ export const resumeLegacyOperations = (ledger: Ledger, facts: DecisionFacts, new
 export const refuseUnconfirmedOperations = (ledger: Ledger): Refusal[] =>
   listOperations(ledger).flatMap(({ name, role, operation: { inherited, followUp, direction, state } }) => {
     if (inherited !== true || followUp === true || direction !== "in" || state !== "waiting") return [];
-    const text = `an earlier release began to ${role === "etcd" ? `join ${name} to etcd` : `restore ${name}`}, and did not record whether it finished. The host is not fully in service, and nothing is started there. If that run was interrupted, acknowledge \`${resumeRiskName(name)}\``;
-    return new Refusal("operation-unclear", text, { about: name, risks: [resumeRiskName(name)] });
+    const action = role === "etcd" ? `add ${name} to etcd` : `restore ${name}`;
+    const explanation = {
+      summary: `An earlier attempt to ${action} may not have finished.`,
+      details:
+        "An older version of this program began it, and did not record whether it finished. The host is not fully in service, and nothing will be started on it without your confirmation.",
+      fix: `If that run was interrupted, acknowledge \`${resumeRiskName(name)}\` to resume it.`,
+    };
+    return new Refusal("operation-unclear", explanation, { about: name, risks: [resumeRiskName(name)] });
   });

@@ -165,7 +165,7 @@ function runCheck(name: string, check: () => Partial<PreflightResult>): Partial<
     return check();
   } catch (error) {
     throw new Error(
-      `Preflight's check "${name}" failed, so nothing is done (a fault of this program: please report it)`,
+      `The Preflight check "${name}" crashed, so nothing was changed. This is a bug in openshift-masters. Please report it.`,
       { cause: error },
     );
   }

@@ -41,13 +41,15 @@ export function findContradictions({ sightings, addresses }: UndeclaredHost): st
   const nameConflicts = (["node", "masters"] as const).flatMap((place) => {
     const names = [...new Set(namesFoundIn(sightings, place))];
     return names.length > 1
-      ? [`one address has several names (${names.map((name) => describeAlias(sightings, name)).join("; ")})`]
+      ? [`The same address has several names: ${names.map((name) => describeAlias(sightings, name)).join("; ")}.`]
       : [];
   });
   return [
     ...nameConflicts,
     ...(addresses.length > 1
-      ? [`one name has several addresses (${addresses.map((address) => describeAlias(sightings, address)).join("; ")})`]
+      ? [
+          `The same name has several addresses: ${addresses.map((address) => describeAlias(sightings, address)).join("; ")}.`,
+        ]
       : []),
   ];
 }
@@ -57,24 +59,24 @@ const describeAlias = (sightings: readonly Sighting[], alias: string): string =>
 
 const placeTitles: Readonly<Record<Sighting["place"], string>> = {
   member: "etcd",
-  node: "the Nodes",
-  server: "the pool of",
-  endpoint: "the kubernetes service",
-  masters: "the inventory's",
-  etcd: "the inventory's",
-  new: "the inventory's",
-  "client-url": "etcdClientInfo.urls of",
-  "initial-cluster": "ETCD_INITIAL_CLUSTER of",
+  node: "the Node list",
+  server: "the haproxy backend on",
+  endpoint: "the endpoints of the kubernetes service",
+  masters: "the inventory under",
+  etcd: "the inventory under",
+  new: "the inventory under",
+  "client-url": "etcdClientInfo.urls on",
+  "initial-cluster": "ETCD_INITIAL_CLUSTER on",
 };
 
 const placeDetail = ({ place, source: at, detail }: Sighting): string => {
   if (place === "member") return `(member ${detail})`;
   if (place === "masters" || place === "etcd" || place === "new") return `[${at}]`;
-  if (place === "server") return `${at} (${detail})`;
+  if (place === "server") return `${at} (server ${detail})`;
   return place === "node" || place === "endpoint" ? "" : at;
 };
 
-/** Example output: `etcd (member 1f), the pool of lb-0 (master3, line 26), the inventory's [masters], [etcd]`. */
+/** Example output: `etcd (member 1f), the Node list, the inventory under [masters], [etcd]`. */
 export function describeSightings(sightings: readonly Sighting[]): string {
   const descriptions = [...new Set(sightings.map(({ place }) => placeTitles[place]))].map((title) => {
     const details = [...new Set(sightings.filter(({ place }) => placeTitles[place] === title).map(placeDetail))];

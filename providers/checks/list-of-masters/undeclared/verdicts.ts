@@ -86,16 +86,26 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
     outcome,
     text,
   });
-  const refuseIfActive = (code: RefusalCode, text: string, risks: readonly string[] = []): UndeclaredVerdict => {
-    if (!isActive) return verdict("told", `${text}; it stays as it is`);
-    const refusal = new Refusal(code, text, { about: describeHost(undeclared), risks });
-    return { host: undeclared, outcome: "refused", text, refusal };
+  const refuseIfActive = (
+    code: RefusalCode,
+    explanation: Explanation,
+    risks: readonly string[] = [],
+  ): UndeclaredVerdict => {
+    if (!isActive) return verdict("told", `${explanationAsNote(explanation)} This run will not change that host.`);
+    const refusal = new Refusal(code, explanation, { about: describeHost(undeclared), risks });
+    return { host: undeclared, outcome: "refused", text: refusal.message, refusal };
   };
+  const label = describeHost(undeclared);
+  const placesText = `It appears in ${describePlaces(undeclared)}.`;
   if (isSeenIn(undeclared, "new") && (isActive || isListedAsMaster(undeclared)))
-    return refuseIfActive(
-      "scale-up-unfinished",
-      `${describeHost(undeclared)} is not declared and is being added, as ${describePlaces(undeclared, "new")} says, so its retirement is not begun (seen in ${describePlaces(undeclared)}): finish its scale-up and declare it, or take it out of that group`,
-    );
+    return refuseIfActive("scale-up-unfinished", {
+      summary: `The scale-up of ${label} is not finished.`,
+      details: [
+        `The host is not in the stack configuration. It is listed in ${describePlaces(undeclared, "new")}, so it is being added to the cluster and will not be retired.`,
+        placesText,
+      ],
+      fix: "Finish the scale-up and add the host to the stack configuration, or remove the host from that inventory group.",
+    });
   if (!isListedAsMaster(undeclared))
     return isActive || isSeenIn(undeclared, "new") ? undefined : verdict("told", staleReferenceNote(undeclared));
   if (isPoolEntryOfNonMaster(undeclared, change)) return undefined;
@@ -103,55 +113,78 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
   if (aliasCandidates.length > 0 && !change.settings.acknowledge.includes(`host-gone:${undeclared.name}`))
     return verdict(
       "told",
-      `${describeHost(undeclared)} in ${describePlaces(undeclared)} has no address there, and may be ${aliasCandidates.join(" or ")}: give it an ansible_host, or declare the master by that name`,
+      `${label} is listed without an address in ${describePlaces(undeclared)}, and may be another name for ${aliasCandidates.join(" or ")}. Set its \`ansible_host\` in the inventory, or use this name for the master in the stack configuration.`,
     );
   const ambiguity = whyNotRetirable(undeclared, change);
   if (ambiguity !== undefined)
-    return refuseIfActive(
-      "undeclared-ambiguous",
-      `${describeHost(undeclared)} is not declared, and which host it is cannot be told: ${ambiguity} (seen in ${describePlaces(undeclared)}): correct what is wrong there, or declare it`,
-    );
+    return refuseIfActive("undeclared-ambiguous", {
+      summary: `Could not identify the master ${label}.`,
+      details: [`The host is not configured in \`openshift-masters:masters\`. ${placesText}`, ambiguity],
+      fix: "Correct the wrong name or address in those places, or add the host to `openshift-masters:masters`.",
+    });
   const host = world.hosts[undeclared.name] ?? world.undeclared?.hosts[undeclared.name];
   if (!isReachable(host)) {
-    const reason = host?.unreachable ?? "it was not looked at";
+    const reason = `Could not connect to it: ${host?.unreachable ?? "the host was not checked"}`;
     // The kubelet still reports to the cluster, so the machine is not gone.
     if (nodeOf(undeclared, world)?.ready === true)
-      return refuseIfActive(
-        "undeclared-running",
-        `${describeHost(undeclared)} is not declared, cannot be reached (${reason}), and works: its Node is Ready. ${adviceToDeclare(undeclared)}; or, if it is to go now, make SSH to it work, ` +
-          `or switch it off and wait until its Node is NotReady${balancerWarning(undeclared.name, change)}`,
-      );
+      return refuseIfActive("undeclared-running", {
+        summary: `The master ${label} is running, but is not in the stack configuration.`,
+        details: ["Its Node is Ready, but the host is unreachable over SSH.", reason],
+        fix: [
+          ...adviceToDeclare(undeclared),
+          "If you want to retire it right away, repair SSH access to it, or power it off and wait until its Node is NotReady.",
+          balancerWarning(undeclared.name, change),
+        ],
+      });
     const risk = `host-gone:${undeclared.name}`;
     if (change.settings.acknowledge.includes(risk))
       return verdict(
         "leaves",
-        describeHalfRetired(undeclared, world, change, `cannot be reached (${reason}), as acknowledged`),
+        explanationAsNote({
+          summary: describeHalfRetired(undeclared, world, change, "is acknowledged as gone"),
+          details: reason,
+        }),
       );
     return refuseIfActive(
       "undeclared-unreachable",
-      `${describeHost(undeclared)} is not declared, is named in ${describePlaces(undeclared)}, and cannot be reached (${reason}), so whether it works cannot be told: ${adviceToDeclare(undeclared)}; ` +
-        `or, if it is dead or was being retired, acknowledge \`${risk}\`: then \`pulumi up\` takes out what is left of it`,
+      {
+        summary: `The master ${label} is unreachable and is not in the stack configuration.`,
+        details: [`${placesText} It is not known whether it is still running.`, reason],
+        fix: [
+          ...adviceToDeclare(undeclared),
+          `If the machine is permanently down or was already being retired, acknowledge \`${risk}\` instead. The next run then removes it from the cluster.`,
+        ],
+      },
       [risk],
     );
   }
   if (areFactsComplete(world, change) && isRetirementBegun(undeclared, host, world, change))
-    return verdict("leaves", describeHalfRetired(undeclared, world, change, "is half retired"));
+    return verdict("leaves", describeHalfRetired(undeclared, world, change, "is partly retired"));
   if (!isActive)
     return verdict(
       "told",
-      `${staleReferenceNote(undeclared)}; nothing shows that this program or its API's manifest in disabled/ has begun to retire it`,
+      `${staleReferenceNote(undeclared)} There is no sign that its retirement has begun, such as an edit by this program or an apiserver.yaml in ${masterPaths.disabled}.`,
     );
   const maintenanceSigns = signsOfMaintenance(undeclared, world, change, isApiDisabled(host));
   // Do not advise declaring a master that has lost its etcd member, because the next run would refuse it.
   const advice =
     stayingEtcd(world, change) !== undefined && hasLostMember(undeclared, host)
-      ? `etcd has no member of it, so it cannot be declared as it is: if it is to stay, add its member again, and declare it; if it is to go, move apiserver.yaml there from ${masterPaths.pods} to ${masterPaths.disabled}, and \`pulumi up\` takes out what is left of it`
+      ? [
+          "This master has lost its etcd member. To keep it, add its member to etcd again first, and then add the master to `openshift-masters:masters`.",
+          `To retire it, move apiserver.yaml from ${masterPaths.pods} to ${masterPaths.disabled} on that host. Then run \`${pulumiCli("up")}\` to finish the retirement.`,
+        ]
       : adviceToDeclare(undeclared);
-  return refuseIfActive(
-    "master-undeclared",
-    `${describeHost(undeclared)} is not declared and is a master: in ${describePlaces(undeclared)}${maintenanceSigns.length === 0 ? "" : `; but ${maintenanceSigns.join(", ")}, as after maintenance`}. ` +
-      `${advice}. A master is never retired only because nobody declared it`,
-  );
+  return refuseIfActive("master-undeclared", {
+    summary: `The master ${label} is not in the stack configuration.`,
+    details: [
+      placesText,
+      ...(maintenanceSigns.length === 0
+        ? []
+        : [`It seems to be partly out of service, which may be due to maintenance: ${maintenanceSigns.join(", ")}.`]),
+      "The configuration must list every master. A master that was never configured is not retired automatically.",
+    ],
+    fix: advice,
+  });
 }
 
 /** If an inventory entry has no address, returns the declared masters for which its name could be an alias. */
@@ -171,11 +204,18 @@ const describeHost = ({ name, addresses }: UndeclaredHost): string => {
 const describePlaces = ({ sightings }: UndeclaredHost, onlyPlace?: SightingPlace): string =>
   describeSightings(sightings.filter(({ place }) => onlyPlace === undefined || place === onlyPlace));
 
-const adviceToDeclare = (host: UndeclaredHost): string =>
-  `declare it, as \`${host.name}: { address: ${firstAddressOf(host)} }\` below openshift-masters:masters, run \`pulumi up\`, and delete that line again if it is to go`;
+const adviceToDeclare = (host: UndeclaredHost): string[] => [
+  ...addMasterEntryAdvice(escapeControls(host.name), firstAddressOf(host)),
+  `Then run \`${pulumiCli("up")}\`. To retire the master, delete the entry again afterwards.`,
+];
 
-const staleReferenceNote = (host: UndeclaredHost): string =>
-  `${describeHost(host)} is not declared and is named in ${describePlaces(host)}, and neither etcd, nor a Node of a master, nor the kubernetes service has it: ${isFormerMember(host) && !isListedAsMaster(host) ? "adopting changes nothing; run `pulumi up` again afterwards, which shows what can be taken out" : "it stays as it is"}`;
+function staleReferenceNote(host: UndeclaredHost): string {
+  const outlook =
+    isFormerMember(host) && !isListedAsMaster(host)
+      ? `This first run only adopts the cluster. Run \`${pulumiCli("up")}\` again afterwards to see which references can be removed.`
+      : "This run will not remove these references.";
+  return `${describeHost(host)} is listed in ${describePlaces(host)}, but is not in the stack configuration. It is not an etcd member, a master Node or an endpoint of the kubernetes service. ${outlook}`;
+}
 
 /** Checks whether only a haproxy pool lists the host as a master, and the host is declared in another role. */
 const isPoolEntryOfNonMaster = (host: UndeclaredHost, change: Change): boolean =>
@@ -202,14 +242,14 @@ function runsDeclaredBalancer(host: UndeclaredHost, { settings }: Change): boole
 function whyNotRetirable(host: UndeclaredHost, change: Change): string | undefined {
   const other = findOtherRole(host, change);
   if (other !== undefined && !runsDeclaredBalancer(host, change))
-    return `${other} is declared, as no master, with its name or address`;
+    return `Its name or address belongs to ${other}, which is configured, but not as a master.`;
   const reasons = findContradictions(host).map((reason) => escapeControls(reason));
-  if (reasons.length > 0) return reasons.join("; ");
-  if (host.name === "") return "nothing names it";
+  if (reasons.length > 0) return reasons.join(" ");
+  if (host.name === "") return "Only its address is known, because none of these places has its name.";
   if (!isHostName(host.name) || !isAddress(firstAddressOf(host)))
-    return "that is no host name as of RFC 1123, or no address";
+    return "Its name is not a valid host name (RFC 1123), or its address is not valid.";
   return isReservedAddress(firstAddressOf(host))
-    ? `${firstAddressOf(host)} is no address of another machine`
+    ? `${firstAddressOf(host)} is a reserved address, which does not identify a remote machine.`
     : undefined;
 }
 
@@ -223,29 +263,33 @@ const isReservedAddress = (address: string): boolean =>
 function signsOfMaintenance(host: UndeclaredHost, world: World, change: Change, isApiOff: boolean): string[] {
   const pools = balancersLackingHost(host, world, change);
   return [
-    ...(isSeenIn(host, "member") ? [] : ["etcd does not have it"]),
-    ...(nodeOf(host, world)?.unschedulable === true ? ["its Node is unschedulable"] : []),
-    ...(pools.length === 0 ? [] : [`the pool of ${pools.join(", ")} does not have it`]),
-    ...(isApiOff ? ["its API's manifest is in disabled/"] : []),
+    ...(isSeenIn(host, "member") ? [] : ["it is not an etcd member"]),
+    ...(nodeOf(host, world)?.unschedulable === true ? ["its Node is cordoned"] : []),
+    ...(pools.length === 0 ? [] : [`it is missing from the haproxy backend on ${pools.join(", ")}`]),
+    ...(isApiOff ? [`its apiserver.yaml is in ${masterPaths.disabled}`] : []),
   ];
 }
 
 function describeHalfRetired(undeclared: UndeclaredHost, world: World, change: Change, state: string): string {
   const evidence = findRemovalEvidence(undeclared, world, change);
-  const pools = balancersLackingHost(undeclared, world, change).map((name) =>
-    evidence[name] === undefined ? `the pool of ${name}` : `the pool of ${name} (${evidence[name]} still has its line)`,
+  const pools = balancersLackingHost(undeclared, world, change).map(
+    (name) =>
+      `the haproxy backend on ${name}${evidence[name] === undefined ? "" : ` (the backup ${evidence[name]} still has its server line)`}`,
   );
   const host = world.hosts[undeclared.name] ?? world.undeclared?.hosts[undeclared.name];
   const clearedPlaces = [
     ...(isSeenIn(undeclared, "member") ? [] : ["etcd"]),
-    ...(isSeenIn(undeclared, "node") ? [] : ["the Nodes"]),
+    ...(isSeenIn(undeclared, "node") ? [] : ["the Node list"]),
     ...pools,
-    ...(isSeenIn(undeclared, "endpoint") ? [] : ["the kubernetes service"]),
-    ...(isReachable(host) && isApiDisabled(host) ? ["its own static pods (apiserver.yaml is in disabled/)"] : []),
+    ...(isSeenIn(undeclared, "endpoint") ? [] : ["the endpoints of the kubernetes service"]),
     ...(isSeenIn(undeclared, "masters", "etcd") ? [] : ["the inventory"]),
   ];
-  return (
-    `${describeHost(undeclared)} is not declared and ${state}: gone from ${clearedPlaces.length === 0 ? "nothing yet" : clearedPlaces.join(", ")}; still in ${describePlaces(undeclared)}. ` +
-    "It leaves by this change, which does what is left"
-  );
+  return [
+    `${describeHost(undeclared)} is not in the stack configuration and ${state}.`,
+    clearedPlaces.length === 0
+      ? "It has not been removed from the cluster yet."
+      : `It was already removed from ${clearedPlaces.join(", ")}.`,
+    ...(isReachable(host) && isApiDisabled(host) ? [`Its apiserver.yaml was moved to ${masterPaths.disabled}.`] : []),
+    `It still appears in ${describePlaces(undeclared)}.`,
+  ].join(" ");
 }

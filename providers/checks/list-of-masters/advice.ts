@@ -1,0 +1,26 @@
+/** Advice about the stack configuration that several checks give. */
+import { type Explanation, isVerbatim, linesOfParagraphs, verbatim } from "../../formats/text/explained-error.ts";
+
+export const hostEntryYaml = (name: string, address: string): string => verbatim(`${name}: { address: ${address} }`);
+
+export const addMasterEntryAdvice = (name: string, address: string): string[] => [
+  "Add this entry to `openshift-masters:masters`:",
+  hostEntryYaml(name, address),
+];
+
+const scaleUpSteps =
+  "from `openshift-masters:masters`, set the host up as a new master with openshift-ansible, and then add the entry again. See docs/how-to/replace-a-master.md.";
+
+/** Explains how to reinstall a master that cannot be restored. */
+export const scaleUpAdvice = (name: string): string => `Delete the entry of ${name} ${scaleUpSteps}`;
+
+/** The same as `scaleUpAdvice`, for use after a simpler fix. */
+export const scaleUpAlternative = (name: string): string =>
+  `Alternatively, delete the entry of ${name} ${scaleUpSteps}`;
+
+/** Formats an explanation on a single line, for a problem that does not stop the run. */
+export const explanationAsNote = ({ summary, details, fix }: Explanation): string =>
+  [summary, details, fix]
+    .flatMap((part) => linesOfParagraphs(part))
+    .map((line) => (isVerbatim(line) ? `\`${line.trim()}\`.` : line))
+    .join(" ");

@@ -15,12 +15,16 @@ export function parseApprovedOption(args: readonly string[]): { approved: string
   const approved = joined ?? args[at + 1] ?? "";
   const rest = [...args.slice(0, at), ...args.slice(at + (joined === undefined ? 2 : 1))];
   if (approved === "" || approved.startsWith("-"))
-    throw new Refusal(
-      "usage",
-      "--approved takes the name of a plan (7f3a-91c2-0b5d), or the file that `plan --json` has written",
-    );
+    throw new Refusal("usage", {
+      summary: "The option --approved needs a value.",
+      fix: `Pass the ID of the plan, such as 7f3a-91c2-0b5d, or a file written by \`${cliCommand("plan", "--json")}\`.`,
+    });
   if (rest.some((arg) => /^(?:-f|--skip-preview)(?:=true)?$/.test(arg)))
-    throw new Refusal("usage", "--approved compares the plan that the preview comes to: leave out --skip-preview");
+    throw new Refusal("usage", {
+      summary: "The options --approved and --skip-preview (-f) cannot be combined.",
+      details: "The preview is needed to compare the current plan with the approved plan.",
+      fix: "Remove --skip-preview.",
+    });
   return { approved, rest };
 }
 
@@ -39,7 +43,7 @@ export async function upApproved(
     if (code !== 0 && document !== undefined && existsSync(path)) {
       const differences = planDifferences(document, readPlanFile(path));
       if (differences.length > 0)
-        console.error(`Against the approved plan:\n${differences.map((line) => `  ${line}`).join("\n")}`);
+        console.error(`Differences from the approved plan:\n${differences.map((line) => `  ${line}`).join("\n")}`);
     }
     return code;
   });
@@ -60,9 +64,9 @@ const maxDifferences = 20;
 export function planDifferences(approved: PlanDocument, current: PlanDocument): string[] {
   const [before, after] = [planLines(approved), planLines(current)];
   const all = [
-    ...(approved.title === current.title ? [] : [`it was: ${approved.title}`, `it is:  ${current.title}`]),
-    ...[...before].filter((line) => !after.has(line)).map((line) => `no longer: ${line}`),
-    ...[...after].filter((line) => !before.has(line)).map((line) => `new: ${line}`),
+    ...(approved.title === current.title ? [] : [`approved: ${approved.title}`, `current:  ${current.title}`]),
+    ...[...before].filter((line) => !after.has(line)).map((line) => `removed: ${line}`),
+    ...[...after].filter((line) => !before.has(line)).map((line) => `added: ${line}`),
   ];
   return all.length <= maxDifferences
     ? all
@@ -71,14 +75,15 @@ export function planDifferences(approved: PlanDocument, current: PlanDocument): 
 
 const planLines = ({ parts, accepted }: PlanDocument): Set<string> =>
   new Set([
-    ...accepted.map((risk) => `the acknowledged risk ${risk}`),
+    ...accepted.map((risk) => `acknowledged risk ${risk}`),
     ...parts.flatMap(({ steps, open }) => [
       ...open,
       ...steps.flatMap(({ host, title, commands, files }) => [
         `${host}: ${withoutRevision(title)}`,
         ...commands.map((command) => `${host}: ${command}`),
         ...files.map(
-          ({ path, before, after }) => `${host}: ${path}, from ${before.slice(0, 12)} to ${after.slice(0, 12)}`,
+          ({ path, before, after }) =>
+            `${host}: ${path}, hash changes from ${before.slice(0, 12)} to ${after.slice(0, 12)}`,
         ),
       ]),
     ]),
@@ -93,6 +98,9 @@ export function readPlanFile(path: string): PlanDocument {
   try {
     return planSchema.parse(JSON.parse(text));
   } catch {
-    throw new Refusal("usage", `${path} is no plan that \`${cliCommand("plan", "--json")}\` has written`);
+    throw new Refusal("usage", {
+      summary: `${path} is not a valid plan file.`,
+      fix: `Use a file written by \`${cliCommand("plan", "--json")}\`.`,
+    });
   }
 }

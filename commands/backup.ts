@@ -33,15 +33,17 @@ export async function backupCommand(args: readonly string[]): Promise<number> {
     const { set } = session;
     const { done, troubles } = await (options.quiet
       ? takeBackupSet(session, () => undefined)
-      : withProgress(`taking the set ${set}`, () => takeBackupSet(session, showProgress)));
-    if (troubles.length > 0) {
-      process.stderr.write(
-        `${troubles.join("\n")}\nthe set ${set} in ${session.archive} has ${describeBackups(done)}\n`,
-      );
-      return 1;
-    }
+      : withProgress(`creating backup set ${set}`, () => takeBackupSet(session, showProgress)));
+    if (troubles.length > 0)
+      throw new ExplainedError({
+        summary: "The backup finished with errors.",
+        details: [...troubles, `Backup set ${set} in ${session.archive} contains ${describeBackups(done)}.`],
+        fix: `Fix these errors, then run \`${cliCommand("backup")}\` again.`,
+      });
     if (!options.quiet)
-      console.log(`the set ${set} is verified, on the hosts and in ${session.archive}: ${describeBackups(done)}`);
+      console.log(
+        `Backup set ${set} is verified, on the hosts and in ${session.archive}.\nIt contains ${describeBackups(done)}.`,
+      );
     return 0;
   } finally {
     await session.connections.flushJournals();
@@ -57,13 +59,18 @@ async function takeBackupSet(
   await session.encryption();
   const first = await collectDeclaredHosts(session);
   if (stayingMasters(first.change).length === 0)
-    throw new Refusal("no-host-reachable", `nothing was backed up:\n${first.missed.join("\n")}`);
+    throw new Refusal("no-host-reachable", {
+      summary: "No master is available, so nothing was backed up.",
+      details: first.missed,
+      fix: `Fix these errors, then run \`${cliCommand("backup")}\` again.`,
+    });
   await session.requirePermission(first.change);
   // Collect the facts again, because another run may have finished while this one was acquiring the lock.
   const { world, change, missed } = await collectDeclaredHosts(session);
   const progress: StepProgress = { startTimes: new Map(), doneSteps: new Set(), records: [], postponed: new Map() };
   const context = { session, change, sharedFacts: session.sharedFacts, log: () => undefined };
-  const note = (step: Step, took: string): void => log(`${step.host}: ${backupKindOf(step)}, ${took}`);
+  const note = (step: Step, took: string): void =>
+    log(`${step.host}: ${progressByKind[backupKindOf(step)] ?? step.title} (${took})`);
   const runSteps = async (resource: string, plan: () => Step[]): Promise<string[]> => {
     try {
       const planned = { resource, steps: plan(), refused: () => undefined, begin: () => undefined, note };
@@ -90,8 +97,17 @@ async function collectDeclaredHosts(session: Session): Promise<{ world: World; c
 
 const backupKindOf = (step: Step): string => (step.do === "backup" ? step.what : step.do);
 
+const progressByKind: Readonly<Record<string, string>> = {
+  master: "backed up the master's files",
+  "etcd-config": "backed up /etc/etcd",
+  snapshot: "took an etcd snapshot",
+  drill: "booted the backup set as a test",
+  prune: "checked for old backup sets to delete",
+};
+
 function describeBackups(done: readonly Step[]): string {
   const count = (what: string): number => done.filter((step) => backupKindOf(step) === what).length;
-  const snapshot = count("snapshot") === 0 ? "no snapshot" : "a snapshot";
-  return `${pluralize(count("master"), "master")}, ${pluralize(count("etcd-config"), "member")}, ${snapshot}${count("drill") === 0 ? "" : "; it has booted"}`;
+  const snapshot = count("snapshot") === 0 ? "no etcd snapshot" : "an etcd snapshot";
+  const drill = count("drill") === 0 ? "" : ", and it passed a test boot";
+  return `the files of ${pluralize(count("master"), "master")}, the configuration of ${pluralize(count("etcd-config"), "etcd member")} and ${snapshot}${drill}`;
 }

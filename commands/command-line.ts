@@ -34,15 +34,16 @@ export function withUsage<T>(command: OwnCommandName, parse: () => T): T {
   try {
     return parse();
   } catch (error) {
-    throw new Refusal("usage", `${messageOf(error)}\n${usageOf(command)}`);
+    const [explanation = { summary: messageOf(error) }] = explanationsOf(error);
+    throw new Refusal("usage", { ...explanation, fix: [...linesOfParagraphs(explanation.fix), usageOf(command)] });
   }
 }
 
 const unwritableOutput = (output: string, error: unknown): Refusal =>
-  new Refusal(
-    "usage",
-    `cannot write ${output} (${errorCode(error)}): check that its folder exists, is writable and has free space`,
-  );
+  new Refusal("usage", {
+    summary: `Could not write the output file ${output} (${errorCode(error)}).`,
+    fix: "Check that its folder exists, is writable and has free disk space.",
+  });
 
 /** Refuses an unwritable `--output` up front, so that the result of the work is not lost. */
 export function requireWritable(output: string | undefined): void {
@@ -70,7 +71,7 @@ export type DocumentFormat = "text" | "html" | "json";
 
 /** @throws Error if both flags are given */
 export function chosenFormat({ html, json }: { readonly html: boolean; readonly json: boolean }): DocumentFormat {
-  if (html && json) throw new Error("one form at a time");
+  if (html && json) throw new Error("The options --html and --json cannot be combined.");
   return html ? "html" : json ? "json" : "text";
 }
 

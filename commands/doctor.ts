@@ -58,7 +58,11 @@ export async function doctorCommand(args: readonly string[]): Promise<number> {
 export async function diagnose(session: Session, isQuiet: boolean): Promise<Diagnosis> {
   const { settings } = session;
   const names = Object.keys(settings.masters);
-  if (names.length === 0) throw new Refusal("settings", "no master is declared");
+  if (names.length === 0)
+    throw new Refusal("settings", {
+      summary: "The stack configuration has no masters to check.",
+      fix: "Add an entry for each master to `openshift-masters:masters`.",
+    });
   const secondsOf = await loadStepEstimator(session.archive);
   const collect = async () => {
     session.replaceProbes(cachedFactProbes(session.driver.probes, names));

@@ -49,7 +49,7 @@ export const drillOptions = (args: readonly string[]): DrillOptions =>
       ...stackOptions,
     };
     const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });
-    if (positionals.length > 1) throw new Error("one set at a time");
+    if (positionals.length > 1) throw new Error("Specify only one backup set.");
     return {
       set: positionals[0],
       master: values.master,
@@ -78,7 +78,8 @@ export async function drillCommand(args: readonly string[]): Promise<number> {
   });
   if (quiet || output !== undefined) process.stderr.write(drillProblems(report));
   write(report);
-  if (report.result === "not tried") throw new Refusal(code, report.cause ?? "");
+  if (report.result === "not tried")
+    throw new Refusal(code, { summary: "The drill could not run, so no backup was tested.", details: report.cause });
   return report.result === "passed" ? 0 : failWithManualLink(form, "drill-failed");
 }
 

@@ -36,12 +36,17 @@ const initOptions = (args: readonly string[]): InitOptions =>
 export async function initCommand(args: readonly string[]): Promise<number> {
   const options = initOptions(args);
   const config = `Pulumi.${options.stack}.yaml`;
-  if (existsSync(config)) throw new Refusal("usage", `${resolve(config)} is there already, and stays as it is`);
+  if (existsSync(config))
+    throw new Refusal("usage", {
+      summary: `${resolve(config)} already exists.`,
+      details: "Existing files are never overwritten. Nothing was changed.",
+      fix: "Choose another stack name with --stack, or run the command in another folder.",
+    });
   const setup = await findProjectSetup(options);
   const write = (name: string, text: string): void => {
     const exists = existsSync(name);
     if (!exists) writeFileSync(name, text, { mode: 0o644, flag: "wx" });
-    console.log(`${name}: ${exists ? "is there already, and stays as it is" : "written"}`);
+    console.log(exists ? `Kept the existing ${name}.` : `Created ${name}.`);
   };
   const backend = hasBackend() ? undefined : "file://./state?metadata=skip";
   if (backend !== undefined) mkdirSync("state", { recursive: true, mode: 0o700 });
@@ -52,7 +57,7 @@ export async function initCommand(args: readonly string[]): Promise<number> {
   // Keep what pulumi has just written to the file, which is the salt for the stack's secrets.
   const salt = existsSync(config) ? readFileSync(config, "utf8") : "";
   writeFileSync(config, `${salt}${configText(setup)}`);
-  console.log(`${config}: written; read it, then: npx openshift-masters preview`);
+  console.log(`Created ${config}. Review it, then run \`npx openshift-masters preview\`.`);
   return 0;
 }
 
@@ -66,8 +71,9 @@ async function createStack(name: string): Promise<void> {
   const { program, env } = await pulumiProgram();
   const { status } = spawnSync(program, ["stack", "select", "--create", name], { stdio: "inherit", env });
   if (status !== 0)
-    throw new Refusal(
-      "usage",
-      `the stack ${name} was not made, and its configuration is not written: mend what pulumi says above, and run this again`,
-    );
+    throw new Refusal("usage", {
+      summary: `Pulumi could not create the stack ${name}.`,
+      details: "The stack configuration was not written.",
+      fix: "Fix the error that Pulumi printed above, then run this command again.",
+    });
 }

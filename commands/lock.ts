@@ -16,7 +16,8 @@ export const lockOptions = (args: readonly string[]): StackOptions & { verb: "sh
   withUsage("lock", () => {
     const { values, positionals } = parseArgs({ args: [...args], options: stackOptions, allowPositionals: true });
     const [verb, ...more] = positionals;
-    if (more.length > 0 || (verb !== "show" && verb !== "clear")) throw new Error("show or clear?");
+    if (more.length > 0 || (verb !== "show" && verb !== "clear"))
+      throw new Error("Specify exactly one subcommand: `show` or `clear`.");
     return { verb, ...stackOptionsOf(values) };
   });
 
@@ -53,14 +54,17 @@ async function clearLockOf(host: RemoteHost): Promise<LockReport> {
   const cleared = await clearHostLock(host, localMachineFacts);
   if (cleared.outcome === "free") return { good: true, lines: ["free"] };
   if (cleared.outcome === "kept")
-    return { good: false, lines: [...before.slice(0, -1), `  not cleared: ${cleared.why}`] };
-  const message = `  cleared: ${cleared.proof}; its holder was ended, ${lockPath} itself stays`;
-  return { good: true, lines: [...before.slice(0, -1), message] };
+    return { good: false, lines: [...before.slice(0, -1), `  The lock was not cleared: ${cleared.why}`] };
+  const lines = [
+    `  The lock was cleared, because its owner is gone: ${cleared.proof}`,
+    `  The process that held the lock was stopped. The file ${lockPath} was not deleted.`,
+  ];
+  return { good: true, lines: [...before.slice(0, -1), ...lines] };
 }
 
 const unreachableReport = (error: unknown): LockReport => ({
   good: false,
-  lines: [`cannot be told: ${messageOf(error)}`],
+  lines: [`could not check the lock: ${messageOf(error)}`],
 });
 
 function printReport({ name }: RemoteHost, { good, lines }: LockReport): boolean {

@@ -27,15 +27,20 @@ export function migratedState(text: string): { text: string; changed: number } {
 
 export async function migrateCommand(commandArgs: readonly string[]): Promise<number> {
   const stack = stackArgs(commandArgs);
-  if (takeOption(commandArgs, "--stack", "-s").rest.length > 0) throw new Refusal("usage", usageOf("migrate"));
+  if (takeOption(commandArgs, "--stack", "-s").rest.length > 0)
+    throw new Refusal("usage", { summary: "This command accepts only the option --stack.", fix: usageOf("migrate") });
   const pulumi = (...args: readonly string[]): Promise<string> =>
     queryPulumi([...args, ...stack]).catch((error: unknown) => {
-      throw new Refusal("usage", `pulumi ${args.join(" ")} failed, and the state is as it was: ${messageOf(error)}`);
+      throw new Refusal("usage", {
+        summary: "The migration failed. The Pulumi state was not changed.",
+        details: `The command \`${pulumiCli(...args)}\` failed: ${messageOf(error)}`,
+        fix: "Fix that error, then run the migration again.",
+      });
     });
   const before = await pulumi("stack", "export");
   const { text, changed } = migratedState(before);
   if (changed === 0) {
-    console.log("nothing to do: the state loads the package already");
+    console.log("Nothing to migrate: the Pulumi state already uses the installed package.");
     return 0;
   }
   const stamp = new Date().toISOString().slice(0, 19).replaceAll(/[-:]/g, "");
@@ -48,7 +53,7 @@ export async function migrateCommand(commandArgs: readonly string[]): Promise<nu
     rmSync(next);
   }
   console.log(
-    `the state loads the package now; no host was touched. The way back: ${cliCommand("pulumi", "stack", "import", "--file", kept)}`,
+    `The Pulumi state now uses the installed package. No host was changed.\nTo undo the migration, run \`${cliCommand("pulumi", "stack", "import", "--file", kept)}\`.`,
   );
   return 0;
 }

@@ -36,7 +36,7 @@ export const planOptions = (args: readonly string[]): PlanOptions =>
     const options = { ...flags, output: textOption, stack: stackOption, "config-file": textOption };
     const { values } = parseArgs({ args: [...args], options });
     const forms = (["html", "markdown", "json", "schema"] as const).filter((form) => values[form]);
-    if (forms.length > 1) throw new Error("one form at a time");
+    if (forms.length > 1) throw new Error("Specify only one of --html, --markdown, --json and --schema.");
     return {
       form: forms[0] ?? "markdown",
       output: values.output,
@@ -68,7 +68,7 @@ function planText(plan: PlanDocument, form: "html" | "markdown" | "json", stack:
   return form === "html" ? planHtml(plan, command) : planMarkdown(plan, command);
 }
 
-/** Runs a preview and returns its plan. If the preview fails, throws a Refusal with its output. */
+/** Runs a preview and returns its plan. If the preview fails, prints its output and throws a Refusal. */
 const previewPlan = (stack: readonly string[]): Promise<PlanDocument> =>
   withPlanFile(async (path) => {
     const { program, env } = await pulumiProgram();
@@ -86,7 +86,17 @@ const previewPlan = (stack: readonly string[]): Promise<PlanDocument> =>
       );
       return code === 0 ? undefined : text.trim();
     });
-    if (failure !== undefined || !existsSync(path))
-      throw new Refusal("change-refused", failure ?? "pulumi's preview has left no plan");
+    if (failure !== undefined) {
+      process.stderr.write(`${failure}\n\n`);
+      throw new Refusal("change-refused", {
+        summary: "The preview failed, so no plan was written.",
+        fix: "Fix the errors above, then run this command again.",
+      });
+    }
+    if (!existsSync(path))
+      throw new Refusal("change-refused", {
+        summary: "The preview succeeded, but did not produce a plan.",
+        fix: `Run \`${pulumiCli("preview", ...stack)}\` to see its output.`,
+      });
     return readPlanFile(path);
   });

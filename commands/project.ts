@@ -12,7 +12,10 @@ export function enterFolder(folder: string): void {
   try {
     process.chdir(folder);
   } catch (error) {
-    throw new Refusal("usage", `cannot change to the folder "${folder}" (${errorCode(error)}): check --cwd`);
+    throw new Refusal("usage", {
+      summary: `Could not change to the folder "${folder}" (${errorCode(error)}).`,
+      fix: "Check the value of --cwd.",
+    });
   }
   hasCwdOption = true;
 }

@@ -55,8 +55,8 @@ export const recordOptions = (args: readonly string[]): RecordOptions =>
     const switches = { commands: flagOption, all: flagOption, html: flagOption, journals: flagOption };
     const options = { ...switches, archive: textOption, output: textOption, ...stackOptions };
     const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });
-    if (positionals.length > 1) throw new Error("one run at a time");
-    if (values.output !== undefined && !values.html) throw new Error("--output goes with --html");
+    if (positionals.length > 1) throw new Error("Specify only one run.");
+    if (values.output !== undefined && !values.html) throw new Error("The option --output requires --html.");
     const { commands, all, html, journals } = values;
     const paths = { output: pathOption(values.output), archive: pathOption(values.archive) };
     return { run: positionals[0], commands, all, html, journals, ...paths, ...stackOptionsOf(values) };
@@ -87,7 +87,10 @@ export async function showRecordCommand(args: readonly string[]): Promise<number
   const path = transcriptPathIn(archive);
   const transcript = transcriptLines(path);
   if (transcript === undefined && options.archive !== undefined && !options.journals)
-    throw new Refusal("usage", `there is no record ${path}: check the folder that --archive names`);
+    throw new Refusal("usage", {
+      summary: `The audit record ${path} does not exist.`,
+      fix: "Check the folder that you passed to --archive.",
+    });
   const lines = transcript ?? [];
   const { runs, invalidLineCount } = summarizeRecord(lines);
   const wanted = options.run === undefined ? "" : (findRun(runs, options.run)?.run ?? options.run);
@@ -95,10 +98,11 @@ export async function showRecordCommand(args: readonly string[]): Promise<number
   const others = journals === undefined ? { runs: [], lines: [] } : runsOnlyInJournals(runs, journals);
   const all = [...others.runs, ...runs];
   if (all.length === 0 && invalidLineCount > 0)
-    throw new Refusal(
-      "usage",
-      `ALTERED: none of the ${invalidLineCount} lines of ${path} can be read; --journals reads the hosts' copies`,
-    );
+    throw new Refusal("usage", {
+      summary: "The audit record was ALTERED or damaged: it has no valid line.",
+      details: `${path} has ${pluralize(invalidLineCount, "line")} that cannot be parsed.`,
+      fix: "Add --journals to read the copies in the hosts' journals.",
+    });
   const sources = { lines: concatLines(others.lines, lines), runs: all, unread: invalidLineCount, archive, journals };
   const chosen = options.run === undefined ? undefined : (findRun(all, options.run) ?? refuseUnknownRun(options.run));
   if (options.html) {
@@ -106,7 +110,7 @@ export async function showRecordCommand(args: readonly string[]): Promise<number
     return writeRunPage(sources, chosen ?? newest, options.output);
   }
   if (all.length === 0 && journals === undefined) {
-    console.log(`there is no record yet: no run has changed anything (${path})`);
+    console.log(`The audit record (${path}) is empty: no run has changed anything yet.`);
     return 0;
   }
   const runLines = chosen === undefined ? [] : linesOfRuns(sources.lines, [chosen]);
@@ -125,7 +129,8 @@ const concatLines = (first: Iterable<string>, second: Iterable<string>): Iterabl
 });
 
 function writeRunPage(sources: RecordSources, run: RunSummary | undefined, output: string | undefined): number {
-  if (run === undefined) throw new Refusal("usage", "there is no run in the record");
+  if (run === undefined)
+    throw new Refusal("usage", { summary: "The audit record has no runs, so no HTML page was written." });
   const evidence = evidenceOf(sources, run, isRunAlive);
   printOrWrite(recordHtml(evidence), output);
   if (evidence.proof.good) return 0;
@@ -136,7 +141,8 @@ function writeRunPage(sources: RecordSources, run: RunSummary | undefined, outpu
 function newestRuns(runs: readonly RunSummary[], { all }: RecordOptions): string[] {
   const newest = all ? runs : runs.slice(-maxRuns);
   const more = runs.length - newest.length;
-  return [...(more === 0 ? [] : [`${more} earlier runs (--all shows them)`]), ...formatRunTable(newest, isRunAlive)];
+  const hidden = more === 0 ? [] : [`Not shown: ${pluralize(more, "earlier run")}. Add --all to list every run.`];
+  return [...hidden, ...formatRunTable(newest, isRunAlive)];
 }
 
 /** Finds the newest run by a prefix of its id, or else of `<date>-<id>` as used in the names of backups. */
@@ -144,17 +150,17 @@ const findRun = (runs: readonly RunSummary[], name: string): RunSummary | undefi
   runs.findLast(({ run }) => run.startsWith(name)) ?? runs.findLast(({ dated }) => dated.startsWith(name));
 
 function refuseUnknownRun(name: string): never {
-  throw new Refusal(
-    "usage",
-    `there is no run ${escapeControls(name)} in the record; \`${cliCommand("record")}\` lists them`,
-  );
+  throw new Refusal("usage", {
+    summary: `The audit record has no run ${escapeControls(name)}.`,
+    fix: `Run \`${cliCommand("record")}\` to list the recorded runs.`,
+  });
 }
 
 function* linesOfRun(run: RecordedRun, { all, commands }: RecordOptions): Iterable<string> {
   let lines = 0;
   for (const line of formatRunDetails(run, isRunAlive(run), commands)) {
     if ((lines += 1) > maxLines && !all) {
-      yield `… (--all shows the rest)`;
+      yield "… (output truncated; add --all to show the rest)";
       return;
     }
     yield line;

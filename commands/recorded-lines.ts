@@ -33,7 +33,7 @@ export async function readJournals(settings: Settings, run: string): Promise<Jou
   try {
     await runConcurrently(hosts, concurrency, async ([name, address]) => {
       const host = connections.host({ name, address, logIn: hostLoginSettings(settings, name) });
-      const options = { what: "reading its journal", deadline: 120, limit: 2 * maxJournalBytes };
+      const options = { what: "reading the journal", deadline: 120, limit: 2 * maxJournalBytes };
       const answer = await queryHost(host, readJournalScript(run, maxJournalBytes), options, (stdout) =>
         stdout.split("\n").filter(Boolean),
       );
@@ -92,31 +92,39 @@ export function verifyRecord(lines: Iterable<string>, journals?: JournalLines): 
     sealed: sealedRunCount > 0 && unsealedRunIds.length === 0,
     good: problems.length === 0 && others.length === 0,
     lines: [
-      ...limitedList("ALTERED: the record is not as it was written; lines were changed, taken out or added", problems),
       ...limitedList(
-        "DIFFERENT: the journals of the hosts have what the record does not have, or has otherwise",
+        "ALTERED: lines of the audit record were changed, removed or added after it was written",
+        problems,
+      ),
+      ...limitedList(
+        "DIFFERENT: the hosts' journals have lines that are missing or different in the audit record",
         others,
       ),
       ...(unsealedRunIds.length === 0 ? [] : [describeUnsealed(unsealedRunIds)]),
       ...(journals === undefined ? [] : [describeMatches(same, journals)]),
       ...Object.entries(journals?.silent ?? {}).map(
-        ([host, reason]) => `the journal of ${host} could not be read: ${escapeControls(reason.split("\n")[0] ?? "")}`,
+        ([host, reason]) =>
+          `Could not read the journal of ${host}: ${escapeControls(withoutQuotedOutput(reason).split("\n")[0] ?? "")}`,
       ),
     ],
   };
 }
 
 const describeUnsealed = (runs: readonly string[]): string =>
-  `${truncatedList(runs, 3)} ${runs.length === 1 ? "has" : "have"} no seals, like all runs before 0.2.0: changes cannot be detected`;
+  `Tampering cannot be detected in ${runs.length === 1 ? "run" : "runs"} ${truncatedList(runs, 3)}. Runs before version 0.2.0 have no seals (checksums).`;
 
 export const describeUnreadLines = (unread: number): string[] =>
-  unread === 0 ? [] : [`${unread} lines are cut short, or not ours`];
+  unread === 0
+    ? []
+    : [`The audit record has ${pluralize(unread, "invalid line")} (truncated, or not written by this program).`];
 
 function describeMatches(same: number, { lines }: JournalLines): string {
   const hostCount = Object.values(lines).filter((journal) => journal.length > 0).length;
-  if (hostCount === 0) return "no journal of a host has lines of it any more";
-  const hosts = `the journals of ${hostCount === 1 ? "1 host" : `${hostCount} hosts`}`;
-  return same === 0 ? `${hosts} alone have these lines` : `${same} lines in ${hosts} are the same in the record`;
+  if (hostCount === 0) return "No host's journal still has lines of this audit record to compare with.";
+  const journals = hostCount === 1 ? "the journal of 1 host" : `the journals of ${hostCount} hosts`;
+  return same === 0
+    ? `The lines in ${journals} are not in the local audit record.`
+    : `${pluralize(same, "line")} in ${journals} ${same === 1 ? "matches" : "match"} the audit record.`;
 }
 
 function limitedList(head: string, all: readonly string[]): string[] {

@@ -65,9 +65,18 @@ export async function reportCommand(args: readonly string[]): Promise<number> {
 
 async function exportState(stack: string): Promise<string> {
   // Without a name, pulumi would export the selected stack.
-  if (stack === "") throw new Refusal("usage", "the retired hosts are listed in the stack's state: add --stack");
+  if (stack === "")
+    throw new Refusal("usage", {
+      summary: "The name of the stack is missing.",
+      details: "The list of retired hosts is read from the Pulumi state of the stack.",
+      fix: "Add --stack <name>.",
+    });
   return queryPulumi(["stack", "export", "--stack", stack]).catch((error: unknown) => {
-    throw new Refusal("usage", `could not read the state of the stack ${stack}: ${messageOf(error)}`);
+    throw new Refusal("usage", {
+      summary: `Could not read the Pulumi state of the stack ${stack}.`,
+      details: messageOf(error),
+      fix: "Check the name of the stack and your access to the state backend.",
+    });
   });
 }
 
@@ -99,8 +108,12 @@ export async function checkRetiredHosts(
   const matches = (word: string, name: string): boolean => name === word || name.startsWith(`${word}.`);
   const unknown = wanted.find((word) => !retired.some((name) => matches(word, name)));
   if (unknown !== undefined) {
-    const known = retired.length === 0 ? "It has none." : `It has ${truncatedList(retired, 10)}.`;
-    throw new Refusal("usage", `${escapeControls(unknown)} is not a retired host of this stack. ${known}`);
+    throw new Refusal("usage", {
+      summary: `${escapeControls(unknown)} is not a retired host of this stack.`,
+      ...(retired.length === 0
+        ? { details: "The stack has no retired hosts." }
+        : { fix: `Specify one of the retired hosts: ${truncatedList(retired, 10)}.` }),
+    });
   }
   const names = retired.filter((name) => wanted.length === 0 || wanted.some((word) => matches(word, name)));
   const facts = await collectFollowUp(session, stored, names);

@@ -54,11 +54,13 @@ export const restoreOptions = (args: readonly string[]): RestoreOptions =>
     } as const;
     // In `--files a b c`, the positional arguments belong to `--files`.
     const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });
-    if (positionals.length > 0 && values.files.length === 0) throw new Error(`what is ${positionals[0] ?? ""}?`);
+    if (positionals.length > 0 && values.files.length === 0)
+      throw new Error(`Unexpected argument "${positionals[0] ?? ""}". To select files, list them after --files.`);
     const { host, address, sha256 } = values;
     const from = pathOption(values.from);
-    if (host === undefined || from === undefined) throw new Error("--host and --from are needed");
-    if (sha256 !== undefined && !/^[0-9a-f]{64}$/.test(sha256)) throw new Error("--sha256 takes 64 hexadecimal digits");
+    if (host === undefined || from === undefined) throw new Error("The options --host and --from are required.");
+    if (sha256 !== undefined && !/^[0-9a-f]{64}$/.test(sha256))
+      throw new Error("The value of --sha256 must be 64 lower-case hexadecimal digits.");
     const named = { host, from, address, sha256, ...stackOptionsOf(values) };
     const flags = { list: values.list, yes: values.yes, skipLinks: values["skip-links"] };
     return { ...named, ...flags, otherMachine: values["other-machine"], files: [...values.files, ...positionals] };
@@ -69,10 +71,10 @@ export async function restoreCommand(args: readonly string[]): Promise<number> {
   const settings = await openStack(options);
   const address = options.address ?? (settings.masters[options.host] ?? settings.etcd.hosts[options.host])?.address;
   if (address === undefined)
-    throw new Refusal(
-      "usage",
-      `${options.host} is not among the masters and hosts of etcd of the stack's configuration: give its address with --address`,
-    );
+    throw new Refusal("usage", {
+      summary: `${options.host} is not a master or etcd host in the stack configuration.`,
+      fix: "Check the value of --host, or pass the host's address with --address.",
+    });
   const connections = new ConnectionPool(settings.ssh);
   try {
     const host = connections.host({ name: options.host, address, logIn: hostLoginSettings(settings, options.host) });
@@ -103,7 +105,8 @@ async function restoreOnHost(
   const changes = differences.filter(({ state }) => state !== "same");
   if (options.list) return 0;
   const needsPrompt = changes.length > 0 && !options.yes && process.stdin.isTTY;
-  if (needsPrompt && !(await promptToConfirm(`Put these ${changes.length} back on ${host.name}?`))) return 1;
+  const changed = pluralize(changes.length, "file or folder", "files and folders");
+  if (needsPrompt && !(await promptToConfirm(`Restore ${changed} on ${host.name}?`))) return 1;
   const { folder } = backupLocation("master", host.name, { directory, run, date: run.slice(0, 8) });
   const record = new RunRecord(resolve(expandHome(settings.backup.archive)), run);
   record.prepare();
@@ -111,8 +114,8 @@ async function restoreOnHost(
   connections.setGuard((decided) => lock.guard(decided));
   try {
     await record.begin({ leaves: [], stays: [host.name] });
-    const title = `put ${changes.length} files and folders back from ${options.from}`;
-    await withProgress(`putting ${changes.length} files and folders back on ${host.name}`, () =>
+    const title = `restore ${changed} from ${options.from}`;
+    await withProgress(`restoring ${changed} on ${host.name}`, () =>
       record.step({ resource: "restore", number: 1, of: 1 }, { do: "restore", host: host.name, title }, () =>
         restoreFiles(host, { backup, decryption, differences, folder, run }),
       ),
@@ -138,10 +141,14 @@ function requireSameMachine(host: RemoteHost, backup: VerifiedBackup, machineId:
   if (otherMachine || (machineId !== "" && machineId === backup.machineId)) return;
   const from =
     backup.host === undefined ? "an unknown machine" : `${backup.host} (machine id ${backup.machineId ?? ""})`;
-  throw new Refusal(
-    "restore-unsafe",
-    `the backup is of ${escapeControls(from)}, and ${host.name} has machine id ${machineId || "none"}: if it is the replacement, say so with --other-machine; mind that certificates and etcd.conf are each host's own`,
-  );
+  throw new Refusal("restore-unsafe", {
+    summary: `The backup may belong to a different machine than ${host.name}.`,
+    details: [
+      `The backup was taken on ${escapeControls(from)}. ${host.name} has ${machineId === "" ? "no machine id" : `machine id ${machineId}`}.`,
+      "Certificates and etcd.conf are specific to each host. Nothing was changed.",
+    ],
+    fix: `If ${host.name} replaces the machine that was backed up, add --other-machine. Otherwise, use a backup of ${host.name}.`,
+  });
 }
 
 function showDifferences(
@@ -154,20 +161,22 @@ function showDifferences(
     backup.takenAt === undefined
       ? ""
       : `, taken ${escapeControls(backup.takenAt)} on ${escapeControls(backup.host ?? "")}`;
-  console.log(`${backup.archive}${taken}; on ${host.name}:`);
+  console.log(`Archive: ${backup.archive}${taken}\nDifferences from the files on ${host.name}:`);
   const changes = differences.filter(({ state }) => state !== "same");
   for (const change of changes) console.log(`  ${formatFileDiff(change)}`);
-  for (const line of leftOut) console.log(`  left out ${line}`);
-  if (backup.volumeEntries > 0) console.log(`  left out ${backup.volumeEntries} entries of pods' volumes`);
-  console.log(`  ${differences.length - changes.length} are the same already`);
+  for (const line of leftOut) console.log(`  skipped ${line}`);
+  if (backup.volumeEntries > 0)
+    console.log(`  skipped ${pluralize(backup.volumeEntries, "entry", "entries")} in pod volumes`);
+  console.log(`  files and folders that already match the backup: ${differences.length - changes.length}`);
 }
 
 function reportRestored(host: RemoteHost, changes: readonly FileDifference[], run: string): void {
-  console.log(`in place on ${host.name}, read back and proved by hash:`);
+  console.log(`Restored on ${host.name}, and verified by checksum:`);
   for (const { entry, seen } of changes) {
-    const kept = seen.is === "file" ? ` (the old one: /${escapeControls(restoreFileNames(entry.path, run).kept)})` : "";
+    const kept =
+      seen.is === "file" ? ` (previous version: /${escapeControls(restoreFileNames(entry.path, run).kept)})` : "";
     console.log(`  /${escapeControls(entry.path)}${kept}`);
   }
-  console.log("nothing was restarted; these read what was put back:");
+  console.log("No service was restarted. To make the restored files take effect:");
   for (const advice of restartAdvice(changes.map(({ entry }) => entry.path))) console.log(`  ${advice}`);
 }

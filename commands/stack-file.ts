@@ -57,10 +57,10 @@ export function chooseStack(
 ): { name: string | undefined; file: string } {
   const existing = (file: string): string => {
     if (existsSync(file)) return file;
-    throw new Refusal(
-      "settings",
-      `there is no configuration ${file}; name the stack with --stack, or its file with --config-file`,
-    );
+    throw new Refusal("settings", {
+      summary: `The stack configuration ${file} does not exist.`,
+      fix: "Select an existing stack with --stack, or pass its configuration file with --config-file.",
+    });
   };
   if (configFile !== undefined) return { name: stack ?? stackNameOf(configFile), file: existing(configFile) };
   const name = stack ?? (fromEnvironment || onlyStack(project));
@@ -75,15 +75,15 @@ function onlyStack({ stackFolder, ending, exampleStack }: PulumiProject): string
   const stacks = all.length > 1 ? all.filter((name) => name !== exampleStack) : all;
   const [stack, ...more] = stacks;
   if (stack === undefined)
-    throw new Refusal(
-      "settings",
-      `there is no configuration Pulumi.<stack>${ending} in ${stackFolder}: run this in the project's folder, or name that folder with --cwd`,
-    );
+    throw new Refusal("settings", {
+      summary: `No stack configuration (Pulumi.<stack>${ending}) was found in ${stackFolder}.`,
+      fix: "Run the command in the project's folder, or pass that folder with --cwd.",
+    });
   if (more.length > 0)
-    throw new Refusal(
-      "settings",
-      `there are several stacks (${stacks.join(", ")}): name one with --stack, or set PULUMI_STACK`,
-    );
+    throw new Refusal("settings", {
+      summary: `The project has several stacks: ${stacks.join(", ")}.`,
+      fix: "Select a stack with --stack, or set the environment variable PULUMI_STACK.",
+    });
   return stack;
 }
 
@@ -94,7 +94,10 @@ export function readStackConfig(
 ): Record<string, unknown> {
   const config = readYamlMapping(file)["config"] ?? {};
   if (!isYamlMapping(config))
-    throw new Refusal("settings", `${file}: expected keys with their values below \`config:\``);
+    throw new Refusal("settings", {
+      summary: `\`config:\` in ${file} is not a YAML mapping.`,
+      fix: "Write the settings under `config:` as indented `key: value` lines.",
+    });
   const fullKey = (key: string): string => (key.includes(":") ? key.replace(":config:", ":") : `${name}:${key}`);
   const all = Object.fromEntries(
     [...Object.entries(defaults), ...Object.entries(config)].map(([key, value]) => [fullKey(key), value]),

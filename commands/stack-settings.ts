@@ -48,10 +48,11 @@ function withPassphrase(ssh: unknown, environment: Readonly<Record<string, strin
   const { sshPassphrase, ...rest } = ssh;
   const given = environment[passphraseVariable] ?? (typeof sshPassphrase === "string" ? sshPassphrase : undefined);
   if (given === undefined && !("agent" in rest && rest.agent === true))
-    throw new Refusal(
-      "settings",
-      `ssh.sshPassphrase is a secret that only pulumi can open: put it into ${passphraseVariable}, or use the agent (ssh-add; agent: true)`,
-    );
+    throw new Refusal("settings", {
+      summary: "This command cannot decrypt the passphrase of the SSH key.",
+      details: "`ssh.sshPassphrase` is a Pulumi secret, and this command reads the stack configuration without Pulumi.",
+      fix: `Put the passphrase in the environment variable ${passphraseVariable}. Alternatively, load the key with \`ssh-add\` and set \`ssh.agent\` to true.`,
+    });
   return given === undefined ? rest : { ...rest, sshPassphrase: given };
 }
 
@@ -77,16 +78,29 @@ export async function openStack(options: StackOptions, environment = process.env
   // The audit record reads the names from these variables, as it does under the engine.
   Object.assign(process.env, { PULUMI_STACK: name, PULUMI_NODEJS_PROJECT: project.name });
   if (config["openshift-masters:masters"] !== undefined) return settingsFromConfig(config, environment);
-  const refusal = (reason: string): Refusal =>
-    new Refusal("settings", `${file} has no openshift-masters:masters, ${reason}`);
+  const refusal = (details: string, fix: string): Refusal =>
+    new Refusal("settings", { summary: `\`openshift-masters:masters\` is not set in ${file}.`, details, fix });
+  const addMasters = "Add `openshift-masters:masters` to that file, with an entry for each master.";
+  const ifSetInCode = "If your Pulumi program sets the masters in code,";
   // Without a name, pulumi would export the selected stack.
-  if (name === "") throw refusal("and no stack is named whose state has them: add --stack");
+  if (name === "")
+    throw refusal(
+      "The masters cannot be read from the Pulumi state either, because no stack name was given.",
+      `${addMasters} ${ifSetInCode} add --stack <name> instead.`,
+    );
   const args = ["stack", "export", "--show-secrets", "--stack", name];
   const state = await queryPulumi(args).catch((error: unknown) => {
-    throw refusal(`and its state cannot be read: ${messageOf(error)}`);
+    throw refusal(
+      `The masters could not be read from the Pulumi state either: ${messageOf(error)}`,
+      `${addMasters} ${ifSetInCode} fix the access to the Pulumi state instead.`,
+    );
   });
   const settings = settingsInState(state);
-  if (settings === undefined) throw refusal("nor does the state have any of a program");
+  if (settings === undefined)
+    throw refusal(
+      "The Pulumi state does not contain the settings either.",
+      `${addMasters} ${ifSetInCode} run \`${pulumiCli("up")}\` once to store them in the state.`,
+    );
   return settings;
 }
 

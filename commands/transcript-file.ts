@@ -7,10 +7,10 @@ import { errorCode } from "../providers/remote/host/errors.ts";
 const maxLineBytes = 2 ** 20;
 
 const unreadableRecord = (path: string, reason: string): Refusal =>
-  new Refusal(
-    "usage",
-    `cannot read the record ${path} (${reason}): check that file, or name another folder with --archive`,
-  );
+  new Refusal("usage", {
+    summary: `Could not read the audit record ${path} (${reason}).`,
+    fix: "Check that it is a readable file, or pass another folder with --archive.",
+  });
 
 /**
  * Returns the lines that the file has now, or undefined if it does not exist. Each iteration reads the file again.
@@ -25,7 +25,7 @@ export function transcriptLines(path: string): Iterable<string> | undefined {
     if (errorCode(error) === "ENOENT") return undefined;
     throw unreadableRecord(path, errorCode(error));
   }
-  if (!stats.isFile()) throw unreadableRecord(path, "it is not a file");
+  if (!stats.isFile()) throw unreadableRecord(path, "not a regular file");
   const { size } = stats;
   return { [Symbol.iterator]: () => readLines(path, size) };
 }

@@ -19,21 +19,31 @@ export function readYamlMapping(file: string): Record<string, unknown> {
   if (error !== undefined) {
     const { line, col } = lineCounter.linePos(error.pos[0]);
     const kind = error.code.toLowerCase().replaceAll("_", " ");
-    throw new Refusal("settings", `${file} is not valid YAML at line ${line}, column ${col} (${kind}): fix that line`);
+    throw new Refusal("settings", {
+      summary: `${file} is not valid YAML at line ${line}, column ${col} (${kind}).`,
+      fix: "Correct the syntax of that line.",
+    });
   }
   let content: unknown;
   try {
     content = document.toJS() ?? {};
   } catch {
-    throw new Refusal("settings", `${file} has a YAML alias that cannot be resolved: quote values that start with *`);
+    throw new Refusal("settings", {
+      summary: `${file} has a YAML alias that cannot be resolved.`,
+      details: "YAML treats an unquoted value that starts with `*` as an alias.",
+      fix: "Put quotes around values that start with `*`.",
+    });
   }
   if (isYamlMapping(content)) return content;
-  throw new Refusal("settings", `${file} is not a YAML mapping: check that it is the right file`);
+  throw new Refusal("settings", {
+    summary: `${file} does not contain a YAML mapping (\`key: value\` lines).`,
+    fix: "Check that it is the right configuration file.",
+  });
 }
 
 /** Like pulumi, it accepts UTF-16 with a byte order mark, and a carriage return alone as a line break. */
 function readText(file: string): string {
-  let reason = `it is not a file of at most ${maxConfigBytes / 2 ** 20} MiB`;
+  let reason = `not a regular file, or larger than ${maxConfigBytes / 2 ** 20} MiB`;
   try {
     const stats = statSync(file);
     // A pipe is accepted, for `--config-file <(…)`.
@@ -45,5 +55,8 @@ function readText(file: string): string {
   } catch (error) {
     reason = errorCode(error);
   }
-  throw new Refusal("settings", `cannot read the configuration ${file} (${reason}): check its name and permissions`);
+  throw new Refusal("settings", {
+    summary: `Could not read the configuration file ${file} (${reason}).`,
+    fix: "Check the path and the permissions of the file.",
+  });
 }

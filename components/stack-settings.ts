@@ -35,7 +35,7 @@ export function stackSettings(given: ControlPlaneSettings): {
   if (unread.length > 0)
     throw asRunError(
       new Refusal("settings", {
-        summary: `ControlPlane has no setting ${unread.join(", ")}.`,
+        summary: `Unknown setting passed to ControlPlane: ${unread.join(", ")}.`,
         fix: `Use one of these settings: ${settingKeys.join(", ")}.`,
       }),
     );
@@ -46,13 +46,21 @@ export function stackSettings(given: ControlPlaneSettings): {
   if (missing?.cannotDownload === true)
     throw asRunError(
       new Refusal("settings", {
-        summary: missing.message,
-        details: "Pulumi cannot download it, because PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION is set.",
+        summary: 'The Pulumi plugin "command" is not installed.',
+        details: [
+          "Pulumi cannot download it, because PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION is set.",
+          missing.message,
+        ],
       }),
       "docs/how-to/use-another-load-balancer.md#install-the-command-plugin",
     );
   if (missing !== undefined)
-    void pulumi.log.warn(`${missing.message}. The engine tries to fetch it now; if it cannot, nothing is touched.`);
+    void pulumi.log.warn(
+      explanationText({
+        summary: missing.message,
+        details: "Pulumi will now try to download the plugin. If that fails, nothing is changed.",
+      }),
+    );
   return { settings, read };
 }
 

@@ -18,7 +18,9 @@ import type { Diagnosis, HostState, RetirementAnswer } from "./diagnosis.ts";
 import { findingSections } from "./findings.ts";
 import { html, htmlList, htmlPage, htmlTable } from "./html.ts";
 
-const columnTitles = ["", "retire it?", "API", "etcd", "pools", "certificates", "backup"] as const;
+const columnTitles = ["", "can retire?", "API", "etcd", "pools", "cert expiry", "last backup"] as const;
+
+const etcdLabels: Readonly<Record<string, string>> = { leads: "leader", none: "no member" };
 
 function rowsOf({ hosts, masters, made }: Diagnosis): string[][] {
   const short = shortNames(hosts.map(({ name }) => name));
@@ -28,7 +30,7 @@ function rowsOf({ hosts, masters, made }: Diagnosis): string[][] {
       short[at] ?? host.name,
       answer === undefined ? "?" : describeAnswer(answer),
       host.api === "ready" ? "ready" : "not ready",
-      host.etcd,
+      etcdLabels[host.etcd] ?? host.etcd,
       poolsOf(host),
       daysUntil(made, host.certificateEnds),
       ageOf(made, host.backup),
@@ -48,11 +50,11 @@ function poolsOf({ pools }: HostState): string {
 function daysUntil(made: string, end: string | undefined): string {
   if (end === undefined) return "unknown";
   const left = daysBetween(made, end);
-  return left < 0 ? "ended" : left > 90 ? end.slice(0, 10) : `${left} days left`;
+  return left < 0 ? "expired" : left > 90 ? end.slice(0, 10) : `in ${pluralize(left, "day")}`;
 }
 
 function ageOf(made: string, at: string | undefined): string {
-  if (at === undefined) return "none here";
+  if (at === undefined) return "none found";
   if (isInFuture(Date.parse(at), Date.parse(made))) return "future date";
   const days = daysBetween(at, made);
   return days <= 0 ? "today" : `${pluralize(days, "day")} old`;
@@ -64,14 +66,17 @@ function drillLines({ made, drills }: Diagnosis): string[] {
   const { passed, failed, notTried, damaged } = drills;
   const describe = ({ at, set, says: message }: DrillSummary): string => {
     const ago = daysBetween(at, made) === 0 ? "" : `, ${pluralize(daysBetween(at, made), "day")} ago`;
-    return `${formatUtcMinute(at)}${ago}${set === "" ? "" : `, the set ${set}`}: ${message}`;
+    return `${formatUtcMinute(at)}${ago}${set === "" ? "" : `, backup set ${set}`}: ${message}`;
   };
-  const never = failed === undefined ? [`never here: \`${cliCommand("drill")}\` tries it`] : [];
-  const withoutPass = damaged === undefined ? never : [`unknown: ${damaged}`];
+  const never =
+    failed === undefined
+      ? [`No backup has been tested on this machine. To test one, run \`${cliCommand("drill")}\`.`]
+      : [];
+  const withoutPass = damaged === undefined ? never : [`The result is unknown: ${damaged}`];
   return [
-    ...(notTried === undefined ? [] : [`NOT TRIED ${describe(notTried)}`]),
-    ...(failed === undefined ? [] : [`FAILED ${describe(failed)}`]),
-    ...(passed === undefined ? withoutPass : [describe(passed)]),
+    ...(notTried === undefined ? [] : [`COULD NOT RUN on ${describe(notTried)}`]),
+    ...(failed === undefined ? [] : [`FAILED on ${describe(failed)}`]),
+    ...(passed === undefined ? withoutPass : [`Passed on ${describe(passed)}`]),
   ];
 }
 
@@ -84,7 +89,7 @@ function groupByMasters(
   const groups = new Map<string, string[]>();
   for (const line of new Set(masters.flatMap(linesOf))) {
     const affected = masters.filter((answer) => linesOf(answer).includes(line)).map(({ name }) => name);
-    const names = affected.length === masters.length && affected.length > 1 ? "any of them" : affected.join(", ");
+    const names = affected.length === masters.length && affected.length > 1 ? "any master" : affected.join(", ");
     groups.set(names, [...(groups.get(names) ?? []), line]);
   }
   return [...groups].map(([names, lines]) => ({ title: title(names), lines }));
@@ -102,7 +107,9 @@ function dependentLines(masters: readonly RetirementAnswer[]): string[] {
   const among = masters.map(({ name }) => name);
   return [
     ...new Set(masters.flatMap(({ dependents = [] }) => dependents)),
-    ...(free.length === 0 ? [] : [`${shortNames(free, among).join(", ")}: no volume, egress IP or workload was found`]),
+    ...(free.length === 0
+      ? []
+      : [`No volume, egress IP or workload was found that depends on ${shortNames(free, among).join(", ")}.`]),
   ];
 }
 
@@ -113,19 +120,19 @@ function sectionsOf(diagnosis: Diagnosis): PageSection[] {
     masters,
     (answer) => (answer.accept === undefined ? [] : [answer.accept]),
     (names) =>
-      `To accept the risks of retiring ${names}, make this the only \`acknowledge\` line of Pulumi.<stack>.yaml`,
+      `To accept the risks of retiring ${names}, put this line in Pulumi.<stack>.yaml, replacing any existing \`acknowledge\` line`,
   );
   return [
     { title: "Degraded masters", lines: diagnosis.hosts.flatMap(({ faults }) => faults.map(formatFault)) },
     ...groupByMasters(
       masters,
       (answer) => answer.against,
-      (names) => `Against retiring ${names}`,
+      (names) => `Problems to fix or accept before retiring ${names}`,
     ),
     ...findingSections(diagnosis, diagnosis.made),
     { title: "What depends on the masters", lines: dependentLines(masters) },
-    { title: "A backup was last booted", lines: drillLines(diagnosis) },
-    { title: "To know", lines: masters.length > 1 ? notes : [] },
+    { title: "Last drill (test boot of a backup)", lines: drillLines(diagnosis) },
+    { title: "Notes", lines: masters.length > 1 ? notes : [] },
     ...accept.map((section) => ({ ...section, verbatim: true as const })),
   ].filter(({ lines }) => lines.length > 0);
 }
@@ -160,14 +167,15 @@ export function diagnosisHtml(diagnosis: Diagnosis): string {
   const names = diagnosis.hosts.flatMap(({ name, called }) =>
     called.length > 0 ? `${name}: ${called.join(", ")}` : [],
   );
-  const title = "Could a master be retired now?";
+  const title = "Can a master be retired now?";
   return htmlPage(
     title,
     html`<h1>${title}</h1>
       <p>
-        ${diagnosis.standing}<br />Looked at
+        ${diagnosis.standing}<br />Checked at
         <time datetime="${diagnosis.made}">${formatUtcMinute(diagnosis.made)}</time>
       </p>
-      ${htmlTable(["Master", ...columnTitles.slice(1)], cells)} ${sections}${htmlList("Other names", names)}`,
+      ${htmlTable(["Master", ...columnTitles.slice(1)], cells)}
+      ${sections}${htmlList("Other names of the masters", names)}`,
   );
 }

@@ -33,26 +33,32 @@ const textsSchema = z.array(textSchema);
 const hostSchema = z.object({
   name: textSchema,
   address: textSchema,
-  called: textsSchema.describe("What it is called besides"),
-  api: textSchema.describe("`ready`, or what was seen"),
-  etcd: textSchema.describe("`leads`, `member`, `none`, or what was seen"),
-  pools: z.record(textSchema, z.enum(["up", "not up", "not there", "unknown"])).describe("By load balancer"),
-  certificateEnds: textSchema.optional().describe("ISO 8601: the first that does, of those that etcd and the API need"),
-  backup: textSchema.optional().describe("ISO 8601: the newest complete set on this machine that contains it"),
-  healthy: z.boolean().describe("It has no faults"),
+  called: textsSchema.describe("Other names of the host"),
+  api: textSchema.describe("`ready`, or the reason why the API server is not ready"),
+  etcd: textSchema.describe("`leads` (the leader), `member`, `none` (not a member), `not healthy` or `unknown`"),
+  pools: z
+    .record(textSchema, z.enum(["up", "not up", "not there", "unknown"]))
+    .describe("The state of the master on each load balancer"),
+  certificateEnds: textSchema
+    .optional()
+    .describe("The earliest expiry of the certificates that etcd and the API server need, in ISO 8601"),
+  backup: textSchema
+    .optional()
+    .describe("The time of the newest complete backup set on this machine that includes the master, in ISO 8601"),
+  healthy: z.boolean().describe("True if the master has no faults"),
   faults: z.array(z.object({ part: z.enum(healthComponents), problem: textSchema, fix: textSchema })),
-  cordoned: z.boolean().describe("Its Node is unschedulable, which is not a fault"),
+  cordoned: z.boolean().describe("True if the master's Node is unschedulable, which is not a fault"),
 });
 const answerSchema = z.object({
   name: textSchema,
   answer: z.enum(["yes", "with a risk", "no"]),
-  against: textsSchema.describe("What has to be mended first, or accepted"),
-  risks: textsSchema.describe("Names for `acknowledge`"),
-  accept: textSchema.optional().describe("The line of `Pulumi.<stack>.yaml` that accepts them"),
+  against: textsSchema.describe("The problems to fix or accept before the master can be retired"),
+  risks: textsSchema.describe("The risks to add to `openshift-masters:acknowledge`"),
+  accept: textSchema.optional().describe("The line for `Pulumi.<stack>.yaml` that accepts these risks"),
   seconds: z.number().optional(),
   dependents: textsSchema
     .optional()
-    .describe("What depends on it: data, egress IPs and workloads; absent if it was not checked"),
+    .describe("The data, egress IPs and workloads that depend on the master. Absent if they were not checked"),
   leftToYou: textsSchema,
   toKnow: textsSchema,
 });
@@ -64,9 +70,9 @@ export const diagnosisSchema = z
     hosts: z.array(hostSchema),
     masters: z.array(answerSchema),
     ...findingsSchema.shape,
-    drills: lastDrillsSchema.optional().describe("When a backup was last booted"),
+    drills: lastDrillsSchema.optional().describe("The latest drills (test boots of a backup)"),
   })
-  .describe("What `openshift-masters doctor` found");
+  .describe("The result of `openshift-masters doctor`");
 
 export type Diagnosis = z.infer<typeof diagnosisSchema>;
 export type HostState = z.infer<typeof hostSchema>;
@@ -155,7 +161,7 @@ export function hostStates(world: World, change: Change, backups: Readonly<Recor
       faults,
       cordoned: cordoned.includes(name),
     };
-    if (!isReachable(facts)) return { ...common, api: facts?.unreachable ?? "not looked at", etcd: "unknown" };
+    if (!isReachable(facts)) return { ...common, api: facts?.unreachable ?? "not checked", etcd: "unknown" };
     const ends = facts.certificates.flatMap((certificate) => certificate.ends ?? []);
     const etcd = member === undefined ? "none" : !member.healthy ? "not healthy" : member.leader ? "leads" : "member";
     return {

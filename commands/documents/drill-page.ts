@@ -17,10 +17,11 @@ import { backupsTable } from "./record-html.ts";
 type LabelledLines = readonly [label: string, lines: readonly string[]];
 
 function titleOf({ set, result, booted }: DrillReport): string {
-  if (result === "not tried") return set === "" ? "The drill was NOT TRIED" : `The backup ${set} was NOT TRIED`;
+  if (result === "not tried")
+    return set === "" ? "The drill COULD NOT RUN" : `The drill of backup set ${set} COULD NOT RUN`;
   return booted === undefined
-    ? `The backup ${set} does NOT boot`
-    : `The backup ${set} boots: ready after ${formatDuration(booted.seconds, "estimate")}`;
+    ? `Backup set ${set} FAILED the test boot`
+    : `Backup set ${set} passed the test boot in ${formatDuration(booted.seconds, "estimate")}`;
 }
 
 function describeAge(from: string, to: string): string {
@@ -31,21 +32,18 @@ function describeAge(from: string, to: string): string {
 }
 
 function factsOf({ made, cause, passedOver, files, booted }: DrillReport): LabelledLines[] {
-  const newer: LabelledLines = ["passed over", passedOver.slice(0, 3)];
-  if (booted === undefined) return [["because", [cause ?? ""]], newer];
+  const newer: LabelledLines = ["skipped sets", passedOver.slice(0, 3)];
+  if (booted === undefined) return [["reason", [cause ?? ""]], newer];
   const { master, member, revision, takenAt, versions, programsFrom, memory, todayUnknown } = booted;
-  const source = master === member ? `API and etcd of ${master}` : `the API of ${master}, the etcd of ${member}`;
+  const source =
+    master === member ? `the API server and etcd of ${master}` : `the API server of ${master} and etcd of ${member}`;
   return [
-    ["revision", [`${revision}, of ${formatUtcMinute(takenAt)}, ${describeAge(takenAt, made)}`]],
-    [
-      "booted",
-      [
-        `${source}, closed off, in ${Math.round(memory / 2 ** 20)} MiB; all ${files.length} files of the set are as they were taken`,
-      ],
-    ],
-    ["programs", [`${versions.join(", ")}; from ${programsFrom}`]],
+    ["snapshot", [`etcd revision ${revision}, taken ${formatUtcMinute(takenAt)}, ${describeAge(takenAt, made)}`]],
+    ["booted", [`${source}, isolated from the network, using ${Math.round(memory / 2 ** 20)} MiB of memory`]],
+    ["verified", [`all ${files.length} files of the set are unchanged since the backup`]],
+    ["programs", [`${versions.join(", ")} (from ${programsFrom})`]],
     newer,
-    ["not compared", todayUnknown === undefined ? [] : [`the cluster does not answer: ${todayUnknown}`]],
+    ["not compared", todayUnknown === undefined ? [] : [`could not query the live cluster: ${todayUnknown}`]],
   ];
 }
 
@@ -55,7 +53,7 @@ const certificateLines = ({ certificates }: BootedBackupSet, made: string): stri
     const left = daysBetween(made, group[0].ends);
     const names = group.map(({ path }) => path.replace(/^\/etc\/(?:origin\/master\/)?|\.crt$/g, ""));
     const soon = left > 90 ? "" : ` (${pluralize(left, "day")} left)`;
-    return `${left < 0 ? `ENDED ${day}` : `until ${day}${soon}`}: ${names.join(", ")}`;
+    return `${left < 0 ? `EXPIRED on ${day}` : `valid until ${day}${soon}`}: ${names.join(", ")}`;
   });
 
 /** Matches the packages that a replacement machine must have in the same version. */
@@ -70,10 +68,10 @@ function prerequisiteLines(
   const listed = (what: string, all: readonly string[]): string[] =>
     all.length === 0 ? [] : [`${what}: ${truncatedList(all, maxNames)}`];
   return [
-    `${pluralize(packages.length, "package")} (packages.txt in the archive)${critical.length === 0 ? "" : `, among them ${truncatedList(critical, maxNames)}`}`,
-    ...listed("images", images),
-    ...listed("not on the master", absent),
-    ...listed("not saved", leftOut),
+    `${pluralize(packages.length, "package")} (listed in packages.txt in the archive)${critical.length === 0 ? "" : `, including ${truncatedList(critical, maxNames)}`}`,
+    ...listed("container images", images),
+    ...listed("paths that did not exist on the master", absent),
+    ...listed("paths that were not backed up", leftOut),
     ...others,
   ];
 }
@@ -82,7 +80,7 @@ const liveCountCell = ({ backup, today }: BootedBackupSet["objects"][number]): s
   today === undefined
     ? "?"
     : today === backup
-      ? "the same"
+      ? "same"
       : `${today} (${today > backup ? "+" : "−"}${Math.abs(today - backup)})`;
 
 function objectLines({ objects }: BootedBackupSet): string[] {
@@ -90,7 +88,7 @@ function objectLines({ objects }: BootedBackupSet): string[] {
     `    ${kind.padEnd(20)}${backup.padStart(8)}   ${today}`;
   const shown = objects.filter(({ backup, today = 0 }) => backup + today > 0);
   return [
-    row("objects", "backup", "today"),
+    row("objects", "backup", "live cluster"),
     ...shown.map((object) => row(`  ${object.kind}`, String(object.backup), liveCountCell(object))),
   ];
 }
@@ -103,7 +101,7 @@ export function drillText(report: DrillReport): string {
     "",
     ...labelledItems("certificates", certificateLines(booted, made)),
     "",
-    "    a real restore needs besides:",
+    "    not in the backup, but a real restore may need:",
     ...wrapBullets(prerequisiteLines(booted, 3), 6),
   ];
   const facts = factsOf(report).flatMap(([label, lines]) => labelledItems(label, lines));
@@ -115,7 +113,7 @@ export function drillProblems(report: DrillReport): string {
   if (report.result === "failed") return drillText(report);
   return report.passedOver.length === 0
     ? ""
-    : `Warning: newer sets were skipped: ${truncatedList(report.passedOver, 3)}\n`;
+    : `Warning: The drill skipped newer backup sets: ${truncatedList(report.passedOver, 3)}\n`;
 }
 
 export function drillHtml(report: DrillReport): string {
@@ -141,9 +139,9 @@ export function drillHtml(report: DrillReport): string {
     booted === undefined
       ? emptyMarkup
       : html`<h2>Objects</h2>
-          ${htmlTable(["Kind", "In the backup", "Today"], objects)}
+          ${htmlTable(["Kind", "In the backup", "In the live cluster"], objects)}
           ${htmlList("Certificates", certificateLines(booted, made))}
-          ${htmlList("A real restore needs besides", prerequisiteLines(booted, 100))}`;
+          ${htmlList("Not in the backup, but a real restore may need", prerequisiteLines(booted, 100))}`;
   return htmlPage(
     titleOf(report),
     html`<h1>${titleOf(report)}</h1>

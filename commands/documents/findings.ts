@@ -22,7 +22,7 @@ export const findingsSchema = z.object({
         item: z.enum(Object.keys(comparedItems) as ComparedItemName[]),
         masters: z.array(z.string()),
         peers: z.array(z.string()).describe("The largest group of masters that are equal in this item"),
-        harmful: z.boolean().describe("It can break the cluster"),
+        harmful: z.boolean().describe("True if the difference can break the cluster"),
         problem: z.string(),
         fix: z.string(),
       }),
@@ -37,9 +37,9 @@ export const findingsSchema = z.object({
         expires: z.string().describe("ISO 8601"),
       }),
     )
-    .describe(`Those that have expired or expire within ${expiryWarningDays} days, the earliest first`),
+    .describe(`The certificates that have expired or expire within ${expiryWarningDays} days, the earliest first`),
   pendingCertificateRequests: z.array(z.object({ name: z.string(), requestor: z.string(), created: z.string() })),
-  unchecked: z.array(z.string()).describe("What these three lists lack, and why"),
+  unchecked: z.array(z.string()).describe("The checks for drift and certificates that could not run, with the reasons"),
 });
 
 export type DriftAndCertificates = z.infer<typeof findingsSchema>;
@@ -50,7 +50,7 @@ export function driftAndCertificates(
   made: Date,
 ): DriftAndCertificates {
   const uncompared = Object.entries(profiles).flatMap(([name, profile]) =>
-    "unknown" in profile ? `the comparison of ${name} with its peers: ${escapeControls(profile.unknown)}` : [],
+    "unknown" in profile ? `Could not compare ${name} with the other masters: ${escapeControls(profile.unknown)}` : [],
   );
   return {
     differences: findDifferences(mapValues(profiles, ifKnown), made.getTime() / 1000).map((difference) => ({
@@ -73,7 +73,7 @@ export function driftAndCertificates(
 }
 
 /** Truncates a list, because a cluster may have hundreds of kubelets. */
-const limitLines = (lines: readonly string[]): string[] => truncateItems(lines, 20, "`--json` lists all");
+const limitLines = (lines: readonly string[]): string[] => truncateItems(lines, 20, "add --json to list all");
 
 /** Returns one line for each certificate, even if several files or hosts have it. */
 function expiryLines({ expiringCertificates }: DriftAndCertificates, made: string): string[] {
@@ -88,7 +88,8 @@ function expiryLines({ expiringCertificates }: DriftAndCertificates, made: strin
   });
   const kubeletPaths: readonly string[] = Object.values(kubeletCertificatePaths);
   const hasKubelet = expiringCertificates.some(({ path }) => kubeletPaths.includes(path));
-  const renewal = "a kubelet requests a new certificate before its old one expires, and the request must be approved";
+  const renewal =
+    "A kubelet requests a new certificate before the old one expires. Make sure that its request (CSR) is approved.";
   return [...limitLines(lines), ...(hasKubelet ? [renewal] : [])];
 }
 
@@ -97,7 +98,7 @@ function requestLines({ pendingCertificateRequests: requests }: DriftAndCertific
     const names = group.map(({ name }) => name);
     return `${requestor}: ${truncatedList(names, 2)}`;
   });
-  const advice = "check each with `oc describe csr <name>`, then run `oc adm certificate approve <name>`";
+  const advice = "Check each request with `oc describe csr <name>`, then run `oc adm certificate approve <name>`.";
   return lines.length === 0 ? [] : [...limitLines(lines), advice];
 }
 
@@ -110,6 +111,6 @@ export const findingSections = (
     lines: findings.differences.map(formatFault),
   },
   { title: `Certificates that expire within ${expiryWarningDays} days`, lines: expiryLines(findings, made) },
-  { title: "Pending certificate requests", lines: requestLines(findings) },
+  { title: "Pending certificate signing requests (CSRs)", lines: requestLines(findings) },
   { title: "Not checked", lines: limitLines(findings.unchecked) },
 ];

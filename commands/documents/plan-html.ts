@@ -8,20 +8,24 @@ import { type Markup, diffLines, emptyMarkup, html, htmlList, htmlPage, htmlTabl
 export function planHtml(plan: PlanDocument, command: string): string {
   const { title, warnings = [], standing, parts, seconds, made } = plan;
   const about =
-    parts.length === 0 ? emptyMarkup : html`<br />About ${formatDuration(seconds, "estimate")}${formatUndoHint(plan)}.`;
+    parts.length === 0
+      ? emptyMarkup
+      : html`<br />Takes about ${formatDuration(seconds, "estimate")}${formatUndoHint(plan)}.`;
   const body = html`<h1>${title}</h1>
     ${warnings.map((warning) => html`<p class="cut"><strong>Warning:</strong> ${warning}</p>`)}
     <p>${standing}${about}</p>
-    <p>Plan <code>${plan.plan}</code>, made <time datetime="${made}">${formatUtcMinute(made)}</time></p>
+    <p>Plan <code>${plan.plan}</code>, created <time datetime="${made}">${formatUtcMinute(made)}</time></p>
     ${clusterDrawing(plan)} ${parts.length === 0 ? emptyMarkup : stepsTable(plan)}
-    ${htmlList("Left to you", plan.leftToYou)}${htmlList("To know", plan.toKnow)}
-    ${htmlList("Risks that are accepted", plan.accepted)} ${parts.length === 0 ? emptyMarkup : stepDetails(plan)}
+    ${htmlList("Manual steps", plan.leftToYou)}${htmlList("Notes", plan.toKnow)}
+    ${htmlList("Accepted risks", plan.accepted)} ${parts.length === 0 ? emptyMarkup : stepDetails(plan)}
     ${
       parts.length === 0
         ? emptyMarkup
-        : html`<h2>To do exactly this</h2>
+        : html`<h2>Apply this plan</h2>
             <pre>${command}</pre>
-            <p>It refuses, before anything is touched, when a file, a command or a host is another one by then.</p>`
+            <p>
+              If a planned file, command or host has changed by then, this command stops without changing anything.
+            </p>`
     }`;
   return htmlPage(title, body);
 }
@@ -36,7 +40,7 @@ function stepsTable({ parts }: PlanDocument): Markup {
         <td class="time">${formatDuration(seconds, "estimate")}</td>
       </tr> `,
   );
-  return html`<h2>Steps, in this order</h2>
+  return html`<h2>Steps</h2>
     ${htmlTable(["#", "What", "Where"], rows, "Time")}`;
 }
 
@@ -48,7 +52,7 @@ function stepDetails({ parts }: PlanDocument): Markup {
           ${[...open.map((item) => html`<li>${item}</li>`), ...steps.map(renderStep)]}
         </ol> `,
   );
-  return html`<h2>Every file and command</h2>
+  return html`<h2>Files and commands</h2>
     ${sections}`;
 }
 
@@ -90,7 +94,7 @@ function clusterDrawing({ cluster, title }: PlanDocument): Markup {
   const balancerBoxes = balancers.map((name) => box(name, "load balancer"));
   const etcdBoxes = (isAfter: boolean): Markup[] =>
     etcd.flatMap((name) =>
-      !membersLeave.includes(name) ? [box(name, "etcd")] : isAfter ? [] : [box(name, "etcd, leaves")],
+      !membersLeave.includes(name) ? [box(name, "etcd")] : isAfter ? [] : [box(name, "etcd, to be removed")],
     );
   const masterBoxes = (isAfter: boolean): Markup[] =>
     masters
@@ -99,29 +103,29 @@ function clusterDrawing({ cluster, title }: PlanDocument): Markup {
         const isMember = isAfter
           ? membersJoin.includes(name) || (etcd !== "none" && !membersLeave.includes(name))
           : etcd !== "none";
-        const roles = !isMember ? "API" : etcd === "leader" && !isAfter ? "API, etcd (leads)" : "API, etcd";
+        const roles = !isMember ? "API" : etcd === "leader" && !isAfter ? "API, etcd leader" : "API, etcd";
         return html`<li class="${leaves ? "leaves" : "stays"}">
-          ${short.get(name) ?? name}<small>${roles}${leaves ? ", leaves" : ""}</small>
+          ${short.get(name) ?? name}<small>${roles}${leaves ? ", to be retired" : ""}</small>
         </li>`;
       });
-  // The plan lists only the leaving nodes, so the "Afterwards" figure shows no nodes.
+  // The plan lists only the nodes being retired, so the "After" figure shows no nodes.
   const boxed = nodesLeave.length > maxNodeBoxes ? nodesLeave.slice(0, maxNodeBoxes - 1) : nodesLeave;
   const nodeBoxes = [
-    ...boxed.map((name) => html`<li class="leaves">${short.get(name) ?? name}<small>node, leaves</small></li>`),
+    ...boxed.map((name) => html`<li class="leaves">${short.get(name) ?? name}<small>node, to be retired</small></li>`),
     ...(boxed.length === nodesLeave.length
       ? []
-      : [html`<li class="leaves">${nodesLeave.length - boxed.length} more<small>nodes, leave</small></li>`]),
+      : [html`<li class="leaves">${nodesLeave.length - boxed.length} more<small>nodes, to be retired</small></li>`]),
   ];
   const figure = (when: string, isAfter: boolean): Markup =>
     html`<figure>
       <figcaption>${when}</figcaption>
-      ${row("Load balancers", balancerBoxes)}${row("Masters", masterBoxes(isAfter))}${row("Hosts of etcd", etcdBoxes(isAfter))}
-      ${row("Nodes that leave", isAfter ? [] : nodeBoxes)}
+      ${row("Load balancers", balancerBoxes)}${row("Masters", masterBoxes(isAfter))}${row("etcd hosts", etcdBoxes(isAfter))}
+      ${row("Nodes to retire", isAfter ? [] : nodeBoxes)}
     </figure> `;
   const changes =
     masters.some(({ leaves }) => leaves) ||
     membersLeave.length + membersJoin.length + mastersReturn.length + nodesLeave.length > 0;
   return html`<div class="cluster" role="group" aria-label="${title}: the cluster">
-    ${figure("Today", false)}${changes ? figure("Afterwards", true) : emptyMarkup}
+    ${figure("Now", false)}${changes ? figure("After", true) : emptyMarkup}
   </div>`;
 }

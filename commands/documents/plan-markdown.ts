@@ -26,9 +26,9 @@ export function planMarkdown(plan: PlanDocument, command: string): string {
   const { title, warnings = [], standing, parts, seconds } = plan;
   const warned = warnings.map((warning) => `> **Warning:** ${escapeMarkdown(warning)}\n\n`).join("");
   const head = `# ${escapeMarkdown(title)}\n\n${warned}${escapeMarkdown(standing)}\n`;
-  const about = `\nAbout ${formatDuration(seconds, "estimate")}${formatUndoHint(plan)}. Plan \`${plan.plan}\`.\n`;
+  const about = `\nTakes about ${formatDuration(seconds, "estimate")}${formatUndoHint(plan)}. Plan \`${plan.plan}\`.\n`;
   const lists =
-    list("Left to you", plan.leftToYou) + list("To know", plan.toKnow) + list("Risks that are accepted", plan.accepted);
+    list("Manual steps", plan.leftToYou) + list("Notes", plan.toKnow) + list("Accepted risks", plan.accepted);
   if (parts.length === 0) return `${head}${lists}`;
   const rows = parts.map(
     ({ what, on, seconds }, at) =>
@@ -42,9 +42,9 @@ export function planMarkdown(plan: PlanDocument, command: string): string {
 | # | what | where | time |
 | --- | --- | --- | --- |
 ${rows.join("")}${lists}
-## Every file and command
+## Files and commands
 ${details.join("")}
-To do exactly this:
+To apply exactly this plan, run:
 
 ${fenced(command, "sh")}`;
 }

@@ -29,7 +29,7 @@ export interface RunEvidence {
 
 const formatTime = (at: string): string => `${at.slice(0, 19).replace("T", " ")} UTC`;
 const formatSeconds = (seconds: number | undefined): string => (seconds === undefined ? "" : `${seconds.toFixed(1)} s`);
-const formatNames = (names: readonly string[] = []): string => (names.length === 0 ? "nobody" : names.join(", "));
+const formatNames = (names: readonly string[] = []): string => (names.length === 0 ? "none" : names.join(", "));
 /** Looks for spaces instead of counting items, because a host's journal stores a long list as a single string. */
 const isOneName = (names: readonly string[]): boolean => !names.join(", ").includes(" ");
 
@@ -41,7 +41,8 @@ function titleOf({ run, begin }: RecordedRun): string {
   const ofNodes = nodes.length === 0 ? [] : [`the ${isOneName(nodes) ? "node" : "nodes"} ${truncatedList(nodes, 3)}`];
   const parts = Object.entries({
     retirement: [...leaves, ...members.map(memberOf), ...ofNodes],
-    return: [...returns, ...joins.map(memberOf)],
+    restoration: returns,
+    rejoining: joins.map(memberOf),
     adoption: adopts,
   }).flatMap(([what, names]) => (names.length === 0 ? [] : [`${what} of ${names.join(", ")}`]));
   return parts.length === 0 ? `Run ${run}` : capitalized(parts.join("; "));
@@ -52,37 +53,38 @@ export function recordHtml({ runs, isAlive, backups, digest, proof, unread }: Ru
   const proofLines = proof.lines.map((line) => html`${line}<br />`);
   const body = html`<h1>${title}</h1>
     ${proof.good ? emptyMarkup : html`<p class="cut">${proofLines}</p>`}
-    ${runs.length === 1 ? emptyMarkup : html`<p>${runs.length} runs: each goes on where the one before it ended.</p>`}
+    ${runs.length === 1 ? emptyMarkup : html`<p>This change took ${runs.length} runs. Each run resumed where the previous run stopped.</p>`}
     ${runs.map((run) => runSection(run, isAlive(run)))} ${backups.length === 0 ? emptyMarkup : backupsTable(backups)}
-    <h2>Made from</h2>
+    <h2>Source and integrity</h2>
     <p>
-      ${digest.lines} lines of the record, whose SHA-256 is <code>${digest.sha256}</code>. Made again, this page has
-      another one if a line was altered since.
-      ${proof.good && proof.sealed ? "Each line seals the one before it in its run, and no seal is broken." : emptyMarkup}
+      This page was generated from ${digest.lines} lines of the audit record, whose SHA-256 is
+      <code>${digest.sha256}</code>. To detect later changes to these lines, generate the page again and compare the
+      hashes.
+      ${proof.good && proof.sealed ? "Each line has a seal (a checksum that covers the previous line of its run), and all seals are valid." : emptyMarkup}
     </p>
     ${proof.good && proofLines.length > 0 ? html`<p>${proofLines}</p>` : emptyMarkup}
-    ${describeUnreadLines(unread).map((text) => html`<p>In the whole record, ${text}.</p>`)}`;
+    ${describeUnreadLines(unread).map((text) => html`<p>${text}</p>`)}`;
   return htmlPage(title, body);
 }
 
 function runSection(run: RecordedRun, isAlive: boolean): Markup {
   const { begin, end } = run;
   const facts: (readonly [string, string])[] = [
-    ["Who", describeRunUser(run)],
-    ["Began", formatTime(begin?.at ?? run.lastLineAt)],
+    ["Run by", describeRunUser(run)],
+    ["Started", formatTime(begin?.at ?? run.lastLineAt)],
     ["Ended", `${formatTime(end?.at ?? run.lastLineAt)}: ${describeRunEnd(run, isAlive)}`],
-    ["Approved plan", begin?.plan ?? "none was named"],
+    ["Approved plan", begin?.plan ?? "none specified"],
     ["Program", begin?.program ?? "unknown"],
     ...changesOfRun(run).map(({ what, hosts }) => [capitalized(what), formatNames(hosts)] as const),
     ["Masters before", formatNames([...(begin?.stays ?? []), ...(begin?.leaves ?? [])])],
-    ["Masters to stay", formatNames(begin?.stays)],
+    ["Remaining masters", formatNames(begin?.stays)],
     ...(begin?.nodes === undefined ? [] : [["Nodes to retire", formatNames(begin.nodes)] as const]),
-    ...run.hosts.flatMap(({ state, reason }) => (state === "booted" ? [["Backups booted", reason] as const] : [])),
+    ...run.hosts.flatMap(({ state, reason }) => (state === "booted" ? [["Backup drill", reason] as const] : [])),
   ];
   const all = [...run.steps.values()];
   const hosts = shortNames(all.map(({ begin: step }) => step.host));
   const steps = all.map(({ begin: step, end: done }, at) => {
-    const result = done?.result ?? (isAlive ? "under way" : "no end");
+    const result = done?.result ?? (isAlive ? "in progress" : "no result recorded");
     return html`<tr>
       <td>${step.at.slice(11, 19)}</td>
       <th scope="row">${escapeControls(hosts[at] ?? step.host)}</th>
@@ -106,7 +108,7 @@ function runSection(run: RecordedRun, isAlive: boolean): Markup {
       </tbody>
     </table>
     <h3>Steps of ${run.run}</h3>
-    ${htmlTable(["At", "Host", "What", "Result"], steps, "Time")}`;
+    ${htmlTable(["Started", "Host", "Step", "Result"], steps, "Duration")}`;
 }
 
 const backupRow = ({ host, archive, sha256, bytes }: RunBackup): Markup =>

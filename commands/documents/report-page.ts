@@ -15,11 +15,11 @@ import { emptyMarkup, html, htmlPage, htmlTable } from "./html.ts";
 
 const stateLabels: Readonly<Record<ReportedHost["state"], string>> = {
   checked: "checked",
-  off: "does not answer",
+  off: "unreachable",
   unchecked: "could not be checked",
   unfinished: "its retirement is not finished",
   rejoined: "is in the cluster again",
-  replaced: "another machine now, so nothing else was run there",
+  replaced: "a different machine now, so it was not checked further",
   reused: "not checked",
 };
 
@@ -28,18 +28,18 @@ const statusOf = ({ state, reason }: ReportedHost): string =>
   reason === undefined || state === "unchecked" ? stateLabels[state] : `${stateLabels[state]}: ${reason}`;
 
 function headlineOf({ hosts, actions, done, forgotten }: FollowUpReport): string {
-  if (hosts.length === 0) return `This stack has no retired host${forgotten ? " that can be checked" : ""}.`;
-  if (actions.length === 0) return "Nothing is left to do.";
+  if (hosts.length === 0) return `This stack has no retired hosts${forgotten ? " that can be checked" : ""}.`;
+  if (actions.length === 0) return "No manual steps remain.";
   return done
-    ? "Nothing is left but wiping the disk."
-    : `${pluralize(actions.length, "action is", "actions are")} left.`;
+    ? "The only remaining manual step is to wipe the disk."
+    : `${pluralize(actions.length, "manual step remains", "manual steps remain")}.`;
 }
 
 const forgottenNotes = ({ forgotten }: FollowUpReport): string[] =>
   forgotten === undefined
     ? []
     : [
-        `The stack no longer tracks ${truncatedList(forgotten, 10)}. \`${cliCommand("pulumi", "stack", "output", "report")}\` shows what was found at the retirement.`,
+        `The stack no longer tracks ${truncatedList(forgotten, 10)}. To see the report from the time of the retirement, run \`${cliCommand("pulumi", "stack", "output", "report")}\`.`,
       ];
 
 /** Lists the retired hosts that an action concerns, and the hosts on which it must be performed. */
@@ -47,8 +47,8 @@ function scopeOf({ retired, on }: FollowUpAction, { hosts, actions }: FollowUpRe
   const among = [...new Set([...hosts.map(({ name }) => name), ...actions.flatMap((action) => action.on)])];
   const isOwnHost = on.length > 0 && on.every((name) => retired.includes(name));
   return [
-    ...(retired.length === 0 || isOwnHost ? [] : [`For: ${shortNames(retired, among).join(", ")}`]),
-    ...(on.length === 0 ? [] : [`On: ${shortNames(on, among).join(", ")}`]),
+    ...(retired.length === 0 || isOwnHost ? [] : [`Retired hosts: ${shortNames(retired, among).join(", ")}`]),
+    ...(on.length === 0 ? [] : [`Do this on: ${shortNames(on, among).join(", ")}`]),
   ];
 }
 

@@ -39,5 +39,5 @@ export function clusterAddress(
   const [address = ssh, ...others] = candidates.toSorted((a, b) => closeness(b) - closeness(a));
   return others.length === 0 || closeness(address) === 24
     ? { address }
-    : { address, guess: `a guess: it also has ${others.join(", ")}` };
+    : { address, guess: `Verify this address, which is a guess. The host also has ${others.join(", ")}.` };
 }

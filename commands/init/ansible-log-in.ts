@@ -31,7 +31,7 @@ export interface AnsibleAccess {
   readonly sshConfig: string | undefined;
   /** True if the host may be behind a proxy whose settings could not be parsed. */
   readonly isWayUnknown: boolean;
-  /** The settings that were not imported, each with a fix. Values are omitted, because they may be secrets. */
+  /** A note for each setting that was not imported, with a fix. Values are omitted, because they may be secrets. */
   readonly notTaken: readonly string[];
 }
 
@@ -40,6 +40,9 @@ type ValuePattern = Pick<RegExp, "test">;
 /** @param valueOf returns a variable's value: "" if it is not set, and undefined if it is encrypted */
 export function ansibleAccess(name: string, valueOf: (variable: string) => string | undefined): AnsibleAccess {
   const notTaken: string[] = [];
+  const skip = (setting: string, reason: string, remedy: string): void => {
+    notTaken.push(`Could not import ${setting} from Ansible, because ${reason}. ${remedy}`);
+  };
   const read = (
     what: keyof typeof connectionVariables,
     remedy: string,
@@ -50,7 +53,7 @@ export function ansibleAccess(name: string, valueOf: (variable: string) => strin
     const value = valueOf(variable);
     const problem = valueProblem(value, pattern);
     if (problem === undefined) return value;
-    notTaken.push(`${variable}, which ${problem}: ${remedy}`);
+    skip(variable, `it ${problem}`, remedy);
     return undefined;
   };
   const kinds = ["sshArgs", "commonArgs", "extraArgs"] as const;
@@ -58,30 +61,32 @@ export function ansibleAccess(name: string, valueOf: (variable: string) => strin
   const bastion = ssh && bastionOfArguments(ssh);
   const isWayUnknown =
     bastion === undefined && kinds.some((kind) => mayConfigureProxy(valueOf(connectionVariables[kind][0])));
-  const user = read("user", "set ssh.user") ?? ssh?.options.get("user");
-  const port = read("port", "set ssh.port", { test: isPortNumber }) ?? ssh?.options.get("port");
+  const user = read("user", "Set ssh.user.") ?? ssh?.options.get("user");
+  const port = read("port", "Set ssh.port.", { test: isPortNumber }) ?? ssh?.options.get("port");
   const hasPort = port !== undefined && isPortNumber(port);
-  if (port !== undefined && !hasPort)
-    notTaken.push("the port in the arguments for ssh, which is invalid: set ssh.port");
-  const key = read("key", "set ssh.privateKeyPath") ?? ssh?.options.get("identityfile");
+  if (port !== undefined && !hasPort) skip("the port in the SSH arguments", "it is invalid", "Set ssh.port.");
+  const key = read("key", "Set ssh.privateKeyPath.") ?? ssh?.options.get("identityfile");
   const hasKey = key !== undefined && !isUnexpandedPath(expandAnsiblePath(key));
   if (key !== undefined && !hasKey)
-    notTaken.push("the path of the key, which has an unset variable or another user's home: set ssh.privateKeyPath");
-  const become = /^(?:true|t|yes|y|on|1)$/i.test(read("become", "set ssh.become") ?? "") && user !== "root";
-  if (become) read("becomeMethod", "only `sudo -n` is used", /^(?:ansible\.builtin\.)?sudo$/);
-  read("connection", "every host is reached by SSH", /^(?:ansible\.builtin\.)?(?:ssh|smart|paramiko(?:_ssh)?)$/);
+    skip("the path of the SSH key", "it refers to an unset variable or another user's home", "Set ssh.privateKeyPath.");
+  const become = /^(?:true|t|yes|y|on|1)$/i.test(read("become", "Set ssh.become.") ?? "") && user !== "root";
+  if (become) read("becomeMethod", "Only `sudo -n` is supported.", /^(?:ansible\.builtin\.)?sudo$/);
+  read("connection", "Only SSH connections are supported.", /^(?:ansible\.builtin\.)?(?:ssh|smart|paramiko(?:_ssh)?)$/);
   const others = ssh === undefined ? [] : unhandledSshOptions(ssh, importedOptions);
-  if (ssh === undefined) notTaken.push("the arguments for ssh, which have a quote that is never closed: mend them");
-  if (others.length > 0) notTaken.push(`${others.join(", ")} of the arguments for ssh: ${sshConfigAdvice}`);
+  if (ssh === undefined) skip("the SSH arguments", "they have an unclosed quote", "Correct the quoting.");
+  if (others.length > 0)
+    skip(`${others.join(", ")} in the SSH arguments`, "there is no equivalent setting", sshConfigAdvice);
   if (isWayUnknown)
-    notTaken.push(
-      `its ProxyJump or ProxyCommand, which is not one plain bastion: set ssh.bastion, or ${sshConfigAdvice}`,
+    skip(
+      "ProxyJump or ProxyCommand",
+      "it could not be parsed as a single bastion",
+      "Set ssh.bastion, or configure the proxy in ~/.ssh/config and set ssh.config to true.",
     );
   for (const variable of passwordVariables.filter((candidate) => valueOf(candidate) !== ""))
-    notTaken.push(`${variable}: a key has to log in, and sudo has to work without a password`);
+    skip(variable, "passwords are not supported", "Use an SSH key and passwordless sudo.");
   return {
-    reached: read("host", "correct its address, or set its sshAddress") ?? name,
-    own: read("clusterAddress", "look whether its address is right"),
+    reached: read("host", "Correct the host's address in the stack configuration, or set its sshAddress.") ?? name,
+    own: read("clusterAddress", "Verify the host's address in the stack configuration."),
     logIn: {
       ...(user !== undefined && { user }),
       ...(hasPort && { port: Number(port) }),
@@ -95,7 +100,7 @@ export function ansibleAccess(name: string, valueOf: (variable: string) => strin
   };
 }
 
-const sshConfigAdvice = "write it into ~/.ssh/config, and set ssh.config to true";
+const sshConfigAdvice = "Put the SSH options in ~/.ssh/config, and set ssh.config to true.";
 const importedOptions = ["-F", "user", "port", "identityfile", "proxyjump", "proxycommand"];
 
 /** An encrypted value may also configure a proxy, and so may a template that expands to whole options. */
@@ -104,8 +109,8 @@ const mayConfigureProxy = (args: string | undefined): boolean =>
 
 function valueProblem(value: string | undefined, pattern: ValuePattern): string | undefined {
   if (value === undefined) return "is encrypted";
-  if (/\{[{%]/.test(value)) return "is a template";
-  return pattern.test(value) ? undefined : "has a value that cannot be used here";
+  if (/\{[{%]/.test(value)) return "is a Jinja template";
+  return pattern.test(value) ? undefined : "has an unsupported value";
 }
 
 function bastionOfArguments({ options }: SshArguments): Bastion | false | undefined {

@@ -48,8 +48,10 @@ async function resolveHost(address: string, name: string): Promise<string> {
   try {
     return (await lookup(address)).address;
   } catch {
-    const text = `${address} does not resolve on this machine: give ${name} an ansible_host in the inventory, a HostName in ~/.ssh/config, or an entry in /etc/hosts`;
-    throw new Refusal("usage", escapeControls(text));
+    throw new Refusal("usage", {
+      summary: `The host name ${escapeControls(address)} does not resolve on this machine.`,
+      fix: `Set ansible_host for ${escapeControls(name)} in the inventory. Alternatively, add a HostName for it to ~/.ssh/config, or an entry to /etc/hosts.`,
+    });
   }
 }
 
@@ -78,7 +80,7 @@ export async function collectHostAddresses(routed: readonly RoutedHost[], settin
           address: address.toLowerCase(),
           logIn: { ...(!isSameRoute && { sshAddress: reached }), ...logIn },
         },
-        guess: unreachable === undefined ? guess : `could not be asked: ${unreachable}`,
+        guess: unreachable === undefined ? guess : `Verify this address. The host could not be queried: ${unreachable}`,
       }));
     });
     return lines.flat();
@@ -99,8 +101,9 @@ async function hasSameRoute(host: RoutedHost, address: string, routes: SshRoutes
 }
 
 async function queryAddresses(host: RoutedHost, connections: ConnectionPool): Promise<HostWithAddresses> {
-  if (host.route === undefined) return { ...host, addresses: [], unreachable: "the way to it was not taken over" };
-  const options = { what: "asking for its addresses", deadline: 30, limit: 2 ** 22 };
+  if (host.route === undefined)
+    return { ...host, addresses: [], unreachable: "its SSH proxy settings were not imported from Ansible." };
+  const options = { what: "listing the IP addresses", deadline: 30, limit: 2 ** 22 };
   const parse = (stdout: string) => ({ addresses: stdout.split(/\s+/).filter(isIpLiteral) });
   const answer = await queryHost(connections.host(ansibleSshTarget(host)), "hostname -I", options, parse);
   return { ...host, addresses: [], ...answer };
@@ -110,7 +113,7 @@ async function queryClusterFacts(
   masters: readonly HostWithAddresses[],
   connections: ConnectionPool,
 ): Promise<ClusterFacts | undefined> {
-  const options = { what: "asking for the Nodes", deadline: 60, limit: 2 ** 26 };
+  const options = { what: "listing the Nodes", deadline: 60, limit: 2 ** 26 };
   for (const master of masters.filter(({ addresses }) => addresses.length > 0)) {
     const cluster = await queryHost(
       connections.host(ansibleSshTarget(master)),

@@ -7,15 +7,15 @@ import type { InventoryGroup } from "./hosts.ts";
 
 /** Renders Pulumi.yaml. `backend` is the URL of the state backend, and is omitted if pulumi already has one. */
 export const projectText = (backend?: string): string =>
-  `name: openshift-masters # the configuration's keys and the state are found by this name
+  `name: openshift-masters # Do not rename: the configuration keys and the Pulumi state depend on this name.
 description: Retire an OpenShift Container Platform 3.11 master by deleting one line of configuration
 runtime:
   name: nodejs
   options:
     typescript: false
 options:
-  refresh: always # every preview and update begins with what the hosts really hold
-${backend === undefined ? "" : `backend:\n  url: ${backend} # a team shares its state elsewhere: \`pulumi login --help\`\n`}`;
+  refresh: always # Every preview and update starts by reading the current state of the hosts.
+${backend === undefined ? "" : `backend:\n  url: ${backend} # To share the state with a team, use another backend. See \`pulumi login --help\`\n`}`;
 
 export const programText = `module.exports = require("openshift-masters/program");\n`;
 export const ignoreText = "node_modules/\nbackups/\nstate/\n*.log\n";
@@ -41,7 +41,7 @@ export interface ProjectSetup {
 }
 
 const retireNodesHint =
-  "  # openshift-masters:retireNodes: true # a deleted line of a node then retires it; otherwise it is only forgotten\n";
+  "  # To retire a node when you delete its entry, uncomment the next line. Otherwise the node is only no longer tracked.\n  # openshift-masters:retireNodes: true\n";
 
 /** Renders Pulumi.<stack>.yaml. */
 export function configText({ inventory, ssh, comments, hosts, notes }: ProjectSetup): string {
@@ -59,15 +59,16 @@ export function configText({ inventory, ssh, comments, hosts, notes }: ProjectSe
   const sshLines = Object.entries(ssh)
     .filter(([, value]) => value !== false)
     .map(([key, value]) => `    ${key}: ${yamlFlow(value)}${yamlComment(comments[key])}\n`);
-  return `# Delete the line of a master to retire it; then \`npx openshift-masters preview\`.
+  return `# To retire a master, delete its entry from openshift-masters:masters, then run \`npx openshift-masters preview\`.
 ${notes.map((note) => `${yamlComment(note).trim()}\n`).join("")}config:
   openshift-masters:ssh:
 ${sshLines.join("")}${group("openshift-masters:masters", masters)}${
     loadBalancers.length === 0
-      ? "  openshift-masters:loadBalancers: {} # the inventory has none in [lb]; one that stands in front of the masters is to be declared\n"
+      ? "  openshift-masters:loadBalancers: {} # The inventory has no hosts in [lb]. If the masters are behind a load balancer, add it here.\n"
       : group("openshift-masters:loadBalancers", loadBalancers)
   }${etcd.length === 0 ? "" : `  openshift-masters:etcd:\n${group("hosts", etcd, "      ")}`}${group("openshift-masters:nodes", nodes)}${nodes.length === 0 ? "" : retireNodesHint}  openshift-masters:inventory: { path: ${yamlScalar(inventory)} }
-  # openshift-masters:etcHosts: clean # deletes the entries of retired hosts from /etc/hosts on the hosts above
+  # To delete retired hosts from /etc/hosts on the hosts above, uncomment the next line.
+  # openshift-masters:etcHosts: clean
 `;
 }
 

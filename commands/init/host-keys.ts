@@ -73,10 +73,10 @@ const withKnownHostsFile = <Route extends SshRoute>(route: Route, file: string):
 async function scanHostKey(connections: ConnectionPool, route: SshRoute, check: HostKeyCheck): Promise<ScannedKey[]> {
   try {
     const key = await connections.fetchHostKey(route, check);
-    if (!/^[\w@.-]+$/.test(keyType(key) ?? "")) throw new Error("what it sent is no key");
+    if (!/^[\w@.-]+$/.test(keyType(key) ?? "")) throw new Error("The host sent an invalid key.");
     return [{ route, key, verdict: check.accepts(key) ? "match" : (check.refused()?.verdict ?? "mismatch") }];
   } catch (error) {
-    console.log(`${describeHop(route)} showed no host key: ${escapeControls(messageOf(error))}`);
+    console.log(`Could not get the SSH host key of ${describeHop(route)}: ${escapeControls(messageOf(error))}`);
     return check.knownKeys.filter((key) => check.accepts(key)).map((key) => ({ route, key, verdict: "match" }));
   }
 }
@@ -84,17 +84,21 @@ async function scanHostKey(connections: ConnectionPool, route: SshRoute, check: 
 async function confirm(scanned: readonly ScannedKey[], yes: boolean): Promise<void> {
   const wrong = scanned.filter(({ verdict }) => verdict === "mismatch" || verdict === "revoked");
   if (wrong.length > 0)
-    throw new Refusal(
-      "known-hosts",
-      `${wrong.map(({ route }) => describeHop(route)).join(", ")}: the host key is another than the known one: find out why before anything else is done`,
-    );
+    throw new Refusal("known-hosts", {
+      summary: "An SSH host key does not match known_hosts, or is revoked.",
+      details: ["These hosts are affected:", ...wrong.map(({ route }) => `- ${describeHop(route)}`)],
+      fix: "Find out why before you continue. The host may have been reinstalled, or another machine may be using its address.",
+    });
   const unknownKeys = scanned.filter(({ verdict }) => verdict === "unknown");
   if (unknownKeys.length === 0) return;
   console.log(
-    "These hosts are not in known_hosts yet. Compare with `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` on each:",
+    "These hosts are not in known_hosts yet. To verify a fingerprint, run `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` on the host:",
   );
   for (const { route, key } of unknownKeys)
     console.log(`  ${describeHop(route)}  ${keyType(key) ?? ""}  ${keyFingerprint(key)}`);
-  if (!yes && !(process.stdin.isTTY && (await promptToConfirm("Are these the hosts' own?"))))
-    throw new Refusal("known-hosts", "nothing was written: the host keys were not confirmed");
+  if (!yes && !(process.stdin.isTTY && (await promptToConfirm("Do the fingerprints match?"))))
+    throw new Refusal("known-hosts", {
+      summary: "The SSH host keys were not confirmed, so no file was written.",
+      fix: "Verify the fingerprints above. Then run this command again, and answer yes or add --yes.",
+    });
 }

@@ -90,5 +90,5 @@ export const scaleUpNotes = ({ resolved: { groups } }: Inventories): string[] =>
     const established = new Set(groups.get(group)?.hosts);
     const names = (groups.get(`new_${group}`)?.hosts ?? []).filter((name) => !established.has(name));
     if (names.length === 0) return [];
-    return `${truncatedList(names, 4)}: in [new_${group}], and left out: if the scale-up is done, move the line to [${group}], and declare the host`;
+    return `${truncatedList(names, 4)}: Not imported, because hosts in [new_${group}] may not be installed yet. If the scale-up has finished, move each host to [${group}] in the inventory and add it to the stack configuration.`;
   });

@@ -24,17 +24,21 @@ export function mergeAliases(hosts: readonly RoutedHost[]): RoutedHost[] {
   });
 }
 
-const nameRefusal = (text: string): Refusal => new Refusal("usage", escapeControls(text));
-
 /** @throws Refusal if a name cannot be made valid, or two machines would get the same name */
 export function requireDeclarableNames(machines: readonly InventoryHost[]): void {
   for (const [name, sameName] of groupBy(machines, (host) => host.name)) {
-    const listed = sameName.map(({ listedAs }) => listedAs).join(" and ");
-    if (!isHostName(name)) throw nameRefusal(`${listed} is not a host name as of RFC 1123: rename it in the inventory`);
+    const listed = escapeControls(sameName.map(({ listedAs }) => listedAs).join(" and "));
+    if (!isHostName(name))
+      throw new Refusal("usage", {
+        summary: `${listed} is not a valid host name (RFC 1123).`,
+        fix: "Rename the host in the Ansible inventory.",
+      });
     if (sameName.length > 1)
-      throw nameRefusal(
-        `${listed} are different machines, and would both be declared as ${name}: rename one in the inventory`,
-      );
+      throw new Refusal("usage", {
+        summary: `Different machines would get the same name, ${name}.`,
+        details: `${listed} are different machines, but their names become identical in the stack configuration.`,
+        fix: "Rename one of them in the Ansible inventory.",
+      });
   }
 }
 
@@ -56,11 +60,19 @@ export function renamingNotes(listed: readonly RoutedHost[], lines: readonly Hos
       .filter(({ listedAs }) => listedAs !== line.name)
       .map(({ listedAs, ansibleHost }) => {
         const isMain = listedAs === main.listedAs;
-        const note = `${listedAs}: declared as ${line.name}, ${isMain ? "because a name has only lower-case letters, digits, - and dots" : "which is the same machine"}`;
+        const reason = isMain
+          ? "a name may contain only lower-case letters, digits, hyphens and dots"
+          : "both names refer to the same machine";
+        const note = `${listedAs} is called ${line.name} in the stack configuration, because ${reason}.`;
         if (!canLeave || [listedAs, ansibleHost].some((word) => isAddressOf(identity, word))) return note;
-        const problem = `${note}. A retirement may not find ${listedAs} in the inventory: set its ansible_host to ${line.address}, or rename it to ${line.name}`;
-        if (isMain) throw nameRefusal(problem);
-        return problem;
+        const problem = `A retirement may not find ${listedAs} in the Ansible inventory.`;
+        const fix = `In the inventory, set its ansible_host to ${line.address}, or rename it to ${line.name}.`;
+        if (!isMain) return `${note} ${problem} ${fix}`;
+        throw new Refusal("usage", {
+          summary: escapeControls(problem),
+          details: escapeControls(note),
+          fix: escapeControls(fix),
+        });
       });
   });
 }

@@ -28,7 +28,7 @@ export async function findProjectSetup(options: LogInChoice & { readonly yes: bo
     notes.push(...more);
   };
   const { settings, comments, hosts: listed } = await chooseSsh(await listHosts(options.inventory, report), options);
-  report(notesOnHosts(listed, ({ notTaken }) => notTaken.map((what) => `not taken over from Ansible: ${what}`)));
+  report(notesOnHosts(listed, ({ notTaken }) => notTaken));
   const withAliases = await findRoutes(listed, settings);
   const routed = mergeAliases(withAliases);
   requireDeclarableNames(routed);
@@ -40,7 +40,9 @@ export async function findProjectSetup(options: LogInChoice & { readonly yes: bo
   );
   if (keys !== undefined) addKnownHosts(keys);
   const ssh = { ...settings, ...(keys !== undefined && { knownHosts: ownKnownHosts }) };
-  const hosts = await withProgress("asking the hosts for their addresses", () => collectHostAddresses(routed, ssh));
+  const hosts = await withProgress("querying the hosts for their IP addresses", () =>
+    collectHostAddresses(routed, ssh),
+  );
   for (const note of notesOnHosts(hosts, ({ guess }) => (guess === undefined ? [] : [guess]))) console.log(note);
   report(renamingNotes(withAliases, hosts));
   const setup = { inventory: portablePath(options.inventory), ssh, comments, hosts, notes };
@@ -55,29 +57,37 @@ function requireValidConfig(setup: ProjectSetup): void {
     settingsFromConfig(config, {});
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
-    const problems = error.message.split("\n").slice(1).join("\n");
-    throw new Refusal(
-      "settings",
-      `the inventory gives an invalid configuration, so the project was not written:\n${problems}\nCorrect these hosts in the inventory (ansible_host, openshift_ip) and run this again`,
-    );
+    throw new Refusal("settings", {
+      summary: "The Ansible inventory results in an invalid stack configuration.",
+      details: [...linesOfParagraphs(error.explanation.details), "The project was not created."],
+      fix: "Correct these hosts in the inventory (check ansible_host and openshift_ip), then run this command again.",
+    });
   }
 }
 
 /** @throws Refusal if the inventory cannot be read, or has no master */
 async function listHosts(path: string, report: (notes: readonly string[]) => void): Promise<InventoryHost[]> {
   const facts = await probeInventory(localRunner, path);
-  if (!isReachable(facts)) throw new Refusal("inventory-unreadable", facts.unreachable);
+  if (!isReachable(facts))
+    throw new Refusal("inventory-unreadable", {
+      summary: "Could not read the Ansible inventory.",
+      details: facts.unreachable,
+      fix: "Check that the inventory exists and is readable, or pass another one with --inventory.",
+    });
   const all = facts.texts.read();
   report([...repeatedVariableNotes(all), ...unreadVariableNotes(all.varsFiles), ...scaleUpNotes(all)]);
   let defaults: ReadonlyMap<string, string> | undefined;
   try {
     defaults = defaultLoginSettings(path);
   } catch (error) {
-    report([`no log-in is taken over from ansible.cfg: ${messageOf(error)}`]);
+    report([`Could not import the SSH settings from ansible.cfg: ${messageOf(error)}`]);
   }
   const hosts = hostsOfInventory(all, defaults);
   if (hosts.some(({ kinds }) => kinds.includes("masters"))) return hosts;
-  throw new Refusal("usage", `${path} has no host in [masters]: name the cluster's inventory with --inventory`);
+  throw new Refusal("usage", {
+    summary: `The Ansible inventory ${path} has no hosts in the group [masters].`,
+    fix: "Pass the cluster's inventory with --inventory.",
+  });
 }
 
 /** Returns each distinct note once, prefixed with the hosts that it concerns. */
@@ -94,7 +104,7 @@ function notesOnHosts<Host extends { readonly name: string }>(
 
 function ignoredOnRoute(route: SshRoute): string[] {
   const options = [...new Set(hopsOf(route).flatMap(({ ignoredOptions }) => ignoredOptions))];
-  return options.length === 0 ? [] : [`not taken over from ssh's configuration: ${options.join(", ")}`];
+  return options.length === 0 ? [] : [`These options in your SSH configuration are ignored: ${options.join(", ")}.`];
 }
 
 const ownKnownHosts = "./known_hosts";
@@ -105,5 +115,5 @@ function addKnownHosts(text: string): void {
   const lines = text.split("\n").filter((line) => line !== "" && !before.includes(line));
   if (lines.length === 0) return;
   appendFileSync(ownKnownHosts, `${before.at(-1) === "" ? "" : "\n"}${lines.join("\n")}\n`, { mode: 0o644 });
-  console.log("known_hosts: written");
+  console.log(`Saved the host keys in ${ownKnownHosts}.`);
 }

@@ -38,7 +38,11 @@ export async function chooseSsh(listed: readonly InventoryHost[], choice: LogInC
     logIn: withCliOverrides(host.logIn, choice),
     notTaken: [
       ...host.notTaken,
-      ...((host.sshConfig ?? file) === file ? [] : [`its own file for \`ssh -F\`: Include it in ${file ?? ""}`]),
+      ...((host.sshConfig ?? file) === file
+        ? []
+        : [
+            `Ansible uses a different \`ssh -F\` file for this host, but only one file is supported. Add an Include line for it to ${file ?? ""}.`,
+          ]),
     ],
   }));
   const config = file === undefined || locate(file, choice);
@@ -54,7 +58,7 @@ export async function chooseSsh(listed: readonly InventoryHost[], choice: LogInC
   const settings = { ...rest, become, ...(bastion !== false && { bastion }) };
   const own = hosts.map((host) => ({ ...host, logIn: logInDifferences(host.logIn, configured ? settings : common) }));
   if (!configured) return { ...withGuessedKey({ user: "root", ...settings }), hosts: own };
-  const comments = { config: "what is not set here is taken from ssh's configuration, keys and agent" };
+  const comments = { config: "Settings that are not given here come from your SSH configuration, keys and agent." };
   return { settings: { config, ...settings }, comments, hosts: own };
 }
 
@@ -142,6 +146,12 @@ function withGuessedKey({ port, ...rest }: SshSettings): Omit<ChosenSsh, "hosts"
   if (settings.privateKeyPath !== undefined) return { settings, comments: {} };
   const [privateKeyPath] = defaultKeyFiles();
   return privateKeyPath === undefined
-    ? { settings: { ...settings, agent: true }, comments: { agent: "no private key was found in ~/.ssh" } }
-    : { settings: { ...settings, privateKeyPath }, comments: { privateKeyPath: "a guess" } };
+    ? {
+        settings: { ...settings, agent: true },
+        comments: { agent: "Uses the SSH agent, because no private key was found in ~/.ssh." },
+      }
+    : {
+        settings: { ...settings, privateKeyPath },
+        comments: { privateKeyPath: "This key is a guess. Verify that it is the right one." },
+      };
 }

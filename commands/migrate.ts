@@ -28,7 +28,7 @@ export function migratedState(text: string): { text: string; changed: number } {
 export async function migrateCommand(commandArgs: readonly string[]): Promise<number> {
   const stack = stackArgs(commandArgs);
   if (takeOption(commandArgs, "--stack", "-s").rest.length > 0)
-    throw new Refusal("usage", { summary: "This command accepts only the option --stack.", fix: usageOf("migrate") });
+    throw new Refusal("usage", { summary: "This command accepts only --stack and --cwd.", fix: usageOf("migrate") });
   const pulumi = (...args: readonly string[]): Promise<string> =>
     queryPulumi([...args, ...stack]).catch((error: unknown) => {
       throw new Refusal("usage", {

@@ -62,7 +62,7 @@ export const pulumiCommandHelp = {
   up: {
     what: "Apply the stack configuration, or resume an interrupted run",
     description: [
-      "Shows the plan, asks for confirmation, and then changes the hosts. After a failure or an interruption, run the same command again to continue.",
+      "Shows the plan, asks for confirmation, and then changes the hosts. After a failure or an interruption, run `up` again to continue.",
     ],
     usage: "[--approved <plan>] [--diff] [--yes]\n    [-m <message>] [--suppress-outputs=false] [--stack <name>]",
     options: {

@@ -7,8 +7,8 @@ fail() { echo "$0: $*" >&2 && exit 1; }
 group=${AWS_TARGET_GROUP_ARN:?}
 
 wanted=$(jq -r '.servers[]' <<<"${OPENSHIFT_MASTERS_POOL:?}" | sort -u)
-[ -n "$wanted" ] || fail "refusing to empty the target group"
-! grep -Evq '^[0-9.]+:[0-9]+$' <<<"$wanted" || fail "this script knows IPv4 addresses only: $wanted"
+[ -n "$wanted" ] || fail "OPENSHIFT_MASTERS_POOL lists no servers. This script never empties the target group."
+! grep -Evq '^[0-9.]+:[0-9]+$' <<<"$wanted" || fail "This script supports only IPv4 addresses, but the servers are: $wanted"
 
 # One line for each target: address:port and its health.
 targets() {
@@ -25,7 +25,7 @@ wait_for() {
   while true; do
     seen=$(targets | { grep -E "$1" || true; })
     [ "$seen" != "$(sed 's/$/ healthy/' <<<"$wanted")" ] || return 0
-    [ "$SECONDS" -lt "$end" ] || fail "the targets should be"$'\n'"$wanted"$'\n'"all of them healthy, and are"$'\n'"$seen"
+    [ "$SECONDS" -lt "$end" ] || fail "Timed out waiting for the target group. Expected these targets, all healthy:"$'\n'"$wanted"$'\n'"Found:"$'\n'"$seen"
     sleep 5
   done
 }

@@ -9,8 +9,8 @@ url=${F5_URL:?} partition=${F5_PARTITION:-Common} name=${F5_POOL:?}
 pool=/mgmt/tm/ltm/pool/~$partition~$name
 
 wanted=$(jq -r '.servers[]' <<<"${OPENSHIFT_MASTERS_POOL:?}" | sort -u)
-[ -n "$wanted" ] || fail "refusing to empty the pool $name"
-! grep -Evq '^[0-9.]+:[0-9]+$' <<<"$wanted" || fail "this script knows IPv4 addresses only: $wanted"
+[ -n "$wanted" ] || fail "OPENSHIFT_MASTERS_POOL lists no servers. This script never empties the pool $name."
+! grep -Evq '^[0-9.]+:[0-9]+$' <<<"$wanted" || fail "This script supports only IPv4 addresses, but the servers are: $wanted"
 
 # The login goes to curl through its standard input, never as an argument; -q: no ~/.curlrc weakens anything.
 api() { # method path [body]
@@ -50,7 +50,7 @@ verify_members() {
   while true; do
     seen=$(members | cut -d ' ' -f 1,2)
     [ "$seen" != "$(sed 's/$/ up/' <<<"$wanted")" ] || return 0
-    [ "$SECONDS" -lt "$end" ] || fail "the pool $name should hold"$'\n'"$wanted"$'\n'"all of them up, and holds"$'\n'"$seen"
+    [ "$SECONDS" -lt "$end" ] || fail "Timed out waiting for the pool $name. Expected these members, all up:"$'\n'"$wanted"$'\n'"Found:"$'\n'"$seen"
     sleep 2
   done
 }

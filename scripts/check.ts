@@ -24,7 +24,7 @@ const acceptedWarnings = {
 /** @throws Failed with lines of `function:line:column: message`, or MissingRequirement if shellcheck is missing */
 async function checkScripts(): Promise<void> {
   if (!existsSync("/usr/bin/shellcheck"))
-    throw new MissingRequirement("shellcheck is not installed: run `apt-get install shellcheck`, then this again.");
+    throw new MissingRequirement("shellcheck is not installed. Run `apt-get install shellcheck`, then try again.");
   const folder = mkdtempSync(join(tmpdir(), "host-scripts-"));
   try {
     const names = Object.entries(hostScripts()).map(([name, script]) => {

@@ -15,15 +15,24 @@ await main(async () => {
   const version = packageVersion(root);
   const tag = `v${version}`;
   if ((await git("status", "--porcelain")) !== "")
-    throw new Refusal("release", "commit or put away what has changed first");
+    throw new Refusal("release", {
+      summary: "The checkout has uncommitted changes.",
+      fix: "Commit or stash them first.",
+    });
   if ((await git("tag", "--list", tag)) !== "")
-    throw new Refusal("release", `${tag} is released already: give package.json the next version`);
+    throw new Refusal("release", {
+      summary: `The tag ${tag} already exists.`,
+      fix: "Set the next version in package.json.",
+    });
   if (!readFileSync(join(root, "CHANGELOG.md"), "utf8").includes(`\n## ${version}\n`))
-    throw new Refusal("release", `CHANGELOG.md has no section "## ${version}": tell users what is new for them`);
+    throw new Refusal("release", {
+      summary: `CHANGELOG.md has no section "## ${version}".`,
+      fix: "Add that section, and describe what is new for users.",
+    });
   await buildLab();
   const test = join(root, "tests/lab/package.test.ts");
   try {
-    await withProgress("the package: installed, and a master retired with it", () =>
+    await withProgress("installing the package and retiring a master with it", () =>
       runCommand(process.execPath, ["--disable-warning=ExperimentalWarning", "--test", test], {
         cwd: root,
         env: { OPENSHIFT_MASTERS_TEST_ALL: "1" },
@@ -33,6 +42,6 @@ await main(async () => {
     await removeLab();
   }
   await git("tag", "--annotate", tag, "--message", `openshift-masters ${version}`);
-  console.log(`${tag} is tagged; \`npm pack\` makes its tarball`);
+  console.log(`Created the tag ${tag}. Run \`npm pack\` to build the tarball.`);
   return 0;
 });

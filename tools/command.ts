@@ -48,7 +48,7 @@ export async function runTogether(...tasks: readonly (() => Promise<unknown>)[])
       await work();
     } catch (error) {
       failures.push(error);
-      controller.abort(new Stopped("something beside it has failed"));
+      controller.abort(new Stopped("Stopped because a parallel task failed."));
     }
   };
   await stopSignals.run(signal, () => Promise.all(tasks.map(each)));
@@ -88,7 +88,7 @@ export async function runCommand(
   if (failure === undefined) return stdout;
   stop?.throwIfAborted();
   const label = options.as ?? [command, ...args].join(" ");
-  const where = options.log === undefined ? "" : `; all of its output is in ${options.log}`;
+  const where = options.log === undefined ? "" : `; full output in ${options.log}`;
   const summary = `${label} ${failure} (after ${formatDuration((Date.now() - started) / 1000)}${where})`;
   throw new Failed([summary, ...output.trimEnd().split("\n").slice(-15)].join("\n").trimEnd(), output);
 }
@@ -111,10 +111,11 @@ async function waitForExit(
   watchChild(child);
   try {
     return await new Promise((resolve) => {
-      child.on("error", (error) => resolve(`cannot be started: ${error.message}`));
+      child.on("error", (error) => resolve(`could not be started: ${error.message}`));
       child.on("close", (code, signal) => {
-        if (timedOut) resolve("took too long and was stopped");
-        else if (code !== 0) resolve(signal === null ? `failed with exit ${code ?? "?"}` : `was killed by ${signal}`);
+        if (timedOut) resolve("timed out and was stopped");
+        else if (code !== 0)
+          resolve(signal === null ? `failed with exit code ${code ?? "?"}` : `was killed by ${signal}`);
         else resolve(undefined);
       });
     });

@@ -70,10 +70,10 @@ async function installPrograms(packages: readonly CondaPackage[], folder: string
 /** @throws Failed unless the pinned package was installed. Not every conda tool reports that in its exit code. */
 function verifyPackage({ name, version, build, sha256 }: CondaPackage, prefix: string): void {
   const record = join(prefix, "conda-meta", `${name}-${version}-${build}.json`);
-  if (!existsSync(record)) throw new Failed(`${name} ${version} was not installed from conda-forge`);
+  if (!existsSync(record)) throw new Failed(`Could not install ${name} ${version} from conda-forge.`);
   const found = (JSON.parse(readFileSync(record, "utf8")) as { sha256?: string }).sha256;
   if (found !== sha256)
     throw new Failed(
-      `${name} ${version} of conda-forge is not the pinned one: sha256 ${found ?? "unknown"}, not ${sha256}`,
+      `${name} ${version} from conda-forge has the wrong checksum. Its SHA-256 is ${found ?? "unknown"}, but ${sha256} is expected.`,
     );
 }

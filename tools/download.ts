@@ -56,7 +56,8 @@ async function unpackRelease(
   try {
     const archive = join(workFolder, "archive.tar.gz");
     const found = await fetchInto(archive, url, limits);
-    if (found !== sha512) throw new Failed(`${url} is not what its release notes say: sha512 ${found}, not ${sha512}`);
+    if (found !== sha512)
+      throw new Failed(`${url} has the wrong checksum. Its SHA-512 is ${found}, but the published value is ${sha512}.`);
     const args = ["--no-same-owner", "-xzf", archive, "-C", workFolder, ...files];
     await runCommand("tar", args, { as: `unpacking ${url}` });
     mkdirSync(folder, { recursive: true });
@@ -73,7 +74,7 @@ export async function requireReachable(url: string, { answer } = defaultLimits()
     await fetch(url, { method: "HEAD", signal: timeout });
   } catch (error) {
     throw timeout.aborted
-      ? new Failed(`${new URL(url).host} did not answer within ${answer} s`)
+      ? new Failed(`${new URL(url).host} did not respond within ${answer} s.`)
       : withFetchCause(error, url);
   }
 }
@@ -81,7 +82,7 @@ export async function requireReachable(url: string, { answer } = defaultLimits()
 /** fetch's own error message is only "fetch failed" or "terminated". The reason is in its `cause`. */
 const withFetchCause = (error: unknown, url: string): unknown =>
   error instanceof TypeError && error.cause instanceof Error
-    ? new Failed(`${url} cannot be downloaded: ${error.cause.message}`)
+    ? new Failed(`Could not download ${url}: ${error.cause.message}`)
     : error;
 
 /** Downloads the URL to `file` and returns its SHA-512. */
@@ -90,15 +91,15 @@ async function fetchInto(file: string, url: string, limits: NetworkLimits): Prom
   const abort = (reason: string) => controller.abort(new Failed(`${new URL(url).host} ${reason}`));
   const signal = AbortSignal.any([controller.signal, stopSignal()].filter((signal) => signal !== undefined));
   const hash = createHash("sha512");
-  let timer = setTimeout(() => abort(`did not answer within ${limits.answer} s`), limits.answer * 1000);
+  let timer = setTimeout(() => abort(`did not respond within ${limits.answer} s.`), limits.answer * 1000);
   try {
     // The hash is of the archive itself, so the server must not compress it again.
     const answer = await fetch(url, { signal, headers: { "accept-encoding": "identity" } });
     clearTimeout(timer);
-    if (!answer.ok || answer.body === null) throw new Failed(`${url} answered HTTP ${answer.status}`);
+    if (!answer.ok || answer.body === null) throw new Failed(`Could not download ${url}: HTTP ${answer.status}`);
     let received = 0;
     timer = setInterval(() => {
-      if (received < limits.bytes) abort(`sent ${received} bytes in ${limits.window} s, which is too slow`);
+      if (received < limits.bytes) abort(`is too slow. It sent only ${received} bytes in ${limits.window} s.`);
       received = 0;
     }, limits.window * 1000);
     const counted = async function* (parts: AsyncIterable<Uint8Array>) {

@@ -59,7 +59,9 @@ export async function downloadEngine(): Promise<string> {
       timeoutSeconds,
     });
     if (!hasEnginePrograms(join(temporary, "bin")))
-      throw new Failed("the official release came without its Node language host");
+      throw new Failed(
+        "The downloaded Pulumi release does not contain its Node language host, pulumi-language-nodejs.",
+      );
     if (!existsSync(officialFolder())) renameSync(temporary, officialFolder());
     return join(officialFolder(), "bin");
   } finally {
@@ -69,8 +71,8 @@ export async function downloadEngine(): Promise<string> {
 
 /** Returns instructions for installing the engine manually. */
 export const manualInstallHelp = (): string =>
-  `Install the Pulumi CLI ${ENGINE_VERSION}, so that \`pulumi version\` answers; or unpack its archive, pulumi-v${ENGINE_VERSION}-linux-x64.tar.gz, and move ` +
-  `the programs in it to ${join(officialFolder(), "bin")}. Then run this again.`;
+  `Install the Pulumi CLI ${ENGINE_VERSION} on PATH. Or unpack pulumi-v${ENGINE_VERSION}-linux-x64.tar.gz and move ` +
+  `its programs to ${join(officialFolder(), "bin")}. Then run this command again.`;
 
 /**
  * Builds from two Go module graphs. The language host is built from 3.68.0, the last release that has it in the SDK's

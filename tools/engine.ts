@@ -103,8 +103,8 @@ function findOnPath(path: string): FoundEngine | undefined {
   if (isSupported && host !== undefined)
     return { bin: host === bin ? bin : bin + delimiter + host, origin: "path", version };
   const problem = isSupported
-    ? "its Node language host, pulumi-language-nodejs, is neither beside it nor on PATH"
-    : `it is ${version ?? "of no known version"}, and ${OLDEST} or newer and below ${TOO_NEW} is needed`;
+    ? "its Node language host, pulumi-language-nodejs, is not in the same folder or on PATH"
+    : `its version is ${version ?? "unknown"}, but must be at least ${OLDEST} and below ${TOO_NEW}`;
   showProgress(`not using ${join(bin, "pulumi")}: ${problem}`);
   return undefined;
 }
@@ -126,9 +126,9 @@ async function downloadedEngine({ download, canBuild }: EngineSources): Promise<
     const reason = error.message.split("\n").at(-1) ?? "";
     if (!canBuild)
       throw new MissingRequirement(
-        `No Pulumi engine: none of a version that will do is on PATH, and the download failed (${reason}). ${manualInstallHelp()}`,
+        `No supported version of the Pulumi CLI is on PATH, and the download failed: ${reason}\n${manualInstallHelp()}`,
       );
-    showProgress(`pulumi cannot be downloaded here (${reason}): building it instead`);
+    showProgress(`building pulumi from source, because the download failed: ${reason}`);
     return undefined;
   }
 }
@@ -139,7 +139,7 @@ async function builtEngine({ build }: EngineSources): Promise<FoundEngine> {
   } catch (error) {
     if (!(error instanceof MissingRequirement)) throw error;
     throw new MissingRequirement(
-      `No Pulumi engine: none of a version that will do is on PATH, the download failed, and it cannot be built. ${error.message}`,
+      `No supported version of the Pulumi CLI is on PATH. The download failed, and it cannot be built from source.\n${error.message}`,
     );
   }
 }

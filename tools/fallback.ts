@@ -7,12 +7,14 @@ import { showProgress } from "./progress.ts";
  */
 export async function firstThatWorks<T>(what: string, methods: readonly (() => Promise<T>)[]): Promise<T> {
   const [method, ...others] = methods;
-  if (method === undefined) throw new Failed(`${what} cannot be had here.`);
+  if (method === undefined) throw new Failed(`There is no way to install ${what} on this machine.`);
   try {
     return await method();
   } catch (error) {
     if (!(error instanceof Failed) || others.length === 0) throw error;
-    showProgress(`${what} cannot be had this way here (${error.message.split("\n").at(-1) ?? ""}): trying another`);
+    showProgress(
+      `trying another way to install ${what}, because this one failed: ${error.message.split("\n").at(-1) ?? ""}`,
+    );
     return firstThatWorks(what, others);
   }
 }

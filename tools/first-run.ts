@@ -30,7 +30,7 @@ const sum = (costs: readonly SetupCost[]): SetupCost => ({
   GiB: costs.reduce((all, { GiB }) => all + GiB, 0),
 });
 const describeCost = ({ minutes, GiB }: SetupCost): string =>
-  `about ${Math.ceil(minutes)} min and ${Math.ceil(GiB)} GiB of disk`;
+  `about ${Math.ceil(minutes)} min and ${Math.ceil(GiB)} GiB of disk space`;
 
 /** Returns the total cost of these parts if every download works. */
 export const minSetupCost = (missing: readonly SetupPart[]): SetupCost =>
@@ -40,8 +40,8 @@ export const minSetupCost = (missing: readonly SetupPart[]): SetupCost =>
 export function setupAnnouncement(missing: readonly SetupPart[]): string {
   const names = missing.map(({ name }) => name).join(", ");
   const [best, worst] = [minSetupCost(missing), sum(missing.map(({ build }) => build))].map(describeCost);
-  const cost = best === worst ? worst : `${best} with downloads, ${worst} where they are blocked`;
-  return `made once on this machine, and kept in ${cacheFolder()}: ${names}; ${cost}`;
+  const cost = best === worst ? worst : `${best}, or ${worst} if downloads are blocked`;
+  return `one-time setup of ${names}. This needs ${cost}. The results are cached in ${cacheFolder()}.`;
 }
 
 /** Reconstructs the current command as the user typed it. */
@@ -54,7 +54,7 @@ function thisCommand(): string {
 
 /** Appends the command for resuming to a `Failed` error's message, unless it is already there. */
 export function withResumeHint(error: unknown): unknown {
-  const hint = `\nWhat was made until now is kept. To go on: ${thisCommand()}`;
+  const hint = `\nThe finished parts of the setup are cached. To continue, run: ${thisCommand()}`;
   if (!(error instanceof Failed) || error.message.endsWith(hint)) return error;
   return new Failed(error.message + hint, error.output);
 }

@@ -20,7 +20,7 @@ export class Missing extends Error {}
 /** Brings node_modules up to date. Only one process does this at a time. */
 export async function installPackages() {
   if (!isCurrent())
-    await locked(lockFolder(), install, () => say("another run is installing the npm packages; waiting"));
+    await locked(lockFolder(), install, () => say("waiting for another process that is installing the npm packages"));
 }
 
 function isCurrent() {
@@ -67,8 +67,8 @@ export async function installDevTools() {
   const node = await output(join(packagePrograms, "node"), ["--version"]);
   if (node.code !== 0 || !isAtLeast(node.text.trim().replace(/^v/, ""), wanted))
     throw new Missing(
-      `node_modules/.bin/node is ${node.text.trim() || "missing"}, and ${wanted.join(".")} is needed: npm did not run the install ` +
-        "script of the package `node`; run this again with npm_config_ignore_scripts=false.",
+      `node_modules/.bin/node is ${node.text.trim() || "missing"}, but version ${wanted.join(".")} or newer is required. npm did not run the install ` +
+        "script of the package `node`. Run this command again with npm_config_ignore_scripts=false.",
     );
 }
 
@@ -85,10 +85,10 @@ async function cleanInstall(folder) {
   const npm = await output("npm", ["ci", "--no-fund", "--no-audit", "--no-dry-run"], folder);
   if (npm.failed?.code === "ENOENT")
     throw new Missing(
-      "npm is not installed: install it (it comes with Node; on Debian: apt-get install npm) and run this again.",
+      "npm is not installed. Install it (it comes with Node; on Debian, run `apt-get install npm`), then try again.",
     );
   if (npm.code !== 0)
-    throw new Missing(`${npm.text}\nnpm ci failed (exit ${npm.code}) in ${folder}; its words are above.`);
+    throw new Missing(`${npm.text}\n\`npm ci\` failed with exit code ${npm.code} in ${folder}. Its output is above.`);
 }
 
 /** Runs a command and captures its output, because npm warns about user settings that are unrelated to this project. */

@@ -112,7 +112,7 @@ export async function main(work: () => Promise<number | undefined>): Promise<voi
 /** A closed pipe is not an error. It only means that a reader such as `head` has read enough. */
 function outputFailed(error: NodeJS.ErrnoException): void {
   if (error.code === "EPIPE") return;
-  process.stderr.write(`cannot write the output (${error.message})\n`);
+  process.stderr.write(`Could not write the output: ${error.message}\n`);
   process.exitCode = 1;
 }
 

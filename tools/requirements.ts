@@ -3,7 +3,7 @@ import { existsSync, statfsSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 
-/** This machine lacks something. The message is one sentence that says what is missing and how to fix it. */
+/** This machine lacks something. The message says what is missing and how to fix it. */
 export class MissingRequirement extends Error {
   override readonly name = "Missing";
 }
@@ -36,11 +36,11 @@ export interface MachineFacts {
 export function requireMachine(wanted: Requirements, machine: MachineFacts = actualMachine): void {
   if (wanted.linux && machine.platform !== "linux")
     throw new MissingRequirement(
-      `This needs Linux and this is ${machine.platform}: run it on a Linux machine (Debian 12 was tried).`,
+      `This command requires Linux, but this machine runs ${machine.platform}. Run it on a Linux machine (tested on Debian 12).`,
     );
   if (wanted.root && machine.uid !== 0)
     throw new MissingRequirement(
-      `This must run as root and runs as user id ${machine.uid}: run it again from a root shell or with sudo.`,
+      `This command must run as root, but it runs as user id ${machine.uid}. Run it again from a root shell or with sudo.`,
     );
   if (wanted.go !== undefined) requireGo(wanted.go, machine.goVersion());
   if (wanted.diskGiB !== undefined) requireDisk(wanted.diskGiB, wanted.path ?? cacheFolder(), machine);
@@ -55,18 +55,18 @@ export function hasGo(machine: MachineFacts = actualMachine): boolean {
 function requireGo(wanted: string, found: string | undefined): void {
   if (found === undefined)
     throw new MissingRequirement(
-      `Go is not installed: install Go ${wanted} or newer, so that \`go version\` answers, and run this again.`,
+      `Go is not installed. Install Go ${wanted} or newer, check that \`go version\` works, then try again.`,
     );
   if (!isVersionAtLeast(found, wanted))
-    throw new MissingRequirement(`Go ${found} is too old: install Go ${wanted} or newer and run this again.`);
+    throw new MissingRequirement(`Go ${found} is too old. Install Go ${wanted} or newer, then try again.`);
 }
 
 function requireDisk(wanted: number, path: string, machine: MachineFacts): void {
   const free = machine.freeGiB(path);
   if (free < wanted)
     throw new MissingRequirement(
-      `The disk of ${path} has ${free.toFixed(1)} GiB free and ${wanted} GiB are needed: free some space, ` +
-        "or point XDG_CACHE_HOME at a roomier disk, and run this again.",
+      `Not enough disk space for ${path}: ${free.toFixed(1)} GiB is free, and ${wanted} GiB is needed. Free some space, ` +
+        "or set XDG_CACHE_HOME to a folder on a larger disk, then try again.",
     );
 }
 

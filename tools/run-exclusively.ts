@@ -9,7 +9,7 @@ export async function runExclusively<T>(name: string, doing: string, work: () =>
   let stopWaiting = (): void => undefined;
   const wait = () => {
     const end = new Promise<void>((resolve) => (stopWaiting = resolve));
-    void withProgress(`another run is ${doing}; waiting for it`, () => end);
+    void withProgress(`waiting for another process that is ${doing}`, () => end);
   };
   const begin = () => {
     stopWaiting();

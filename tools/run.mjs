@@ -7,9 +7,9 @@ import { Missing, packagePrograms, installPackages, isAtLeast } from "./install.
 
 try {
   if (!isAtLeast(process.versions.node, [20, 0]))
-    throw new Missing(`Node ${process.versions.node} is too old: install Node 20 or newer and run this again.`);
+    throw new Missing(`Node ${process.versions.node} is too old. Install Node 20 or newer, then try again.`);
   const [script, ...args] = process.argv.slice(2);
-  if (script === undefined) throw new Missing("Nothing to run: node tools/run.mjs <script.ts> [arguments…]");
+  if (script === undefined) throw new Missing("usage: node tools/run.mjs <script.ts> [arguments…]");
   await installPackages();
   pass(script, args);
 } catch (error) {
@@ -31,7 +31,7 @@ function pass(script, args) {
       if (!fromTerminal) child.kill(signal);
     });
   child.on("error", (error) => {
-    console.error(`${join(packagePrograms, "node")} cannot be started: ${error.message}`);
+    console.error(`Could not start ${join(packagePrograms, "node")}: ${error.message}`);
     process.exitCode = 1;
   });
   child.on("exit", (code, signal) => {

@@ -65,10 +65,10 @@ export function backupNamePattern(kind: BackupKind, hostName: string): string {
 
 function requireMatch(fieldName: string, value: string, pattern: RegExp): void {
   if (!pattern.test(value))
-    throw new Refusal(
-      "backup-name-invalid",
-      `refusing to take a backup: ${fieldName} ${JSON.stringify(value)} does not match ${pattern.source}`,
-    );
+    throw new Refusal("backup-name-invalid", {
+      summary: `The ${fieldName} ${JSON.stringify(value)} cannot be used in the path of a backup.`,
+      details: ["It must match this regular expression:", verbatim(pattern.source)],
+    });
 }
 
 /** Extracts the date and run id (`20261124-213301-a1b2c3`) from a backup's file name. Other names give "". */

@@ -23,8 +23,11 @@ export function dropEndpoint(conf: string, host: HostIdentity): { text: string; 
     if (assignment === undefined) return [];
     const editResult = dropItems(text, assignment, (url) => isAddressOf(host, hostAndPort(url)?.host ?? ""));
     if (editResult.dropped.length > 0 && editResult.remainingItems.length === 0) {
-      const message = `refusing to leave ${key} empty: ${host.name} is the only endpoint it names`;
-      throw new Refusal("last-endpoint", message).at(`line ${assignment.line}`);
+      throw new Refusal("last-endpoint", {
+        summary: `Removing ${host.name} would leave ${key} empty.`,
+        details: `${host.name} is the only etcd endpoint that this variable lists for flannel.`,
+        fix: "Add the client URLs of the remaining etcd members to that line.",
+      }).at(`line ${assignment.line}`);
     }
     text = editResult.text;
     return editResult.dropped.map((url) => ({ key, url }));

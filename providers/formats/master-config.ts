@@ -26,6 +26,8 @@ const URLS_KEY = "etcdClientInfo.urls";
 const COUNT_KEY = "kubernetesMasterConfig.masterCount";
 const NO_PROXY_KEYS = ["NO_PROXY", "no_proxy"];
 
+const oneUrlPerLine = "Write each URL on its own line, as `- <url>`.";
+
 /** A setting that was removed or replaced. `value` is its old value. */
 export interface RemovedSetting {
   readonly path: string;
@@ -59,7 +61,10 @@ export function dropMasterFromConfig(
   otherHostNames: readonly string[] = [],
 ): EditResult<RemovedSetting> {
   if (!Number.isInteger(masterCount) || masterCount < 1)
-    throw new Refusal("master-count-impossible", `${COUNT_KEY} cannot become ${masterCount}`);
+    throw new Refusal("master-count-impossible", {
+      summary: `Cannot set ${COUNT_KEY} to ${masterCount}.`,
+      details: "The value must be a whole number, and at least 1.",
+    });
   const urls = dropUrls(yaml, host, otherHostNames);
   const text = withMasterCount(urls.text, masterCount);
   const count = text === urls.text ? [] : [{ path: COUNT_KEY, value: String(masterCountOf(urls.text)) }];
@@ -155,12 +160,17 @@ function dropUrls(yaml: string, host: HostIdentity, otherHostNames: readonly str
   const { url, node } = leavingUrl;
   const location = `line ${lineNumberAt(yaml, node.range[0])}`;
   if (urls.length === 1)
-    throw new Refusal("last-url", `refusing to leave ${URLS_KEY} empty: ${url} is the only URL left`).at(location);
+    throw new Refusal("last-url", {
+      summary: `Removing ${url} would leave ${URLS_KEY} empty.`,
+      details: "It is the only etcd URL that this master's API server has.",
+      fix: `Add the client URLs of the remaining etcd members to ${URLS_KEY}.`,
+    }).at(location);
   if (node.anchor !== undefined || node.tag !== undefined) {
-    throw new Refusal(
-      "url-anchored",
-      `${URLS_KEY} puts an anchor or tag before ${url}, which other lines may refer to; write it plainly`,
-    ).at(location);
+    throw new Refusal("url-anchored", {
+      summary: `${url} in ${URLS_KEY} has a YAML anchor or tag.`,
+      details: "Other lines may depend on it, so the URL cannot be removed safely.",
+      fix: "Write the URL without the anchor or tag.",
+    }).at(location);
   }
   const [start, end] =
     sequence.flow === true ? flowItemRange(yaml, urls, index) : blockItemRange(yaml, sequence, index, node);
@@ -197,8 +207,10 @@ function blockItemRange(yaml: string, sequence: YAMLSeq, index: number, { range 
   if (dashTokens.length === sequence.items.length && /^[ \t]*$/.test(yaml.slice(lineStart, dashOffset))) {
     return [lineStart, lineEnd < 0 ? yaml.length : lineEnd + 1];
   }
-  const text = `${URLS_KEY} is laid out in a way that cannot be cut safely; put each URL on its own line`;
-  throw refusalAt(yaml, dashOffset, "urls-share-line", text);
+  throw refusalAt(yaml, dashOffset, "urls-share-line", {
+    summary: `The layout of ${URLS_KEY} cannot be edited safely.`,
+    fix: oneUrlPerLine,
+  });
 }
 
 /** Returns the offsets of an item of `[a, b]` with one comma, or of its whole line if it is alone on the line. */
@@ -208,8 +220,10 @@ function flowItemRange(yaml: string, urls: readonly ClientUrl[], index: number):
   if (trailingComma !== undefined) return expandToLine(yaml, start, end + trailingComma.length);
   const previousEnd = urls[index - 1]?.node.range[1] ?? start;
   if (index === urls.length - 1 && /^\s*,\s*$/.test(yaml.slice(previousEnd, start))) return [previousEnd, end];
-  const text = `${URLS_KEY} has comments between its items; put each URL on its own "- url" line`;
-  throw refusalAt(yaml, start, "urls-with-comments", text);
+  throw refusalAt(yaml, start, "urls-with-comments", {
+    summary: `${URLS_KEY} has comments between its items, so it cannot be edited safely.`,
+    fix: oneUrlPerLine,
+  });
 }
 
 function expandToLine(yaml: string, start: number, end: number): [number, number] {
@@ -224,8 +238,11 @@ function urlsOf(yaml: string, sequence: YAMLSeq | undefined): ClientUrl[] {
     const node = item as RangedNode;
     if (isScalar(node) && typeof node.value === "string" && !node.type?.startsWith("BLOCK"))
       return { url: node.value, node };
-    const text = `${URLS_KEY} holds an item that is not a plain URL (an alias, or no text)`;
-    throw refusalAt(yaml, node.range[0], "url-not-plain", text);
+    throw refusalAt(yaml, node.range[0], "url-not-plain", {
+      summary: `An item of ${URLS_KEY} is not a plain URL.`,
+      details: "It is a YAML alias, or it is not a simple string.",
+      fix: oneUrlPerLine,
+    });
   });
 }
 
@@ -233,7 +250,10 @@ function urlSequence(yaml: string): YAMLSeq | undefined {
   const node = nodeAt(yaml, ["etcdClientInfo", "urls"]);
   if (node === undefined || (isScalar(node) && node.value === null)) return undefined;
   if (isSeq(node)) return node;
-  throw refusalAt(yaml, node.range[0], "urls-not-listed", `${URLS_KEY} is not a list of URLs`);
+  throw refusalAt(yaml, node.range[0], "urls-not-listed", {
+    summary: `${URLS_KEY} is not a list of URLs.`,
+    fix: oneUrlPerLine,
+  });
 }
 
 function findMasterCount(yaml: string): { value: number; node: RangedNode } | undefined {
@@ -242,7 +262,10 @@ function findMasterCount(yaml: string): { value: number; node: RangedNode } | un
   // A quoted number is accepted too. It does no harm, because OpenShift 3.11 no longer reads `masterCount`.
   const value = isScalar(node) && /^\d+$/.test(String(node.value)) ? Number(node.value) : undefined;
   if (value !== undefined) return { value, node };
-  throw refusalAt(yaml, node.range[0], "master-count-not-number", `${COUNT_KEY} is not a whole number`);
+  throw refusalAt(yaml, node.range[0], "master-count-not-number", {
+    summary: `${COUNT_KEY} is not a whole number.`,
+    fix: "Set it to the number of masters.",
+  });
 }
 
 /** Returns the node at a path of two keys, or undefined if a key is absent or the parent is null. */
@@ -250,7 +273,10 @@ function nodeAt(yaml: string, path: readonly [string, string]): RangedNode | und
   const parent = findChild(yaml, cachedRootMapping(yaml), path[0]);
   if (parent === undefined || (isScalar(parent) && parent.value === null)) return undefined;
   if (isMap(parent)) return findChild(yaml, parent, path[1]);
-  throw refusalAt(yaml, parent.range[0], "key-not-mapping", `${path[0]} is not a mapping`);
+  throw refusalAt(yaml, parent.range[0], "key-not-mapping", {
+    summary: `${path[0]} is not a YAML mapping.`,
+    fix: `Write ${path[0]} as a mapping, with ${path[1]} as one of its keys.`,
+  });
 }
 
 /** Returns a key's value. Aliases and merge keys are refused, as editing their source would change other settings. */
@@ -258,15 +284,23 @@ function findChild(yaml: string, map: YAMLMap, key: string): RangedNode | undefi
   const matchingItems = map.items.filter((item) => isScalar(item.key) && item.key.value === key);
   if (matchingItems.length > 1) {
     const lines = matchingItems.map((item) => lineNumberAt(yaml, (item.key as RangedNode).range[0]));
-    throw new Refusal("key-duplicate", `${key} stands there twice, and the last one counts: take the other out`).at(
-      `line ${lines.join(" and line ")}`,
-    );
+    throw new Refusal("key-duplicate", {
+      summary: `The key ${key} is set more than once.`,
+      fix: "Keep only the last one, which is the one that OpenShift uses.",
+    }).at(`line ${lines.join(" and line ")}`);
   }
   const node = map.get(key, true) as RangedNode | undefined;
   const line = `line ${lineNumberAt(yaml, (node ?? (map as RangedNode & YAMLMap)).range[0])}`;
   if (node === undefined && map.items.some((item) => isScalar(item.key) && item.key.source === "<<"))
-    throw new Refusal("key-merged", `${key} may come from a merge key (<<); write it out`).at(line);
-  if (isAlias(node)) throw new Refusal("key-aliased", `${key} is an alias (*${node.source}); write it out`).at(line);
+    throw new Refusal("key-merged", {
+      summary: `${key} may come from a YAML merge key (<<), so it cannot be edited safely.`,
+      fix: `Set ${key} directly in this mapping.`,
+    }).at(line);
+  if (isAlias(node))
+    throw new Refusal("key-aliased", {
+      summary: `${key} is a YAML alias (*${node.source}), so it cannot be edited safely.`,
+      fix: "Replace the alias with its value.",
+    }).at(line);
   return node;
 }
 
@@ -277,16 +311,27 @@ function parseRootMapping(yaml: string): YAMLMap {
   // OpenShift 3.11 uses the last of two duplicate keys, so duplicates only matter for the keys that are edited here.
   const documents = [...parseAllDocuments(yaml, { keepSourceTokens: true, prettyErrors: false, uniqueKeys: false })];
   const error = documents.flatMap((document) => document.errors)[0];
-  if (error !== undefined) throw refusalAt(yaml, error.pos[0], "yaml-invalid", `not valid YAML: ${error.message}`);
+  if (error !== undefined)
+    throw refusalAt(yaml, error.pos[0], "yaml-invalid", {
+      summary: "The file is not valid YAML.",
+      details: `The YAML parser reports: ${error.message}`,
+      fix: "Fix the syntax error.",
+    });
   const [root] = documents.map((document) => document.contents);
   if (documents.length > 1)
-    throw refusalAt(yaml, documents[1]?.range[0] ?? 0, "yaml-multiple-documents", "more than one YAML document");
+    throw refusalAt(yaml, documents[1]?.range[0] ?? 0, "yaml-multiple-documents", {
+      summary: "The file contains more than one YAML document.",
+      fix: "Keep only the document that has the master's configuration.",
+    });
   if (isMap(root)) return root;
-  throw new Refusal("yaml-not-mapping", "not a YAML mapping").at("line 1");
+  throw new Refusal("yaml-not-mapping", {
+    summary: "The file is empty, or is not a YAML mapping.",
+    fix: "Check that the file contains the master's configuration.",
+  }).at("line 1");
 }
 
-const refusalAt = (yaml: string, offset: number, code: RefusalCode, text: string): Refusal =>
-  new Refusal(code, text).at(`line ${lineNumberAt(yaml, offset)}`);
+const refusalAt = (yaml: string, offset: number, code: RefusalCode, explanation: Explanation): Refusal =>
+  new Refusal(code, explanation).at(`line ${lineNumberAt(yaml, offset)}`);
 
 function lineNumberAt(text: string, offset: number): number {
   return text.slice(0, offset).split("\n").length;

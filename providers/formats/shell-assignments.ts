@@ -76,10 +76,11 @@ export function effectiveAssignment(text: string, key: string): Assignment | und
   if (lastLine === undefined) return undefined;
   const reason = uneditableReason(lastLine, key);
   if (reason !== undefined) {
-    throw new Refusal(
-      "assignment-not-plain",
-      `cannot tell what ${key} is set to: ${reason}; write it as one plain ${key}=value line`,
-    ).at(`line ${lastLine.number}`);
+    throw new Refusal("assignment-not-plain", {
+      summary: `Could not determine the value of ${key}.`,
+      details: reason,
+      fix: `Write it as one plain \`${key}=value\` line.`,
+    }).at(`line ${lastLine.number}`);
   }
   return parseAssignment(lastLine, key);
 }
@@ -198,15 +199,15 @@ function canSetKey(line: ScannedLine, key: string): boolean {
 function uneditableReason(line: ScannedLine, key: string): string | undefined {
   const { raw = "" } = assignmentWord(line) ?? {};
   const shellText = line.code.replace(QUOTED_STRING, (quoted) => (quoted.startsWith("'") ? "" : quoted));
-  if (line.isContinuation) return "it stands in a value or command that began on an earlier line";
+  if (line.isContinuation) return "It is part of a value or command that starts on an earlier line.";
   const bareCommand = line.code.trimStart().replace(/^export[ \t]+/, "");
-  if (bareCommand.startsWith(`${key}+=`)) return `${key}+= appends to an earlier value`;
-  if (line.open === "\\") return "a backslash continues it on the next line";
-  if (line.open !== "") return `its quotes (${line.open}) are not balanced`;
-  if (/[$`]/.test(shellText)) return "it holds a shell expansion ($ or backtick)";
-  if (!raw.startsWith(`${key}=`)) return "the line holds more than one command or word";
-  if (line.depth > 0) return "it stands inside a conditional, loop, function or here-document";
-  if (shellText.includes("\\")) return "its value holds a backslash";
+  if (bareCommand.startsWith(`${key}+=`)) return `\`${key}+=\` appends to an earlier value.`;
+  if (line.open === "\\") return "The line ends with a backslash, so it continues on the next line.";
+  if (line.open !== "") return `The line has an unclosed quote (${line.open}).`;
+  if (/[$`]/.test(shellText)) return "The line contains a shell expansion ($ or a backtick).";
+  if (!raw.startsWith(`${key}=`)) return "The line contains more than one command or word.";
+  if (line.depth > 0) return "The line is inside a conditional, loop, function or here-document.";
+  if (shellText.includes("\\")) return "The value contains a backslash.";
   return undefined;
 }
 

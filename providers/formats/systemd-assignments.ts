@@ -57,10 +57,11 @@ export function systemdAssignment(text: string, key: string): Assignment | undef
   const line = text.slice(0, from).split("\n").length;
   const valueMatch = /^(?:'([^'\\\r\n]*)'|"([^"\\\r\n]*)"|([^'"\\\r\n]*))$/.exec(written.trim());
   if (valueMatch === null)
-    throw new Refusal(
-      "assignment-not-plain",
-      `cannot tell what systemd sets ${key} to: its value holds a backslash, or quotes that are not one pair around all of it; write it as one plain ${key}=value line`,
-    ).at(`line ${line}`);
+    throw new Refusal("assignment-not-plain", {
+      summary: `Could not determine the value that systemd reads for ${key}.`,
+      details: "The value contains a backslash, or quotes other than one pair around the whole value.",
+      fix: `Write it as one plain \`${key}=value\` line.`,
+    }).at(`line ${line}`);
   const value = valueMatch[1] ?? valueMatch[2] ?? valueMatch[3] ?? "";
   const quote = valueMatch[3] === undefined ? valueMatch[0].charAt(0) : "";
   return { key, line, start, end: start + valueMatch[0].length, value, pieces: [{ quote, text: value }] };

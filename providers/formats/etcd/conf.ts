@@ -57,10 +57,11 @@ export function dropMember(
     belongsToMember(parseInitialMember(item, line)),
   );
   if (dropped.length > 0 && remainingItems.length === 0) {
-    throw new Refusal(
-      "last-initial-member",
-      `refusing to leave ${CLUSTER_KEY} empty: ${member.name} is the only member it names`,
-    ).at(`line ${line}`);
+    throw new Refusal("last-initial-member", {
+      summary: `Removing ${member.name} would leave ${CLUSTER_KEY} empty.`,
+      details: `${member.name} is the only etcd member that this variable lists.`,
+      fix: "Add the remaining etcd members to that line.",
+    }).at(`line ${line}`);
   }
   return { text, dropped: dropped.map((item) => parseInitialMember(item, line)) };
 }
@@ -72,7 +73,11 @@ const maxSettings = 200;
 export function parseEtcdSettings(conf: string, reader: ConfReader): Record<string, string> {
   const keys = new Set(conf.match(/\bETCD_[A-Z0-9_]+(?=[ \t]*=)/g));
   if (keys.size > maxSettings)
-    throw new Refusal("assignment-not-plain", `it names more than ${maxSettings} variables of etcd; is it etcd's?`);
+    throw new Refusal("assignment-not-plain", {
+      summary: `The file has more than ${maxSettings} ETCD_ variables.`,
+      details: "etcd does not have that many settings.",
+      fix: "Check that this file really is the configuration of etcd.",
+    });
   return mapValues(
     Object.fromEntries([...keys].map((key) => [key, key])),
     (key) => confReaders[reader](conf, key)?.value,
@@ -83,7 +88,11 @@ export function parseEtcdSettings(conf: string, reader: ConfReader): Record<stri
 export function parseOwnMember(conf: string): EtcdPeer {
   const requiredValue = (key: string): string => {
     const value = effectiveAssignment(conf, key)?.value ?? "";
-    if (value === "") throw new Refusal("initial-member-invalid", `${key} is not set; set it as on the other members`);
+    if (value === "")
+      throw new Refusal("initial-member-invalid", {
+        summary: `${key} is not set.`,
+        fix: `Set ${key} for this host. Use etcd.conf of another etcd member as an example.`,
+      });
     return value;
   };
   return { name: requiredValue("ETCD_NAME"), peerURLs: splitItems(requiredValue("ETCD_INITIAL_ADVERTISE_PEER_URLS")) };
@@ -110,10 +119,11 @@ const formatEntries = ({ name, peerURLs }: EtcdPeer): string[] =>
   peerURLs.map((url) => {
     if (/^[\w.-]+$/.test(name) && /^https?:\/\/[\w.:[\]-]+\/?$/.test(url)) return `${name}=${url}`;
     const entry = escapeControls(`${name}=${url}`);
-    throw new Refusal(
-      "initial-member-invalid",
-      `"${entry}" is no plain name and URL for ${CLUSTER_KEY}; join it by hand`,
-    );
+    throw new Refusal("initial-member-invalid", {
+      summary: `"${entry}" is not a valid name=URL entry for ${CLUSTER_KEY}.`,
+      details: "The member's name or peer URL has an unexpected form, so it is not safe to write it to etcd.conf.",
+      fix: "Add the member to the etcd cluster manually.",
+    });
   });
 
 function memberMatcher(
@@ -127,16 +137,19 @@ function memberMatcher(
     peerEndpoints.has(comparableHostPort(url, `line ${line}: ${CLUSTER_KEY}`));
   const conflictingEntry = entries.find((entry) => entry.name === member.name && !belongsToMember(entry));
   if (conflictingEntry === undefined) return belongsToMember;
-  throw new Refusal(
-    "initial-member-elsewhere",
-    `${CLUSTER_KEY} names ${member.name} at ${conflictingEntry.url}, but the cluster lists that member at ` +
-      `${member.peerURLs.join(", ")}: which entry is meant is not certain; correct the line by hand`,
-  ).at(`line ${line}`);
+  throw new Refusal("initial-member-elsewhere", {
+    summary: `${CLUSTER_KEY} has an unexpected peer URL for ${member.name}.`,
+    details: `The file has ${conflictingEntry.url}, but the running etcd cluster reports ${member.peerURLs.join(", ")}. It is not clear which entry to remove.`,
+    fix: "Correct that line manually.",
+  }).at(`line ${line}`);
 }
 
 function comparableHostPort(url: string, location: string): string {
   const parsed = hostAndPort(url);
-  if (parsed === undefined) throw new Refusal("url-invalid", `"${url}" is not a URL; correct it by hand`).at(location);
+  if (parsed === undefined)
+    throw new Refusal("url-invalid", { summary: `"${url}" is not a valid URL.`, fix: "Correct the URL manually." }).at(
+      location,
+    );
   return `${parsed.host} ${parsed.port}`;
 }
 
@@ -144,8 +157,8 @@ function comparableHostPort(url: string, location: string): string {
 function parseInitialMember(item: string, line: number): InitialMember {
   const [, name, url] = /^([^=\s]+)=(\S+)$/.exec(item) ?? [];
   if (name !== undefined && url !== undefined) return { name, url };
-  throw new Refusal(
-    "initial-member-invalid",
-    `${CLUSTER_KEY} holds "${item}", which is not name=url; correct the line by hand`,
-  ).at(`line ${line}`);
+  throw new Refusal("initial-member-invalid", {
+    summary: `"${item}" in ${CLUSTER_KEY} is not a valid name=URL entry.`,
+    fix: "Correct that line manually.",
+  }).at(`line ${line}`);
 }

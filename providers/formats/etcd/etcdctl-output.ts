@@ -66,7 +66,9 @@ export interface SnapshotStatus {
 export function formatMemberId(decimalId: string | bigint): string {
   const text = String(decimalId);
   if (!/^\d{1,20}$/.test(text) || BigInt(text) >= 1n << 64n)
-    throw new Refusal("output-unparsable", `"${text}" is not a 64-bit member id`);
+    throw new Refusal("output-unparsable", {
+      summary: `etcdctl printed "${text}", which is not a valid 64-bit member id.`,
+    });
   return BigInt(text).toString(16);
 }
 
@@ -80,10 +82,15 @@ export function parseMembers(stdout: string): ListedMember[] {
     (line) => parseV2Member(line) ?? parseV3Member(line) ?? refuseOutput("member list", line),
   );
   if (members.length === 0)
-    throw new Refusal("output-unparsable", "member list: etcdctl printed no member at all; is its etcd running?");
+    throw new Refusal("output-unparsable", {
+      summary: "`etcdctl member list` printed no members.",
+      fix: "Check that etcd is running on the host.",
+    });
   const duplicateMember = members.find((member, index) => members.findIndex(({ id }) => id === member.id) !== index);
   if (duplicateMember !== undefined)
-    throw new Refusal("output-unparsable", `member list: member ${duplicateMember.id} is listed twice`);
+    throw new Refusal("output-unparsable", {
+      summary: `\`etcdctl member list\` printed member ${duplicateMember.id} twice.`,
+    });
   return members;
 }
 
@@ -118,7 +125,7 @@ function member(id: string, name = "", peers = "", clients = "", started: boolea
 export function parseEndpointStatus(json: string): EndpointStatus[] {
   const outputText = trimmedLines(json).find((line) => line.startsWith("[") || line === "null") ?? json;
   const list = parseExactJson(outputText, "endpoint status") ?? [];
-  if (!Array.isArray(list)) throw new Refusal("output-unparsable", "endpoint status: not a list of endpoints");
+  if (!Array.isArray(list)) throw unparsableOutput("endpoint status", "It is not a list of endpoints.");
   return list.map((element: unknown) => {
     const entry = fieldsOf(element);
     const status = fieldsOf(entry["Status"]);
@@ -144,7 +151,7 @@ export function parseEndpointStatus(json: string): EndpointStatus[] {
  */
 export function parseHashKv(json: string): EndpointHash[] {
   const list = parseExactJson(json, "endpoint hashkv") ?? [];
-  if (!Array.isArray(list)) throw new Refusal("output-unparsable", "endpoint hashkv: not a list of endpoints");
+  if (!Array.isArray(list)) throw unparsableOutput("endpoint hashkv", "It is not a list of endpoints.");
   return list.map((element: unknown) => {
     const entry = fieldsOf(element);
     const hashFields = fieldsOf(entry["HashKV"]);
@@ -208,7 +215,8 @@ export function parseKeyCount(stdout: string): { revision: string; count: number
   const response = fieldsOf(parseExactJson(json, "get"));
   const revision = textOrEmpty(fieldsOf(response["header"])["revision"]);
   const count = textOrEmpty(response["count"]) || "0";
-  if (revision === "" || !/^\d{1,15}$/.test(count)) return refuseOutput("get", "an answer without revision or count");
+  if (revision === "" || !/^\d{1,15}$/.test(count))
+    throw unparsableOutput("get", "It has no revision or no key count.");
   return { revision, count: Number(count) };
 }
 
@@ -222,7 +230,7 @@ export const isUnsupportedCommand = (output: string): boolean =>
 /** Extracts the reason why etcdctl failed: its last `Error` line, or else its last line that is not JSON. */
 export function findEtcdctlError(output: string): string {
   const lines = output.split("\n").filter((line) => line.trim() !== "" && !/^(?:[[{]|null$)/.test(line));
-  const reason = lines.findLast((line) => line.startsWith("Error")) ?? lines.at(-1) ?? "no answer";
+  const reason = lines.findLast((line) => line.startsWith("Error")) ?? lines.at(-1) ?? "no response";
   return escapeControls(reason.replace(/^Error:\s*/, "").trim()).slice(0, 200);
 }
 
@@ -261,9 +269,9 @@ const logLinePatterns = [
 const withoutLogLines = (output: string): string[] =>
   trimmedLines(output).filter((line) => !logLinePatterns.some((pattern) => pattern.test(line)));
 
+const unparsableOutput = (command: string, details: string): Refusal =>
+  new Refusal("output-unparsable", { summary: `Could not parse the output of \`etcdctl ${command}\`.`, details });
+
 function refuseOutput(command: string, line: string): never {
-  throw new Refusal(
-    "output-unparsable",
-    `${command}: cannot make out "${line.slice(0, 200)}"; nothing is decided on an answer that is not understood`,
-  );
+  throw unparsableOutput(command, `The unexpected output is "${line.slice(0, 200)}".`);
 }

@@ -30,10 +30,11 @@ function parseManifest(yaml: string): unknown {
   try {
     return parse(yaml, { logLevel: "error" }) as unknown;
   } catch (error) {
-    throw new Refusal(
-      "manifest-invalid",
-      `it is no YAML (${error instanceof Error ? (error.message.split("\n")[0] ?? "") : ""}); mend it`,
-    );
+    throw new Refusal("manifest-invalid", {
+      summary: "The static pod manifest of etcd is not valid YAML.",
+      details: `The YAML parser reports: ${messageOf(error).replace(/:?\n[^]*/, "")}`,
+      fix: "Fix the syntax of the manifest.",
+    });
   }
 }
 
@@ -50,10 +51,11 @@ export function findOwnEndpoint(yaml: string, host: HostIdentity): string | unde
   const endpoints = livenessEndpoints(yaml).filter((url) => !isLoopback(url));
   const endpoint = endpoints.find((url) => isAddressOf(host, parseUrlHost(url)));
   if (endpoint !== undefined || endpoints.length === 0) return endpoint;
-  throw new Refusal(
-    "manifest-wrong-endpoint",
-    `the liveness probe of etcd asks ${escapeControls(endpoints.join(", "))}, which is not ${host.name} (${host.addresses.join(", ")}); put this host's own endpoint there, or correct its address in openshift-masters:masters`,
-  );
+  throw new Refusal("manifest-wrong-endpoint", {
+    summary: `The liveness probe of etcd does not point to ${host.name}.`,
+    details: `The probe connects to ${escapeControls(endpoints.join(", "))}, but ${host.name} has the address ${host.addresses.join(", ")}.`,
+    fix: "Set `--endpoints` in the probe to this host's own etcd endpoint, or correct the host's address in `openshift-masters:masters`.",
+  });
 }
 
 /** Returns the host of `https://ip:2379` (IPv6 without brackets), or "" if the URL has another form. */

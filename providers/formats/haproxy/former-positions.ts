@@ -138,9 +138,9 @@ function refuseInsideIfBlock(
 ): void {
   const isInsideIf = lineBelow ? lineBelow.isConditional : lineAbove.keyword !== ".endif";
   if (!lineAbove.isConditional || !isInsideIf) return;
-  throw new Refusal(
-    "lines-not-restorable",
-    `${lineLocation(lineAbove)} stands between .if and .endif, and "${maskLine(line.body.trim())}" of ${host.name} has its place ` +
-      `behind it; put it back by hand`,
-  );
+  throw new Refusal("lines-not-restorable", {
+    summary: `Cannot restore the haproxy server line of ${host.name}.`,
+    details: `The line belongs after ${lineLocation(lineAbove)}, which is between \`.if\` and \`.endif\`. Conditional blocks are not edited automatically.`,
+    fix: ["Add this line manually:", verbatim(maskLine(line.body.trim()))],
+  });
 }

@@ -33,10 +33,11 @@ export function addHostServers(
       }),
   );
   if (newLines.size === 0)
-    throw new Refusal(
-      "server-line-missing",
-      `no pool of the API has all other masters, so none is known for ${host.name}: ${manualFixHint}`,
-    );
+    throw new Refusal("server-line-missing", {
+      summary: `Could not find the haproxy backend to add ${host.name} to.`,
+      details: "A new master is added to the API backends that list all other masters, and there is no such backend.",
+      fix: manualFix(host),
+    });
   return config.withTexts((file) => {
     const lines = config.lines.filter((line) => line.file === file);
     if (!lines.some((line) => newLines.has(line))) return file.text;
@@ -48,7 +49,7 @@ export function addHostServers(
   });
 }
 
-const manualFixHint = "add its server line by hand, and reload haproxy";
+const manualFix = ({ name }: HostIdentity): string => `Add a server line for ${name} manually, and reload haproxy.`;
 
 /** Another master's server line, copied to create the new master's line. `of` is the other master. */
 interface ModelLine {
@@ -67,20 +68,25 @@ const serverOptions = ({ line }: ServerLine): string[] => haproxyWordValues(with
 
 function requireUsableModel(poolModels: readonly ModelLine[], { server, of }: ModelLine, host: HostIdentity): void {
   const refusal = (reason: string): Refusal =>
-    lineRefusal("server-line-missing", server.line, `${reason}, so it is no model for ${host.name}: ${manualFixHint}`);
+    lineRefusal("server-line-missing", server.line, {
+      summary: `Cannot generate a haproxy server line for ${host.name}.`,
+      details: `The new line would be a copy of this server line of ${of.name}, but this line ${reason}.`,
+      fix: manualFix(host),
+    });
   const options = serverOptions(server);
   const other = poolModels.find((model) => serverOptions(model.server).join("\n") !== options.join("\n"));
-  if (other !== undefined) throw refusal(`has other options than line ${other.server.line.number}`);
+  if (other !== undefined) throw refusal(`has different options from line ${other.server.line.number}`);
   if (
     options.some(
       (word) => serverSpecificOption.test(word) || [of.name, ...of.addresses].some((name) => word.includes(name)),
     )
   )
-    throw refusal("has an option that is that server's alone");
-  if (server.line.isConditional) throw refusal("stands between .if and .endif");
-  if (hostApiPort(host) !== hostApiPort(of)) throw refusal(`is for an API on another port than ${hostApiPort(host)}`);
+    throw refusal("has an option that is specific to one server");
+  if (server.line.isConditional) throw refusal("is between `.if` and `.endif`");
+  if (hostApiPort(host) !== hostApiPort(of))
+    throw refusal(`is for an API server that does not use port ${hostApiPort(host)}`);
   if (isIpLiteral(server.bareHost) && canonicalAddress(server.bareHost) !== canonicalAddress(of.addresses[0] ?? ""))
-    throw refusal(`reaches ${of.name} by another address than the declared one`);
+    throw refusal(`does not use the address that ${of.name} has in the stack configuration`);
 }
 
 /** Builds the host's server line by copying another line's spacing, port and options. It uses an address, not DNS. */

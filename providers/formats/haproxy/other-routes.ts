@@ -16,11 +16,11 @@ export function refuseRoutesToHost(
   for (const line of lines) {
     const route = removedLines.has(line) ? undefined : routeOf(line);
     if (!route || !isHost(addressPart(route.to))) continue;
-    throw lineRefusal(
-      "other-route",
-      line,
-      `${route.describe(host.name)}: "${maskLine(line.body.trim())}"; change that line first`,
-    );
+    throw lineRefusal("other-route", line, {
+      summary: `haproxy would still connect to ${host.name} without its server lines.`,
+      details: [`This line ${route.describe(host.name)}:`, quotedLine(line)],
+      fix: `Change or remove that line, so that it no longer uses ${host.name}.`,
+    });
   }
 }
 
@@ -35,7 +35,7 @@ function routeOf(line: ConfigLine): Route | undefined {
   const trafficRoute = (to = ""): Route => ({ to, describe: (name) => `sends traffic to ${name}` });
   switch (keyword) {
     case "server-template":
-      return { to: line.words[3] ?? "", describe: (name) => `makes servers of ${name} from a template` };
+      return { to: line.words[3] ?? "", describe: (name) => `is a template for servers that point to ${name}` };
     case "dispatch":
       return trafficRoute(line.words[1]);
     case "tcp-request":
@@ -53,7 +53,7 @@ function routeOf(line: ConfigLine): Route | undefined {
 
 function healthCheckRoute(words: readonly string[]): Route {
   const at = words.findIndex((word, index) => index > 0 && /^(?:agent-)?addr$/.test(word));
-  return { to: words[at + 1] ?? "", describe: (name) => `has the health of another server asked of ${name}` };
+  return { to: words[at + 1] ?? "", describe: (name) => `sends the health checks of another server to ${name}` };
 }
 
 /** Returns the location of every `server-template`, and the address from which its servers are created. */

@@ -146,11 +146,11 @@ function refuseSharedOptions(
     const value = optionValue(server, option);
     const other = value === undefined ? undefined : otherServers.find((each) => optionValue(each, option) === value);
     if (other === undefined) continue;
-    throw new Refusal(
-      "lines-not-restorable",
-      `${lineLocation(other.line)} already has a server ${other.name} at ${other.address} with the \`${option}\` that ${host.name} had; ` +
-        `add a line for ${server.address} manually, with a name and \`${option}\` of its own`,
-    );
+    throw new Refusal("lines-not-restorable", {
+      summary: `Cannot restore the haproxy server line of ${host.name}.`,
+      details: `Its \`${option}\` value is now used by server ${other.name} (${other.address}) in ${lineLocation(other.line)}.`,
+      fix: `Add a server line for ${server.address} manually, with a unique name and a unique \`${option}\` value.`,
+    });
   }
 }
 
@@ -160,11 +160,11 @@ function optionValue(server: ServerLine, option: string): string | undefined {
 }
 
 function refuseMissingSection({ path, servers: [firstServer] }: SectionVersions, host: HostIdentity): never {
-  throw new Refusal(
-    "lines-not-restorable",
-    `${firstServer?.section.title ?? ""} is no longer in ${path}, so "${maskLine(firstServer?.line.body.trim() ?? "")}" of ${host.name} ` +
-      `has no place; put it back by hand`,
-  );
+  throw new Refusal("lines-not-restorable", {
+    summary: `Cannot restore the haproxy server line of ${host.name}.`,
+    details: `The line was in the section \`${firstServer?.section.title ?? ""}\`, which is no longer in ${path}.`,
+    fix: ["Add this line to the right backend manually:", verbatim(maskLine(firstServer?.line.body.trim() ?? ""))],
+  });
 }
 
 /** Groups the lines by section. The keys have the form `<path> <section title>`, as in `RecordedLines`. */
@@ -212,7 +212,7 @@ function parseRecordedSection(
   occurrence: number,
 ): { label: string; path: string; lines: ConfigLine[] } {
   const [, path = label, kind = "", name = ""] = /^(.+?) (backend|listen) (.*?)(?: #\d+)?$/.exec(label) ?? [];
-  const file = { path: `what is remembered of ${path},`, text: "" };
+  const file = { path: `the saved copy of ${path},`, text: "" };
   const section: ConfigSection = { kind, name, title: `${kind} ${name}`, occurrence, defaults: undefined };
   const lines = text.split("\n").map((body, at) => parseLineAt({ body, eol: "" }, { file, number: at + 1, section }));
   return { label, path, lines };

@@ -24,9 +24,14 @@ export function refuseReferences(
       mentions.get(`?/${name}`) ??
       openQuoteLines.find((line) => line.body.includes(line.section === section ? name : `${section.name}/${name}`));
     if (!referringLine) continue;
-    const target = `${name} of ${section.title} (${host.name}, ${relativeLocation(referringLine, server.line)})`;
-    const text = `refers to ${target}: "${maskLine(referringLine.body.trim())}"; change that line first`;
-    throw lineRefusal("server-referenced", referringLine, text);
+    throw lineRefusal("server-referenced", referringLine, {
+      summary: `Another haproxy line refers to the server of ${host.name}.`,
+      details: [
+        `Server ${name} of \`${section.title}\` (${relativeLocation(referringLine, server.line)}) must be removed, but this line still refers to it:`,
+        quotedLine(referringLine),
+      ],
+      fix: `Change or remove that line, so that it no longer refers to ${name}.`,
+    });
   }
   refuseShiftedIds(stayingLines, servers, leavingServers, host);
 }
@@ -61,11 +66,13 @@ function refuseShiftedIds(
         tested.some((number) => (number === undefined ? staleIds.size > 0 : staleIds.has(number))),
     );
     if (!referringLine) continue;
-    throw new Refusal(
-      "server-numbered",
-      `${lineLocation(referringLine.line)} asks for a server by its number, which ${firstServer.section.title} counts anew without ` +
-        `${firstServer.name} (${host.name}, ${relativeLocation(referringLine.line, firstServer.line)}): "${maskLine(referringLine.line.body.trim())}"; change that line first`,
-      { about: lineLocation(referringLine.line) },
-    );
+    throw lineRefusal("server-numbered", referringLine.line, {
+      summary: `Removing ${host.name} would break a haproxy rule that uses \`srv_id\`.`,
+      details: [
+        `haproxy renumbers the servers of \`${firstServer.section.title}\` when server ${firstServer.name} (${relativeLocation(referringLine.line, firstServer.line)}) is removed. This line would then match a different server, or none:`,
+        quotedLine(referringLine.line),
+      ],
+      fix: "Change that line, so that it does not depend on these server ids.",
+    });
   }
 }

@@ -6,11 +6,18 @@ import { type ServerLine, groupBySection, lineLocation, lineRefusal, optionsOf, 
 /** Refuses if a server line cannot be edited safely, because it is inside `.if` or ends with a backslash. */
 export function refuseUneditableLines(servers: readonly ServerLine[], host: HostIdentity): void {
   for (const { line } of servers) {
-    const refusal = (code: RefusalCode, reason: string): Refusal =>
-      lineRefusal(code, line, `names ${host.name} ${reason}`);
-    if (line.isConditional) throw refusal("line-conditional", "between .if and .endif; edit that block by hand");
+    if (line.isConditional)
+      throw lineRefusal("line-conditional", line, {
+        summary: `The haproxy server line of ${host.name} is in a conditional block.`,
+        details: "Lines between `.if` and `.endif` are not edited automatically.",
+        fix: "Edit that block manually.",
+      });
     if (line.body.trimEnd().endsWith("\\"))
-      throw refusal("line-continued", "and ends with a backslash, which haproxy does not join; mend it first");
+      throw lineRefusal("line-continued", line, {
+        summary: `The haproxy server line of ${host.name} ends with a backslash.`,
+        details: "haproxy does not support continuation lines.",
+        fix: "Write the server on a single line, without the backslash.",
+      });
   }
 }
 
@@ -38,9 +45,17 @@ export function refuseEmptyPool(
     );
     throw new Refusal(
       "pool-emptied",
-      `${lineLocation(line)} is ${host.name}, and without it ${section.title} would have no server that takes traffic` +
-        `${inactive.length > 0 ? `, only ${inactive.join(", ")}` : ""}; add or enable another server there first` +
-        risks.map((risk) => `, or acknowledge \`${risk}\` if nobody needs it any more`).join(""),
+      {
+        summary: `${host.name} is the last active server of haproxy's \`${section.title}\`.`,
+        details: [
+          `Removing ${lineLocation(line)} would leave no server there to receive traffic.`,
+          ...(inactive.length > 0 ? [`The other servers are not active: ${inactive.join(", ")}.`] : []),
+        ],
+        fix: [
+          `Add or enable another server in \`${section.title}\`.`,
+          ...risks.map((risk) => `If that backend is no longer needed, acknowledge \`${risk}\` instead.`),
+        ],
+      },
       { about: lineLocation(line), risks },
     );
   }
@@ -54,8 +69,11 @@ export function refuseDisablingPool(
 ): void {
   for (const { section, line, staying } of affectedSections(servers, leavingServers)) {
     if (staying.some(takesTraffic)) continue;
-    const text = `is ${host.name}, the last enabled server of ${section.title}; enable another master there first`;
-    throw lineRefusal("pool-disabled", line, text);
+    throw lineRefusal("pool-disabled", line, {
+      summary: `${host.name} is the last enabled server of haproxy's \`${section.title}\`.`,
+      details: "Disabling it would leave no server there to receive traffic.",
+      fix: `Enable another master in \`${section.title}\`.`,
+    });
   }
 }
 

@@ -45,9 +45,15 @@ function parseServerLine(line: ConfigLine, isOffByDefault: boolean): ServerLine 
   const { words } = line;
   const [, name, address] = words;
   if (line.hasOpenQuote)
-    throw lineRefusal("quote-unclosed", line, "has a quote that is never closed; close it, then try again");
+    throw lineRefusal("quote-unclosed", line, {
+      summary: "A haproxy server line has an unclosed quote.",
+      fix: "Add the closing quote.",
+    });
   if (!name || !address)
-    throw lineRefusal("server-line-incomplete", line, "is a server line without a name and an address; mend it first");
+    throw lineRefusal("server-line-incomplete", line, {
+      summary: "A haproxy server line has no name or no address.",
+      fix: "Write the line as `server <name> <address>:<port>`, or remove it.",
+    });
   return {
     line,
     section: line.section,
@@ -63,9 +69,20 @@ export function lineLocation({ file, number, section }: ConfigLine): string {
   return `${file.path} line ${number}${section.title === "" ? "" : ` (${section.title})`}`;
 }
 
-/** Creates a refusal whose message is the line's location followed by `text`. */
-export const lineRefusal = (code: RefusalCode, line: ConfigLine, text: string): Refusal =>
-  new Refusal(code, `${lineLocation(line)} ${text}`, { about: lineLocation(line) });
+/** Creates a refusal about one line. Its details start with the line's location. */
+export const lineRefusal = (
+  code: RefusalCode,
+  line: ConfigLine,
+  { details = [], ...explanation }: Explanation,
+): Refusal =>
+  new Refusal(
+    code,
+    { ...explanation, details: [`Location: ${lineLocation(line)}.`, details].flat() },
+    { about: lineLocation(line) },
+  );
+
+/** Formats a line for the details of a refusal, with its secrets masked. */
+export const quotedLine = ({ body }: ConfigLine): string => verbatim(maskLine(body.trim()));
 
 /** Returns e.g. `line 12`, preceded by the path if the line is not in the same file as `from`. */
 export function relativeLocation(from: ConfigLine, { file, number }: ConfigLine): string {
@@ -135,14 +152,19 @@ function refuseContradictions(
   const sections = groupBySection(addressMatches);
   for (const { line, section, address } of misnamedServers) {
     const otherServer = sections.get(sectionKey(section))?.find((server) => server.name !== host.name);
-    const problem = `calls ${address} by the name ${host.name}`;
-    const refusal = (code: RefusalCode, reason: string): Refusal =>
-      lineRefusal(code, line, `${problem}, ${reason}; correct the one that is wrong, then try again`);
+    const refusal = (code: RefusalCode, contradiction: string): Refusal =>
+      lineRefusal(code, line, {
+        summary: `The haproxy server named ${host.name} has a different address.`,
+        details: `This server line has the address ${address}, but ${contradiction}.`,
+        fix: "Correct the name or the address that is wrong.",
+      });
     if (!otherServer && portPart(address) === hostApiPort(host) && !sections.has(sectionKey(section)))
-      throw refusal("server-misnamed", `whose address is ${host.addresses.join(", ")}`);
+      throw refusal("server-misnamed", `the address of ${host.name} is ${host.addresses.join(", ")}`);
     if (!otherServer) continue;
-    const reason = `but line ${otherServer.line.number} gives ${host.name}'s address ${otherServer.address} to ${otherServer.name}`;
-    throw refusal("server-name-duplicate", reason);
+    throw refusal(
+      "server-name-duplicate",
+      `the address of ${host.name} (${otherServer.address}) is on line ${otherServer.line.number}, under the name ${otherServer.name}`,
+    );
   }
 }
 
@@ -161,8 +183,11 @@ function refuseEnvAddresses(
   if (!unclearServer) return;
   throw new Refusal(
     "server-address-hidden",
-    `${lineLocation(unclearServer.line)} takes the address ${unclearServer.address} from haproxy's environment, so it cannot be told ` +
-      `whether it is ${host.name}; write the address out, then try again`,
+    {
+      summary: `Could not determine whether a haproxy server points to ${host.name}.`,
+      details: `The address in ${lineLocation(unclearServer.line)} is ${unclearServer.address}, which depends on an environment variable of haproxy.`,
+      fix: "Replace the variable with the literal address.",
+    },
     { about: `${lineLocation(unclearServer.line)} ${host.name}` },
   );
 }

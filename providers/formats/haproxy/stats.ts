@@ -27,10 +27,10 @@ export function parseServerStats(csv: string): ServerStats[] {
   const rows = csv.split(/\r?\n/).map((text, index) => ({ text, line: index + 1 }));
   const header = rows.find(({ text }) => text.startsWith("# pxname,svname"));
   if (!header)
-    throw new Refusal(
-      "output-unparsable",
-      `haproxy's answer to "show stat" has no header "# pxname,svname": "${rows[0]?.text ?? ""}"`,
-    );
+    throw new Refusal("output-unparsable", {
+      summary: "Could not parse the output of haproxy's `show stat` command.",
+      details: `The header "# pxname,svname" is missing. The first line is "${rows[0]?.text ?? ""}".`,
+    });
   const columns = header.text.slice("# ".length).split(",");
   return rows
     .filter(({ text, line }) => line > header.line && text.trim() !== "")
@@ -49,10 +49,10 @@ function parseStatsRow(row: ReadonlyMap<string, string>, line: number): ServerSt
   const status = row.get("status") ?? "";
   const sessions = row.get("scur") ?? "";
   if (server === "" || status === "" || !/^\d+$/.test(sessions)) {
-    throw new Refusal(
-      "output-unparsable",
-      `line ${line} of haproxy's "show stat" is cut off or not a server's row: "${backend},${server},…"`,
-    );
+    throw new Refusal("output-unparsable", {
+      summary: "Could not parse the output of haproxy's `show stat` command.",
+      details: `Line ${line} ("${backend},${server},…") is truncated, or does not describe a server.`,
+    });
   }
   return { backend, server, status, sessions: Number(sessions), check: row.get("check_status") ?? "" };
 }

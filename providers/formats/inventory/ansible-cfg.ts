@@ -5,7 +5,7 @@
 import { ownValue } from "../collections.ts";
 import { Refusal } from "../text/refusal.ts";
 
-const inventoryPathHint = "name a file or folder in openshift-masters:inventory.path";
+const inventoryPathFix = "Set `openshift-masters:inventory.path` to the inventory file or folder.";
 
 /** Returns the inventory path that ansible.cfg sets, if any. @throws Refusal for an invalid file or several paths */
 export function parseInventoryOption(text: string, path: string): string | undefined {
@@ -17,12 +17,17 @@ export function parseInventoryOption(text: string, path: string): string | undef
     : [];
   const values = (inDefaults.length > 0 ? inDefaults : inheritedOptions).map(({ value }) => value.join("\n").trim());
   if (new Set(values).size > 1)
-    throw new Refusal(
-      "ansible-cfg",
-      `${path} names the inventory ${values.length} times (${values.join("; ")}): ${inventoryPathHint}`,
-    );
+    throw new Refusal("ansible-cfg", {
+      summary: `${path} sets \`inventory\` ${values.length} times, with different values.`,
+      details: values.map((value) => `- ${value}`),
+      fix: inventoryPathFix,
+    });
   const [value] = values;
-  if (value === "") throw new Refusal("ansible-cfg", `${path} says \`inventory\` without a path: ${inventoryPathHint}`);
+  if (value === "")
+    throw new Refusal("ansible-cfg", {
+      summary: `${path} sets \`inventory\` to an empty value.`,
+      fix: inventoryPathFix,
+    });
   return value === undefined ? undefined : requireOneInventory(value, path);
 }
 
@@ -82,8 +87,12 @@ interface CfgOption {
 
 function parseCfgOptions(text: string, path: string): CfgOption[] {
   const syntaxRefusal = (line: number, reason: string) =>
-    new Refusal("ansible-cfg", `Ansible cannot read ${path}: line ${line} ${reason}; mend it, or ${inventoryPathHint}`);
-  if (text.startsWith("\ufeff")) throw syntaxRefusal(1, "begins with a byte order mark");
+    new Refusal("ansible-cfg", {
+      summary: `${path} has a syntax error, so Ansible cannot read it.`,
+      details: `Line ${line} ${reason}.`,
+      fix: "Fix that line, or set `openshift-masters:inventory.path` to the inventory file or folder.",
+    });
+  if (text.startsWith("\ufeff")) throw syntaxRefusal(1, "starts with a byte order mark (BOM)");
   const options: CfgOption[] = [];
   let section: string | undefined;
   let lastOption: CfgOption | undefined;
@@ -103,9 +112,9 @@ function parseCfgOptions(text: string, path: string): CfgOption[] {
       lastOption = undefined;
       continue;
     }
-    if (section === undefined) throw syntaxRefusal(at + 1, "stands in front of the first section, such as [defaults]");
+    if (section === undefined) throw syntaxRefusal(at + 1, "comes before the first section header, such as [defaults]");
     const [, key, value = ""] = /^([^=:]+)[=:](.*)$/s.exec(content) ?? [];
-    if (key === undefined) throw syntaxRefusal(at + 1, "is neither a section nor `key = value`");
+    if (key === undefined) throw syntaxRefusal(at + 1, "is neither a section header nor `key = value`");
     lastOption = { section, key: key.trim().toLowerCase(), value: [value.trim()] };
     options.push(lastOption);
   }
@@ -120,23 +129,26 @@ const withoutComment = (line: string): string =>
 export function requireOneInventory(value: string, source: string): string {
   const parts = value.split(",");
   if (parts.length > 1)
-    throw new Refusal(
-      "ansible-cfg",
-      `${source} names ${parts.filter((part) => part.trim() !== "").length === 1 ? "a list of hosts" : "several inventories"} (${value}), and one is edited: ${inventoryPathHint}`,
-    );
+    throw new Refusal("ansible-cfg", {
+      summary: `${source} specifies ${parts.filter((part) => part.trim() !== "").length === 1 ? "a list of hosts" : "several inventories"} instead of one inventory path.`,
+      details: `The value is \`${value}\`. This program can edit only one inventory file or folder.`,
+      fix: inventoryPathFix,
+    });
   if (/["'\n]/.test(value))
-    throw new Refusal(
-      "ansible-cfg",
-      `${source} names the inventory ${value.replaceAll("\n", " ")}, and Ansible takes quotes and further lines for a part of the name: write the path alone`,
-    );
+    throw new Refusal("ansible-cfg", {
+      summary: `The inventory path in ${source} contains quotes or line breaks.`,
+      details: `The value is \`${value.replaceAll("\n", " ")}\`. Ansible treats quotes and continuation lines as part of the path.`,
+      fix: "Write the path on one line, without quotes.",
+    });
   return value;
 }
 
 /** @throws Refusal if the expanded path still contains a template, an unset variable or `~user` */
 export function requireExpandedInventory(expandedPath: string, source: string): void {
   if (/[{}]/.test(expandedPath) || isUnexpandedPath(expandedPath))
-    throw new Refusal(
-      "ansible-cfg",
-      `${source} names the inventory ${expandedPath}, which has a template, an unset variable or another user's home: ${inventoryPathHint}`,
-    );
+    throw new Refusal("ansible-cfg", {
+      summary: `Could not resolve the inventory path in ${source}.`,
+      details: `The path ${expandedPath} contains a template, an unset variable or another user's home folder.`,
+      fix: inventoryPathFix,
+    });
 }

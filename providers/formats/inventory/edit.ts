@@ -105,7 +105,14 @@ export function editInventories(
     if (file === undefined || !listsHostInGroup(file, move.name))
       throw new Refusal(
         "first-in-other-file",
-        `${move.name} is to be the first of [${firstHost.group}] in the inventory, which begins in ${file?.path ?? "no file"}, and ${move.name} is in another file of the folder; move its line there by hand`,
+        {
+          summary: `Cannot make ${move.name} the first host of [${firstHost.group}] in the inventory.`,
+          details: [
+            firstHostReason,
+            `The group starts in ${file?.path ?? "no file"}, but ${move.name} is listed in another file of the inventory folder.`,
+          ],
+          fix: `Move the line of ${move.name} manually to the file in which the group starts.`,
+        },
         { about: firstHost.group },
       );
     movedHosts.push({ ...firstHost, path: file.path });
@@ -119,11 +126,18 @@ export function editInventories(
     moved: new Set(movedNames),
   });
   for (const { group, host } of movedHosts) {
-    const current = after.resolved.groups.get(group)?.hosts[0] ?? "nobody";
+    const current = after.resolved.groups.get(group)?.hosts[0] ?? "no host";
     if (!namesInInventory(before, host).has(current))
       throw new Refusal(
         "first-shares-lines",
-        `${host.name} is to be the first of [${group}] in the inventory, and ${current} would be, since groups share their lines; write them apart by hand`,
+        {
+          summary: `Cannot make ${host.name} the first host of [${group}] in the inventory.`,
+          details: [
+            firstHostReason,
+            `After the edit, ${current} would be first, because several groups share the same host lines.`,
+          ],
+          fix: "Edit the inventory manually, so that each of these groups has its own host lines.",
+        },
         { about: group },
       );
   }
@@ -210,10 +224,11 @@ export function restoreHostNames(
     const formerPlaces = readInventory(formerText, format)
       .inventory.hosts.filter(({ name, group }) => names.has(name) && isWantedGroup(group))
       .map(({ group, line }) => `${group} (line ${line})`);
-    throw new Refusal(
-      "lines-not-restorable",
-      `${error.message}; put it back by hand, where the former file has it: ${formerPlaces.join(", ")}`,
-    );
+    throw new Refusal("lines-not-restorable", {
+      summary: `Cannot restore ${[...names].join(", ")} in the inventory.`,
+      details: error.message,
+      fix: `Add the host manually to the groups that it has in the earlier version of the file: ${formerPlaces.join(", ")}.`,
+    });
   }
 }
 

@@ -93,7 +93,7 @@ export function scaleUpRemedy(inventories: Inventories, host: HostIdentity): str
       const line = entry && ` (line ${entry.line}${entry.file === undefined ? "" : ` of ${entry.file}`})`;
       return `from [new_${group}]${line ?? ""} to [${group}]`;
     });
-  return `it still stands in [new_masters] after its scale-up: move its line ${moveHints.join(", and ")}`;
+  return `${host.name} is still listed in [new_masters] after its scale-up. Move its line ${moveHints.join(", and ")}.`;
 }
 
 /** Returns the sorted hosts of every group, including those of child groups. `ungrouped` is left out if empty. */

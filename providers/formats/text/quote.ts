@@ -6,9 +6,14 @@ const safeWord = /^[A-Za-z0-9_@%+:,./-]+$/;
 /** Quotes a word for a POSIX shell. @throws Refusal for NUL or a lone surrogate, which no argument can contain */
 export function quote(word: string): string {
   if (word.includes("\0"))
-    throw new Refusal("command-unsafe", `refusing to quote ${escapeControls(word)}: a shell word cannot hold NUL`);
+    throw new Refusal("command-unsafe", {
+      summary: "A value cannot be used in a shell command, because it contains a NUL character.",
+      details: `The value is "${escapeControls(word)}".`,
+    });
   if (/\p{Surrogate}/u.test(word))
-    throw new Refusal("command-unsafe", "refusing to quote a word that is not well-formed Unicode");
+    throw new Refusal("command-unsafe", {
+      summary: "A value cannot be used in a shell command, because it is not valid Unicode.",
+    });
   return safeWord.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }
 

@@ -44,12 +44,10 @@ function removeHostsFromLine(line: IniLine, names: ReadonlySet<string>): string[
   const { host, body } = line;
   if (!host || host.names.every((name) => names.has(name))) return [];
   if (host.hasInnerQuotes)
-    refuseLine(
-      "inventory-line-uneditable",
-      line.number,
-      `of [${line.section.group}] holds the host in a range with quotes within`,
-      "write it without quotes",
-    );
+    refuseLine("inventory-line-uneditable", line.number, "has a host range with quotes inside it", {
+      details: `The range is in [${line.section.group}]. It must be split to edit one of its hosts, and the quotes prevent that.`,
+      fix: "Write the range without quotes.",
+    });
   return removeFromPattern(host.pattern, (name) => names.has(name)).map((pattern) =>
     iniLineWithPattern(body, host, pattern),
   );

@@ -54,22 +54,20 @@ export function readIni(text: string): IniLine[] {
     // Ansible reads a byte order mark before a comment as a nameless host, which is harmless.
     if (index === 0 && /^\ufeff\s*(?:[#;]|$)/.test(body)) return { number, body, eol, section };
     if (index === 0 && body.startsWith("\ufeff"))
-      refuseLine(
-        "inventory-line",
-        1,
-        "begins with a byte order mark, which Ansible takes for a part of its first word",
-        "save it as UTF-8 without one",
-      );
+      refuseLine("inventory-line", 1, "starts with a byte order mark (BOM)", {
+        details: "Ansible treats the BOM as part of the first word.",
+        fix: "Save the file as UTF-8 without a BOM.",
+      });
     if (CONTROL_CHARACTER.test(body)) refuseControlCharacter(body, number);
-    if (content.startsWith("$ANSIBLE_VAULT"))
-      refuseLine("inventory-encrypted", number, "is encrypted by ansible-vault", "decrypt the file first");
+    if (content.startsWith("$ANSIBLE_VAULT")) refuseEncrypted(number);
     if (content === "" || content.startsWith("#") || content.startsWith(";")) return { number, body, eol, section };
     const header = content.startsWith("[") ? SECTION_HEADER.exec(content) : null;
     if (header) {
       section = parseSectionHeader(header, number, sectionCounts);
       return { number, body, eol, section };
     }
-    if (content.startsWith("[") && content.endsWith("]")) refuseLine("inventory-line", number, "is no section header");
+    if (content.startsWith("[") && content.endsWith("]"))
+      refuseLine("inventory-line", number, "is not a valid section header");
     return { number, body, eol, section, ...readDeclaration(body, number, section) };
   });
 }
@@ -77,12 +75,10 @@ export function readIni(text: string): IniLine[] {
 function refuseControlCharacter(body: string, line: number): never {
   const code = CONTROL_CHARACTER.exec(body)?.[0].charCodeAt(0) ?? 0;
   const character = `U+${code.toString(16).toUpperCase().padStart(4, "0")}`;
-  return refuseLine(
-    "inventory-line",
-    line,
-    `holds the character ${character}, which Ansible may take for the end of a line`,
-    "take it out",
-  );
+  return refuseLine("inventory-line", line, `contains the invisible character ${character}`, {
+    details: "Ansible may treat this character as the end of a line.",
+    fix: "Remove the character.",
+  });
 }
 
 function parseSectionHeader(
@@ -91,7 +87,10 @@ function parseSectionHeader(
   sectionCounts: Map<string, number>,
 ): IniSection {
   const kind = Object.hasOwn(SECTION_KINDS, kindName) ? SECTION_KINDS[kindName] : undefined;
-  if (!kind) return refuseLine("inventory-line", line, `opens a section of the unknown kind ":${kindName}"`);
+  if (!kind)
+    return refuseLine("inventory-line", line, `has a section header with the unknown suffix ":${kindName}"`, {
+      fix: "Use `:children`, `:vars` or no suffix.",
+    });
   const id = `${group}:${kind}`;
   const occurrence = sectionCounts.get(id) ?? 0;
   sectionCounts.set(id, occurrence + 1);
@@ -109,10 +108,10 @@ function readDeclaration(
     return {
       child:
         CHILD_GROUP_LINE.exec(content)?.[1] ??
-        refuseLine("inventory-line", line, `of [${group}:children] is no group name`),
+        refuseLine("inventory-line", line, `is in [${group}:children], but is not a group name`),
     };
   const separator = content.indexOf("=");
-  if (separator < 0) refuseLine("inventory-line", line, `of [${group}:vars] has no "="`);
+  if (separator < 0) refuseLine("inventory-line", line, `is in [${group}:vars], but is not \`key=value\``);
   return { variable: [content.slice(0, separator).trim(), { form: "ini", text: content.slice(separator + 1).trim() }] };
 }
 
@@ -123,11 +122,11 @@ function readIniHost(body: string, line: number): IniHost {
   try {
     const words = splitHostLine(body.trim());
     const nameWord = words[0];
-    if (!nameWord || nameWord.value === "") throw new SyntaxError("no host name");
+    if (!nameWord || nameWord.value === "") throw new SyntaxError("The line has no host name.");
     const hostPattern = parseHostPattern(nameWord.value);
     if (nameWord.value.trim() === "---" || (nameWord.value.trim().endsWith(":") && hostPattern.port === undefined))
       throw new SyntaxError(
-        `${nameWord.value} looks like YAML, which Ansible expects in files that end in .yml, .yaml or .json`,
+        `"${nameWord.value}" looks like YAML, but this file is read as INI. Ansible expects YAML in files that end in .yml, .yaml or .json.`,
       );
     const variables = words.length === 1 ? noVariables : readHostVariables(words);
     const rawName = body.slice(indent + nameWord.start, indent + nameWord.end);
@@ -137,7 +136,7 @@ function readIniHost(body: string, line: number): IniHost {
     return { ...hostPattern, variables, start, end: start + hostPattern.pattern.length, hasInnerQuotes };
   } catch (error) {
     if (error instanceof RangeError || error instanceof SyntaxError)
-      refuseLine("inventory-line", line, `cannot be understood: ${error.message}`);
+      refuseLine("inventory-line", line, "is not a valid host line", { details: error.message });
     throw error;
   }
 }
@@ -147,7 +146,7 @@ function readHostVariables(words: readonly InventoryWord[]): Variables {
   for (let index = 1; index < words.length; index += 1) {
     const word = words[index]?.value ?? "";
     const separator = word.indexOf("=");
-    if (separator < 0) throw new SyntaxError(`a word behind the host name that is not key=value`);
+    if (separator < 0) throw new SyntaxError("A word after the host name is not `key=value`.");
     variables.set(word.slice(0, separator), { form: "ini", text: word.slice(separator + 1) });
   }
   return variables;

@@ -122,9 +122,10 @@ function indexAfterHosts(sectionLines: readonly IniLine[], headerCount: number):
 }
 
 function refuseMissingGroup({ section, number, body }: IniLine): never {
-  throw new Refusal(
-    "lines-not-restorable",
-    `[${section.group}] is no longer in the inventory, so "${body.trim().split(/\s/)[0] ?? ""}" (line ${number} of the ` +
-      `former file) has no place; put it back by hand`,
-  );
+  const host = body.trim().split(/\s/)[0] ?? "";
+  throw new Refusal("lines-not-restorable", {
+    summary: `Cannot restore ${host} in the inventory.`,
+    details: `It was in the group [${section.group}], on line ${number} of the earlier version of the file. That section no longer exists.`,
+    fix: "Add the host to the inventory manually.",
+  });
 }

@@ -63,7 +63,7 @@ function splitAnyLine(body: string): InventoryWord[] {
     offset += 1;
   }
   finishWord();
-  if (quote !== "") throw new SyntaxError("a quote that is never closed");
+  if (quote !== "") throw new SyntaxError("The line has an unclosed quote.");
   return words;
 }
 
@@ -77,6 +77,6 @@ function endOfPlainText(body: string, startOffset: number): number {
 
 function isEscape(char: string, nextChar: string, quote: string): boolean {
   if (char !== "\\" || quote === "'") return false;
-  if (nextChar === "") throw new SyntaxError("a backslash at its end");
+  if (nextChar === "") throw new SyntaxError("The line ends with a backslash.");
   return quote === "" || nextChar === "\\" || nextChar === '"';
 }

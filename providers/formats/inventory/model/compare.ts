@@ -21,10 +21,11 @@ export function verifyInventoryEdit(
 ): void {
   const difference = inventoryDifference(before, after, intendedChange);
   if (difference !== undefined)
-    throw new Refusal(
-      "edit-changes-others",
-      `taking out ${truncatedList([...intendedChange.leaving, ...(intendedChange.partlyLeaving ?? [])], 5)} would change the inventory otherwise: ${difference}; edit it by hand`,
-    );
+    throw new Refusal("edit-changes-others", {
+      summary: `Cannot safely remove ${truncatedList([...intendedChange.leaving, ...(intendedChange.partlyLeaving ?? [])], 5)} from the inventory.`,
+      details: `The automatic edit would have an unintended result: ${difference}.`,
+      fix: "Edit the inventory manually.",
+    });
 }
 
 /** Describes the first unintended difference in hosts, groups, variables or order. Undefined if there is none. */
@@ -41,14 +42,14 @@ export function inventoryDifference(
       if (newEntry) return `${name} would still be in ${newEntry.groups.filter((group) => group !== "all").join(", ")}`;
       continue;
     }
-    const change = newEntry ? hostDifference(host, newEntry, equalPairCache) : "would be gone";
+    const change = newEntry ? hostDifference(host, newEntry, equalPairCache) : "would be removed";
     if (change !== undefined) return `${name} ${change}`;
   }
   const addedHost = [...after.hosts.keys()].find((name) => !before.hosts.has(name));
   if (addedHost !== undefined) return `${addedHost} would be added`;
   for (const [name, group] of before.groups) {
     const newEntry = after.groups.get(name);
-    const change = newEntry ? groupDifference(group, newEntry, intendedChange) : "would be gone";
+    const change = newEntry ? groupDifference(group, newEntry, intendedChange) : "would be removed";
     if (change !== undefined) return `the group ${name} ${change}`;
   }
   return undefined;
@@ -69,7 +70,7 @@ function hostDifference(
     findDifferingKey(before.ownVariables, after.ownVariables) ??
     (isKnownEqual ? undefined : findDifferingKey(before.inherited, after.inherited));
   if (key === undefined) equalPairCache.set(before.inherited, after.inherited);
-  return key === undefined ? undefined : `would have another value of ${key}`;
+  return key === undefined ? undefined : `would get a different value for ${key}`;
 }
 
 function groupDifference(
@@ -78,14 +79,14 @@ function groupDifference(
   { leaving, moved, partlyLeaving }: IntendedChange,
 ): string | undefined {
   const key = findDifferingKey(before.variables, after.variables);
-  if (key !== undefined) return `would have another value of ${key}`;
-  if (before.priority !== after.priority) return "would have another priority";
-  if (!isSameOrder(before.parents.toSorted(), after.parents.toSorted())) return "would have other parents";
+  if (key !== undefined) return `would get a different value for ${key}`;
+  if (before.priority !== after.priority) return "would get a different priority";
+  if (!isSameOrder(before.parents.toSorted(), after.parents.toSorted())) return "would get different parent groups";
   const hostsToCompare = (names: readonly string[]): string[] =>
     names.filter((name) => !leaving.has(name) && moved?.has(name) !== true && partlyLeaving?.has(name) !== true);
   return isSameOrder(hostsToCompare(before.hosts), hostsToCompare(after.hosts))
     ? undefined
-    : "would have its hosts in another order";
+    : "would list its hosts in a different order";
 }
 
 const isSameOrder = (a: readonly string[], b: readonly string[]): boolean =>

@@ -40,8 +40,11 @@ export function namesOfHost(
       line > 0 ? `line ${line}${file === undefined ? "" : ` of ${file}`}` : (file ?? "a group");
     throw new Refusal(
       "host-address-shared",
-      `inventory ${locationOf(conflictingAlias)} gives ${conflictingAlias.name} the address of ${first.name} (${locationOf(first)}), but ` +
-        `another port or at the same place, so it cannot be told which is ${host.name}; take it out by hand`,
+      {
+        summary: `Could not determine which inventory host is ${host.name}.`,
+        details: `Both ${first.name} (set in ${locationOf(first)}) and ${conflictingAlias.name} (set in ${locationOf(conflictingAlias)}) have its address. They use different SSH ports, or get the address from the same place, so they may be different machines.`,
+        fix: "Remove the host from the inventory manually.",
+      },
       { about: locationOf(conflictingAlias) },
     );
   }

@@ -20,7 +20,7 @@ export function parseHostPattern(word: string): HostPattern {
   if (!/[:[\]]/.test(word)) return { pattern: word, port: undefined, offset: 0, names: [word] };
   const { pattern, port, offset: at } = splitOffPort(word);
   const isRange = /[[\]]/.test(pattern);
-  if (isRange && pattern.includes("|")) throw new RangeError(`${pattern} has a "|" beside a range`);
+  if (isRange && pattern.includes("|")) throw new RangeError(`The host range ${pattern} must not contain "|".`);
   return { pattern, port, offset: at, names: isRange ? expandPattern(pattern) : [pattern] };
 }
 

@@ -107,13 +107,25 @@ export function firstContentLine(text: string): string {
 export class LineRefusal extends Refusal {
   /** The 1-based line number. */
   readonly line: number;
-  constructor(code: RefusalCode, line: number, text: string) {
-    super(code, text, { about: `line ${line}` });
+  constructor(code: RefusalCode, line: number, explanation: Explanation) {
+    super(code, explanation, { about: `line ${line}` });
     this.line = line;
   }
 }
 
-/** Throws a LineRefusal with the line number and a fix. The line is not quoted, as it may contain a password. */
-export function refuseLine(code: RefusalCode, line: number, reason: string, remedy = "mend it, then try again"): never {
-  throw new LineRefusal(code, line, `inventory line ${line} ${reason}; ${remedy}`);
+/**
+ * Throws a LineRefusal. The line is not quoted, as it may contain a password.
+ * @param problem completes the summary "Inventory line 12 …"
+ */
+export function refuseLine(
+  code: RefusalCode,
+  line: number,
+  problem: string,
+  { details, fix = "Fix that line." }: Pick<Explanation, "details" | "fix"> = {},
+): never {
+  throw new LineRefusal(code, line, { summary: `Inventory line ${line} ${problem}.`, details, fix });
+}
+
+export function refuseEncrypted(line: number): never {
+  refuseLine("inventory-encrypted", line, "is encrypted with ansible-vault", { fix: "Decrypt the file first." });
 }

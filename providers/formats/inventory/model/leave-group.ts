@@ -31,23 +31,34 @@ export const nonEtcdGroups = ({ inventory, resolved }: ParsedInventory, name: st
 /** Verifies that the host left `[etcd]` but kept its other groups and its own variables. @throws Refusal if not */
 export function verifyLeftEtcd(before: ParsedInventory, after: ResolvedInventory, name: string): void {
   const [oldHost, newHost] = [before.resolved.hosts.get(name), after.hosts.get(name)];
-  const refuse = (reason: string): never => {
-    throw new Refusal("group-shared", `${name} is to leave [etcd] alone, and ${reason}`, { about: name });
+  const refuse = (details: string, fix: string): never => {
+    const summary = `Cannot remove ${name} from only the [etcd] group of the inventory.`;
+    throw new Refusal("group-shared", { summary, details, fix }, { about: name });
   };
   const otherGroups = nonEtcdGroups(before, name);
   if (newHost?.groups.includes("etcd") === true) {
     const parentGroups = otherGroups.filter((group) => groupWithDescendants(after, "etcd").includes(group));
-    refuse(`[etcd] has it through [${parentGroups.join("], [")}]: list the hosts of [etcd] one by one instead`);
+    refuse(
+      `The host is in [etcd] through the child group [${parentGroups.join("], [")}].`,
+      "List the etcd hosts directly in [etcd] instead.",
+    );
   }
   const keptGroups = [
     ...otherGroups.filter((group) => group !== "ungrouped"),
     ...otherRoleGroups.filter((group) => oldHost?.groups.includes(group)),
   ];
   const lostGroup = keptGroups.find((group) => newHost?.groups.includes(group) !== true);
-  if (lostGroup !== undefined) refuse(`would leave [${lostGroup}] too, since both share its line: write them apart`);
+  if (lostGroup !== undefined)
+    refuse(
+      `The host would also be removed from [${lostGroup}], because both groups share its line.`,
+      "List the host separately in each of these groups.",
+    );
   const key = oldHost && newHost && findDifferingKey(oldHost.ownVariables, newHost.ownVariables);
   if (key !== undefined)
-    refuse(`only its line there sets ${key}: move that to one of its other lines, or to host_vars`);
+    refuse(
+      `The host would lose the variable ${key}, which is set only on its line in [etcd].`,
+      `Move ${key} to one of the host's other lines, or to host_vars.`,
+    );
 }
 
 /** An inventory group in which a host can remain after it is retired as a master or a node. */
@@ -86,19 +97,28 @@ export function verifyKeptGroups(
 ): void {
   const [oldHost, newHost] = [before.hosts.get(name), after.hosts.get(name)];
   const groupList = formatGroups(keptGroups);
-  const refusal = (reason: string): Refusal =>
-    new Refusal("group-shared", `${name} is to stay in ${groupList} alone, and ${reason}`, { about: name });
+  const refusal = (details: string, fix: string): Refusal => {
+    const summary = `Cannot remove ${name} from all inventory groups except ${groupList}.`;
+    return new Refusal("group-shared", { summary, details, fix }, { about: name });
+  };
   const lostGroups = keptGroups.filter((group) => newHost?.groups.includes(group) !== true);
   if (oldHost === undefined || newHost === undefined || lostGroups.length > 0)
-    throw refusal(`would leave ${formatGroups(lostGroups)} too, since another group shares its line: write them apart`);
+    throw refusal(
+      `The host would also be removed from ${formatGroups(lostGroups)}, because another group shares its line.`,
+      "List the host separately in each of these groups.",
+    );
   const extraRole = [...otherRoleGroups, "etcd"].find(
     (group) => newHost.groups.includes(group) && !keptGroups.some((keptGroup) => keptGroup === group),
   );
   if (extraRole !== undefined)
     throw refusal(
-      `its line there puts it into [${extraRole}] too: list the hosts of ${groupList} and of [${extraRole}] apart`,
+      `The host's line in ${groupList} also makes it a member of [${extraRole}].`,
+      `List the hosts of ${groupList} separately from the hosts of [${extraRole}].`,
     );
   const key = findDifferingKey(neededVariables(oldHost, keptGroups), neededVariables(newHost, keptGroups));
   if (key !== undefined)
-    throw refusal(`has its ${key} from a group that it leaves: set that on its line in ${groupList}`);
+    throw refusal(
+      `The host would lose the variable ${key}, which comes from a group that it leaves.`,
+      `Set ${key} on the host's line in ${groupList}.`,
+    );
 }

@@ -11,6 +11,9 @@ export interface MoveToFront {
   readonly name: string;
 }
 
+/** Tells the user why a host must be the first of its group. */
+export const firstHostReason = "openshift-ansible expects the CA on the first host of the group.";
+
 /**
  * Plans the move of a host to the front of a group. Returns undefined if it is already first or not in the group.
  * @throws Refusal if the group's first host comes from a child group that does not contain this host
@@ -32,8 +35,14 @@ export function findMoveToFront(
   if (ownerGroup !== undefined && isInGroup) return { ownerGroup, name };
   throw new Refusal(
     "first-in-other-group",
-    `${name} is to be the first of [${group}] in the inventory, which takes its first host from [${ownerGroup ?? ""}], and ` +
-      `${name} is not in that; put it there in front, or name its group first, by hand`,
+    {
+      summary: `Cannot make ${name} the first host of [${group}] in the inventory.`,
+      details: [
+        firstHostReason,
+        `The first host of [${group}] comes from [${ownerGroup ?? ""}], which does not list ${name} directly.`,
+      ],
+      fix: `Manually add ${name} at the top of [${ownerGroup ?? ""}], or make the host's own group the first child of [${group}].`,
+    },
     { about: group },
   );
 }

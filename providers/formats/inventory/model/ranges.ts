@@ -16,7 +16,8 @@ export function expandPattern(pattern: string): string[] {
   const range = firstRange(pattern);
   if (!range) return [pattern];
   const tails = expandPattern(range.tail);
-  if (range.values.length * tails.length > MAX_HOSTS) throw new RangeError(`${pattern} stands for too many hosts`);
+  if (range.values.length * tails.length > MAX_HOSTS)
+    throw new RangeError(`The host range ${pattern} expands to more than ${MAX_HOSTS} hosts.`);
   return range.values.flatMap((value) => tails.map((tail) => range.head + value + tail));
 }
 
@@ -57,19 +58,22 @@ function formatRange(valueRun: readonly string[], step: number): string {
 function firstRange(pattern: string): Range | undefined {
   if (!/[[\]]/.test(pattern)) return undefined;
   const match = /^([^[\]]*)\[([^[\]]*)\](.*)$/.exec(pattern);
-  if (!match) throw new RangeError(`${pattern} has a bracket without its partner`);
+  if (!match) throw new RangeError(`The host range ${pattern} has an unmatched bracket.`);
   const [, head = "", rangeText = "", tail = ""] = match;
   return { head, tail, ...rangeValues(rangeText, pattern) };
 }
 
 function rangeValues(rangeText: string, pattern: string): { values: string[]; step: number } {
   const match = /^(\d*|[a-zA-Z]):(\d+|[a-zA-Z])(?::(\d+))?$/.exec(rangeText);
-  if (!match) throw new RangeError(`${pattern} has a range that is not begin:end or begin:end:step`);
+  if (!match) throw new RangeError(`The host range ${pattern} must use the form [start:end] or [start:end:step].`);
   const [, begin = "", end = "", stepText = "1"] = match;
   const step = Number(stepText);
   const start = begin === "" ? "0" : begin;
   const values = /\d/.test(start) ? numberRange(start, end, step) : letterRange(start, end, step);
-  if (!values) throw new RangeError(`${pattern} has a range that begins behind its end, or mixes widths`);
+  if (!values)
+    throw new RangeError(
+      `The host range ${pattern} is invalid. Its start must not be after its end, and zero-padded numbers must have the same length.`,
+    );
   return { values, step };
 }
 

@@ -119,7 +119,10 @@ function requireDeclaredGroup(
   if (declared.has(group) || parentsByGroup.has(group)) return;
   throw new Refusal(
     "group-undeclared",
-    `inventory line ${line} speaks of group ${group}, which is nowhere declared; mend it, then try again`,
+    {
+      summary: `Inventory line ${line} refers to the group ${group}, which is not defined.`,
+      fix: `Define the group ${group}, or correct that line.`,
+    },
     { about: group },
   );
 }
@@ -146,7 +149,10 @@ function ancestorsOf(
     if (path.has(group))
       throw new Refusal(
         "group-cycle",
-        `inventory line ${childLines.get(group) ?? 1} makes group ${group} its own descendant; break that cycle first`,
+        {
+          summary: `Inventory line ${childLines.get(group) ?? 1} makes the group ${group} a child of itself.`,
+          fix: "Remove the cycle from the groups' children.",
+        },
         { about: group },
       );
     path.add(group);
@@ -245,7 +251,10 @@ function collectMemberships(files: readonly Inventory[], { ancestors }: GroupGra
       if (ancestors.has(name))
         throw new Refusal(
           "host-named-as-group",
-          `the inventory's host ${name} is in no group and a group has its name; rename one of the two`,
+          {
+            summary: `The inventory has both an ungrouped host and a group named ${name}.`,
+            fix: "Rename the host or the group.",
+          },
           { about: name },
         );
       groups.push("ungrouped");
@@ -290,7 +299,10 @@ function priorityOf(group: string, value: VariableValue | undefined): number {
   if (digits === undefined)
     throw new Refusal(
       "group-priority",
-      `${PRIORITY_KEY} of the inventory's group ${group} is no number; mend it, then try again`,
+      {
+        summary: `${PRIORITY_KEY} of the inventory group ${group} is not a number.`,
+        fix: "Set it to a whole number.",
+      },
       { about: group },
     );
   return Number(digits);

@@ -39,8 +39,11 @@ function moveAnchor({ text }: YamlInventory, pair: YamlHost, node: AnchoredNode,
     refuseLine(
       "inventory-line-uneditable",
       pair.line,
-      `holds the host with the anchor &${node.anchor}, which other lines need`,
-      "move the anchor to one of them first",
+      `defines the YAML anchor &${node.anchor} in a host entry that must be removed`,
+      {
+        details: "Other lines use this anchor, and it cannot be moved automatically.",
+        fix: "Move the anchor to the first of the other lines that use it.",
+      },
     );
   const [start, end] = node.range ?? refuseMove();
   const [from, to] = alias.range ?? refuseMove();

@@ -75,12 +75,10 @@ export function readYamlPairs(text: string): YamlInventory {
   const { document } = state;
   for (const { name, value, line } of readMappingEntries(state, document.contents, 1, "the inventory")) {
     if (name === "plugin")
-      refuseLine(
-        "inventory-plugin",
-        line,
-        "configures an inventory plugin, so the hosts are listed elsewhere",
-        "edit them there",
-      );
+      refuseLine("inventory-plugin", line, "configures an inventory plugin", {
+        details: "The hosts are not listed in this file, so this program cannot edit them.",
+        fix: "Edit the hosts in the source that the plugin reads.",
+      });
     readGroup(state, name, value, line, []);
   }
   const { pairs, known, children, variables } = state;
@@ -107,27 +105,28 @@ export function readVariableFile(text: string): { variables: Variables; repeated
   const parsed = parseAsAnsible(text.replace(/\r\n?/g, "\n"));
   const { contents } = parsed.document;
   const line = parsed.lineAt(contents?.range[0] ?? 0);
-  const variables = readVariables(parsed, contents, line, "variables", usedVariableNames);
+  const variables = readVariables(parsed, contents, line, "the variables", usedVariableNames);
   return { variables, repeated: [...parsed.repeated] };
 }
 
 function parseAsAnsible(text: string): ParsedYaml {
-  if (text.startsWith("$ANSIBLE_VAULT"))
-    refuseLine("inventory-encrypted", 1, "is encrypted by ansible-vault", "decrypt the file first");
+  if (text.startsWith("$ANSIBLE_VAULT")) refuseEncrypted(1);
   // A lone CR ends a line for Ansible but not for the yaml package, so a comment would hide the following lines.
   const loneCrMatch = /\r(?!\n)/.exec(text);
   if (loneCrMatch !== null)
     refuseLine(
       "inventory-line",
       text.slice(0, loneCrMatch.index).split("\n").length,
-      "has U+000D alone for the end of a line",
-      "save the file with line feeds",
+      "ends with a carriage return (CR) that has no line feed (LF)",
+      { fix: "Save the file with LF line endings." },
     );
   const lines = new LineCounter();
   const document = parseDocument(text, { version: "1.1", lineCounter: lines, logLevel: "error", uniqueKeys: false });
   const [error] = document.errors;
   if (error)
-    refuseLine("inventory-line", error.linePos?.[0].line ?? 1, `is no YAML: ${error.message.split("\n")[0] ?? ""}`);
+    refuseLine("inventory-line", error.linePos?.[0].line ?? 1, "is not valid YAML", {
+      details: `The YAML parser reports: ${error.message.replace(/:?\n[^]*/, "")}`,
+    });
   return { text, document, lineAt: (offset) => lines.linePos(offset).line, repeated: new Set() };
 }
 
@@ -136,15 +135,18 @@ function declarationsOf({ group, line, readOrder, names, variables, port }: Yaml
 }
 
 function readGroup(state: YamlParseState, group: string, node: unknown, line: number, path: readonly string[]): void {
-  if (path.includes(group)) refuseLine("inventory-line", line, `makes group ${group} its own descendant`);
+  if (path.includes(group))
+    refuseLine("inventory-line", line, `makes the group ${group} a child of itself`, {
+      fix: "Remove the cycle from the groups' children.",
+    });
   if (!state.known.has(group)) state.known.set(group, state.nextReadOrder++);
-  for (const part of readMappingEntries(state, node, line, `group ${group}`)) {
+  for (const part of readMappingEntries(state, node, line, `the group ${group}`)) {
     if (part.name === "hosts") readHosts(state, group, part.value, part.line);
     if (part.name === "vars")
-      for (const [key, value] of readVariables(state, part.value, part.line, `variables of ${group}`))
+      for (const [key, value] of readVariables(state, part.value, part.line, `the variables of the group ${group}`))
         state.variables.push({ group, key, value });
     if (part.name !== "children") continue;
-    for (const child of readNames(state, part.value, part.line, `children of ${group}`)) {
+    for (const child of readNames(state, part.value, part.line, `the children of the group ${group}`)) {
       readGroup(state, child.name, child.value, child.line, [...path, group]);
       state.children.push({ group, child: child.name, line: child.line, at: state.nextReadOrder++ });
     }
@@ -153,7 +155,7 @@ function readGroup(state: YamlParseState, group: string, node: unknown, line: nu
 
 function readHosts(state: YamlParseState, group: string, node: unknown, hostsLine: number): void {
   const { text, document } = state;
-  for (const { name, value, line, written } of readNames(state, node, hostsLine, `hosts of ${group}`)) {
+  for (const { name, value, line, written } of readNames(state, node, hostsLine, `the hosts of the group ${group}`)) {
     const key = written?.key ?? resolveAlias(document, node);
     const start = isScalar(key) ? (key.range?.[0] ?? 0) : 0;
     const parsed = parseEntryPattern(name, line);
@@ -177,7 +179,8 @@ function parseEntryPattern(key: string, line: number): HostPattern {
   try {
     return parseHostPattern(key);
   } catch (error) {
-    if (error instanceof RangeError) refuseLine("inventory-line", line, `cannot be understood: ${error.message}`);
+    if (error instanceof RangeError)
+      refuseLine("inventory-line", line, "is not a valid host entry", { details: error.message });
     throw error;
   }
 }
@@ -203,14 +206,14 @@ function readMappingEntries(state: YamlParseState, node: unknown, line: number, 
     const { key, value } = pair;
     const keyLine = lineAt(key.range?.[0] ?? 0);
     if (typeof key.value !== "string" || key.value === "")
-      refuseLine("inventory-line", keyLine, `has a key in ${description} that is no plain name`);
+      refuseLine("inventory-line", keyLine, `has an empty or non-string key in ${description}`);
     return { name: key.value, value, line: keyLine, written: pair };
   });
 }
 
 /** Rejects a duplicate host or group key. Ansible uses the last one, so removing it would activate the first. */
 function refuseDuplicateKey({ value }: Scalar): never {
-  throw new SyntaxError(`the key ${String(value)} twice`);
+  throw new SyntaxError(`The key ${String(value)} is listed twice.`);
 }
 
 function readMapping(
@@ -222,15 +225,19 @@ function readMapping(
 ): MappingPair[] {
   const map = resolveAlias(document, node);
   if (!isNode(map) || (isScalar(map) && map.value === null) || (isCollection(map) && map.items.length === 0)) return [];
-  if (!isMap(map)) return refuseLine("inventory-line", line, `gives ${description} as something other than a mapping`);
-  return refuseIfInvalid(line, `has in ${description}`, () => pairsOfMapping(document, map, onDuplicateKey));
+  if (!isMap(map)) return refuseLine("inventory-line", line, `must use a YAML mapping for ${description}`);
+  return refuseIfInvalid(line, description, () => pairsOfMapping(document, map, onDuplicateKey));
 }
 
 function refuseIfInvalid<T>(line: number, description: string, read: () => T): T {
   try {
     return read();
   } catch (error) {
-    if (error instanceof SyntaxError) refuseLine("inventory-line", line, `${description} ${error.message}`);
+    if (error instanceof SyntaxError)
+      refuseLine("inventory-line", line, `has an error in ${description}`, {
+        details: error.message,
+        fix: "Fix the YAML mapping that starts at that line.",
+      });
     throw error;
   }
 }
@@ -252,7 +259,7 @@ function readVariables(
   if (pairs.length === 0) return NO_VARIABLES;
   return refuseIfInvalid(
     line,
-    `has in ${description}`,
+    description,
     () =>
       new Map(
         pairs.map(({ key, value }) => [

@@ -35,36 +35,33 @@ export function removeFromEntry(
   const removesAllNames = pair.names.every((name) => names.has(name));
   if (removesAllNames) return [...relocateAnchors(file, pair, removedPairs), ...deleteEntry(text, span)];
   const { patternOffset } = pair;
-  if (patternOffset === undefined)
-    return refuseLine(
-      "inventory-line-uneditable",
-      pair.line,
-      "holds the host in a range with escapes",
-      "write it without",
-    );
+  if (patternOffset === undefined) return refuseEscapedRange(pair.line);
   const anchor = anchorsInHostEntry(pair)[0]?.anchor;
   const remainder = removeFromPattern(pair.pattern, (name) => names.has(name));
   if (anchor !== undefined && remainder.length > 1)
-    refuseLine(
-      "inventory-line-uneditable",
-      pair.line,
-      `holds the host with the anchor &${anchor}, which cannot be there twice`,
-      "move the anchor first",
-    );
+    refuseLine("inventory-line-uneditable", pair.line, `has a host range with the YAML anchor &${anchor}`, {
+      details: "Removing one host would split the range into several entries, which would duplicate the anchor.",
+      fix: "Move the anchor to another entry.",
+    });
   refuseDuplicateKey(pair, remainder);
   const withPattern = (pattern: string): string => entryWithPattern(text, span, { ...pair, patternOffset }, pattern);
   return [{ from: span.from, to: span.to, text: joinEntries(text, span, remainder.map(withPattern)) }];
 }
 
+export function refuseEscapedRange(line: number): never {
+  refuseLine("inventory-line-uneditable", line, "has a host range with escape sequences, which cannot be edited", {
+    fix: "Write the range without escape sequences.",
+  });
+}
+
+const hostsMappingFix = "Write `hosts:` as a mapping, with the host on its own line below it.";
+
 /** Removes hosts from the short form `hosts: m[1:3]`. If several patterns remain, they are written as a mapping. */
 function removeFromScalar({ pattern, start, endOffset, line }: YamlHost, names: ReadonlySet<string>): Splice {
   if (endOffset === start)
-    return refuseLine(
-      "inventory-line-uneditable",
-      line,
-      "gives the host through an alias, without a mapping",
-      "write `hosts:` with the host below it",
-    );
+    return refuseLine("inventory-line-uneditable", line, "sets `hosts:` through a YAML alias, which cannot be edited", {
+      fix: hostsMappingFix,
+    });
   const remainder = removeFromPattern(pattern, (name) => names.has(name)).map((piece) =>
     /[[\]:]/.test(piece) ? JSON.stringify(piece) : piece,
   );
@@ -84,13 +81,15 @@ export function rangeOfEntry({ text }: YamlInventory, { written, start, endOffse
     return refuseLine(
       "inventory-line-uneditable",
       line,
-      "gives the host as the only one, without a mapping",
-      "write `hosts:` with the host below it",
+      "uses the short form `hosts: <name>`, which cannot be edited",
+      { fix: hostsMappingFix },
     );
   if (written.map.flow === true) return { from: start, to: endOffset, isFlowStyle: true };
   const from = lineStart(text, start);
   if (text.slice(from, start).trim() !== "")
-    refuseLine("inventory-line-uneditable", line, "holds the host behind other text", "write it on a line of its own");
+    refuseLine("inventory-line-uneditable", line, "has other text before the host name, so it cannot be edited", {
+      fix: "Write the host on its own line.",
+    });
   return { from, to: lineEnd(text, endOffset), isFlowStyle: false };
 }
 
@@ -147,10 +146,8 @@ function refuseDuplicateKey({ written, line, pattern }: YamlHost, remainder: rea
   const existingKeys = (written?.map.items ?? []).map(({ key }) => (isScalar(key) ? key.value : undefined));
   const duplicateKey = remainder.find((item) => item !== pattern && existingKeys.includes(item));
   if (duplicateKey !== undefined)
-    refuseLine(
-      "inventory-line-uneditable",
-      line,
-      `holds the host in a range beside ${duplicateKey}, which cannot be there twice`,
-      "write that range out",
-    );
+    refuseLine("inventory-line-uneditable", line, "has a host range that cannot be split", {
+      details: `Removing one host from the range would create the key ${duplicateKey}, which the same mapping already has.`,
+      fix: "Replace the range with one entry for each host.",
+    });
 }

@@ -90,10 +90,10 @@ function planInsertion(hunk: Hunk, texts: InventoryVersions): Insertion {
   const first = texts.alignment[at];
   if (first !== undefined && rest.every(({ body }, n) => texts.lines[first + n]?.body === body))
     return { index: first, deleteCount: rest.length, lines };
-  throw new Refusal(
-    "lines-not-restorable",
-    `line ${hunk.from + 1} of the former file was "${yamlKeyOfLine(lines[0]?.body)}" and would be "${yamlKeyOfLine(rest[0]?.body)}" without it, and the inventory has neither now`,
-  );
+  throw new Refusal("lines-not-restorable", {
+    summary: `The entry on line ${hunk.from + 1} of the earlier version of the file has changed since the host was removed.`,
+    details: `It was "${yamlKeyOfLine(lines[0]?.body)}" with the host, and "${yamlKeyOfLine(rest[0]?.body)}" without it. The inventory now has neither form.`,
+  });
 }
 
 /** Returns only the YAML key of a line for use in a message, because the value may be a secret. */
@@ -118,18 +118,16 @@ function findInsertIndex({ from, at }: Hunk, { baseLines, lines, alignment, form
   const header = alignedLines.find(({ line }) => line.childPath === first.path);
   const neighbor = lineAbove ?? lineBelow ?? header;
   if (neighbor === undefined)
-    throw new Refusal(
-      "lines-not-restorable",
-      `the mapping of line ${from + 1} of the former file is no longer there, so it has no place`,
-    );
+    throw new Refusal("lines-not-restorable", {
+      summary: `The YAML mapping that contained line ${from + 1} of the earlier version of the file no longer exists.`,
+    });
   const isIndentUnchanged =
     (neighbor === header ? neighbor.line.indent < first.indent : true) &&
     lines[neighbor.now]?.indent === neighbor.line.indent;
   if (!isIndentUnchanged)
-    throw new Refusal(
-      "lines-not-restorable",
-      `the mapping of line ${from + 1} of the former file is now indented otherwise, so it has no place`,
-    );
+    throw new Refusal("lines-not-restorable", {
+      summary: `The YAML mapping that contained line ${from + 1} of the earlier version of the file is now indented differently.`,
+    });
   if (neighbor === lineBelow) return neighbor.now;
   return endOfBlock(lines, neighbor.now, first.indent - (neighbor === header ? 1 : 0));
 }
@@ -179,12 +177,11 @@ function verifyRestored(text: string, lostPairs: readonly MissingPair[]): { text
       );
       if (restoredPair !== undefined) return { group, line: restoredPair.line };
       const key = findDifferingKey(variables, matches[0]?.variables ?? new Map());
-      throw new Refusal(
-        "lines-not-restorable",
+      const result =
         matches.length === 0
-          ? `with its former lines ${name} would not be in ${group}`
-          : `with its former lines ${name} would have another value of ${key ?? "ansible_port"} than it had`,
-      );
+          ? `would not be in the group ${group}`
+          : `would get a different value for ${key ?? "ansible_port"} than before`;
+      throw new Refusal("lines-not-restorable", { summary: `With its old lines added back, ${name} ${result}.` });
     }),
   );
   return { text, restored: restoredLocations.toSorted((a, b) => a.line - b.line) };
@@ -195,7 +192,10 @@ function readRestoredText(text: string): YamlInventory {
     return readYamlPairs(text);
   } catch (error) {
     if (error instanceof Refusal)
-      throw new Refusal("lines-not-restorable", `with its former lines it would not be understood (${error.message})`);
+      throw new Refusal("lines-not-restorable", {
+        summary: "With the host's old lines added back, the inventory would be invalid.",
+        details: [error.explanation.summary, error.explanation.details ?? []].flat(),
+      });
     throw error;
   }
 }

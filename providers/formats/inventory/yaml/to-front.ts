@@ -17,8 +17,11 @@ export function moveToFrontInYaml(file: YamlInventory, { ownerGroup: listingGrou
     refuseLine(
       "inventory-line-uneditable",
       from.line,
-      `has ${name} in another mapping than the first of ${listingGroup}`,
-      "put it in front by hand",
+      `lists ${name}, which cannot be moved to the top of the group ${listingGroup}`,
+      {
+        details: [firstHostReason, `${name} and the group's current first host are in different YAML mappings.`],
+        fix: `Make ${name} the first host of the group manually.`,
+      },
     );
   const editedText = applySplices(text, movePairToFront(file, first, from, name));
   return text.endsWith("\n") ? editedText : editedText.replace(/\r?\n$/, "");
@@ -29,13 +32,7 @@ function movePairToFront(file: YamlInventory, first: YamlHost, from: YamlHost, n
   const span = rangeOfEntry(file, from);
   const { patternOffset, pattern } = from;
   const withPattern = (newPattern: string): string => {
-    if (patternOffset === undefined)
-      return refuseLine(
-        "inventory-line-uneditable",
-        from.line,
-        "has the host in a range with escapes",
-        "write it without",
-      );
+    if (patternOffset === undefined) return refuseEscapedRange(from.line);
     return entryWithPattern(text, span, { pattern, patternOffset }, newPattern);
   };
   const remainder = removeFromPattern(pattern, (candidate) => candidate === name);

@@ -31,14 +31,14 @@ export function pairsOfMapping(
   onDuplicateKey: DuplicateKeyHandler,
   parentMaps: readonly YAMLMap[] = [],
 ): MappingPair[] {
-  if (parentMaps.includes(map)) throw new SyntaxError("an alias of itself");
+  if (parentMaps.includes(map)) throw new SyntaxError("A mapping contains an alias of itself.");
   const ownPairs: MappingPair[] = [];
   // Duplicates are detected here, because the yaml package's own check takes quadratic time.
   const seenKeys = new Set<unknown>();
   const pairsFromMerge: MappingPair[] = [];
   for (const pair of map.items) {
     const { key, value } = pair;
-    if (!isScalar(key)) throw new SyntaxError("a key that is no plain name");
+    if (!isScalar(key)) throw new SyntaxError("A key is not a plain name.");
     if (isMergeKey(key)) pairsFromMerge.push(...resolveMergeKey(document, value, onDuplicateKey, [...parentMaps, map]));
     else {
       if (seenKeys.size === seenKeys.add(key.value).size) onDuplicateKey(key);
@@ -62,10 +62,10 @@ function resolveMergeKey(
 ): MappingPair[] {
   const target = resolveAlias(document, value);
   if (isMap(target)) return pairsOfMapping(document, target, onDuplicateKey, parentMaps);
-  if (!isSeq(target)) throw new SyntaxError("a << that is no mapping");
+  if (!isSeq(target)) throw new SyntaxError("The value of a merge key (<<) is not a mapping.");
   return target.items.toReversed().flatMap((item) => {
     const mapping = resolveAlias(document, item);
-    if (!isMap(mapping)) throw new SyntaxError("a << that is no mapping");
+    if (!isMap(mapping)) throw new SyntaxError("An item of a merge key (<<) is not a mapping.");
     return pairsOfMapping(document, mapping, onDuplicateKey, parentMaps);
   });
 }

@@ -1,0 +1,228 @@
+/** Reads the stack's configuration, validates it against the schema, and reports each problem. */
+import type { z } from "zod";
+import { canonicalAddress } from "./addresses.ts";
+import { filterKeys, ownValue } from "./collections.ts";
+import {
+  type LogInSettings,
+  type Settings,
+  haproxiesIn,
+  loginFields,
+  settingKeys,
+  settingsSchema,
+} from "./settings.ts";
+import { escapeControls } from "./text/quote.ts";
+import { Refusal } from "./text/refusal.ts";
+
+/**
+ * Reads and validates the stack's configuration.
+ * @param getConfigText returns the JSON text of a key under `openshift-masters:`, or undefined or "" if the key is not set
+ * @throws Refusal with one line for each problem
+ */
+export const readSettings = (getConfigText: (key: string) => string | undefined): Settings =>
+  checkSettings(Object.fromEntries(settingKeys.map((key) => [key, parseConfigValue(getConfigText(key))])));
+
+/** Finds unknown keys under `openshift-masters:`, so that a typo does not silently select a default. */
+export const unknownKeys = (keys: readonly string[]): string[] =>
+  keys
+    .filter((key) => key.startsWith("openshift-masters:"))
+    .map((key) => key.slice("openshift-masters:".length))
+    .filter((key) => !(settingKeys as readonly string[]).includes(key));
+
+/** Finds valid keys under a misspelled `openshift-masters` namespace, which would be silently ignored. */
+export const findMisspelledKeys = (keys: readonly string[]): string[] =>
+  keys.filter((key) => {
+    const [prefix = "", name = ""] = key.split(":");
+    const isMisspelled = /^open[-_]?shift[-_]?master/i.test(prefix) && prefix !== "openshift-masters";
+    return isMisspelled && (settingKeys as readonly string[]).includes(name);
+  });
+
+/** Checks the stack's config keys (`namespace:name`). @throws Refusal for a key that would be silently ignored */
+export function refuseUnknownKeys(keys: readonly string[]): void {
+  const misspelledKeys = findMisspelledKeys(keys);
+  if (misspelledKeys.length > 0)
+    throw new Refusal("settings", {
+      summary: `The stack configuration has a misspelled prefix in ${misspelledKeys.join(", ")}.`,
+      details: "A key with this prefix would be ignored.",
+      fix: "Change the prefix to `openshift-masters:`.",
+    });
+  const unknownKeyNames = unknownKeys(keys).map((key) => `openshift-masters:${maskedKey(key)}`);
+  if (unknownKeyNames.length > 0)
+    throw new Refusal("settings", {
+      summary: `Unknown key in the stack configuration: ${unknownKeyNames.join(", ")}.`,
+      details: `The valid keys after \`openshift-masters:\` are ${settingKeys.join(", ")}.`,
+      fix: "Correct the name, or remove the key.",
+    });
+}
+
+/** Parses a configuration value as JSON. Invalid JSON is returned as text, so that an error can quote it. */
+export function parseConfigValue(text: string | undefined): unknown {
+  if (text === undefined || text === "") return undefined;
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}
+
+/** Validates the value of each key and fills in the defaults. @throws Refusal with one line for each problem */
+export function checkSettings(rawValues: Readonly<Record<string, unknown>>): Settings {
+  const definedValues = filterKeys(rawValues, (_key, value) => value !== undefined && value !== null);
+  const rawConfig: Record<string, unknown> = {
+    ssh: {},
+    backup: {},
+    ...definedValues,
+    etcd: normalizeEtcdHosts(definedValues["etcd"]),
+  };
+  const result = settingsSchema.safeParse(rawConfig, { error: describeWrongType });
+  const problems = result.success
+    ? [
+        ...duplicateHostErrors(result.data),
+        ...conflictingLogins(result.data),
+        ...inventoryErrors(result.data),
+        ...testRestoreHostErrors(result.data),
+      ]
+    : result.error.issues.flatMap((issue) => describeIssue(issue, rawConfig));
+  if (!result.success || problems.length > 0)
+    throw new Refusal("settings", {
+      summary: "The stack configuration is not valid.",
+      details: problems.map((problem) => `- ${problem}`),
+      fix: "Correct these keys in `Pulumi.<stack>.yaml`.",
+    });
+  return result.data;
+}
+
+/** Treats `etcd.hosts` without a value as no hosts. That is what remains when the user deletes its last entry. */
+const normalizeEtcdHosts = (etcd: unknown): unknown =>
+  typeof etcd === "object" && etcd !== null && "hosts" in etcd && (etcd.hosts === null || etcd.hosts === "")
+    ? { ...etcd, hosts: {} }
+    : etcd;
+
+type Issue = z.core.$ZodIssue;
+
+/** The YAML terms for zod's names of types. */
+const typeNames: Readonly<Record<string, string>> = {
+  string: "a string",
+  number: "a number",
+  int: "a whole number",
+  boolean: "true or false",
+  array: "a list",
+  object: "a mapping",
+  record: "a mapping",
+};
+
+const describeWrongType = (issue: z.core.$ZodRawIssue): string | undefined =>
+  issue.code === "invalid_type" ? `expected ${typeNames[issue.expected] ?? issue.expected}` : undefined;
+
+function describeIssue(issue: Issue, rawConfig: unknown): string[] {
+  if (issue.code === "invalid_union" && issue.errors.length > 0) {
+    const kind = (valueAt(rawConfig, issue.path) as { kind?: unknown } | undefined)?.kind;
+    const unionIssues = issue.errors[kind === "command" ? 0 : issue.errors.length - 1] ?? [];
+    return unionIssues.flatMap((inner) => describeIssue({ ...inner, path: [...issue.path, ...inner.path] }, rawConfig));
+  }
+  const location = ["openshift-masters:" + String(issue.path[0] ?? ""), ...issue.path.slice(1).map(String)].join(".");
+  if (issue.code === "unrecognized_keys")
+    return issue.keys.map((key) => `${location}${location.endsWith(":") ? "" : "."}${maskedKey(key)}: unknown key`);
+  if (issue.code === "invalid_key")
+    return [
+      `${location}: ${issue.issues.map(({ message }) => message).join(", ")}, but found ${maskedValue(issue.path.at(-1))}`,
+    ];
+  const value = valueAt(rawConfig, issue.path);
+  if (value === undefined) return [`${location}: this key is required, but is not set`];
+  // zod starts its own messages with a label, as in "Too small: expected number to be >=10".
+  const expectation = issue.message.replace(/^[A-Z][a-z ]+: (?=expected)/, "");
+  return [`${location}: ${expectation}${issue.path.some(isSecret) ? "" : `, but found ${maskedValue(value)}`}`];
+}
+
+const valueAt = (rawConfig: unknown, path: readonly PropertyKey[]): unknown =>
+  path.reduce<unknown>(
+    (value, key) =>
+      typeof value === "object" && value !== null ? (value as Record<PropertyKey, unknown>)[key] : undefined,
+    rawConfig,
+  );
+
+/** Checks whether a configuration key holds a secret. Such values never appear in a message. */
+const isSecret = (key: PropertyKey): boolean => key === "sshPassphrase" || key === "environment";
+
+/** Hides the part of a key that may be a secret value. After a typo, YAML can read `key:value` as a single key. */
+const maskedKey = (key: string): string => escapeControls(key.replace(/(?<=[\s:=])[^]+/, "(not shown)"));
+
+/** Matches the text after a word such as `password`, because a YAML typo can put a secret inside another value. */
+const secretPattern = /(?<=passphrase|password|environment)(?!":"\(not shown\)")[^]+/i;
+
+function maskedValue(value: unknown): string {
+  const maskSecret = (key: string, inner: unknown): unknown => (isSecret(key) ? "(not shown)" : inner);
+  const json = JSON.stringify(value, maskSecret).replace(secretPattern, " (not shown)");
+  return json.length > 80 ? `${json.slice(0, 80)}…` : json;
+}
+
+type HostMap = Settings["nodes"];
+
+const colocationHint = " If haproxy runs on a master or a node, use the same name and address in both entries.";
+
+function duplicateHostErrors(settings: Settings): string[] {
+  const keyPathByIdentity = new Map<string, string>();
+  const problems: string[] = [];
+  const { masters, nodes } = settings;
+  // One host may have two entries: haproxy may run on a master or a node, and etcd on a node or a load balancer.
+  const loadBalancers = withoutSharedHosts(haproxiesIn(settings), { ...nodes, ...masters });
+  const etcdHosts = withoutSharedHosts(settings.etcd.hosts, { ...nodes, ...loadBalancers });
+  for (const [group, hosts] of Object.entries({ masters, loadBalancers, nodes, "etcd.hosts": etcdHosts }))
+    for (const [name, { address, sshAddress = address }] of Object.entries<HostMap[string]>(hosts)) {
+      const keyPath = `openshift-masters:${group}.${name}`;
+      for (const nameOrAddress of new Set([canonicalAddress(address), canonicalAddress(sshAddress), `name ${name}`])) {
+        const other = keyPathByIdentity.get(nameOrAddress);
+        if (other === undefined) keyPathByIdentity.set(nameOrAddress, keyPath);
+        else
+          problems.push(
+            `${keyPath}: ${nameOrAddress.startsWith("name ") ? "the name" : `the address ${nameOrAddress}`} is already used by ${other}. Each host needs its own name and address.${group === "loadBalancers" || other.includes(":loadBalancers.") ? colocationHint : ""}`,
+          );
+      }
+    }
+  return problems;
+}
+
+/** Leaves out the hosts that `otherHosts` also contains with the same name and address. */
+const withoutSharedHosts = (hosts: HostMap, otherHosts: HostMap): HostMap =>
+  filterKeys(hosts, (name, { address }) => !isSameHost(address, ownValue(otherHosts, name)));
+
+const isSameHost = (address: string, other: HostMap[string] | undefined): boolean =>
+  other !== undefined && canonicalAddress(other.address) === canonicalAddress(address);
+
+/** Reports hosts whose two entries differ in SSH settings. A host has one SSH connection for all of its roles. */
+const conflictingLogins = (settings: Settings): string[] =>
+  Object.entries(haproxiesIn(settings)).flatMap(([name, balancer]) =>
+    (["masters", "nodes"] as const).flatMap((group) => {
+      const other = ownValue<HostMap[string]>(settings[group], name);
+      if (!isSameHost(balancer.address, other)) return [];
+      return (Object.keys(loginFields) as (keyof LogInSettings)[])
+        .filter((key) => JSON.stringify(balancer[key]) !== JSON.stringify(other?.[key]))
+        .map(
+          (key) =>
+            `openshift-masters:loadBalancers.${name}.${key}: differs from openshift-masters:${group}.${name}.${key}. Both entries of a host must have the same SSH settings.`,
+        );
+    }),
+  );
+
+/** Reports an error if the host for test restores is also listed elsewhere in the configuration, with another address. */
+function testRestoreHostErrors({ backup: { rehearsal }, ...settings }: Settings): string[] {
+  if (typeof rehearsal === "boolean") return [];
+  return (["masters", "loadBalancers", "nodes"] as const).flatMap((group) => {
+    const entry = settings[group][rehearsal.host];
+    if (entry === undefined || !("address" in entry)) return [];
+    if (canonicalAddress(entry.address) === canonicalAddress(rehearsal.address)) return [];
+    return [
+      `openshift-masters:backup.rehearsal.address: ${rehearsal.host} has the address ${entry.address} in openshift-masters:${group}. Use the same address here.`,
+    ];
+  });
+}
+
+const inventoryErrors = ({ inventory: { host: remoteHost, ...inventory } }: Settings): string[] => [
+  ...(["address", "path"] as const)
+    .filter((key) => remoteHost !== undefined && inventory[key] === undefined)
+    .map((key) => `openshift-masters:inventory.${key}: this key is required when inventory.host is set`),
+  ...(remoteHost !== undefined && inventory.commit
+    ? [
+        "openshift-masters:inventory.commit: cannot be used with inventory.host, because git commits are made only on this machine",
+      ]
+    : []),
+];

@@ -22,12 +22,31 @@ export const checkBackupSpace: PreflightCheck = (world, change) => {
   const refusals: Refusal[] = [];
   const requireSpace = (name: string, folder: string, free: number | undefined, need: number, hint = ""): void => {
     if (free === undefined || free >= need) return;
-    const shortageText = `${formatMebibytes(free)} are free for backups below ${folder} and ${formatMebibytes(need)} are needed`;
-    refusals.push(new Refusal("disk-space", `${name}: ${shortageText}: make room first${hint}`, { about: name }));
+    const explanation = {
+      summary: `There is not enough disk space for the backup on ${name}.`,
+      details: `${folder} has ${formatMebibytes(free)} free, but the backup needs ${formatMebibytes(need)}.`,
+      fix: `Free up disk space on ${name}${hint}.`,
+    };
+    refusals.push(new Refusal("disk-space", explanation, { about: name }));
   };
   for (const { name, free, files, dbSize } of hostSizes) requireSpace(name, directory, free, 2 * (files + dbSize));
-  requireSpace("this machine", archive, freeBackupBytes, neededLocalBytes, ", or name another backup.archive");
-  if (keyProblem !== undefined) refusals.push(new Refusal("backup-encrypt", keyProblem));
-  if (drillProblem !== undefined) refusals.push(new Refusal("drill-impossible", drillProblem));
+  const archiveHint = ", or set `openshift-masters:backup.archive` to another folder";
+  requireSpace("this machine", archive, freeBackupBytes, neededLocalBytes, archiveHint);
+  if (keyProblem !== undefined)
+    refusals.push(
+      new Refusal("backup-encrypt", {
+        summary: "The key for encrypting backups cannot be used.",
+        details: keyProblem,
+        fix: "Check `openshift-masters:backup.encrypt` in the stack configuration.",
+      }),
+    );
+  if (drillProblem !== undefined)
+    refusals.push(
+      new Refusal("drill-impossible", {
+        summary: "The test boot of the backup cannot run on this machine.",
+        details: drillProblem,
+        fix: "Fix this problem, or set `openshift-masters:backup.drill` to false to skip the test boot.",
+      }),
+    );
   return { refusals };
 };

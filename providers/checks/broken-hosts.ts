@@ -37,7 +37,7 @@ export const assumeReportedHealthy = (
 
 const memberCountRisks = ["below-three-masters", "even-members"];
 
-/** Returns ", or retire <hosts> instead", to append to repair advice. Empty if the broken masters cannot be retired. */
+/** Returns the advice to retire the broken masters instead of repairing them. Empty if they cannot be retired. */
 export function retireInsteadAdvice(world: World, change: Change, previousMasters: HostAddresses | undefined): string {
   const brokenHosts = findBrokenHosts(world, change);
   const brokenNames = [...brokenHosts.withEtcdDown];
@@ -56,16 +56,23 @@ export function retireInsteadAdvice(world: World, change: Change, previousMaster
     .filter((name) => brokenHosts.unreachable.has(name))
     .map((name) => `host-gone:${name}`);
   const risks = [...missingRisks(removalRefusals([])), ...hostGoneRisks].map((risk) => `\`${risk}\``);
-  const riskHint = risks.length === 0 ? "" : `, which asks for ${risks.join(" and ")}`;
-  return `, or${hostGoneRisks.length === 0 ? "" : ", if the machine is lost for good,"} retire ${brokenNames.join(" and ")} instead${riskHint}`;
+  const riskHint =
+    risks.length === 0
+      ? ""
+      : ` You will then be asked to accept the ${risks.length === 1 ? "risk" : "risks"} ${risks.join(" and ")}.`;
+  const condition = hostGoneRisks.length === 0 ? "" : "if the machine is permanently lost, ";
+  return `Alternatively, ${condition}retire ${brokenNames.join(" and ")} by deleting ${brokenNames.length === 1 ? "its entry" : "their entries"} from \`openshift-masters:masters\`.${riskHint}`;
 }
 
 /** Returns advice on how to continue without a host's etcd member. The text is empty if the host has no member. */
 export function memberDownAdvice(name: string, world: World, change: Change): { text: string; risks: string[] } {
   if (hasMember(name, world, change) !== true) return { text: "", risks: [] };
+  const hostGoneHint = isReachable(world.hosts[name])
+    ? ""
+    : ` You will then be asked to accept the risk \`host-gone:${name}\`.`;
   const removalHint = staysAs(name, change, "master")
-    ? "`etcd: false` in its line takes the member alone out"
-    : `deleting its line retires it${isReachable(world.hosts[name]) ? "" : `, which asks for \`host-gone:${name}\``}`;
+    ? "To remove only the etcd member and keep the master, add `etcd: false` to its entry in `openshift-masters:masters`."
+    : `To retire the host, delete its entry from \`openshift-masters:etcd.hosts\`.${hostGoneHint}`;
   const risk = memberDownRisk(name);
-  return { text: `. To go on meanwhile, acknowledge \`${risk}\`; ${removalHint}`, risks: [risk] };
+  return { text: `To continue while this etcd member is down, acknowledge \`${risk}\`. ${removalHint}`, risks: [risk] };
 }

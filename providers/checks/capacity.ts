@@ -15,20 +15,21 @@ export const checkCapacity: PreflightCheck = (world, change) => {
   const { room: facts } = world;
   if (facts === undefined) return {};
   if ("unknown" in facts) {
-    const text = `whether there is room for the pods that move could not be asked (${facts.unknown})`;
-    if (leavingNodeNames(change).length === 0) return { notes: [text] };
-    return {
-      transient: [new Refusal("capacity-query-failed", `${text}; make \`oc get pods --all-namespaces\` work first`)],
-    };
+    const summary = "Could not check whether the evicted pods fit on the remaining nodes.";
+    const details = `The query failed: ${facts.unknown}`;
+    if (leavingNodeNames(change).length === 0) return { notes: [`${summary} ${details}`] };
+    const fix = "Make sure that `oc get pods --all-namespaces` works on the masters, then try again.";
+    return { transient: [new Refusal("capacity-query-failed", { summary, details, fix })] };
   }
   const prediction = predictRescheduling(facts, change);
   if (prediction.movingPods.length === 0) return {};
   const pendingNotes = prediction.pendingPods.map(
-    ({ pod, why }) => `${namespacedName(pod)} would stay Pending: ${escapeControls(why)}`,
+    ({ pod, why }) =>
+      `The pod ${namespacedName(pod)} would stay Pending after its eviction, because ${escapeControls(why)}.`,
   );
   const degradedNotes = findDegradedApplications(prediction.movingPods, world).map(
     ({ down, evicted }) =>
-      `${namespacedName(down)} is not ready, and this change evicts ${namespacedName(evicted)} of the same application`,
+      `This change evicts the pod ${namespacedName(evicted)} while ${namespacedName(down)}, a pod of the same application, is not ready.`,
   );
   return {
     room: [describeCapacity(prediction), ...describePending(prediction.pendingPods)],
@@ -43,19 +44,20 @@ const warningLimits = { shareOfFree: 0.5, shareOfMemory: 0.8 };
 function describeCapacity({ movingPods, freeCapacity, memoryShare, pendingPods }: ReschedulingResult): string {
   const formatAmounts = ({ cpu, memory }: ResourceAmounts): string => `${formatCpu(cpu)}, ${formatMemory(memory)}`;
   const totalOf = (resource: keyof ResourceAmounts): number => sumOf(movingPods, ({ asks }) => asks[resource]);
-  const requestSummary = `${pluralize(movingPods.length, "pod asks", "pods ask")} for ${formatAmounts({ cpu: totalOf("cpu"), memory: totalOf("memory") })}`;
+  const requestSummary = `${pluralize(movingPods.length, "evicted pod requests", "evicted pods request")} ${formatAmounts({ cpu: totalOf("cpu"), memory: totalOf("memory") })}.`;
   if (freeCapacity.hosts === 0)
-    return `${requestSummary}; no host that stays takes ${movingPods.length === 1 ? "it" : "them"}`;
+    return `${requestSummary} No remaining node can run ${movingPods.length === 1 ? "it" : "them"}.`;
   const isTight =
     pendingPods.length > 0 ||
     memoryShare[1] >= warningLimits.shareOfMemory ||
     (["cpu", "memory"] as const).some(
       (resource) => totalOf(resource) > warningLimits.shareOfFree * freeCapacity[resource],
     );
-  if (!isTight) return movingPods.length === 1 ? "the evicted pod fits" : `the ${movingPods.length} evicted pods fit`;
+  if (!isTight)
+    return `The ${movingPods.length === 1 ? "evicted pod fits" : `${movingPods.length} evicted pods fit`} on the remaining nodes.`;
   const [current, afterwards] = memoryShare.map((share) => `${Math.round(100 * share)} %`);
-  const capacitySummary = `${pluralize(freeCapacity.hosts, "host has", "hosts have")} ${formatAmounts(freeCapacity)} free`;
-  return `${requestSummary}; ${capacitySummary}; memory asked for: ${current ?? ""} → ${afterwards ?? ""}${pendingPods.length === 0 ? "; none stays Pending" : ""}`;
+  const capacitySummary = `${pluralize(freeCapacity.hosts, "remaining node has", "remaining nodes have")} ${formatAmounts(freeCapacity)} free.`;
+  return `${requestSummary} ${capacitySummary} Requested memory goes from ${current ?? ""} to ${afterwards ?? ""}.${pendingPods.length === 0 ? " No pod stays Pending." : ""}`;
 }
 
 /** The plan summary shows at most this many reasons why pods would stay Pending. `--diff` lists every pod. */
@@ -70,8 +72,12 @@ function describePending(pendingPods: readonly UnplacedPod[]): string[] {
         pods.map(({ pod }) => namespacedName(pod)),
         2,
       );
-      return `would stay Pending: ${names}, since ${escapeControls(why)}`;
+      return `${names} would stay Pending, because ${escapeControls(why)}.`;
     }),
-    ...(omittedPodCount === 0 ? [] : [`and ${pluralize(omittedPodCount, "pod")} for other reasons: --diff`]),
+    ...(omittedPodCount === 0
+      ? []
+      : [
+          `${pluralize(omittedPodCount, "more pod")} would stay Pending for other reasons. Add \`--diff\` to list all.`,
+        ]),
   ];
 }

@@ -29,7 +29,7 @@ export const checkCaHandOver: PreflightCheck = (world, fullChange) => {
   });
   const { refusals, notes } = mergeCheckResults(results);
   const followUps = notes.includes(lostEtcdCaNote)
-    ? ["a new authority for etcd: openshift-ansible's playbooks/openshift-etcd/redeploy-ca.yml"]
+    ? ["Create a new etcd CA with openshift-ansible's playbooks/openshift-etcd/redeploy-ca.yml."]
     : [];
   return { refusals, notes, left: followUps };
 };
@@ -50,12 +50,25 @@ function refuseLostCa(
     .map((host) => {
       const isEncrypted = (world.archives?.[host] ?? []).some((archive) => archive.stored !== undefined);
       const isKeyMissing = isEncrypted && change.settings.backup.identity === undefined;
-      const remedy = isKeyMissing
-        ? `archives in ${archiveDirOf(host)} are encrypted: name the file of their identity in openshift-masters:backup.identity`
-        : `no verified archive of it in ${archiveDirOf(host)} on this machine holds that either: bring ${host} back, put an archive there with the manifest beside it, or acknowledge \`${caLostRisk}\``;
+      const archiveProblem = isKeyMissing
+        ? `The backup archives in ${archiveDirOf(host)} may have it, but they are encrypted.`
+        : `No verified backup archive in ${archiveDirOf(host)} on this machine has it either.`;
+      const fix = isKeyMissing
+        ? "Set `openshift-masters:backup.identity` to the identity file (private key) that decrypts these archives."
+        : [
+            `Make ${host} reachable again, or copy a backup archive of it and the archive's manifest into that folder.`,
+            `To continue and lose the CA, acknowledge \`${caLostRisk}\`.`,
+          ];
       return new Refusal(
         isKeyMissing ? "archive-encrypted" : "authority-lost",
-        `${host} cannot be asked and no ${leavesAs(host, change, "master") ? "master" : "host of etcd"} that stays holds ${what}, without which no node or member can ever be added; ${remedy}`,
+        {
+          summary: `Retiring the unreachable host ${host} could lose ${what}.`,
+          details: [
+            `No remaining ${leavesAs(host, change, "master") ? "master" : "etcd host"} has this CA. ${archiveProblem}`,
+            "Without the CA, no new node or etcd member can be added.",
+          ],
+          fix,
+        },
         { about: `${host} ${name}`, risks: isKeyMissing ? [] : [caLostRisk] },
       );
     });
@@ -64,7 +77,7 @@ function refuseLostCa(
 const isLossAccepted = ({ settings }: Change): boolean => settings.acknowledge.includes(caLostRisk);
 
 const lostEtcdCaNote =
-  "etcd has no certificate authority any more: until there is a new one, no member can be added and no certificate of etcd renewed";
+  "The etcd CA is lost. Until you create a new one, you cannot add etcd members or renew etcd certificates.";
 
 function caHolderNotes(world: World, change: Change, holders: CaHolders): string[] {
   const { hostOrder, holder, name } = holders;
@@ -85,12 +98,12 @@ function caHolderNotes(world: World, change: Change, holders: CaHolders): string
   if (holder === undefined) return notes;
   if (holder.host in eligibleHosts && !isLeaving(firstHost, change) && holder.host !== firstStayingHost)
     notes.push(
-      `${holder.host} holds ${what} with the highest serial and is not the first of [${group}] in the inventory, which is ${firstStayingHost ?? "nobody"}`,
+      `${holder.host} has ${what} with the highest serial number, but openshift-ansible uses the first host of [${group}] in the inventory, which is ${firstStayingHost ?? "missing"}.`,
     );
   const isCaOnHost = holder.made === undefined && holder.archive === undefined;
   if (deadFirstHost !== undefined && isCaOnHost && isStillInCluster(deadFirstHost, world, change, undefined))
     notes.push(
-      `${deadFirstHost} cannot be asked: it may have had a newer serial of ${what} than ${holder.host} (serial ${holder.serial})`,
+      `${deadFirstHost} is unreachable. Its copy of ${what} may have a higher serial number than the copy on ${holder.host} (${holder.serial}).`,
     );
   return notes;
 }

@@ -45,7 +45,7 @@ export async function collectCertificateReport(session: FactSource, world: World
   const { masters, etcd, nodes } = session.settings;
   const hosts = Object.entries(addressesOf({ ...nodes, ...etcd.hosts, ...masters }));
   const readyMaster = hosts.find(([name]) => name in masters && ifReachable(world.hosts[name])?.readiness.ready);
-  const noApiFailure = { unknown: "no master's API is ready" };
+  const noApiFailure = { unknown: "No master has a ready API server." };
   const [secrets, pending, hostLists] = await Promise.all([
     readyMaster ? probes.secretCertificates(session.host(...readyMaster)) : noApiFailure,
     readyMaster ? probes.pendingRequests(session.host(...readyMaster)) : noApiFailure,

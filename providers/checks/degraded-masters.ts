@@ -41,8 +41,13 @@ function checkRemainingControllers(
   const masters = stayingMasters(change);
   const faults = allFaults.filter(({ part }) => part === "controllers");
   if (masters.length === 0 || faults.length < masters.length) return {};
-  const text = `no remaining master runs the controllers, so nothing would schedule pods after this change. Start them on at least one master: ${faults.map(formatFault).join("; ")}`;
-  const refusals = [new Refusal("no-controllers", text)];
+  const refusals = [
+    new Refusal("no-controllers", {
+      summary: "The controllers are not running on any remaining master.",
+      details: "Without the controllers, nothing would schedule pods after this change.",
+      fix: ["Start the controllers on at least one master:", ...faults.map((fault) => `- ${formatFault(fault)}`)],
+    }),
+  ];
   // The failure may be temporary: controllers exit when their API restarts, and the kubelet starts them again.
   const mayRestartSoon = masters.some((name) => ifReachable(world.hosts[name])?.pods.includes(controllersPod.manifest));
   return mayRestartSoon ? { transient: refusals } : { refusals };
@@ -54,7 +59,7 @@ export const checkCordonedMasters: PreflightCheck = (world, change) => {
   if (cordonedNames.length === stayingMasters(change).length) return {};
   return {
     left: cordonedNames.map(
-      (name) => `${name} is cordoned: to schedule pods on it, run \`${uncordonCommand(nodeNameOf(name, change))}\``,
+      (name) => `${name} is cordoned. To schedule pods on it, run \`${uncordonCommand(nodeNameOf(name, change))}\`.`,
     ),
   };
 };

@@ -19,7 +19,8 @@ export interface DestructionFacts {
 
 export function findReasonNotToDestroy(name: string, context: DestructionFacts): string | undefined {
   const facts = context.world.hosts[name];
-  if (!isReachable(facts)) return `it could not be asked (${facts?.unreachable ?? "it was not looked at"})`;
+  if (!isReachable(facts))
+    return facts === undefined ? "the host was not checked" : `the host is unreachable: ${facts.unreachable}`;
   return (
     machineProblem(name, facts, context) ??
     clusterProblem(name, context) ??
@@ -32,9 +33,9 @@ export function findReasonNotToDestroy(name: string, context: DestructionFacts):
 function balancerProblem(name: string, { world }: DestructionFacts): string | undefined {
   const facts = world.balancers[name];
   if (facts === undefined) return undefined;
-  if (!isReachable(facts)) return `its load balancer could not be checked (${facts.unreachable})`;
+  if (!isReachable(facts)) return `the load balancer on the host could not be checked: ${facts.unreachable}`;
   const file = facts.config.files.find(({ text }) => /^[^#\n]*\/etc\/(?:origin|etcd)\b/m.test(text));
-  return file && `its haproxy uses files in /etc/origin or ${masterPaths.etcdFolder}, according to ${file.path}`;
+  return file && `haproxy on the host still uses files in /etc/origin or ${masterPaths.etcdFolder} (see ${file.path})`;
 }
 
 function machineProblem(
@@ -44,13 +45,14 @@ function machineProblem(
 ): string | undefined {
   const storedId = known[name]?.machine;
   if (storedId === undefined)
-    return "its machine id was never seen, so nobody can tell whether it is the master that left";
+    return "its machine id was never recorded, so there is no way to verify that this machine is the retired master";
   if (identity.machineId !== storedId)
-    return `another machine answers there: its machine id is ${escapeControls(identity.machineId)}, and was ${storedId}`;
-  if (storedId === localMachineId) return "pulumi runs on it, so its archive is not off the host";
+    return `a different machine has its address now (machine id ${escapeControls(identity.machineId)} instead of ${storedId})`;
+  if (storedId === localMachineId)
+    return "pulumi is running on this same host, so the backup archive is not stored on another machine";
   const successor = successorOf(name, change);
   if (successor !== undefined)
-    return `${successor.sharedText} belongs to ${successor.name}, which is declared below openshift-masters:${successor.role}`;
+    return `${successor.sharedText} now belongs to ${successor.name}, which is listed in \`openshift-masters:${successor.role}\``;
   const allHostFacts = [
     ...Object.entries<object>(world.hosts),
     ...Object.entries<object>(world.balancers),
@@ -62,27 +64,29 @@ function machineProblem(
   );
   return hostWithSameId === undefined
     ? undefined
-    : `${hostWithSameId[0]} has the same machine id, so nobody can tell which of the two answers`;
+    : `${hostWithSameId[0]} has the same machine id, so the two hosts cannot be told apart`;
 }
 
 function clusterProblem(name: string, { world, change }: DestructionFacts): string | undefined {
-  if (isTraceUnknown(world, change)) return "no master that stays could say whether the cluster still has it";
+  if (isTraceUnknown(world, change))
+    return "the remaining masters could not be queried to verify that the host has left the cluster";
   const { members, node, isApiEndpoint } = clusterTraceOf(name, world, change);
-  if (members[0] !== undefined) return `it is still the etcd member ${members[0]}`;
-  if (node !== undefined) return "its Node is still there";
-  return isApiEndpoint ? "its API is still among the addresses of the kubernetes service" : undefined;
+  if (members[0] !== undefined) return `the host is still an etcd member (id ${members[0]})`;
+  if (node !== undefined) return "its Node object still exists";
+  return isApiEndpoint ? "its API server is still listed in the Endpoints of the kubernetes service" : undefined;
 }
 
 const controlPlaneManifests = [apiPod.manifest, controllersPod.manifest, etcdPod.manifest];
 
 function runningServiceProblem(facts: MasterFacts): string | undefined {
   const { pods, listeners, nodeService } = facts;
-  if (hasEtcdService(facts)) return "its etcd service is not off";
+  if (hasEtcdService(facts)) return "its etcd service is still running or enabled";
   const [manifest] = controlPlaneManifests.filter((file) => pods.includes(file));
-  if (manifest !== undefined) return `${manifest} is still among its static pods`;
-  if (listeners[0] !== undefined) return `something of its control plane still listens on port ${listeners[0].port}`;
+  if (manifest !== undefined) return `its static pod manifest ${manifest} is still enabled`;
+  if (listeners[0] !== undefined)
+    return `a control plane process on the host is still listening on port ${listeners[0].port}`;
   return nodeService !== undefined && (nodeService.active || nodeService.enabled)
-    ? `its node service ${nodeService.unit} is not off`
+    ? `its node service ${nodeService.unit} is still running or enabled`
     : undefined;
 }
 

@@ -54,61 +54,107 @@ function withBlockersAsNotes({ transient, notes, ...result }: PreflightResult): 
 }
 
 function refuseRiskyPods(name: string, evictable: readonly PodFacts[], acceptedRisks: readonly string[]): Refusal[] {
-  const refuse = (code: RefusalCode, risk: string, pods: readonly PodFacts[], problem: string, remedy: string) => {
+  const refuse = (
+    code: RefusalCode,
+    risk: string,
+    pods: readonly PodFacts[],
+    { summary, details, fix }: Record<"summary" | "details" | "fix", string>,
+  ) => {
     if (pods.length === 0 || acceptedRisks.includes(risk)) return [];
-    const text = `${name} runs pods ${problem} (${pods.map(namespacedName).join(", ")}): ${remedy} or let them end, or acknowledge \`${risk}\``;
-    return [new Refusal(code, text, { about: name, risks: [risk] })];
+    const explanation = {
+      summary,
+      details: `${details}: ${pods.map(namespacedName).join(", ")}.`,
+      fix: `${fix}, or wait until the pods finish. To continue anyway, acknowledge \`${risk}\`.`,
+    };
+    return [new Refusal(code, explanation, { about: name, risks: [risk] })];
   };
   const barePods = evictable.filter((pod) => pod.owner === "");
   const podsWithData = evictable.filter((pod) => pod.localData);
   return [
-    ...refuse("bare-pods", `evict-bare-pods:${name}`, barePods, "that nothing will start again elsewhere", "move them"),
-    ...refuse("local-data", `local-data:${name}`, podsWithData, "with local data that a drain deletes", "save it"),
+    ...refuse("bare-pods", `evict-bare-pods:${name}`, barePods, {
+      summary: `${name} runs pods that have no controller.`,
+      details: "Retiring the host deletes these pods, and nothing recreates them on another node",
+      fix: "Recreate the pods on another node",
+    }),
+    ...refuse("local-data", `local-data:${name}`, podsWithData, {
+      summary: `${name} runs pods with local data that would be lost.`,
+      details: "Retiring the host deletes the local (emptyDir) data of these pods",
+      fix: "Save the data that you need",
+    }),
   ];
 }
 
 /** Checks a dry run of the drain. A block by a PDB counts as temporary, because it may clear once pods are ready. */
 function checkDrainDryRun(name: string, pods: readonly PodFacts[], world: World, change: Change): PreflightResult {
-  const facts = world.budgets ?? { unknown: "they were not asked" };
-  const note = `${name}: the drain ${describeDrain(pods, podsToMove(name, world))}`;
+  const facts = world.budgets ?? { unknown: "The PDBs were not queried." };
+  const note = `Draining ${name} ${describeDrain(pods, podsToMove(name, world))}.`;
   const cordonNote = describeCordonState(name, world, change);
   const refusals: Refusal[] = [];
   const transient: Refusal[] = [];
   const notes = [note];
   const result = { refusals, transient, notes, routine: [note] };
   if ("unknown" in facts) {
-    const text = `the drain of ${name} cannot be rehearsed, since its disruption budgets could not be asked (${facts.unknown}); make \`oc get poddisruptionbudget --all-namespaces\` work first${cordonNote}`;
+    const explanation = {
+      summary: `Could not check whether a PodDisruptionBudget (PDB) blocks the drain of ${name}.`,
+      details: [`The query failed: ${facts.unknown}`, ...cordonNote],
+      fix: "Make sure that `oc get poddisruptionbudget --all-namespaces` works on the masters, then try again.",
+    };
     if (pods.some((pod) => isEvictable(pod) || (isFinished(pod) && pod.owner === "Job")))
-      transient.push(new Refusal("pdb-query-failed", text, { about: name }));
+      transient.push(new Refusal("pdb-query-failed", explanation, { about: name }));
     return result;
   }
   const jobPods = pods.filter((pod) => isCountedByJob(pod, facts));
   const { moves, multiPdbPods, blockingPdbs, slowPdbs } = dryRunDrain(name, pods, facts);
   const unlabeledPods = moves.filter(({ budgets }) => budgets === undefined).map(({ pod }) => namespacedName(pod));
   for (const { pod, budgets = [] } of multiPdbPods) {
-    const text = `the drain of ${name} would be blocked for ever: ${namespacedName(pod)} is selected by ${budgets.length} budgets (${listFirstFive(budgets.map(namespacedName))}), and the eviction API refuses such a pod; change their selectors so that one is left${cordonNote}`;
-    refusals.push(new Refusal("drain-impossible", text, { about: `${name} ${namespacedName(pod)}` }));
+    const explanation = {
+      summary: `${name} cannot be drained, because a pod matches more than one PDB.`,
+      details: [
+        `The pod ${namespacedName(pod)} is selected by ${budgets.length} PodDisruptionBudgets (${listFirstFive(budgets.map(namespacedName))}). The eviction API never evicts such a pod.`,
+        ...cordonNote,
+      ],
+      fix: "Change the selectors of these PDBs so that only one of them selects the pod.",
+    };
+    refusals.push(new Refusal("drain-impossible", explanation, { about: `${name} ${namespacedName(pod)}` }));
   }
   for (const { budget, pods: held } of blockingPdbs) {
-    const text = `the drain of ${name} would be blocked: the budget ${describePdb(budget)}${emptySelectorNote(budget)}, and it selects ${listFirstFive(held.map(namespacedName))} there; ${pdbRemedy(budget)}${cordonNote}`;
-    transient.push(new Refusal("drain-blocked", text, { about: `${name} ${namespacedName(budget)}` }));
+    const explanation = {
+      summary: `A PodDisruptionBudget (PDB) would block the drain of ${name}.`,
+      details: [
+        `The PDB ${describePdb(budget)}.${emptySelectorNote(budget)} On ${name}, it protects ${listFirstFive(held.map(namespacedName))}.`,
+        ...cordonNote,
+      ],
+      fix: pdbRemedy(budget),
+    };
+    transient.push(new Refusal("drain-blocked", explanation, { about: `${name} ${namespacedName(budget)}` }));
   }
   if (jobPods.length > 0) {
-    const text = `the drain of ${name} would make Jobs do again what is done: ${listFirstFive(jobPods.map(namespacedName))} there succeeded, and a Job that is not over yet counts its pods; wait until it is over, or delete them yourself${cordonNote}`;
-    transient.push(new Refusal("jobs-repeated", text, { about: name }));
+    const explanation = {
+      summary: `Draining ${name} would make running Jobs repeat completed work.`,
+      details: [
+        `These pods have succeeded, but their Job is still running: ${listFirstFive(jobPods.map(namespacedName))}. The drain would delete them, so the Job would no longer count them and would run them again.`,
+        ...cordonNote,
+      ],
+      fix: "Wait until the Job finishes. If repeating the work is harmless, delete these pods manually instead.",
+    };
+    transient.push(new Refusal("jobs-repeated", explanation, { about: name }));
   }
   if (unlabeledPods.length > 0) {
-    const text = `the drain of ${name} cannot be rehearsed: the labels of ${listFirstFive(unlabeledPods)} were not seen; run this again${cordonNote}`;
-    transient.push(new Refusal("pod-labels-unknown", text, { about: name }));
+    const explanation = {
+      summary: `Could not check whether a PodDisruptionBudget (PDB) blocks the drain of ${name}.`,
+      details: [`The labels of these pods could not be read: ${listFirstFive(unlabeledPods)}.`, ...cordonNote],
+      fix: "Run the same command again.",
+    };
+    transient.push(new Refusal("pod-labels-unknown", explanation, { about: name }));
   }
   for (const { budget, pods: held } of slowPdbs)
     notes.push(
-      `${name}: the budget ${describePdb(budget)}; ${held.length} pods under it have to move, so they go one after the other, as the earlier ones become ready elsewhere`,
+      `Draining ${name} evicts ${held.length} pods one after another, waiting for each replacement to be ready, because the PDB ${describePdb(budget)}.`,
     );
   for (const budget of facts.budgets)
     if (budget.empty && budget.selector === undefined && hasEvictablePod(budget.namespace, pods))
       notes.push(
-        `the budget ${namespacedName(budget)} has an empty selector: before policy/v1 that selects no pod, so it protects nothing`,
+        `The PDB ${namespacedName(budget)} protects no pods. Its selector is empty, which matches nothing in API versions before policy/v1.`,
       );
   return result;
 }
@@ -120,10 +166,10 @@ function describeDrain(pods: readonly PodFacts[], movingPods: readonly PodFacts[
   const deletesPods =
     finishedPods.length === 0
       ? ""
-      : ` and deletes ${finishedPods.length} that ended${formatPodList(finishedPods)}, with logs and local data`;
+      : ` and deletes ${formatPodCount(finishedPods.length, "finished pod")}${formatPodList(finishedPods)}, including logs and local data`;
   const daemonPodCount = pods.filter((pod) => pod.owner === "DaemonSet").length;
   const staticPodCount = pods.filter((pod) => pod.mirror || pod.owner === "Node").length;
-  return `moves ${formatPodCount(movingPods.length)}${formatPodList(movingPods)}${deletesPods}; it leaves ${formatPodCount(daemonPodCount)} of daemon sets and ${formatPodCount(staticPodCount, "static pod")} where they are`;
+  return `evicts ${formatPodCount(movingPods.length)}${formatPodList(movingPods)}${deletesPods}. It leaves ${formatPodCount(daemonPodCount, "DaemonSet pod")} and ${formatPodCount(staticPodCount, "static pod")} on the host`;
 }
 
 const hasEvictablePod = (namespace: string, pods: readonly PodFacts[]): boolean =>
@@ -132,17 +178,21 @@ const hasEvictablePod = (namespace: string, pods: readonly PodFacts[]): boolean 
 const formatPodCount = (n: number, noun = "pod"): string => `${n === 0 ? "no" : n} ${noun}${n === 1 ? "" : "s"}`;
 
 const emptySelectorNote = ({ empty }: { empty: boolean }): string =>
-  empty ? " (its selector is empty, which selects every pod of its namespace)" : "";
+  empty ? " Its selector is empty, so it selects every pod in its namespace." : "";
 
 function pdbRemedy({ healthy, expected }: { healthy: number; expected: number }): string {
-  const advice = "give it room (more replicas, or a budget that asks for less)";
-  return healthy < expected ? `repair the pods that are not healthy, or ${advice}` : advice;
+  const advice = "add more replicas, or change the PDB so that it requires fewer available pods.";
+  return healthy < expected
+    ? `Repair the unhealthy pods. Alternatively, ${advice}`
+    : `To let the drain proceed, ${advice}`;
 }
 
-const describeCordonState = (name: string, world: World, change: Change): string =>
+const describeCordonState = (name: string, world: World, change: Change): string[] =>
   isCordonedOrOutOfPool(name, world, change)
-    ? `. Until then ${name} stays as it is: ${describeNodeStatus(nodeServiceStatus(world, change, name))}`
-    : "";
+    ? [
+        `Until this is fixed, ${name} stays in its current state: ${describeNodeStatus(nodeServiceStatus(world, change, name))}.`,
+      ]
+    : [];
 
 /** Refuses a leaving host whose node service (kubelet) is stopped: its static pods and evicted pods would never stop. */
 export const checkNodeServices: PreflightCheck = (world, change) => ({
@@ -154,7 +204,15 @@ export const checkNodeServices: PreflightCheck = (world, change) => ({
     if (facts.listeners.length === 0 || !hasStaticPods) return [];
     return new Refusal(
       "node-service-stopped",
-      `the node service of ${name} (${facts.nodeService.unit}) is not running, so nothing there would end when it is told to: start it (\`systemctl start ${facts.nodeService.unit}\`); if it cannot run any more, switch the machine off and run this again, which then asks for \`host-gone:${name}\`${balancerWarning(name, change)}`,
+      {
+        summary: `The node service is not running on ${name}.`,
+        details: `Without ${facts.nodeService.unit} (the kubelet), the pods on this host cannot be stopped, so the host cannot be retired.`,
+        fix: [
+          `Run \`systemctl start ${facts.nodeService.unit}\` on ${name}.`,
+          `If the service can no longer run, power the machine off and try again. You will then be asked to accept the risk \`host-gone:${name}\`.`,
+          balancerWarning(name, change),
+        ],
+      },
       { about: name },
     );
   }),

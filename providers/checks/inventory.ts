@@ -25,17 +25,16 @@ import { Refusal, refusalTexts, undefinedIfRefused } from "../formats/text/refus
 
 export const checkInventory: PreflightCheck = (world, change, before) => {
   const { path, host } = change.settings.inventory;
-  const defaultPath = isReachable(world.inventory)
-    ? inventoryPathOf(world.inventory)
-    : "the inventory that Ansible takes by default";
-  const location = `${host ?? "this machine"}: ${path ?? defaultPath}`;
+  const foundPath = path ?? (isReachable(world.inventory) ? inventoryPathOf(world.inventory) : undefined);
+  const inventoryName = `${foundPath === undefined ? "Ansible's default inventory" : `the inventory ${foundPath}`} on ${host ?? "this machine"}`;
   if (!isReachable(world.inventory))
     return {
       refusals: [
-        new Refusal(
-          "inventory-unreadable",
-          `the inventory cannot be read (${location}): ${world.inventory.unreachable}`,
-        ),
+        new Refusal("inventory-unreadable", {
+          summary: `Could not read ${inventoryName}.`,
+          details: `Reason: ${world.inventory.unreachable}`,
+          fix: "Make the inventory readable, or correct `openshift-masters:inventory` in the stack configuration.",
+        }),
       ],
     };
   const { texts } = world.inventory;
@@ -43,15 +42,25 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
   let listedMasters: readonly string[] = [];
   const parseRefusals = catchRefusals(() => {
     listedMasters = hostsInGroupOrder(texts.read(), "masters", identities);
-  }).map((reason) => reason.at(`the inventory is not understood (${location})`));
+  }).map((reason) => reason.at(`Could not parse ${inventoryName}`));
   if (parseRefusals.length > 0) return { refusals: parseRefusals };
   const unreadFileNotes = unreadVariableNotes(texts.varsFiles);
   const unlistedRefusals = stayingMasters(change)
     .filter((name) => !listedMasters.includes(name))
     .map((name) => {
-      const remedy = scaleUpRemedy(texts.read(), identityOf(name, change)) ?? unreadFileNotes[0];
-      const text = `${name} is declared and not in [masters] of the inventory (${location})${remedy === undefined ? "" : `: ${escapeControls(remedy)}`}`;
-      return new Refusal("master-not-listed", text, { about: name });
+      const scaleUpAdvice = scaleUpRemedy(texts.read(), identityOf(name, change));
+      const explanation = {
+        summary: `${name} is missing from [masters] in the Ansible inventory.`,
+        details: `It is listed in \`openshift-masters:masters\`, but not in the [masters] group of ${inventoryName}.`,
+        fix:
+          scaleUpAdvice === undefined
+            ? [
+                `Add ${name} to [masters], or correct its entry in the stack configuration.`,
+                escapeControls(unreadFileNotes[0] ?? ""),
+              ]
+            : escapeControls(scaleUpAdvice),
+      };
+      return new Refusal("master-not-listed", explanation, { about: name });
     });
   const withHostPrefix = (text: string) => `${host ?? "this machine"}: ${escapeControls(text)}`;
   const ansibleMessages = ansibleNotes(world).map(withHostPrefix);
@@ -83,30 +92,29 @@ function* inventoryFileNotes(inventory: InventoryFacts, world: World, change: Ch
   const varsPaths = noHostLeaves(change) ? [] : (undefinedIfRefused(() => leavingHostVars(inventory, change)) ?? []);
   const isLeavingHostVars = (path: string): boolean =>
     varsPaths.some((vars) => path === vars || path.startsWith(`${vars}/`));
-  if (through !== undefined) yield `the inventory is ${inventoryPathOf(inventory)}, ${through}`;
+  if (through !== undefined) yield `The inventory is ${inventoryPathOf(inventory)}, ${through}.`;
   yield* undefinedIfRefused(() => strayFileNotes(inventory)) ?? [];
-  if (notRead.length > 0)
-    yield `Ansible does not read these files of the inventory's folder: ${truncatedList(notRead, 10)}`;
+  if (notRead.length > 0) yield `Ansible ignores these files in the inventory folder: ${truncatedList(notRead, 10)}.`;
   if (unreadableFiles.length > 0)
-    yield `openshift-ansible's playbooks may read these files of the inventory's folder, which are too large or not readable here: ${truncatedList(unreadableFiles, 10)}`;
+    yield `These files in the inventory folder are too large or unreadable and were not checked, but openshift-ansible may read them: ${truncatedList(unreadableFiles, 10)}.`;
   for (const path of inventory.scripts ?? [])
-    yield `${path} is a script that Ansible runs for more hosts: if one of them leaves, take it out at its source`;
+    yield `${path} is a dynamic inventory script, which is not edited. If it lists a host that you retire, remove the host from the script's data source.`;
   if (!noHostLeaves(change)) yield* undefinedIfRefused(() => notesAfterEdit(inventory, world, change)) ?? [];
   yield* limitNotes(
     (change.settings.inventory.moveHostVars ? [] : varsPaths).map(
       (path) =>
-        `${path} has variables of a host that leaves, and stays; openshift-masters:inventory.moveHostVars moves it aside`,
+        `${path} has variables of a host being retired, and is left in place. To move it aside, set \`openshift-masters:inventory.moveHostVars\` to true.`,
     ),
-    "files or folders of host_vars belong to hosts that leave, and stay",
+    "files or folders in host_vars belong to hosts being retired, and are left in place.",
   );
   yield* limitNotes(
     named
       .filter(({ path }) => !isLeavingHostVars(path))
       .map(
         ({ path, lines }) =>
-          `${path} names a host that leaves (line ${truncatedList(lines.map(String), 10)}): look whether that is still right`,
+          `${path} refers to a host being retired (line ${truncatedList(lines.map(String), 10)}). Check whether that is still correct.`,
       ),
-    "files of variables name a host that leaves",
+    "variable files refer to a host being retired.",
   );
 }
 
@@ -125,7 +133,7 @@ function strayFileNotes(inventory: InventoryFacts): string[] {
   const strayOnlyHosts = [...new Set(strayFiles.flatMap((file) => file.alone))];
   const paths = strayFiles.map(({ path }) => path);
   return [
-    `openshift-ansible's playbooks read ${truncatedList(paths, 4)} too, though a bare ansible does not${strayOnlyHosts.length === 0 ? "" : `, and with that ${truncatedList(strayOnlyHosts, 4)}, which no other file has`}: if that is no inventory, rename it with \`${renameCommand(paths.slice(0, 4))}\``,
+    `openshift-ansible's playbooks also read ${truncatedList(paths, 4)} as inventory, although plain \`ansible\` does not.${strayOnlyHosts.length === 0 ? "" : ` This adds ${truncatedList(strayOnlyHosts, 4)}, which no other file lists.`} If that is not intended, run \`${renameCommand(paths.slice(0, 4))}\`.`,
   ];
 }
 
@@ -145,12 +153,12 @@ function notesAfterEdit(inventory: InventoryFacts, world: World, change: Change)
       if (![name, ...addresses].some(mayMention)) return [];
       const lines = findMatchingLines(text, whole);
       if (lines.length === 0) return [];
-      return `${path} still names ${name} afterwards, in line ${truncatedList(lines.map(String), 10)}: look whether that is still right`;
+      return `After this change, ${path} still refers to ${name} (line ${truncatedList(lines.map(String), 10)}). Check whether that is still correct.`;
     });
   });
   return [
-    ...limitNotes(mentions, "times the inventory still names a host that leaves"),
-    ...emptiedGroups.map(([group]) => `the inventory's group [${group}] has no host afterwards`),
+    ...limitNotes(mentions, "places in the inventory still refer to a host being retired."),
+    ...emptiedGroups.map(([group]) => `After this change, the inventory group [${group}] is empty.`),
   ];
 }
 
@@ -169,9 +177,9 @@ function hiddenHostNotes(inventories: Inventories, world: World, change: Change,
   ].filter((name) => namesInInventory(inventories, identityOf(name, change)).size === 0);
   if (unlistedHosts.length === 0) return [];
   const formatNote = (names: readonly string[], reason: string): string =>
-    `the inventory has ${truncatedList(names, 10)} by no name or address, and ${reason}`;
+    `Could not find ${truncatedList(names, 10)} in the inventory by name or by address. ${reason}`;
   const templateHosts = hostsWithTemplatedAddress(inventories.resolved);
-  const templateReason = `the ansible_host of ${truncatedList(templateHosts, 10)} is a template ({{ … }}) or encrypted, which is not resolved: if one of them is meant, take it out by hand`;
+  const templateReason = `The ansible_host of ${truncatedList(templateHosts, 10)} is a template ({{ … }}) or is encrypted, so it was not compared. If that is a host being retired, remove it from the inventory manually.`;
   const reasons = [
     ...(templateHosts.length === 0 ? [] : [templateReason]),
     ...unreadVariableNotes(inventories.varsFiles),
@@ -180,7 +188,7 @@ function hiddenHostNotes(inventories: Inventories, world: World, change: Change,
   // A retirement deletes the Node before it edits the inventory, so a host without a Node may rightly be missing.
   const nodeNames = new Set(ifReachable(world.cluster)?.nodes.map(({ name }) => name));
   const nodes = unlistedHosts.filter((name) => leavesAsNode(name, change) && nodeNames.has(name));
-  const remedy = "so no line goes for that: if one stands there under another name, take it out by hand";
+  const remedy = "If the inventory lists such a host under another name, remove that line manually.";
   return nodes.length === 0 ? [] : [formatNote(nodes, remedy)];
 }
 
@@ -188,9 +196,11 @@ function ansibleNotes({ ansible }: World): string[] {
   if (ansible === undefined || "difference" in ansible) return [];
   const editSummary =
     ansible.back === undefined
-      ? "the leaving hosts would leave the inventory"
-      : `${ansible.back.join(", ")} would come back into the inventory${ansible.alsoRemovesHosts ? ", and the leaving hosts would leave it" : ""}`;
+      ? "removes the hosts being retired"
+      : `adds ${ansible.back.join(", ")} again${ansible.alsoRemovesHosts ? " and removes the hosts being retired" : ""}`;
   return "agrees" in ansible
-    ? [`ansible-inventory, asked on copies, agrees that nothing but ${editSummary}`]
-    : [`ansible-inventory was not asked (${ansible.unanswered}): our own resolver alone proves the inventory's edit`];
+    ? [`\`ansible-inventory\` verified on a copy of the inventory that the planned edit only ${editSummary}.`]
+    : [
+        `The planned inventory edit was verified only by this program's own parser, because \`ansible-inventory\` could not be used: ${ansible.unanswered}`,
+      ];
 }

@@ -13,25 +13,34 @@ import { needsManualFix, leftoverFindings } from "./leftovers/findings.ts";
 import { describeFindings, unsearchedPlaces } from "./leftovers/format.ts";
 
 /** The refusal for each client that uses a leaving master's API, in the order in which the user should fix them. */
-const refusalByClient: Readonly<Record<ApiClientKind, { readonly code: RefusalCode; readonly what: string }>> = {
+const refusalByClient: Readonly<
+  Record<ApiClientKind, { readonly code: RefusalCode; readonly summary: string; readonly effect: string }>
+> = {
   oc: {
     code: "oc-uses-leaving-master",
-    what: "`oc` of a master that stays asks a master that leaves, and this program would lose the cluster half-way",
+    summary: "`oc` on a remaining master connects to a master being retired.",
+    effect: "This program uses that `oc`, so it would lose access to the cluster in the middle of the run.",
   },
   controllers: {
     code: "controllers-use-leaving-master",
-    what: "the API and the controllers of a master that stays ask a master that leaves",
+    summary: "The control plane of a remaining master connects to a master being retired.",
+    effect: "Its API server and controllers would lose that connection after the retirement.",
   },
-  kubelet: { code: "kubelet-uses-leaving-master", what: "a kubelet that stays asks a master that leaves" },
+  kubelet: {
+    code: "kubelet-uses-leaving-master",
+    summary: "The kubelet of a remaining host connects to a master being retired.",
+    effect: "That kubelet would lose its connection to the API after the retirement.",
+  },
 };
 
 const describeWithAdvice = (findings: readonly Finding[]): string[] =>
   describeFindings(findings, (outcome) => (needsManualFix(outcome) ? outcome.left : ""));
 
 const refuseClients = (allFindings: readonly Finding[]): Refusal[] =>
-  Object.entries(refusalByClient).flatMap(([client, { code, what }]) =>
+  Object.entries(refusalByClient).flatMap(([client, { code, summary, effect }]) =>
     describeWithAdvice(allFindings.filter(({ asks }) => asks === client)).map(
-      (places) => new Refusal(code, `${what}: ${places}`, { about: places }),
+      (places) =>
+        new Refusal(code, { summary, details: effect, fix: `Fix the reference in ${places}` }, { about: places }),
     ),
   );
 
@@ -53,7 +62,9 @@ export const checkLeftovers: PreflightCheck = (world, change) => {
     refusals: refuseClients(allFindings),
     notes: [
       ...routineNotes,
-      ...(searchGaps.length === 0 ? [] : [`not looked at for who names the leaving hosts: ${searchGaps.join("; ")}`]),
+      ...(searchGaps.length === 0
+        ? []
+        : [`These places could not be searched for references to the hosts being retired: ${searchGaps.join("; ")}`]),
     ],
     routine: routineNotes,
     left: describeManualFixes(allFindings),
@@ -67,7 +78,7 @@ function describeManualFixes(allFindings: readonly Finding[]): string[] {
     const lines = [...new Set(group.flatMap((finding) => finding.lines))].map(String);
     const hostsText = hosts.length === 1 ? (hosts[0] ?? "") : `${hosts.length} hosts`;
     const hostNames = [...new Set(group.map(({ leaving }) => leaving))];
-    return `${what} names ${truncatedList(hostNames, 2)} on ${hostsText}${lines.length === 0 ? "" : ` (line ${truncatedList(lines, 3)})`}`;
+    return `Check ${what} on ${hostsText}${lines.length === 0 ? "" : ` (line ${truncatedList(lines, 3)})`}, which still refers to ${truncatedList(hostNames, 2)}.`;
   });
 }
 
@@ -82,12 +93,15 @@ function describeRemovals(leaving: string, allFindings: readonly Finding[]): str
     });
     return `${type} (${truncatedList(places, 4)})`;
   });
-  return fixSummaries.length === 0 ? [] : [`${leaving} is named by what this change mends: ${fixSummaries.join("; ")}`];
+  return fixSummaries.length === 0
+    ? []
+    : [`This change removes the references to ${leaving} in these steps: ${fixSummaries.join("; ")}.`];
 }
 
 function describeRemainingFindings(allFindings: readonly Finding[]): string[] {
   const manualFixes = allFindings.filter(({ outcome }) => needsManualFix(outcome));
   const names = [...new Set(manualFixes.map(({ leaving }) => leaving))];
-  const subject = `${truncatedList(names, 3)} ${names.length === 1 ? "is" : "are"}`;
-  return describeWithAdvice(manualFixes).map((place) => `${subject} named in a place that is left to you: ${place}`);
+  return describeWithAdvice(manualFixes).map(
+    (place) => `A reference to ${truncatedList(names, 3)} needs a manual fix in ${place}`,
+  );
 }

@@ -30,8 +30,12 @@ export const checkLoadBalancers: PreflightCheck = (world, change) => {
   const { withApiDown } = findBrokenHosts(world, change);
   const results = Object.entries(world.balancers).map(([name, facts]) => {
     if (isReachable(facts)) return checkLoadBalancer(name, facts, change, withApiDown);
-    const text = `the load balancer ${name} cannot be reached: ${facts.unreachable}`;
-    return { refusals: [new Refusal("balancer-unreachable", text, { about: name })] };
+    const explanation = {
+      summary: `The load balancer ${name} is unreachable.`,
+      details: `Reason: ${facts.unreachable}`,
+      fix: `Make ${name} reachable, or correct its entry in \`openshift-masters:loadBalancers\`.`,
+    };
+    return { refusals: [new Refusal("balancer-unreachable", explanation, { about: name })] };
   });
   const sharedHostResults = Object.keys(world.balancers).map((name) => checkSharedBalancer(name, world, change));
   return mergeCheckResults([...results, ...sharedHostResults, { notes: commandPoolNotes(change) }]);
@@ -45,7 +49,11 @@ export const checkCommandPorts: PreflightCheck = ({ hosts }, change) => {
     if (entry.kind !== "command" || port === undefined || ports.has(entry.apiPort)) return [];
     return new Refusal(
       "api-port-wrong",
-      `${name}: its command gets servers with port ${entry.apiPort}, and the masters' APIs listen on ${[...ports].join(" and ")}: set \`apiPort: ${port}\` in openshift-masters:loadBalancers.${name}`,
+      {
+        summary: `The load balancer ${name} is configured with the wrong API port.`,
+        details: `Its command would be given servers with port ${entry.apiPort}, but the masters' API servers listen on port ${[...ports].join(" and ")}.`,
+        fix: `Set \`apiPort: ${port}\` in \`openshift-masters:loadBalancers.${name}\`.`,
+      },
       { about: name },
     );
   });
@@ -60,7 +68,7 @@ const commandPoolNotes = (change: Change): string[] =>
         .filter(([, entry]) => entry.kind === "command")
         .map(
           ([name]) =>
-            `${name}: its own health check must notice when a staying master's API restarts (openshift-masters cannot take a server out of it for that time)`,
+            `The load balancer ${name} must use its own health check to detect when an API server restarts. This program cannot take a master out of it during the restart.`,
         );
 
 /** Checks one haproxy. DOWN servers of `brokenMasters` are not reported, since their API is known to be down. */
@@ -73,20 +81,26 @@ function checkLoadBalancer(
   const settings = change.settings.loadBalancers[name];
   if (settings?.kind !== "haproxy") return {};
   const { config, service } = settings;
-  const refusal = (code: RefusalCode, reason: string) => ({
-    refusals: [new Refusal(code, `${name}: ${reason}`, { about: name })],
+  const refusal = (code: RefusalCode, explanation: Explanation) => ({
+    refusals: [new Refusal(code, explanation, { about: name })],
   });
-  if (!facts.active) return refusal("balancer-stopped", "the service is not running; start it first");
+  if (!facts.active)
+    return refusal("balancer-stopped", {
+      summary: `haproxy is not running on the load balancer ${name}.`,
+      fix: `Start the service ${service} on ${name}, then try again.`,
+    });
   if (!/(?:^|\/)haproxy$/.test(facts.program))
-    return refusal(
-      "not-haproxy",
-      `the unit ${service} runs ${escapeControls(facts.program)}, not haproxy itself: name the right unit, or declare it as \`kind: command\``,
-    );
+    return refusal("not-haproxy", {
+      summary: `The service ${service} on the load balancer ${name} is not haproxy.`,
+      details: `The systemd unit runs ${escapeControls(facts.program)} instead of running haproxy directly.`,
+      fix: `In \`openshift-masters:loadBalancers.${name}\`, set \`service\` to the unit that runs haproxy, or configure this load balancer with \`kind: command\`.`,
+    });
   if (facts.config.files.length === 0)
-    return refusal(
-      "haproxy-config-unreadable",
-      `${config} cannot be read (${facts.filesOutput}): correct the path in openshift-masters:loadBalancers`,
-    );
+    return refusal("haproxy-config-unreadable", {
+      summary: `Could not read ${config} on the load balancer ${name}.`,
+      details: `Reason: ${facts.filesOutput}`,
+      fix: `Set \`config\` in \`openshift-masters:loadBalancers.${name}\` to the path of the haproxy configuration.`,
+    });
   const identities = stayingMasters(change).map((host) => identityAtBalancer(facts, host, change));
   const serverLinesOf = (hosts: readonly HostIdentity[]) =>
     hosts.flatMap((host) => undefinedIfRefused(() => apiLines(facts.config, host)) ?? []);
@@ -98,14 +112,22 @@ function checkLoadBalancer(
   const apiAddress = apiThroughBalancer(settings, facts);
   const refusals: Refusal[] = [];
   if (!facts.valid) {
-    const text = `${name}: haproxy does not accept its own configuration ${facts.config.files.map(({ path }) => path).join(", ")} as it is now: ${facts.checkOutput}; repair it first`;
-    refusals.push(new Refusal("haproxy-invalid", text, { about: name }));
+    const explanation = {
+      summary: `The current haproxy configuration on ${name} is invalid.`,
+      details: `haproxy rejects ${facts.config.files.map(({ path }) => path).join(", ")}: ${facts.checkOutput}`,
+      fix: "Fix the haproxy configuration, then try again.",
+    };
+    refusals.push(new Refusal("haproxy-invalid", explanation, { about: name }));
   }
   const transient = downServers.map(
     (row) =>
       new Refusal(
         "server-down",
-        `${name}: the server ${row.backend}/${row.server} of a master that stays is ${row.status}; repair it first`,
+        {
+          summary: `The load balancer ${name} reports a remaining master as DOWN.`,
+          details: `The haproxy server ${row.backend}/${row.server} has the status ${row.status}.`,
+          fix: `Check that ${name} can reach the API server of that master. Try again when the server is UP.`,
+        },
         { about: `${name} ${row.backend}/${row.server}` },
       ),
   );
@@ -114,7 +136,7 @@ function checkLoadBalancer(
   );
   if (!facts.listening || (!facts.through.ready && brokenMasters.size !== identities.length))
     transient.push(
-      new Refusal("api-unreachable-via-balancer", describeNoResponse(name, facts, binds, apiAddress), { about: name }),
+      new Refusal("api-unreachable-via-balancer", explainNoResponse(name, facts, binds, apiAddress), { about: name }),
     );
   const notes = [
     ...standbyNotes(name, facts),
@@ -124,26 +146,42 @@ function checkLoadBalancer(
   return { refusals, transient, notes };
 }
 
-function describeNoResponse(name: string, facts: BalancerFacts, binds: readonly Bind[], withApiDown: string): string {
-  const answer = facts.listening ? `${facts.through.asked}: ${facts.through.seen}` : "nothing listens on that port";
-  const hasOtherBind = binds.length > 0 && !binds.some((bind) => isBoundAt(bind, withApiDown));
-  const bindsText = hasOtherBind || facts.api !== undefined ? `; it binds ${binds.map(describeBind).join(", ")}` : "";
-  const summary = `${name}: the API does not answer through it at ${withApiDown} (${answer}${bindsText})`;
+function explainNoResponse(
+  name: string,
+  facts: BalancerFacts,
+  binds: readonly Bind[],
+  apiAddress: string,
+): Explanation {
+  const answer = facts.listening
+    ? `The check of ${facts.through.asked} at ${apiAddress} failed: ${facts.through.seen}`
+    : `Nothing is listening on ${apiAddress}.`;
+  const hasOtherBind = binds.length > 0 && !binds.some((bind) => isBoundAt(bind, apiAddress));
+  const showsBinds = hasOtherBind || (facts.api !== undefined && binds.length > 0);
+  const summary = `The API does not respond through the load balancer ${name}.`;
+  const details = [answer, ...(showsBinds ? [`haproxy binds ${binds.map(describeBind).join(", ")}.`] : [])];
   if (facts.standbyFor !== undefined)
-    return `${summary}: this host does not hold ${facts.standbyFor}; look at keepalived, and at the load balancer that should hold it`;
-  const settingAdvice = `name where it does in openshift-masters:loadBalancers.${name}.api`;
-  return hasOtherBind && facts.listening
-    ? `${summary}: ${settingAdvice}, or repair it if it answers nowhere`
-    : `${summary}: repair it first, or ${settingAdvice}`;
+    return {
+      summary,
+      details: [...details, `${name} does not currently hold the virtual IP ${facts.standbyFor}.`],
+      fix: "Check keepalived, and check the load balancer that should hold this IP.",
+    };
+  const setting = `\`openshift-masters:loadBalancers.${name}.api\``;
+  const fix =
+    hasOtherBind && facts.listening
+      ? `Set ${setting} to the host:port at which haproxy serves the API. If the API responds at none of these addresses, repair the load balancer.`
+      : `Repair the load balancer. If it serves the API at another address, set ${setting} to that host:port.`;
+  return { summary, details, fix };
 }
 
 function standbyNotes(name: string, { standbyFor, stats }: BalancerFacts): string[] {
   if (standbyFor === undefined) return [];
   const verificationText =
     stats === undefined
-      ? "without a stats socket that answers, it is only proved to run and listen"
-      : "it is proved by its statistics";
-  return [`${name} is the standby for ${standbyFor}, so the API cannot be asked through it: ${verificationText}`];
+      ? "No stats socket responds, so the run only verifies that haproxy is running and listening."
+      : "The run verifies it with haproxy's statistics instead.";
+  return [
+    `${name} is the standby load balancer for ${standbyFor}, so the API cannot be tested through it. ${verificationText}`,
+  ];
 }
 
 /** A reload puts servers that were disabled at runtime back into service, unless the file also marks them `disabled`. */
@@ -156,7 +194,7 @@ const disabledServerNotes = (
     .filter((entry) => !entry.disabled && isInMaintenance(stats, entry))
     .map(
       (entry) =>
-        `${name}: ${entry.server} of ${entry.section} was taken out of service at run time; a reload puts it back: mark it \`disabled\` in ${entry.file} if it is to stay out`,
+        `On ${name}, the server ${entry.server} in ${entry.section} was disabled at runtime, and a reload of haproxy will enable it again. To keep it disabled, add \`disabled\` to its line in ${entry.file}.`,
     );
 
 function* reloadNotes(name: string, facts: BalancerFacts): Generator<string> {
@@ -166,11 +204,11 @@ function* reloadNotes(name: string, facts: BalancerFacts): Generator<string> {
   const canWorkersKeepSockets = hasWorkers && /^(?:2\.(?:[6-9]|\d\d)|[3-9]|\d\d)\b/.test(facts.version);
   const keepsSockets = canWorkersKeepSockets || hasLine(/^\s*stats\s+socket\s.*\bexpose-fd\s+listeners\b/m);
   if (facts.stats === undefined && facts.standbyFor === undefined)
-    yield `${name}: haproxy's statistics cannot be read (no stats socket that answers), so UP is proved by the API through it alone`;
+    yield `No haproxy stats socket responds on ${name}, so the run cannot see whether each server is UP. It only verifies that the API responds through this load balancer.`;
   if (/^1\.[0-7]\b/.test(facts.version))
-    yield `${name}: haproxy ${facts.version} cannot reload without dropping connections; some requests may fail`;
+    yield `haproxy ${facts.version} on ${name} drops connections when it reloads, so some requests may fail.`;
   else if (!keepsSockets)
-    yield `${name}: a reload may drop connections, since no stats socket has \`expose-fd listeners\`, and haproxy ${facts.version} ${hasWorkers ? "is older than 2.6, from which on workers are known to hand the sockets over" : "runs without workers (-W, -Ws)"}`;
+    yield `Reloading haproxy on ${name} may drop connections. No stats socket has \`expose-fd listeners\`, and haproxy ${facts.version} ${hasWorkers ? "is older than 2.6, the first version known to keep its sockets without that option" : "does not run in master-worker mode (-W or -Ws)"}.`;
 }
 
 interface PoolAtRisk {
@@ -238,13 +276,20 @@ export const checkLoneServers: PreflightCheck = (world, change) => {
         ({ balancer, name, section, risk }) =>
           new Refusal(
             "server-line-needed",
-            `${balancer}: ${name} would be the only master that serves ${section}, which answers nobody while its API restarts: add the line of another master there, or acknowledge \`${risk}\``,
+            {
+              summary: `${name} would be the only master in ${section} on ${balancer}.`,
+              details: `This change restarts the API server of ${name}. During the restart, that haproxy backend could not serve any requests.`,
+              fix: `Add a server line for another master to the backend. To accept the outage instead, acknowledge \`${risk}\`.`,
+            },
             { about: `${balancer} ${name} ${section}`, risks: [risk] },
           ),
       ),
     notes: servers
       .filter(isAccepted)
-      .map(({ balancer, name, section }) => `${balancer}: ${section} answers nobody while the API of ${name} restarts`),
+      .map(
+        ({ balancer, name, section }) =>
+          `On ${balancer}, ${section} cannot serve requests while the API server of ${name} restarts.`,
+      ),
   };
 };
 
@@ -253,11 +298,16 @@ export function checkEmptiedPools(pools: readonly PoolAtRisk[], change: Change):
   return mergeCheckResults(
     [...groupBy(pools, ({ section }) => section)].map(([section, group]) => {
       const [{ risk }] = group;
-      const place = `${group.map(({ balancer }) => balancer).join(", ")}: ${escapeControls(section)}`;
+      const place = `${escapeControls(section)} on ${group.map(({ balancer }) => balancer).join(", ")}`;
       if (change.settings.acknowledge.includes(risk))
-        return { notes: [`${place} is left without a server, as acknowledged`] };
-      const text = `${place} has only hosts that leave, and would have no server that takes traffic: add another server there first, or acknowledge \`${risk}\` if nobody needs it any more`;
-      return { refusals: [new Refusal("pool-emptied", text, { about: section, risks: [risk] })] };
+        return { notes: [`This change leaves ${place} without a server, as you acknowledged.`] };
+      const explanation = {
+        summary: `This change would leave ${place} without a server.`,
+        details:
+          "All active servers of this haproxy backend are hosts being retired, so it could no longer serve any traffic.",
+        fix: `Add another server to the backend first. If the backend is no longer needed, acknowledge \`${risk}\`.`,
+      };
+      return { refusals: [new Refusal("pool-emptied", explanation, { about: section, risks: [risk] })] };
     }),
   );
 }

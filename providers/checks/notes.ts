@@ -25,25 +25,34 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
     .filter((name) => isAcknowledgedGone(name, world, change))
     .map((name) => {
       const facts = world.hosts[name];
-      const reason = isReachable(facts) ? "" : escapeControls(facts?.unreachable ?? "it was not looked at");
+      const reason = isReachable(facts) ? "" : escapeControls(facts?.unreachable ?? "The host was not checked.");
+      const formatNote = (steps: readonly string[], warning: string): string =>
+        `You acknowledged that ${name} is permanently gone, so these steps are skipped: ${steps.join(", ")}. ${warning} It counts as unreachable for this reason: ${reason}`;
       if (!leavesAs(name, change, "master"))
-        return `${name} is gone (${reason}), as acknowledged, so this is skipped: the backup of its ${masterPaths.etcdFolder}, ${describeSkippedCaHandOver(world, change, name)}, switching its etcd off. Should the machine come back, the others refuse its etcd: \`systemctl disable --now ${etcdUnit}\` there`;
+        return formatNote(
+          [
+            `backing up its ${masterPaths.etcdFolder}`,
+            describeSkippedCaHandOver(world, change, name),
+            "stopping its etcd",
+          ],
+          `If the machine starts again, the other members will reject its etcd, so run \`systemctl disable --now ${etcdUnit}\` on it.`,
+        );
       const skippedSteps = [
-        "its backup",
-        "its drain",
+        "backing it up",
+        "draining it",
         describeSkippedCaHandOver(world, change, name),
         "moving controller.yaml, apiserver.yaml and etcd.yaml to disabled/",
         ...(change.settings.etcd.purge ? [`renaming ${masterPaths.etcdData}`] : []),
         "stopping and disabling its node service",
       ];
-      return `${name} is gone (${reason}), as acknowledged, so this is skipped: ${skippedSteps.join(", ")}. ${goneHostWarning}`;
+      return formatNote(skippedSteps, goneHostWarning);
     }),
 });
 
 const goneHostWarning =
-  "Should the machine come back, do not start it on the cluster's network: its member is removed, so its etcd is told to shut down, but its API answers " +
-  "as before, with the etcd endpoints of before, and its controllers want their lease. Off the network, first " +
-  `\`systemctl disable --now\` ${nodeServiceUnits.join(" or ")}, then move these manifests out of ${masterPaths.pods} (docs/how-to/finish-a-retirement.md)`;
+  "Do not start this machine on the cluster's network again. Its etcd would shut down, but its API server would still serve requests " +
+  "with the old etcd endpoints, and its controllers would compete for the leader lease. If you must start it, disconnect it from the network, run " +
+  `\`systemctl disable --now\` for ${nodeServiceUnits.join(" or ")}, and move those three manifests out of ${masterPaths.pods}. See docs/how-to/finish-a-retirement.md.`;
 
 function describeSkippedCaHandOver(world: World, change: Change, name: string): string {
   const archivedCas = (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((ca) => {
@@ -53,8 +62,8 @@ function describeSkippedCaHandOver(world: World, change: Change, name: string): 
       .slice(0, 1)
       .map((copy) => ({ what: caDetails[ca].what, from: `${copy.archive} of ${copy.takenAt}` }));
   });
-  if (archivedCas.length === 0) return "handing over what it holds of the certificate authorities";
-  return `handing over the certificate authorities it holds (${archivedCas.map(({ what, from }) => `${what} comes from the archive ${from}`).join("; ")})`;
+  if (archivedCas.length === 0) return "copying its CAs (if any) to a remaining host";
+  return `copying its CAs from the host itself (${archivedCas.map(({ what, from }) => `${what} comes from the archive ${from}`).join("; ")})`;
 }
 
 /** Reports which master holds the controllers' lease. If that master leaves, the run waits for another to take it. */
@@ -65,21 +74,21 @@ export const checkControllersLease: PreflightCheck = (world, change) => {
   const holders = leaseHolders(leases);
   if (holders.length === 0) {
     const reason = isReachable(cluster)
-      ? "no object of the cluster names a holder"
+      ? "No object in the cluster records a holder."
       : escapeControls(cluster.unreachable);
     return {
       notes: [
-        `who holds the controllers' lease cannot be told (${reason}): once the controllers of a leaving master are off, another must be seen to hold it all the same, or nothing more is done`,
+        `Could not find out which master holds the controllers' leader lease. After stopping the controllers of a master being retired, the run continues only if it sees another master hold the lease. Reason: ${reason}`,
       ],
     };
   }
   const leavingLeaseHolder = leavingMasters(change).find((name) => describeHeldLeases(leases, name) !== undefined);
   const note =
     leavingLeaseHolder === undefined
-      ? `the controllers' lease is held by ${holders.join(" and ")}, which ${holders.length === 1 ? "stays" : "stay"}`
+      ? `The controllers' leader lease is held by ${holders.join(" and ")}, which ${holders.length === 1 ? "is" : "are"} not being retired.`
       : isReachable(world.hosts[leavingLeaseHolder])
-        ? `the controllers' lease is held by ${leavingLeaseHolder}, which leaves: once its controllers are off, another master must hold it before the next step`
-        : `the controllers' lease is held by ${leavingLeaseHolder}, which leaves and cannot be asked: another takes it when it has run out`;
+        ? `${leavingLeaseHolder} holds the controllers' leader lease. After stopping its controllers, the run waits until another master takes the lease.`
+        : `${leavingLeaseHolder} holds the controllers' leader lease, but is unreachable. Another master will take the lease when it expires.`;
   return { notes: [note], routine: [note] };
 };
 
@@ -89,17 +98,17 @@ export const checkWaitingRestarts: PreflightCheck = (world, change) => {
   if (mastersToRestart.length > 0)
     return {
       left: [
-        `run \`pulumi up\` again afterwards: it restarts the API of ${formatHosts(mastersToRestart, change)}, whose configuration was edited by an interrupted run`,
+        `After this run, run \`${pulumiCli("up")}\` again to restart the API server of ${formatHosts(mastersToRestart, change)}. An interrupted run edited its configuration.`,
       ],
     };
   const hosts = undefinedIfRefused(() => mastersAwaitingRestart(world, change)) ?? [];
   if (hosts.length === 0) return {};
   const formerHosts = Object.keys({ ...retiredMasters(change), ...removedMembers(change), ...leavingHosts(change) });
   if (formerHosts.length === 0) return {};
-  const apiCountText = hosts.length === 1 ? "1 API" : `${hosts.length} APIs`;
+  const apiCountText = pluralize(hosts.length, "API server");
   return {
     left: [
-      `start no etcd on ${formatHosts(formerHosts, change)}: ${apiCountText} would ask it until restarted, which openshift-masters:restart: now does`,
+      `Do not start etcd on ${formatHosts(formerHosts, change)}, because ${apiCountText} would still connect to it until restarted. To restart the API servers, set \`openshift-masters:restart\` to \`now\`.`,
     ],
   };
 };

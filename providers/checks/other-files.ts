@@ -20,7 +20,7 @@ export const checkUnreachableNodes: PreflightCheck = (world) => ({
     isReachable(facts)
       ? []
       : [
-          `the node ${name} cannot be reached (${facts.unreachable}): its flannel endpoints stay as they are until the next \`pulumi up\``,
+          `The node ${name} is unreachable, so the etcd endpoints in its flannel configuration are not updated until the next run. Reason: ${facts.unreachable}`,
         ],
   ),
 });
@@ -39,10 +39,10 @@ export const checkUndeclaredNodes: PreflightCheck = (world, change) => {
     )
     .map(({ name }) => escapeControls(name));
   if (undeclaredNodes.length === 0) return {};
-  const nodes = `${pluralize(undeclaredNodes.length, "Node")} that nobody declares (${truncatedList(undeclaredNodes, 3)})`;
+  const nodes = `${pluralize(undeclaredNodes.length, "node")} missing from the stack configuration (${truncatedList(undeclaredNodes, 3)})`;
   return {
     left: [
-      `flannel keeps the endpoint of ${formatHosts(removedHosts, change)} on ${nodes}: declare them in openshift-masters:nodes before this is run, or edit ${masterPaths.flanneld} there`,
+      `flannel will keep ${formatHosts(removedHosts, change)} as an etcd endpoint on ${nodes}. Add each node to \`openshift-masters:nodes\` before you apply this change, or edit its ${masterPaths.flanneld} manually.`,
     ],
   };
 };
@@ -55,8 +55,10 @@ export const checkUnmarkedComments: PreflightCheck = ({ hosts }, change) => {
       facts && etcdConfReader(facts) === "shell" ? findUnmarkedComments(facts.files.etcdConf?.text ?? "") : [];
     return [...groupBy(notes, (note) => note.isHarmless)].map(([isHarmless, group]) => {
       const lines = group.map(({ line }) => String(line));
-      const effect = isHarmless ? "a shell tries it as a command and goes on" : "etcd's next start may fail on it";
-      const text = `${masterPaths.etcdConf} line ${truncatedList(lines, 5)} is neither a setting nor a comment, and ${effect}; if it is a note, put a # before it`;
+      const effect = isHarmless
+        ? "The shell that reads the file tries to run it as a command, and then continues."
+        : "etcd may fail the next time it starts.";
+      const text = `Line ${truncatedList(lines, 5)} of ${masterPaths.etcdConf} is neither a setting nor a comment. ${effect} If it is meant as a comment, start it with #.`;
       return { host, text };
     });
   });

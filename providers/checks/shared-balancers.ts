@@ -22,28 +22,41 @@ export function checkSharedBalancer(name: string, world: World, change: Change):
   const apiPort = isMaster ? hostApiPort(identityOf(name, change)) : undefined;
   const problems = [
     ...(isMaster ? apiPortProblems(name, entry, facts, change) : []),
-    ...loopbackServers(facts, apiPort).map(
-      ({ line, address }) =>
-        `${lineLocation(line)} refers to this host as ${escapeControls(address)}, so the line would stay when the host is retired: write ${entry.address} there, and reload haproxy`,
-    ),
+    ...loopbackServers(facts, apiPort).map(({ line, address }): Explanation => ({
+      summary: `haproxy on ${name} refers to its own host by a loopback address.`,
+      details: `The server line at ${lineLocation(line)} uses ${escapeControls(address)}, so it would not be recognized and removed when ${name} is retired.`,
+      fix: `Change the address in that line to ${entry.address}, and reload haproxy.`,
+    })),
   ];
   return {
     refusals: problems.map(
-      (text, index) => new Refusal("balancer-on-host", `${name}: ${text}`, { about: `${name} ${index}` }),
+      (explanation, index) => new Refusal("balancer-on-host", explanation, { about: `${name} ${index}` }),
     ),
   };
 }
 
 /** Checks that haproxy does not use the port of the API on the same host, since probes find the API by its port. */
-function apiPortProblems(name: string, { api }: HaproxySettings, facts: BalancerFacts, change: Change): string[] {
+function apiPortProblems(name: string, { api }: HaproxySettings, facts: BalancerFacts, change: Change): Explanation[] {
   const identity = identityOf(name, change);
   const port = hostApiPort(identity);
   const bind = undefinedIfRefused(() => allBinds(facts.config))?.find((candidate) => candidate.port === port);
   if (bind !== undefined)
-    return [`haproxy binds ${describeBind(bind)}, and this master's API uses the same port: give haproxy another port`];
+    return [
+      {
+        summary: `haproxy and the API server on ${name} use the same port.`,
+        details: `haproxy binds ${describeBind(bind)}. This program finds the API server by its port, so it cannot tell the two apart.`,
+        fix: "Configure haproxy to listen on another port.",
+      },
+    ];
   const isOwnApi = api !== undefined && Number(portOfApi(api)) === port && isAddressOf(identity, addressPart(api));
   return isOwnApi
-    ? [`${api} is this master's own API, not haproxy: correct or delete openshift-masters:loadBalancers.${name}.api`]
+    ? [
+        {
+          summary: `The \`api\` setting of the load balancer ${name} does not point to haproxy.`,
+          details: `${api} is the address of the API server on the same host.`,
+          fix: `Set \`openshift-masters:loadBalancers.${name}.api\` to the address of haproxy, or delete that setting.`,
+        },
+      ]
     : [];
 }
 

@@ -93,10 +93,15 @@ export function combineOperations(
     if (!hasWork) updates.set(operation.id, settleOperation(operation, input));
     else if (mustWait) updates.set(operation.id, { state: "waiting" });
     else if (isReturn(operation) && !hasKind(...returnKinds)) updates.set(operation.id, { listsOnly: true });
-    if (hasWork && mustWait) left.push(`run \`pulumi up\` again afterwards: it adds ${name} to the lists that lack it`);
+    if (hasWork && mustWait)
+      left.push(
+        `After this run, run \`${pulumiCli("up")}\` again to add ${name} to the configuration files and load balancers that do not list it yet.`,
+      );
   }
   for (const { name } of operations.filter((item) => hasStaleEtcdEntry(item, input)))
-    left.push(`run \`pulumi up\` again afterwards: it removes ${name} from the lists of etcd members`);
+    left.push(
+      `After this run, run \`${pulumiCli("up")}\` again to remove ${name} from the configuration files that list the etcd members.`,
+    );
   const openOperations = operations.filter(({ operation }) => (updates.get(operation.id)?.state ?? "open") === "open");
   return {
     ledger: updateOperations(decidedLedger, ({ operation }) => updates.get(operation.id)),
@@ -145,11 +150,11 @@ const kindTitles: Readonly<Record<OperationKind, string>> = {
   retirement: "the retirement",
   "member removal": "the removal of the etcd member",
   "node retirement": "the retirement",
-  return: "the return",
-  reversal: "the return",
+  return: "the restore",
+  reversal: "the restore",
   replacement: "the replacement",
-  rejoin: "the rejoin",
-  "late rejoin": "the rejoin",
+  rejoin: "the etcd rejoin",
+  "late rejoin": "the etcd rejoin",
   completion: "the adoption",
 };
 
@@ -171,8 +176,12 @@ function refuseConflict(operations: readonly RunOperation[], input: DecisionInpu
     const otherOperations = operations.filter((item) => otherKinds.includes(item.kind) && item !== arrivals[0]);
     if (arrivals.length === 0 || otherOperations.length === 0) continue;
     const firstOperations = arrivals.filter((item) => !otherOperations.includes(item));
-    const text = `${describeOperations(firstOperations)} cannot share a run with ${describeOperations(otherOperations)}. ${conflictAdvice(arrivals, otherOperations, input)}`;
-    return [new Refusal(code, text)];
+    const explanation = {
+      summary: "The stack configuration contains changes that need separate runs.",
+      details: `A single run cannot combine ${describeOperations(firstOperations)} with ${describeOperations(otherOperations)}.`,
+      fix: conflictAdvice(arrivals, otherOperations, input),
+    };
+    return [new Refusal(code, explanation)];
   }
   return [];
 }
@@ -181,35 +190,52 @@ function conflictAdvice(
   arrivals: readonly RunOperation[],
   otherOperations: readonly RunOperation[],
   { isFirstRun, change }: DecisionInput,
-): string {
+): Paragraphs {
+  const up = `\`${pulumiCli("up")}\``;
   const postponableGroup = [otherOperations, arrivals].find((operations) => operations.every(({ isNew }) => isNew));
   if (postponableGroup !== undefined)
-    return `Do one at a time: undo the change to the line of ${namesOf(postponableGroup)}, run \`pulumi up\`, and then make that change again`;
+    return `Make one change at a time. Undo your change for ${namesOf(postponableGroup)} in the stack configuration and run ${up}. Then make that change again in a second run.`;
   const lostMasters = arrivals.filter(({ kind }) => kind === "replacement");
   // The first run retires an undeclared master only if it is unreachable, so the machine must be powered off.
-  const powerOffAdvice = isFirstRun ? "power it off, " : "";
-  const warnings = isFirstRun ? lostMasters.map(({ name }) => balancerWarning(name, change)).join("") : "";
+  const powerOffAdvice = isFirstRun ? " Power it off." : "";
+  const warnings = isFirstRun ? lostMasters.map(({ name }) => balancerWarning(name, change)) : [];
   if (lostMasters.length > 0)
-    return `Retire the lost machine first: ${powerOffAdvice}delete the line of ${namesOf(lostMasters)} and run \`pulumi up\`, which may ask for \`host-gone:${lostMasters[0]?.name ?? ""}\`. Then add one such line back for each \`pulumi up\`${warnings}`;
-  const undo = arrivals.some(({ role }) => role === "etcd") ? "write `etcd: false` into the line" : "delete the line";
-  return `Finish what has begun first: ${undo} of ${namesOf(arrivals)}, run \`pulumi up\`, and then undo that edit`;
+    return [
+      `Retire each lost machine first.${powerOffAdvice} Delete ${namesOf(lostMasters)} from \`openshift-masters:masters\` and run ${up}. You may be asked to accept the risk \`host-gone:${lostMasters[0]?.name ?? ""}\`. Then add the deleted entries back, one per run.`,
+      ...warnings,
+    ];
+  const undo = arrivals.some(({ role }) => role === "etcd") ? "add `etcd: false` to the entry" : "delete the entry";
+  return `First finish the change that has already started. To do that, temporarily ${undo} of ${namesOf(arrivals)} in \`openshift-masters:masters\` and run ${up}. Then undo this temporary edit and run it again.`;
 }
 
 function refuseSameHostConflict(operations: readonly RunOperation[], { change }: DecisionInput): Refusal[] {
   const members = new Set(operations.flatMap(({ name, kind }) => (kind === "member removal" ? [name] : [])));
   return operations.flatMap(({ name, kind, operation }) => {
     if (kind === "node retirement" && members.has(name)) {
-      const text = `${name} leaves as a node and as a host of etcd in one change: do one, \`pulumi up\`, then the other`;
-      return new Refusal("node-not-alone", text, { about: name });
+      const explanation = {
+        summary: `${name} cannot be retired as a node and as an etcd host in the same run.`,
+        fix: `Put one of its two entries back into the stack configuration and run \`${pulumiCli("up")}\`. Then delete that entry and run it again.`,
+      };
+      return new Refusal("node-not-alone", explanation, { about: name });
     }
     const keepsMember = (returnKinds as readonly OperationKind[]).includes(kind) && operation.roles.includes("etcd");
     if (!keepsMember || !mastersWithoutEtcd(change.settings).includes(name)) return [];
-    const text = `${name} comes back with \`etcd: false\`, but etcd still has its member. Either delete its line, run \`pulumi up\`, and add the line again; or restore it without \`etcd: false\`, and add that key afterwards`;
-    return new Refusal("return-not-alone", text, { about: name });
+    const explanation = {
+      summary: `${name} cannot be restored with \`etcd: false\` while it is still an etcd member.`,
+      fix: [
+        "Do one of the following in `openshift-masters:masters`:",
+        `- Delete its entry and run \`${pulumiCli("up")}\` to finish retiring it. Then add the entry again.`,
+        "- Restore the master without `etcd: false`, and add that setting in a later run.",
+      ],
+    };
+    return new Refusal("return-not-alone", explanation, { about: name });
   });
 }
 
 export function refuseTooManyNodes(count: number): Refusal[] {
-  const text = `${count} nodes would leave, and one change takes ${maxLeavingNodes} at most: put the lines of the others back for a later one`;
-  return count > maxLeavingNodes ? [new Refusal("nodes-too-many", text)] : [];
+  const explanation = {
+    summary: `This change would retire ${count} nodes, but the limit is ${maxLeavingNodes} per run.`,
+    fix: "Put the extra nodes back into `openshift-masters:nodes`, and retire them in a later run.",
+  };
+  return count > maxLeavingNodes ? [new Refusal("nodes-too-many", explanation)] : [];
 }

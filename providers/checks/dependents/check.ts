@@ -64,22 +64,37 @@ function checkHost(name: string, world: World, change: Change, isResumed: boolea
   const lossGroups = [...groupBy(found.filter(isRefused), ({ loss }) => loss.risk).values()];
   return {
     refusals: lossGroups.map((group) => {
-      const relations = group.map(({ relation }) => relation).join("; it ");
-      const remedy = [...new Set(group.map(({ loss }) => loss.remedy))].join("; ");
-      return refuseLoss(`${name} ${relations}`, relations, { ...group[0].loss, remedy });
+      const relations = group.map(({ relation }) => relation);
+      const remedy = [...new Set(group.map(({ loss }) => loss.remedy))].join(" ");
+      const problem = {
+        summary: `Retiring ${name} would lose data or a service that depends on it.`,
+        details: relations.map((relation) => `${name} ${relation}`),
+      };
+      return refuseLoss(problem, relations.join(), { ...group[0].loss, remedy });
     }),
-    transient: unchecked.filter(isRefused).map(({ text, loss }) => refuseLoss(text, name, loss)),
+    transient: unchecked
+      .filter(isRefused)
+      .map(({ text, loss }) =>
+        refuseLoss({ summary: `Could not check whether it is safe to retire ${name}.`, details: [text] }, name, loss),
+      ),
     left: found.flatMap(({ followUp }) => (followUp === undefined ? [] : [escapeControls(followUp)])),
     dependents: formatDependents(name, { found, unchecked }),
   };
 }
 
 /** Builds the refusal for a loss. Refusals with the same risk and `subject` are shown only once. */
-const refuseLoss = (text: string, subject: string, { code, risk, remedy }: Loss): Refusal =>
-  new Refusal(code, escapeControls(`${text}. First ${remedy}, or acknowledge \`${risk}\``), {
-    about: `${risk} ${subject}`,
-    risks: [risk],
-  });
+function refuseLoss(
+  { summary, details }: { readonly summary: string; readonly details: readonly string[] },
+  subject: string,
+  { code, risk, remedy }: Loss,
+): Refusal {
+  const explanation = {
+    summary,
+    details: details.map((paragraph) => escapeControls(paragraph)),
+    fix: [remedy, `To retire the host anyway, acknowledge \`${risk}\`.`].map((paragraph) => escapeControls(paragraph)),
+  };
+  return new Refusal(code, explanation, { about: `${risk} ${subject}`, risks: [risk] });
+}
 
 /** A master must show two of three signs, since a run that failed early or an administrator could cause any one sign. */
 function hasRetirementBegun(name: string, world: World, change: Change, isResumed: boolean): boolean {
@@ -98,8 +113,12 @@ export const checkReturningEgress: PreflightCheck = (world, change) =>
     Object.entries(returningHosts(change)).map(([name, master]) => {
       if (master.egress === undefined || !master.wasOut || world.egress === undefined) return {};
       if ("unknown" in world.egress) {
-        const text = `could not check whether the egress IPs of ${name} are free (${world.egress.unknown}); make \`oc get hostsubnets,netnamespaces\` work first`;
-        return { transient: [new Refusal("egress-query-failed", text, { about: name })] };
+        const explanation = {
+          summary: `Could not check whether the former egress IPs of ${name} are still free.`,
+          details: `The query failed: ${world.egress.unknown}`,
+          fix: "Make sure that `oc get hostsubnets,netnamespaces` works on the masters, then try again.",
+        };
+        return { transient: [new Refusal("egress-query-failed", explanation, { about: name })] };
       }
       const { taken } = planEgressRestore(nodeNameOf(name, change), master.egress, world.egress);
       return { notes: taken.map((ip) => `${name}: ${formatTakenIp(ip)}`) };

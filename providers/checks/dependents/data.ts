@@ -23,18 +23,21 @@ export function findStoredData(name: string, world: World, change: Change): Depe
   const podDependents = [findStorageServers(name, world, change), findHostPaths(name, world, change)];
   const nonVolumeResults = [...podDependents, findStorageGroups(name, world, change)].map((found) => ({ found }));
   const podListErrors = (room !== undefined && "unknown" in room ? [room.unknown] : []).map((reason) => ({
-    text: `could not list the pods (${reason}), so their hostPath mounts, routers and registries were not checked`,
+    text: `hostPath mounts, routers and registries were not checked, because the pods could not be listed: ${reason}`,
   }));
   if ("unknown" in storage) {
-    const loss = { ...dataLoss(name, "make `oc get persistentvolumes` work"), code: "volume-query-failed" } as const;
-    const text = `could not check which volumes are on ${name} (${storage.unknown})`;
+    const loss = {
+      ...dataLoss(name, "Make sure that `oc get persistentvolumes` works on the masters, then try again."),
+      code: "volume-query-failed",
+    } as const;
+    const text = `The volumes on ${name} could not be listed: ${storage.unknown}`;
     return joinDependents([...nonVolumeResults, { unchecked: [{ text, loss }, ...podListErrors] }]);
   }
   const volumes = [findServedVolumes, findLocalVolumes].map((find) => find(name, storage, world, change));
   return joinDependents([...volumes, ...nonVolumeResults, { unchecked: podListErrors }]);
 }
 
-const dataLoss = (name: string, remedy = "move the data to another host"): Loss => ({
+const dataLoss = (name: string, remedy = "Move the data to another host."): Loss => ({
   code: "host-stores-data",
   risk: `lost-replicas:${name}`,
   remedy,
@@ -74,7 +77,8 @@ export function findServedVolumes(
   );
   const found = [...serversByProtocol].map(([protocol, group]): Dependent => {
     const names = [...new Set(group.map(({ shown }) => shown))];
-    const remedy = protocol === "Ceph" ? "replace this Ceph monitor in the volumes" : undefined;
+    const remedy =
+      protocol === "Ceph" ? "Replace this Ceph monitor with another one in the volume definitions." : undefined;
     return { relation: `serves ${describeVolumes(protocol, names)}`, loss: dataLoss(name, remedy) };
   });
   const hasHostAddress = (endpoints: string): boolean =>
@@ -82,29 +86,30 @@ export function findServedVolumes(
   const gluster = volumes.filter(({ glusterEndpoints }) => glusterEndpoints.some(hasHostAddress));
   if (gluster.length > 0) {
     const endpoints = [...new Set(gluster.flatMap(({ glusterEndpoints }) => glusterEndpoints.filter(hasHostAddress)))];
-    const endpointsAdvice = `replace the address of ${name} in the Endpoints ${listFirstFive(endpoints)} (\`oc edit endpoints\`; heketi does not update them)`;
+    const endpointsAdvice = `Replace the address of ${name} in the Endpoints ${listFirstFive(endpoints)} with \`oc edit endpoints\`, because heketi does not update them.`;
     const names = gluster.map(({ shown }) => shown);
     found.push({
       relation: `serves ${describeVolumes("GlusterFS", names)}`,
-      loss: dataLoss(name, `${glusterRemedy}, then ${endpointsAdvice}`),
+      loss: dataLoss(name, `${glusterRemedy} ${endpointsAdvice}`),
       followUp: endpointsAdvice,
     });
   }
   const unknownHosts = [...new Set(servers.map(({ host }) => host))].filter((host) => isThisHost(host) === undefined);
-  const text = `could not resolve the storage server ${listFirstFive(unknownHosts)}: check that it is not another name of a host that is being retired`;
+  const text = `Could not resolve the name of the storage server ${listFirstFive(unknownHosts)}. Verify that it is not an alias of a host being retired.`;
   return { found, unchecked: unknownHosts.length === 0 ? [] : [{ text }] };
 }
 
-const glusterRemedy = "move its bricks (`heketi-cli node disable`, then `heketi-cli node remove`)";
+const glusterRemedy =
+  "Move the GlusterFS bricks off this host with `heketi-cli node disable`, then `heketi-cli node remove`.";
 
 function findLocalVolumes(name: string, { volumes }: StorageFacts, world: World, change: Change): Partial<Dependents> {
   if (!leavesAs(name, change, "node")) return {};
   const { certain, possible } = findVolumesOnHost(name, volumes, world, change);
   const found = [...groupBy(certain, ({ hostVolume }) => hostVolume?.kind ?? "")].map(([kind, group]) => ({
     relation: `has the only copy of ${describeVolumes(kind, group.map(volumeName))}`,
-    loss: dataLoss(name, "move the data to another host and delete the volume"),
+    loss: dataLoss(name, "Move the data to another host, and delete the volume."),
   }));
-  const text = `could not find out which host has the data of ${listFirstFive(possible.map(volumeName))}, since no running pod uses it: check that before you wipe a disk`;
+  const text = `Could not find out which host stores the volume ${listFirstFive(possible.map(volumeName))}, because no running pod uses it. Check this before you wipe a disk.`;
   return { found, unchecked: possible.length === 0 ? [] : [{ text }] };
 }
 
@@ -143,12 +148,16 @@ function findStorageServers(name: string, world: World, change: Change): Depende
       // Do not advise removing built-in labels such as the Node's role. They come from the project's node selector.
       const labelKeys = [...(selector?.keys() ?? [])].filter((key) => !key.includes("kubernetes.io/"));
       const labels = pod.owner === "DaemonSet" ? labelKeys.map((key) => `${key}-`) : [];
-      const moveAdvice = pod.controller.includes("gluster") ? glusterRemedy : "move its replicas to other hosts";
+      const moveAdvice = pod.controller.includes("gluster")
+        ? glusterRemedy
+        : "Move the storage server's data replicas to other hosts.";
       const stopAdvice =
-        labels.length === 0 ? "stop that pod" : `stop that pod by \`${sh`oc label node ${node} ${labels}`}\``;
+        labels.length === 0
+          ? "Then stop the storage server pod."
+          : `Then stop the storage server pod with \`${sh`oc label node ${node} ${labels}`}\`.`;
       return {
         relation: `runs the storage server ${namespacedName(pod)}`,
-        loss: dataLoss(name, `${moveAdvice}, then ${stopAdvice}`),
+        loss: dataLoss(name, `${moveAdvice} ${stopAdvice}`),
       };
     });
 }

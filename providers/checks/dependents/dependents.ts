@@ -17,7 +17,7 @@ export function hostsLeavingCluster(change: Change): string[] {
 /** Reports that the host is still a declared load balancer. This is not a loss, because its haproxy keeps running. */
 const findBalancerClients = (name: string, _world: World, change: Change): Partial<Dependents> =>
   keepsBalancer(name, change)
-    ? { found: [{ relation: "is still a declared load balancer: do not turn it off or wipe it" }] }
+    ? { found: [{ relation: "is still configured as a load balancer, so do not power it off or wipe it" }] }
     : {};
 
 export const findDependents = (name: string, world: World, change: Change): Dependents =>

@@ -20,8 +20,12 @@ export function findEgressProjects(name: string, world: World, change: Change): 
   if (egress === undefined || !leavesAs(name, change, "node")) return {};
   const risk = `egress-lost:${name}`;
   if ("unknown" in egress) {
-    const loss: Loss = { code: "egress-query-failed", risk, remedy: "make `oc get hostsubnets,netnamespaces` work" };
-    return { unchecked: [{ text: `could not check the egress IPs of ${name} (${egress.unknown})`, loss }] };
+    const loss: Loss = {
+      code: "egress-query-failed",
+      risk,
+      remedy: "Make sure that `oc get hostsubnets,netnamespaces` works on the masters, then try again.",
+    };
+    return { unchecked: [{ text: `The egress IPs of ${name} could not be listed: ${egress.unknown}`, loss }] };
   }
   const ownSubnet = egress.subnets.find((subnet) => subnet.name === nodeNameOf(name, change));
   if (ownSubnet === undefined) return {};
@@ -38,15 +42,21 @@ export function findEgressProjects(name: string, world: World, change: Change): 
     const sources = egress.subnets.filter((subnet) => leavingNodes.has(subnet.name) && subnet.egressIPs.length > 0);
     const target = chooseTargets(sources, remaining).get(ownSubnet);
     const { release, take } = egressMoveCommands(ownSubnet, [...new Set(lostProjects.flatMap(ipsOf))], target);
-    const targetText = `a node in the same subnet${target ? "" : ", adding those that it has already"}`;
+    const targetText = `another node in the same subnet${target ? "" : " (also list any egress IPs that this node already has)"}`;
     dependents.push({
-      relation: `hosts the egress IP ${describeIps(lostProjects)}, without which that project's outgoing traffic is dropped`,
-      loss: { code: "egress-lost", risk, remedy: `move it to ${targetText} (\`${release}\`, then \`${take}\`)` },
-      followUp: `once the Node of ${name} is deleted, give its egress IPs to ${targetText}: \`${take}\``,
+      relation: `hosts the egress IP ${describeIps(lostProjects)}. Without that IP, the project's outgoing traffic is dropped`,
+      loss: {
+        code: "egress-lost",
+        risk,
+        remedy: `Move the egress IP to ${targetText}. Run \`${release}\`, then \`${take}\`.`,
+      },
+      followUp: `After the Node ${name} is deleted, assign its egress IPs to ${targetText} with \`${take}\`.`,
     });
   }
   if (keptProjects.length > 0)
-    dependents.push({ relation: `hosts the egress IP ${describeIps(keptProjects)}; a remaining node takes over` });
+    dependents.push({
+      relation: `hosts the egress IP ${describeIps(keptProjects)}, but a remaining node will take over that traffic`,
+    });
   return { found: dependents };
 }
 

@@ -31,9 +31,9 @@ export function findStrandedWorkloads(name: string, { room }: World, change: Cha
 }
 
 function pinnedWorkload(pod: CapacityPod): Dependent {
-  const remedy = `remove or change nodeName in the template of ${workloadOf(pod)}`;
+  const remedy = `Remove or change \`nodeName\` in the pod template of ${workloadOf(pod)}.`;
   return {
-    relation: `runs ${namespacedName(pod)}, which cannot move: its template has nodeName ${pod.node}`,
+    relation: `runs the pod ${namespacedName(pod)}, which cannot be rescheduled because its template sets \`nodeName: ${pod.node}\``,
     loss: { code: "pod-pinned", risk: `no-host-left:${workloadNameOf(pod)}`, remedy },
     followUp: remedy,
   };
@@ -54,11 +54,12 @@ function findLostRouterOrRegistry(pod: CapacityPod, facts: CapacityFacts, change
   )
     return [];
   const reason =
-    unplacedReplicas[0]?.why ?? (staysOnNode(pod) ? "no remaining host has a ready pod of it" : "it has no controller");
-  const remedy = `give ${workloadOf(pod)} a remaining host`;
+    unplacedReplicas[0]?.why ??
+    (staysOnNode(pod) ? "no remaining node runs a ready replica" : "the pod has no controller");
+  const remedy = `Make sure that ${workloadOf(pod)} can run on a remaining node.`;
   return [
     {
-      relation: `runs the ${isRouterPod(pod) ? "router" : "registry"} ${workloadOf(pod)}, of which no pod would run any more: ${reason}`,
+      relation: `runs the ${isRouterPod(pod) ? "router" : "registry"} ${workloadOf(pod)}, which would have no running pod left, because ${reason}`,
       loss: { code: "no-host-left", risk: `no-host-left:${workloadNameOf(pod)}`, remedy },
     },
   ];

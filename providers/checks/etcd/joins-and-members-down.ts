@@ -32,8 +32,12 @@ export const checkEtcdRejoins: PreflightCheck = (world, change) => {
 function refuseUnhealthyRejoin(host: string, { hosts }: World): Refusal[] {
   const facts = hosts[host];
   if (!isReachable(facts) || facts.etcd?.healthy === true || !facts.pods.includes(etcdPod.manifest)) return [];
-  const text = `${host} is a member of etcd and not healthy (${facts.etcd?.detail ?? facts.etcdOutput}): repair it, or take it out by \`etcd: false\` in its line`;
-  return [new Refusal("join-unfinished", text, { about: host })];
+  const explanation = {
+    summary: `${host} has rejoined etcd, but its member is not healthy.`,
+    details: `The health check failed: ${facts.etcd?.detail ?? facts.etcdOutput}`,
+    fix: `Repair etcd on ${host}. To remove the member again instead, add \`etcd: false\` to its entry in \`openshift-masters:masters\`.`,
+  };
+  return [new Refusal("join-unfinished", explanation, { about: host })];
 }
 
 export const checkMembersDown: PreflightCheck = ({ hosts }, change) => {
@@ -42,11 +46,11 @@ export const checkMembersDown: PreflightCheck = ({ hosts }, change) => {
     const reason = isReachable(facts)
       ? (facts.etcd?.detail ?? facts.etcdOutput)
       : escapeControls(facts?.unreachable ?? "");
-    return `the etcd member of ${name} is down (${reason}), as acknowledged: it counts against the quorum, and its ${masterPaths.etcdFolder} is neither backed up nor edited until it is back`;
+    return `The etcd member on ${name} is down, as you acknowledged. It counts as a failed member for the quorum, and its ${masterPaths.etcdFolder} is not backed up or edited until it recovers. Its health check failed: ${reason}`;
   });
   const neededRisks = membersDown(change).map((name) => memberDownRisk(name));
   const unneededRiskNotes = change.settings.acknowledge
     .filter((risk) => risk.startsWith(memberDownRisk("")) && !neededRisks.includes(risk))
-    .map((risk) => `\`${risk}\` is acknowledged and needed no more: take it out of acknowledge`);
+    .map((risk) => `\`${risk}\` is no longer needed. Remove it from \`openshift-masters:acknowledge\`.`);
   return { notes: [...memberDownNotes, ...unneededRiskNotes] };
 };

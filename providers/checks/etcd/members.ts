@@ -29,17 +29,22 @@ export function refuseNoRemainingEtcd(world: World, change: Change): Refusal[] {
   );
   if (leavingEtcdHosts.length > 0)
     return [
-      new Refusal(
-        "no-etcd-host-left",
-        `etcd runs on ${leavingEtcdHosts.join(", ")} alone: let openshift-ansible add members on hosts that stay, run \`pulumi up\`, and retire then`,
-      ),
+      new Refusal("no-etcd-host-left", {
+        summary: "This change would retire every host that runs etcd.",
+        details: `etcd runs only on ${leavingEtcdHosts.join(", ")}.`,
+        fix: `Put the deleted entries back into the stack configuration. Add etcd members on remaining hosts with openshift-ansible, and run \`${pulumiCli("up")}\`. Then retire the old hosts.`,
+      }),
     ];
   const urls = etcdUrlsOf(facts[0]);
   return [
-    new Refusal(
-      "etcd-undeclared",
-      `no master runs a member of etcd${urls.length === 0 ? "" : `, and theirs is at ${escapeControls(truncatedList(urls, 7))}`}: declare its hosts in openshift-masters:etcd.hosts, as masters are declared (\`etcd-0.example.com: { address: … }\`)`,
-    ),
+    new Refusal("etcd-undeclared", {
+      summary: "No master runs etcd, and no etcd hosts are configured.",
+      details: urls.length === 0 ? undefined : `The masters use etcd at ${escapeControls(truncatedList(urls, 7))}.`,
+      fix: [
+        "List the etcd hosts in `openshift-masters:etcd.hosts`, in the same format as the masters:",
+        verbatim("etcd-0.example.com: { address: … }"),
+      ],
+    }),
   ];
 }
 
@@ -64,23 +69,40 @@ export function* refuseUnhealthyMember(
   // Other checks already refuse if the whole etcd cluster is down, or if this member never started.
   const isReported = members === undefined || matchingMembers(name, change, members).some(({ started }) => !started);
   const isMaster = staysAs(name, change, "master");
-  const apiNote = isMaster && !readiness.ready ? `; its API is not ready either (${describeReadiness(facts)})` : "";
-  const requirementText = `every ${isMaster ? "master that stays" : "host of etcd"} must run a healthy member`;
-  const etcdHostsHint =
+  const apiNotes =
+    isMaster && !readiness.ready ? [`Its API server is not ready either: ${describeReadiness(facts)}`] : [];
+  const requirementText = `Every remaining ${isMaster ? "master" : "etcd host"} must run a healthy etcd member.`;
+  const etcdHostsHints =
     !hasSeparateEtcd(stayingHosts(change)) && etcd === undefined && files.etcdConf === undefined
-      ? "; or, if etcd runs on hosts that are no masters too, declare those in openshift-masters:etcd.hosts"
-      : "";
+      ? ["If etcd also runs on hosts that are not masters, list those hosts in `openshift-masters:etcd.hosts`."]
+      : [];
   const skipAdvice = files.etcdConf === undefined ? { text: "", risks: [] } : memberDownAdvice(name, world, change);
   if (etcd?.healthy !== true && !isReported)
     yield new Refusal(
       "member-unhealthy",
-      `${etcd === undefined ? `etcd on ${name} cannot be asked (${etcdOutput})` : `the etcd member on ${name} is not healthy (${etcd.detail})`}${apiNote}: ${requirementText}; repair it first${retireInsteadAdvice(world, change, previousMasters)}${etcdHostsHint}${skipAdvice.text}`,
+      {
+        summary: etcd === undefined ? `Could not query etcd on ${name}.` : `The etcd member on ${name} is not healthy.`,
+        details: [
+          `The health check failed: ${etcd === undefined ? etcdOutput : etcd.detail}`,
+          ...apiNotes,
+          requirementText,
+        ],
+        fix: [
+          `Repair etcd on ${name}.`,
+          retireInsteadAdvice(world, change, previousMasters),
+          skipAdvice.text,
+          ...etcdHostsHints,
+        ],
+      },
       { about: name, risks: skipAdvice.risks },
     );
   if (files.etcdConf === undefined)
     yield new Refusal(
       "etcd-conf-missing",
-      `${name}: ${masterPaths.etcdConf} is not there: is this a ${isMaster ? "master of OpenShift 3.11" : "host of etcd"}?`,
+      {
+        summary: `${masterPaths.etcdConf} does not exist on ${name}.`,
+        fix: `Check that ${name} really is ${isMaster ? "an OpenShift 3.11 master" : "an etcd host"}, and that its address in the stack configuration is correct.`,
+      },
       { about: name },
     );
 }
@@ -108,21 +130,34 @@ function* refuseMembers(world: World, change: Change, previousMasters: HostAddre
     if (!hostByMemberId.has(member.id) && !refusedIds.has(member.id))
       yield new Refusal(
         "member-undeclared",
-        `etcd has a member that is not declared: ${member.id} (${member.name || "unstarted"}, ${member.peerURLs.join(" ")}): declare its master, or its host in openshift-masters:etcd.hosts if it is none, or remove it by hand`,
+        {
+          summary: `The etcd member ${member.id} is not in the stack configuration.`,
+          details: `This member ${member.name ? `is named ${member.name}` : "has never started"}, and its peer URL is ${member.peerURLs.join(" ")}.`,
+          fix: "If its host is a master, add it to `openshift-masters:masters`. Otherwise add it to `openshift-masters:etcd.hosts`. If the member is no longer needed, remove it from etcd manually.",
+        },
         { about: member.id },
       );
   for (const member of memberList)
     if (!member.started && staysAs(hostByMemberId.get(member.id) ?? "", change, "etcd"))
       yield new Refusal(
         "member-unstarted",
-        `the etcd member ${member.id} of ${hostByMemberId.get(member.id) ?? ""} has never started: start or remove it first`,
+        {
+          summary: `The etcd member of ${hostByMemberId.get(member.id) ?? ""} was added but has never started.`,
+          fix: `Start etcd on that host, or remove the member ${member.id} from etcd.`,
+        },
         { about: member.id },
       );
   for (const name of stayingNames)
     if (matchingMembers(name, change, memberList).length === 0)
       yield new Refusal(
         "member-missing",
-        `${name} is declared and is not a member of etcd: scale up with openshift-ansible first, on an inventory without [lb] (docs/how-to/replace-a-master.md), then \`pulumi up\` adopts it; or, ${noMemberAdvice(name, world, change)}`,
+        {
+          summary: `${name} is in the stack configuration, but is not an etcd member.`,
+          fix: [
+            `To add it to etcd, run openshift-ansible's scale-up with an inventory that has no [lb] group. Then run \`${pulumiCli("up")}\` to adopt the host. See docs/how-to/replace-a-master.md.`,
+            noMemberAdvice(name, world, change),
+          ],
+        },
         { about: name },
       );
   const idsOf = (members: readonly ListedMember[]): string[] => members.map(({ id }) => id).toSorted();
@@ -130,7 +165,10 @@ function* refuseMembers(world: World, change: Change, previousMasters: HostAddre
     if (idsOf(ifReachable(world.hosts[name])?.etcd?.members ?? memberList).join() !== idsOf(memberList).join())
       yield new Refusal(
         "members-disagree",
-        `${name} sees other etcd members than ${etcdSource.host} does: wait until the cluster agrees, and run this again`,
+        {
+          summary: `${name} and ${etcdSource.host} report different lists of etcd members.`,
+          fix: "Wait until all etcd members report the same list, then try again.",
+        },
         { about: name },
       );
   for (const name of Object.keys(hosts)) yield* catchRefusals(() => memberOfHost(name, change, memberList));
@@ -140,24 +178,36 @@ function* refuseMembers(world: World, change: Change, previousMasters: HostAddre
 function refuseEtcdDown(world: World, change: Change): Refusal[] {
   const stayingNames = Object.keys(stayingAs(change, "etcd"));
   if (stayingNames.length === 0) {
-    const text =
-      "no host would be left with a member of etcd that works: keep one in openshift-masters:etcd.hosts, or a master without `etcd: false`, and repair it if it is down";
-    return [new Refusal("no-etcd-host-left", text)];
+    const explanation = {
+      summary: "This change would leave no working etcd member.",
+      fix: "Keep at least one host in `openshift-masters:etcd.hosts`, or one master without `etcd: false`. If its etcd member is down, repair it.",
+    };
+    return [new Refusal("no-etcd-host-left", explanation)];
   }
   const errors = stayingNames.flatMap((name) => {
     const facts = world.hosts[name];
     return isReachable(facts) ? [`${name}: ${facts.etcd?.detail ?? facts.etcdOutput}`] : [];
   });
-  const text = `no master that stays could say who the etcd members are, since no member answers there (${truncatedList(errors, 7)}): repair etcd first, or restore it as docs/how-to/restore-a-cluster.md says`;
-  return errors.length === 0 ? [] : [new Refusal("etcd-down", text)];
+  const explanation = {
+    summary: "etcd does not respond on any remaining host.",
+    details: [
+      "The list of etcd members could not be read:",
+      ...errors.slice(0, 7).map((error) => `- ${error}`),
+      ...(errors.length > 7 ? [`- and ${errors.length - 7} more`] : []),
+    ],
+    fix: "Repair etcd first. If that is not possible, restore it from a backup. See docs/how-to/restore-a-cluster.md.",
+  };
+  return errors.length === 0 ? [] : [new Refusal("etcd-down", explanation)];
 }
 
 function noMemberAdvice(name: string, { hosts }: World, change: Change): string {
   const facts = hosts[name];
   if (isReachable(facts) && isApiDisabled(facts))
-    return "as its API's manifest is in disabled/ like that of a retired master, delete its line";
-  const removalAdvice = staysAs(name, change, "master") ? "write `etcd: false` into its line" : "delete its line";
-  return `if its member was removed on purpose, ${removalAdvice}, and \`pulumi up\` takes out what is left of it`;
+    return "This host looks like a retired master, because its API server manifest is in disabled/. If it is retired, delete its entry from the stack configuration instead.";
+  const removalAdvice = staysAs(name, change, "master")
+    ? "add `etcd: false` to its entry in `openshift-masters:masters`"
+    : "delete its entry from `openshift-masters:etcd.hosts`";
+  return `If the member was removed on purpose, ${removalAdvice} instead. The next run then removes the remaining references to the member.`;
 }
 
 /** Checks that each etcd manifest points to its own host's endpoint, since the snapshot may be taken on any member. */

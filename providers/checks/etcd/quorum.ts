@@ -25,13 +25,16 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
   const allMembers = undefinedIfRefused(() => observedMembers(world, change, etcdSource.etcd));
   if (allMembers === undefined) return {};
   const alarmRefusals = etcdSource.etcd.alarms.map(({ alarm, memberId }) => {
-    const text = `etcd has an alarm: ${alarm} on member ${memberId}: clear its cause first`;
-    return new Refusal("etcd-alarm", text, { about: `${memberId} ${alarm}` });
+    const explanation = {
+      summary: `etcd has an active ${alarm} alarm on member ${memberId}.`,
+      fix: "Fix the cause of the alarm and clear it with `etcdctl alarm disarm`, then try again.",
+    };
+    return new Refusal("etcd-alarm", explanation, { about: `${memberId} ${alarm}` });
   });
   const hostGoneRefusals = refuseCountIfGone(allMembers, unreachableMemberIds(world, change, before), change);
   if (noHostLeaves(change)) {
     const notes = [describeTolerance(quorumState(allMembers))];
-    return { refusals: [...alarmRefusals, ...hostGoneRefusals], notes, routine: notes };
+    return { refusals: [...alarmRefusals, ...hostGoneRefusals].map(withUndoAdvice), notes, routine: notes };
   }
   const refusedIds = refusedMemberIds(world, change, before);
   // Other checks report problems with remaining hosts and undeclared members.
@@ -49,8 +52,12 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
     ...(quorumAfter.members < 3 || leavingMasters(change).length === 0 ? [] : refuseFewMasters(change)),
   ];
   const isQuorumLost = currentQuorum.tolerance < 0 && allMembers.some(({ name }) => isLeaving(name, change));
-  const quorumLostText = `losing quorum: ${currentQuorum.healthy} of ${currentQuorum.members} members healthy, quorum needs ${currentQuorum.quorum}, so no member can be removed: repair the others first`;
-  const quorumRefusals = isQuorumLost ? [new Refusal("quorum-lost", quorumLostText)] : [];
+  const quorumLost = {
+    summary: "etcd has too few healthy members for a quorum.",
+    details: `Only ${currentQuorum.healthy} of ${currentQuorum.members} members are healthy, and the quorum is ${currentQuorum.quorum}. Without a quorum, no member can be removed.`,
+    fix: "Repair the unhealthy etcd members first.",
+  };
+  const quorumRefusals = isQuorumLost ? [new Refusal("quorum-lost", quorumLost)] : [];
   const { removals } = decideRemovals(memberRemovalInput(allMembers, change));
   const routineNotes = [describeTolerance(currentQuorum, quorumAfter), ...removals.map(describeMemberRemoval)];
   return {
@@ -60,14 +67,24 @@ export const checkQuorum: PreflightCheck = (world, change, before) => {
       ...decision.reasons,
       ...left,
       ...hostGoneRefusals,
-    ],
+    ].map(withUndoAdvice),
     routine: routineNotes,
     notes: [
       ...routineNotes,
-      ...(stayingMasters(change).length === 1 ? ["one master is left: its API is away while it restarts"] : []),
+      ...(stayingMasters(change).length === 1
+        ? ["Only one master remains, so the API is unavailable while its API server restarts."]
+        : []),
     ],
   };
 };
+
+/** Too few masters often means that the wrong entry was deleted, so that refusal first advises putting it back. */
+function withUndoAdvice(refusal: Refusal): Refusal {
+  const { code, explanation, about, risks } = refusal;
+  if (code !== "below-three-masters") return refusal;
+  const advice = "If you deleted a host's entry from the stack configuration by mistake, put it back.";
+  return new Refusal(code, { ...explanation, fix: [advice, ...linesOfParagraphs(explanation.fix)] }, { about, risks });
+}
 
 /** Checks the member count as if the unreachable hosts were removed, so that the user sees all risks at once. */
 function refuseCountIfGone(
@@ -77,9 +94,13 @@ function refuseCountIfGone(
 ): Refusal[] {
   if (goneMemberIds.length === 0) return [];
   const left = allMembers.filter(({ id, name }) => !goneMemberIds.includes(id) && !isLeaving(name, change));
-  return refuseRiskyCount(left.length, change.settings.acknowledge).map(
-    ({ code, message, risks }) => new Refusal(code, `with \`host-gone\`, ${message}`, { risks }),
-  );
+  return refuseRiskyCount(left.length, change.settings.acknowledge).map(({ code, explanation, risks }) => {
+    const details = [
+      "This count assumes that you retire the unreachable hosts with `host-gone`.",
+      ...linesOfParagraphs(explanation.details),
+    ];
+    return new Refusal(code, { ...explanation, details }, { risks });
+  });
 }
 
 /** Infers whether a master had an etcd member: from its etcd files or, if it is unreachable, from the other masters. */
@@ -92,39 +113,47 @@ const hadMember = (world: World, change: Change, name: string): boolean => {
 /** Having too few masters is a risk even if etcd runs on dedicated hosts. */
 const refuseFewMasters = (change: Change): Refusal[] => {
   const masters = stayingMasters(change).length;
-  return masters < 3 ? requireAcknowledged("below-three-masters", masters, change.settings.acknowledge) : [];
+  return masters < 3 ? refuseBelowThree(masters, "master", change.settings.acknowledge) : [];
 };
 
 const refuseRiskyCount = (after: number, acceptedRisks: readonly string[]): Refusal[] => [
-  ...(after < 3 ? requireAcknowledged("below-three-masters", after, acceptedRisks) : []),
-  ...(after % 2 === 0 ? requireAcknowledged("even-members", after, acceptedRisks) : []),
+  ...(after < 3 ? refuseBelowThree(after, "etcd member", acceptedRisks) : []),
+  ...(after % 2 === 0 ? refuseEvenMembers(after, acceptedRisks) : []),
 ];
 
-const requireAcknowledged = (
+const refuseBelowThree = (count: number, noun: string, acceptedRisks: readonly string[]): Refusal[] =>
+  requireAcknowledged("below-three-masters", acceptedRisks, {
+    summary: `Only ${pluralize(count, noun)} would remain.`,
+    details: "A highly available cluster needs at least three.",
+  });
+
+const refuseEvenMembers = (count: number, acceptedRisks: readonly string[]): Refusal[] =>
+  requireAcknowledged("even-members", acceptedRisks, {
+    summary: `etcd would have an even number of members (${count}).`,
+    details: `A cluster of ${count} etcd members tolerates no more failures than a cluster of ${count - 1}.`,
+  });
+
+function requireAcknowledged(
   risk: "below-three-masters" | "even-members",
-  left: number,
   acceptedRisks: readonly string[],
-): Refusal[] =>
-  acceptedRisks.includes(risk)
-    ? []
-    : [new Refusal(risk, `${left} masters are left: acknowledge \`${risk}\` to accept it`, { risks: [risk] })];
+  explanation: Explanation,
+): Refusal[] {
+  const fix = `To continue anyway, acknowledge \`${risk}\`.`;
+  return acceptedRisks.includes(risk) ? [] : [new Refusal(risk, { ...explanation, fix }, { risks: [risk] })];
+}
 
 function describeMemberRemoval({ name, id, before, after }: MemberRemoval): string {
   const formatQuorum = ({ members, healthy, quorum: needed, tolerance }: QuorumState) =>
-    `${healthy} of ${members} healthy, quorum ${needed}, ${tolerance <= 0 ? "none" : tolerance} may fail`;
-  return `etcd loses ${name} (${id}): ${formatQuorum(before)} → ${formatQuorum(after)}`;
+    `${healthy} of ${members} members healthy, quorum ${needed}, ${tolerance <= 0 ? "none" : tolerance} may fail`;
+  return `The etcd member ${name} (${id}) will be removed. Before: ${formatQuorum(before)}. After: ${formatQuorum(after)}.`;
 }
 
 export function describeTolerance(before: QuorumState, after = before): string {
   // Without a quorum the tolerance is negative, which is shown as zero.
   const [oldTolerance = 0, newTolerance = 0] = [before, after].map(({ tolerance }) => Math.max(0, tolerance));
-  const failures = newTolerance === 0 ? "no failure" : newTolerance === 1 ? "1 failure" : `${newTolerance} failures`;
-  const comparisonText =
-    before === after
-      ? ""
-      : newTolerance === oldTolerance
-        ? ", as before"
-        : `, ${oldTolerance === 0 ? "none" : oldTolerance} before`;
-  const members = before === after ? `${after.members} members` : `${before.members}→${after.members}`;
-  return `etcd ${members}: tolerates ${failures}${comparisonText} (quorum ${after.quorum})`;
+  const failures = newTolerance === 0 ? "no member failure" : pluralize(newTolerance, "member failure");
+  if (before === after)
+    return `etcd has ${pluralize(after.members, "member")} (quorum ${after.quorum}) and tolerates ${failures}.`;
+  const comparisonText = newTolerance === oldTolerance ? "the same as now" : `compared with ${oldTolerance} now`;
+  return `etcd goes from ${before.members} to ${pluralize(after.members, "member")} (quorum ${after.quorum}). It will tolerate ${failures}, ${comparisonText}.`;
 }

@@ -30,7 +30,7 @@ export const checkLeavingNodes: PreflightCheck = (world, change) => {
     if (node === undefined) return checkMissingNode(name, world);
     const facts = world.hosts[name];
     if (!isReachable(facts))
-      return checkUnreachableNode(name, facts?.unreachable ?? "it was not looked at", world, change);
+      return checkUnreachableNode(name, facts?.unreachable ?? "The host was not checked.", world, change);
     const hasPodsToEvict = (cluster.pods[name] ?? []).some(isEvictable);
     return mergeCheckResults([
       hasPodsToEvict && !node.ready ? refuseNotReadyNode(name, facts) : {},
@@ -39,7 +39,7 @@ export const checkLeavingNodes: PreflightCheck = (world, change) => {
   });
   const needsCredentialsNote = change.settings.credentials === "destroy" && results.length > 0;
   const credentialsNote =
-    "no credential is destroyed on a node, since no archive holds them: the report has the commands";
+    "`credentials: destroy` does not apply to nodes, because their credentials are not backed up. The retirement report lists the commands to destroy them manually.";
   return mergeCheckResults([...results, { notes: needsCredentialsNote ? [credentialsNote] : [] }]);
 };
 
@@ -49,10 +49,17 @@ function checkMissingNode(name: string, world: World): Partial<PreflightResult> 
   const [node] = identity ? nodesMatchingHostName(identity, world) : [];
   if (node === undefined)
     return {
-      notes: [`${name} has no Node, so nothing is drained or switched off there: it only leaves pools and inventory`],
+      notes: [
+        `${name} has no Node object, so it is not drained and its services are not stopped. It is only removed from the load balancers and the inventory.`,
+      ],
     };
-  const text = `${name} leaves, and the host there is the Node ${escapeControls(realNodeName(node))}, by what it calls itself: declare it by that name, run \`pulumi up\`, and delete that line then`;
-  return { refusals: [new Refusal("node-name-unknown", text, { about: name })] };
+  const nodeName = escapeControls(realNodeName(node));
+  const explanation = {
+    summary: `The node ${name} is registered in the cluster under another name.`,
+    details: `No Node is named ${name}, but the host name of that machine matches the Node ${nodeName}.`,
+    fix: `Add the host to \`openshift-masters:nodes\` as ${nodeName}, and run \`${pulumiCli("up")}\`. Then delete that entry to retire the node.`,
+  };
+  return { refusals: [new Refusal("node-name-unknown", explanation, { about: name })] };
 }
 
 function checkUnreachableNode(name: string, reason: string, world: World, change: Change): Partial<PreflightResult> {
@@ -60,30 +67,53 @@ function checkUnreachableNode(name: string, reason: string, world: World, change
   if (isAcknowledgedGone(name, world, change))
     return {
       notes: [
-        `${name} is gone (${escapeControls(reason)}), as acknowledged: ${cannotBeDrained(name, world, change) ? "it is not drained, and " : ""}its node service is not switched off, and registers the Node again when it next starts`,
+        `You acknowledged that ${name} is permanently gone, so ${cannotBeDrained(name, world, change) ? "it is not drained and " : ""}its node service is not disabled. If the machine starts again, it registers its Node again. It counts as unreachable for this reason: ${escapeControls(reason)}`,
       ],
     };
-  const text = `${name} leaves and cannot be reached (${reason}): bring it back, or acknowledge \`${risk}\`; then nothing is switched off there, and it is drained only while its Node is Ready`;
-  return { refusals: [new Refusal("leaving-unreachable", text, { about: name, risks: [risk] })] };
+  const explanation = {
+    summary: `The node ${name} is being retired, but is unreachable.`,
+    details: `Reason: ${reason}`,
+    fix: [
+      `Make ${name} reachable, then try again.`,
+      `If the machine is permanently gone, acknowledge \`${risk}\`. Its services are then not stopped, and it is drained only if its Node is still Ready.`,
+    ],
+  };
+  return { refusals: [new Refusal("leaving-unreachable", explanation, { about: name, risks: [risk] })] };
 }
 
 function refuseNotReadyNode(name: string, { nodeService }: MasterFacts): Partial<PreflightResult> {
-  const fix = nodeService?.active === false ? `\`systemctl start ${nodeService.unit}\`` : "look at its node service";
-  const text = `the Node of ${name} is not Ready, so its pods would not end when they are told to: ${fix}; if it cannot run any more, switch the machine off and run this again, which then asks for \`host-gone:${name}\``;
-  return { transient: [new Refusal("node-service-stopped", text, { about: name })] };
+  const explanation = {
+    summary: `${name} cannot be drained, because its Node is not Ready.`,
+    details: "Pods that are evicted from a NotReady node do not stop.",
+    fix: [
+      nodeService?.active === false
+        ? `Run \`systemctl start ${nodeService.unit}\` on ${name}.`
+        : `Check the node service (kubelet) on ${name}.`,
+      `If the service can no longer run, power the machine off and try again. You will then be asked to accept the risk \`host-gone:${name}\`.`,
+    ],
+  };
+  return { transient: [new Refusal("node-service-stopped", explanation, { about: name })] };
 }
 
 function checkEtcdOnNode(name: string, facts: MasterFacts, change: Change): Partial<PreflightResult> {
   const isMember = name in stayingEtcdHosts(change);
   if (isMember && facts.pods.includes(etcdPod.manifest)) {
-    const text = `${name} runs its member of etcd as a static pod, which nothing would start again without the node service: put its line back into openshift-masters:nodes, and first retire the member by its line in etcd.hosts`;
-    return { refusals: [new Refusal("node-runs-etcd", text, { about: name })] };
+    const explanation = {
+      summary: `The node ${name} cannot be retired while it runs etcd as a static pod.`,
+      details: "Retiring a node disables its node service. After that, nothing would restart the etcd pod.",
+      fix: "Put its entry back into `openshift-masters:nodes`. Remove the etcd member first, by deleting the host from `openshift-masters:etcd.hosts`. Retire the node in a later run.",
+    };
+    return { refusals: [new Refusal("node-runs-etcd", explanation, { about: name })] };
   }
   if (isMember)
     return {
-      left: [`${name} keeps its member of etcd, so keep the machine running; its line in etcd.hosts retires that`],
+      left: [
+        `Keep ${name} running, because it is still an etcd member. To remove the member too, delete the host from \`openshift-masters:etcd.hosts\`.`,
+      ],
     };
-  return runsEtcd(facts) ? { notes: [`${name} runs an etcd that is not declared: it is not switched off`] } : {};
+  return runsEtcd(facts)
+    ? { notes: [`${name} runs etcd, but is not listed in \`openshift-masters:etcd.hosts\`. Its etcd is left running.`] }
+    : {};
 }
 
 /** Checks that each haproxy pool with a leaving node keeps a server that is UP, unless `lone-server` is acknowledged. */
@@ -95,8 +125,12 @@ export const checkPoolsOfNodes: PreflightCheck = (world, change) => {
       .filter(({ others }) => others.length === 0)
       .filter(({ section }) => !emptiedPools.some((pool) => pool.balancer === balancer && pool.section === section))
       .map(({ section }) => {
-        const text = `${balancer}: only hosts that leave are UP in ${escapeControls(section)}: first run a router on a host that stays, with a server line there`;
-        return new Refusal("pool-unserved", text, { about: `${balancer} ${section}` });
+        const explanation = {
+          summary: `No remaining server is UP in ${escapeControls(section)} on ${balancer}.`,
+          details: "Only hosts being retired are UP in this haproxy backend, so it would stop serving traffic.",
+          fix: "Run a router on a remaining host, and make sure that this backend has a server line for that host.",
+        };
+        return new Refusal("pool-unserved", explanation, { about: `${balancer} ${section}` });
       });
   });
   return { ...checkEmptiedPools(emptiedPools, change), transient: transientRefusals };
@@ -117,7 +151,7 @@ export const checkUnmanagedRouters: PreflightCheck = ({ room, balancers }, chang
   if (hosts.length === 0) return {};
   return {
     left: [
-      `no declared haproxy has the router on ${formatHosts(hosts, change)}: take it out of DNS or your load balancer before this is run`,
+      `A router runs on ${formatHosts(hosts, change)}, but no haproxy in the stack configuration lists it. Remove it from DNS or from your own load balancer before you apply this change.`,
     ],
   };
 };

@@ -57,7 +57,8 @@ export function decideNodes(input: DecisionInput): NodeDecision {
   const hostsByAlias = indexByAlias(change, declaredNodes);
   const etcdHosts = declaredHostsIn(ledger, "etcd");
   const verdicts = mapValues(candidates, (node, name): NodeVerdict => {
-    if (!change.settings.retireNodes) return { is: "forgotten", why: "openshift-masters:retireNodes is not true" };
+    if (!change.settings.retireNodes)
+      return { is: "forgotten", why: "`openshift-masters:retireNodes` is not set to true" };
     // A node has not moved to `etcd.hosts` or `loadBalancers` if it was already listed there before.
     const wasDeclaredIn = (role: string): boolean =>
       role === "etcd.hosts" ? name in etcdHosts : role === "loadBalancers" && keepsBalancer(name, change);
@@ -65,8 +66,8 @@ export function decideNodes(input: DecisionInput): NodeDecision {
       .flatMap((word) => hostsByAlias.get(canonicalAddress(word)) ?? [])
       .find((host) => !(host.name === name && wasDeclaredIn(host.role)));
     if (successor === undefined) return decideNode(name, node, input, index);
-    const subject = successor.name === name ? "it" : `${successor.name}, which has its place,`;
-    const reason = `${subject} is declared below openshift-masters:${successor.role}`;
+    const subject = successor.name === name ? "it" : `${successor.name} has the same name or address and`;
+    const reason = `${subject} is listed in \`openshift-masters:${successor.role}\``;
     return { is: index?.byName.has(node.node ?? name) === false ? "superseded" : "forgotten", why: reason };
   });
   const operations = mapValues(undeclaredNodes, ({ address }, name): Operation<"node"> | undefined => {
@@ -120,7 +121,7 @@ function forgottenNodeNotes(verdicts: Readonly<Record<string, NodeVerdict>>): st
   );
   return [...groupBy(forgottenNodes, ({ why: reason }) => reason)].map(([reason, group]) => {
     const names = group.map(({ name }) => name);
-    return `not retired, only forgotten: ${truncatedList(names, 5)}, since ${reason}`;
+    return `${truncatedList(names, 5)} will no longer be tracked in \`openshift-masters:nodes\`, but will not be retired, because ${reason}.`;
   });
 }
 
@@ -128,7 +129,7 @@ const replacedNodeNotes = (declaredNodes: NodeBindings, index: NodeIndex | undef
   Object.entries(declaredNodes).flatMap(([name, { node, address }]) => {
     const [otherNode] = node === undefined || index?.byName.has(node) !== false ? [] : index.nodesAtAddress(address);
     if (otherNode === undefined) return [];
-    return `the Node of ${name} is gone, and ${address} belongs to the Node ${escapeControls(realNodeName(otherNode))} now: rename the line to that, or delete it`;
+    return `The Node of ${name} no longer exists, and ${address} now belongs to the Node ${escapeControls(realNodeName(otherNode))}. Rename the entry in \`openshift-masters:nodes\` to that name, or delete the entry.`;
   });
 
 function indexByAlias(change: Change, known: NodeBindings): Map<string, { name: string; role: string }[]> {
@@ -150,12 +151,16 @@ function decideNode(
   const node = index.byName.get(storedNode.node ?? name);
   const replacedVerdict = (reason: string): NodeVerdict => {
     if (!wasDeclared) return { is: "forgotten", why: reason };
-    const text = `${name} (${storedNode.address}) is not the node of the last \`pulumi up\`: ${reason}. Put its line back, with the right address, and run \`pulumi up\`; if it is to go, delete the line again then`;
-    return { is: "refused", why: new Refusal("node-replaced", text, { about: name }) };
+    const explanation = {
+      summary: `The node ${name} has changed since the last run.`,
+      details: `Its entry (${storedNode.address}) was deleted, but ${reason}. Retiring it could affect the wrong machine.`,
+      fix: `Put the entry back into \`openshift-masters:nodes\` with the correct address, and run \`${pulumiCli("up")}\`. If you still want to retire the node, delete the entry again afterwards.`,
+    };
+    return { is: "refused", why: new Refusal("node-replaced", explanation, { about: name }) };
   };
   const otherNode = index.nodesAtAddress(storedNode.address).find((candidate) => candidate !== node);
   if (otherNode !== undefined) {
-    const reason = `its address is that of the Node ${escapeControls(realNodeName(otherNode))}`;
+    const reason = `its address now belongs to the Node ${escapeControls(realNodeName(otherNode))}`;
     return node === undefined ? { is: "superseded", why: reason } : replacedVerdict(reason);
   }
   if (node === undefined) {
@@ -164,15 +169,15 @@ function decideNode(
     if (!wasDeclared || (machine ?? group) === undefined) return { is: "out", node: storedNode, isPresent: false };
     const reason =
       machine === undefined
-        ? `its Node is gone, and the inventory lists it in [${group ?? ""}] instead of [nodes]`
-        : `its Node is gone and ${storedNode.address} is another machine now; remove it from pools and inventory manually`;
+        ? `its Node no longer exists, and the inventory lists it in [${group ?? ""}] instead of [nodes]`
+        : `its Node no longer exists, and a different machine now has the address ${storedNode.address}. Remove the old node from the load balancers and the inventory manually`;
     return { is: "superseded", why: reason };
   }
   if (node.master === true) return { is: "forgotten", why: "its Node is labelled as a master" };
   if ((node.created ?? 0) === storedNode.created) return { is: "out", node: storedNode, isPresent: true };
   const isSameMachine = wasDeclared && storedNode.machine !== undefined && node.machine === storedNode.machine;
   if (isSameMachine) return { is: "out", node: { ...storedNode, ...storedNodeFields(node, index) }, isPresent: true };
-  return replacedVerdict("its Node was registered anew since");
+  return replacedVerdict("its Node object was recreated after the last run");
 }
 
 function otherRoleInInventory(name: string, { address }: NodeBinding, { inventory }: World): string | undefined {
@@ -189,13 +194,17 @@ function manualUndoSteps(name: string, storedNode: NodeBinding, isDeclared: bool
   if (index === undefined) return [];
   if (node === undefined)
     return isDeclared
-      ? [`${name} was retired, and its line does not bring it back: openshift-ansible's scale-up of nodes does`]
+      ? [
+          `${name} was retired, and adding its entry again does not restore it. To add the node again, run openshift-ansible's node scale-up.`,
+        ]
       : [];
   if ((node.created ?? 0) !== storedNode.created) return [];
   const undoSteps = [
-    ...(node.ready ? [] : ["start its node service, and flanneld if it had one"]),
-    ...(node.unschedulable ? [`\`${uncordonCommand(realNodeName(node))}\``] : []),
-    "if it ran a router, put back its server lines and the replicas",
+    ...(node.ready ? [] : ["Start its node service, and flanneld if the node uses flannel."]),
+    ...(node.unschedulable ? [`Run \`${uncordonCommand(realNodeName(node))}\`.`] : []),
+    "If it ran a router, restore its haproxy server lines and the router's replica count.",
   ];
-  return [`${name} stays, half retired: ${undoSteps.join("; ")} (docs/how-to/retire-nodes.md)`];
+  return [
+    `The retirement of ${name} is cancelled, but its completed steps are not undone. ${undoSteps.join(" ")} See docs/how-to/retire-nodes.md.`,
+  ];
 }

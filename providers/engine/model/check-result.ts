@@ -61,4 +61,9 @@ export interface MasterFault {
 
 export type ComponentFault = Pick<MasterFault, "problem" | "fix">;
 
-export const formatFault = ({ problem, fix }: ComponentFault): string => `${problem}: ${fix}`;
+/** Formats a fault as two sentences. A problem that starts with a name, such as a host's, keeps its case. */
+export function formatFault({ problem, fix }: ComponentFault): string {
+  const capitalize = (letter: string): string => letter.toUpperCase();
+  const sentences = [problem.replace(/^(?=(?:the|an?|its|no) )./, capitalize), fix.replace(/^./, capitalize)];
+  return linesOfParagraphs(sentences).join(" ");
+}

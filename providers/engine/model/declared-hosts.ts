@@ -81,8 +81,8 @@ export function changeToPlan({ retiresNodes }: { readonly retiresNodes?: string 
   return retiresNodes === undefined ? hosts : mergeLeavingNodes(hosts);
 }
 
-/** Returns a warning to add to any advice to shut this host down. Empty unless a declared haproxy runs on the host. */
+/** Returns a sentence to add to any advice to shut this host down. Empty unless a declared haproxy runs on the host. */
 export const balancerWarning = (name: string, { settings }: Pick<Change, "settings">): string =>
   settings.loadBalancers[name]?.kind === "haproxy"
-    ? `. ${name} also runs a declared load balancer: move its clients to another one first`
+    ? `${name} also runs a load balancer, so move its clients to another load balancer before you power it off.`
     : "";

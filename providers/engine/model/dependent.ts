@@ -14,6 +14,7 @@ export interface Loss {
   readonly code: RefusalCode;
   /** The entry to add to the `acknowledge` setting in order to accept the loss. */
   readonly risk: string;
+  /** How to avoid the loss, in full sentences. */
   readonly remedy: string;
 }
 

@@ -29,19 +29,19 @@ function whyForeignMachine(name: string, world: World, change: Change, knownIds:
   if (isLeavingNode(name, change)) return whyForeignNode(name, facts, world, change);
   const address = leavingHosts(change)[name]?.address ?? name;
   const idMismatch = describeMachineChange(facts.identity.machineId, knownIds[name]?.machine);
-  if (idMismatch !== undefined) return `at ${address} answers another machine: ${idMismatch}`;
+  if (idMismatch !== undefined) return `A different machine now responds at ${address}: ${idMismatch}.`;
   if (!leavesAs(name, change, "master")) {
     // A removed etcd member is never healthy, so a healthy etcd on this host may belong to another cluster.
     const isOtherCluster =
       facts.etcd?.healthy === true && hasMember(name, world, change) === false && !isOurEtcd(facts, world, change);
-    return isOtherCluster ? `the machine at ${address} runs the etcd of another cluster` : undefined;
+    return isOtherCluster ? `The machine at ${address} now runs etcd for a different cluster.` : undefined;
   }
   // An equal machine id does not prove that this is the same machine, because clones of one image share their id.
   if (isFreshInstall(facts) && facts.listeners.length > 0)
-    return `the machine at ${address} has no master's files, and runs other services on a master's ports`;
+    return `The machine at ${address} is not a master. It has no master configuration, and other services use the control plane ports.`;
   return areServicesStopped(facts) || isKnownToCluster(name, world, change)
     ? undefined
-    : `the machine at ${address} runs services, and the cluster does not know it`;
+    : `The machine at ${address} runs OpenShift or etcd services, but is not part of this cluster.`;
 }
 
 const isOurEtcd = ({ etcd }: MasterFacts, world: World, change: Change): boolean =>
@@ -59,14 +59,14 @@ function isKnownToCluster(name: string, world: World, change: Change): boolean {
 
 /** Explains why the machine at a leaving node's address is not that node: its machine id or host name differs. */
 function whyForeignNode(name: string, { identity }: MasterFacts, world: World, change: Change): string | undefined {
-  const prefix = `at ${leavingNodes(change)[name]?.address ?? name} answers another machine`;
+  const prefix = `A different machine now responds at ${leavingNodes(change)[name]?.address ?? name}`;
   const idMismatch = describeMachineChange(identity.machineId, retiredNodeBindings(change)[name]?.machine);
-  if (idMismatch !== undefined) return `${prefix}: ${idMismatch}`;
+  if (idMismatch !== undefined) return `${prefix}: ${idMismatch}.`;
   // Clones of one image share their machine id, so the host name is compared too.
   const matchingNodes = nodesMatchingHostName(identity, world);
   const isAnotherNode = matchingNodes.length > 0 && !matchingNodes.some((node) => node.name === name);
   return isAnotherNode && retiredNodeBindings(change)[name]?.node !== undefined
-    ? `${prefix}: it calls itself ${escapeControls(identity.hostname)}`
+    ? `${prefix}: its host name is ${escapeControls(identity.hostname)}.`
     : undefined;
 }
 

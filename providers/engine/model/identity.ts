@@ -40,5 +40,5 @@ export const nodeNamesByHost = (names: readonly string[], change: KnownHosts): R
 /** Describes a changed machine id. Returns undefined unless both ids are known and differ. */
 export const describeMachineChange = (id: string, oldId: string | undefined): string | undefined =>
   oldId !== undefined && /^[0-9a-f]+$/.test(id) && id !== oldId
-    ? `its machine id is ${id}, and was ${oldId}`
+    ? `its machine id is ${id} instead of ${oldId}`
     : undefined;

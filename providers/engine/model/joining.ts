@@ -30,12 +30,20 @@ import type { Change, World } from "./world.ts";
 export function joiningMember(name: string, world: World, change: Change): EtcdPeer {
   const etcdConf = requireMasterFacts(world, name).files.etcdConf;
   return withRefusalContext(`${name}: ${masterPaths.etcdConf}`, () => {
-    if (etcdConf === undefined) throw new Refusal("etcd-conf-missing", "it is not there; put it back from a backup");
+    if (etcdConf === undefined)
+      throw new Refusal("etcd-conf-missing", {
+        summary: "The file does not exist.",
+        details: "The host needs this file to rejoin etcd.",
+        fix: "Restore the file from a backup.",
+      });
     const member = parseOwnMember(etcdConf.text);
     const other = member.peerURLs.find((url) => !isAddressOf(identityOf(name, change), hostAndPort(url)?.host ?? ""));
     if (other === undefined) return member;
-    const text = `ETCD_INITIAL_ADVERTISE_PEER_URLS has ${escapeControls(other)}, which is not this host; correct it`;
-    throw new Refusal("initial-member-elsewhere", text);
+    throw new Refusal("initial-member-elsewhere", {
+      summary: "The etcd peer URL does not point to this host.",
+      details: `ETCD_INITIAL_ADVERTISE_PEER_URLS contains ${escapeControls(other)}.`,
+      fix: `Change that URL to use the name or address of ${name}.`,
+    });
   });
 }
 
@@ -139,9 +147,10 @@ export function restoreFromSavedCopy(
 export function savedCopiesOf(host: string, path: string, { returnFacts }: World): readonly string[] {
   const copies = returnFacts?.kept[host];
   if (copies === undefined || "texts" in copies) return copies?.texts[path] ?? [];
-  throw new FactsUnavailable(`${host}: the copies kept of ${path} could not be read: ${copies.unknown}`, {
-    about: host,
-  });
+  throw new FactsUnavailable(
+    { summary: `Could not read the saved copies of ${path} on ${host}.`, details: `Reason: ${copies.unknown}` },
+    { about: host },
+  );
 }
 
 /** Adds returning masters to a list in a config file. `add` is used if no saved copy of the file has the entry. */
@@ -167,7 +176,7 @@ export function planListRestore(
   const edit = editOfHostFile(host, file, (text) =>
     names.reduce((result, name) => add(result, name), restoreFromSavedCopy(prepare(text), copies, removeHosts)),
   );
-  const title = `put ${Object.keys(returningMasters(change)).join(", ")} back into ${listName}`;
+  const title = `add ${Object.keys(returningMasters(change)).join(", ")} back to ${listName}`;
   return edit && fileEditStep(host, edit, title, []);
 }
 

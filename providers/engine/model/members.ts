@@ -51,7 +51,11 @@ export function memberOfHost(
   if (candidates.length > 1)
     throw new Refusal(
       "member-ambiguous",
-      `refusing to choose: ${candidates.length} etcd members fit ${name}: ${candidates.map((member) => member.id).join(", ")}; remove the wrong one by hand first`,
+      {
+        summary: `${candidates.length} etcd members match ${name}, but a host can have only one.`,
+        details: `Their ids are ${candidates.map((member) => member.id).join(", ")}.`,
+        fix: "Find out which member is the wrong one, and remove it manually with `etcdctl member remove`.",
+      },
       { about: name },
     );
   return candidates[0];

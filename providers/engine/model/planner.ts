@@ -81,19 +81,20 @@ export function editedList(
   return edit && { edit, added, dropped };
 }
 
-/** Describes the edit for a step's title, e.g. `put master-4 into NO_PROXY, take master-1 out`. */
+/** Describes the edit for a step's title, e.g. `add master-4 to NO_PROXY and remove master-1`. */
 export const describeListEdit = ({ added, dropped }: Omit<EditedList, "edit">, listName: string): string =>
   [
-    ...(added.length === 0 ? [] : [`put ${added.join(", ")} into ${listName}`]),
-    ...(dropped.length === 0 ? [] : [`take ${dropped.join(", ")} out${added.length === 0 ? ` of ${listName}` : ""}`]),
-  ].join(", ");
+    ...(added.length === 0 ? [] : [`add ${added.join(", ")} to ${listName}`]),
+    ...(dropped.length === 0 ? [] : [`remove ${dropped.join(", ")}${added.length === 0 ? ` from ${listName}` : ""}`]),
+  ].join(" and ");
 
 /** @throws FactsUnavailable if the host could not be queried, so that no plan is based on a guess */
 function requireFacts<T extends object>(name: string, facts: T | Unreachable | undefined): T {
   if (isReachable(facts)) return facts;
-  throw new FactsUnavailable(`${name} could not be asked: ${facts?.unreachable ?? "it was not looked at"}`, {
-    about: name,
-  });
+  throw new FactsUnavailable(
+    { summary: `Could not query ${name}.`, details: facts && `Reason: ${facts.unreachable}` },
+    { about: name },
+  );
 }
 
 export const requireMasterFacts = (world: World, name: string): MasterFacts => requireFacts(name, world.hosts[name]);
@@ -110,18 +111,25 @@ export function leavingMasterFacts(world: World, change: Change, name: string): 
 }
 
 export function requireClusterFacts({ cluster }: World): ClusterFacts {
-  if (!isReachable(cluster)) throw new FactsUnavailable(`the cluster could not be asked: ${cluster.unreachable}`);
+  const summary = "Could not query the cluster.";
+  if (!isReachable(cluster)) throw new FactsUnavailable({ summary, details: `Reason: ${cluster.unreachable}` });
   if (cluster.unknown.length > 0)
-    throw new FactsUnavailable(`the cluster could not be asked: ${cluster.unknown.join("; ")}`);
+    throw new FactsUnavailable({
+      summary,
+      details: ["These queries failed:", ...cluster.unknown.map((reason) => `- ${reason}`)],
+    });
   return cluster;
 }
 
 export function requireBalancerFacts(world: World, change: Change, balancer: string): BalancerFacts {
   const facts = requireFacts<BalancerFacts>(balancer, world.balancers[balancer]);
   const settings = change.settings.loadBalancers[balancer];
-  const path = settings?.kind === "haproxy" ? settings.config : "its configuration";
+  const path = settings?.kind === "haproxy" ? settings.config : "the configuration";
   if (facts.config.files.length === 0)
-    throw new FactsUnavailable(`${balancer}: ${path} could not be read (${facts.filesOutput})`, { about: balancer });
+    throw new FactsUnavailable(
+      { summary: `Could not read ${path} on the load balancer ${balancer}.`, details: `Reason: ${facts.filesOutput}` },
+      { about: balancer },
+    );
   return facts;
 }
 

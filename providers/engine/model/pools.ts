@@ -109,7 +109,9 @@ export const outOfPoolMessages = (world: World, change: Change): string[] =>
     );
     return balancers.length === 0
       ? []
-      : [`${host} is out of the pools of ${balancers.join(", ")}: \`pulumi up\` puts it back once its API is ready`];
+      : [
+          `${host} is still disabled on the load balancer ${balancers.join(", ")}. When its API server is ready, run \`${pulumiCli("up")}\` to enable it again.`,
+        ];
   });
 
 export const haproxyNames = ({ settings }: Change): string[] => Object.keys(haproxiesIn(settings));

@@ -29,7 +29,7 @@ function faultsOfMaster(master: string, world: World, change: Change): MasterFau
     faults.map(({ problem, fix }) => ({ master, part, problem: escapeControls(problem), fix: escapeControls(fix) }));
   const facts = world.hosts[master];
   if (!isReachable(facts))
-    return asMasterFaults("host", [{ problem: `${master} cannot be reached`, fix: "repair SSH to it" }]);
+    return asMasterFaults("host", [{ problem: `${master} is unreachable`, fix: "restore SSH access to it" }]);
   const checkedMaster = { master, facts, world, change };
   const node = nodeFaults(checkedMaster);
   // The pool and endpoint checks are skipped unless the API is ready, and the sdn check unless the Node is healthy.
@@ -50,29 +50,34 @@ const enableHint = (manifest: string): string =>
 
 const apiFault = ({ master, facts }: CheckedMaster): ComponentFault =>
   isManifestDisabled(facts, apiPod.manifest)
-    ? { problem: `the API of ${master} is disabled`, fix: `to start it, ${enableHint(apiPod.manifest)}` }
+    ? { problem: `the API server on ${master} is disabled`, fix: `to start it, ${enableHint(apiPod.manifest)}` }
     : {
-        problem: `the API of ${master} is not ready (${facts.readiness.seen})`,
+        problem: `the API server on ${master} is not ready (${facts.readiness.seen})`,
         fix: logsHint("api"),
       };
 
 function controllersFault({ master, facts }: CheckedMaster): ComponentFault {
   const { manifest } = controllersPod;
   if (isManifestDisabled(facts, manifest))
-    return { problem: `the controllers of ${master} are disabled`, fix: `to start them, ${enableHint(manifest)}` };
+    return { problem: `the controllers on ${master} are disabled`, fix: `to start them, ${enableHint(manifest)}` };
   const fix = facts.pods.includes(manifest)
     ? logsHint("controllers")
-    : `copy ${masterPaths.pods}/${manifest} from another master`;
-  return { problem: `the controllers of ${master} are not running`, fix };
+    : `copy the missing ${masterPaths.pods}/${manifest} from another master`;
+  return { problem: `the controllers on ${master} are not running`, fix };
 }
 
 function memberFaults({ master, facts, world, change }: CheckedMaster): ComponentFault[] {
   if (!Object.hasOwn(stayingEtcdHosts(change), master)) return [];
   if (hasMember(master, world, change) === false)
-    return [{ problem: `${master} has no etcd member`, fix: "join it again (docs/how-to/remove-an-etcd-member.md)" }];
+    return [
+      {
+        problem: `${master} is not an etcd member`,
+        fix: "make it rejoin etcd. See docs/how-to/remove-an-etcd-member.md",
+      },
+    ];
   if (facts.etcd?.healthy === true) return [];
-  const fix = `${logsHint("etcd")}, and docs/how-to/remove-an-etcd-member.md`;
-  return [{ problem: `the etcd member of ${master} is not healthy`, fix }];
+  const fix = `${logsHint("etcd")}. See docs/how-to/remove-an-etcd-member.md`;
+  return [{ problem: `the etcd member on ${master} is not healthy`, fix }];
 }
 
 /** Returns the cluster's facts, or undefined if `query` failed, so that a failure is not mistaken for an empty list. */
@@ -84,7 +89,7 @@ function factsIfQueried({ cluster }: World, query: "nodes" | "endpoints"): Clust
 
 const uncheckedFault = (what: string, command: string): ComponentFault => ({
   problem: `${what} could not be checked`,
-  fix: `make \`${command}\` work on the masters`,
+  fix: `make sure that \`${command}\` works on the masters`,
 });
 
 function nodeFaults({ master, facts, world, change }: CheckedMaster): ComponentFault[] {
@@ -95,8 +100,10 @@ function nodeFaults({ master, facts, world, change }: CheckedMaster): ComponentF
   const { unit = "atomic-openshift-node", active = false } = facts.nodeService ?? {};
   const systemctlHint = (verb: string): string => `run \`systemctl ${verb} ${unit}\` on that host`;
   if (node === undefined)
-    return [{ problem: `${master} has no Node`, fix: `to register it, ${systemctlHint("restart")}` }];
-  const fix = active ? `see \`${sh`oc describe node ${nodeNameOf(master, change)}`}\`` : systemctlHint("enable --now");
+    return [{ problem: `${master} is not registered as a Node`, fix: `to register it, ${systemctlHint("restart")}` }];
+  const fix = active
+    ? `to find out why, run \`${sh`oc describe node ${nodeNameOf(master, change)}`}\``
+    : systemctlHint("enable --now");
   return [{ problem: `the Node of ${master} is NotReady`, fix }];
 }
 
@@ -104,7 +111,12 @@ function endpointFaults({ master, facts, world, change }: CheckedMaster): Compon
   const cluster = factsIfQueried(world, "endpoints");
   if (cluster === undefined)
     return factsIfQueried(world, "nodes")
-      ? [uncheckedFault(`the endpoint of ${master}`, "oc get endpoints -n default")]
+      ? [
+          uncheckedFault(
+            `the entry for ${master} in the Endpoints of the kubernetes service`,
+            "oc get endpoints -n default",
+          ),
+        ]
       : [];
   const addresses = [
     ...identityOf(master, change).addresses,
@@ -113,7 +125,7 @@ function endpointFaults({ master, facts, world, change }: CheckedMaster): Compon
   ];
   if (cluster.endpoints.addresses.some(addressMatcher({ name: master, addresses }))) return [];
   const fix = "check `masterIP` in its master-config.yaml, then run `master-restart api` on that host";
-  return [{ problem: `${master} is not in the Endpoints of the kubernetes service`, fix }];
+  return [{ problem: `${master} is missing from the Endpoints of the kubernetes service`, fix }];
 }
 
 function sdnFaults({ master, world: { sdn }, change }: CheckedMaster): ComponentFault[] {
@@ -122,9 +134,15 @@ function sdnFaults({ master, world: { sdn }, change }: CheckedMaster): Component
   if ("unknown" in sdn) return [uncheckedFault(`the sdn pod of ${master}`, `${oc} get pods`)];
   const pods = sdn.pods.filter(({ node }) => node === nodeNameOf(master, change));
   const [pod] = pods;
-  if (pod === undefined) return [{ problem: `${master} has no sdn pod`, fix: `see \`${oc} describe daemonset sdn\`` }];
+  if (pod === undefined)
+    return [{ problem: `${master} has no sdn pod`, fix: `to find out why, run \`${oc} describe daemonset sdn\`` }];
   if (pods.some(({ ready }) => ready)) return [];
-  return [{ problem: `the sdn pod of ${master} is not ready`, fix: `see \`${oc} ${sh`describe pod ${pod.name}`}\`` }];
+  return [
+    {
+      problem: `the sdn pod on ${master} is not ready`,
+      fix: `to find out why, run \`${oc} ${sh`describe pod ${pod.name}`}\``,
+    },
+  ];
 }
 
 /** Lists the cordoned masters. A cordon is not a fault, because some clusters keep their masters unschedulable. */
@@ -135,4 +153,5 @@ export function cordonedMasters({ cluster }: World, change: Change): string[] {
   return stayingMasters(change).filter((name) => cordonedNames.has(name));
 }
 
-const logsHint = (pod: "api" | "controllers" | "etcd"): string => `see \`${masterLogsCommand(pod)}\` on that host`;
+const logsHint = (pod: "api" | "controllers" | "etcd"): string =>
+  `check the logs with \`${masterLogsCommand(pod)}\` on that host`;

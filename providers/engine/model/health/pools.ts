@@ -16,7 +16,7 @@ import type { ComponentFault } from "../check-result.ts";
 import { identityAtBalancer } from "../pools.ts";
 import type { Change, World } from "../world.ts";
 
-/** A fault in a haproxy pool. It is printed as "<master> <state> on <load balancers>". */
+/** A fault in a haproxy pool. It is printed as "<master> <state> on the load balancer <names>". */
 interface PoolFault {
   readonly state: string;
   readonly fix: string;
@@ -31,13 +31,13 @@ export function findPoolFaults(master: string, world: World, change: Change): Co
     return poolFaults.map((fault) => ({ ...fault, balancer }));
   });
   return [...groupBy(faults, ({ state, fix }) => state + fix).values()].map((group) => ({
-    problem: `${master} ${group[0].state} on ${[...new Set(group.map(({ balancer }) => balancer))].join(", ")}`,
+    problem: `${master} ${group[0].state} on the load balancer ${[...new Set(group.map(({ balancer }) => balancer))].join(", ")}`,
     fix: group[0].fix,
   }));
 }
 
 function faultsOnBalancer(master: string, facts: BalancerFacts, change: Change): PoolFault[] {
-  if (!facts.active) return [{ state: "gets no traffic", fix: "start haproxy there" }];
+  if (!facts.active) return [{ state: "gets no traffic, because haproxy is not running", fix: "start haproxy" }];
   const serverLinesOf = (name: string): ServerFileEntry[] | undefined =>
     undefinedIfRefused(() => apiLines(facts.config, identityAtBalancer(facts, name, change)));
   const lines = serverLinesOf(master);
@@ -45,7 +45,14 @@ function faultsOnBalancer(master: string, facts: BalancerFacts, change: Change):
   if (lines.length > 0) return lines.flatMap((line) => faultOfLine(line, facts) ?? []);
   // A pool may list only some masters on purpose, so a master is reported only if it is in no pool.
   const listsOtherMasters = stayingMasters(change).some((name) => (serverLinesOf(name) ?? []).length > 0);
-  return listsOtherMasters ? [{ state: "has no server line", fix: "add it, unless the plan of `pulumi up` does" }] : [];
+  return listsOtherMasters
+    ? [
+        {
+          state: "has no haproxy server line",
+          fix: `add the line manually, unless \`${pulumiCli("preview")}\` shows that the next run adds it`,
+        },
+      ]
+    : [];
 }
 
 function faultOfLine(line: ServerFileEntry, facts: BalancerFacts): PoolFault | undefined {
@@ -54,14 +61,21 @@ function faultOfLine(line: ServerFileEntry, facts: BalancerFacts): PoolFault | u
   if (stats === undefined ? !line.disabled : isServerUp(stats, line)) return undefined;
   if (line.disabled) {
     const fix = line.marked
-      ? "`pulumi up` enables it again"
-      : `remove \`disabled\` from its line in ${line.file}, and reload haproxy`;
-    return { state: `is disabled in ${pool}`, fix };
+      ? `run \`${pulumiCli("up")}\` to enable it again`
+      : `remove \`disabled\` from its server line in ${line.file}, and reload haproxy`;
+    return { state: `is disabled in the backend ${pool}`, fix };
   }
   const row = stats?.find((candidate) => isStatsRowOf(candidate, line));
-  if (row === undefined) return { state: `is not loaded in ${pool}`, fix: "reload haproxy" };
+  if (row === undefined)
+    return {
+      state: `is in the configuration of the backend ${pool}, but not in the running haproxy`,
+      fix: "reload haproxy",
+    };
   const fix = isInMaintenance([row], line)
-    ? `send \`${runtimeCommand(facts, line, "ready")}\` to the stats socket`
-    : "check that the load balancer can reach its API";
-  return { state: `is ${row.status.startsWith("UP") ? "not steadily UP" : row.status} in ${pool}`, fix };
+    ? `to enable it, send \`${runtimeCommand(facts, line, "ready")}\` to haproxy's stats socket`
+    : "check that the load balancer can reach this master's API server";
+  return {
+    state: `is ${row.status.startsWith("UP") ? "UP but failing health checks" : row.status} in the backend ${pool}`,
+    fix,
+  };
 }

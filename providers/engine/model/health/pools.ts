@@ -75,7 +75,7 @@ function faultOfLine(line: ServerFileEntry, facts: BalancerFacts): PoolFault | u
     ? `to enable it, send \`${runtimeCommand(facts, line, "ready")}\` to haproxy's stats socket`
     : "check that the load balancer can reach this master's API server";
   return {
-    state: `is ${row.status.startsWith("UP") ? "UP but failing health checks" : row.status} in the backend ${pool}`,
+    state: `is ${row.status.startsWith("UP") ? "not reliably UP (health checks are failing or pending)" : row.status} in the backend ${pool}`,
     fix,
   };
 }

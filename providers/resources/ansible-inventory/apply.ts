@@ -31,7 +31,8 @@ async function findUnusedCopyPath(machine: ScriptRunner, path: string): Promise<
   const script = sh`n=1; to=${path}.cfg
 while [ -e "$to" ] || [ -L "$to" ]; do n=$((n + 1)); to=${path}.$n.cfg; done
 printf %s "$to"`;
-  return (await machine.ask(script, { what: `looking for a name to keep ${path}`, deadline: 30 })).stdout;
+  const options = { what: `finding an unused name for the backup copy ${path}`, deadline: 30 };
+  return (await machine.ask(script, options)).stdout;
 }
 
 const inventoryMachine = (context: StepContext, { local, host }: { local: boolean; host: string }): ScriptRunner =>
@@ -44,9 +45,9 @@ export async function moveHostVars(context: StepContext, step: Step<"move-host-v
     const destination = posix.join(folder, posix.basename(path));
     const script = sh`[ -e ${path} ] || [ -L ${path} ] || exit 0
 [ -d ${folder} ] || mkdir -m 700 -- ${folder} || exit 1
-if [ -e ${destination} ] || [ -L ${destination} ]; then echo ${destination} is there already >&2; exit 1; fi
+if [ -e ${destination} ] || [ -L ${destination} ]; then echo ${destination} already exists >&2; exit 1; fi
 mv -T -- ${path} ${destination} && [ ! -e ${path} ] && { [ -e ${destination} ] || [ -L ${destination} ]; }`;
-    await inventoryMachine(context, step).run(script, { what: `moving ${path} aside`, deadline: 30 });
+    await inventoryMachine(context, step).run(script, { what: `moving ${path} to ${folder}`, deadline: 30 });
   }
 }
 
@@ -54,13 +55,16 @@ mv -T -- ${path} ${destination} && [ ! -e ${path} ] && { [ -e ${destination} ] |
 export async function restoreHostVars(context: StepContext, step: Step<"restore-host-vars">): Promise<void> {
   for (const path of step.paths) {
     const destination = originalHostVarsPath(path);
-    const script = sh`if [ -e ${destination} ] || [ -L ${destination} ]; then echo ${destination} is there already >&2; exit 1; fi
+    const script = sh`if [ -e ${destination} ] || [ -L ${destination} ]; then echo ${destination} already exists >&2; exit 1; fi
 mv -T -- ${path} ${destination} && { rmdir -- ${posix.dirname(path)} 2>/dev/null || :; }`;
-    await inventoryMachine(context, step).run(script, { what: `moving ${path} back`, deadline: 30 });
+    await inventoryMachine(context, step).run(script, { what: `moving ${path} back into host_vars`, deadline: 30 });
   }
 }
 
 /** @throws RemoteError if git does not commit, for example because a hook rejects it or no author is configured */
 export async function commitInventory(_context: StepContext, step: Step<"commit-inventory">): Promise<void> {
-  await localRunner.run(commitScript(step.commit, homedir()), { what: "committing the inventory", deadline: 120 });
+  await localRunner.run(commitScript(step.commit, homedir()), {
+    what: "committing the inventory to git",
+    deadline: 120,
+  });
 }

@@ -28,8 +28,12 @@ export function refuseDirtyFiles(
     ({ path, git }) => git?.state === "changed" && !pendingEdits.has(path) && edits.some((edit) => edit.path === path),
   );
   if (dirtyFile === undefined) return undefined;
-  const text = `${dirtyFile.path} has changes that are not committed, and inventory.commit would commit them too: commit or stash them first`;
-  return new Refusal("inventory-uncommitted", text, { about: dirtyFile.path });
+  const explanation = {
+    summary: `${dirtyFile.path} has uncommitted changes.`,
+    details: "`inventory.commit` is enabled, so this run would commit those changes together with its own edit.",
+    fix: "Commit or stash the changes first.",
+  };
+  return new Refusal("inventory-uncommitted", explanation, { about: dirtyFile.path });
 }
 
 function describeEarlierEdit({ out: removedNames, back: restoredNames }: EditedHosts, change: Change): string {
@@ -45,8 +49,8 @@ function commitSubject(edits: readonly EditedHosts[], change: Change): string {
   const restoredNames = [...new Set(edits.flatMap((edit) => edit.back))];
   const describeHosts = (names: readonly string[], what: string): string[] =>
     names.length === 0 ? [] : [`${truncatedList(names, maxNamesInTitle)} ${what}`];
-  const outcome = removedNames.every((name) => staysAs(name, change, "master")) ? "out of etcd" : "retired";
-  return [...describeHosts(removedNames, outcome), ...describeHosts(restoredNames, "put back")].join("; ");
+  const outcome = removedNames.every((name) => staysAs(name, change, "master")) ? "removed from etcd" : "retired";
+  return [...describeHosts(removedNames, outcome), ...describeHosts(restoredNames, "restored")].join("; ");
 }
 
 /** Plans one commit for each git work tree. */
@@ -80,7 +84,7 @@ export function commitSteps(
         paths,
         message: `openshift-masters: ${commitSubject(editsToCommit, change)}\n\n${body}\n`,
       },
-      title: `${workTree}: commit ${paths.join(", ")}`,
+      title: `commit ${paths.join(", ")} to the git repository ${workTree}`,
     };
   });
 }

@@ -29,7 +29,7 @@ function isHealthyMaster(world: World, name: string, change: Change): boolean {
 
 const describeReturn = ({ copies, added }: EditedInventoryFile, hosts: readonly string[]): string =>
   [
-    ...(copies.length === 0 ? [] : [`${describeRestore(hosts)} of ${copies.join(", ")}`]),
+    ...(copies.length === 0 ? [] : [`${describeRestore(hosts)} from ${copies.join(", ")}`]),
     ...(added.length === 0 ? [] : [`add ${added.join(", ")} to [etcd]`]),
   ].join("; ");
 
@@ -56,11 +56,11 @@ export function planRestoreAfterRemovals(
   const { ansible } = world;
   const problem =
     ansible?.back !== undefined && "difference" in ansible
-      ? `ansible-inventory does not agree with putting it back: ${ansible.difference}; put it there by hand`
+      ? `Edit the inventory manually, because \`ansible-inventory\` does not show the expected result for the planned edit: ${ansible.difference}`
       : refuseDirtyFiles(inventory, edits, pendingEdits, change)?.message;
   if (problem === undefined || entries[0] === undefined)
     return { stepsBefore: planHostVarsRestore(inventory, absentHosts, change), edits, stepsAfter: [], notes };
-  const note = `${back.join(", ")}, not in [${entries[0].group}] of the inventory: ${problem}`;
+  const note = `Cannot add ${back.join(", ")} to [${entries[0].group}] in the inventory automatically. ${problem}`;
   return { stepsBefore: [], edits: [], stepsAfter: [], notes: [...notes, note] };
 }
 
@@ -78,7 +78,7 @@ function planHostVarsRestore(inventory: InventoryFacts, absentHosts: readonly Mi
   });
   if (paths.length === 0) return [];
   const { host } = change.settings.inventory;
-  const title = `${paths.join(", ")}: move back into host_vars`;
+  const title = `move ${paths.join(", ")} back into host_vars`;
   return [{ do: "restore-host-vars", host: host ?? "this machine", local: host === undefined, paths, title }];
 }
 

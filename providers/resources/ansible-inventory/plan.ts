@@ -57,7 +57,7 @@ export const planInventory: Planner = (world, change) => {
   const { inventory } = world;
   if (!isReachable(inventory)) {
     if (noHostLeaves(change)) return [];
-    throw new FactsUnavailable(`the inventory could not be read: ${inventory.unreachable}`);
+    throw new FactsUnavailable({ summary: "Could not read the Ansible inventory.", details: inventory.unreachable });
   }
   const pendingEdits = findUncommittedEdits(inventory, world, change);
   const earlierEdits = [...pendingEdits].filter(([, { out: removedHosts }]) => removedHosts.length > 0);
@@ -88,8 +88,11 @@ export function planRemoval(
     const firstPaths = moved.filter((path) => !lastPaths.includes(path));
     const { ansible } = world;
     if (edits.length > 0 && ansible !== undefined && ansible.back === undefined && "difference" in ansible) {
-      const text = `ansible-inventory does not agree with the edit: ${ansible.difference}; take the host out by hand`;
-      throw new Refusal("ansible-disagrees", text);
+      throw new Refusal("ansible-disagrees", {
+        summary: "The planned inventory edit failed its check with Ansible.",
+        details: `\`ansible-inventory\` does not show the expected result for the edited inventory: ${ansible.difference}`,
+        fix: "Remove the host from the inventory manually.",
+      });
     }
     const refusal = refuseDirtyFiles(inventory, edits, pendingEdits, change);
     if (refusal !== undefined) throw refusal;
@@ -117,9 +120,9 @@ const isInventoryLocal = ({ settings }: Change): boolean => settings.inventory.h
 
 function moveHostVarsSteps(paths: readonly string[], change: Change): Step[] {
   if (paths.length === 0) return [];
-  const title = `${truncatedList(paths, maxNamesInTitle)}: move aside, into the folder retired-<run> there, which Ansible takes for no host's`;
+  const title = `move ${truncatedList(paths, maxNamesInTitle)} into the subfolder retired-<run>, which Ansible ignores`;
   const extraNotes = paths.length > maxNamesInTitle && {
-    notes: [`the others: ${paths.slice(maxNamesInTitle).join(", ")}`],
+    notes: [`The other files are ${paths.slice(maxNamesInTitle).join(", ")}.`],
   };
   return [
     { do: "move-host-vars", host: inventoryHost(change), local: isInventoryLocal(change), paths, title, ...extraNotes },
@@ -136,7 +139,7 @@ function editSteps(inventory: InventoryFacts, edits: readonly PlannedEdit[], cha
     const pruneOverride = edits.findLastIndex(isSameFile) > index && { kept: [] };
     const step = inventoryEditStep({ ...file, ...oldFile, ...pruneOverride }, edit.text, edit.description, change);
     if (inventory.ignoredFiles?.includes(file) !== true) return [step];
-    const reason = "openshift-ansible's playbooks read this file, though a bare ansible does not";
+    const reason = "The openshift-ansible playbooks read this file, although a plain `ansible` command ignores it.";
     return [{ ...step, notes: [reason, ...(step.notes ?? [])] }];
   });
 }
@@ -144,17 +147,17 @@ function editSteps(inventory: InventoryFacts, edits: readonly PlannedEdit[], cha
 const describeEdit = ({ dropped, moved }: FileEdit, change: Change): string =>
   [
     ...(dropped ? [describeGroupRemoval(leavingIdentities(change))] : []),
-    ...moved.map(({ group, host: { name } }) => `put ${name} first in [${group}], since it holds the CA`),
+    ...moved.map(({ group, host: { name } }) => `move ${name} to the top of [${group}] because it has the CA`),
   ].join(", ");
 
 function gitNotes({ git }: InventoryFileFacts, change: Change): string[] {
   if (git === undefined) return [];
-  const gitLocationText = `the file is in the git work tree ${git.top}`;
-  if (git.state === "untracked") return [`${gitLocationText} and not tracked: it is not committed`];
+  if (git.state === "untracked")
+    return [`The edit is not committed, because the git repository ${git.top} does not track this file.`];
   if (change.settings.inventory.commit) return [];
   return git.state === "changed"
-    ? [`${gitLocationText}, with changes that are not committed: nothing is committed`]
-    : [`${gitLocationText}: commit the change, or have it committed by inventory.commit`];
+    ? [`The file already has uncommitted changes in the git repository ${git.top}. This run commits nothing.`]
+    : [`The file is in the git repository ${git.top}. Commit the edit yourself, or enable \`inventory.commit\`.`];
 }
 
 function inventoryEditStep(file: InventoryFileFacts, newText: string, description: string, change: Change): Step {
@@ -169,7 +172,7 @@ function inventoryEditStep(file: InventoryFileFacts, newText: string, descriptio
     surplus: copiesToDelete,
     title: `${file.path}: ${description}`,
     notes: [
-      `the file as it was is kept beside it; ${keep} such copies are, the newest${copiesToDelete.length === 0 ? "" : `, so once the new file is proved these go: ${copiesToDelete.join(", ")}`}`,
+      `A backup copy of the file is saved in the same folder. Only the newest ${pluralize(keep, "copy is", "copies are")} kept.${copiesToDelete.length === 0 ? "" : ` After the new file is verified, these are deleted: ${copiesToDelete.join(", ")}`}`,
       ...gitNotes(file, change),
     ],
   };

@@ -20,7 +20,7 @@ export const ansibleInventory = {
   plan: planRemovalAndReturn,
   summarize: (steps) => {
     const files = steps.flatMap((step) => (step.do === "edit-inventory" ? [step.edit.before.path] : []));
-    return { what: "inventory", on: files.length > 0 ? truncatedList(files, 2) : (steps[0]?.title ?? "") };
+    return { what: "inventory", on: files.length > 0 ? `edit ${truncatedList(files, 2)}` : (steps[0]?.title ?? "") };
   },
   removals: () => [{ from: "the cluster", onlyIfListedIn: "group", plan: planInventory }],
   actions: {

@@ -66,17 +66,18 @@ function restoreGroups(texts: InventoryFileTexts, host: HostIdentity, change: Ch
   const editedFiles = restoreFromCopies(texts, host, (group) => group !== "etcd" && !etcdGroups.has(group));
   const candidate = withEditedFiles(texts, editedFiles);
   if (isListedIn(candidate, "etcd", host) && !isListedIn(texts, "etcd", host))
-    throw new Refusal(
-      "group-shared",
-      "it has no etcd member, and its former lines would put it into [etcd] too: list the hosts of [etcd] separately",
-    );
+    throw new Refusal("group-shared", {
+      summary: "The host has no etcd member, but restoring its old inventory lines would also add it to [etcd].",
+      fix: "List the hosts of [etcd] separately from the other groups.",
+    });
   const fullInventory = undefinedIfRefused(() => withEditedFiles(texts, restoreFromCopies(texts, host)).read());
   const variable = fullInventory && findLostVariable(fullInventory, candidate.read(), host);
   if (variable !== undefined)
-    throw new Refusal(
-      "lines-not-restorable",
-      `it has no etcd member, and only its former line in [etcd] sets ${variable}: put it back manually`,
-    );
+    throw new Refusal("lines-not-restorable", {
+      summary: `The host would lose its variable ${variable}.`,
+      details: "Only its old line in [etcd] sets that variable, and the host no longer has an etcd member.",
+      fix: "Add the host to the inventory manually.",
+    });
   return editedFiles;
 }
 
@@ -107,7 +108,7 @@ function restoreEtcdLine(texts: InventoryFileTexts, host: HostIdentity): Restore
 function restoreEntry(texts: InventoryFileTexts, { name, group }: MissingEntry, change: Change): RestoredFile[] {
   const host = identityOf(name, change);
   const remedy = scaleUpRemedy(texts.read(), host);
-  if (remedy !== undefined) throw new Refusal("master-not-listed", remedy);
+  if (remedy !== undefined) throw new Refusal("master-not-listed", { summary: remedy });
   const editedFiles = group === "etcd" ? restoreEtcdLine(texts, host) : restoreGroups(texts, host, change);
   if (editedFiles.length === 0) return [];
   const candidate = withEditedFiles(texts, editedFiles).read();
@@ -119,10 +120,10 @@ function restoreEntry(texts: InventoryFileTexts, { name, group }: MissingEntry, 
     leaving: new Set(),
   });
   if (difference !== undefined)
-    throw new Refusal(
-      "lines-not-restorable",
-      `its former lines would change more than it (${difference}): put it back by hand`,
-    );
+    throw new Refusal("lines-not-restorable", {
+      summary: `Restoring the host's old inventory lines would change more than this host: ${difference}`,
+      fix: "Add the host to the inventory manually.",
+    });
   return editedFiles;
 }
 
@@ -166,12 +167,12 @@ export function restoreMasters(
   let currentTexts = texts;
   for (const name of namesOfEntries(missingHosts))
     for (const group of ["masters", "etcd"] as const) {
-      const problem = `${name} works and is not in [${group}] of the inventory`;
+      const problem = `${name} is a configured master, but is missing from [${group}] in the inventory.`;
       try {
         if (!needsGroupEntry({ name, group }, missingHosts, currentTexts, change)) continue;
         const editedFiles = restoreEntry(currentTexts, { name, group }, change);
         if (editedFiles.length === 0) {
-          notes.push(`${problem}, and no kept copy has it: put it there by hand`);
+          notes.push(`${problem} No backup copy of the inventory lists it, so add it manually.`);
           break;
         }
         restoredFiles.push(...editedFiles.map((file) => ({ ...file, name, group })));
@@ -179,7 +180,7 @@ export function restoreMasters(
         currentTexts = withEditedFiles(currentTexts, editedFiles);
       } catch (error) {
         if (!(error instanceof Refusal)) throw error;
-        notes.push(`${problem}: ${error.message}`);
+        notes.push(`${problem} ${error.message}`);
         break;
       }
     }
@@ -219,6 +220,4 @@ function sortMastersFileLast(inventories: Inventories, hosts: readonly string[],
 }
 
 export const describeRestore = (hosts: readonly string[]): string =>
-  hosts.length === 1
-    ? `put ${hosts.join()} back, which works and is declared, with its lines`
-    : `put ${hosts.join(", ")} back, which work and are declared, with their lines`;
+  `restore the lines of the configured ${hosts.length === 1 ? "master" : "masters"} ${hosts.join(", ")}`;

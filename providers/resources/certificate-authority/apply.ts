@@ -45,7 +45,7 @@ export async function handOverCa(
   folders: Readonly<Record<HandOverStep["authority"], string>> = caFolders,
 ): Promise<void> {
   const target = remoteHostOf(context, step.host);
-  const what = `taking over ${caDetails[step.authority].what}`;
+  const what = `installing ${caDetails[step.authority].what}`;
   const { stdin, bytes, ...source } = await streamFromSource(context, step);
   const installOptions = { ...source, digest: step.digest, run: context.session.run };
   const script =
@@ -59,12 +59,10 @@ export async function handOverCa(
       host: step.host,
       what,
       outcome: "failed",
-      seen: "what is in its place is not what was put there",
-      remedy: "look at who changes it, and run this again",
+      seen: "the installed files differ from the files that were copied",
+      remedy: `Find out what else changes these files on the host, then run \`${pulumiCli("up")}\` again.`,
     });
-  context.log(
-    `${step.host}: signed a throw-away certificate with it, which the cluster's ca.crt takes; it is in its place`,
-  );
+  context.log(`${step.host}: installed the CA, and verified a test certificate from it against the cluster's ca.crt`);
 }
 
 function streamFromSource(context: StepContext, step: HandOverStep): Promise<CaStream> {
@@ -93,7 +91,7 @@ export async function copyAdditionalCa(
       ? await streamFromHost(context, from.host, parentFolder, [name])
       : await streamFromArchive(context, host, from.archive, [folder.slice(1)], parentFolder.slice(1));
   const script = installFolderShell({ ...source, run: context.session.run, folder: parentFolder, name });
-  const options = { what: `taking over ${folder}`, deadline: uploadTimeoutSeconds(bytes), stdin };
+  const options = { what: `installing the CA folder ${folder}`, deadline: uploadTimeoutSeconds(bytes), stdin };
   await remoteHostOf(context, host).run(script, options);
 }
 
@@ -113,7 +111,7 @@ async function streamFromHost(
   tarPaths: readonly string[],
 ): Promise<CaStream> {
   const { bytes: stdin } = await remoteHostOf(context, name).run(packCaShell(folder, tarPaths), {
-    what: `packing ${tarPaths.join(" and ")} of ${folder}`,
+    what: `reading ${tarPaths.join(" and ")} from ${folder}`,
     deadline: 120,
     limit: maxCaBytes + 8 * 1024 * 1024,
   });
@@ -130,8 +128,12 @@ async function streamFromArchive(
 ): Promise<CaStream> {
   const { archive, bytes } = from;
   if (tarPaths === undefined || !(await isUnaltered(from, false)))
-    throw new Error(`${archive} is no longer what its manifest says: run this again, for an older one to be found`);
-  context.log(`${archive} is what its manifest says; sending it to ${target}, which takes what it needs out of it`);
+    throw new ExplainedError({
+      summary: `The backup archive ${archive} no longer matches its manifest.`,
+      details: `The CA was not copied from it to ${target}.`,
+      fix: `Run \`${pulumiCli("up")}\` again. It will look for the CA in an older archive.`,
+    });
+  context.log(`verified ${archive} against its manifest; sending it to ${target}, which extracts only the CA files`);
   const { identity } = context.change.settings.backup;
   const decryptedStream = await openArchive(archive, decryptionOptionsFor(identity));
   // Errors reach whatever reads the stream later. Until then, this handler keeps an error from crashing the process.

@@ -28,7 +28,7 @@ export const planCaHolderBackups = (world: World, change: Change, handOvers: rea
     .map((host) => {
       const isMaster = staysAs(host, change, "master");
       const step = isMaster ? masterBackupStep(host, world, change) : etcdConfigBackupStep(host);
-      return { ...step, afterHandOver: true, title: `with what it has taken over, ${step.title}` };
+      return { ...step, afterHandOver: true, title: `now that this host has the CA, ${step.title}` };
     });
 
 /** Checks whether the host has a CA that its newest backup lacks. False if the host's archives were not read. */

@@ -61,7 +61,7 @@ function planAdditionalCa(world: World, change: Change, folder: string): Step[] 
       host: target,
       folder,
       from: archive === undefined || host !== undefined ? { host: host ?? "" } : { archive },
-      title: `take over ${folder}, which signs certificates too, from ${source}`,
+      title: `copy the additional CA in ${folder} to this host from ${source}`,
       commands: [`${host === undefined ? source : `tar on ${host}`} | tar -x ${folder.slice(1)}`],
     },
   ];
@@ -69,7 +69,8 @@ function planAdditionalCa(world: World, change: Change, folder: string): Step[] 
 
 function planHandOvers(world: World, change: Change, caHolders: CaHolders): Step[] {
   const refusals = refuseCaHandover(world, change, caHolders);
-  if (refusals.length > 0) throw Refusal.ofAll("ca-not-handed-over", refusals, "The CA cannot be handed over.");
+  if (refusals.length > 0)
+    throw Refusal.ofAll("ca-not-handed-over", refusals, "The CA cannot be copied to a remaining host.");
   return caHolders.handOvers.map((transfer) => handOverStep(caHolders.name, transfer));
 }
 
@@ -79,20 +80,20 @@ function handOverStep(authority: CaName, { source, target, replaces }: CaHandove
   const sourceText =
     archive === undefined
       ? `from ${host} (${path.replace(/\/serial$/, "")})`
-      : `from the archive ${archive.archive} of ${host}, taken ${archive.takenAt}, sha256 ${archive.sha256.slice(0, 12)}`;
-  const oldSerialText = replaces === undefined ? "" : `, in place of serial ${replaces.serial}, which is kept`;
+      : `from the archive ${archive.archive} of ${host} (taken ${archive.takenAt}, sha256 ${archive.sha256.slice(0, 12)})`;
+  const oldSerialText = replaces === undefined ? "" : `, keep a copy of the existing one (serial ${replaces.serial})`;
   const commonFields = { do: "hand-over", host: target, authority, place: path, serial, digest } as const;
   if (made)
     return {
       ...commonFields,
       from: { made: serial },
-      title: `begin ${what} anew at serial ${serial}, above every certificate that it has signed; proved by a throw-away certificate`,
+      title: `restart the numbering of ${what} at serial ${serial}, above every certificate that it has signed, and sign a test certificate`,
       commands: [`echo ${serial} >${path}`],
     };
   return {
     ...commonFields,
     from: archive === undefined ? { host } : { archive },
-    title: `take over ${what}, serial ${serial}, ${sourceText}${oldSerialText}; proved by a throw-away certificate`,
+    title: `copy ${what} with serial ${serial} to this host ${sourceText}${oldSerialText}, and sign a test certificate`,
     commands: caTransferCommands(authority, source.archive?.archive ?? `tar on ${host}`),
   };
 }

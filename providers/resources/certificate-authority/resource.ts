@@ -26,9 +26,9 @@ export const certificateAuthority = {
     const backups = steps.filter((step) => step.do === "backup");
     const caHolderList = formatStepHosts(backups, change);
     if (backups.length === steps.length)
-      return { what: "back up", on: `${caHolderList}, with the CAs that it took over` };
-    const backupText = backups.length === 0 ? "" : `; then back up ${caHolderList}`;
-    return { what: "hand over", on: `the certificate authorities, to ${formatStepHosts(steps, change)}${backupText}` };
+      return { what: "back up", on: `${caHolderList}, to include the CAs that it received` };
+    const backupText = backups.length === 0 ? "" : `, then back up ${caHolderList} again`;
+    return { what: "copy CAs", on: `copy the CA files to ${formatStepHosts(steps, change)}${backupText}` };
   },
   actions: {
     "hand-over": { apply: handOverCa, changes: "host" },

@@ -14,7 +14,7 @@ export const controllers = {
   plan: planControllers,
   summarize: (steps, _world, change) => ({
     what: "controllers",
-    on: `${formatStepHosts(steps, change)}: off, until others lead`,
+    on: `stop them on ${formatStepHosts(steps, change)}; another master takes over`,
   }),
   removals: () => [{ from: "the host", plan: planControllers }],
 } satisfies ResourceDefinition;

@@ -30,7 +30,7 @@ export async function joinMember(context: StepContext, step: JoinStep): Promise<
   // Polling ends with the etcd revision that the new member must reach, or with the reasons not to add it.
   const revisionOrRefusals = await pollUntilDone<string | Refusal[]>(
     context,
-    `${step.host} is a member of etcd`,
+    `${step.host} is an etcd member`,
     etcdRetrySeconds,
     async () => {
       context.session.forget();
@@ -40,7 +40,7 @@ export async function joinMember(context: StepContext, step: JoinStep): Promise<
       if (etcd && memberOfHost(step.host, change, etcd.members)) return doneResult;
       const refusals = memberJoinRefusals(step.host, world, change);
       if (refusals.length > 0)
-        return Date.now() >= deadline ? { done: refusals } : { seen: refusalTexts(refusals).join("; ") };
+        return Date.now() >= deadline ? { done: refusals } : { seen: refusalTexts(refusals).join(" ") };
       const output = await enablePodAndAddMember(context, step);
       // Do not confirm this with another query: a two-member etcd cluster does not answer until the new member runs.
       return output.includes(memberAddedText) ? doneResult : { seen: output };
@@ -51,7 +51,7 @@ export async function joinMember(context: StepContext, step: JoinStep): Promise<
     throw Refusal.ofAll(
       "join-unsafe",
       revisionOrRefusals,
-      `refused, ${step.host} was not added to etcd; seen just before: `,
+      `${step.host} was not added to etcd, because that is not safe right now.`,
     );
   await enableEtcdPod(context, step.host);
   await waitForStableEtcd(context, await waitUntilCaughtUp(context, step.host, revisionOrRefusals));
@@ -64,25 +64,29 @@ async function enablePodAndAddMember(context: StepContext, { host, joining, thro
   const output = await requestMemberChange(context, through, args, `adding the etcd member of ${host}`);
   if (output.includes(memberAddedText) || /already exists/i.test(output) || retryableEtcdErrors.test(output))
     return output;
-  throw new Error(`etcd on ${through} did not add the member of ${host}: ${output}`);
+  throw new ExplainedError({
+    summary: `Could not add ${host} to etcd.`,
+    details: `\`etcdctl member add\` on ${through} answered: ${output}`,
+    fix: `Fix the cause, then run \`${pulumiCli("up")}\` again.`,
+  });
 }
 
 async function enableEtcdPod(context: StepContext, host: string): Promise<void> {
   const [from, to] = [`${masterPaths.disabled}/${etcdPod.manifest}`, etcdManifest];
   await requireChangeAllowed(context);
   const script = sh`[ -e ${to} ] || mv -T ${from} ${to}`;
-  await remoteHostOf(context, host).run(script, { what: "moving etcd.yaml back", deadline: 30 });
+  await remoteHostOf(context, host).run(script, { what: "enabling the etcd static pod (etcd.yaml)", deadline: 30 });
 }
 
 /** Waits until the host's etcd member is healthy and has reached `revision`. Returns the ids of all members. */
 function waitUntilCaughtUp(context: StepContext, host: string, revision: string): Promise<string[]> {
-  const what = `the etcd member of ${host} is healthy and has revision ${revision} (\`${masterLogsCommand("etcd")}\` there tells why not; \`etcd: false\` takes it out again)`;
+  const what = `the etcd member on ${host} is healthy and has reached revision ${revision} (check \`${masterLogsCommand("etcd")}\` on that host; to remove the member again, set \`etcd: false\` in its entry)`;
   return pollUntilDone(context, what, memberSyncSeconds, async () => {
     const { etcd, seen } = await queryMember(context, host);
     if (etcd?.healthy !== true) return { seen: etcd?.detail ?? seen };
     const memberRevision = revisionOf(etcd.status);
     return BigInt(memberRevision) >= BigInt(revision)
       ? { done: etcd.members.map(({ id }) => id) }
-      : { seen: `revision ${memberRevision}` };
+      : { seen: `the member is at revision ${memberRevision}` };
   });
 }

@@ -55,7 +55,7 @@ export function findRemovalProblem(
   const problems = Object.keys(stayingAs(change, "etcd")).flatMap((host) => {
     const fault = faultOnMaster(world, host, ({ etcd, etcdOutput }) => {
       if (etcd === undefined) return etcdOutput;
-      if (etcd.members.some(({ id }) => id === member)) return `its etcd still lists ${member}`;
+      if (etcd.members.some(({ id }) => id === member)) return `etcd still lists member ${member}`;
       return etcd.healthy ? undefined : etcd.detail;
     });
     return fault === undefined ? [] : [`${host}: ${fault}`];
@@ -67,7 +67,12 @@ export function findRemovalProblem(
 export const planMembership: Planner = (world, change) => {
   if (noHostLeaves(change)) return [];
   const etcdView = stayingEtcd(world, change);
-  if (etcdView === undefined) throw new FactsUnavailable("no healthy etcd member that stays could be asked");
+  if (etcdView === undefined)
+    throw new FactsUnavailable({
+      summary: "Could not query a healthy etcd member on any remaining host.",
+      details: "The member list is needed to plan the removal of an etcd member.",
+      fix: "Check that the remaining etcd hosts are reachable and that etcd is healthy on them.",
+    });
   const allMembers = observedMembers(world, change, etcdView.etcd);
   const { verdict, reasons, removals } = decideRemovals(memberRemovalInput(allMembers, change));
   if (verdict === "refuse") throw Refusal.ofAll("removal-unsafe", reasons, "It is not safe to remove the etcd member.");
@@ -105,7 +110,7 @@ function removalStep(
     host: viaHost,
     member: id,
     of,
-    title: `remove etcd member ${id} (${memberName}, ${member?.peerURLs.join(" ") ?? ""})${titleNote}; judged anew right before, then prove ${remainingCount} healthy member${remainingCount === 1 ? "" : "s"}`,
+    title: `check again that it is safe, remove etcd member ${id} (${memberName}, ${member?.peerURLs.join(" ") ?? ""})${titleNote}, and verify ${pluralize(remainingCount, "healthy member")}`,
     commands: [removeMemberCommand(id)],
   };
 }
@@ -138,8 +143,8 @@ function planLeaderHandover(
   if (oldVersion === undefined && newLeader !== undefined)
     return { ...noHandover, steps: [moveLeaderStep(name, member.id, newLeader)] };
   const healthyCount = quorumState(currentMembers.filter((candidate) => candidate !== member)).healthy;
-  if (healthyCount < quorumState(currentMembers).quorum) return { ...noHandover, note: ", which ends its leadership" };
-  const stopStep = stopLeaderStep(name, facts, member.id, (oldVersion ?? ["etcd", "there"]).join(" "));
+  if (healthyCount < quorumState(currentMembers).quorum) return { ...noHandover, note: ", which is the leader" };
+  const stopStep = stopLeaderStep(name, facts, member.id, oldVersion?.join(" ") ?? "etcd on this host");
   return { steps: [stopStep], stopped: true, note: "" };
 }
 
@@ -154,16 +159,19 @@ const moveLeaderStep = (host: string, member: string, newLeader: ObservedMember)
   host,
   member,
   to: newLeader.id,
-  title: `move etcd's leadership from ${host} to member ${newLeader.id} (${newLeader.name})`,
+  title: `transfer etcd leadership from ${host} to member ${newLeader.id} (${newLeader.name})`,
   commands: [sh`etcdctl move-leader ${newLeader.id}`],
 });
 
 function stopLeaderStep(host: string, facts: MasterFacts, member: string, oldVersion: string): Step {
-  const [what, how, commands] = hasEtcdService(facts)
-    ? ["service", "stopped and disabled", disableEtcdCommands]
-    : ["pod", "etcd.yaml to disabled/", disableManifestCommands(etcdPod.manifest)];
-  const title = `etcd ${what} off before its member is removed, since it leads and ${oldVersion} has no move-leader: ${how}, until port 2379 is closed and another member leads; the API may answer up to 10 s late meanwhile`;
-  return { do: "stop-leader", host, member, title, commands };
+  const [action, commands] = hasEtcdService(facts)
+    ? ["stop and disable the etcd service", disableEtcdCommands]
+    : ["stop the etcd pod (move etcd.yaml to disabled/)", disableManifestCommands(etcdPod.manifest)];
+  const title = `${action} and wait until port 2379 is closed and another member is the leader`;
+  const notes = [
+    `This member is the leader and ${oldVersion} does not support move-leader, so it is stopped before it is removed. API requests may be delayed by up to 10 s.`,
+  ];
+  return { do: "stop-leader", host, member, title, commands, notes };
 }
 
 function planEtcdStop(world: World, change: Change, host: string, isStopped: boolean): Step[] {

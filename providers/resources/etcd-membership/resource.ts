@@ -44,7 +44,7 @@ export const etcdMembership = {
     );
     const joinSteps = steps.filter((step) => step.do === "join-member");
     if (joinSteps.length > 0)
-      return { what: "etcd", on: `join ${formatStepHosts(joinSteps, change)}, wait until it is as far as the others` };
+      return { what: "etcd", on: `add ${formatStepHosts(joinSteps, change)} as a member; wait until it is in sync` };
     return {
       what: "etcd",
       on: removedMembers.length > 0 ? `remove member ${removedMembers.join(", ")}` : (steps[0]?.title ?? ""),

@@ -27,10 +27,14 @@ export async function applyBackupDrill(context: StepContext, step: Step<"drill">
     warn: (text) => session.pages.log.warn(text),
   });
   const drillSummary = drillSummaryOf(report);
-  if (drillSummary.result === "not tried") throw new Refusal(code, drillSummary.says);
+  if (drillSummary.result === "not tried")
+    throw new Refusal(code, { summary: "Could not run the test boot of the backups.", details: drillSummary.says });
   if (drillSummary.result === "failed")
-    throw new Refusal("drill-failed", `the set ${drillSummary.set} does not boot: ${drillSummary.says}`);
-  session.record.recordBackupDrill(step.host, `the set ${drillSummary.set}: ${drillSummary.says}`);
+    throw new Refusal("drill-failed", {
+      summary: `The test boot of backup set ${drillSummary.set} failed.`,
+      details: drillSummary.says,
+    });
+  session.record.recordBackupDrill(step.host, `backup set ${drillSummary.set}: ${drillSummary.says}`);
   log(drillSummary.says);
   return drillSummary;
 }

@@ -18,8 +18,8 @@ export interface V2BackupOptions extends BackupOptions {
 
 /** Instructions for reading the keys of a v2 backup without this program. */
 const v2RestoreCommands = [
-  "tar -xzf <file> -C <folder>; where <folder>/member/snap/db is missing: head -c -32 <etcd-snapshot of the same run> ><folder>/member/snap/db",
-  "etcd --force-new-cluster --enable-v2 --data-dir <folder>   # on ports of its own; write its v2 keys into the cluster with etcdctl, then end it",
+  "tar -xzf <file> -C <folder>   # then, if <folder>/member/snap/db is missing: head -c -32 <etcd-snapshot of the same run> ><folder>/member/snap/db",
+  "etcd --force-new-cluster --enable-v2 --data-dir <folder>   # use separate ports; copy its v2 keys into the cluster with etcdctl, then stop it",
 ];
 
 /** Backs up the v2 store. Call it before the v3 snapshot, which must not be the older one. `deadline` is in seconds. */

@@ -40,10 +40,10 @@ export interface TestRestoreOptions {
 export async function testRestore(options: TestRestoreOptions): Promise<TestRestore> {
   if (options.on === "nowhere") return { rehearsed: false, why: "backup.rehearsal is false" };
   const runner = options.on === "this machine" ? localRunner : options.on;
-  const binaryListing = await runner.ask(etcdBinariesScript, { what: "looking for an etcd", deadline: 120 });
+  const binaryListing = await runner.ask(etcdBinariesScript, { what: "searching for etcd binaries", deadline: 120 });
   const etcd = chooseEtcd(parseEtcdBinaries(binaryListing.stdout), options.clusterVersion, runner.name);
   if ("why" in etcd) return handleMissingEtcd(runner, etcd.why);
-  options.log(`restoring the snapshot into a scratch etcd ${etcd.version} on ${runner.name}`);
+  options.log(`restoring the snapshot into a temporary etcd ${etcd.version} on ${runner.name}, as a test`);
   const result = await runTestRestore(runner, etcd, options);
   const restoredEtcd = { ...readRestoreResult(runner, result), where: runner.name };
   requireMatchesCluster(runner, options, restoredEtcd);
@@ -53,12 +53,13 @@ export async function testRestore(options: TestRestoreOptions): Promise<TestRest
 /** A missing etcd is an error only on a host that the user configured for the test restore. */
 function handleMissingEtcd(runner: ScriptRunner, reason: string): TestRestore {
   if (runner === localRunner)
-    return { rehearsed: false, why: `${reason}, or set backup.rehearsal.host to a machine that has it` };
-  const remedy = "or take backup.rehearsal out, to rehearse on this machine, or set it to false";
+    return { rehearsed: false, why: `${reason}, or set backup.rehearsal.host to a machine that has a suitable etcd` };
+  const remedy =
+    "Alternatively, remove `backup.rehearsal` to run the test restore on the local machine, or set it to `false` to skip the test.";
   throw testRestoreError(runner, reason, remedy);
 }
 
-const taskDescription = "rehearsing the restore of the snapshot";
+const taskDescription = "test-restoring the etcd snapshot";
 
 function testRestoreError(
   runner: ScriptRunner,
@@ -87,16 +88,16 @@ async function runTestRestore(
   const result = await runner.run(script, { what: taskDescription, deadline, stdin: options.open, ok: "any" });
   if (result.code === 0) return result;
   const remedy = testRestoreRemedy(result.code, etcd.version, options.clusterVersion);
-  throw testRestoreError(runner, `exit ${result.code}`, remedy, { output: result.stderr, exit: result.code });
+  throw testRestoreError(runner, `exit code ${result.code}`, remedy, { output: result.stderr, exit: result.code });
 }
 
 function testRestoreRemedy(code: number, version: string, liveVersion: string): string {
   if (code !== testRestoreExitCodes.restore && code !== testRestoreExitCodes.serve)
-    return "mend what the last line says, or set backup.rehearsal to false";
+    return "Fix the problem in the last line of the output, or set `backup.rehearsal` to `false` to skip the test restore.";
   const isOtherVersion = version.split(".")[1] !== liveVersion.split(".")[1];
   return isOtherVersion
-    ? `etcd ${version} did not restore the snapshot of an etcd ${liveVersion}: put an etcd ${liveVersion.split(".").slice(0, 2).join(".")} there, or set backup.rehearsal to false`
-    : `etcd ${version} did not restore the snapshot of an etcd ${liveVersion}: take the snapshot again; if it happens again, look at the member's disk`;
+    ? `etcd ${version} could not restore a snapshot from etcd ${liveVersion}. Install etcd ${liveVersion.split(".").slice(0, 2).join(".")} on that machine, or set \`backup.rehearsal\` to \`false\` to skip the test restore.`
+    : `etcd ${version} could not restore a snapshot from etcd ${liveVersion}. Take the snapshot again. If the error repeats, check the disk of the etcd member.`;
 }
 
 function readRestoreResult(runner: ScriptRunner, { stdout }: CommandResult): ReturnType<typeof parseTestRestoreOutput> {
@@ -104,7 +105,7 @@ function readRestoreResult(runner: ScriptRunner, { stdout }: CommandResult): Ret
     return parseTestRestoreOutput(stdout);
   } catch (cause) {
     if (!(cause instanceof Refusal)) throw cause;
-    throw testRestoreError(runner, cause.message, "look at that machine's etcd and etcdctl");
+    throw testRestoreError(runner, cause.message, "Check that etcd and etcdctl work on that machine.");
   }
 }
 
@@ -114,14 +115,14 @@ function requireMatchesCluster(
   restoredEtcd: { revision: string; keys: number },
 ): void {
   const remedy =
-    "this snapshot would not bring the cluster back; take it again, from another member if it happens again";
+    "This snapshot is not usable for restoring the cluster. Take the snapshot again. If the error repeats, take it from another etcd member.";
   const mismatchError = (text: string): RemoteError => testRestoreError(runner, text, remedy);
   if (restoredEtcd.revision !== options.revision)
     throw mismatchError(
-      `the restored etcd is at revision ${restoredEtcd.revision}, the snapshot at ${options.revision}`,
+      `the restored etcd is at revision ${restoredEtcd.revision}, but the snapshot was taken at revision ${options.revision}`,
     );
   if (restoredEtcd.keys !== options.keys)
     throw mismatchError(
-      `the restored etcd has ${restoredEtcd.keys} keys at revision ${options.revision}, the live cluster had ${options.keys}`,
+      `the restored etcd has ${restoredEtcd.keys} keys at revision ${options.revision}, but the live cluster had ${options.keys}`,
     );
 }

@@ -51,24 +51,26 @@ const saveTimeoutSeconds = 1800;
  * nothing in /var/lib/etcd. @throws RemoteError on failure; Refusal for invalid options
  */
 export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): Promise<SnapshotRecord> {
-  const snapshotRefusal = (reason: string): Refusal =>
-    new Refusal("snapshot-unsafe", `refusing to take a snapshot: ${reason}`);
+  const snapshotRefusal = (details: string): Refusal =>
+    new Refusal("snapshot-unsafe", { summary: `Cannot take an etcd snapshot on ${host.name}.`, details });
   if (!/^https?:\/\/[^\s,/]+$/.test(options.endpoint))
-    throw snapshotRefusal(`"${options.endpoint}" is not exactly one endpoint like https://192.0.2.1:2379`);
+    throw snapshotRefusal(`The endpoint "${options.endpoint}" must be a single URL, such as https://192.0.2.1:2379.`);
   if (!/^\d+$/.test(options.liveRevision))
-    throw snapshotRefusal(`"${options.liveRevision}" is no revision to compare it with`);
+    throw snapshotRefusal(
+      `The cluster's revision "${options.liveRevision}" is not a number, so the snapshot could not be compared with it.`,
+    );
   const location = backupLocation("etcd-snapshot", host.name, options);
   const memberStatus = await queryEndpointStatus(host, options);
   const v2 = options.v2 ? await takeV2Backup(host, options, saveTimeoutSeconds) : null;
   const takenAt = new Date().toISOString();
   const record = await discardOnFailure(host, location, async (): Promise<SnapshotRecord> => {
-    options.log(`${host.name}: saving etcd's snapshot from ${options.endpoint} (${options.via})`);
+    options.log(`${host.name}: saving an etcd snapshot from ${options.endpoint} (etcdctl via ${options.via})`);
     const snapshot =
       (await saveSnapshot(host, options, location)) ?? (await saveSnapshotAgain(host, options, location));
     const { revision, keys, liveKeys } = snapshot;
     requireNoLag(host, options, revision, await queryEndpointStatus(host, options));
     const members = await listSnapshotMembers(host, options);
-    options.log(`${host.name}: revision ${revision} saved, ${formatMB(snapshot.bytes)}; copying it here`);
+    options.log(`${host.name}: saved revision ${revision} (${formatMB(snapshot.bytes)}); copying it to this machine`);
     let rehearsal: TestRestore = { rehearsed: false, why: "not yet" };
     const copy = await fetchBackup(host, options, "etcd-snapshot", location, snapshot, async (receivedFile) => {
       await verifySnapshotCopy(host, location.path, receivedFile);
@@ -98,7 +100,7 @@ export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): 
     });
     return { ...copy, revision, keys, liveKeys, rehearsal, member: host.name, takenAt, v2 };
   });
-  options.log(`${host.name}: ${record.archive} is verified`);
+  options.log(`${host.name}: verified ${record.archive}`);
   return record;
 }
 
@@ -125,7 +127,7 @@ async function saveSnapshot(
   options: SnapshotOptions,
   location: BackupLocation,
 ): Promise<SavedSnapshot | undefined> {
-  const what = `saving etcd's snapshot as ${location.path}`;
+  const what = `saving the etcd snapshot as ${location.path}`;
   const { stdout } = await host.run(snapshotScript(location, options), { what, deadline: saveTimeoutSeconds });
   const snapshot = parseHostOutput(host, what, () => parseSavedSnapshot(stdout));
   const liveKeys = await countLiveKeys(host, options, snapshot.revision);
@@ -137,11 +139,14 @@ async function saveSnapshotAgain(
   options: SnapshotOptions,
   location: BackupLocation,
 ): Promise<SavedSnapshot> {
-  options.log(`${host.name}: etcd has compacted the snapshot's revision before its keys were counted; taking it again`);
+  options.log(
+    `${host.name}: taking the snapshot again, because etcd compacted its revision before the keys were counted`,
+  );
   const secondSnapshot = await saveSnapshot(host, options, location);
   if (secondSnapshot !== undefined) return secondSnapshot;
-  const seen = "the snapshot's revision was compacted before it could be done, twice";
-  const remedy = "see what compacts etcd all the time, or has written nothing since, and take it again later";
+  const seen = "etcd compacted the snapshot's revision before the keys could be counted, in both attempts";
+  const remedy =
+    "Check whether something compacts etcd constantly, or whether nothing was written since the last compaction. Then take the snapshot again later.";
   throw new RemoteError({ host: host.name, what: "counting etcd's keys", outcome: "failed", seen, remedy });
 }
 
@@ -157,7 +162,14 @@ async function countLiveKeys(
   const { code, stdout, stderr } = await host.ask(command, { what, deadline: 60, ok: "any" });
   if (/revision has been compacted/.test(`${stdout}${stderr}`)) return undefined;
   if (code === 0) return parseHostOutput(host, what, () => parseKeyCount(stdout)).count;
-  throw new RemoteError({ host: host.name, what, outcome: "failed", seen: `exit ${code}`, exit: code, output: stderr });
+  throw new RemoteError({
+    host: host.name,
+    what,
+    outcome: "failed",
+    seen: `exit code ${code}`,
+    exit: code,
+    output: stderr,
+  });
 }
 
 /** The member list is stored with the snapshot, because it is needed to rebuild the cluster. */
@@ -165,7 +177,7 @@ async function listSnapshotMembers(
   host: RemoteHost,
   options: SnapshotOptions,
 ): Promise<{ id: string; name: string; peerURLs: string[] }[]> {
-  const what = "listing etcd's members";
+  const what = "listing the etcd members";
   const command = etcdctlCommand(options.via, 3, ["member", "list"], options);
   const { stdout } = await host.ask(command, { what, deadline: 30 });
   const members = parseHostOutput(host, what, () => parseMembers(stdout));
@@ -173,9 +185,9 @@ async function listSnapshotMembers(
 }
 
 function describeTestRestore(rehearsal: TestRestore): string {
-  if (!rehearsal.rehearsed) return `the restore is NOT rehearsed: ${rehearsal.why}`;
+  if (!rehearsal.rehearsed) return `SKIPPED the test restore of the snapshot: ${rehearsal.why}`;
   const { where, etcd, keys, revision, seconds } = rehearsal;
-  return `restored on ${where} by etcd ${etcd} in ${seconds} s: ${keys} keys at revision ${revision}, as in the live cluster`;
+  return `test restore passed on ${where} with etcd ${etcd} in ${seconds} s: ${keys} keys at revision ${revision}, the same as in the live cluster`;
 }
 
 function parseSavedSnapshot(stdout: string): Omit<SavedSnapshot, "liveKeys"> {
@@ -185,28 +197,28 @@ function parseSavedSnapshot(stdout: string): Omit<SavedSnapshot, "liveKeys"> {
 
 /** Queries the etcd member's status. Unlike `snapshot save`, this fails quickly if the member is down. */
 async function queryEndpointStatus(host: RemoteHost, options: SnapshotOptions): Promise<EndpointStatus> {
-  const what = `asking etcd at ${options.endpoint} for its status`;
+  const what = `querying the status of etcd at ${options.endpoint}`;
   const command = etcdctlCommand(options.via, 3, ["endpoint", "status", "-w", "json"], options);
   const { stdout } = await host.ask(command, { what, deadline: 30 });
   const [status] = parseHostOutput(host, what, () => parseEndpointStatus(stdout));
   if (status !== undefined) return status;
-  const remedy = "see whether its etcd runs, and take the snapshot from a healthy member";
-  throw new RemoteError({ host: host.name, what, outcome: "failed", seen: "it gave none", remedy });
+  const remedy = "Check that etcd is running on that host, and take the snapshot from a healthy member.";
+  throw new RemoteError({ host: host.name, what, outcome: "failed", seen: "etcdctl returned no status", remedy });
 }
 
 /** The snapshot must include everything written before it was requested, and must not be far behind the live member. */
 function requireNoLag(host: RemoteHost, options: SnapshotOptions, revision: string, liveStatus: EndpointStatus): void {
   const lagError = (seen: string, remedy: string) =>
-    new RemoteError({ host: host.name, what: "verifying etcd's snapshot", outcome: "failed", seen, remedy });
+    new RemoteError({ host: host.name, what: "verifying the etcd snapshot", outcome: "failed", seen, remedy });
   if (BigInt(revision) < BigInt(options.liveRevision))
     throw lagError(
-      `it holds revision ${revision}, the cluster was already at ${options.liveRevision}`,
-      "this member lags; take the snapshot from the one with the highest revision",
+      `the snapshot is at revision ${revision}, but the cluster was already at revision ${options.liveRevision}`,
+      "This etcd member is behind the others. Take the snapshot from the member with the highest revision.",
     );
   if (BigInt(liveStatus.revision) - BigInt(revision) > maxRevisionLag)
     throw lagError(
-      `it holds revision ${revision}, the member is at ${liveStatus.revision} by now`,
-      "see what writes so much, and run this again",
+      `the snapshot is at revision ${revision}, but the member has already reached revision ${liveStatus.revision}`,
+      "Find out what writes so much to etcd, then run the command again.",
     );
 }
 
@@ -240,18 +252,19 @@ export async function findSnapshotProblem(bytes: AsyncIterable<Buffer>): Promise
     trailer = unhashedBytes.subarray(Math.max(0, unhashedBytes.length - 32));
     hash.update(unhashedBytes.subarray(0, unhashedBytes.length - trailer.length));
   }
-  if (size < 1024 || size % 512 !== 32) return `${size} bytes are not whole pages and a 32-byte sha256`;
+  if (size < 1024 || size % 512 !== 32)
+    return `its size (${size} bytes) is not valid for a snapshot, which has whole database pages and a 32-byte checksum`;
   const [storedHash, computedHash] = [trailer.toString("hex"), hash.digest("hex")];
   return storedHash === computedHash
     ? undefined
-    : `its last 32 bytes say sha256 ${storedHash}, its content has ${computedHash}`;
+    : `the checksum at the end of the file is ${storedHash}, but the SHA-256 of its content is ${computedHash}`;
 }
 
 /** @throws RemoteError if the local copy is not a complete snapshot */
 async function verifySnapshotCopy(host: RemoteHost, path: string, receivedFile: ReceivedFile): Promise<void> {
   const problem = await findSnapshotProblem((await receivedFile.open()) as AsyncIterable<Buffer>);
   if (problem === undefined) return;
-  const remedy = "take it again; if it happens again, look at that host's disk";
-  const what = `verifying the copy of ${path}`;
+  const remedy = "Take the snapshot again. If the error repeats, check the disk of that host.";
+  const what = `verifying the local copy of ${path}`;
   throw new RemoteError({ host: host.name, what, outcome: "failed", seen: problem, remedy });
 }

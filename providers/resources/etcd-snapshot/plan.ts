@@ -44,7 +44,11 @@ export const planSnapshot: Planner = (world, change) => {
     return etcd?.healthy === true && etcd.status !== undefined ? [{ host, etcd, status: etcd.status }] : [];
   });
   const [newestMember] = candidates.toSorted((a, b) => Number(BigInt(b.status.revision) - BigInt(a.status.revision)));
-  if (newestMember === undefined) throw new FactsUnavailable("no healthy surviving etcd member to take a snapshot of");
+  if (newestMember === undefined)
+    throw new FactsUnavailable({
+      summary: "No remaining host has a healthy etcd member to take a snapshot from.",
+      fix: "Check that the remaining etcd hosts are reachable and that etcd is healthy on them.",
+    });
   const { endpoint, named: isInManifest } = snapshotEndpoint(newestMember.host, world, change);
   const needsV2Backup =
     newestMember.etcd.v2 ||
@@ -57,7 +61,8 @@ export const planSnapshot: Planner = (world, change) => {
   const configBackups = [...leavingEtcdHosts, ...Object.keys(stayingAs(change, "etcd"))].map(etcdConfigBackupStep);
   const { via } = newestMember.etcd;
   const pod = etcdPodName(requireMasterFacts(world, newestMember.host).identity.hostname);
-  const description = `snapshot of etcd at revision ${newestMember.status.revision} or later${needsV2Backup ? ", and of the v2 store" : ""}, verified off the host`;
+  const description = `take an etcd snapshot at revision ${newestMember.status.revision} or later${needsV2Backup ? ", back up the v2 store" : ""}, and verify the local copy`;
+  const usesConfiguredAddress = !isInManifest && staysAs(newestMember.host, change, "master");
   return [
     ...configBackups,
     {
@@ -69,9 +74,9 @@ export const planSnapshot: Planner = (world, change) => {
       endpoint,
       via,
       ...(via === "oc-exec" ? { pod } : {}),
-      title: `${description}; ${describePlannedTestRestore(change)}${isInManifest || !staysAs(newestMember.host, change, "master") ? "" : `; ${etcdManifest} names no endpoint, so the declared address is asked`}`,
+      title: `${description}; ${describePlannedTestRestore(change)}${usesConfiguredAddress ? `; use the configured address, because ${etcdManifest} lists no endpoint` : ""}`,
       commands: [
-        `etcdctl --endpoints ${endpoint} snapshot save ${masterPaths.etcdHome}/… (${describeWhereEtcdctlRuns(via, pod)})`,
+        `etcdctl --endpoints ${endpoint} snapshot save ${masterPaths.etcdHome}/…   # ${describeWhereEtcdctlRuns(via, pod)}`,
       ],
     },
     ...planBackupDrill(world, change),
@@ -79,15 +84,17 @@ export const planSnapshot: Planner = (world, change) => {
 };
 
 function describeWhereEtcdctlRuns(via: EtcdctlVia, pod: string): string {
-  if (via === "host") return "etcdctl of the host";
-  return via === "master-exec" ? "in the etcd pod, by master-exec" : `in the pod ${pod}, by oc exec`;
+  if (via === "host") return "runs directly on the host";
+  return via === "master-exec"
+    ? "runs in the etcd pod, through master-exec"
+    : `runs in the pod ${pod}, through oc exec`;
 }
 
 function describePlannedTestRestore({ settings }: Change): string {
   const { rehearsal } = settings.backup;
-  if (rehearsal === false) return "not restored on trial (backup.rehearsal is false)";
-  const locationText = rehearsal === true ? "this machine, if it has a fitting etcd," : rehearsal.host;
-  return `then restored on trial on ${locationText} and its keys counted`;
+  if (rehearsal === false) return "skip the test restore (backup.rehearsal is false)";
+  const locationText = rehearsal === true ? "this machine (if it has a suitable etcd)" : rehearsal.host;
+  return `then test-restore it on ${locationText} and count its keys`;
 }
 
 /** Plans the test that boots the backups. It uses a remaining master's backup, as a leaving master may be broken. */
@@ -97,15 +104,15 @@ function planBackupDrill(world: World, change: Change): Step[] {
   if (!drill || master === undefined) return [];
   const programSource =
     programs === undefined
-      ? `copied from the hosts to ${archive}/${programCacheFolder}/ unless they are there`
-      : `from ${programs}`;
+      ? `copied from the hosts to ${archive}/${programCacheFolder}/, unless they are already there`
+      : `taken from ${programs}`;
   return [
     {
       do: "drill",
       host: "this machine",
       master,
       after: planBackups(world, change),
-      title: `boot the snapshot and the API of ${master} from their backups, closed off; back the masters up first, if this run has not`,
+      title: `test-boot etcd and the API server of ${master} from the backups, in an isolated sandbox; back up the masters first if this run has not done so`,
       commands: [
         `# ${drillProgramNames.join(", ")}: ${programSource}`,
         "etcdctl snapshot restore …; etcd; openshift start master api; oc get …",

@@ -32,10 +32,10 @@ interface SnapshotOutputs {
   readonly pending: readonly string[];
 }
 
-const remedy = "`up` takes a fresh snapshot";
+const remedy = (): string => `Run \`${pulumiCli("up")}\` to take a new snapshot.`;
 
 const findLostConfigBackups = (outputs: Partial<SnapshotOutputs>, probes: LocalProbes) =>
-  findLostArchives(outputs.configs ?? {}, removedHostsIn(outputs), remedy, probes);
+  findLostArchives(outputs.configs ?? {}, removedHostsIn(outputs), remedy(), probes);
 
 export const etcdSnapshot = {
   type: "EtcdSnapshot",
@@ -53,11 +53,11 @@ export const etcdSnapshot = {
   summarize: (steps, _world, change) => {
     const sourceHosts = steps.flatMap(({ do: what, host }) => (what === "snapshot" ? [host] : []));
     const drillNotes = steps.flatMap((step) =>
-      step.do === "drill" ? `; then booted here, as ${formatHosts([step.master], change)}` : [],
+      step.do === "drill" ? `; then test-boot it locally with ${formatHosts([step.master], change)}'s backup` : [],
     );
     return {
-      what: "snapshot",
-      on: `etcd, from ${formatHosts(sourceHosts, change)}; ${masterPaths.etcdFolder} of each member${drillNotes.join("")}`,
+      what: "back up etcd",
+      on: `snapshot on ${formatHosts(sourceHosts, change)}, ${masterPaths.etcdFolder} of every member${drillNotes.join("")}`,
     };
   },
   always: true,
@@ -81,9 +81,14 @@ export const etcdSnapshot = {
   },
   lost: async (outputs, probes) => {
     const { snapshot } = outputs;
-    if (snapshot === undefined) return ["no snapshot is recorded: `up` takes one"];
+    if (snapshot === undefined)
+      return [`The Pulumi state records no etcd snapshot. Run \`${pulumiCli("up")}\` to take one.`];
     const { recreatableLosses, permanentLosses } = await findLostConfigBackups(outputs, probes);
-    const lostSnapshots = await describeLostBackups([snapshot, ...(snapshot.v2 ? [snapshot.v2] : [])], remedy, probes);
+    const lostSnapshots = await describeLostBackups(
+      [snapshot, ...(snapshot.v2 ? [snapshot.v2] : [])],
+      remedy(),
+      probes,
+    );
     return [...lostSnapshots, ...recreatableLosses, ...permanentLosses];
   },
 } satisfies ResourceDefinition<Partial<Pick<Settings["backup"], "stamp" | "drill">>, SnapshotOutputs> &

@@ -20,8 +20,13 @@ export async function restartFlannel(context: StepContext, step: Step<"restart-f
     const options = { what: "restarting flanneld", deadline: flannelRestartTimeout };
     const { stdout } = await remoteHostOf(context, name).run(flannelRestartScript(unitsToKeepUp), options);
     const { harm, failed } = evaluateFlannelRestart(stdout, unitsToKeepUp);
-    if (harm !== undefined) throw new FatalHostError(`${name}: ${harm}`);
-    if (failed !== undefined) throw new Error(`${name}: ${failed}`);
+    if (harm !== undefined)
+      throw new FatalHostError({
+        summary: `Restarting flanneld on ${name} may have disrupted its containers.`,
+        details: harm,
+      });
+    if (failed !== undefined)
+      throw new ExplainedError({ summary: `Could not restart flanneld on ${name}.`, details: failed });
   }
   if (staysAs(name, context.change, "master")) await awaitMasterHealth(context, name);
 }
@@ -29,8 +34,8 @@ export async function restartFlannel(context: StepContext, step: Step<"restart-f
 async function restartWithSystemctl(context: StepContext, name: string): Promise<void> {
   const host = remoteHostOf(context, name);
   await host.run(unitCommand("restart", "flanneld"), { what: "restarting flanneld", deadline: 90 });
-  await pollUntilDone(context, `${name}: flanneld active`, 30, async () => {
-    const options = { what: "asking for flanneld", deadline: 20, ok: "any" } as const;
+  await pollUntilDone(context, `flanneld is active on ${name}`, 30, async () => {
+    const options = { what: "checking the status of flanneld", deadline: 20, ok: "any" } as const;
     const { stdout } = await host.ask(unitCommand("is-active", "flanneld"), options);
     return stdout.trim() === "active" ? { done: undefined } : { seen: stdout.trim() };
   });
@@ -45,9 +50,9 @@ part ready ready
 ${etcdShell(host.address)}
 value via $via
 ${etcdQueries}`);
-  const what = `${name}: ${hasEtcdMember ? "etcd and API" : "API"} well after flanneld's restart`;
+  const what = `${hasEtcdMember ? "etcd and the API server are" : "the API server is"} healthy on ${name} after the flanneld restart`;
   await pollUntilDone(context, what, 120, async () => {
-    const options = { what: "asking etcd and the API", deadline: 90 };
+    const options = { what: "checking etcd and the API server", deadline: 90 };
     const facts = await queryHost(host, script, options, parseMasterFacts);
     if (!isReachable(facts)) return { seen: facts.unreachable };
     const { etcd, etcdOutput, readiness: api } = facts;

@@ -35,12 +35,12 @@ declare module "../../engine/model/step.ts" {
 /** Describes what is wrong on the host after flanneld's restart. On a master, etcd and the API are checked too. */
 export function findFlannelProblem(step: Step<"restart-flannel">, world: World, change: Change): string | undefined {
   const facts = world.hosts[step.host] ?? world.nodes[step.host];
-  if (!isReachable(facts)) return "it cannot be asked";
+  if (!isReachable(facts)) return "the host is unreachable";
   if (facts.flanneld?.active !== true) return "flanneld is not active";
   if (!("readiness" in facts) || !staysAs(step.host, change, "master")) return undefined;
   if (staysAs(step.host, change, "etcd") && facts.etcd?.healthy !== true)
-    return `its etcd is not healthy (${facts.etcd?.detail ?? facts.etcdOutput})`;
-  return facts.readiness.ready ? undefined : `its API is not ready (${facts.readiness.seen})`;
+    return `etcd is not healthy: ${facts.etcd?.detail ?? facts.etcdOutput}`;
+  return facts.readiness.ready ? undefined : `the API server is not ready: ${facts.readiness.seen}`;
 }
 
 export const planFlannel: Planner = (world, change) => {
@@ -66,6 +66,9 @@ function planOnEveryHost(
   return [...masterSteps, ...nodes.map((step): Step => ({ ...step, apart: true }))];
 }
 
+export const summarizeFlannel = (steps: readonly Step[]): string =>
+  `${pluralize(new Set(steps.map(({ host }) => host)).size, "host")}: update etcd endpoints, restart flanneld (docker keeps running)`;
+
 export const unreachableNodes = (world: World): Record<string, string> =>
   mapValues(world.nodes, (facts) => (isReachable<NodeFacts>(facts) ? undefined : facts.unreachable));
 
@@ -76,13 +79,13 @@ const endpointsEditor = (world: World, change: Change): ListEditor => ({
 
 function endpointsStep(host: string, file: FileFacts, world: World, change: Change): Step | undefined {
   const list = editedList(host, file, change, { ...endpointsEditor(world, change), toAdd: incomingMembers(change) });
-  return list && fileEditStep(host, list.edit, describeListEdit(list, "the etcd endpoints"), list.dropped);
+  return list && fileEditStep(host, list.edit, describeListEdit(list, "flannel's etcd endpoints"), list.dropped);
 }
 
 export const planFlannelReturn: Planner = (world, change) => {
   const list: ReturnListEditor = {
     ...endpointsEditor(world, asRejoining(change)),
-    listName: "the etcd endpoints",
+    listName: "flannel's etcd endpoints",
     role: "etcd",
   };
   const nodes = filterKeys(world.nodes, (host) => !staysAs(host, change, "master"));
@@ -97,6 +100,12 @@ export function refuseUnrecordedNodes(storedNodes: HostAddresses, settings: Sett
     [name, address].some((key) => namesAndAddresses.has(canonicalAddress(key))) ? [] : [name],
   );
   if (!settings.retireNodes || deletedNodes.length === 0) return [];
-  const text = `${truncatedList(deletedNodes, 5)} cannot be retired yet, since this state does not know which Node and machine that is: put the line back and run \`pulumi up\`, which learns it; then delete the line again`;
-  return [new Refusal("node-not-recorded", text)];
+  const entries = deletedNodes.length === 1 ? "entry" : "entries";
+  return [
+    new Refusal("node-not-recorded", {
+      summary: `${truncatedList(deletedNodes, 5)} cannot be retired yet.`,
+      details: "The Pulumi state has not yet recorded which Node object and machine each node name refers to.",
+      fix: `Add the deleted ${entries} back to \`openshift-masters:nodes\` and run \`${pulumiCli("up")}\`, which records this. Then delete the ${entries} again.`,
+    }),
+  ];
 }

@@ -21,10 +21,7 @@ export const flannelNetwork = {
   plan: planFlannel,
   findRefusals: ({ settings }, oldInputs, { decision }) =>
     decision?.hadNodeRecords === false ? refuseUnrecordedNodes(oldInputs.nodes ?? {}, settings) : [],
-  summarize: (steps) => ({
-    what: "flannel",
-    on: `${pluralize(new Set(steps.map(({ host }) => host)).size, "host")}: its etcd endpoints, restart without docker`,
-  }),
+  summarize: (steps) => ({ what: "flannel", on: summarizeFlannel(steps) }),
   removals: () => [{ from: "the cluster", plan: planFlannel }],
   actions: { "restart-flannel": { apply: restartFlannel, whyUnverified: findFlannelProblem, changes: "host" } },
   unreachableHosts: unreachableNodes,

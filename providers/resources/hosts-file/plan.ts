@@ -24,7 +24,7 @@ export const planHostsCleanup: Planner = (world, change) => {
     const names = deletions.map(({ retiredHost: retired }) => retired);
     const entries = deletions.flatMap((verdict) => verdict.entries);
     const editedText = withoutEntries(file.text, entries);
-    const title = `delete the entries of ${truncatedList(names, 5)}`;
+    const title = `delete the /etc/hosts entries for ${truncatedList(names, 5)}`;
     return [{ ...fileEditStep(host, { before: file, after: editedText }, title, names), apart: true }];
   });
   return [...edits, ...planCleanupRecord(world, change)];
@@ -42,7 +42,7 @@ function planCleanupRecord({ hostsCleanup }: World, change: Change): Step[] {
 
 /** Plans to restore a master's /etc/hosts entries. The control plane needs them, so only edits on nodes may fail. */
 export const planHostsRestore: Planner = (world, change) => {
-  const title = `put back the entries of ${Object.keys(returningHosts(change)).join(", ")}`;
+  const title = `restore the /etc/hosts entries for ${Object.keys(returningHosts(change)).join(", ")}`;
   const steps = Object.entries(findRestorations(world, change)).flatMap(([host, edit]): Step[] => {
     if (typeof edit === "string") return [];
     const step = fileEditStep(host, edit, title, []);

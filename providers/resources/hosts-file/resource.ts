@@ -24,8 +24,8 @@ export const hostsFile = {
     const edits = steps.filter((step) => step.do === "edit");
     const names = [...new Set(edits.flatMap(({ takesOut = [] }) => takesOut))];
     const retiredHostList = names.length > 2 ? `${names.length} retired hosts` : formatHosts(names, change);
-    const summary = `${pluralize(edits.length, "host")}: delete the entries of ${retiredHostList}`;
-    return { what: "/etc/hosts", on: edits.length === 0 ? "no entry to delete" : summary };
+    const summary = `delete the entries for ${retiredHostList} on ${pluralize(edits.length, "host")}`;
+    return { what: "/etc/hosts", on: edits.length === 0 ? "no entries need to be deleted" : summary };
   },
   actions: {
     "record-cleanup": {

@@ -38,7 +38,11 @@ export const planPoolsReturn: Planner = (world, change) => {
       if (!isNodeRestored(name, world, change))
         throw new Refusal(
           "server-line-missing",
-          `${name} cannot be put back into the pools of ${balancer}: ${reason}; add its server lines there first, with \`check\`, which keeps them DOWN until its API runs`,
+          {
+            summary: `Cannot restore the server lines of ${name} on the load balancer ${balancer}.`,
+            details: `Reason: ${reason}`,
+            fix: `Add the server lines of ${name} to the haproxy configuration on ${balancer} first. Give them the \`check\` option, so that they stay DOWN until the API server runs.`,
+          },
           { about: `${name} ${balancer}` },
         );
     const reenableStep = (name: string): Step => putBackStep(name, balancer, change);

@@ -50,17 +50,15 @@ export const loadBalancerPool = {
     const addedHosts = steps.flatMap((step) => (step.do === "balance" ? (step.added ?? []) : []));
     const sections = steps.flatMap((step) => (step.do === "balance" ? step.gone.map(({ section }) => section) : []));
     const areAllWorkerNodes = removedHosts.every((name) => isLeavingNode(name, change));
-    const pools = areAllWorkerNodes
-      ? escapeControls(truncatedList([...new Set(sections.map(backendOf))], 4))
-      : "the pools";
+    const pools = areAllWorkerNodes ? escapeControls(truncatedList([...new Set(sections.map(backendOf))], 4)) : "pools";
     const clauses = [
-      ...(addedHosts.length > 0 ? [`${formatHosts(addedHosts, change)} into the pools`] : []),
+      ...(addedHosts.length > 0 ? [`add ${formatHosts(addedHosts, change)} to pools`] : []),
       ...(removedHosts.length > 0
-        ? [`${formatHosts(removedHosts, change)} out${addedHosts.length > 0 ? "" : ` of ${pools}`}`]
+        ? [`remove ${formatHosts(removedHosts, change)}${addedHosts.length > 0 ? "" : ` from ${pools}`}`]
         : []),
     ];
-    const summary = clauses.join(", ") || "lost server lines back";
-    return { what: "balancers", on: `${formatHosts(balancers, change)}: ${summary}, reload` };
+    const summary = clauses.join(", ") || "restore missing server lines";
+    return { what: "load balancer", on: `${formatHosts(balancers, change)}: ${summary}, reload` };
   },
   removals: ({ loadBalancers }) =>
     Object.keys(loadBalancers).map((name) => ({

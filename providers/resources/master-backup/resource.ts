@@ -30,7 +30,7 @@ const findLostMasterBackups = (outputs: Partial<BackupOutputs>, probes: LocalPro
   findLostArchives(
     outputs.backups ?? {},
     filterKeys(removedHostsIn(outputs), (_name, { roles }) => roles.includes("master")),
-    "`up` takes a fresh set of every master",
+    `Run \`${pulumiCli("up")}\` to back up every master again.`,
     probes,
   );
 
@@ -48,7 +48,7 @@ export const masterBackup = {
   ],
   summarize: (steps, _world, change) => ({
     what: "back up",
-    on: `${steps.filter((step) => step.do === "backup").length} masters, there and in ${change.settings.backup.archive}`,
+    on: `${pluralize(steps.filter((step) => step.do === "backup").length, "master")}, on each host and to ${change.settings.backup.archive}`,
   }),
   always: true,
   actions: {
@@ -56,7 +56,8 @@ export const masterBackup = {
       apply: backUp,
       // After a new CA holder is backed up, its archives are read again, because CertificateAuthority plans from them.
       changes: ({ afterHandOver }) => (afterHandOver ? "host" : "nothing"),
-      whyUnverified: () => "a backup counts only once both copies are verified",
+      whyUnverified: () =>
+        "the backup is incomplete until its copies on the host and on this machine are both verified",
     },
   },
   outputsFromSteps: (records, { backups = {}, pending }) => ({

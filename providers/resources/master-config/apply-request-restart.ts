@@ -39,21 +39,20 @@ export async function requestRestart(
   { hostTime, manifest }: PreparedRestart,
 ): Promise<RestartRequest> {
   const host = remoteHostOf(context, name);
-  context.log(`${name}: restarting the API`);
+  context.log(`${name}: restarting the API server`);
   const editFailure =
-    manifest === undefined ? "it is missing" : await annotateManifest(context, host, manifest, hostTime);
+    manifest === undefined ? "the file is missing" : await annotateManifest(context, host, manifest, hostTime);
   if (editFailure === undefined) return { method: "new pod", time: hostTime, restartOutput: "" };
   context.session.pages.addFinding(
-    `${name}: ${apiManifestPath} could not be edited (${editFailure}), so its API was restarted with master-restart`,
+    `The API server on ${name} was restarted with master-restart, because ${apiManifestPath} could not be edited: ${editFailure}`,
   );
   const { code, stderr } = await host.run(restartApiCommand, {
-    what: "restarting api",
+    what: "restarting the API server",
     deadline: 120,
     // A timeout only means that master-restart gave up waiting. The API's container may still stop later.
     ok: [0, timeoutExitCode],
   });
-  const timeoutAdvice =
-    "master-restart gave up waiting for its container: stop that with crictl or docker, and run this again";
+  const timeoutAdvice = `master-restart timed out waiting for the API container to stop (stop it with crictl or docker, then run \`${pulumiCli("up")}\` again)`;
   return {
     method: "master-restart",
     time: hostTime,
@@ -74,7 +73,7 @@ async function annotateManifest(
   hostTime: number,
 ): Promise<string | undefined> {
   const text = withRestartAnnotation(manifest.text, restartAnnotationValue(hostTime, session.run));
-  if (text === undefined) return "it is not block-style YAML";
+  if (text === undefined) return "the file is not block-style YAML";
   try {
     await replaceFile(host, {
       path: manifest.path,
@@ -90,6 +89,6 @@ async function annotateManifest(
     if (!(error instanceof RemoteError) || error.outcome === "unknown") throw error;
     // If someone else has changed the manifest, the kubelet is already replacing the pod.
     if ((await readFile(host, apiManifestPath))?.sha256 !== manifest.sha256) throw error;
-    return messageOf(error).replace(/\n[^]*/, "");
+    return withoutQuotedOutput(messageOf(error)).replace(/\n[^]*/, "");
   }
 }

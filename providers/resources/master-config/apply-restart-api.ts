@@ -53,11 +53,11 @@ export async function restartMaster(stepContext: StepContext, step: Step<"restar
 async function awaitOtherMasters(context: StepContext, node: HostIdentity): Promise<void> {
   const otherMasters = stayingMasters(context.change).filter((name) => name !== node.name);
   if (otherMasters.length === 0) return;
-  await pollUntilDone(context, "another master's API is ready", apiRestartSeconds, async () => {
+  await pollUntilDone(context, "the API servers of all other masters are ready", apiRestartSeconds, async () => {
     const answers = await Promise.all(otherMasters.map((name) => queryReadiness(context, name, "api")));
     return answers.every((answer) => answer.ready)
       ? { done: true }
-      : { seen: answers.map((answer, n) => `${otherMasters[n] ?? ""} ${answer.seen}`).join("; ") };
+      : { seen: answers.map((answer, n) => `${otherMasters[n] ?? ""}: ${answer.seen}`).join("; ") };
   });
 }
 
@@ -74,12 +74,12 @@ async function restartApi(
   const request = await requestRestart(context, name, restartData);
   const { restartOutput: restartNote } = request;
   if (request.method === "new pod" && oldPid !== "") {
-    const seen = `the old process still listens on port ${port}; check that the node service runs there`;
+    const seen = `the old process still listens on port ${port} (check that the node service is running on that host)`;
     const isStopped = async () =>
       (await findListeningPid(context, name, port)) === oldPid ? { seen } : { done: true };
     await pollUntilDone(
       context,
-      `${name}: the kubelet replaces the API's pod`,
+      `the kubelet on ${name} has stopped the old API server pod`,
       apiStopSeconds,
       isStopped,
       fastPollSeconds,
@@ -91,15 +91,15 @@ async function restartApi(
   let [pid, isAnswering] = ["", false];
   const readiness = await pollUntilDone(
     context,
-    `${name}: api ready again`,
+    `the API server on ${name} is ready again`,
     apiRestartSeconds,
     async () => {
       if (!isAnswering) pid = await findListeningPid(context, name, port);
       if (pid === oldPid && pid !== "")
-        return { seen: joinClauses(`still the old process on port ${port}`, restartNote) };
+        return { seen: joinClauses(`the old process still listens on port ${port}`, restartNote) };
       if (pid === "") {
         const logLines = await readLastLog();
-        const logText = logLines === "" ? "" : `its API said last: ${logLines}`;
+        const logText = logLines === "" ? "" : `last API server log: ${logLines}`;
         return { seen: joinClauses(`nothing listens on port ${port}`, restartNote, logText) };
       }
       const answer = await queryReadiness(context, name, port);
@@ -108,7 +108,7 @@ async function restartApi(
     },
     (pollCount) => (pollCount < 120 ? fastPollSeconds : 1),
   );
-  context.log(`${name}: api ready (${readiness})`);
+  context.log(`${name}: the API server is ready (${readiness})`);
 }
 
 const joinClauses = (...parts: readonly string[]): string => parts.filter((part) => part !== "").join("; ");
@@ -123,9 +123,9 @@ const leaderElectionSeconds = 120;
 export async function awaitControllerLeaders(context: StepContext, name: string): Promise<void> {
   const [viaMaster = ""] = stayingMasters(context.change);
   let leases: LeaseHistories = {};
-  const what = `the controllers are led before the API of ${name} restarts`;
+  const what = `the controllers have a leader, so that the API server on ${name} can be restarted`;
   await pollUntilDone(context, what, leaderElectionSeconds, async () => {
-    const stdout = await queryOutput(context, viaMaster, leasesProbe(), "asking who leads the controllers", 60);
+    const stdout = await queryOutput(context, viaMaster, leasesProbe(), "querying the controller leases", 60);
     const now = Date.now() / 1000;
     leases = updateLeaseHistory(leases, parseRenewals(parseFramedOutput(stdout)), now);
     const staleLeases = describeStaleLeases(leases, now);
@@ -163,15 +163,15 @@ function watchSlowStart(context: StepContext, name: string, port: number, reques
     if (!isCrashing && backOff !== undefined && !isBackOffReported) {
       isBackOffReported = true;
       await log.print(
-        `${name}: the kubelet counts master-restart as a crash, and waits ${backOff} s before it starts the API. No action is needed.`,
+        `${name}: the kubelet treats master-restart as a crash, and waits ${backOff} s before it starts the API server. No action is needed.`,
       );
     }
     if (isCrashing && reportedLogs.length < maxCrashReports && isNewLogMessage(lastLog, reportedLogs.at(-1) ?? "")) {
       reportedLogs.push(lastLog);
       const elapsedSeconds = Math.round((now - startedAt) / 1000);
-      const retryText = backOff === undefined ? "" : ` The kubelet starts it again within ${backOff} s.`;
+      const retryText = backOff === undefined ? "" : ` The kubelet starts the API server again within ${backOff} s.`;
       await log.print(
-        `${name}: its API was restarted ${elapsedSeconds} s ago and does not listen on port ${port}; it said last: ${lastLog}\n  Fix that on the host.${retryText} This run waits for ${apiRestartSeconds} s in all, and continues by itself.`,
+        `${name}: the API server was restarted ${elapsedSeconds} s ago, but is not listening on port ${port}. Its log ends with: ${lastLog}\n  Fix this problem on the host.${retryText} This run waits up to ${apiRestartSeconds} s in total, and continues automatically once the API server is ready.`,
       );
     }
     return lastLog;
@@ -183,9 +183,9 @@ const queryBackOffs = (context: StepContext, name: string, { time }: RestartRequ
 
 async function queryLastLogLines(context: StepContext, name: string): Promise<string> {
   try {
-    const stdout = await queryOutput(context, name, apiLogTailScript, "asking what its API said last", 30);
+    const stdout = await queryOutput(context, name, apiLogTailScript, "reading the API server log", 30);
     return lastErrorIn(redact(stdout, []));
   } catch (error) {
-    return `(its log could not be read: ${messageOf(error)})`;
+    return `(could not read the log) ${messageOf(error)}`;
   }
 }

@@ -16,14 +16,14 @@ export const planMasterConfigReturn: Planner = (world, change) => {
   const rejoinChange = asRejoining(change);
   const { add, drop } = clientUrlsEditor(world, rejoinChange, () => Object.keys(stayingHosts(change)));
   const configEditor: ReturnListEditor = {
-    listName: "etcdClientInfo.urls and masterCount (the API is not restarted)",
+    listName: "etcdClientInfo.urls and masterCount (the API server is not restarted)",
     role: "etcd",
     prepare: (text) => withMasterCount(text, stayingMasters(rejoinChange).length),
     drop,
     add: (text, name) => (drop(text, name).text === text ? add(text, name) : text),
   };
   const envEditor: ReturnListEditor = {
-    listName: "NO_PROXY (the API is not restarted)",
+    listName: "NO_PROXY (the API server is not restarted)",
     role: "master",
     drop: noProxyEditor(change).drop,
     // Add nothing if NO_PROXY already has a name or address of the master, so that the list matches its original form.

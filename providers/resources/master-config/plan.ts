@@ -57,7 +57,7 @@ declare module "../../engine/model/step.ts" {
 
 export const findApiProblem = (step: Step<"restart-master">, world: World): string | undefined =>
   faultOnMaster(world, step.host, ({ readiness: { ready, asked, seen } }) =>
-    ready ? undefined : `its API is not ready (${asked}: ${seen})`,
+    ready ? undefined : `the API server is not ready (${asked}: ${seen})`,
   );
 
 /** Plans to re-enable a master that an earlier run disabled. A marker in haproxy.cfg shows this even without a state. */
@@ -99,7 +99,13 @@ function planOnMaster(host: string, world: World, change: Change): { back: Step[
   const facts = requireMasterFacts(world, host);
   const { masterConfig, masterEnv } = facts.files;
   if (masterConfig === undefined)
-    throw new FactsUnavailable(`${host}: ${masterPaths.masterConfig} could not be read`, { about: host });
+    throw new FactsUnavailable(
+      {
+        summary: `Could not read ${masterPaths.masterConfig} on ${host}.`,
+        fix: "Check that the file exists and is readable.",
+      },
+      { about: host },
+    );
   const configEdit = configStep(host, masterConfig, world, change);
   const envEdit = masterEnv && masterEnvStep(host, masterEnv, change);
   const edits = [configEdit, envEdit].filter((step) => step !== undefined);
@@ -123,8 +129,8 @@ function planOnMaster(host: string, world: World, change: Change): { back: Step[
   };
 }
 
-/** The command shown in the printed plan. It omits the annotation's value, which is chosen when the step runs. */
-const annotateCommand = `set the annotation ${restartAnnotation} in ${apiManifestPath}   # if that file cannot be edited: master-restart api`;
+/** The comment shown in the printed plan. It omits the annotation's value, which is chosen when the step runs. */
+const annotateComment = `# set the annotation ${restartAnnotation} in ${apiManifestPath}, so that the kubelet replaces the pod; if that file cannot be edited, run: master-restart api`;
 
 export function restartStep(host: string, world: World, change: Change): Step<"restart-master"> {
   const hasOtherMasters = stayingMasters(change).length > 1;
@@ -138,15 +144,19 @@ export function restartStep(host: string, world: World, change: Change): Step<"r
     node: identityOf(host, change),
     port: requireMasterFacts(world, host).apiPort,
     balancers: balancerNames,
-    title: `restart api, ${balancerNames.length === 0 ? "" : `out of ${balancerNames.join(", ")} meanwhile, `}and wait until ready`,
+    title: `restart the API server and wait until it is ready${balancerNames.length === 0 ? "" : `; keep it out of the pools of ${balancerNames.join(", ")} during the restart`}`,
     commands: [
       ...balancerNames.map((name) => `${name}: ${describePoolRemoval(pools, name, host, change)}`),
       ...(hasOtherMasters ? [endpointRemovalCommands(stayingHosts(change)[host]?.address ?? host)] : []),
-      annotateCommand,
-      ...balancerNames.map((name) => `${name}: put back, proved UP`),
+      annotateComment,
+      ...balancerNames.map((name) => `# ${name}: enable the server lines again and verify that they are UP`),
     ],
     ...(heldLeases.length > 0 &&
-      hasOtherMasters && { notes: [`after the others, since its controllers lead: ${heldLeases.join(", ")}`] }),
+      hasOtherMasters && {
+        notes: [
+          `This master is restarted after the others, because its controllers hold the leader lease: ${heldLeases.join(", ")}`,
+        ],
+      }),
   };
 }
 
@@ -197,7 +207,7 @@ function describeConfigEdit(list: EditedList): string {
   const [oldCount, newCount] = [list.edit.before.text, list.edit.after].map(masterCountOf);
   const parts = [
     describeListEdit(list, "etcdClientInfo.urls"),
-    oldCount === newCount ? "" : `masterCount ${newCount ?? ""}`,
+    oldCount === newCount ? "" : `set masterCount to ${newCount ?? ""}`,
   ];
   return parts.filter((part) => part !== "").join(", ");
 }

@@ -24,11 +24,14 @@ export const masterConfig = {
     const restarts = steps.flatMap((step) => (step.do === "restart-master" ? [step] : []));
     const balancerNames = [...new Set(restarts.flatMap(({ balancers }) => balancers))];
     const hostList = formatStepHosts(steps, change);
-    const orderText = restarts.length > 1 ? `, one by one${restartOrderNote(world, change)}` : "";
-    return {
-      what: restarts.length > 0 ? "restart API" : "masters",
-      on: `${hostList}${orderText}${balancerNames.length === 0 ? "" : `, out of ${formatHosts(balancerNames, change)} meanwhile`}`,
-    };
+    if (restarts.length === 0) {
+      const hasEdits = steps.some((step) => step.do === "edit");
+      const action = hasEdits ? "edit the files, without restarting the API server" : (steps[0]?.title ?? "");
+      return { what: "master config", on: `${hostList}: ${action}` };
+    }
+    const orderText = restarts.length > 1 ? `, one at a time${restartOrderNote(world, change)}` : "";
+    const poolText = `, ${restarts.length > 1 ? "each " : ""}taken out of ${formatHosts(balancerNames, change)} first`;
+    return { what: "restart API", on: `${hostList}${orderText}${balancerNames.length === 0 ? "" : poolText}` };
   },
   removals: () => [{ from: "the cluster", plan: planMasterConfig }],
   actions: {
@@ -44,5 +47,5 @@ export const masterConfig = {
 /** Returns a remark on the restart order if a leaving master holds a lease, because the next leader is then unknown. */
 function restartOrderNote({ cluster }: World, change: Change): string {
   const leases = isReachable(cluster) ? cluster.controllers : {};
-  return leavingMasters(change).some((name) => leasesHeldBy(leases, name).length > 0) ? ", their leader last" : "";
+  return leavingMasters(change).some((name) => leasesHeldBy(leases, name).length > 0) ? " (leader last)" : "";
 }

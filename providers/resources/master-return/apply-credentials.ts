@@ -25,7 +25,11 @@ export async function restoreCredentials(
   const systemFiles = archivedFiles.filter((file) => !isHomeFolderFile(file));
   const { machineId, files, differences } = await locateOnHost(host, systemFiles, root);
   if (machineId !== backup.machineId)
-    throw new Refusal("return-other-machine", `${step.archive} is not of the machine that answers for ${step.host}`);
+    throw new Refusal("return-other-machine", {
+      summary: `The backup of ${step.host} was taken on a different machine.`,
+      details: `The machine id in ${step.archive} does not match the machine that now answers as ${step.host}. No credentials were restored.`,
+      fix: `Check that the address of ${step.host} leads to the right machine.`,
+    });
   await restoreFiles(host, {
     backup,
     decryption: {},
@@ -36,7 +40,7 @@ export async function restoreCredentials(
     root,
   });
   for (const { entry, bytes } of archivedFiles.filter(isHomeFolderFile)) {
-    const options = { what: `putting back /${escapeControls(entry.path)}`, deadline: 120, stdin: bytes };
+    const options = { what: `restoring /${escapeControls(entry.path)}`, deadline: 120, stdin: bytes };
     const { stdout } = await host.run(restoreInHomeScript(entry, root), options);
     if (!/^restored$/m.test(stdout)) log(`${step.host}: ${formatSkippedKubeconfigs([`/${entry.path}`])}`);
   }

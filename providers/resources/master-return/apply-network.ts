@@ -25,7 +25,7 @@ export const pollCluster = <T>(
  * is only written when an `sdn` container starts, so in those two cases it might never be written again.
  */
 export async function removeStaleCniFile(context: StepContext, { name, through }: SdnHost): Promise<void> {
-  const { pods } = await pollCluster(context, "the SDN's pods are listed", 60, async () => {
+  const { pods } = await pollCluster(context, "the sdn pods can be listed", 60, async () => {
     const facts = await probeSdnPods(remoteHostOf(context, through));
     return "unknown" in facts ? { seen: facts.unknown } : { done: facts };
   });
@@ -36,8 +36,8 @@ export async function removeStaleCniFile(context: StepContext, { name, through }
 
 /** Waits until the host's `sdn` pod is ready. That pod has no readiness probe, so the CNI file must exist too. */
 export async function awaitNetwork(context: StepContext, sdn: SdnHost): Promise<void> {
-  const hint = `\`oc -n ${sdnNamespace} get pods -o wide\` lists its sdn and ovs pods`;
-  await pollCluster(context, `the pod network of ${sdn.name} works (${hint})`, networkTimeoutSeconds, async () => {
+  const hint = `check its sdn and ovs pods with \`oc -n ${sdnNamespace} get pods -o wide\``;
+  await pollCluster(context, `the pod network works on ${sdn.name} (${hint})`, networkTimeoutSeconds, async () => {
     const problem = await findNetworkFault(context, sdn);
     return problem === undefined ? { done: true } : { seen: problem };
   });
@@ -49,7 +49,7 @@ async function findNetworkFault(context: StepContext, { name, through }: SdnHost
   // If the cluster has no `sdn` pods, another component provides the network.
   if (facts.pods.length === 0) return undefined;
   const pod = facts.pods.find(({ node }) => node === nodeNameOf(name, context.change));
-  if (pod === undefined) return "its Node has no sdn pod";
+  if (pod === undefined) return "the Node has no sdn pod";
   if (!pod.ready) return `the pod ${escapeControls(pod.name)} is not ready`;
   const hasFile = await commandSucceeds(context, name, sh`[ -s ${sdnCniFile} ]`, "checking the CNI file");
   return hasFile ? undefined : `the pod ${escapeControls(pod.name)} has not written ${sdnCniFile}`;
@@ -62,9 +62,12 @@ async function findNetworkFault(context: StepContext, { name, through }: SdnHost
  */
 export async function awaitNetworkBeforeApi(context: StepContext, sdn: SdnHost): Promise<void> {
   const query = kubeletQueryCommand;
-  if (await commandSucceeds(context, sdn.name, `${query} || ${query}`, "querying the API as the kubelet does"))
+  if (await commandSucceeds(context, sdn.name, `${query} || ${query}`, "testing the kubelet's access to the API"))
     await awaitNetwork(context, sdn);
-  else context.log(`the kubelet of ${sdn.name} reaches no API yet, so its pod network is checked after its API starts`);
+  else
+    context.log(
+      `the kubelet on ${sdn.name} cannot reach an API server yet, so the pod network is checked after its own API server starts`,
+    );
 }
 
 async function commandSucceeds(context: StepContext, host: string, command: string, what: string): Promise<boolean> {

@@ -38,10 +38,10 @@ export async function enableManifest(context: StepContext, step: Step<"enable-ma
   }
   await moveManifestBack(context, host, manifest);
   const isApi = manifest === apiPod.manifest;
-  const logHint = `\`${masterLogsCommand(isApi ? "api" : "controllers")}\` there tells why not`;
+  const logHint = `check \`${masterLogsCommand(isApi ? "api" : "controllers")}\` on that host`;
   await pollUntilDone(
     context,
-    `${host}: ${isApi ? "API ready" : "controllers running"} (${logHint})`,
+    `${isApi ? "the API server is ready" : "the controllers are running"} on ${host} (${logHint})`,
     apiRestartSeconds,
     async () => {
       if ((await findListeningPid(context, host, port)) === "") return { seen: `nothing listens on port ${port}` };
@@ -55,13 +55,13 @@ export async function enableManifest(context: StepContext, step: Step<"enable-ma
 export async function restoreNode(context: StepContext, step: Step<"restore-node">): Promise<void> {
   const runOc = async (args: readonly string[]): Promise<void> => {
     await requireChangeAllowed(context);
-    const options = { what: `putting the Node ${step.node} back`, deadline: 60 };
+    const options = { what: `restoring the Node ${step.node}`, deadline: 60 };
     await remoteHostOf(context, step.host).run(ocAsAdmin(args), options);
   };
-  await awaitNode(context, step, "is registered (`oc get csr` shows a kubelet that waits for approval)", () => true);
+  await awaitNode(context, step, "is registered (check `oc get csr` for a request that needs approval)", () => true);
   for (const args of step.first) await runOc(args);
   if (step.sdn !== undefined) await awaitNetwork(context, step.sdn);
-  await awaitNode(context, step, "is Ready (`oc describe node` tells why not)", ({ ready }) => ready);
+  await awaitNode(context, step, "is Ready (check `oc describe node`)", ({ ready }) => ready);
   if (step.egress !== undefined) {
     const nodeName = nodeNameOf(step.node, context.change);
     const { patch, taken } = planEgressRestore(nodeName, step.egress, await awaitSubnet(context, step.host, nodeName));
@@ -82,7 +82,7 @@ const awaitNode = (
     const nodes = await queryNodes(context, step.host).catch(messageOf);
     if (typeof nodes === "string") return { seen: nodes };
     const node = nodes.find(({ name }) => name === step.node);
-    return node && condition(node) ? { done: true } : { seen: node ? "NotReady" : "no such Node" };
+    return node && condition(node) ? { done: true } : { seen: `the Node ${node ? "is NotReady" : "does not exist"}` };
   });
 
 /** Waits until the Node has a HostSubnet, unless the cluster has none at all and so no longer uses the SDN. */
@@ -92,5 +92,5 @@ const awaitSubnet = (context: StepContext, host: string, node: string): Promise<
     if ("unknown" in facts) return { seen: facts.unknown };
     return facts.subnets.length === 0 || facts.subnets.some(({ name }) => name === node)
       ? { done: facts }
-      : { seen: "it has none" };
+      : { seen: "the Node has no HostSubnet" };
   });

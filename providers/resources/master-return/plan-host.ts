@@ -83,7 +83,7 @@ export function planReturningHost(name: string, master: ReturningMaster, world: 
   const apiStep = manifestStep(name, apiPod.manifest, hostApiPort(identityOf(name, change)));
   const hasControllers = facts.listeners.some((listener) => listener.port === controllersPod.port);
   return [
-    ...withSummaryLabel("make ready", [
+    ...withSummaryLabel("prepare host", [
       ...restoreSteps(name, world),
       ...fileSteps,
       ...stopUnusedEtcdSteps(name, facts, world, change),
@@ -92,7 +92,7 @@ export function planReturningHost(name: string, master: ReturningMaster, world: 
       ...disableInPoolsSteps(name, world, change),
     ]),
     ...withSummaryLabel("etcd", [...removalSteps, ...joinSteps.filter((step) => !preJoinSteps.includes(step))]),
-    ...withSummaryLabel("switch on", [
+    ...withSummaryLabel("start pods", [
       ...(isDisabled(apiPod.manifest) ? [withNetworkWait(apiStep, sdn)] : facts.readiness.ready ? [] : [apiStep]),
       ...(isDisabled(controllersPod.manifest) || !hasControllers
         ? [manifestStep(name, controllersPod.manifest, controllersPod.port)]
@@ -120,16 +120,18 @@ function planFileUpdates(name: string, world: World, change: Change, needsFirstS
   };
   const lists = { name, world, change: afterReturn(change), peer: stayingMasters(change)[0] ?? "" };
   const edits = [
-    ...step(ownMasterConfig(name, world), "today's etcdClientInfo.urls and masterCount", (text) =>
+    ...step(ownMasterConfig(name, world), "update etcdClientInfo.urls and masterCount", (text) =>
       withCurrentClientUrls(text, lists),
     ),
     ...step(
       facts.files.masterEnv ?? missingCredentials(name, world)?.masterEnv,
-      "the current hosts in NO_PROXY",
+      "update NO_PROXY to list the current hosts",
       (text) => withCurrentNoProxy(text, lists),
     ),
   ];
-  const [flannel] = step(facts.files.flanneld, "today's etcd endpoints", (text) => withCurrentEndpoints(text, lists));
+  const [flannel] = step(facts.files.flanneld, "update flannel's etcd endpoints", (text) =>
+    withCurrentEndpoints(text, lists),
+  );
   // A master that was retired while down boots with outdated configuration files. Stop its pods before editing them.
   const stopPodSteps = [
     ...disableManifestSteps(facts, name, controllersPod.manifest, controllersPod.port, false),
@@ -143,13 +145,13 @@ function planFileUpdates(name: string, world: World, change: Change, needsFirstS
 }
 
 export const formatSkippedKubeconfigs = (paths: readonly string[]): string =>
-  `not put back, since the user or the home folder is gone or has changed: ${escapeControls(truncatedList(paths, 12))}`;
+  `These kubeconfigs are not restored, because their user or home folder is missing or has changed: ${escapeControls(truncatedList(paths, 12))}`;
 
 function credentialSteps(host: string, world: World): Step[] {
   const lostCredentials = missingCredentials(host, world);
   if (lostCredentials === undefined) return [];
   const { archive, paths, skipped = [] } = lostCredentials;
-  const title = `put back ${paths.length} files with credentials that it lacks, from ${archive}`;
+  const title = `restore ${pluralize(paths.length, "missing credential file")} from ${archive}`;
   const commands = [sh`tar -xpf - -C / ${paths.map((path) => path.slice(1))}`];
   const notes = skipped.length > 0 && { notes: [formatSkippedKubeconfigs(skipped)] };
   return [{ do: "restore-credentials", host, archive, paths, title, commands, ...notes }];
@@ -172,7 +174,7 @@ function startServiceSteps(
     unitCommand("start", unit),
   ];
   const titlePrefix = first
-    ? `apply its restored settings; verify that ${first.from} reaches its ports ${first.ports.join(", ")}; `
+    ? `apply the restored settings, verify that ${first.from} can reach ports ${first.ports.join(", ")}, then `
     : "";
   const title = `${titlePrefix}enable and start ${unit}`;
   return [{ do: "start-node-service", host, unit, title, commands, ...(first && { first }), ...(sdn && { sdn }) }];
@@ -185,13 +187,13 @@ const manifestStep = (host: string, manifest: string, port: number): Step<"enabl
   port,
   title:
     manifest === apiPod.manifest
-      ? `API on: ${manifest} back from disabled/, until it is ready`
-      : `controllers on: ${manifest} back from disabled/, until port ${port} is open`,
+      ? `start the API server (move ${manifest} back from disabled/) and wait until it is ready`
+      : `start the controllers (move ${manifest} back from disabled/) and wait until port ${port} is open`,
   commands: [enableManifestCommand(manifest)],
 });
 
 const withNetworkWait = (step: Step<"enable-manifest">, sdn: SdnHost | undefined): Step =>
-  sdn === undefined ? step : { ...step, sdn, title: `wait for its pod network; ${step.title}` };
+  sdn === undefined ? step : { ...step, sdn, title: `wait for the pod network, then ${step.title}` };
 
 /**
  * Returns the egress IPs to restore on a deleted Node's HostSubnet; an existing Node's HostSubnet is left unchanged. If
@@ -228,10 +230,10 @@ function restoreNodeStep(node: string, master: ReturningMaster, world: World, ch
     ...(anew && {
       isNewMachine: true,
       notes: [
-        `a note follows if a firewall blocks its ports ${optionalPorts.map(({ port }) => port).join(", ")}, or if it cannot resolve ${clusterDnsName}`,
+        `This step also reports if a firewall blocks ports ${optionalPorts.map(({ port }) => port).join(", ")} of the new machine, or if the machine cannot resolve ${clusterDnsName}.`,
       ],
     }),
-    title: `wait until the Node ${nodeName} is Ready${sdn ? " and its pod network works" : ""}; make it schedulable${marks ? ", with the labels and taints that it had" : ""}${egress ? "; put its egress IPs back" : ""}`,
+    title: `wait until the Node ${nodeName} is Ready${sdn ? " and its pod network works" : ""}${marks ? ", restore its labels and taints" : ""}${egress ? ", restore its egress IPs" : ""}, and uncordon it`,
     commands: [...first, ...(egress ? [patchSubnetArgs(nodeName, egress)] : []), finalPatchArgs].map(ocCommand),
   };
 }

@@ -7,7 +7,7 @@ import { pluralize } from "../../engine/pages/layout.ts";
 import { type RowSummary, formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
 import { withSummaryLabel, planReturningHost } from "./plan-host.ts";
 
-const summaryLabelOrder = ["make ready", "etcd", "switch on", "node"];
+const summaryLabelOrder = ["prepare host", "etcd", "start pods", "node"];
 
 export const planReturn: Planner = (world, change) => {
   if (!hasOperation(change, "return")) return [];
@@ -18,9 +18,9 @@ export const planReturn: Planner = (world, change) => {
   return [
     ...withSummaryLabel("/etc/hosts", planners.hostsFile(world, change)),
     ...summaryLabelOrder.flatMap((line) => hostSteps.filter((step) => step.line === line)),
-    ...withSummaryLabel("files", [...planners.etcdConf(world, change), ...planners.masterConfig(world, change)]),
+    ...withSummaryLabel("config files", [...planners.etcdConf(world, change), ...planners.masterConfig(world, change)]),
     ...withSummaryLabel("flannel", planners.flannel(world, change)),
-    ...withSummaryLabel("balancers", planners.pools(world, change)),
+    ...withSummaryLabel("load balancer", planners.pools(world, change)),
     ...withSummaryLabel("restart API", planners.restarts(world, change)),
   ];
 };
@@ -34,26 +34,29 @@ export function summarizeReturn(steps: readonly Step[], _world: World, change: C
   const nodes = steps.flatMap((step) => (step.do === "restore-node" ? [step.node] : []));
   const lostMemberIds = steps.flatMap((step) => (step.do === "remove-lost-member" ? [step.member] : []));
   const joinSteps = steps.filter((step) => step.do === "join-member");
-  const pods = steps.map((step) => ("manifest" in step && step.manifest === apiPod.manifest ? "API" : "controllers"));
+  const pods = steps.map((step) =>
+    "manifest" in step && step.manifest === apiPod.manifest ? "the API server" : "the controllers",
+  );
+  const restoredHosts = formatHosts(Object.keys(returningHosts(change)), change);
   const textByLabel: Readonly<Record<string, string>> = {
-    "/etc/hosts": `${pluralize(steps.length, "host")}: put back its entries`,
-    "make ready": `${hosts}: ${describeActions({
-      "restore-master": "its files from its archive",
-      "take-out": "out of the pools",
-      "restore-credentials": "credentials from its archive",
-      "disable-manifest": "static pods off",
-      edit: "today's members",
-      "restart-flannel": "flannel",
-      "set-aside-data": "etcd's old data aside",
-      "start-node-service": "node service on",
+    "/etc/hosts": `restore the entries for ${restoredHosts} on ${pluralize(steps.length, "host")}`,
+    "prepare host": `${hosts}: ${describeActions({
+      "restore-master": "restore backup",
+      "take-out": "disable in haproxy",
+      "restore-credentials": "restore credentials",
+      "disable-manifest": "stop static pods",
+      edit: "update config",
+      "restart-flannel": "restart flanneld",
+      "set-aside-data": "rename old etcd data",
+      "start-node-service": "start node service",
     })}`,
-    etcd: `${lostMemberIds.map((id) => `remove dead member ${id}, `).join("")}join ${formatStepHosts(joinSteps, change)}, wait until it is as far as the others`,
-    "switch on": `${hosts}: ${[...new Set(pods)].join(", then ")}`,
-    node: `${formatHosts(nodes, change)}: Node Ready, schedulable, its labels`,
-    files: `${hosts}: back in their lists; no restart`,
-    flannel: `${pluralize(new Set(steps.map(({ host }) => host)).size, "host")}: its etcd endpoints, restart without docker`,
-    "restart API": `${hosts}: otherwise too few etcd members are known there`,
-    balancers: `${hosts}: its lines back where they stood, UP`,
+    etcd: `${lostMemberIds.map((id) => `remove dead member ${id}; `).join("")}add ${formatStepHosts(joinSteps, change)} as a member; wait until it is in sync`,
+    "start pods": `${hosts}: ${[...new Set(pods)].join(", then ")}`,
+    node: `${formatHosts(nodes, change)}: restore labels, uncordon when Ready`,
+    "config files": `add ${restoredHosts} back on ${hosts}; no restart`,
+    flannel: summarizeFlannel(steps),
+    "restart API": `${hosts}: the API server uses too few etcd endpoints until it is restarted`,
+    "load balancer": `${hosts}: restore the server lines of ${restoredHosts} and verify that they are UP`,
   };
   return { what, on: textByLabel[what] ?? hosts };
 }

@@ -27,12 +27,12 @@ export async function scaleWorkload(context: StepContext, step: Step<"scale">): 
     pods.filter((pod) => workloadKey(infraWorkloadOf(pod)) === workloadKey(workload));
   const pods = await awaitPods(
     context,
-    { ...waitOptions, what: `the scheduler has tried the ${from} pods of ${name}` },
+    { ...waitOptions, what: `the scheduler has tried to place all ${from} pods of ${name}` },
     (all) => {
       const triedPodCount = podsOfWorkload(all).filter(
         ({ node, isUnschedulable }) => node !== "" || isUnschedulable,
       ).length;
-      return triedPodCount === from ? undefined : `${triedPodCount} were tried`;
+      return triedPodCount === from ? undefined : `it has tried to place ${pluralize(triedPodCount, "pod")}`;
     },
   );
   const leavingNodes = Object.keys(leavingHosts(mergeLeavingNodes(context.change))).map((node) =>
@@ -41,14 +41,14 @@ export async function scaleWorkload(context: StepContext, step: Step<"scale">): 
   const scheduledPods = podsOfWorkload(pods).filter(({ node }) => node !== "" && !leavingNodes.includes(node));
   const to = Math.max(step.to, scheduledPods.length);
   if (to >= from) {
-    context.log(`${name} is not scaled: each of its pods has found a host`);
+    context.log(`not scaling ${name} down, because all of its pods were scheduled`);
     return;
   }
   await requireChangeAllowed(context);
   const command = ocAsAdmin(scaleArgs({ workload, from, to }));
   await remoteHostOf(context, host).run(command, { what: `scaling ${name}`, deadline: 60 });
   await awaitPods(context, { ...waitOptions, what: `${name} has ${pluralize(to, "pod")}` }, (all) =>
-    podsOfWorkload(all).length <= to ? undefined : `it has ${podsOfWorkload(all).length}`,
+    podsOfWorkload(all).length <= to ? undefined : `it still has ${pluralize(podsOfWorkload(all).length, "pod")}`,
   );
 }
 
@@ -66,13 +66,20 @@ export async function endBlockedDrains(
   const uncordonMessages: string[] = [];
   for (const step of steps)
     if (step.do === "drain-node" && step.uncordon && errorByNode.has(step.node))
-      uncordonMessages.push((await makeSchedulable(context, step.node, true)).message);
+      uncordonMessages.push(`- ${(await makeSchedulable(context, step.node, true)).message}`);
   const formatNames = (items: readonly string[]): string => truncatedList(items, 8);
+  const up = `\`${pulumiCli("up")}\``;
   return [
-    `${drainedNodes.length} of ${pluralize(all.length, "node")} drained${drainedNodes.length === 0 ? "" : `: ${formatNames(drainedNodes)}`}; not drained: ${formatNames(blockedNodes)}.`,
+    `Could not drain ${formatNames(blockedNodes)}.`,
+    `Drained ${drainedNodes.length} of ${pluralize(all.length, "node")}${drainedNodes.length === 0 ? "" : `: ${formatNames(drainedNodes)}`}.`,
     ...[...errorByNode.values()].slice(0, maxFailuresShown),
     ...uncordonMessages,
-    `No node service was stopped and no Node deleted; ${uncordonMessages.length === 0 ? "they all" : "the others"} stay unschedulable, and all out of the pools.`,
-    `To go on: remove what blocks and run \`pulumi up\`, which finishes them all. To finish the others first: put the line of ${formatNames(blockedNodes)} back into openshift-masters:nodes and run \`pulumi up\`.`,
+    `No node service was stopped and no Node was deleted. All nodes being retired stay out of the load balancer pools, and ${uncordonMessages.length === 0 ? "they" : "the other ones"} stay cordoned.`,
+    `To retire all of them, fix what blocks the drain and run ${up} again.`,
+    ...(drainedNodes.length === 0
+      ? []
+      : [
+          `To retire only the drained nodes for now, add ${formatNames(blockedNodes)} back to \`openshift-masters:nodes\` and run ${up}.`,
+        ]),
   ].join("\n");
 }

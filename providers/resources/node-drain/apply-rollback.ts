@@ -20,8 +20,18 @@ interface RollbackOutcome {
   readonly message: string;
 }
 
+/** The state of a host after a blocked drain, and what the user can do next. */
+export interface DrainAftermath {
+  readonly details: readonly string[];
+  readonly fix: readonly string[];
+}
+
 /** Puts leaving masters back into service after a blocked drain. The returned messages only claim verified results. */
-export async function returnToService(context: StepContext, node: string, rollback: DrainRollback): Promise<string[]> {
+export async function returnToService(
+  context: StepContext,
+  node: string,
+  rollback: DrainRollback,
+): Promise<DrainAftermath> {
   const names = Object.keys(rollback.hosts);
   const outcomes = [await makeSchedulable(context, node, rollback.uncordon)];
   for (const [balancer, { kind }] of Object.entries(context.change.settings.loadBalancers))
@@ -32,11 +42,15 @@ export async function returnToService(context: StepContext, node: string, rollba
     );
   for (const name of names) outcomes.push(await startControllers(context, name));
   const hostList = names.join(", ");
-  const manualStepText = outcomes.every(({ done }) => done) ? "" : "put back by hand what is not back, then ";
-  return [
-    ...outcomes.map(({ message }) => message),
-    `To go on: remove what blocks and run \`pulumi up\` again, which takes ${hostList} out anew. To keep ${hostList}: ${manualStepText}put the line back into openshift-masters:masters and run \`pulumi up\`.`,
-  ];
+  const manualStepText = outcomes.every(({ done }) => done) ? "" : "finish the rollback manually, then ";
+  const up = `\`${pulumiCli("up")}\``;
+  return {
+    details: ["Result of the rollback:", ...outcomes.map(({ message }) => `- ${message}`)],
+    fix: [
+      `To retire ${hostList}, fix what blocks the drain and run ${up} again. That repeats the steps that were rolled back.`,
+      `To keep ${hostList}, ${manualStepText}add ${names.length === 1 ? "its entry" : "their entries"} back to \`openshift-masters:masters\` and run ${up}.`,
+    ],
+  };
 }
 
 async function returnToBalancer(
@@ -65,19 +79,23 @@ async function returnToBalancer(
       await requireChangeAllowed(context);
       await editPools({ ...context, change: revertedChange }, step);
     }
-    const howVerifiedText = step?.on.stats === undefined ? "proved by the API through it alone" : "proved UP";
+    const howVerifiedText =
+      step?.on.stats === undefined ? "verified only by an API request through the load balancer" : "verified as UP";
     return names.map((name) => {
       const reason = failureByHost[name];
       if (reason !== undefined)
         return {
           done: false,
-          message: `${balancer}: ${name} is NOT put back: ${reason}. It stays out of its pools; put its lines back by hand.`,
+          message: `${name} is still OUT of the pools of ${balancer}. Restore its server lines manually. The automatic restore failed: ${reason}`,
         };
-      const state = step === undefined ? "has its lines there" : `is back in its pools, ${howVerifiedText}`;
-      return { done: true, message: `${balancer}: ${name} ${state}.` };
+      const state =
+        step === undefined
+          ? `still has its server lines on ${balancer}`
+          : `is back in the pools of ${balancer} (${howVerifiedText})`;
+      return { done: true, message: `${name} ${state}.` };
     });
   } catch (error) {
-    const message = `${balancer}: NOT put back: ${messageOf(error)}\nLook at it: ${names.join(", ")} may be out of its pools.`;
+    const message = `${names.join(", ")} may still be OUT of the pools of ${balancer}, so check that load balancer. Restoring the server lines failed: ${messageOf(error)}`;
     return [{ done: false, message }];
   }
 }
@@ -87,17 +105,17 @@ async function startControllers(context: StepContext, host: string): Promise<Rol
     await requireChangeAllowed(context);
     await moveManifestBack(context, host, controllersPod.manifest);
     await waitForPort(context, host, controllersPod.port, "open");
-    return { done: true, message: `${host} runs its controllers again.` };
+    return { done: true, message: `The controllers on ${host} are running again.` };
   } catch (error) {
     const manualFix = `move ${controllersPod.manifest} from ${masterPaths.disabled} back to ${masterPaths.pods}`;
-    const message = `${host} does NOT run its controllers again: ${messageOf(error)}. There, ${manualFix}.`;
+    const message = `The controllers on ${host} are NOT running. On that host, ${manualFix}. Starting them failed: ${messageOf(error)}`;
     return { done: false, message };
   }
 }
 
 const customBalancerOutcome = (balancer: string, names: readonly string[]): RollbackOutcome => ({
   done: false,
-  message: `${balancer}: not put back: your own command was told a pool without ${names.join(", ")}; put that back there yourself.`,
+  message: `Your custom command removed ${names.join(", ")} from the pool of ${balancer}, and that was NOT rolled back. Restore that pool manually.`,
 });
 
 export async function makeSchedulable(
@@ -107,7 +125,7 @@ export async function makeSchedulable(
 ): Promise<RollbackOutcome> {
   const manualFix = `\`${uncordonCommand(nodeNameOf(node, context.change))}\``;
   if (!shouldUncordon) {
-    const message = `${node} stays unschedulable, as it was before this run (${manualFix} changes that).`;
+    const message = `${node} stays cordoned, as it was before this run. To uncordon it, run ${manualFix}.`;
     return { done: false, message };
   }
   try {
@@ -115,6 +133,9 @@ export async function makeSchedulable(
     await uncordonNode(context, stayingMasters(context.change)[0] ?? "", node);
     return { done: true, message: `${node} is schedulable again.` };
   } catch (error) {
-    return { done: false, message: `${node} is NOT schedulable again: ${messageOf(error)}. Run ${manualFix}.` };
+    return {
+      done: false,
+      message: `${node} is still cordoned, so run ${manualFix}. Uncordoning it failed: ${messageOf(error)}`,
+    };
   }
 }

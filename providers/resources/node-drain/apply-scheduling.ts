@@ -38,7 +38,7 @@ export function awaitPods(
 /** Waits until earlier evicted pods are ready again. Without a PDB, two drains could otherwise stop an application. */
 export async function awaitEvictedPods(context: StepContext, step: Step<"drain" | "drain-node">): Promise<void> {
   const { host, node, awaits, timeout } = step;
-  const what = `${node} is drained once the pods that moved before are ready`;
+  const what = `the pods that earlier drains evicted are ready again, so that ${node} can be drained`;
   const namespaces = awaits.map(({ namespace }) => namespace);
   if (awaits.length > 0)
     await awaitPods(context, { host, what, seconds: timeout, namespaces }, (pods) => {
@@ -47,7 +47,7 @@ export async function awaitEvictedPods(context: StepContext, step: Step<"drain" 
       const problems = awaits.flatMap((controller) => {
         const count = podsByController.get(controllerKey(controller))?.length ?? 0;
         return count < controller.ready
-          ? [`${describeController(controller)} has ${count} of ${controller.ready} ready`]
+          ? [`${describeController(controller)} has ${count} of ${controller.ready} pods ready`]
           : [];
       });
       return problems.length === 0 ? undefined : listFirstFive(problems);
@@ -56,14 +56,17 @@ export async function awaitEvictedPods(context: StepContext, step: Step<"drain" 
 
 export async function cordonNode(context: StepContext, step: Step<"cordon">): Promise<void> {
   const command = ocAsAdmin(["adm", "cordon", nodeNameOf(step.node, context.change)]);
-  await remoteHostOf(context, step.host).run(command, { what: `making ${step.node} unschedulable`, deadline: 60 });
+  await remoteHostOf(context, step.host).run(command, { what: `cordoning ${step.node}`, deadline: 60 });
   if (!(await queryNodes(context, step.host)).some((node) => node.name === step.node && node.unschedulable))
-    throw new Error(`${step.node} is still schedulable after oc adm cordon`);
+    throw new ExplainedError({
+      summary: `${step.node} is still schedulable after \`oc adm cordon\`.`,
+      fix: `Check whether something else uncordons this Node, then run \`${pulumiCli("up")}\` again.`,
+    });
 }
 
 export async function uncordonNode(context: StepContext, viaMaster: string, node: string): Promise<void> {
   const command = ocAsAdmin(["adm", "uncordon", nodeNameOf(node, context.change)]);
-  await remoteHostOf(context, viaMaster).run(command, { what: `making ${node} schedulable again`, deadline: 60 });
+  await remoteHostOf(context, viaMaster).run(command, { what: `uncordoning ${node}`, deadline: 60 });
   if (!(await queryNodes(context, viaMaster)).some((candidate) => candidate.name === node && !candidate.unschedulable))
-    throw new Error(`${node} is still unschedulable after oc adm uncordon`);
+    throw new ExplainedError({ summary: `${node} is still unschedulable after \`oc adm uncordon\`.` });
 }

@@ -47,46 +47,46 @@ export async function deleteFinishedPods(
       await requireChangeAllowed(context);
       const { code, stdout } = await remoteHostOf(context, host).run(
         deletePodsScript(nodeNameOf(node, context.change), namespace, namespacePods.slice(from, from + podsPerCommand)),
-        { what: `deleting finished pods of ${node}`, deadline: 90, ok: "any" },
+        { what: `deleting the finished pods of ${node}`, deadline: 90, ok: "any" },
       );
       if (code !== 0)
-        context.log(`deleting finished pods ended with ${code}: ${escapeControls(lastLines(stdout, 2).join(" / "))}`);
+        context.log(
+          `deleting the finished pods failed with exit code ${code}: ${escapeControls(lastLines(stdout, 2).join(" / "))}`,
+        );
     }
   }
   const uids = new Set(pods.map(({ uid }) => uid));
-  await pollUntilDone(context, `the finished pods of ${node} are gone`, podExitSeconds, async () => {
+  await pollUntilDone(context, `the finished pods of ${node} are deleted`, podExitSeconds, async () => {
     const podsLeft = (await queryPods(context, host, node)).filter((pod) => isFinished(pod) && uids.has(pod.uid));
     return podsLeft.length === 0 ? { done: true } : { seen: listFirstFive(podsLeft.map(namespacedName)) };
   }).catch(async (error: unknown) => {
     await requireChangeAllowed(context);
-    context.log(`${messageOf(error)}; the drain is tried all the same`);
+    context.log(`trying the drain anyway, although the finished pods may not be deleted: ${messageOf(error)}`);
   });
 }
 
 /**
  * Evicts the pods within the timeout (the eviction API enforces PDBs), and verifies that none is left to evict.
- * @throws Error that lists what blocks the drain and describes the host's current state
+ * @throws ExplainedError that lists what blocks the drain and describes the host's current state
  */
 export async function drainNode(context: StepContext, step: DrainStep): Promise<void> {
   const startedAt = Date.now();
   try {
     await awaitEvictedPods(context, step);
     const lostReplyError = await attemptDrain(context, step);
-    await pollUntilDone(context, `nothing left to move on ${step.node}`, podExitSeconds, async () => {
+    await pollUntilDone(context, `all pods are evicted from ${step.node}`, podExitSeconds, async () => {
       const podsLeft = await queryPodsLeft(context, step);
       return podsLeft.pods.length === 0
         ? { done: true }
         : { seen: describeRemainingPods(step.node, podsLeft.pods, podsLeft.budgets) };
     }).catch((error: unknown) => {
-      throw lostReplyError === undefined
-        ? error
-        : new Error(`${lostReplyError.message}; ${messageOf(error)}`, { cause: lostReplyError });
+      throw lostReplyError === undefined ? error : new AggregateError([lostReplyError, error]);
     });
   } catch (error) {
     // If Pulumi has exited or the lock is lost, change nothing more. The next run continues from the hosts' state.
     await requireChangeAllowed(context);
     const seconds = Math.round((Date.now() - startedAt) / 1000);
-    throw new Error(await describeBlockedDrain(context, step, error, seconds), { cause: error });
+    throw new ExplainedError(await explainBlockedDrain(context, step, error, seconds), { cause: error });
   }
 }
 
@@ -100,17 +100,18 @@ async function attemptDrain(context: StepContext, step: DrainStep): Promise<Remo
     const [lostReplyError] = unknownOutcomeErrors(error);
     if (lostReplyError === undefined) throw error;
     await requireChangeAllowed(context);
-    context.log(`the answer to the drain was lost (${lostReplyError.message}); asking what is left on ${step.node}`);
+    context.log(
+      `checking which pods are still on ${step.node}, because the result of the drain is unknown: ${lostReplyError.message}`,
+    );
     return lostReplyError;
   }
 }
 
-function drainError(code: number, output: string): Error {
-  const outputLines = lastLines(output, 6).map((line) => `\n  | ${escapeControls(line)}`);
-  return new Error(
-    `oc adm drain ended with ${code}${outputLines.length === 0 ? "" : `; its last lines:${outputLines.join("")}`}`,
-  );
-}
+const drainError = (code: number, output: string): ExplainedError =>
+  new ExplainedError({
+    summary: `\`oc adm drain\` failed with exit code ${code}.`,
+    output: lastLines(output, 6).map((line) => escapeControls(line)),
+  });
 
 /** Runs `oc adm drain`, reports the remaining pods periodically, and stops the drain if Pulumi exits. */
 async function runDrain(context: StepContext, step: DrainStep): Promise<CommandResult> {
@@ -140,7 +141,7 @@ async function runDrain(context: StepContext, step: DrainStep): Promise<CommandR
       const podsLeft = await Promise.race([drainEnd, describePodsLeft(context, step)]);
       const seconds = Math.round((reportedAt - startedAt) / 1000);
       if (podsLeft !== "ended")
-        context.log(`draining ${node}: ${seconds} s so far, at most ${timeout}; still there: ${podsLeft}`);
+        context.log(`draining ${node} (${seconds} s of at most ${timeout} s); pods still on the node: ${podsLeft}`);
     }
   } finally {
     // Closing the command's standard input stops a drain that is still running.
@@ -151,8 +152,8 @@ async function runDrain(context: StepContext, step: DrainStep): Promise<CommandR
 
 const describePodsLeft = (context: StepContext, step: DrainStep): Promise<string> =>
   queryPodsLeft(context, step).then(
-    ({ pods, budgets }) => describeRemainingPods(step.node, pods, budgets) || "nothing to move",
-    (error: unknown) => `it could not be asked (${messageOf(error)})`,
+    ({ pods, budgets }) => describeRemainingPods(step.node, pods, budgets) || "none that must be evicted",
+    (error: unknown) => `unknown, because they could not be listed: ${withoutQuotedOutput(messageOf(error))}`,
   );
 
 async function queryPodsLeft(
@@ -164,45 +165,59 @@ async function queryPodsLeft(
   return { pods, budgets: await probePdbs(remoteHostOf(context, host), [node], context.change) };
 }
 
-async function describeBlockedDrain(
+async function explainBlockedDrain(
   context: StepContext,
   step: DrainStep,
   error: unknown,
   seconds: number,
-): Promise<string> {
+): Promise<Explanation> {
   const { node, timeout } = step;
-  const what = seconds >= timeout ? "is blocked" : "failed";
-  const status = `draining ${node} ${what} after ${seconds} s; still there: ${await describePodsLeft(context, step)}`;
-  if (step.do === "drain-node") return `${status}\n${messageOf(error)}`;
-  const headline = `${status}; etcd was not touched, and nothing that comes later was done.`;
-  const nextSteps =
+  const causes = explanationsOf(error);
+  const summary = `The drain of ${node} ${seconds >= timeout ? "is still blocked" : "failed"} after ${seconds} s.`;
+  const podsLeft = `Pods still on the node: ${await describePodsLeft(context, step)}`;
+  const causeTexts = causes.map((cause) => explanationText({ ...cause, output: [] }));
+  const output = causes.flatMap((cause) => cause.output ?? []);
+  if (step.do === "drain-node") return { summary, details: [podsLeft, ...causeTexts], output };
+  const { details, fix } =
     step.back === undefined
       ? await describeManualRollback(context, node)
       : await returnToService(context, node, step.back);
-  return [headline, ...nextSteps, messageOf(error)].join("\n");
+  return {
+    summary,
+    details: [podsLeft, "etcd was not changed, and no later step was run.", ...details, ...causeTexts],
+    output,
+    fix,
+  };
 }
 
 /** With `drain.blocked: leave`, describes the host's current state, how to continue, and how to roll back manually. */
-async function describeManualRollback({ session, change }: StepContext, node: string): Promise<string[]> {
+async function describeManualRollback({ session, change }: StepContext, node: string): Promise<DrainAftermath> {
   session.forget();
   const { world } = await session.collectFacts(change);
   const status = nodeServiceStatus(world, change, node);
   const statusText = describeNodeStatus(status);
   const haproxies = status.out.filter((balancer) => balancer in world.balancers);
+  const up = `\`${pulumiCli("up")}\``;
   const undoSteps = [
-    uncordonCommand(nodeNameOf(node, change)),
+    `Run \`${uncordonCommand(nodeNameOf(node, change))}\`.`,
     ...(haproxies.length === 0
       ? []
       : [
-          `put its server lines back on ${haproxies.join(", ")} (each file as it was is kept beside it, ending in .before-<run>) and reload`,
+          `Restore its server lines on ${haproxies.join(", ")} and reload haproxy. The old version of each file is saved as <file>.before-<run>.`,
         ]),
     ...status.out
       .filter((balancer) => !haproxies.includes(balancer))
-      .map((balancer) => `put it back into the pool of ${balancer}`),
-    "put its line back into openshift-masters:masters and run `pulumi up`",
+      .map((balancer) => `Add it back to the pool of ${balancer}.`),
+    `Add its entry back to \`openshift-masters:masters\` and run ${up}.`,
   ];
-  return [
-    `${node} stays ${statusText === "" ? "in service" : statusText}, as openshift-masters:drain.blocked (leave) says; its controllers stay off.`,
-    `To go on: remove what blocks and run \`pulumi up\` again. To keep ${node}: ${undoSteps.join("; then ")}.`,
-  ];
+  return {
+    details: [
+      `Nothing was rolled back, because \`openshift-masters:drain.blocked\` is \`leave\`. ${node} stays ${statusText === "" ? "in service" : statusText}. Its controllers stay stopped.`,
+    ],
+    fix: [
+      `To retire ${node}, fix what blocks the drain and run ${up} again.`,
+      `To keep ${node}, do these steps in order:`,
+      ...undoSteps.map((text) => `- ${text}`),
+    ],
+  };
 }

@@ -23,9 +23,9 @@ export function planPodDeletion(node: string, host: string, pods: readonly PodFa
       host,
       node,
       pods: pods.map(({ namespace, name, uid }) => ({ namespace, name, uid })),
-      title: `delete ${pods.length === 1 ? "1 pod" : `${pods.length} pods`} of ${node} that ended and would hold up the drain`,
+      title: `delete ${pluralize(pods.length, "finished pod")} on ${node} that would block the drain`,
       commands: [
-        "# each only while it is the same one and has ended; its logs and local data are lost",
+        "# a pod is deleted only if it is still finished and its UID is unchanged; its logs and local data are lost",
         ...namespaces.map((namespace) => {
           const names = pods.filter((pod) => pod.namespace === namespace).map(({ name }) => name);
           return sh`oc delete pod ${names} -n ${namespace}`;
@@ -59,7 +59,7 @@ export function commonDrainFields(
     pinned: pinnedControllers(node, world),
     ...(awaitedPods.length > 0 && {
       notes: [
-        `first waits until the moved pods of ${listFirstFive(awaitedPods.map(describeController))} are ready elsewhere`,
+        `The drain first waits until the evicted pods of ${listFirstFive(awaitedPods.map(describeController))} are ready on other nodes.`,
       ],
     }),
     title: `drain ${node}: ${describeEvictions(podsToMove(node, world))}`,
@@ -71,15 +71,16 @@ export function commonDrainFields(
 }
 
 function describeEvictions(pods: readonly PodFacts[]): string {
-  if (pods.length === 0) return "no pod to move now";
+  if (pods.length === 0) return "currently no pods to evict";
   const shownNames = pods.slice(0, 5).map(namespacedName);
-  return `${pods.length} to move: ${shownNames.join(", ")}${pods.length > shownNames.length ? ", …" : ""}`;
+  return `evict ${pluralize(pods.length, "pod")} (${shownNames.join(", ")}${pods.length > shownNames.length ? ", …" : ""})`;
 }
 
 function describePdbs(node: string, pods: readonly PodFacts[], facts: PdbFacts | Unknown | undefined): string[] {
   if (pods.length === 0 || facts === undefined || "unknown" in facts) return [];
   const { blockingPdbs, slowPdbs } = dryRunDrain(node, pods, facts);
   return [...blockingPdbs, ...slowPdbs].map(
-    ({ budget, pods: coveredPods }) => `# ${coveredPods.length} of them under the budget ${describePdb(budget)}`,
+    ({ budget, pods: coveredPods }) =>
+      `# ${coveredPods.length} of these pods ${coveredPods.length === 1 ? "is" : "are"} covered by the PDB ${describePdb(budget)}`,
   );
 }

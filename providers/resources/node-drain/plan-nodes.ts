@@ -48,7 +48,10 @@ export function planNodeDrains(world: World, change: Change): Step[] {
   if (leavingNodeNames(change).length === 0) return [];
   const { room: facts } = world;
   if (facts !== undefined && "unknown" in facts)
-    throw new FactsUnavailable(`what the pods want could not be asked: ${facts.unknown}`);
+    throw new FactsUnavailable({
+      summary: "Could not query the resource requests and scheduling rules of the pods.",
+      details: ["They are needed to check whether the evicted pods fit on the remaining nodes.", facts.unknown],
+    });
   const capacity = facts && predictRescheduling(facts, change);
   const { pods } = requireClusterFacts(world);
   const masters = stayingMasters(change);
@@ -90,8 +93,8 @@ function nodeDrainStep(
     uncordon: shouldUncordon,
     commands: [
       ...commands,
-      `# if it is blocked after ${eviction.timeout} s, the other nodes are drained, nothing that comes later is done, and`,
-      shouldUncordon ? `#   ${uncordonCommand(nodeNameOf(node, change))}` : `#   ${node} stays unschedulable`,
+      `# if the drain is still blocked after ${eviction.timeout} s, the other nodes are drained and the run stops; for this node:`,
+      shouldUncordon ? `#   ${uncordonCommand(nodeNameOf(node, change))}` : `#   ${node} stays cordoned`,
     ],
   };
 }
@@ -110,7 +113,7 @@ const scaleStep = ({ why, ...scaling }: Scaling, host: string): Step<"scale"> =>
   host,
   ...scaling,
   line: "scale",
-  title: `scale ${namespacedName(scaling.workload)} from ${scaling.from} to ${scaling.to}: no host is left for more`,
+  title: `scale ${namespacedName(scaling.workload)} down from ${scaling.from} to ${scaling.to}, because the remaining nodes cannot run more replicas`,
   commands: [ocCommand(scaleArgs(scaling))],
   notes: [why],
 });

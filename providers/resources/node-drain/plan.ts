@@ -68,7 +68,7 @@ export const planDrain: Planner = (world, change) => {
 function cordonSteps({ name: node, unschedulable }: ClusterNode, change: Change): Step[] {
   const commands = [cordonCommand(nodeNameOf(node, change))];
   const host = stayingMasters(change)[0] ?? "";
-  return unschedulable ? [] : [{ do: "cordon", host, node, title: `make ${node} unschedulable`, commands }];
+  return unschedulable ? [] : [{ do: "cordon", host, node, title: `cordon ${node}`, commands }];
 }
 
 /** For each master that still has a Node: cordon, delete finished pods, drain. A host that is gone is only cordoned. */
@@ -98,7 +98,7 @@ function planMasterDrains(world: World, change: Change): Step[] {
     );
     const commands = [
       ...drainCommands,
-      `# if it is blocked after ${eviction.timeout} s, nothing that comes later is done, etcd is not touched, and`,
+      `# if the drain is still blocked after ${eviction.timeout} s, the run stops without changing etcd, and then:`,
       ...describeRollback(world, change, node, back),
     ];
     return [
@@ -113,24 +113,24 @@ function planMasterDrains(world: World, change: Change): Step[] {
 function describeRollback(world: World, change: Change, node: string, back: DrainRollback | undefined): string[] {
   if (back === undefined)
     return [
-      `#   ${node} stays unschedulable, out of the pools and without controllers (openshift-masters:drain.blocked is leave)`,
+      `#   ${node} stays cordoned and out of the pools, with its controllers stopped (openshift-masters:drain.blocked is leave)`,
     ];
   const { hosts, uncordon, knownLines } = back;
   const names = Object.keys(hosts);
   return [
-    uncordon ? `#   ${uncordonCommand(nodeNameOf(node, change))}` : `#   ${node} stays unschedulable, as it is now`,
+    uncordon ? `#   ${uncordonCommand(nodeNameOf(node, change))}` : `#   ${node} stays cordoned, as it is now`,
     ...Object.entries(change.settings.loadBalancers).flatMap(([balancer, entry]) => {
       if (entry.kind === "command")
-        return [`#   ${balancer}: its pool stays without ${names.join(", ")}; only your own command can put that back`];
+        return [`#   ${balancer}: not rolled back; use your own command to add ${names.join(", ")} back to the pool`];
       return names.map((name) => {
         const haproxyLines = restorableServerLines(world, change, balancer, knownLines[balancer] ?? {}, name);
-        if (typeof haproxyLines === "string") return `#   ${balancer}: ${name} stays out: ${haproxyLines}`;
+        if (typeof haproxyLines === "string") return `#   ${balancer}: ${name} stays out of the pools: ${haproxyLines}`;
         const facts = requireBalancerFacts(world, change, balancer);
         const systemctlAction = facts.canReload && !entry.restart ? "reload" : "restart";
-        return `#   ${balancer}: put ${haproxyLines.join(", ")} of ${name} back where it stood; ${configCheckCommand(facts)}; ${sh`systemctl ${systemctlAction} ${entry.service}`}; prove it UP`;
+        return `#   ${balancer}: restore the server lines of ${name}: ${haproxyLines.join(", ")}; ${configCheckCommand(facts)}; ${sh`systemctl ${systemctlAction} ${entry.service}`}; verify that they are UP`;
       });
     }),
-    ...names.map((name) => `#   ${name}: ${controllersPod.manifest} back from disabled/`),
+    ...names.map((name) => `#   ${name}: start the controllers (move ${controllersPod.manifest} back from disabled/)`),
   ];
 }
 
@@ -143,7 +143,7 @@ function restorableServerLines(
   name: string,
 ): string[] | string {
   const facts = world.balancers[balancer];
-  if (!isReachable(facts)) return "the load balancer cannot be asked";
+  if (!isReachable(facts)) return "the load balancer is unreachable";
   const identity = identityAtBalancer(facts, name, change);
   try {
     const { restored } = restoreHostServers(
@@ -151,7 +151,7 @@ function restorableServerLines(
       knownLines,
       identity,
     );
-    if (restored.length === 0) return "where its lines stood is not remembered; put them back by hand";
+    if (restored.length === 0) return "the positions of its server lines are not recorded, so restore them manually";
     return restored.map(({ section, server }) => escapeControls(`${server} (${section})`));
   } catch (error) {
     if (error instanceof Refusal) return error.message;

@@ -41,7 +41,8 @@ function summarizeDrain(steps: readonly Step[], { cluster }: World, change: Chan
   const scalings = steps.flatMap((step) =>
     step.do === "scale" ? [`${namespacedName(step.workload)} ${step.from} → ${step.to}`] : [],
   );
-  if (scalings.length > 0) return { what: "scale", on: `${scalings.join(", ")}: no host is left for more` };
+  if (scalings.length > 0)
+    return { what: "scale down", on: `${scalings.join(", ")}: the remaining nodes cannot run more replicas` };
   const nodes = [
     ...new Set(steps.flatMap((step) => ("node" in step && typeof step.node === "string" ? [step.node] : []))),
   ];
@@ -50,11 +51,11 @@ function summarizeDrain(steps: readonly Step[], { cluster }: World, change: Chan
       ? (ifReachable(cluster)?.pods[step.node] ?? []).filter((pod) => mustMove(pod, step.pinned))
       : [],
   );
-  const countText = pods.length === 0 ? "no pod moves" : pluralize(pods.length, "pod moves", "pods move");
+  const countText = pods.length === 0 ? "no pods to evict" : `evict ${pluralize(pods.length, "pod")}`;
   const nodesInWaves = steps.flatMap(({ wave }) => wave ?? []);
   const waves = groupBy(nodesInWaves, ({ number }) => number);
   if (waves.size === 0) {
-    const examples = pods.length === 0 ? "" : `: ${truncatedList(pods.map(namespacedName), 2)}`;
+    const examples = pods.length === 0 ? "" : ` (${truncatedList(pods.map(namespacedName), 2)})`;
     return { what: "drain", on: `${formatHosts(nodes, change)}: ${countText}${examples}` };
   }
   const batches = [
@@ -62,6 +63,6 @@ function summarizeDrain(steps: readonly Step[], { cluster }: World, change: Chan
     ...[...waves.values()].map((wave) => wave.map(({ node }) => node)),
   ].filter((batch) => batch.length > 0);
   if (batches.length > maxWavesListed)
-    return { what: "drain", on: `${countText}: ${nodes.length} hosts in ${batches.length} turns` };
-  return { what: "drain", on: `${countText}: ${batches.map((batch) => formatHosts(batch, change)).join(", then ")}` };
+    return { what: "drain", on: `${nodes.length} hosts in ${batches.length} batches: ${countText}` };
+  return { what: "drain", on: `${batches.map((batch) => formatHosts(batch, change)).join(", then ")}: ${countText}` };
 }

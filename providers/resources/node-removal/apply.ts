@@ -15,12 +15,18 @@ async function requireMemberGone({ session, change }: StepContext, node: string)
   const { world } = await session.collectFacts(change);
   const etcdView = stayingEtcd(world, change);
   if (etcdView === undefined)
-    throw new Error(`the Node ${node} is not deleted: no master that stays could say whether it is a member of etcd`);
+    throw new ExplainedError({
+      summary: `Could not check whether ${node} is still an etcd member.`,
+      details: "No remaining master could report the etcd member list, so the Node was not deleted.",
+      fix: `Check that etcd is healthy on the remaining hosts, then run \`${pulumiCli("up")}\` again.`,
+    });
   const member = memberOfHost(node, change, etcdView.etcd.members);
   if (member !== undefined)
-    throw new Error(
-      `the Node ${node} is not deleted: ${etcdView.host} says that it is still the etcd member ${member.id}; run \`pulumi up\` again, which removes that first`,
-    );
+    throw new ExplainedError({
+      summary: `${node} is still an etcd member, so its Node was not deleted.`,
+      details: `etcd on ${etcdView.host} lists it as member ${member.id}.`,
+      fix: `Run \`${pulumiCli("up")}\` again. It removes the etcd member first.`,
+    });
 }
 
 /** Stops the node service. Also records the kubelets' heartbeats after the API restarts, for the final verification. */
@@ -37,5 +43,9 @@ export async function deleteNode(context: StepContext, step: Step<"delete-node">
   // A kubelet that could not be stopped may register the Node again, so wait before checking that the Node is gone.
   if (step.unstopped === true) await waitSeconds(2);
   if ((await queryNodes(context, step.host)).some((node) => node.name === step.node))
-    throw new Error(`the Node ${step.node} registered itself again: is its node service still running?`);
+    throw new ExplainedError({
+      summary: `The Node ${step.node} registered again after it was deleted.`,
+      details: "The node service is probably still running on that host.",
+      fix: `Stop the node service on ${step.node}, then run \`${pulumiCli("up")}\` again.`,
+    });
 }

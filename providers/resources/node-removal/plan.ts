@@ -41,6 +41,6 @@ export const planNodeRemoval: Planner = (world, change) =>
 function stopSteps(host: string, { unit, active, enabled, requiredBy = [] }: ServiceFacts): Step[] {
   if (!active && !enabled) return [];
   const commands = [unitCommand("disable --now", unit)];
-  const notes = requiredBy.length > 0 && { notes: [`systemd stops ${requiredBy.join(", ")} with it`] };
+  const notes = requiredBy.length > 0 && { notes: [`systemd also stops ${requiredBy.join(", ")}.`] };
   return [{ do: "stop-node-service", host, unit, title: `stop and disable ${unit}`, commands, ...notes }];
 }

@@ -14,7 +14,10 @@ export const nodeRemoval = {
     const nodes = steps.map((step) => (step.do === "delete-node" ? step.node : step.host));
     const hasFlannelStop = steps.some((step) => step.do === "stop-node-service" && step.unit === "flanneld");
     const hostList = new Set(nodes).size > 3 ? `${new Set(nodes).size} hosts` : formatHosts(nodes, change);
-    return { what: "node", on: `${hostList}: node service${hasFlannelStop ? " and flanneld" : ""} off, Node deleted` };
+    return {
+      what: "node",
+      on: `${hostList}: stop the node service${hasFlannelStop ? " and flanneld" : ""}, delete the Node`,
+    };
   },
   removals: () => [{ from: "the cluster", plan: planNodeRemoval }],
   actions: {

@@ -24,7 +24,7 @@ const secondsPerFile = 6;
 
 /**
  * Shreds the retired host's credential files. A second run skips files that are gone. `root` is a prefix for tests.
- * @throws Refusal if destroying is not allowed; Error if files remain. Both explain how to continue.
+ * @throws Refusal if destroying is not allowed; ExplainedError if files remain. Both explain how to continue.
  */
 export async function destroyCredentials(
   context: StepContext,
@@ -36,13 +36,13 @@ export async function destroyCredentials(
   const host = remoteHostOf(context, name);
   const foundFiles = await probeDestroyableFiles(host, credentialKinds, root);
   if (foundFiles.length === 0) {
-    log(`${name}: none of the credentials that may be destroyed is there`);
+    log(`${name}: found no credentials to destroy`);
     return;
   }
   const machine = await requireSafeToDestroy(context, name);
   const folder = join(session.archive, name);
   const savedIds = await findArchivedFiles(folder, { name, machine }, new Set(foundFiles.flatMap(archivedFileIdsOf)));
-  if (savedIds === undefined) throw shredRefusal(name, `no archive of it in ${folder} is whole`);
+  if (savedIds === undefined) throw shredRefusal(name, `${folder} contains no intact backup archive of this host`);
   const savedFiles = foundFiles
     .filter((file) => archivedFileIdsOf(file).some((key) => savedIds.has(key)))
     .toSorted((a, b) => shredOrderOf(a) - shredOrderOf(b));
@@ -59,11 +59,13 @@ export async function destroyCredentials(
   }
   const remainingPaths = new Set((await probeDestroyableFiles(host, credentialKinds, root)).map(({ path }) => path));
   const filesLeft = savedFiles.filter(({ path }) => remainingPaths.has(path));
-  if (filesLeft.length > 0) throw new Error(describeRemainingFiles(name, filesLeft, errors));
-  log(`${name}: ${savedFiles.length} files with credentials are destroyed; the archives in ${folder} hold them`);
+  if (filesLeft.length > 0) throw remainingFilesError(name, filesLeft, errors);
+  log(
+    `${name}: destroyed ${pluralize(savedFiles.length, "credential file")}; the backup archives in ${folder} contain copies`,
+  );
   const unsavedPaths = foundFiles.filter((file) => !savedFiles.includes(file)).map(({ path }) => path);
   if (unsavedPaths.length > 0)
-    log(`${name}: left there, since no archive holds them: ${truncatedList(unsavedPaths, 12)}`);
+    log(`${name}: kept these files, because no backup archive contains them: ${truncatedList(unsavedPaths, 12)}`);
 }
 
 /** Returns the host's machine id. @throws Refusal if its credentials must not be destroyed */
@@ -81,7 +83,8 @@ async function requireSafeToDestroy(
     localMachineId,
   });
   const machine = sharedFacts.identities[name]?.machine;
-  if (reason !== undefined || machine === undefined) throw shredRefusal(name, reason ?? "its machine id is not known");
+  if (reason !== undefined || machine === undefined)
+    throw shredRefusal(name, reason ?? "the host's machine id is not known");
   return machine;
 }
 
@@ -97,15 +100,31 @@ export const archivedFileId = (path: string, sha256: string): string => `${sha25
 const archivedFileIdsOf = ({ path, listedAs = path, sha256 }: HashedFile): string[] =>
   [path, listedAs].map((name) => archivedFileId(name, sha256));
 
-const nextStepsText =
-  "run `pulumi up` again; or set openshift-masters:credentials to keep, and the next `pulumi up` reports the commands to do it by hand";
+const keepCredentialsAdvice = (): string =>
+  `Alternatively, set \`openshift-masters:credentials\` to \`keep\`. The next \`${pulumiCli("up")}\` then lists the commands to destroy the credentials manually.`;
 
 const shredRefusal = (name: string, reason: string): Refusal =>
-  new Refusal("credentials-kept", `no credential on ${name} was destroyed: ${reason}. Mend that and ${nextStepsText}`);
+  new Refusal("credentials-kept", {
+    summary: `The credentials on ${name} were not destroyed.`,
+    details: `Reason: ${reason}`,
+    fix: [`Fix that problem, then run \`${pulumiCli("up")}\` again.`, keepCredentialsAdvice()],
+  });
 
-const describeRemainingFiles = (name: string, filesLeft: readonly HashedFile[], errors: readonly string[]): string =>
-  `${filesLeft.length} files with credentials are still on ${name}${errors.length === 0 ? "" : ` (${escapeControls(errors.slice(0, 3).join("; "))})`}. ` +
-  `Destroy them there as root: ${shredFileCommands(filesLeft.slice(0, 12)).join("; ")}${filesLeft.length > 12 ? ` and ${filesLeft.length - 12} more` : ""}. Then ${nextStepsText}`;
+const remainingFilesError = (
+  name: string,
+  filesLeft: readonly HashedFile[],
+  errors: readonly string[],
+): ExplainedError =>
+  new ExplainedError({
+    summary: `Could not destroy ${pluralize(filesLeft.length, "credential file")} on ${name}.`,
+    output: errors.slice(0, 3).map((line) => escapeControls(line)),
+    fix: [
+      `Destroy the files manually, as root on ${name}${filesLeft.length > 12 ? ` (only the first 12 of ${filesLeft.length} are listed)` : ""}:`,
+      ...shredFileCommands(filesLeft.slice(0, 12)).map(verbatim),
+      `Then run \`${pulumiCli("up")}\` again.`,
+      keepCredentialsAdvice(),
+    ],
+  });
 
 const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
 const archiveManifestSchema = z.object({

@@ -49,7 +49,7 @@ export async function verifyCluster(context: StepContext, step: Step<"prove-clus
   let [progress, queryCount] = [{ ...emptyProgress, first: sharedFacts.heartbeats }, 0];
   const problems = await pollUntilDone(
     context,
-    "the cluster goes on as before",
+    "the cluster is as healthy as before the run",
     maxVerifySeconds,
     async () => {
       // Query the masters in turn, in case one of them cannot answer.
@@ -67,11 +67,12 @@ export async function verifyCluster(context: StepContext, step: Step<"prove-clus
       // Finish just before `pollUntilDone` would time out, because problems are reported here and do not fail the run.
       return elapsedSeconds >= maxVerifySeconds - 1 || !foundRegressions.some(({ isTransient }) => isTransient)
         ? { done: foundRegressions.map(({ message }) => message) }
-        : { seen: foundRegressions.map(({ message }) => message).join("; ") };
+        : { seen: linesOfParagraphs(foundRegressions.map(({ message }) => message)).join(" ") };
     },
     pollIntervalSeconds,
   );
   for (const line of problems) context.log(line);
-  if (problems.length === 0) context.log("every Node is Ready, the controllers are led, and no moved pod waits");
+  if (problems.length === 0)
+    context.log("verified that every Node is Ready, the controllers have a leader, and no evicted pod is Pending");
   return { troubles: problems };
 }

@@ -40,12 +40,12 @@ export const planReport: Planner = (world, change) => {
   const allFindings = leftoverFindings(world, change);
   return Object.keys(leavingAs(change, "master", "etcd", "node")).flatMap((host, index): Step[] => {
     const facts = world.hosts[host];
-    const unreachableReason = isReachable(facts) ? undefined : (facts?.unreachable ?? "it was not looked at");
+    const unreachableReason = isReachable(facts) ? undefined : (facts?.unreachable ?? "the host was not queried");
     const retiredRole = retiredAs(host, change);
     // Nodes are not backed up, so their credentials are never destroyed.
     const canShred = retiredRole !== "node" && !keepsAnotherRole(host, world, change);
     const needsShred = change.settings.credentials === "destroy" && unreachableReason === undefined && canShred;
-    const topicText = needsShred ? "which credentials are left on it" : "which credentials are on it";
+    const topicText = needsShred ? "the credentials that are left on it" : "the credentials on it";
     return [
       ...(needsShred ? [destroyStep(host, change)] : []),
       {
@@ -58,8 +58,8 @@ export const planReport: Planner = (world, change) => {
         ...(retiredRole !== "master" && { as: retiredRole }),
         title:
           retiredRole === "staying master"
-            ? "report who still names its etcd; nothing is changed"
-            : `report who still names it, and ${unreachableReason === undefined ? topicText : "what must be assumed to be on it"}; nothing is changed`,
+            ? "report what still refers to this host's etcd member (read-only)"
+            : `report what still refers to this host, and ${unreachableReason === undefined ? topicText : "the credentials that it must be assumed to have"} (read-only)`,
       },
     ];
   });
@@ -70,9 +70,11 @@ function destroyStep(host: string, change: Change): Step {
   return {
     do: "destroy-credentials",
     host,
-    title: `destroy the credentials there that a verified archive in ${archive}/${host}/ here holds; ${directory}/${host}, ${masterPaths.etcdHome} and ssh keys stay`,
+    title: `destroy the credentials on this host that are saved in a verified local archive in ${archive}/${host}/; keep ${directory}/${host}, ${masterPaths.etcdHome} and SSH keys`,
     commands: plannedShredCommands(destroyableCredentials(host, directory, retiredAs(host, change))),
-    notes: ["only what is there then, only on the machine that left, and nothing on a network mount"],
+    notes: [
+      "The files are searched for when the step runs. They are destroyed only on the retired machine, and never on a network mount.",
+    ],
   };
 }
 
@@ -83,7 +85,7 @@ export function planVerification(world: World, change: Change): Step[] {
   const [host] = stayingMasters(change);
   if (hasNoOperations(change) || host === undefined) return [];
   const lastApiStart = Math.max(0, ...stayingMasters(change).map((name) => apiStartTime(world, name)));
-  const title = `wait until every Node is Ready, the controllers are led and moved pods run, ${maxVerifySeconds} s at most; nothing is changed`;
+  const title = `wait up to ${maxVerifySeconds} s until every Node is Ready, the controllers have a leader and evicted pods run again (read-only)`;
   return [{ do: "prove-cluster", host, since: lastApiStart, title }];
 }
 

@@ -27,7 +27,7 @@ export interface RetiredHost {
 export function retirementRecord(host: RetiredHost): RetirementRecord {
   const { name, reportedAt, findings, notSwept, credentialFacts: seen, backupDirectory, destroyed, as } = host;
   const describeOutcome = (outcome: Finding["outcome"]) =>
-    needsManualFix(outcome) ? outcome.left : `${outcome.fixedBy} had to take it out`;
+    needsManualFix(outcome) ? outcome.left : `the ${outcome.fixedBy} resource should have removed this`;
   const describeReferences = (isManual: boolean) =>
     describeFindings(
       findings.filter(({ outcome }) => needsManualFix(outcome) === isManual),
@@ -53,8 +53,8 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
     };
   }
   const problems = [
-    ...(seen.whole ? [] : ["its answer or the search was cut short, so there may be more"]),
-    ...(seen.openssl ? [] : ["it has no openssl: until when the certificates are valid is not known"]),
+    ...(seen.whole ? [] : ["the search or its output was incomplete, so there may be more"]),
+    ...(seen.openssl ? [] : ["the host has no openssl, so the expiry dates of the certificates are unknown"]),
   ];
   return {
     ...commonFields,
@@ -83,33 +83,36 @@ function assumedCredentials(credential: Credential): StoredCredential[] {
 
 export function renderReport(name: string, record: RetirementRecord): string[] {
   const { credentials: credentialsLeft } = record;
-  const unfixedPlaces = record.notMended.map((place) => `STILL THERE: ${place}`);
+  const unfixedPlaces = record.notMended.map((place) => `NOT REMOVED: ${place}`);
   const references = [...unfixedPlaces, ...record.stillNamed];
   const lines = [
-    `${name} ${record.as === "staying master" ? "is out of etcd" : "is retired"}. ${references.length === 0 ? `Nothing that was looked at names it any more.` : "It is still named in:"}`,
+    `${name} ${record.as === "staying master" ? "was removed from etcd" : "is retired"}. ${references.length === 0 ? "None of the searched places refers to it any more." : "These places still refer to it:"}`,
     ...indentLines(references),
-    ...(record.notSwept.length === 0 ? [] : ["Not looked at:", ...indentLines(record.notSwept)]),
-    ...(record.dependents ? ["Before you turn it off or wipe it:", ...indentLines(record.dependents)] : []),
+    ...(record.notSwept.length === 0 ? [] : ["These places were not searched:", ...indentLines(record.notSwept)]),
+    ...(record.dependents
+      ? ["Check these before you power off or wipe the host:", ...indentLines(record.dependents)]
+      : []),
   ];
   if (record.as === "staying master") return lines;
   if (record.reachable)
     lines.push(`${credentialsHeading(record)}${record.seen === undefined ? "" : ` (${record.seen})`}:`);
   else
     lines.push(
-      `It could not be looked at (${record.seen ?? "no answer"}): assume that whoever has its disks has all of these:`,
+      `Could not inspect the host: ${record.seen ?? "it did not answer"}`,
+      "Assume that anyone who has its disks has all of these credentials:",
     );
-  if (credentialsLeft.length === 0) return [...lines, "  none of those that are known"];
+  if (credentialsLeft.length === 0) return [...lines, "  none of the known kinds of credentials"];
   lines.push(...renderByKind(credentialsLeft));
   if (record.destroy.length > 0)
     lines.push(
-      `They cannot be revoked, only destroyed${record.reachable ? "" : ", once it is under your hands again"}, on ${name} as root (backups and etcd's data last, and only when nobody needs the way back):`,
+      `These credentials cannot be revoked, only destroyed. ${record.reachable ? "Run" : "When you have access to the host again, run"} these commands as root on ${name}. Delete the backups and etcd data last, and only when you no longer need to restore the host:`,
       ...indentLines(record.destroy.map((command) => `$ ${command}`)),
     );
   return [
     ...lines,
     record.reachable
-      ? "If anybody may have copied them, or the disk leaves your hands unwiped (docs/how-to/rotate-credentials.md):"
-      : "To make them worthless (docs/how-to/rotate-credentials.md):",
+      ? "If someone may have copied them, or the disk leaves your control without being wiped, rotate them. See docs/how-to/rotate-credentials.md:"
+      : "To make them invalid, rotate them. See docs/how-to/rotate-credentials.md:",
     ...indentLines(
       [...new Set(credentialsLeft.map(({ rotation }) => rotation))].map(
         (rotation) => `${rotation}: ${rotationAdvice[rotation]}`,
@@ -120,8 +123,8 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
 
 const credentialsHeading = ({ destroyed }: RetirementRecord): string =>
   destroyed === true
-    ? "The credentials on it were destroyed; left are backups and etcd's data, files to review, and what no archive of it holds"
-    : "Retiring ended none of the credentials on it; these are there now";
+    ? "The host's credentials were destroyed, except for backups, etcd data, files to review, and files that are in no backup archive"
+    : "Retiring the host did not invalidate its credentials. These are still on it";
 
 const indentLines = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
 

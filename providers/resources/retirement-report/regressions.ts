@@ -53,7 +53,7 @@ export function findRegressions(
   verifyContext: VerifyContext,
 ): Regression[] {
   const regressions = [
-    ...facts.unknown.map((why) => transientRegression(`the cluster could not be asked: ${why}`)),
+    ...facts.unknown.map((why) => transientRegression(`Could not query the cluster: ${why}`)),
     ...nodeRegressions(facts.nodes, progress, verifyContext),
     ...describeStaleLeases(progress.leases, queriedAt).map(transientRegression),
     ...podRegressions(facts.pending, verifyContext),
@@ -61,7 +61,7 @@ export function findRegressions(
   const hiddenItems = regressions.slice(maxSentences);
   if (hiddenItems.length === 0) return regressions;
   const summary = {
-    message: `and ${hiddenItems.length} more`,
+    message: `${pluralize(hiddenItems.length, "more problem is", "more problems are")} not shown.`,
     isTransient: hiddenItems.some(({ isTransient }) => isTransient),
   };
   return [...regressions.slice(0, maxSentences), summary];
@@ -89,7 +89,7 @@ function nodeRegressions(
     (since > 0 && node.lastHeard > (since + maxSkewSeconds) * 1000);
   const notReadyNodes = remainingNodes.filter(({ ready }) => !ready);
   const alreadyDownNodes = notReadyNodes.filter(({ name }) => wasReadyByNode[name] === false);
-  const why = ({ message }: NodeHeartbeat): string => (message === "" ? "it gives no reason" : message);
+  const why = ({ message }: NodeHeartbeat): string => (message === "" ? "no reason is reported" : message);
   return [
     ...describeByReason(
       notReadyNodes.filter((node) => !alreadyDownNodes.includes(node)),
@@ -106,15 +106,18 @@ function nodeRegressions(
     ),
     ...describeByReason(
       remainingNodes.filter((node) => node.ready && !hasHeartbeat(node)),
-      (names, isSingle) => transientRegression(`${names} ${isSingle ? "is" : "are"} called Ready, but `),
-      () => "sent no heartbeat since the last API restarted; look at the node service there",
+      (names, isSingle) => transientRegression(`${names} ${isSingle ? "is" : "are"} marked Ready, but `),
+      () => "sent no heartbeat since the last API server restart. Check the node service.",
     ),
     ...(nodes.length === 0
       ? []
       : describeByReason(
           missingNodes.map((name) => ({ name })),
-          (names, isSingle) => transientRegression(`${names} ${isSingle ? "was" : "were"} Ready before this run, and `),
-          () => "the cluster has no such Node any more",
+          (names, isSingle) =>
+            transientRegression(
+              `${names} ${isSingle ? "was" : "were"} Ready before this run, but ${isSingle ? "is" : "are"} `,
+            ),
+          () => "no longer in the cluster's list of Nodes.",
         )),
   ];
 }
@@ -131,10 +134,10 @@ function podRegressions(
   return describeByReason(
     replacements.map((pod) => ({ ...pod, name: escapeControls(`${pod.namespace}/${pod.name}`) })),
     (names, isSingle, { isScheduled, reason }) => ({
-      message: `${names}, in place of ${isSingle ? "a pod" : "pods"} that the drain moved, ${isSingle ? "is" : "are"} Pending: `,
+      message: `${names} (replacing ${isSingle ? "an evicted pod" : "evicted pods"}) ${isSingle ? "is" : "are"} Pending: `,
       isTransient: isScheduled || reason === "" || elapsedSeconds < secondsToReschedule,
     }),
-    ({ reason }) => (reason === "" ? "nobody says why" : reason),
+    ({ reason }) => (reason === "" ? "no reason is reported" : reason),
   );
 }
 

@@ -29,18 +29,22 @@ export const retirementReport = {
   ],
   summarize: (steps, _world, change) => {
     const retiredHosts = steps.flatMap(({ do: what, host }) => (what === "report" ? [host] : []));
-    if (retiredHosts.length === 0) return { what: "report", on: "Nodes and controllers" };
+    if (retiredHosts.length === 0) return { what: "verify", on: "check that Nodes and controllers are healthy" };
     if ([...retiringHosts(change), ...leavingNodeNames(change)].length === 0)
       return {
-        what: "report",
-        on: `Nodes and controllers; who still names the etcd of ${formatHosts(retiredHosts, change)}`,
+        what: "verify",
+        on: `check cluster health; list what still refers to the etcd member of ${formatHosts(retiredHosts, change)}`,
       };
+    const hostList = retiredHosts.length > 2 ? "the retired hosts" : formatHosts(retiredHosts, change);
     const shreddedHosts = steps.flatMap(({ do: what, host }) => (what === "destroy-credentials" ? [host] : []));
-    const locationText =
-      shreddedHosts.length === retiredHosts.length ? "there" : `on ${formatHosts(shreddedHosts, change)}`;
+    const shreddedList = shreddedHosts.length === retiredHosts.length ? hostList : formatHosts(shreddedHosts, change);
+    // Destroying is mentioned first, because a long row is cut off.
     return {
-      what: "report",
-      on: `Nodes and controllers; who still names ${retiredHosts.length > 2 ? "them" : formatHosts(retiredHosts, change)}; credentials ${shreddedHosts.length === 0 ? "there" : `${locationText} are destroyed`}`,
+      what: "verify",
+      on:
+        shreddedHosts.length === 0
+          ? `check cluster health; list the credentials on ${hostList} and leftover references`
+          : `destroy the credentials on ${shreddedList}; check cluster health; list leftover references`,
     };
   },
   always: true,

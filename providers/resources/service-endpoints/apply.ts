@@ -5,11 +5,11 @@ import { endpointsWaitSeconds } from "./plan.ts";
 
 /** Only waits: the API servers remove a stopped API from the `kubernetes` service, at once or when its lease expires. */
 export async function awaitEndpoints(context: StepContext, step: Step<"await-endpoints">): Promise<void> {
-  const what = "the kubernetes service names exactly the masters that stay";
+  const what = "the endpoints of the kubernetes service are exactly the remaining masters";
   await pollUntilDone(context, what, endpointsWaitSeconds, async () => {
     const addresses = (await queryEndpoints(context, step.host)).addresses.toSorted();
     return addresses.join() === step.addresses.toSorted().join()
       ? { done: true }
-      : { seen: addresses.join(", ") || "none" };
+      : { seen: `the service lists ${addresses.join(", ") || "no endpoints"}` };
   });
 }

@@ -18,6 +18,6 @@ export const planEndpoints: Planner = (world, change) => {
     Object.values(leavingAs(change, "master")).includes(address),
   );
   if (staleAddresses.length === 0) return [];
-  const title = `wait (${endpointsWaitSeconds} s at most) until the kubernetes service no longer has ${staleAddresses.join(", ")}`;
+  const title = `wait up to ${endpointsWaitSeconds} s until the endpoints of the kubernetes service no longer list ${staleAddresses.join(", ")}`;
   return [{ do: "await-endpoints", host: stayingMasters(change)[0] ?? "", addresses: masterAddresses, title }];
 };

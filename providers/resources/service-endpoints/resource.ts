@@ -15,7 +15,7 @@ export const serviceEndpoints = {
   plan: planEndpoints,
   summarize: (_steps, _world, change) => ({
     what: "endpoints",
-    on: `the kubernetes service names ${pluralize(stayingMasters(change).length, "master")}`,
+    on: `wait until the kubernetes service lists ${pluralize(stayingMasters(change).length, "master")}`,
   }),
   removals: () => [{ from: "the cluster", plan: planEndpoints }],
   actions: { "await-endpoints": { apply: awaitEndpoints, changes: "cluster" } },

@@ -15,8 +15,8 @@ export const staticPods = {
   list: "masters",
   plan: planStaticPods,
   summarize: (steps, _world, change) => ({
-    what: "switch off",
-    on: `${formatStepHosts(steps, change)}: its API`,
+    what: "stop API",
+    on: `stop the API server on ${formatStepHosts(steps, change)}`,
   }),
   removals: () => [{ from: "the host", plan: planStaticPods }],
   actions: {

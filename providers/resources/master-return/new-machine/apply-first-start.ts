@@ -20,7 +20,7 @@ import { queryHost } from "../../../remote/host/host.ts";
 
 export async function prepareFirstStart(context: StepContext, name: string, firstStart: FirstStart): Promise<void> {
   const host = remoteHostOf(context, name);
-  await host.run(reloadUnitsCommand, { what: "reloading systemd's units", deadline: 120 });
+  await host.run(reloadUnitsCommand, { what: "reloading the systemd units", deadline: 120 });
   if (firstStart.restartsNetworkManager) await restartNetworkManager(context, name);
   await requireChangeAllowed(context);
   const options = { what: "applying the restored settings", deadline: 600 };
@@ -55,14 +55,14 @@ async function restartNetworkManager(context: StepContext, name: string): Promis
     });
   const checkRestarted = async (): Promise<{ done: true } | { seen: string }> => {
     const { state, since } = await readState();
-    if (state !== "active") return { seen: `it is ${escapeControls(state.slice(0, 40))}` };
-    if (since === initialState.since) return { seen: "it has not restarted" };
+    if (state !== "active") return { seen: `NetworkManager is ${escapeControls(state.slice(0, 40))}` };
+    if (since === initialState.since) return { seen: "NetworkManager has not restarted yet" };
     await host.ask(waitForNicsCommand, { what: "waiting for NetworkManager's devices", deadline: 45 });
     return { done: true };
   };
   await pollUntilDone(
     context,
-    `${name} answers again, and NetworkManager has restarted (check \`journalctl -u NetworkManager\` on its console)`,
+    `${name} is reachable again and NetworkManager has restarted (check \`journalctl -u NetworkManager\` on its console)`,
     180,
     () => checkRestarted().catch((error: unknown) => ({ seen: messageOf(error) })),
   );
@@ -83,13 +83,16 @@ async function checkPorts(
   sourceHost: string,
   ports: readonly number[],
 ): Promise<string[]> {
-  const options = { what: `trying the ports of ${name}`, deadline: 60 };
+  const options = { what: `testing connections to the ports of ${name}`, deadline: 60 };
   const { stdout } = await remoteHostOf(context, sourceHost).ask(
     portCheckScript(addressOf(context, name), ports),
     options,
   );
   return stdout.split("\n");
 }
+
+const formatPorts = (ports: readonly number[]): string =>
+  `${ports.length === 1 ? "port" : "ports"} ${ports.join(", ")}`;
 
 /** Verifies that the new machine's ports are reachable and unused. An unreachable etcd member would risk the quorum. */
 async function requireFreePorts(
@@ -100,16 +103,18 @@ async function requireFreePorts(
   const [address, portStates] = [addressOf(context, name), await checkPorts(context, name, sourceHost, ports)];
   const openPorts = ports.filter((port) => portStates.includes(`${port} open`));
   if (openPorts.length > 0)
-    throw new Refusal(
-      "return-occupied",
-      `${sourceHost} gets an answer at ${address} on port ${openPorts.join(", ")}, where the new ${name} runs nothing: switch the old machine off`,
-    );
+    throw new Refusal("return-occupied", {
+      summary: `Another machine seems to be using the address of ${name}.`,
+      details: `${sourceHost} can connect to ${address} on ${formatPorts(openPorts)}, although the new machine does not listen there yet.`,
+      fix: `Power off the old machine, then run \`${pulumiCli("up")}\` again.`,
+    });
   const blockedPorts = ports.filter((port) => !portStates.includes(`${port} free`));
   if (blockedPorts.length > 0)
-    throw new Refusal(
-      "return-firewall",
-      `${sourceHost} does not get through to ${name} (${address}) on port ${blockedPorts.join(", ")}: open that permanently in its firewall, then \`pulumi up\``,
-    );
+    throw new Refusal("return-firewall", {
+      summary: `${sourceHost} cannot reach ${name} on ${formatPorts(blockedPorts)}.`,
+      details: `A firewall probably blocks the connection to ${address}.`,
+      fix: `Open ${formatPorts(blockedPorts)} permanently in the firewall of ${name}, then run \`${pulumiCli("up")}\` again.`,
+    });
 }
 
 /** Resolves the cluster's DNS name, with retries, because the SDN's DNS server may start shortly after the network. */
@@ -123,19 +128,22 @@ export async function checkPortsAndDns(context: StepContext, name: string, sourc
   const ports = optionalPorts.map(({ port }) => port);
   const portStates = await checkPorts(context, name, sourceHost, ports).catch(messageOf);
   if (typeof portStates === "string")
-    context.session.pages.addFinding(`the ports ${ports.join(", ")} of ${name} could not be checked: ${portStates}`);
+    context.session.pages.addFinding(`Could not check ports ${ports.join(", ")} of ${name}: ${portStates}`);
   else
     for (const { port, use } of optionalPorts.filter((each) => portStates.includes(`${each.port} shut`)))
       context.session.pages.addFinding(
-        `${sourceHost} cannot reach port ${port} of ${name}: open it in the firewall, for ${use}`,
+        `${sourceHost} cannot reach port ${port} of ${name}. Open it in the firewall. It is needed for ${use}.`,
       );
   const tryDnsLookup = (host: string, tries: number) =>
-    queryHost(remoteHostOf(context, host), resolveScript(tries), { what: "resolving a name", deadline: 60 }, (stdout) =>
-      stdout.trim(),
+    queryHost(
+      remoteHostOf(context, host),
+      resolveScript(tries),
+      { what: "testing the cluster DNS", deadline: 60 },
+      (stdout) => stdout.trim(),
     );
   // Compare with a remaining master, since a cluster may use another domain, or its hosts may not use the cluster DNS.
   if ((await tryDnsLookup(sourceHost, 1)) === "resolved" && (await tryDnsLookup(name, 5)) === "unresolved")
     context.session.pages.addFinding(
-      `${clusterDnsName} resolves on ${sourceHost}, but not on ${name}: check /etc/resolv.conf and dnsmasq there, or it cannot pull from the cluster's registry`,
+      `${name} cannot resolve ${clusterDnsName} (${sourceHost} can), so it cannot pull images from the cluster's registry. Check /etc/resolv.conf and dnsmasq on it.`,
     );
 }

@@ -36,10 +36,10 @@ export function restoreSteps(host: string, world: World): Step[] {
       host,
       archive,
       paths,
-      title: `put the master's files on the empty machine, from ${archive}, taken ${takenAt}; read back`,
+      title: `restore the master's files on the new machine from ${archive} (taken ${takenAt}) and verify them`,
       commands: [`tar -xpf - ${excludeFlags} -C / ${sh`${paths.map((path) => path.slice(1))}`}`],
       notes: [
-        `with owners, modes, links and SELinux labels; a file that is there is kept beside the new one, and the manifests go to ${masterPaths.disabled}`,
+        `Owners, modes, links and SELinux labels are restored too. If a file already exists, a copy of it is kept in the same folder. The static pod manifests go to ${masterPaths.disabled}.`,
       ],
     },
   ];
@@ -48,7 +48,7 @@ export function restoreSteps(host: string, world: World): Step[] {
 export function disableInPoolsSteps(host: string, world: World, change: Change): Step[] {
   const balancers = balancersToDisableIn(host, world, change);
   if (balancers.length === 0) return [];
-  const title = `out of ${balancers.join(", ")} until its API is ready`;
+  const title = `disable this master on ${balancers.join(", ")} until its API server is ready`;
   const commands = balancers.map((name) => `${name}: ${describePoolRemoval(world, name, host, afterReturn(change))}`);
   return [{ do: "take-out", host, node: identityOf(host, change), balancers, title, commands }];
 }
@@ -56,7 +56,7 @@ export function disableInPoolsSteps(host: string, world: World, change: Change):
 export function removeLostMemberSteps(masterName: string, world: World, change: Change): Step[] {
   const [member, host = ""] = [lostMemberOf(masterName, world, change), stayingEtcd(world, change)?.host];
   if (member === undefined) return [];
-  const title = `remove etcd member ${member}, whose data went with the old machine of ${masterName}; judged anew right before`;
+  const title = `check again that it is safe, and remove etcd member ${member}, whose data was lost with the old machine of ${masterName}`;
   return [{ do: "remove-lost-member", host, member, of: masterName, title, commands: [removeMemberCommand(member)] }];
 }
 

@@ -22,7 +22,10 @@ type EndRecordWriter = (host: string, lines: readonly string[]) => Promise<unkno
 export const sshRecordWriter =
   (context: StepContext): EndRecordWriter =>
   async (host, lines) =>
-    remoteHostOf(context, host).run(recordEndScript(lines), { what: "recording the end of the change", deadline: 30 });
+    remoteHostOf(context, host).run(recordEndScript(lines), {
+      what: "recording that the change is finished",
+      deadline: 30,
+    });
 
 /** Writes the lines on all masters. One successful write is enough, because the next run reads every master's file. */
 export async function recordOnMasters(
@@ -34,8 +37,13 @@ export async function recordOnMasters(
   const results = await Promise.allSettled(masters.map((host) => writeRecord(host, lines)));
   const errors = results.flatMap((result) => (result.status === "rejected" ? [messageOf(result.reason)] : []));
   if (errors.length === masters.length)
-    throw new Error(`could not write ${masterPaths.finished} on any master: ${errors.join("; ")}`);
-  for (const error of errors) log(`the other masters have the record: ${error}`);
+    throw new ExplainedError({
+      summary: "Could not record on any master that the change is finished.",
+      details: [`Writing ${masterPaths.finished} failed on every master.`, ...errors],
+      fix: `Fix the cause, then run \`${pulumiCli("up")}\` again.`,
+    });
+  for (const error of errors)
+    log(`could not record the finished change on one master, but another master has recorded it: ${error}`);
 }
 
 export function recordEndWithWriter(

@@ -21,12 +21,14 @@ export async function withdrawEndpoint(context: StepContext, masterName: string)
   if (apiHost === undefined || etcdHost === undefined) return;
   const leaseScript = deleteLeaseScript(remoteHostOf(context, etcdHost).address, address);
   const endpointScript = removeEndpointScript(address);
-  const what = `taking ${address} out of the kubernetes service`;
+  const what = `removing ${address} from the endpoints of the kubernetes Service`;
   const run = (host: string, script: string) => remoteHostOf(context, host).run(script, { what, deadline: 40 });
   try {
     if (etcdMaster === undefined) await run(etcdHost, leaseScript);
     await run(apiHost, etcdMaster === undefined ? endpointScript : `${leaseScript}\n${endpointScript}`);
   } catch (error) {
-    context.log(`pods may be sent to the API of ${masterName} for up to 25 s after its end: ${messageOf(error)}`);
+    context.log(
+      `pods may still be sent to the API server on ${masterName} for up to 25 s after it stops: ${messageOf(error)}`,
+    );
   }
 }

@@ -219,15 +219,25 @@ export function caHolderAfter(world: World, change: Change, name: CaName): strin
   return currentCaHolder(world, change, name) || undefined;
 }
 
-/** Formats a CA copy as `master-0: /etc/etcd/ca, ca.crt 0123456789ab`. An archived copy starts with its local path. */
-export const describeCaCopy = ({ host, path, archive, certificate }: CaCopy): string =>
-  `${archive === undefined ? host : `${archive.archive} (of ${host})`}: ${path.replace(/\/serial$/, "")}, ${certificate[0] === undefined ? "no ca.crt" : `ca.crt ${certificate[0].slice(0, 12)}`}`;
+/** Formats a CA copy as `/etc/etcd/ca on master-0 (ca.crt hash 0123456789ab)`. */
+export function describeCaCopy({ host, path, archive, certificate: [hash] }: CaCopy): string {
+  const location = archive === undefined ? `on ${host}` : `in the backup ${archive.archive} of ${host}`;
+  return `${path.replace(/\/serial$/, "")} ${location} (${hash === undefined ? "no ca.crt" : `ca.crt hash ${hash.slice(0, 12)}`})`;
+}
 
 /** If the hosts have different certificates for this CA, returns one message that lists every copy of the CA. */
-export function describeCaConflicts({ name, liveCopies }: CaHolders): string[] {
+export function describeCaConflicts(holders: CaHolders): string[] {
+  const conflict = findCaConflict(holders);
+  return conflict === undefined ? [] : [`${conflict.summary} Found: ${conflict.copies.join(", ")}.`];
+}
+
+export function findCaConflict({ name, liveCopies }: CaHolders): { summary: string; copies: string[] } | undefined {
   const copies = liveCopies.filter(hasCertificateAndKey);
-  if (copies.every((copy) => hasSameCertificate(copy.certificate, copies[0]?.certificate ?? []))) return [];
-  return [`${caDetails[name].what} is not one but several: ${copies.map(describeCaCopy).join("; ")}`];
+  if (copies.every((copy) => hasSameCertificate(copy.certificate, copies[0]?.certificate ?? []))) return undefined;
+  return {
+    summary: `The copies of ${caDetails[name].what} have different certificates.`,
+    copies: copies.map(describeCaCopy),
+  };
 }
 
 /** Reports CA problems that `pulumi up` cannot repair: a host has lost the CA that it held, or hosts' CAs differ. */
@@ -238,9 +248,10 @@ export function caDriftNotes(world: World, change: Change, storedHolders: unknow
     const host = recordedHosts[name] ?? "";
     const wasQueried = host in eligibleCaHosts(change, name) && isReachable(world.hosts[host]);
     const isLost = wasQueried && !holders.liveCopies.some((copy) => copy.host === host && hasCertificateAndKey(copy));
-    const location = holders.holder === undefined ? "no declared master has it" : `it is on ${holders.holder.host} now`;
+    const location =
+      holders.holder === undefined ? "No configured host has this CA." : `This CA is now on ${holders.holder.host}.`;
     return [
-      ...(isLost ? [`${host} held ${caDetails[name].what} and has it no more: ${location}`] : []),
+      ...(isLost ? [`${host} no longer has ${caDetails[name].what}. ${location}`] : []),
       ...describeCaConflicts(holders),
     ];
   });

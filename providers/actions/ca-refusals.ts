@@ -26,8 +26,17 @@ export function refuseCaHandover(world: World, fullChange: Change, holders: CaHo
 
 function* handoverRefusals(world: World, change: Change, holders: CaHolders): Generator<Refusal> {
   const leavingCopies = holders.liveCopies.filter(({ host }) => isLeaving(host, change));
-  for (const text of describeCaConflicts(holders))
-    yield new Refusal("ca-duplicate", `${text}; move away what is not the cluster's`, { about: holders.name });
+  const conflict = findCaConflict(holders);
+  if (conflict !== undefined)
+    yield new Refusal(
+      "ca-duplicate",
+      {
+        summary: conflict.summary,
+        details: conflict.copies.map((copy) => `- ${copy}`),
+        fix: "Find out which CA this cluster uses, and move the other copies to another folder.",
+      },
+      { about: holders.name },
+    );
   yield* refuseUntrustedCa(world, change, holders);
   for (const copy of leavingCopies)
     if (hasCertificateAndKey(copy) && serialNumberOf(copy) === undefined) yield refuseInvalidSerial(holders, copy);
@@ -38,7 +47,11 @@ function* handoverRefusals(world: World, change: Change, holders: CaHolders): Ge
     if (ifReachable(world.hosts[target])?.openssl === false)
       yield new Refusal(
         "openssl-missing",
-        `${target}: openssl is not there to prove ${caDetails[holders.name].what} by, which ${source.host} hands over: install it`,
+        {
+          summary: `openssl is not installed on ${target}.`,
+          details: `This run copies ${caDetails[holders.name].what} from ${source.host} to ${target}, and needs openssl to verify the copy.`,
+          fix: `Install openssl on ${target}.`,
+        },
         { about: `${holders.name} ${target}` },
       );
   }
@@ -59,12 +72,16 @@ export function refuseUntrustedCa(
     const hostsWithOtherCa = Object.keys(eligibleCaHosts(change, name)).flatMap((host) => {
       const facts = world.hosts[host];
       if (!isReachable(facts) || hasSameCertificate(copy.certificate, facts.trust[name])) return [];
-      return [`${host} (${facts.trust[name][0]?.slice(0, 12) ?? "not there"})`];
+      return [`${host} (${facts.trust[name][0]?.slice(0, 12) ?? "file missing"})`];
     });
     if (hostsWithOtherCa.length === 0) return [];
     return new Refusal(
       "ca-untrusted",
-      `${text} is not the cluster's: found ${describeCaCopy(copy)}; ${trust} is another on ${hostsWithOtherCa.join(", ")}; move away what is not the cluster's`,
+      {
+        summary: `The cluster does not trust the copy of ${text} from ${copy.host}.`,
+        details: `Found ${describeCaCopy(copy)}. Its certificate does not match ${trust} on ${hostsWithOtherCa.join(", ")}, so it probably belongs to another cluster.`,
+        fix: "Move the CA that does not belong to this cluster to another folder.",
+      },
       { about: describeCaCopy(copy) },
     );
   });
@@ -73,27 +90,39 @@ export function refuseUntrustedCa(
 const refuseInvalidSerial = ({ name }: CaHolders, { host, path, serial }: CaCopy): Refusal =>
   new Refusal(
     "ca-serial",
-    `${host} leaves and holds ${caDetails[name].what} with a serial that is no hexadecimal number (${path}: "${serial}"): whether another is as new cannot be told; mend it, or move that authority away`,
+    {
+      summary: `The CA serial number on ${host} is not a hexadecimal number.`,
+      details: `${host} is being retired and holds ${caDetails[name].what}. ${path} contains "${serial}", so it is not possible to tell which host has the newest copy of the CA.`,
+      fix: "Correct the serial number in that file, or move this copy of the CA to another folder.",
+    },
     { about: `${host} ${path}` },
   );
 
 const refuseIncompleteCa = ({ name }: CaHolders, copy: CaCopy): Refusal =>
   new Refusal(
     "ca-incomplete",
-    `${copy.host} leaves and holds ${caDetails[name].what} without its ${copy.key ? "ca.crt" : "ca.key"} (${describeCaCopy(copy)}), and no other master holds it: put it back from a backup first`,
+    {
+      summary: `The CA on ${copy.host} is missing its ${copy.key ? "ca.crt" : "ca.key"}.`,
+      details: `${copy.host} is being retired, and no other host has a complete copy of ${caDetails[name].what}. The incomplete copy is ${describeCaCopy(copy)}.`,
+      fix: "Restore the missing file from a backup.",
+    },
     { about: describeCaCopy(copy) },
   );
 
 function refuseUncopyableCa({ name }: CaHolders, copy: CaCopy): Refusal {
   const reason =
     copy.digest === "links"
-      ? "there are links or special files in it"
+      ? "contains links or special files"
       : copy.digest === "large"
-        ? "it is larger than 64 MiB or has more than 5000 files"
-        : "what it holds could not be read whole";
+        ? "is larger than 64 MiB or has more than 5000 files"
+        : "could not be read completely";
   return new Refusal(
     "ca-not-copyable",
-    `${caDetails[name].what} cannot be handed over (${describeCaCopy(copy)}): ${reason}; copy ${caDetails[name].copiedPaths} to the next master by hand, and run this again`,
+    {
+      summary: `Cannot copy ${caDetails[name].what} from ${copy.host} automatically.`,
+      details: `${describeCaCopy(copy)} ${reason}.`,
+      fix: `Copy ${caDetails[name].copiedPaths} manually to the first remaining ${name === "etcd" ? "etcd host" : "master"}, then run \`${pulumiCli("up")}\` again.`,
+    },
     { about: describeCaCopy(copy) },
   );
 }

@@ -23,7 +23,7 @@ export async function probePdbs(
   needsJobs = false,
 ): Promise<PdbFacts | Unknown> {
   // The output limit is doubled, because base64 encoding makes the output larger.
-  const options = { what: "asking for the disruption budgets", deadline: 90, limit: 2 * maxPdbOutputBytes };
+  const options = { what: "listing PodDisruptionBudgets", deadline: 90, limit: 2 * maxPdbOutputBytes };
   const script = pdbProbe(nodes, needsJobs, nodeNamesByHost(nodes, change));
   return queryOrUnknown(host, script, options, (stdout) => parsePdbFacts(stdout, nodes));
 }
@@ -39,7 +39,7 @@ export async function collectPdbs(session: FactSource, world: World, change: Cha
   );
   const needsJobs = nodes.some((name) => cluster.pods[name]?.some((pod) => isFinished(pod) && pod.owner === "Job"));
   if (nodes.length === 0) return {};
-  let pdbs: PdbFacts | Unknown = { unknown: "no master to ask" };
+  let pdbs: PdbFacts | Unknown = { unknown: "There is no remaining master to query." };
   for (const [name, address] of Object.entries(stayingAs(change, "master"))) {
     pdbs = await session.driver.probes.budgets(session.host(name, address), nodes, change, needsJobs);
     if (!("unknown" in pdbs)) break;
@@ -82,7 +82,13 @@ export async function recordHeartbeats(context: StepContext): Promise<void> {
 export async function queryVerificationFacts(context: StepContext, host: string): Promise<VerificationFacts> {
   try {
     return parseVerificationFacts(
-      await queryOutput(context, host, verificationProbe(), "asking how the cluster goes on", 60),
+      await queryOutput(
+        context,
+        host,
+        verificationProbe(),
+        "checking the cluster's Nodes, leases and pending pods",
+        60,
+      ),
     );
   } catch (error) {
     return { nodes: [], leases: {}, pending: [], unknown: [messageOf(error)] };

@@ -10,8 +10,10 @@ export function flannelSteps(host: string, edit: Step | undefined, service: Serv
   const dependentUnits = service?.requiredBy ?? [];
   const edits = edit ? [edit] : [];
   if (!needsRestart) return edits;
-  const step = { do: "restart-flannel", host, title: "restart flanneld, proved active" } as const;
+  const step = { do: "restart-flannel", host, title: "restart flanneld and verify that it is active" } as const;
   if (dependentUnits.length === 0) return [...edits, { ...step, commands: [unitCommand("restart", "flanneld")] }];
-  const notes = [`without ${dependentUnits.join(", ")}, which systemd would restart with it: proved to run on`];
+  const notes = [
+    `systemd would normally also restart ${dependentUnits.join(", ")}. This step restarts only flanneld, and verifies that the rest keeps running.`,
+  ];
   return [...edits, { ...step, spares: dependentUnits, commands: [flannelRestartCommand], notes }];
 }

@@ -43,7 +43,7 @@ import { probePdbs } from "./collect-cluster.ts";
 import { surveyFromHost } from "./etcd/collect.ts";
 
 function runProbe<T>(host: RemoteHost, script: string, parse: (stdout: string) => T): Promise<T | Unreachable> {
-  const options = { what: "asking for the state of things", deadline: 60, limit: 8 * maxFileBytes };
+  const options = { what: "collecting facts", deadline: 60, limit: 8 * maxFileBytes };
   return queryHost(host, script, options, parse);
 }
 

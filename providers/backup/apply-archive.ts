@@ -75,7 +75,7 @@ export interface ArchiveOptions extends BackupOptions {
 export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Promise<BackupRecord> {
   const started = Date.now();
   const initialPlace = backupLocation(options.kind, host.name, options);
-  options.log(`${host.name}: counting ${options.content.paths.join(", ")}`);
+  options.log(`${host.name}: counting the files in ${options.content.paths.join(", ")}`);
   const what = `preparing ${initialPlace.path}`;
   const { stdout } = await host.run(prepareArchiveScript(initialPlace, options.content), {
     what,
@@ -86,7 +86,7 @@ export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Pr
   const place = backupLocation(options.kind, host.name, options, prepared.ending);
   return discardOnFailure(host, place, async () => {
     options.log(
-      `${host.name}: ${prepared.count} entries, at most ${formatMB(prepared.announced)}; packing and copying them here`,
+      `${host.name}: archiving and downloading ${prepared.count} files and folders (at most ${formatMB(prepared.announced)})`,
     );
     const listing = listWhileStreaming(prepared.ending === "tar.gz");
     let sha256 = "";
@@ -94,7 +94,7 @@ export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Pr
       host,
       fileTransferOf(host, options, place, prepared, listing.tap),
       async (download) => {
-        const hostCounts = parseHostOutput(host, `packing ${place.path}`, () => parseArchiveCounts(download.stderr));
+        const hostCounts = parseHostOutput(host, `creating ${place.path}`, () => parseArchiveCounts(download.stderr));
         for (const note of hostCounts.notes) options.log(`${host.name}: ${note}`);
         const tarListing = await listing.done;
         checkCounts(host, place, tarListing, hostCounts);
@@ -106,7 +106,9 @@ export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Pr
       throw await listing.failure(host, place, error);
     });
     const { entries, files } = await listing.done;
-    options.log(`${host.name}: ${received.archive} is verified: ${entries} entries, ${formatMB(received.bytes)}`);
+    options.log(
+      `${host.name}: verified ${received.archive} (${entries} files and folders, ${formatMB(received.bytes)})`,
+    );
     return backupRecord(place, { ...received, sha256 }, files, new Date(started).toISOString());
   });
 }
@@ -119,7 +121,7 @@ const fileTransferOf = (
   tap: PassThrough,
 ) => ({
   script: streamArchiveScript(place, prepared.ending),
-  what: `packing ${options.content.paths.join(", ")} into ${place.path}`,
+  what: `archiving ${options.content.paths.join(", ")} into ${place.path}`,
   announced: prepared.announced,
   into: join(options.archive, host.name, place.file),
   encryption: options.encryption,
@@ -157,16 +159,16 @@ function listWhileStreaming(isCompressed: boolean) {
   });
   /** Returns the error to report: the tar parser's error if that caused the failure, or else `error`. */
   const errorToReport = async (host: RemoteHost, place: BackupLocation, error: unknown): Promise<unknown> => {
-    tap.destroy(new Error("the transfer broke"));
+    tap.destroy(new Error("the download was interrupted"));
     await listingDone.catch(() => undefined);
     const isParseError = error === parseError || (error instanceof RemoteError && error.cause === parseError);
     if (parseError === undefined || !isParseError) return error;
     return new RemoteError({
       host: host.name,
-      what: `reading the copy of ${place.path}`,
+      what: `downloading ${place.path}`,
       outcome: "failed",
-      seen: `it is no whole archive (${parseError instanceof Error ? parseError.message : "unreadable"})`,
-      remedy: "try again; if it happens again, look at that host",
+      seen: `the downloaded archive is incomplete or damaged (${parseError instanceof Error ? parseError.message : "unreadable"})`,
+      remedy: "Try again. If the error repeats, check that host.",
       cause: parseError,
     });
   };

@@ -17,12 +17,14 @@ export async function pruneBackups(request: PruneRequest): Promise<void> {
   try {
     const { passed: passedDrill, damaged: readProblem } = await lastDrillsIn(request.archive);
     if (request.drill && passedDrill?.set !== request.current)
-      request.log("this run's set has not booted yet, so no old backup is removed");
+      request.log("keeping all old backups, because this run's backup set has not passed a drill (test boot) yet");
     else if (readProblem !== undefined)
-      request.warn(`Old backups were not removed, because the last set that booted is unknown: ${readProblem}`);
+      request.warn(
+        `Old backups were not deleted, because it is unknown which backup set last passed a drill: ${readProblem}`,
+      );
     else await removeExpiredBackups({ ...request, keptSets: passedDrill === undefined ? [] : [passedDrill.set] });
   } catch (error) {
-    request.warn(`Old backups were not removed: ${messageOf(error)}`);
+    request.warn(`Old backups were not deleted: ${messageOf(error)}`);
   }
 }
 

@@ -56,8 +56,9 @@ export async function collectCredentials(
   );
   const stdin = Buffer.from(candidates.map((path) => `${path}\n`).join(""));
   const missingPaths = await selectOnHost(host, missingFilesScript(root), candidates, stdin).catch(messageOf);
-  if (typeof missingPaths === "string") return { unknown: `its credentials could not be listed (${missingPaths})` };
-  let problem = `no archive of this machine in ${folder} has them`;
+  if (typeof missingPaths === "string")
+    return { unknown: `Could not check which credential files ${name} has: ${missingPaths}` };
+  let problem = `No backup archive of this machine in ${folder} contains these files.`;
   for (const { archive, listed } of archives) {
     const paths = listed.filter((path) => missingPaths.includes(path));
     if (paths.length === 0) break;
@@ -73,14 +74,15 @@ export async function collectCredentials(
   const missingRequiredPaths = await findMissing(host, requiredPaths, root);
   return missingRequiredPaths.length === 0
     ? undefined
-    : { unknown: `it lacks ${missingRequiredPaths.join(", ")}, and ${problem}` };
+    : { unknown: `${name} is missing ${missingRequiredPaths.join(", ")}. ${problem}` };
 }
 
 /** Runs a script on the host and returns the `items` that it selects. Throws if it fails or its output is incomplete. */
 async function selectOnHost<T>(host: RemoteHost, script: string, items: readonly T[], stdin?: Buffer): Promise<T[]> {
-  const options = { what: "looking for credentials", deadline: 120, ok: "any", ...(stdin && { stdin }) } as const;
+  const options = { what: "checking for credential files", deadline: 120, ok: "any", ...(stdin && { stdin }) } as const;
   const selectedItems = parseSelectedItems((await host.ask(script, options)).stdout, items);
-  if (selectedItems === undefined) throw new Error("no whole answer");
+  if (selectedItems === undefined)
+    throw new ExplainedError({ summary: `The check for credential files on ${host.name} returned incomplete output.` });
   return selectedItems;
 }
 
@@ -145,7 +147,7 @@ export async function locateOnHost(
   const script = sh`cd ${`${root}/`} && for top in ${[...new Set(archivedFiles.map(topFolderOf))]}; do
   [ ! -L "$top" ] || printf '%s %s\\n' "$top" "$(readlink -e -- "$top")"
 done`;
-  const { stdout } = await host.ask(script, { what: "resolving links in /", deadline: 30, limit: 65_536 });
+  const { stdout } = await host.ask(script, { what: "resolving symbolic links in /", deadline: 30, limit: 65_536 });
   const links = stdout.replaceAll(` ${root}/`, " /").matchAll(/^(\w+) \/(\w[\w-]*(?:\/\w[\w-]*)*)$/gm);
   const targets = new Map([...links].map(([, topFolder, target]) => [topFolder, target]));
   const files = archivedFiles.map((file) => {
@@ -163,7 +165,7 @@ done`;
 /** Returns the paths that are missing or empty on the host. A link to a file counts as that file. */
 async function findMissing(host: RemoteHost, paths: readonly string[], root: string): Promise<readonly string[]> {
   const script = sh`for path in ${paths}; do [ ! -s ${root}"$path" ] || echo "$path"; done`;
-  const options = { what: "looking for the credentials that it needs", deadline: 30 };
+  const options = { what: "checking for the required credential files", deadline: 30 };
   const existingPaths = await queryHost(host, script, options, (stdout) => stdout.split("\n"));
   return paths.filter((path) => !Array.isArray(existingPaths) || !existingPaths.includes(path));
 }

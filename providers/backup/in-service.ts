@@ -41,11 +41,11 @@ export function hostsInService(world: World, change: Change): { change: Change; 
     const mainRole = host.roles.includes("master") ? "master" : "etcd";
     const reason =
       mainRole === "master"
-        ? "it has no master-config.yaml, or no static pod of the API"
-        : "it has no etcd.conf, or runs no etcd";
+        ? "it has no master-config.yaml, or no static pod for the API server."
+        : "it has no etcd.conf, or does not run etcd.";
     if (!roles.includes(mainRole))
       skipMessages.push(
-        `${name} is not backed up: ${isReachable(facts) ? reason : (facts?.unreachable ?? "it was not looked at")}`,
+        `${name} was not backed up: ${isReachable(facts) ? reason : (facts?.unreachable ?? "it was not queried.")}`,
       );
     return roles.length === 0 ? undefined : { ...host, roles };
   });
@@ -54,10 +54,11 @@ export function hostsInService(world: World, change: Change): { change: Change; 
   );
   const foreignMember = clusterIds.find(([, id]) => id !== clusterIds[0]?.[1]);
   if (foreignMember !== undefined)
-    throw new Refusal(
-      "backup-other-cluster",
-      `nothing was backed up: ${clusterIds[0]?.[0] ?? ""} and ${foreignMember[0]} are members of different clusters of etcd; declare the hosts of one cluster`,
-    );
+    throw new Refusal("backup-other-cluster", {
+      summary: `${clusterIds[0]?.[0] ?? ""} and ${foreignMember[0]} belong to different etcd clusters.`,
+      details: "Nothing was backed up.",
+      fix: "List the hosts of only one cluster in the stack configuration.",
+    });
   return { change: withStaying(change, liveHosts), missed: skipMessages };
 }
 

@@ -40,7 +40,7 @@ export const etcdConfigBackupStep = (host: string): Step<"backup"> => ({
   do: "backup",
   what: "etcd-config",
   host,
-  title: `back up ${masterPaths.etcdFolder} on its own`,
+  title: `back up ${masterPaths.etcdFolder} to a separate archive`,
 });
 
 export function masterBackupStep(host: string, world: World, change: Change): Step<"backup"> {
@@ -52,7 +52,7 @@ export function masterBackupStep(host: string, world: World, change: Change): St
   const files = destroysCredentials ? destroyableCredentials(host, directory).flatMap(({ files = [] }) => files) : [];
   const mountedPaths = pathsOutside(masterArchiveContent.paths, mountsToSave);
   const extraFiles = pathsOutside([...masterArchiveContent.paths, ...mountedPaths], files);
-  const encryptionNote = encrypt === undefined ? "" : `, encrypted to the key in ${encrypt}`;
+  const encryptionNote = encrypt === undefined ? "" : ` (encrypted with the public key in ${encrypt})`;
   return {
     do: "backup",
     what: "master",
@@ -60,13 +60,15 @@ export function masterBackupStep(host: string, world: World, change: Change): St
     mounted: mountedPaths,
     leftOut,
     ...(destroysCredentials && { withCredentials: true }),
-    title: `back up the master's files to ${directory}/${host}/ and, at the same time, to ${archive}/${host}/ here${encryptionNote}; verify both`,
+    title: `back up the master's files to ${directory}/${host}/ on the host and to ${archive}/${host}/ on this machine${encryptionNote}, then verify both copies`,
     commands: [
-      `tar -cf - ${excludeVolumesOption} -C / ${[...masterArchiveContent.paths, ...mountedPaths].map((path) => path.slice(1)).join(" ")}   # those that are there`,
+      `tar -cf - ${excludeVolumesOption} -C / ${[...masterArchiveContent.paths, ...mountedPaths].map((path) => path.slice(1)).join(" ")}   # missing paths are skipped`,
       ...(destroysCredentials
-        ? [`# also those of ${extraFiles.join(" ")} that will be destroyed; ~ is every home folder`]
+        ? [
+            `# also back up the credentials that will be destroyed in ${extraFiles.join(" ")} (~ means every home folder)`,
+          ]
         : []),
-      ...leftOut.map((path) => `# not saved though a static pod mounts it: ${path}`),
+      ...leftOut.map((path) => `# mounted by a static pod, but not backed up: ${path}`),
     ],
   };
 }

@@ -20,10 +20,12 @@ export const pruneStep = (
 ): Step<"prune"> => ({
   do: "prune",
   host: "this machine",
-  title: `remove backups beyond the newest ${keep}, here and on the hosts, if this run's set is complete${drill ? " and has booted" : ""}`,
+  title: `delete all but the newest ${keep} backups on this machine and on the hosts, if this run's backup set is complete${drill ? " and has passed the drill" : ""}`,
   ...(outOfService.length > 0 && {
     outOfService,
-    notes: [`no archive of ${outOfService.join(", ")} is removed: out of service, so a new one may lack keys`],
+    notes: [
+      `All old archives of ${outOfService.join(", ")} are kept, because a new archive of a host that is out of service may lack keys.`,
+    ],
   }),
 });
 

@@ -63,9 +63,9 @@ export function backupSetsOf<T extends ListedBackup>(files: readonly T[], now: n
 }
 
 const requiredFiles = {
-  "etcd-snapshot": "snapshot of etcd",
+  "etcd-snapshot": "etcd snapshot",
   master: "archive of a master",
-  "etcd-config": `archive of a member's ${masterPaths.etcdFolder}`,
+  "etcd-config": `archive of ${masterPaths.etcdFolder}`,
 } as const;
 
 /** Describes the files that a backup set would still need to start a cluster. Empty if the set is complete. */
@@ -99,9 +99,12 @@ export function chooseBackupSet(
     .flatMap(({ name, isFutureDated }) => (isFutureDated ? `${name} is dated in the future` : []));
   if (set !== undefined) return { set, passedOver: [...gapMessages, ...(set.isFutureDated ? [] : futureSets)] };
   const setNames = sets.filter(isCompleteSet).map(({ name }) => name);
-  const subject = wantedName === undefined ? "complete set of backups" : `complete set "${escapeControls(wantedName)}"`;
-  const details = gapMessages[0] === undefined ? "" : ` (${gapMessages[0]})`;
-  const remedy =
-    setNames.length > 0 ? `name one of ${truncatedList(setNames, 7)}` : "take one with `openshift-masters backup`";
-  throw new Refusal("no-backup", `there is no ${subject} in ${folder}${details}: ${remedy}`);
+  throw new Refusal("no-backup", {
+    summary: `There is no complete backup set${wantedName === undefined ? "" : ` named "${escapeControls(wantedName)}"`} in ${folder}.`,
+    details: gapMessages.slice(0, 1).map((gap) => `Backup set ${gap}.`),
+    fix:
+      setNames.length > 0
+        ? `Choose one of these backup sets: ${truncatedList(setNames, 7)}.`
+        : `Run \`${cliCommand("backup")}\` to create one.`,
+  });
 }

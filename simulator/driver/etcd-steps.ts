@@ -17,8 +17,7 @@ async function removeIfSafe(scope: StepScope, step: { host: string; member: stri
   const { cluster, context } = scope;
   if (!cluster.members.some(({ id }) => id === step.member)) return;
   const { refusals } = await recheckRemoval(context, step.of);
-  if (refusals.length > 0)
-    throw Refusal.ofAll("member-not-removed", refusals, `etcd member ${step.member} was not removed: `);
+  if (refusals.length > 0) throw unsafeRemovalRefusal(step, refusals);
   requireLeader(cluster, scope.connect(step.host));
   // This mimics etcd's --strict-reconfig-check.
   const remaining = cluster.voters.filter(({ etcdData }) => etcdData?.member !== step.member).length;
@@ -52,10 +51,10 @@ export const etcdSteps: SimulatedSteps<
   "set-aside-data": (scope, { host }) => {
     const machine = scope.connect(host);
     if (memberOfHost(host, scope.context.change, scope.cluster.members) !== undefined || isEtcdEnabled(machine))
-      throw new Refusal(
-        "member-not-removed",
-        `etcd's data on ${host} stays: its member is listed, or its etcd is enabled`,
-      );
+      throw new Refusal("member-not-removed", {
+        summary: `The etcd data folder on ${host} was not renamed.`,
+        details: `${host} is still an etcd member, or its etcd is still enabled.`,
+      });
     machine.etcdData = undefined;
   },
   "join-member": async (scope, { host, joining, through }) => {
@@ -64,7 +63,12 @@ export const etcdSteps: SimulatedSteps<
     if (memberOfHost(host, context.change, cluster.members) === undefined) {
       const { world, change } = await context.session.collectFacts(context.change);
       const refusals = memberJoinRefusals(host, world, change);
-      if (refusals.length > 0) throw Refusal.ofAll("join-unsafe", refusals, `${host} was not added to etcd: `);
+      if (refusals.length > 0)
+        throw Refusal.ofAll(
+          "join-unsafe",
+          refusals,
+          `${host} was not added to etcd, because that is not safe right now.`,
+        );
       cluster.setManifest(machine, "etcd.yaml", "enabled");
       scope.checkpoint();
       requireLeader(cluster, scope.connect(through));
@@ -76,6 +80,10 @@ export const etcdSteps: SimulatedSteps<
     if (cluster.voters.includes(machine)) return;
     const isReused = machine.etcdData === undefined && memberOfHost(host, context.change, cluster.members)?.started;
     const reason = isReused === true ? "member has already been bootstrapped" : "nothing listens on port 2379";
-    throw new Error(`the etcd member of ${host} does not start (${reason}); \`etcd: false\` takes it out again`);
+    throw new ExplainedError({
+      summary: `The etcd member of ${host} did not start.`,
+      details: `Last error: ${reason}`,
+      fix: "To remove the member again, set `etcd: false` in its entry in `openshift-masters:masters`.",
+    });
   },
 };

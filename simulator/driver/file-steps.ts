@@ -24,7 +24,7 @@ function backUpHost(scope: StepScope, host: string, kind: BackupKind, set = scop
 
 function archiveAt({ cluster }: StepScope, path: string): Archive {
   const found = cluster.archives.find(({ archive }) => archive === path);
-  if (found === undefined) throw new Refusal("no-backup", `${path} is gone`);
+  if (found === undefined) throw new Refusal("no-backup", { summary: `The backup ${path} is missing.` });
   return found;
 }
 
@@ -53,7 +53,7 @@ export const fileSteps: SimulatedSteps<
 > = {
   backup: (scope, step) => backUpHost(scope, step.host, step.what, backupSetNameOf(scope.context, step)),
   snapshot: (scope, { host, revision }) => {
-    if (!scope.cluster.voters.includes(scope.connect(host))) throw new Error(`${host}: etcd does not answer`);
+    if (!scope.cluster.voters.includes(scope.connect(host))) throw new Error(`etcd on ${host} does not respond`);
     return { ...backUpHost(scope, host, "etcd-snapshot"), member: host, revision, v2: null };
   },
   prune: ({ cluster, context }, { outOfService }) =>
@@ -84,13 +84,16 @@ export const fileSteps: SimulatedSteps<
   "restore-master": (scope, { host, archive }) => {
     const machine = scope.connect(host);
     if (machine.id !== returningHosts(scope.context.change)[host]?.machine)
-      throw new Refusal("return-other-machine", `${host} gets no files: its machine id is ${machine.id}`);
+      throw new Refusal("return-other-machine", {
+        summary: `${host} is a different machine now, so no files were restored.`,
+        details: `Its machine id is ${machine.id}.`,
+      });
     restoreArchive(machine, archiveAt(scope, archive), scope.cluster.tick());
   },
   "edit-inventory": ({ cluster, context }, { edit: { before, after } }) => {
     const { inventory } = cluster;
     if (inventory.text !== before.text)
-      throw new Refusal("file-changed", `${before.path} was changed after it was read`);
+      throw new Refusal("file-changed", { summary: `${before.path} changed after this run read it.` });
     inventory.keptCopies.unshift({ path: before.path, text: before.text, run: context.session.run, at: cluster.now });
     inventory.text = after;
   },

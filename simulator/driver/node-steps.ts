@@ -19,7 +19,7 @@ function drain(scope: StepScope, step: Step<"drain" | "drain-node">): void {
   const remaining = evictPods(scope.cluster, node.name).filter((pod) => !step.pinned.includes(controllerKey(pod)));
   if (remaining.length === 0) return;
   scope.cluster.tick(step.timeout);
-  throw new Error(`draining ${step.node} is blocked; still there: ${remaining.map(namespacedName).join(", ")}`);
+  throw new Error(`The drain of ${step.node} is blocked. Remaining pods: ${remaining.map(namespacedName).join(", ")}`);
 }
 
 /** Returns the labels or taints that result from applying the `oc` commands with this verb. */

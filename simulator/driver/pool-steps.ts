@@ -50,7 +50,7 @@ export const poolSteps: SimulatedSteps<"balance" | "put-back" | "take-out" | "re
     const last = serversNeedingFailover(step).find(
       (server) => isServerUp(rows, server) && !others.some(({ backend }) => backend === backendOf(server.section)),
     );
-    if (last !== undefined) throw new Error(`${host}: ${last.server} is the only one of ${last.section}`);
+    if (last !== undefined) throw new Error(`${host}: no server other than ${last.server} is UP in ${last.section}`);
     const before = textOf(machine, haproxyPath);
     for (const edit of edits) scope.replaceFile(machine, edit);
     scope.checkpoint();
@@ -60,7 +60,7 @@ export const poolSteps: SimulatedSteps<"balance" | "put-back" | "take-out" | "re
     if (down.length === 0) return;
     scope.cluster.write(machine, haproxyPath, before);
     reloadHaproxy(machine);
-    throw new Error(`${host}: the edit was undone, because ${down.join(", ")} is not UP`);
+    throw new Error(`The haproxy change on ${host} failed, and was rolled back. Not UP: ${down.join(", ")}.`);
   },
   "put-back": (scope, { balancer, node }) => setInService(scope, balancer, node.name, true, scope.context.change),
   "take-out": (scope, { balancers, node }) => {

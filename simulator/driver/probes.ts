@@ -125,7 +125,7 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
     const found = completeArchivesOf(cluster, name).find(({ machineId }) => machineId === machine);
     return Promise.resolve(
       found === undefined
-        ? { unknown: `it lacks ${path}, and no archive of this machine has them` }
+        ? { unknown: `The host is missing ${path}. No backup archive of this machine contains these files.` }
         : { archive: found.archive, paths: [path], masterConfig: fileFacts(path, textOf(found.content, path)) },
     );
   },
@@ -133,7 +133,7 @@ const hostProbes = (cluster: Cluster): HostProbes => ({
     const [found] = completeArchivesOf(cluster, name);
     const machine = structuredClone(cluster.machineAt(address));
     if (found === undefined || machine === undefined)
-      return Promise.resolve({ archive: { unknown: "there is no whole archive of it" }, facts });
+      return Promise.resolve({ archive: { unknown: "There is no intact backup archive of this host." }, facts });
     restoreArchive(machine, found, cluster.now);
     const { files, manifests, disabledPods, nodeService, authority, trust, certificates } = masterFactsOf(
       cluster,

@@ -52,7 +52,7 @@ export class StepScope {
     const { path, text } = before;
     const old = machine.files[path];
     if (old === undefined || textOf(machine, path) !== text)
-      throw new Refusal("file-changed", `${machine.name}: ${path} was changed after it was read`);
+      throw new Refusal("file-changed", { summary: `${path} on ${machine.name} changed after this run read it.` });
     const at = this.cluster.tick();
     machine.keptCopies.unshift({ path, text, run: this.context.session.run, at });
     machine.files[path] = { text: after, modified: keepsTime ? old.modified : at };

@@ -102,27 +102,27 @@ export const namespacedName = ({ namespace, name }: { readonly namespace: string
 
 export const listFirstFive = (items: readonly string[]): string => truncatedList(items, 5);
 
-/** Formats a PDB as `demo/web (minAvailable 2) allows 0 disruptions: 2 of 2 pods are healthy, 2 have to be`. */
+/** Formats a PDB as `demo/web (minAvailable 2) allows 0 disruptions, as 2 of 2 pods are healthy and it requires 2`. */
 export function describePdb(pdb: Pdb): string {
   const { allowed, healthy, desired, expected, rule } = pdb;
   const disruptions = allowed === 1 ? "1 disruption" : `${allowed} disruptions`;
-  return `${namespacedName(pdb)}${rule === "" ? "" : ` (${rule})`} allows ${disruptions}: ${healthy} of ${expected} pods are healthy, ${desired} have to be`;
+  return `${namespacedName(pdb)}${rule === "" ? "" : ` (${rule})`} allows ${disruptions}, as ${healthy} of ${expected} pods are healthy and it requires ${desired}`;
 }
 
 export function describeRemainingPods(node: string, pods: readonly PodFacts[], facts: PdbFacts | Unknown): string {
   if ("unknown" in facts) {
     const names = pods.filter(isEvictable).map(namespacedName);
-    return `${listFirstFive(names)} (the budgets could not be asked: ${facts.unknown})`;
+    return `${listFirstFive(names)}. Could not query the PDBs: ${facts.unknown}`;
   }
   const { moves } = dryRunDrain(node, pods, facts);
   return listFirstFive(moves.map((move) => `${namespacedName(move.pod)} (${reasonPodRemains(move)})`));
 }
 
 function reasonPodRemains({ budgets, ending }: MovingPod): string {
-  if (ending) return "it was told to end and has not ended yet";
-  if (budgets === undefined) return "its labels were not seen";
+  if (ending) return "still terminating";
+  if (budgets === undefined) return "its labels could not be read, so its PDBs are unknown";
   if (budgets.length > 1)
-    return `the budgets ${budgets.map(namespacedName).join(" and ")} select it, which the eviction API refuses for ever`;
+    return `the PDBs ${budgets.map(namespacedName).join(" and ")} select it, and a pod with several PDBs can never be evicted`;
   const [pdb] = budgets;
-  return pdb === undefined ? "no budget selects it" : `the budget ${describePdb(pdb)}`;
+  return pdb === undefined ? "no PDB selects it" : `the PDB ${describePdb(pdb)}`;
 }

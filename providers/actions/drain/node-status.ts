@@ -47,6 +47,6 @@ export function describeNodeStatus({ out, unanswered, unschedulable }: NodeServi
     ...(unschedulable ? ["unschedulable"] : []),
   ].join(" and ");
   if (unanswered.length === 0) return text;
-  const unknownText = `whether ${unanswered.join(", ")} has it could not be asked`;
-  return text === "" ? unknownText : `${text} (${unknownText})`;
+  const unknownText = `in an unknown state on ${unanswered.join(", ")}, which could not be queried`;
+  return text === "" ? unknownText : `${text}, and ${unknownText}`;
 }

@@ -69,7 +69,7 @@ export function placePods(
   const unplacedPods = sortedPods.flatMap((pod): UnplacedPod[] => {
     const volumeTerms = pod.volumes.claims.map(({ name }) => affinityByClaim.get(name) ?? []);
     const host = pod.pinned
-      ? "its template ties it to its host by nodeName"
+      ? "its pod template pins it to its current host with nodeName"
       : chooseHost(pod, volumeTerms, hosts, placedPods);
     if (typeof host === "string") return [{ pod, why: host }];
     assignPod(host, pod);
@@ -113,22 +113,22 @@ function chooseHost(
     takenDomains.every(({ by, values }) => !node.labels.has(by) || !values.has(node.labels.get(by) ?? ""));
   const wantedLabels = [...pod.selector].map((label) => label.join("=")).join(", ");
   const rules: readonly (readonly [why: string, fits: (host: CandidateHost) => boolean])[] = [
-    ["no host that stays is Ready and schedulable", () => true],
-    [`no host that stays has ${wantedLabels}`, ({ node }) => hasLabels(node, pod.selector)],
-    ["no host that stays meets its node affinity", ({ node }) => matchesNodeLabels(pod, node)],
+    ["no remaining host is Ready and schedulable", () => true],
+    [`no remaining host matches its node selector ${wantedLabels}`, ({ node }) => hasLabels(node, pod.selector)],
+    ["no remaining host matches its node affinity", ({ node }) => matchesNodeLabels(pod, node)],
     [
-      "no host that stays meets the node affinity of its volume",
+      "no remaining host matches the node affinity of its volume",
       ({ node }) => volumeTerms.every((terms) => matchesNodeAffinity(terms, node)),
     ],
-    ["its hosts have taints that it does not tolerate", ({ node }) => toleratesTaints(pod, node)],
+    ["every matching host has a taint that it does not tolerate", ({ node }) => toleratesTaints(pod, node)],
     [
-      `its host ports (${pod.hostPorts.join(", ")}) are taken`,
+      `its host ports (${pod.hostPorts.join(", ")}) are in use on every matching host`,
       ({ ports }) => !pod.hostPorts.some((port) => ports.has(port)),
     ],
-    ["its anti-affinity leaves no host", meetsAntiAffinity],
-    ["its hosts have all the pods that they may have", (host) => host.pods >= 1],
-    [`none of its hosts has ${formatCpu(cpu)} free`, (host) => cpu === 0 || host.cpu + cpuTolerance >= cpu],
-    [`none of its hosts has ${formatMemory(memory)} free`, (host) => memory === 0 || host.memory >= memory],
+    ["its pod anti-affinity excludes every matching host", meetsAntiAffinity],
+    ["every matching host has reached its maximum number of pods", (host) => host.pods >= 1],
+    [`no matching host has ${formatCpu(cpu)} free`, (host) => cpu === 0 || host.cpu + cpuTolerance >= cpu],
+    [`no matching host has ${formatMemory(memory)} of memory free`, (host) => memory === 0 || host.memory >= memory],
   ];
   let candidates = hosts;
   for (const [reason, fits] of rules) {

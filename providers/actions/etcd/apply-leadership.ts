@@ -28,7 +28,7 @@ export const moveLeader = (context: StepContext, step: Step<"move-leader">): Pro
 export async function transferLeadership(context: StepContext, host: string, member: string, to = ""): Promise<void> {
   await pollUntilDone(
     context,
-    `another member than ${member} leads etcd`,
+    `etcd has a leader other than member ${member}`,
     electionTimeoutSeconds,
     async () => {
       const views = await queryStayingMembers(context);
@@ -41,9 +41,11 @@ export async function transferLeadership(context: StepContext, host: string, mem
       if (!isUnsupportedCommand(output)) return { seen: `${describeLeaders(views)}; ${findEtcdctlError(output)}` };
       // Do not stop the leader if etcd would lose its quorum. Removing the member forces an election anyway.
       if (healthyViews(views).length < quorum(views[0]?.etcd?.members.length ?? 0)) return { done: true };
-      context.log("move-leader is not offered there: stopping the leaving etcd gracefully instead");
+      context.log(
+        `etcdctl on ${host} has no move-leader command, so stopping etcd there gracefully to trigger an election`,
+      );
       await disableEtcd(context, host);
-      return { seen: "its etcd is stopped" };
+      return { seen: `etcd on ${host} was stopped` };
     },
     backoffSeconds,
   );
@@ -61,7 +63,7 @@ export const waitForStepDown = (context: StepContext, member: string): Promise<v
 
 /** Waits for a new etcd leader. Throws if the election times out, unless the time `giveUpAt` is reached first. */
 async function waitForOtherLeader(context: StepContext, member: string, giveUpAt = Infinity): Promise<void> {
-  await pollUntilDone(context, `another member than ${member} leads etcd`, electionTimeoutSeconds, async () => {
+  await pollUntilDone(context, `etcd has a leader other than member ${member}`, electionTimeoutSeconds, async () => {
     const { leader, seen } = await queryLeader(context);
     return (leader !== noLeader && leader !== member) || Date.now() >= giveUpAt ? { done: true } : { seen };
   });
@@ -77,10 +79,10 @@ function chooseNextLeader(views: readonly MemberView[], preferredId: string): st
 /** Runs `etcdctl move-leader`. Returns its output, or "no answer" if the remote command failed. */
 async function requestLeaderMove(context: StepContext, host: string, to: string): Promise<string> {
   try {
-    return await runEtcdctl(context, host, ["move-leader", to], "moving etcd's leadership");
+    return await runEtcdctl(context, host, ["move-leader", to], "transferring etcd leadership");
   } catch (error) {
     if (!(error instanceof RemoteError)) throw error;
-    context.log(`no answer to move-leader (${error.message}); asking who leads`);
+    context.log(`got no response to etcdctl move-leader, checking which member is the leader: ${error.message}`);
     return "no answer";
   }
 }
@@ -91,18 +93,22 @@ export async function stopLeader(context: StepContext, step: Step<"stop-leader">
   const giveUpAt = Date.now() + etcdRetrySeconds * 1000;
   const refusals = await pollUntilDone(
     context,
-    `the etcd of ${host} may be stopped`,
+    `it is safe to stop etcd on ${host}`,
     etcdRetrySeconds,
     async () => {
       const { refusals: current, isPermanent, members } = await recheckRemoval(context, host);
       const healthyOthers = quorumState(members.filter(({ id }) => id !== member)).healthy;
       const { members: memberCount, quorum: needed } = quorumState(members);
-      const quorumMessage = `without it ${healthyOthers} of ${memberCount} members are healthy, and a quorum needs ${needed}`;
+      const quorumLoss = {
+        summary: `Stopping etcd on ${host} would cause a loss of quorum.`,
+        details: `Only ${healthyOthers} of ${memberCount} members would be healthy, and quorum needs ${needed}.`,
+        fix: `Repair the unhealthy members, then run \`${pulumiCli("up")}\` again.`,
+      };
       const allRefusals =
-        current.length === 0 && healthyOthers < needed ? [new Refusal("quorum-lost", quorumMessage)] : current;
+        current.length === 0 && healthyOthers < needed ? [new Refusal("quorum-lost", quorumLoss)] : current;
       return allRefusals.length === 0 || isPermanent || Date.now() >= giveUpAt
         ? { done: allRefusals }
-        : { seen: refusalTexts(allRefusals).join("; ") };
+        : { seen: refusalTexts(allRefusals).join(" ") };
     },
     backoffSeconds,
   );
@@ -110,7 +116,7 @@ export async function stopLeader(context: StepContext, step: Step<"stop-leader">
     throw Refusal.ofAll(
       "member-not-removed",
       refusals,
-      `refused, the etcd of ${host}, which led, was not stopped and its member ${member} not removed; seen just before: `,
+      `The etcd leader on ${host} (member ${member}) was not stopped or removed, because that is no longer safe.`,
     );
   await requireChangeAllowed(context);
   await disableEtcd(context, host);

@@ -26,7 +26,7 @@ ${etcdQueries}`);
 /** Queries the etcd member that runs on this host. Never throws. */
 export async function queryMember(context: StepContext, host: string): Promise<MemberView> {
   const remote = remoteHostOf(context, host);
-  const options = { what: "asking etcd", deadline: 60 };
+  const options = { what: "querying etcd", deadline: 60 };
   const facts = await queryHost(remote, memberViewScript(remote.address), options, parseMasterFacts);
   return isReachable(facts)
     ? { host, etcd: facts.etcd, seen: facts.etcdOutput }
@@ -55,9 +55,8 @@ export function agreedLeader(views: readonly MemberView[]): string | undefined {
 
 export const describeLeaders = (views: readonly MemberView[]): string =>
   views
-    .map(
-      ({ host, etcd, seen }) =>
-        `${host}: ${etcd === undefined ? seen : `leader ${etcd.status?.leaderId ?? "unknown"}`}`,
+    .map(({ host, etcd, seen }) =>
+      etcd === undefined ? `${host}: ${seen}` : `${host} reports leader ${etcd.status?.leaderId ?? "unknown"}`,
     )
     .join("; ");
 
@@ -66,7 +65,7 @@ export const noLeader = "0";
 
 /** Returns the leader that all etcd hosts report, or `noLeader`. Uses `endpoint status`, which needs no leader. */
 export async function queryLeader(context: StepContext): Promise<{ leader: string; seen: string }> {
-  const options = { what: "asking who leads etcd", deadline: 30 };
+  const options = { what: "querying the etcd leader", deadline: 30 };
   const parse = (stdout: string) => ({
     leader: undefinedIfRefused(() => parseEndpointStatus(findJsonList(stdout)))?.[0]?.leaderId ?? noLeader,
   });
@@ -74,7 +73,10 @@ export async function queryLeader(context: StepContext): Promise<{ leader: strin
     const remote = remoteHostOf(context, host);
     const answer = await queryHost(remote, `${etcdShell(remote.address)}\ne3 endpoint status -w json`, options, parse);
     return "leader" in answer
-      ? { leader: answer.leader, seen: `${host}: leader ${answer.leader}` }
+      ? {
+          leader: answer.leader,
+          seen: `${host} reports ${answer.leader === noLeader ? "no leader" : `leader ${answer.leader}`}`,
+        }
       : { leader: noLeader, seen: `${host}: ${answer.unreachable}` };
   });
   const results = await Promise.all(queries);

@@ -36,29 +36,29 @@ export async function removeMember(context: StepContext, step: Step<"remove-memb
   let hasAwaitedStepDown = false;
   const refusals = await pollUntilDone(
     context,
-    `etcd member ${step.member} removed`,
+    `etcd member ${step.member} is removed`,
     etcdRetrySeconds,
     async () => {
       const idsBefore = await listMemberIds(context, step.host);
-      if (idsBefore === undefined) return { seen: "no master that stays lists the members" };
+      if (idsBefore === undefined) return { seen: "no remaining etcd host returned the member list" };
       memberIds = idsBefore.filter((id) => id !== step.member);
       if (!idsBefore.includes(step.member)) return { done: [] };
       const check = await recheckRemoval(context, step.of);
       if (check.refusals.length > 0)
         return check.isPermanent || Date.now() >= deadline
           ? { done: check.refusals }
-          : { seen: refusalTexts(check.refusals).join("; ") };
+          : { seen: refusalTexts(check.refusals).join(" ") };
       const member = check.members.find(({ id }) => id === step.member);
       if (member?.leader === true && !member.healthy && !hasAwaitedStepDown) {
         hasAwaitedStepDown = true;
         await waitForStepDown(context, step.member);
-        return { seen: "it led, and did not serve any more" };
+        return { seen: "the member was still the leader, but no longer served clients" };
       }
       // The member may have been elected leader since the plan was made.
       if (member?.leader === true && member.healthy && check.isHostReachable && !hasTriedTransfer) {
         hasTriedTransfer = true;
         await transferLeadership(context, step.of, step.member);
-        return { seen: "it led, and was asked to hand over" };
+        return { seen: "the member was the leader, so a leadership transfer was requested" };
       }
       await requireChangeAllowed(context);
       const output = await requestMemberChange(
@@ -70,19 +70,29 @@ export async function removeMember(context: StepContext, step: Step<"remove-memb
       const idsAfter = await listMemberIds(context, step.host);
       if (idsAfter?.includes(step.member) === false) return { done: [] };
       if (!retryableEtcdErrors.test(output))
-        throw new Error(`etcd on ${step.host} did not remove member ${step.member}: ${output}`);
+        throw new ExplainedError({
+          summary: `etcd on ${step.host} did not remove member ${step.member}.`,
+          details: `etcdctl reported: ${output}`,
+          fix: `Fix the cause, then run \`${pulumiCli("up")}\` again.`,
+        });
       return { seen: output };
     },
     backoffSeconds,
   );
-  if (refusals.length > 0)
-    throw Refusal.ofAll(
-      "member-not-removed",
-      refusals,
-      `refused, etcd member ${step.member} of ${step.of} was not removed; seen just before: `,
-    );
+  if (refusals.length > 0) throw unsafeRemovalRefusal(step, refusals);
   await waitForStableEtcd(context, memberIds);
 }
+
+/** Combines the reasons that the last check before a removal found. */
+export const unsafeRemovalRefusal = (
+  { member, of }: { readonly member: string; readonly of: string },
+  reasons: readonly Refusal[],
+): Refusal =>
+  Refusal.ofAll(
+    "member-not-removed",
+    reasons,
+    `The etcd member of ${of} (${member}) was not removed, because that is no longer safe.`,
+  );
 
 /** Runs `etcdctl member` with these arguments. Returns its output, or "no answer" if the response was lost. */
 export async function requestMemberChange(
@@ -97,7 +107,7 @@ export async function requestMemberChange(
   } catch (error) {
     if (!(error instanceof RemoteError) || error.outcome === "failed") throw error;
     context.log(
-      `the answer to the ${args[0] === "add" ? "addition" : "removal"} was lost (${error.message}); reading the list back`,
+      `got no response to etcdctl member ${args[0] ?? ""}, reading the member list to see if it worked: ${error.message}`,
     );
     return "no answer";
   }
@@ -108,16 +118,18 @@ export async function waitForStableEtcd(context: StepContext, memberIds: readonl
   let healthyChecks = 0;
   await pollUntilDone(
     context,
-    `every surviving etcd member is healthy and lists ${memberIds.length} members, twice`,
+    `all remaining etcd members are healthy and list ${memberIds.length} members, in two checks in a row`,
     etcdRetrySeconds,
     async () => {
       const views = await queryStayingMembers(context);
       const problems = views.flatMap((view) => memberProblems(view, memberIds, context.change));
       const leader = agreedLeader(views);
       if (problems.length === 0 && (leader === undefined || !memberIds.includes(leader)))
-        problems.push(`they do not agree on a leader that stays (${leader ?? "none"})`);
+        problems.push(`the members do not agree on a leader among the remaining members (leader: ${leader ?? "none"})`);
       healthyChecks = problems.length === 0 ? healthyChecks + 1 : 0;
-      return healthyChecks >= 2 ? { done: true } : { seen: problems.join("; ") || "healthy once" };
+      return healthyChecks >= 2
+        ? { done: true }
+        : { seen: problems.join("; ") || "the first of the two checks passed" };
     },
     2,
   );
@@ -133,7 +145,7 @@ function memberProblems({ host, etcd, seen }: MemberView, memberIds: readonly st
     ...(hasSameIds ? [] : [`${host} lists ${ids.length} members (${ids.join(", ")})`]),
     ...etcd.members
       .filter((member) => !member.started && !leaving.has(member))
-      .map(({ id }) => `${host} lists ${id}, which has not started`),
+      .map(({ id }) => `${host} lists member ${id}, which has not started`),
     ...(etcd.healthy ? [] : [`${host}: ${etcd.detail}`]),
   ];
 }
@@ -145,17 +157,21 @@ export async function setAsideData(context: StepContext, step: Step<"set-aside-d
   for (const peer of Object.keys(stayingAs(change, "etcd"))) {
     const { etcd, seen } = await queryMember(context, peer);
     if (etcd === undefined)
-      throw new Error(`etcd's data on ${host} stays: ${peer} cannot say who is a member (${seen})`);
+      throw new ExplainedError({
+        summary: `The etcd data folder on ${host} was not renamed.`,
+        details: `It is renamed only if ${host} is no longer an etcd member. Could not read the member list from ${peer}: ${seen}`,
+        fix: `Check etcd on ${peer}, then run \`${pulumiCli("up")}\` again.`,
+      });
     const member = memberOfHost(host, change, etcd.members);
     if (member !== undefined)
-      throw new Refusal(
-        "member-not-removed",
-        `etcd's data on ${host} stays: ${peer} still lists its member ${member.id}`,
-      );
+      throw new Refusal("member-not-removed", {
+        summary: `The etcd data folder on ${host} was not renamed.`,
+        details: `${peer} still lists ${host} as etcd member ${member.id}, so the data may still be needed.`,
+      });
   }
   await requireChangeAllowed(context);
   const renamedPath = `${masterPaths.etcdData}.removed-${context.session.run}`;
   const script = renameEtcdDataScript({ from: masterPaths.etcdData, to: renamedPath, manifest: etcdManifest });
-  await remoteHostOf(context, host).run(script, { what: "setting etcd's data aside", deadline: 30 });
-  context.log(`${host}: etcd's data is ${renamedPath} now`);
+  await remoteHostOf(context, host).run(script, { what: "renaming the etcd data folder", deadline: 30 });
+  context.log(`${host}: renamed the etcd data folder to ${renamedPath}`);
 }

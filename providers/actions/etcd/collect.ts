@@ -63,14 +63,14 @@ async function surveyOnce(
     const urls = Object.values(members).map(({ url }) => url);
     return (await host.ask(queryMembersScript(host.address, urls, revision), { what, deadline: 60, ok: "any" })).stdout;
   };
-  const members = addMemberStatuses(addresses, await query(addresses, "asking all etcd members for their status"));
+  const members = addMemberStatuses(addresses, await query(addresses, "querying the status of all etcd members"));
   const revision = commonRevision(members);
   const answeredEntries = Object.entries(members).filter(([, { status }]) => status !== undefined);
   if (revision === "" || answeredEntries.length === 0) return { revision: "", members };
   const respondingMembers: Record<string, SurveyedMember> = Object.fromEntries(answeredEntries);
   const hashedMembers = addMemberHashes(
     respondingMembers,
-    await query(respondingMembers, "asking all etcd members for the hash of their data", revision),
+    await query(respondingMembers, "querying the data hashes of all etcd members", revision),
   );
   return { revision, members: { ...members, ...hashedMembers } };
 }

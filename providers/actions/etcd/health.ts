@@ -38,8 +38,12 @@ export const checkEtcdHealth: PreflightCheck = (world, change) => {
   const notes = [...warnings, ...notePatchVersions(members)];
   if (survey === undefined) return { refusals, transient: [], notes, routine: [] };
   if (!hasSurveyResult(survey)) {
-    const text = `how far the etcd members are, and whether they hold the same, could not be asked (${escapeControls(survey.unknown)}): run this again`;
-    return { refusals, transient: [new Refusal("member-query-failed", text)], notes, routine: [] };
+    const refusal = new Refusal("member-query-failed", {
+      summary: "Could not check whether the etcd members are in sync.",
+      details: `Their revisions and data must be compared before a member is removed. The query failed: ${escapeControls(survey.unknown)}`,
+      fix: "Run the same command again.",
+    });
+    return { refusals, transient: [refusal], notes, routine: [] };
   }
   return {
     refusals: [...refusals, ...refuseDifferingData(survey, change)],
@@ -50,13 +54,19 @@ export const checkEtcdHealth: PreflightCheck = (world, change) => {
   };
 };
 
+export const etcdDownRefusal = (): Refusal =>
+  new Refusal("etcd-down", {
+    summary: "Could not read the etcd member list from any remaining host.",
+    fix: "Check that etcd is running and healthy on the remaining etcd hosts.",
+  });
+
 /**
  * Returns every reason not to remove a leaving host's etcd member now. `world` must include the members' revisions and
  * data hashes (`survey`). `plannedOrder` lists the leaving hosts in the order of the plan that is being applied.
  */
 export function etcdRefusals(world: World, change: Change, plannedOrder?: readonly string[]): Refusal[] {
   const view = stayingEtcd(world, change);
-  if (view === undefined) return [new Refusal("etcd-down", "no master that stays could say who the etcd members are")];
+  if (view === undefined) return [etcdDownRefusal()];
   const lookupRefusals = catchRefusals(() => observedMembers(world, change, view.etcd));
   if (lookupRefusals.length > 0) return lookupRefusals;
   const members = observedMembers(world, change, view.etcd);
@@ -78,12 +88,19 @@ const certificateRefusal = ({ text, host, path }: CertificateExpiry): Refusal =>
   return path.startsWith(`${masterPaths.etcdFolder}/`)
     ? new Refusal(
         "etcd-certificate-expiry",
-        `${text}: renew etcd's certificates first (openshift-ansible's playbooks/openshift-etcd/redeploy-certificates.yml)`,
+        {
+          summary: text,
+          fix: "Renew the etcd certificates first, with the openshift-ansible playbook playbooks/openshift-etcd/redeploy-certificates.yml.",
+        },
         { about },
       )
     : new Refusal(
         "api-certificate-expiry",
-        `${text}: its API would not start again; renew the master's certificates first (openshift-ansible's playbooks/openshift-master/redeploy-certificates.yml)`,
+        {
+          summary: text,
+          details: `With an expired certificate, the API server on ${host} would not start again after a restart.`,
+          fix: "Renew the master certificates first, with the openshift-ansible playbook playbooks/openshift-master/redeploy-certificates.yml.",
+        },
         { about },
       );
 };
@@ -105,10 +122,17 @@ function findExpiringCerts(
   if (!isReachable<MasterFacts>(facts)) return [];
   const { certificates, openssl, identity } = facts;
   const unknownExpiry = (text: string): CertificateExpiry => ({ text, host: name, path: "" });
-  if (!openssl) return [unknownExpiry(`${name}: openssl is not there to tell when etcd's certificates end`)];
+  if (!openssl)
+    return [
+      unknownExpiry(
+        `Could not check when the etcd certificates on ${name} expire, because openssl is not installed there.`,
+      ),
+    ];
   if (identity.time === 0)
     return [
-      unknownExpiry(`${name}: its clock could not be asked, so whether etcd's certificates have ended is not known`),
+      unknownExpiry(
+        `Could not check whether the etcd certificates on ${name} have expired, because the host's clock could not be read.`,
+      ),
     ];
   const unknownExpiryPaths = (hasMember ? etcdCertificatePaths : []).filter(
     (path) => certificates.find((certificate) => certificate.path === path)?.ends === undefined,
@@ -121,7 +145,7 @@ function findExpiringCerts(
       const expiry = secondsLeft <= 0 ? `expired on ${date}Z` : `expires on ${date}Z, in ${formatDays(secondsLeft)},`;
       return [
         {
-          text: `${name}: ${path} ${expiry} by the clock of that host`,
+          text: `The certificate ${path} on ${name} ${expiry} according to that host's clock.`,
           host: name,
           path,
           days: secondsLeft / secondsPerDay,
@@ -129,7 +153,7 @@ function findExpiringCerts(
       ];
     }),
     ...(unknownExpiryPaths.length > 0
-      ? [unknownExpiry(`${name}: when ${unknownExpiryPaths.join(", ")} ends could not be told`)]
+      ? [unknownExpiry(`Could not read the expiry date of ${unknownExpiryPaths.join(", ")} on ${name}.`)]
       : []),
   ];
 }
@@ -145,12 +169,16 @@ function refuseDifferingData(survey: MemberSurvey, change: Change): Refusal[] {
   const [kept, ...others] = groups.filter(({ names }) => names.some((name) => !leavingMembers(change).includes(name)));
   const all = groups.flatMap(({ names }) => names);
   if (groups.length === 0 || (others.length === 0 && 2 * (kept?.names.length ?? 0) > all.length)) return [];
-  const hashes = groups.map(({ hash, names: group }) => `${group.join(" and ")} ${hash}`).join(", ");
+  const hashes = groups.map(({ hash, names: group }) => `- ${group.join(" and ")}: ${hash}`);
   return [
-    new Refusal(
-      "data-differs",
-      `the etcd members hold different data at revision ${survey.revision} (hashes on ${survey.looks} looks: ${hashes}): one of them is corrupt; find out which, and take that member out first: by \`etcd: false\` in the line of a master, or by deleting the line of a host of etcd`,
-    ),
+    new Refusal("data-differs", {
+      summary: "The etcd members hold different data, so one of them is corrupt.",
+      details: [
+        `Their data hashes at revision ${survey.revision} still differed after ${survey.looks} checks:`,
+        ...hashes,
+      ],
+      fix: "Find out which member is corrupt, and remove that member first. For a master, set `etcd: false` in its entry in `openshift-masters:masters`. For a dedicated etcd host, delete its entry from `openshift-masters:etcd`.",
+    }),
   ];
 }
 
@@ -163,7 +191,14 @@ const refuseUnresponsive = (survey: MemberSurvey, { hosts }: World, change: Chan
       ([name, { url, seen }]) =>
         new Refusal(
           "member-unreachable",
-          `the etcd member of ${name} could not be asked at ${url} from ${survey.through} (${seen}): how far it is, and whether its data is that of the others, is not known; make it answer there first`,
+          {
+            summary: `Could not query the etcd member of ${name}.`,
+            details: [
+              `The query from ${survey.through} to ${url} failed: ${seen}`,
+              "It is therefore unknown whether this member is up to date and holds the same data as the others.",
+            ],
+            fix: `Make sure that etcd on ${name} is reachable at ${url} from ${survey.through}.`,
+          },
           { about: name },
         ),
     );
@@ -175,8 +210,11 @@ function noteMissingHashes(survey: MemberSurvey): string[] {
   const all = respondingMembers(survey);
   const unhashedHosts = all.filter(([, { hash }]) => hash === "none").map(([name]) => name);
   if (unhashedHosts.length === 0) return [];
-  const subject = unhashedHosts.length === all.length ? "this etcd" : `the etcd of ${truncatedList(unhashedHosts, 4)}`;
-  return [`${subject} has no hash of its data (it came with 3.3): that all members hold the same is not proved`];
+  const subject =
+    unhashedHosts.length === all.length ? "this etcd version" : `etcd on ${truncatedList(unhashedHosts, 4)}`;
+  return [
+    `Could not verify that all etcd members hold the same data, because ${subject} cannot hash its data. That needs etcd 3.3 or later.`,
+  ];
 }
 
 function noteUncomparedData(survey: MemberSurvey): string[] {
@@ -186,9 +224,11 @@ function noteUncomparedData(survey: MemberSurvey): string[] {
   return [
     ...(hashFailures.length === 0
       ? []
-      : [`the hash of etcd's data could not be had of ${truncatedList(hashFailures, 4)}`]),
+      : [`Could not get the data hash of these etcd members: ${truncatedList(hashFailures, 4)}`]),
     ...(compactRevisionsOf(survey.members).length > 1
-      ? [`the etcd members were compacted at different revisions on ${survey.looks} looks: their data was not compared`]
+      ? [
+          `The etcd members' data was not compared, because they were compacted at different revisions in all ${survey.looks} checks.`,
+        ]
       : []),
   ];
 }
@@ -198,6 +238,6 @@ function notePatchVersions(members: readonly ObservedMember[]): string[] {
   const versionedMembers = members.filter(({ version }) => version !== "");
   if (hasMixedVersions(members) || new Set(versionedMembers.map(({ version }) => version)).size <= 1) return [];
   return [
-    `the etcd members run different versions: ${versionedMembers.map(({ name, version }) => `${name} ${version}`).join(", ")}`,
+    `The etcd members run different versions: ${versionedMembers.map(({ name, version }) => `${version} on ${name}`).join(", ")}.`,
   ];
 }

@@ -14,38 +14,56 @@ const secondMemberRisk = "second-member";
 export function memberJoinRefusals(host: string, world: World, change: Change): Refusal[] {
   const view = stayingEtcd(world, change);
   const members = view && undefinedIfRefused(() => observedMembers(world, change, view.etcd));
-  if (members === undefined) return [new Refusal("etcd-down", "no host that stays could say who the etcd members are")];
+  if (members === undefined) return [etcdDownRefusal()];
   const healthRefusals = members
     .filter(({ started, healthy, alarms }) => !started || !healthy || alarms.length > 0)
-    .map(({ name, id }) => {
-      const text = `${host} joins etcd only while every member is healthy, and ${name} (${id}) is not: repair it first, or put \`etcd: false\` into the line of ${host}`;
-      return new Refusal("join-unsafe", text, { about: name });
-    });
+    .map(
+      ({ name, id }) =>
+        new Refusal(
+          "join-unsafe",
+          {
+            summary: `${host} cannot join etcd while ${name} is unhealthy.`,
+            details: `A new member is added only if all members are healthy. The member ${name} (${id}) has not started, is unhealthy or has an alarm.`,
+            fix: `Repair etcd on ${name} first. Or, to keep ${host} out of etcd, set \`etcd: false\` in its entry in \`openshift-masters:masters\`.`,
+          },
+          { about: name },
+        ),
+    );
   if (members.length > 1 || change.settings.acknowledge.includes(secondMemberRisk)) return healthRefusals;
-  const text = `${host} would be the second member of etcd, which writes nothing from the moment that it is added until it runs, and needs a restore if it never does: acknowledge \`${secondMemberRisk}\` to accept that`;
-  return [...healthRefusals, new Refusal(secondMemberRisk, text, { risks: [secondMemberRisk] })];
+  const explanation = {
+    summary: `Adding ${host} as the second etcd member interrupts all writes.`,
+    details:
+      "Two members need each other for quorum. etcd accepts no writes from the moment the new member is added until it is running. If it never starts, you must restore etcd from a backup.",
+    fix: `To continue anyway, acknowledge \`${secondMemberRisk}\`.`,
+  };
+  return [...healthRefusals, new Refusal(secondMemberRisk, explanation, { risks: [secondMemberRisk] })];
 }
 
 /** Finds problems that would prevent the host's etcd from starting, or the other members from connecting to it. */
 export function* hostJoinRefusals(host: string, world: World, change: Change): Generator<Refusal> {
   const facts = ifReachable<MasterFacts>(world.hosts[host]);
   if (facts === undefined) return;
-  const refusal = (code: RefusalCode, reason: string): Refusal =>
-    new Refusal(code, `${host} cannot join etcd: ${reason}`, { about: host });
-  const remedy =
-    "put `etcd: false` into its line, or let openshift-ansible add its member (playbooks/openshift-etcd/scaleup.yml)";
+  const refusal = (code: RefusalCode, explanation: Explanation): Refusal =>
+    new Refusal(code, explanation, { about: host });
+  const fix = `To keep ${host} out of etcd, set \`etcd: false\` in its entry in \`openshift-masters:masters\`. Or add its etcd member with the openshift-ansible playbook playbooks/openshift-etcd/scaleup.yml.`;
   if (!hasEtcdManifest(facts))
-    yield refusal("join-no-manifest", `etcd.yaml is not in ${masterPaths.disabled}; ${remedy}`);
+    yield refusal("join-no-manifest", {
+      summary: `${host} cannot join etcd, because it has no etcd pod manifest.`,
+      details: `etcd.yaml was not found in ${masterPaths.disabled}.`,
+      fix,
+    });
   if (facts.nodeService?.active === false)
-    yield refusal(
-      "node-service-stopped",
-      `its node service would not start the pod; \`systemctl start ${facts.nodeService.unit}\``,
-    );
+    yield refusal("node-service-stopped", {
+      summary: `${host} cannot join etcd, because its node service is stopped.`,
+      details: "The node service is needed to start the etcd pod.",
+      fix: `Run \`systemctl start ${facts.nodeService.unit}\` on ${host}.`,
+    });
   const clusterCas = ifReachable(world.hosts[stayingEtcd(world, change)?.host ?? ""])?.trust.etcd ?? [];
   if (clusterCas.length > 0 && !facts.trust.etcd.some((hash) => clusterCas.includes(hash)))
-    yield refusal(
-      "join-wrong-ca",
-      `its ${masterPaths.etcdCa} is not that of the members, so its certificates are of another authority; ${remedy}`,
-    );
+    yield refusal("join-wrong-ca", {
+      summary: `${host} cannot join etcd, because it uses a different etcd CA.`,
+      details: `Its ${masterPaths.etcdCa} differs from the one on the current members, so they would not accept its certificates.`,
+      fix,
+    });
   yield* refuseExpiringCerts(host, facts);
 }

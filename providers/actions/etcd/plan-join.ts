@@ -23,7 +23,8 @@ declare module "../../engine/model/step.ts" {
 export const planJoiningHosts: Planner = (world, change) => {
   if (rejoiningMasters(change).length === 0) return [];
   const view = stayingEtcd(world, change);
-  if (view === undefined) throw new FactsUnavailable("no healthy etcd member that stays could be asked");
+  if (view === undefined)
+    throw new FactsUnavailable({ summary: "Could not query a healthy etcd member on any remaining host." });
   return rejoiningMasters(change).flatMap((host): Step[] => {
     const facts = requireMasterFacts(world, host);
     const member = memberOfHost(host, change, view.etcd.members);
@@ -38,7 +39,7 @@ function prepareJoinSteps(host: string, members: readonly ListedMember[], world:
   const facts = requireMasterFacts(world, host);
   const { file } = etcdConfOf(world, host);
   const edit = editOfHostFile(host, file, (text) => editConfForJoin(text, members));
-  const title = "today's members in ETCD_INITIAL_CLUSTER, and ETCD_INITIAL_CLUSTER_STATE=existing";
+  const title = "list the current members in ETCD_INITIAL_CLUSTER, and set ETCD_INITIAL_CLUSTER_STATE=existing";
   return [
     ...disableEtcdSteps(facts, host),
     ...(edit ? [fileEditStep(host, edit, title, [])] : []),
@@ -52,8 +53,8 @@ function joinStep(host: string, joining: EtcdPeer, through: string, member: List
   const addCommands = member === undefined ? [sh`etcdctl member add ${joining.name} ${`--peer-urls=${peerUrls}`}`] : [];
   const description =
     member === undefined
-      ? `add its etcd member (${joining.name}, ${peerUrls}) through ${through}, judged anew right before, and start it`
+      ? `check again that it is safe, add its etcd member (${joining.name}, ${peerUrls}) through ${through}, start the member`
       : `start its etcd member ${member.id}`;
-  const title = `${description}; then wait until it is as far as the others`;
+  const title = `${description} and wait until it has caught up with the others`;
   return { do: "join-member", host, joining, through, title, commands: [startCommand, ...addCommands] };
 }

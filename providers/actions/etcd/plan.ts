@@ -19,14 +19,14 @@ export const disableEtcdCommands = [unitCommand("disable --now", etcdUnit)];
 /** Plans to stop and disable etcd on the host, whether it runs as a service or as a static pod. */
 export function disableEtcdSteps(facts: MasterFacts, host: string): Step[] {
   if (!hasEtcdService(facts)) return disableManifestSteps(facts, host, etcdPod.manifest, etcdPod.port, false);
-  const title = "etcd service off: stopped and disabled, until port 2379 is closed";
+  const title = "stop and disable the etcd service, and wait until port 2379 is closed";
   return [{ do: "stop-etcd-service", host, title, commands: disableEtcdCommands }];
 }
 
 export const setAsideDataStep = (host: string): Step => ({
   do: "set-aside-data",
   host,
-  title: `set etcd's data aside: ${masterPaths.etcdData} becomes member.removed-<run>; nothing is deleted`,
+  title: `rename the etcd data folder ${masterPaths.etcdData} to member.removed-<run> (nothing is deleted)`,
   commands: [`mv -T ${masterPaths.etcdData} ${masterPaths.etcdData}.removed-<run>`],
 });
 
@@ -35,7 +35,7 @@ export function etcdConfOf(world: World, host: string): { file: FileFacts; reade
   const facts = requireMasterFacts(world, host);
   const file = facts.files.etcdConf;
   if (file === undefined)
-    throw new FactsUnavailable(`${host}: ${masterPaths.etcdConf} could not be read`, { about: host });
+    throw new FactsUnavailable({ summary: `Could not read ${masterPaths.etcdConf} on ${host}.` }, { about: host });
   return { file, reader: etcdConfReader(facts) };
 }
 

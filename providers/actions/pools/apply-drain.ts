@@ -46,15 +46,23 @@ export async function drainServers(
       openCount = sessions;
       if (sessions !== "0")
         context.log(
-          `${name}: no new connections to ${what}; ${describeOpenCount(sessions)} after ${elapsed ?? ""} s of at most ${seconds}`,
+          `${name}: draining ${what}, ${describeOpenCount(sessions)} still open after ${elapsed ?? ""} s (waiting up to ${seconds} s)`,
         );
     },
   );
-  if (code !== 0) throw new Error(`${name}: draining ${what} failed:\n${formatHaproxyOutput(lines.join("\n"))}`);
+  if (code !== 0)
+    throw new ExplainedError({
+      summary: `Could not drain the connections to ${what} on the load balancer ${name}.`,
+      details: formatHaproxyOutput(lines.join("\n")),
+      fix: `Check haproxy on ${name}, then run \`${pulumiCli("up")}\` again.`,
+    });
   if (openCount !== "0")
-    context.log(`${name}: ${describeOpenCount(openCount)} to ${what} at the end of the wait; the API ends them itself`);
+    context.log(
+      `${name}: stopped waiting with ${describeOpenCount(openCount)} to ${what} still open, which the API server will close itself`,
+    );
 }
-const describeOpenCount = (count: string): string => (count === "1" ? "1 is open" : `${count} are open`);
+const describeOpenCount = (count: string): string =>
+  count === "1" ? "1 connection" : `${count === "unknown" ? "an unknown number of" : count} connections`;
 
 /** Puts drained haproxy servers back into service. A server that no longer exists is not an error. */
 export async function undrainServers(
@@ -65,10 +73,12 @@ export async function undrainServers(
 ): Promise<void> {
   if (drainedServers.length === 0) return;
   const commands = drainedServers.map((server) => runtimeCommand(facts, server, "ready"));
-  const options = { what: "putting drained servers back", deadline: 60, ok: "any" } as const;
+  const options = { what: "re-enabling the drained haproxy servers", deadline: 60, ok: "any" } as const;
   const result = await requireChangeAllowed(context)
     .then(() => remoteHostOf(context, name).run(runtimeCommandsScript(facts.socket, commands), options))
     .catch((error: unknown) => error);
   if (result instanceof Error)
-    context.log(`${name}: the drained servers could not be put back (${result.message}): run \`pulumi up\` again`);
+    context.log(
+      `${name}: could not re-enable the drained haproxy servers, so run \`${pulumiCli("up")}\` again. Cause: ${result.message}`,
+    );
 }

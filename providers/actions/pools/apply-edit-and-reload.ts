@@ -64,12 +64,15 @@ export async function editAndReload(
     // If Pulumi has exited or the lock is lost, do not roll back. The next run continues from the files as they are.
     await requireChangeAllowed(context);
     const reason = messageOf(error);
-    context.log(`not proved, putting back what was there: ${reason}`);
-    const rollbackText = await restoreOldFiles(context, name, facts, appliedEdits, removal);
+    context.log(`${name}: the haproxy change failed, restoring the old configuration: ${reason}`);
+    const rollback = await restoreOldFiles(context, name, facts, appliedEdits, removal);
     const savedPaths = appliedEdits.map(({ before }) => savedCopyPath(context, before.path)).join(", ");
-    throw new Error(`${name}: the edit was ${rollbackText}\nWhy: ${reason}\nWhat was there is kept in ${savedPaths}`, {
-      cause: error,
-    });
+    const details = [
+      `The change failed with this error: ${reason}`,
+      ...rollback.details,
+      `The old configuration is saved in ${savedPaths}.`,
+    ];
+    throw new ExplainedError({ ...rollback, details }, { cause: error });
   }
 }
 
@@ -110,16 +113,20 @@ export async function loadAndVerify(
         : { script: setupScript, reloads: false },
   });
   const { code, stdout } = await remoteHostOf(context, name).run(script, {
-    what: mode === "load" ? `loading and proving ${settings.service}` : `proving ${settings.service}`,
+    what: `${mode === "load" ? "reloading and verifying" : "verifying"} ${settings.service}`,
     deadline: verifySeconds + 120,
     ok: [0, ...Object.values(balancerExitCodes)],
   });
   if (code === 0) return;
-  if (code === balancerExitCodes.unproved)
-    throw new Error(`${name}: not proved within ${verifySeconds} s:\n${formatHaproxyOutput(stdout)}`);
-  throw new Error(
-    `${name}: ${code === balancerExitCodes.reload ? "haproxy was not loaded anew" : "haproxy refused"}:\n${formatHaproxyOutput(stdout)}`,
-  );
+  throw new ExplainedError({ summary: describeFailure(name, code), details: formatHaproxyOutput(stdout) });
+}
+
+function describeFailure(name: string, exitCode: number | null): string {
+  if (exitCode === balancerExitCodes.unproved)
+    return `haproxy on ${name} did not reach the expected state within ${verifySeconds} s.`;
+  return exitCode === balancerExitCodes.reload
+    ? `Could not reload haproxy on ${name}.`
+    : `haproxy on ${name} rejected a runtime command.`;
 }
 
 /** Rolls back the edits of haproxy's files, and returns a description of the state in which haproxy is left. */
@@ -129,14 +136,18 @@ async function restoreOldFiles(
   facts: BalancerFacts,
   appliedEdits: readonly FileReplacement[],
   { gone, drained }: DroppedServers,
-): Promise<string> {
+): Promise<Explanation & { readonly details: readonly string[] }> {
   const host = remoteHostOf(context, name);
   for (const edit of appliedEdits.toReversed()) {
     const { path } = edit.before;
     const file = await readFile(host, path);
     if (file?.text !== edit.after) {
       await undrainServers(context, name, facts, drained);
-      return `not taken back: ${path} is no longer as we left it, so it stays as somebody wrote it; look at it`;
+      return {
+        summary: `The haproxy change on ${name} failed, and was not rolled back.`,
+        details: [`Someone else has changed ${path} since this run edited it, so the file was left as it is.`],
+        fix: `Review ${path} on ${name}, then run \`${pulumiCli("up")}\` again.`,
+      };
     }
     // The old file needs no validation, because haproxy was running with it.
     const before = { path, text: file.text, sha256: file.sha256 };
@@ -147,15 +158,23 @@ async function restoreOldFiles(
   try {
     await loadAndVerify(context, name, facts, wanted, "load");
     await undrainServers(context, name, facts, drained); // A reload may keep the servers drained.
-    return "taken back, and the old configuration is loaded and proved again";
+    return {
+      summary: `The haproxy change on ${name} failed, and was rolled back.`,
+      details: ["The old configuration was reloaded and verified."],
+      fix: `Fix the cause, then run \`${pulumiCli("up")}\` again.`,
+    };
   } catch (error) {
     const reason = messageOf(error);
     await undrainServers(context, name, facts, drained);
     const liveState = await loadAndVerify(context, name, facts, wanted, "look").then(
-      () => "haproxy runs on as before, which is proved",
-      (cause: unknown) => `what runs is not proved either: ${messageOf(cause)}`,
+      () => "haproxy is still running as before. This was verified.",
+      (cause: unknown) => `The running haproxy could not be verified either: ${messageOf(cause)}`,
     );
-    return `taken back: the old files are in place, but could not be loaded:\n${reason}\n${liveState}`;
+    return {
+      summary: `The haproxy change on ${name} failed, and so did the reload after the rollback.`,
+      details: [`The old files were restored, but loading them failed: ${reason}`, liveState],
+      fix: `Check haproxy on ${name}, then run \`${pulumiCli("up")}\` again.`,
+    };
   }
 }
 

@@ -79,7 +79,9 @@ async function tryPutBack(context: StepContext, name: string, node: HostIdentity
     await putBackInPools(context, name, node);
   } catch (error) {
     const reason = messageOf(error);
-    context.log(`${name}: ${node.name} could not be put back into the pools (${reason}): run \`pulumi up\` again`);
+    context.log(
+      `${name}: could not put ${node.name} back into the pools, so run \`${pulumiCli("up")}\` again. Cause: ${reason}`,
+    );
   }
 }
 

@@ -13,7 +13,7 @@ export const verifySeconds = 30;
 
 export const haproxySettings = (context: StepContext, name: string) => {
   const entry = context.change.settings.loadBalancers[name];
-  if (entry?.kind !== "haproxy") throw new Error(`${name} is no haproxy load balancer`);
+  if (entry?.kind !== "haproxy") throw new Error(`${name} is not a haproxy load balancer`);
   return entry;
 };
 
@@ -21,12 +21,21 @@ export async function queryBalancer(context: StepContext, name: string): Promise
   const entry = haproxySettings(context, name);
   const facts = await probeBalancerApi(entry, context.change, async (api) => {
     const probe = balancerProbe(balancerProbeOptions(entry, context.change, api));
-    const options = { what: `looking at ${name}`, deadline: 60, limit: 2 ** 25, ok: "any" } as const;
+    const options = {
+      what: "reading the haproxy configuration and status",
+      deadline: 60,
+      limit: 2 ** 25,
+      ok: "any",
+    } as const;
     const { stdout } = await remoteHostOf(context, name).ask(probe, options);
     return parseBalancerFacts(stdout, entry.config, api);
   });
   if (facts.config.files.length === 0)
-    throw new Error(`${name}: its configuration could not be read (${facts.filesOutput})`);
+    throw new ExplainedError({
+      summary: `Could not read the haproxy configuration on ${name}.`,
+      details: facts.filesOutput,
+      fix: `Check the haproxy configuration files on ${name}, then run \`${pulumiCli("up")}\` again.`,
+    });
   return facts;
 }
 
@@ -46,16 +55,25 @@ export async function waitForOthersUp(
   );
   if (facts.stats === undefined) return [];
   let statRows = facts.stats;
-  await pollUntilDone(context, `${name}: another server of each pool is UP`, verifySeconds, async () => {
-    const isDown = (server: PoolServer) =>
-      statRows.some((row) => isStatsRowOf(row, server) && row.status.startsWith("DOWN"));
-    const onlyServersUp = leavingServers.filter(
-      (target) =>
-        !isDown(target) && !peers.some((server) => server.section === target.section && isServerUp(statRows, server)),
-    );
-    if (onlyServersUp.length === 0) return { done: undefined };
-    statRows = (await queryBalancer(context, name)).stats ?? [];
-    return { seen: onlyServersUp.map((server) => `${server.server} is the only one of ${server.section}`).join("; ") };
-  });
+  await pollUntilDone(
+    context,
+    `each affected backend on ${name} has another server that is UP`,
+    verifySeconds,
+    async () => {
+      const isDown = (server: PoolServer) =>
+        statRows.some((row) => isStatsRowOf(row, server) && row.status.startsWith("DOWN"));
+      const onlyServersUp = leavingServers.filter(
+        (target) =>
+          !isDown(target) && !peers.some((server) => server.section === target.section && isServerUp(statRows, server)),
+      );
+      if (onlyServersUp.length === 0) return { done: undefined };
+      statRows = (await queryBalancer(context, name)).stats ?? [];
+      return {
+        seen: onlyServersUp
+          .map((server) => `no server other than ${server.server} is UP in ${server.section}`)
+          .join("; "),
+      };
+    },
+  );
   return peers.filter((server) => isServerUp(statRows, server));
 }

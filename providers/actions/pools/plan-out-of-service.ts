@@ -21,7 +21,7 @@ export const putBackStep = (master: string, balancer: string, change: Change): S
   host: balancer,
   balancer,
   node: identityOf(master, change),
-  title: `put ${master} back into the pools`,
+  title: `put ${master} back into the load balancer pools`,
 });
 
 /** Describes how this load balancer takes a master out of service for a restart. Throws a Refusal if it cannot. */
@@ -31,7 +31,8 @@ export function describePoolRemoval(world: World, balancer: string, name: string
   const singleServerPools = loneServerSections(facts, node, change);
   if (!canSetServerState(facts)) {
     serverStateEdits(balancer, facts, node, true, singleServerPools);
-    return "`disabled` on its server lines, reload";
+    // The caller prefixes "<load balancer>: ", and a comment in a step's commands must follow two spaces.
+    return " # add `disabled` to the master's server lines, then reload haproxy";
   }
   return toggleableApiLines(facts.config, node)
     .filter(({ section }) => !singleServerPools.includes(section))

@@ -31,9 +31,9 @@ export function planBalancerReturn(
     missingHosts: Object.fromEntries(names.map((name) => [name, reason])),
   });
   const facts = world.balancers[balancer];
-  if (!isReachable(facts)) return cannotRestore(facts?.unreachable ?? "it was not looked at");
+  if (!isReachable(facts)) return cannotRestore(facts?.unreachable ?? `${balancer} was not queried.`);
   if (facts.config.files.length === 0)
-    return cannotRestore(`its configuration could not be read (${facts.filesOutput})`);
+    return cannotRestore(`Could not read the haproxy configuration on ${balancer}: ${facts.filesOutput}`);
   // Restore only the lines of these hosts. The step still verifies that the other masters' servers are UP.
   const masters = filterKeys(world.hosts, (name) => names.includes(name));
   try {
@@ -66,7 +66,9 @@ function reasonLinesMissing(
     if (error instanceof Refusal) return error.message;
     throw error;
   }
-  if (!isReachable(facts)) return `${host.name} cannot be asked whether its API is ready`;
+  if (!isReachable(facts)) return `Could not check whether the API server on ${host.name} is ready.`;
   const { ready, asked, seen } = facts.readiness;
-  return ready ? "where its lines stood is not remembered" : `its API is not ready (${asked}: ${seen})`;
+  return ready
+    ? `There is no record of where the server lines of ${host.name} were in the haproxy configuration.`
+    : `The API server on ${host.name} is not ready (${asked}: ${seen}).`;
 }

@@ -67,7 +67,9 @@ export function describeServersNotUp(step: Step<"balance">, world: World): strin
   const facts = world.balancers[step.host];
   const rows = isReachable(facts) ? (facts.stats ?? []) : [];
   const downServers = step.up.filter((server) => !isServerUp(rows, server));
-  return downServers.length === 0 ? undefined : `not seen UP: ${downServers.map(({ server }) => server).join(", ")}`;
+  return downServers.length === 0
+    ? undefined
+    : `haproxy does not report these servers as UP: ${downServers.map(({ server }) => server).join(", ")}`;
 }
 
 /** Refuses an unresolvable `server` name if the pool has no line for the leaving master, as it may be that master. */
@@ -91,8 +93,11 @@ function refuseUnresolvedNames(facts: BalancerFacts, change: Change): void {
       if (ownEntries.some(({ section }) => section === entry.section)) continue;
       throw new Refusal(
         "server-name-unresolved",
-        `${entry.file} line ${entry.line} (${entry.section}) goes to ${entry.address}, which does not resolve there, so it cannot be told whether it is ${name}; ` +
-          "mend the name, or write the address out",
+        {
+          summary: `The haproxy server address ${entry.address} does not resolve on the load balancer.`,
+          details: `${entry.file} line ${entry.line} (${entry.section}) uses this address. It may refer to ${name}, which is being retired, so it is unclear whether the line must be removed.`,
+          fix: "Make the host name resolve on the load balancer, or replace it with an IP address in that line.",
+        },
         { about: `${entry.file} line ${entry.line}` },
       );
     }
@@ -109,8 +114,11 @@ function refuseSharedNames(facts: BalancerFacts, change: Change): void {
       if (!ips.some(isLeavingAddress) || ips.every(isLeavingAddress)) continue;
       throw new Refusal(
         "server-name-shared",
-        `${file} line ${line} (${section}) goes to ${written}, which resolves there to ${ips.join(" and ")}, ` +
-          `${name} among them; write the addresses out, or take ${name} out of that name first`,
+        {
+          summary: `The haproxy server address ${written} refers to ${name} and to other hosts.`,
+          details: `${file} line ${line} (${section}) uses this address, which the load balancer resolves to ${ips.join(" and ")}. Removing the line would also remove the other hosts, and keeping it would still send traffic to ${name}.`,
+          fix: `Replace the line with one server line for each IP address. Or remove the address of ${name} from that DNS name.`,
+        },
         { about: `${file} line ${line}` },
       );
     }
@@ -168,7 +176,7 @@ function balanceSteps(
   const newConfig = back.reduce((current, name) => restoreLostLines(current, facts, knownLines, name, change), config);
   const edits = configFileEdits(facts, newConfig);
   if (edits.length === 0 && !hasStaleServers(facts)) return [];
-  const waitComment = `# wait for the open connections to ${peers.join(", ")}, ${drainLimits(settings).seconds} s at most; what is left ends with the API`;
+  const waitComment = `# wait up to ${drainLimits(settings).seconds} s for the connections to ${peers.join(", ")} to close (any others close when the API server stops)`;
   const waitComments = peers.length === 0 ? [] : [waitComment];
   return [
     {
@@ -205,10 +213,10 @@ function balanceTitle(
   { added, takesOut, back }: Readonly<Record<"added" | "takesOut" | "back", readonly string[]>>,
 ): string {
   const reloadText = `${restart ? "restart" : "reload"} ${service}`;
-  if (!edits) return `${reloadText}: it still runs without the last edit`;
+  if (!edits) return `${reloadText}, which has not loaded the last edit of its configuration`;
   const lines = describeListEdit({ added, dropped: takesOut }, "the pools");
-  const restoreText = back.length > 0 ? `put the lost lines of ${back.join(", ")} back where they were` : "";
-  const verification = added.length > 0 ? "prove all that stay UP" : "prove the others UP";
+  const restoreText = back.length > 0 ? `restore the missing server lines of ${back.join(", ")}` : "";
+  const verification = `verify that ${added.length > 0 ? "all new and remaining" : "the other"} servers are UP`;
   return [lines, restoreText, reloadText, verification].filter((part) => part !== "").join(", ");
 }
 

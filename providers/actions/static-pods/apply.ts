@@ -26,14 +26,20 @@ export async function disableManifest(
   port: number,
 ): Promise<void> {
   const script = moveManifestScript(manifest);
-  await remoteHostOf(context, name).run(script, { what: `moving ${manifest} away`, deadline: 30 });
+  await remoteHostOf(context, name).run(script, {
+    what: `moving ${manifest} to ${masterPaths.disabled}`,
+    deadline: 30,
+  });
   await waitForPort(context, name, port, "closed");
 }
 
 export async function moveManifestBack(context: StepContext, name: string, manifest: string): Promise<void> {
   const [sourcePath, targetPath] = [`${masterPaths.disabled}/${manifest}`, `${masterPaths.pods}/${manifest}`];
   const script = sh`[ -e ${targetPath} ] || mv -T ${sourcePath} ${targetPath}`;
-  await remoteHostOf(context, name).run(script, { what: `moving ${manifest} back`, deadline: 30 });
+  await remoteHostOf(context, name).run(script, {
+    what: `moving ${manifest} back to ${masterPaths.pods}`,
+    deadline: 30,
+  });
 }
 
 export async function waitForPort(
@@ -45,11 +51,13 @@ export async function waitForPort(
   const host = remoteHostOf(context, name);
   const check = async (): Promise<{ done: true } | { seen: string }> => {
     const script = sh`out=$(ss -ltn ${`sport = :${port}`}) || exit 1; printf '%s\n' "$out" | tail -n +2`;
-    const { stdout } = await host.ask(script, { what: `asking for port ${port}`, deadline: 20 });
+    const { stdout } = await host.ask(script, { what: `checking port ${port}`, deadline: 20 });
     const isOpen = stdout.trim() !== "";
-    return isOpen === (state === "open") ? { done: true } : { seen: isOpen ? "still listening" : "nothing listens" };
+    return isOpen === (state === "open")
+      ? { done: true }
+      : { seen: isOpen ? "a process is still listening" : "no process is listening" };
   };
-  await pollUntilDone(context, `${name}: port ${port} ${state}`, 120, check, fastPollSeconds);
+  await pollUntilDone(context, `port ${port} on ${name} is ${state}`, 120, check, fastPollSeconds);
 }
 
 /** Stops a static pod. If `step.lease` is set, also waits until other masters hold the controllers' leases. */
@@ -61,21 +69,21 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
   if (!step.lease) return;
   const holderNames = await pollUntilDone(
     context,
-    "other masters hold the controllers' leases",
+    "the remaining masters hold the controllers' leader leases",
     120,
     async () => {
       const leases = await queryLeases(context);
       const leader = findLeavingLeader(leases, context.change);
-      return leader === undefined ? { done: leaseHolders(leases) } : { seen: leader };
+      return leader === undefined ? { done: leaseHolders(leases) } : { seen: `held by ${leader}` };
     },
     // A controller's lease takes 15 s to expire if it was not released, so poll slowly at first.
     (attempt) => (attempt < 4 ? 3 : 0.5),
   );
-  context.log(`the controllers' lease is with ${holderNames.join(" and ")}`);
+  context.log(`the controllers' leader leases are now held by ${holderNames.join(" and ")}`);
 }
 
 async function queryLeases(context: StepContext): Promise<Leases> {
   const [master = ""] = stayingMasters(context.change);
-  const stdout = await queryOutput(context, master, leasesProbe(), "asking who holds the controllers' leases", 60);
+  const stdout = await queryOutput(context, master, leasesProbe(), "reading the controllers' leader leases", 60);
   return withDeclaredNames(parseClusterFacts(stdout), context.change).controllers;
 }

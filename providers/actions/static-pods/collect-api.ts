@@ -20,11 +20,17 @@ export async function queryReadiness(
   host: string,
   port: ApiPort,
 ): Promise<{ ready: boolean; seen: string }> {
-  const stdout = await queryOutput(context, host, readinessScript(port), "asking for readiness", 30);
+  const stdout = await queryOutput(
+    context,
+    host,
+    readinessScript(port),
+    "checking whether the API server is ready",
+    30,
+  );
   return { ready: /^\S+ ok\s+200$/.test(stdout.trim()), seen: stdout.trim().split("\n")[0]?.slice(0, 120) ?? "" };
 }
 
 export async function findListeningPid(context: StepContext, name: string, port: number): Promise<string> {
   const script = `ss -ltnp ${quote(`sport = :${port}`)} | tail -n +2 | sed -n 's/.*pid=\\([0-9]*\\).*/\\1/p' | head -n 1`;
-  return (await queryOutput(context, name, script, `asking who listens on port ${port}`, 20)).trim();
+  return (await queryOutput(context, name, script, `finding the process that listens on port ${port}`, 20)).trim();
 }

@@ -27,7 +27,7 @@ export function describeStuckLease(
   change: Change,
 ): string | undefined {
   const holder = step.lease ? findLeavingLeader(isReachable(cluster) ? cluster.controllers : {}, change) : undefined;
-  return holder === undefined ? undefined : `the controllers' lease is with ${holder}`;
+  return holder === undefined ? undefined : `the controllers' leader lease is still held by ${holder}`;
 }
 
 /** Describes a leaving master that may still hold a controller's leader election lease. Undefined if there is none. */
@@ -61,8 +61,9 @@ export function disableManifestSteps(
   if (!isStaticPodActive(facts, manifest, port)) return [];
   const hasManifest = facts.pods.includes(manifest);
   const podName =
-    { [controllersPod.manifest]: "controllers", [apiPod.manifest]: "API", [etcdPod.manifest]: "etcd pod" }[manifest] ??
-    manifest;
+    { [controllersPod.manifest]: "controllers", [apiPod.manifest]: "API server", [etcdPod.manifest]: "etcd pod" }[
+      manifest
+    ] ?? manifest;
   return [
     {
       do: "disable-manifest",
@@ -71,7 +72,7 @@ export function disableManifestSteps(
       port,
       lease: waitsForLease,
       title: hasManifest
-        ? `${podName} off: ${manifest} to disabled/, until port ${port} is closed${waitsForLease ? " and other masters hold the controllers' leases" : ""}`
+        ? `stop the ${podName} (move ${manifest} to disabled/) and wait until port ${port} is closed${waitsForLease ? " and the remaining masters hold the leader leases" : ""}`
         : `wait until port ${port} of the ${podName} is closed`,
       commands: hasManifest ? disableManifestCommands(manifest) : [],
     },

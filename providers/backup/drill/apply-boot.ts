@@ -72,14 +72,16 @@ export function bootBackups(input: BootInput): Promise<BootResult> {
     const startTime = performance.now();
     await unpackArchives(sandbox, input, hostsFile);
     const revision = await restoreEtcd(sandbox, input);
-    input.log(`etcd is at revision ${revision}; starting the API of ${master.backup.host}`);
-    await startProgram(sandbox, `the API of ${master.backup.host}`, timeoutFor(300, snapshot), (timeout) =>
+    input.log(
+      `restored etcd at revision ${revision}, starting the API server from the backup of ${master.backup.host}`,
+    );
+    await startProgram(sandbox, "the API server", master.backup.host, timeoutFor(300, snapshot), (timeout) =>
       apiStartScript(master, timeout),
     );
     const seconds = Math.round((performance.now() - startTime) / 100) / 10;
-    input.log(`the API is ready after ${seconds} s; reading its objects`);
+    input.log(`the API server became ready after ${seconds} s, counting its objects`);
     const objects = await readObjects(sandbox, input);
-    const memoryOutput = await runOrFail(sandbox, memoryUsedScript, { what: "measuring the memory", deadline: 60 });
+    const memoryOutput = await runOrFail(sandbox, memoryUsedScript, { what: "measuring memory usage", deadline: 60 });
     const memory = 1024 * sumOf(memoryOutput.match(/-?\d{1,12}/g) ?? [], Number);
     return { seconds, revision, objects, memory, versions };
   });
@@ -88,10 +90,11 @@ export function bootBackups(input: BootInput): Promise<BootResult> {
 function requireMemory(neededBytes: number): void {
   const freeMemory = Math.min(freemem(), process.constrainedMemory() || Infinity);
   if (freeMemory < neededBytes)
-    throw new Refusal(
-      "drill-impossible",
-      `this backup cannot be booted here: ${Math.floor(freeMemory / mebibyte)} MiB of memory are free, and it takes at least ${Math.ceil(neededBytes / mebibyte)}; free some, or use another machine`,
-    );
+    throw new Refusal("drill-impossible", {
+      summary: "This machine has too little free memory to test-boot the backup.",
+      details: `The drill needs at least ${Math.ceil(neededBytes / mebibyte)} MiB, but only ${Math.floor(freeMemory / mebibyte)} MiB are free.`,
+      fix: "Free some memory, or run the drill on another machine.",
+    });
 }
 
 const timeoutFor = (base: number, { bytes }: CheckedDrillFile): number => base + Math.ceil(bytes / (5 * mebibyte));
@@ -100,18 +103,30 @@ const timeoutFor = (base: number, { bytes }: CheckedDrillFile): number => base +
 async function runOrFail(sandbox: Sandbox, script: string, command: SandboxCommand): Promise<string> {
   const { code, output } = await sandbox(script, command);
   if (code === 0) return output;
-  throw new Refusal("drill-failed", `${command.what} failed: ${lastErrorIn(output) || `exit ${code}`}`);
+  throw new Refusal("drill-failed", {
+    summary: `The drill failed while ${command.what}.`,
+    details: describeFailure({ code, output }),
+  });
 }
+
+const describeFailure = ({ code, output }: SandboxResult): string => {
+  const lastError = lastErrorIn(output);
+  return lastError === "" ? `The command exited with status ${code}.` : `Its last error was: ${lastError}`;
+};
 
 async function checkPrograms(sandbox: Sandbox, { origin }: FoundPrograms): Promise<string[]> {
   const versions: string[] = [];
   for (const name of drillProgramNames) {
-    const { code, output } = await sandbox(programVersionScript(name), { what: `trying ${name}`, deadline: 120 });
+    const { code, output } = await sandbox(programVersionScript(name), {
+      what: `checking that ${name} runs`,
+      deadline: 120,
+    });
     if (code !== 0)
-      throw new Refusal(
-        "drill-impossible",
-        `${name} does not run on this machine (${lastErrorIn(output) || `exit ${code}`}); the programs are from ${origin}: install the libraries that it names, or name other programs with --programs or backup.programs`,
-      );
+      throw new Refusal("drill-impossible", {
+        summary: `The drill cannot run the ${name} binary on this machine.`,
+        details: [describeFailure({ code, output }), `The binaries are from ${origin}.`],
+        fix: "Install any libraries that the error lists. Or set `--programs` or `backup.programs` to a folder with other binaries.",
+      });
     if (name === "openshift" || name === "etcd")
       versions.push(`${name} ${escapeControls(/v?\d+\.\d+\S{0,40}/.exec(output)?.[0] ?? "of unknown version")}`);
   }
@@ -145,16 +160,17 @@ async function restoreEtcd(sandbox: Sandbox, input: BootInput): Promise<string> 
     data,
   });
   const { revision, count } = parseKeyCount(
-    await startProgram(sandbox, `the etcd of ${member.backup.host}`, deadline, (timeout) =>
+    await startProgram(sandbox, "etcd", member.backup.host, deadline, (timeout) =>
       etcdStartScript(master, member, memberUrl, timeout),
     ),
   );
   if (count === 0)
-    throw new Refusal(
-      "backup-other-cluster",
-      `${snapshot.archive} is a snapshot of another cluster, or of an empty etcd: it has no key below ${escapeControls(master.prefix)}, where ${master.backup.host} keeps its objects; see which etcd ${snapshot.host} runs`,
-    );
-  const command = { what: "reading the authorities in the snapshot", deadline };
+    throw new Refusal("backup-other-cluster", {
+      summary: "The etcd snapshot is empty, or belongs to another cluster.",
+      details: `${master.backup.host} stores its objects under ${escapeControls(master.prefix)}, but ${snapshot.archive} has no key with that prefix.`,
+      fix: `Check which etcd cluster runs on ${snapshot.host}.`,
+    });
+  const command = { what: "reading the CA certificates in the snapshot", deadline };
   requireSameCluster(
     master,
     await runOrFail(sandbox, publishedCasScript(master, memberUrl), command),
@@ -167,35 +183,40 @@ async function restoreEtcd(sandbox: Sandbox, input: BootInput): Promise<string> 
 async function startProgram(
   sandbox: Sandbox,
   program: string,
+  host: string,
   seconds: number,
   script: (seconds: number) => string,
 ): Promise<string> {
-  const { code, output } = await sandbox(script(seconds), { what: `starting ${program}`, deadline: seconds + 120 });
+  const what = `starting ${program} from the backup of ${host}`;
+  const { code, output } = await sandbox(script(seconds), { what, deadline: seconds + 120 });
   if (code === 0) return output;
-  const failure = code === startExitCodes.late ? `is not ready after ${seconds} s` : "does not start";
-  throw new Refusal(
-    "drill-failed",
-    `${program} ${failure} from its backup: ${lastErrorIn(output) || "it says nothing"}`,
-  );
+  const failure = code === startExitCodes.late ? `was not ready after ${seconds} s` : "did not start";
+  const lastError = lastErrorIn(output);
+  throw new Refusal("drill-failed", {
+    summary: `In the drill, ${program} from the backup of ${host} ${failure}.`,
+    details: lastError === "" ? "It logged nothing." : `Its last error was: ${lastError}`,
+  });
 }
 
 /** Reading the objects is retried, because the API reports ready shortly before it serves the OpenShift API groups. */
 const maxReadAttempts = 3;
 
 async function readObjects(sandbox: Sandbox, { master, liveCounts }: BootInput): Promise<CountedObjects> {
-  const what = `reading the objects from the API of ${master.backup.host}`;
+  const what = `counting the objects in the API server from the backup of ${master.backup.host}`;
   for (let attempt = 1; ; attempt += 1) {
     const script = withProgramsInPath(objectCountsProbe(master.server));
     const { output } = await sandbox(script, { what, deadline: countTimeoutSeconds });
     const objects = parseObjectCounts(output);
-    const unreadKinds =
-      "unreachable" in objects ? [`anything (${objects.unreachable})`] : describeUnreadKinds(objects, await liveCounts);
+    const unreadKinds = "unreachable" in objects ? [] : describeUnreadKinds(objects, await liveCounts);
     if (unreadKinds.length === 0 && "counts" in objects) return objects;
     if (attempt === maxReadAttempts)
-      throw new Refusal(
-        "drill-failed",
-        `the API of ${master.backup.host} starts from its backup, and cannot read ${truncatedList(unreadKinds, 3)}`,
-      );
+      throw new Refusal("drill-failed", {
+        summary: `The API server from the backup of ${master.backup.host} started, but cannot read its objects.`,
+        details:
+          "unreachable" in objects
+            ? `No object could be read: ${objects.unreachable}`
+            : `It cannot read these kinds of object: ${truncatedList(unreadKinds, 3)}.`,
+      });
     await waitSeconds(5);
   }
 }

@@ -63,7 +63,9 @@ export async function drillBackups(drill: DrillRequest): Promise<DrillOutcome> {
   // A failure to save the result is only a warning, so that backups on read-only media can still be tested.
   if (!isMistyped && existsSync(drill.archive))
     await saveDrillResult(drill.archive, drillSummaryOf(outcome.report)).catch((error: unknown) =>
-      drill.warn(`The result of this drill could not be saved for doctor and retention: ${messageOf(error)}`),
+      drill.warn(
+        `Could not save the result of this drill, which \`${cliCommand("doctor")}\` and the deletion of old backups use: ${messageOf(error)}`,
+      ),
     );
   return outcome;
 }
@@ -82,7 +84,7 @@ async function chooseAndBoot(drill: DrillRequest): Promise<DrillOutcome> {
   try {
     selection = chooseBackupSet(backupSetsOf(await storedBackups(drill.archive), Date.now()), drill.archive, drill.set);
     const { set } = selection;
-    drill.log(`verifying the ${set.files.length} files of the set ${set.name}`);
+    drill.log(`verifying the ${set.files.length} files of backup set ${set.name}`);
     for (const file of set.files) verifiedFiles.push(await verifyDrillFile(file));
     return { report: buildReport({ result: "passed", booted: await bootBackupSet(drill, set, verifiedFiles) }) };
   } catch (error) {
@@ -90,7 +92,7 @@ async function chooseAndBoot(drill: DrillRequest): Promise<DrillOutcome> {
       ({ archive }) => lstatSync(archive, { throwIfNoEntry: false }) === undefined,
     );
     if (deletedFile !== undefined) {
-      const cause = `${deletedFile.archive} was removed during the drill, perhaps by a newer backup: run the drill again`;
+      const cause = `${deletedFile.archive} was deleted during the drill, perhaps by a newer backup run. Run the drill again.`;
       return { report: buildReport({ result: "not tried", cause }), code: "no-backup" };
     }
     if (!(error instanceof Refusal)) throw error;
@@ -110,7 +112,7 @@ async function bootBackupSet(
   requireMatchingCas(master, member, Date.now());
   const programs = await (drill.programs === undefined ? fetchPrograms(drill) : programsInFolder(drill.programs));
   const liveQuery = countLiveObjects(drill.hosts.master);
-  log(`restoring the snapshot into the etcd of ${member.backup.host}, closed off on this machine`);
+  log(`restoring the snapshot in a sandbox on this machine, with the etcd configuration of ${member.backup.host}`);
   const { objects, ...bootResult } = await bootBackups({
     ...selection,
     programs,
@@ -120,10 +122,11 @@ async function bootBackupSet(
   });
   const liveObjects = await liveQuery;
   if (isReachable(liveObjects) && liveObjects.cluster !== objects.cluster)
-    throw new Refusal(
-      "backup-other-cluster",
-      `${snapshot.archive} boots, and is a snapshot of another cluster: its namespace kube-system has the uid ${objects.cluster}, that of the declared masters ${liveObjects.cluster}; give each cluster a backup.archive of its own, and take a fresh backup`,
-    );
+    throw new Refusal("backup-other-cluster", {
+      summary: "The etcd snapshot boots, but belongs to another cluster.",
+      details: `In ${snapshot.archive}, the namespace kube-system has the UID ${objects.cluster}. On the configured masters, it has the UID ${liveObjects.cluster}.`,
+      fix: "Give each cluster its own `backup.archive` folder, then take a new backup.",
+    });
   const serialPaths = verifiedFiles.flatMap((file) => Object.keys(file.serials));
   const masterNames = drill.hosts.master.map(({ name }) => name);
   return {
@@ -160,10 +163,10 @@ async function chooseHosts(
   const masters = backupsOfKind("master", snapshot?.host);
   const backup = masters.find(({ host }) => wantedMaster === undefined || host === wantedMaster);
   if (snapshot === undefined || backup === undefined)
-    throw new Refusal(
-      "no-backup",
-      `the set ${set.name} has no archive of ${escapeControls(wantedMaster ?? "")}: name one of ${masters.map(({ host }) => host).join(", ")}`,
-    );
+    throw new Refusal("no-backup", {
+      summary: `Backup set ${set.name} has no archive of ${escapeControls(wantedMaster ?? "")}.`,
+      fix: `Set \`--master\` to one of these masters: ${masters.map(({ host }) => host).join(", ")}.`,
+    });
   const masterArchive = await openForBoot(backup, decryption);
   const master = { ...masterArchive, ...readApiSettings(masterArchive.files) };
   const members = backupsOfKind("etcd-config", backup.host, snapshot.host);
@@ -177,10 +180,11 @@ async function chooseHosts(
     const memberUrl = urlOfMember(master, member);
     if (memberUrl !== undefined) return { master, member, memberUrl, snapshot };
   }
-  throw new Refusal(
-    "backup-other-cluster",
-    `${backup.host} and the members of this set are of different clusters: its etcdClientInfo.urls are ${master.etcd.urls.join(", ")}, and none is of ${members.map(({ host }) => host).join(", ")}; declare the hosts of its etcd, and take a fresh backup`,
-  );
+  throw new Refusal("backup-other-cluster", {
+    summary: `${backup.host} does not use any etcd host in this backup set.`,
+    details: `Its etcdClientInfo.urls are ${master.etcd.urls.join(", ")}. None of these URLs belongs to the etcd hosts that were backed up (${members.map(({ host }) => host).join(", ")}), so they are part of another cluster.`,
+    fix: `Add the etcd hosts that ${backup.host} uses to the stack configuration, then take a new backup.`,
+  });
 }
 
 /** Counts the live cluster's objects on the first master that responds. Never throws. */
@@ -192,7 +196,7 @@ async function countLiveObjects(masters: readonly RemoteHost[]): Promise<Counted
     if (isReachable(objects)) return objects;
     first ??= objects;
   }
-  return first ?? { unreachable: "no master is declared" };
+  return first ?? { unreachable: "The stack configuration lists no master." };
 }
 
 /** Returns the reason why this machine cannot run a backup drill, or undefined if it can. */
@@ -202,6 +206,6 @@ export async function findDrillProblem({ backup: { programs } }: Settings): Prom
     await inSandbox({ bytes: 2 ** 20, addresses: [], programs: files }, () => Promise.resolve());
     return undefined;
   } catch (error) {
-    return `backup.drill: ${messageOf(error)}`;
+    return messageOf(error);
   }
 }

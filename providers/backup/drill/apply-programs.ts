@@ -36,10 +36,10 @@ export async function programsInFolder(folderPath: string): Promise<FoundProgram
   for (const name of [...drillProgramNames, ...helpers.map((helper) => `libexec/${helper}`)]) {
     const file = await executableAt(join(folder, name));
     if (file === undefined)
-      throw new Refusal(
-        "drill-impossible",
-        `${join(folder, name)} is missing, or no file that can be run: the folder of programs needs ${drillProgramNames.join(", ")}`,
-      );
+      throw new Refusal("drill-impossible", {
+        summary: `${join(folder, name)} is missing or is not executable.`,
+        fix: `Make sure that ${folder} contains these executable binaries for the drill: ${drillProgramNames.join(", ")}.`,
+      });
     files[name] = file;
   }
   return { files, origin: folder };
@@ -97,10 +97,11 @@ async function fetchProgram(name: DrillProgram, { archive, hosts, log }: Program
       failures.push(messageOf(error));
     }
   if (cachedPrograms[0] !== undefined) return cachedPrograms[0];
-  throw new Refusal(
-    "drill-impossible",
-    `the cluster's ${name} cannot be copied, and none is kept in ${folder}: name a folder of programs with --programs or backup.programs\n${failures.join("\n")}`,
-  );
+  throw new Refusal("drill-impossible", {
+    summary: `Could not copy the ${name} binary from any host for the drill.`,
+    details: [`There is no cached copy in ${folder} either.`, ...failures],
+    fix: "Set `--programs` or `backup.programs` to a local folder that contains the binaries.",
+  });
 }
 
 /** Lists the cached binaries whose content still matches the SHA-256 in their file name. */
@@ -118,7 +119,7 @@ async function cachedProgramsIn(folder: string): Promise<CachedProgram[]> {
 }
 
 async function probeProgram(host: RemoteHost, name: DrillProgram): Promise<{ bytes: number; sha256: string }> {
-  const what = `looking for ${name}`;
+  const what = `locating the ${name} binary`;
   const { stdout } = await host.ask(programProbe(name), { what, deadline: 120 });
   return parseHostOutput(host, what, () => {
     const hostFile = parseSizeAndHash(stdout);
@@ -134,16 +135,22 @@ async function copyProgram(
   folder: string,
   log: (text: string) => void,
 ): Promise<CachedProgram> {
-  log(`copying ${name} from ${host.name}, ${formatMB(bytes)}`);
+  log(`downloading the ${name} binary from ${host.name} (${formatMB(bytes)})`);
   const path = join(folder, sha256);
   const metadata = { program: name, host: host.name, sha256, takenAt: new Date().toISOString() };
-  const transfer = { script: programCopyScript(name), what: `copying ${name}`, announced: bytes, into: path, log };
+  const transfer = {
+    script: programCopyScript(name),
+    what: `downloading the ${name} binary`,
+    announced: bytes,
+    into: path,
+    log,
+  };
   await receiveFile(host, transfer, async (download) => {
     if ((await download.sha256()) === sha256) return { format: 1, ...metadata, bytes };
-    throw new Refusal(
-      "backup-altered",
-      `${host.name}: the copy of its ${name} has not the sha256 ${sha256} that it has there`,
-    );
+    throw new Refusal("backup-altered", {
+      summary: `The ${name} binary downloaded from ${host.name} differs from the original.`,
+      details: `The file on the host has the SHA-256 hash ${sha256}, but the local copy does not.`,
+    });
   });
   await chmod(path, 0o700);
   return { ...metadata, path };

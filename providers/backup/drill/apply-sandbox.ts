@@ -23,7 +23,7 @@ export interface SandboxResult {
 }
 
 export interface SandboxCommand {
-  /** What the command does, for error messages, such as "measuring the memory". */
+  /** What the command does, for error messages, such as "measuring memory usage". */
   readonly what: string;
   /** Timeout in seconds, after which the whole sandbox is killed. */
   readonly deadline: number;
@@ -44,7 +44,7 @@ export async function inSandbox<T>(layout: SandboxLayout, work: (sandbox: Sandbo
   const sandboxProcess = new SandboxProcess(layout);
   try {
     await sandboxProcess.waitUntilReady();
-    const what = "proving that it is closed";
+    const what = "verifying that the sandbox is isolated";
     const { output } = await sandboxProcess.ask(isolationProbe, { what, deadline: startStopSeconds });
     if (output !== "") throw isolationRefusal(output);
     return await work((script, command) => sandboxProcess.ask(script, command));
@@ -55,20 +55,27 @@ export async function inSandbox<T>(layout: SandboxLayout, work: (sandbox: Sandbo
 
 async function requireTools(): Promise<void> {
   const script = sh`PATH=${sandboxSearchPath}; for tool in ${sandboxTools}; do command -v "$tool" >/dev/null || echo "$tool"; done`;
-  const missing = lastLines((await localRunner.ask(script, { what: "looking for tools", deadline: 60 })).stdout, 20);
+  const missing = lastLines(
+    (await localRunner.ask(script, { what: "checking for required tools", deadline: 60 })).stdout,
+    20,
+  );
   if (missing.length > 0)
-    throw new Refusal(
-      "drill-impossible",
-      `no backup can be booted on this machine, which lacks ${missing.join(", ")}: install util-linux, iproute, tar, gzip and bash`,
-    );
+    throw new Refusal("drill-impossible", {
+      summary: "This machine is missing tools that a drill (test boot) needs.",
+      details: `These commands were not found: ${missing.join(", ")}.`,
+      fix: "Install util-linux, iproute, tar, gzip and bash.",
+    });
 }
 
 const isolationRefusal = (details: string): Refusal =>
-  new Refusal(
-    "drill-impossible",
-    `no backup can be booted on this machine, which does not let this user close one off in namespaces (${escapeControls(lastLines(details, 2).join(" / "))}): ` +
-      "allow user namespaces (sysctl user.max_user_namespaces, kernel.unprivileged_userns_clone or kernel.apparmor_restrict_unprivileged_userns; in a container, its seccomp profile), or use another machine",
-  );
+  new Refusal("drill-impossible", {
+    summary: "Could not create an isolated sandbox for the drill on this machine.",
+    details: `A drill boots the backup in its own Linux namespaces. Setting them up as this user failed: ${escapeControls(lastLines(details, 2).join(" / "))}`,
+    fix: [
+      "Allow user namespaces, or run the drill on another machine.",
+      "Check the sysctl settings user.max_user_namespaces, kernel.unprivileged_userns_clone and kernel.apparmor_restrict_unprivileged_userns. In a container, also check its seccomp profile.",
+    ],
+  });
 
 class SandboxProcess {
   readonly #child: ChildProcessWithoutNullStreams;
@@ -97,7 +104,7 @@ class SandboxProcess {
   async waitUntilReady(): Promise<void> {
     if ((await this.#nextResult(startStopSeconds)) !== undefined) return;
     await this.close();
-    throw isolationRefusal(this.#stderr || "no answer");
+    throw isolationRefusal(this.#stderr || "the sandbox did not respond");
   }
 
   /** Runs a script in the sandbox. @throws Refusal if it times out, or if `data` cannot be read */
@@ -114,9 +121,12 @@ class SandboxProcess {
     if (answer !== undefined) return answer;
     const hasTimedOut = Date.now() - startTime >= deadline * 1000;
     const reason = hasTimedOut
-      ? `it took more than ${deadline} s`
-      : "the drill's processes were ended; is this machine out of memory?";
-    throw new Refusal("drill-failed", `${what} failed: ${readError === undefined ? reason : messageOf(readError)}`);
+      ? `It timed out after ${deadline} s.`
+      : "The drill's processes were killed. This machine may be out of memory.";
+    throw new Refusal("drill-failed", {
+      summary: `The drill failed while ${what}.`,
+      details: readError === undefined ? reason : messageOf(readError),
+    });
   }
 
   async #nextResult(deadline: number): Promise<SandboxResult | undefined> {

@@ -10,7 +10,7 @@ export const lastDrillsSchema = z.object({
   passed: drillSummarySchema.optional().describe("The last drill that passed"),
   failed: drillSummarySchema.optional().describe("The last drill that failed, if none has passed since"),
   notTried: drillSummarySchema.optional().describe("The last drill, if it could not run"),
-  damaged: z.string().optional().describe("Why earlier results are unknown, until a drill passes"),
+  damaged: z.string().optional().describe("Why the results of earlier drills are unknown. Cleared when a drill passes"),
 });
 export type LastDrills = z.infer<typeof lastDrillsSchema>;
 
@@ -21,7 +21,11 @@ export async function lastDrillsIn(archive: string): Promise<LastDrills> {
   const path = manifestPath(drillsPath(archive));
   if (!existsSync(path)) return {};
   const { data } = lastDrillsSchema.safeParse(await readManifest(drillsPath(archive)));
-  return data ?? { damaged: `${path} was damaged or unreadable. Run a drill that passes, or delete the file.` };
+  return (
+    data ?? {
+      damaged: `The drill history in ${path} was damaged or unreadable. Run \`${cliCommand("drill")}\` successfully once, or delete that file.`,
+    }
+  );
 }
 
 /** Milliseconds to wait for another backup drill that is saving its result. */

@@ -24,20 +24,26 @@ const drillManifestSchema = storedFileSchema.extend({
 
 export type CheckedDrillFile = ListedBackup & z.infer<typeof drillManifestSchema>;
 
-const damagedBackup = (archive: string, seen: string): Refusal =>
-  new Refusal("backup-altered", `${archive} is damaged: ${seen}; take a fresh backup, and look at this machine's disk`);
+const damagedBackup = (archive: string, details: string): Refusal =>
+  new Refusal("backup-altered", {
+    summary: `The backup file ${archive} is damaged.`,
+    details,
+    fix: "Take a new backup, and check this machine's disk for errors.",
+  });
 
 /** Checks a backup file's size and hash. @throws Refusal if they do not match the file's manifest */
 export async function verifyDrillFile(file: ListedBackup): Promise<CheckedDrillFile> {
   const { data } = drillManifestSchema.safeParse(await readManifest(file.archive));
   if (data === undefined)
-    throw damagedBackup(file.archive, `its manifest ${manifestPath(file.archive)} is missing or cannot be read`);
+    throw damagedBackup(file.archive, `Its manifest, ${manifestPath(file.archive)}, is missing or unreadable.`);
   const { sha256, bytes } = data.stored ?? data;
   const [hash, { size }] = await Promise.all([hashFile(file.archive), stat(file.archive)]).catch((error: unknown) => {
-    throw damagedBackup(file.archive, `it cannot be read (${messageOf(error)})`);
+    throw damagedBackup(file.archive, `Could not read the file: ${messageOf(error)}`);
   });
-  if (hash !== sha256) throw damagedBackup(file.archive, `its sha256 is ${hash}, and was ${sha256} when it was taken`);
-  if (size !== bytes) throw damagedBackup(file.archive, `it has ${size} bytes, and its manifest says ${bytes}`);
+  if (hash !== sha256)
+    throw damagedBackup(file.archive, `Its SHA-256 hash is ${hash}, but was ${sha256} when the backup was taken.`);
+  if (size !== bytes)
+    throw damagedBackup(file.archive, `Its size is ${size} bytes, but its manifest lists ${bytes} bytes.`);
   return { ...data, ...file };
 }
 
@@ -55,7 +61,7 @@ export async function openDrillFile(
       yield chunk;
     }
     if (bytesRead !== bytes)
-      throw damagedBackup(archive, `its content does not have the ${bytes} bytes that its manifest says`);
+      throw damagedBackup(archive, `The size of its content differs from the ${bytes} bytes that its manifest lists.`);
   }
   return Readable.from(checkLength(decryptedStream), { objectMode: false });
 }
@@ -83,7 +89,7 @@ export async function openForBoot(backup: CheckedDrillFile, decryption: Decrypti
       if (text.length <= maxBytesPerFile) fileTexts.set(path, Buffer.from(text, "latin1").toString("utf8"));
     },
   }).catch((error: unknown) => {
-    throw damagedBackup(backup.archive, `it is no whole archive (${escapeControls(messageOf(error))})`);
+    throw damagedBackup(backup.archive, `It is not a complete tar archive: ${escapeControls(messageOf(error))}`);
   });
   const unpackedBytes = sumOf(entries, ({ size }) => size + 4096);
   return { backup, files: archivedFilesOf(backup.host, entries, fileTexts), unpackedBytes };

@@ -13,40 +13,46 @@ const stringList = z.array(stringField);
 const bootResultSchema = z.object({
   master: stringField,
   member: stringField,
-  seconds: z.number().describe("From the first file that was unpacked until the API was ready"),
-  revision: stringField.describe("Of the restored etcd; decimal"),
-  takenAt: stringField.describe("ISO 8601: when the snapshot was taken"),
-  memory: z.number().describe("Bytes of the booted processes at their greatest, and of their files"),
+  seconds: z.number().describe("The time from the start of unpacking until the API server was ready"),
+  revision: stringField.describe("The revision of the restored etcd, as a decimal number"),
+  takenAt: stringField.describe("When the snapshot was taken, in ISO 8601"),
+  memory: z.number().describe("The peak memory of the booted processes plus the size of their files, in bytes"),
   versions: stringList,
   programsFrom: stringField,
   objects: z.array(z.object({ kind: stringField, backup: z.number(), today: z.number().optional() })),
-  todayUnknown: stringField.optional().describe("Why the cluster of today could not be asked"),
-  certificates: z.array(z.object({ host: stringField, path: stringField, ends: stringField.describe("ISO 8601") })),
+  todayUnknown: stringField.optional().describe("Why the live cluster could not be queried"),
+  certificates: z.array(
+    z.object({ host: stringField, path: stringField, ends: stringField.describe("The expiry time, in ISO 8601") }),
+  ),
   lacks: z
     .object({
-      packages: stringList.describe("All that the master had installed"),
-      images: stringList.describe("Of its static pods"),
-      absent: stringList.describe("Paths that it did not have"),
-      leftOut: stringList.describe("Paths that its static pods mount, and that are not saved"),
+      packages: stringList.describe("All packages that were installed on the master"),
+      images: stringList.describe("The images of the master's static pods"),
+      absent: stringList.describe("Paths that did not exist on the master"),
+      leftOut: stringList.describe("Paths that the master's static pods mount, but that are not backed up"),
       others: stringList,
     })
-    .describe("What a real restore needs besides these backups"),
+    .describe("What a real restore needs in addition to these backups"),
 });
 
 export const drillSchema = z
   .object({
     format: z.literal(1),
     made: stringField,
-    result: z.enum(["passed", "failed", "not tried"]).describe("`not tried` says nothing about the backups"),
-    set: stringField.describe("Empty if the drill ended before it chose one"),
-    passedOver: stringList.describe("Newer sets that are incomplete or dated in the future"),
+    result: z
+      .enum(["passed", "failed", "not tried"])
+      .describe("`not tried` means that the drill could not run, so the backups were not tested"),
+    set: stringField.describe("The backup set. Empty if the drill stopped before it chose one"),
+    passedOver: stringList.describe(
+      "Newer backup sets that were skipped, because they are incomplete or dated in the future",
+    ),
     files: z
       .array(z.object({ host: stringField, archive: stringField, sha256: stringField, bytes: z.number() }))
-      .describe("Those that were proved"),
-    cause: stringField.optional().describe("Why it failed, or was not tried"),
+      .describe("The backup files that were verified"),
+    cause: stringField.optional().describe("Why the drill failed or could not run"),
     booted: bootResultSchema.optional(),
   })
-  .describe("What `openshift-masters drill` found");
+  .describe("The result of `openshift-masters drill`");
 
 export type DrillReport = z.infer<typeof drillSchema>;
 export type BootedBackupSet = z.infer<typeof bootResultSchema>;
@@ -75,7 +81,7 @@ export function drillSummaryOf({ made, set, result, cause = "", booted }: DrillR
   const message =
     booted === undefined
       ? cause
-      : `the API of ${booted.master} was ready after ${booted.seconds} s, at revision ${booted.revision}, with ${counts.join(", ")}`;
+      : `the API server from the backup of ${booted.master} was ready after ${booted.seconds} s, at etcd revision ${booted.revision}, with ${counts.join(", ")}`;
   return { at: made, set, result, says: message };
 }
 
@@ -117,12 +123,12 @@ export function findRestoreGaps({
     absent: sanitize(manifest.absent),
     leftOut: sanitize(manifest.leftOut),
     others: [
-      ...(notBackedUp.length === 0 ? [] : [`the files of ${notBackedUp.join(", ")}: this set has no archive of them`]),
+      ...(notBackedUp.length === 0 ? [] : [`the files of ${notBackedUp.join(", ")} (not in this backup set)`]),
       ...(hasSerialFile("master/ca.serial.txt")
         ? []
-        : ["the serial of OpenShift's authority: no archive of this set has it"]),
-      ...(hasSerialFile("etcd/ca/serial") ? [] : ["etcd's authority: no archive of this set has it"]),
-      "the data of volumes and of the registry: no backup holds it",
+        : ["the serial file of the OpenShift CA (not in this backup set)"]),
+      ...(hasSerialFile("etcd/ca/serial") ? [] : ["the etcd CA (not in this backup set)"]),
+      "the data in volumes and in the registry (never included in these backups)",
     ],
   };
 }

@@ -40,13 +40,13 @@ export async function collectPrerequisites(
     },
     notes:
       "unknown" in nodeImages
-        ? [`the pod and node images of ${host.name} could not be checked: ${nodeImages.unknown}`]
+        ? [`Could not check whether ${host.name} has the pod and node images: ${nodeImages.unknown}`]
         : [],
   };
 }
 
 async function probeNodeImages(peers: readonly RemoteHost[]): Promise<NodeImages | Unknown> {
-  let images: NodeImages | Unknown = { unknown: "no other master answers" };
+  let images: NodeImages | Unknown = { unknown: "No other master is reachable." };
   for (const peer of peers) {
     images = await queryOrUnknown(peer, nodeImagesProbe(), { what: "listing images", deadline: 60 }, parseNodeImages);
     if (!("unknown" in images)) break;
@@ -57,7 +57,7 @@ async function probeNodeImages(peers: readonly RemoteHost[]): Promise<NodeImages
 /** Takes each image's digest from the first master that has one. */
 async function probeDigests(peers: readonly RemoteHost[], images: readonly string[]): Promise<Map<string, string>> {
   if (images.length === 0) return new Map();
-  const options = { what: "reading the images' digests", deadline: 120 };
+  const options = { what: "reading image digests", deadline: 120 };
   const answers = await Promise.all(
     peers.map((peer) => queryHost(peer, digestsProbe(images), options, (stdout) => parseDigests(stdout, images))),
   );

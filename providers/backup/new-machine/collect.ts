@@ -40,7 +40,8 @@ export async function collectNewMachine(
     const { archive, entries, takenAt = "" } = backup;
     const texts = new Map(files.map(({ entry: { path }, bytes }) => [`/${path}`, fileFromBytes(`/${path}`, bytes)]));
     const problem = findArchiveProblem(entries, texts);
-    if (problem !== undefined) return { archive: { unknown: `its newest archive, ${archive}, ${problem}` }, facts };
+    if (problem !== undefined)
+      return { archive: { unknown: `The newest backup archive of ${host.name}, ${archive}, ${problem}.` }, facts };
     const all = pathsToRestore(entries, texts);
     const { differences } = await diffAgainstHost(host, entriesToRestore(entries, all));
     const keepsMultipath = differences.some(
@@ -54,9 +55,10 @@ export async function collectNewMachine(
     const missingSettings = settingsNotBackedUp(entries, texts);
     if (missingSettings.length > 0)
       notes.push(
-        `the archive of ${host.name} is from an earlier release, and lacks ${missingSettings.join(", ")}: before \`up\`, copy those that another master has`,
+        `The backup archive of ${host.name} was made by an earlier release, and does not contain ${missingSettings.join(", ")}. If another master has these files, copy them to ${host.name} before you run \`${pulumiCli("up")}\`.`,
       );
-    if (keepsMultipath) notes.push(`${host.name} keeps its own ${multipathConf}, which differs from the archive's`);
+    if (keepsMultipath)
+      notes.push(`${host.name} keeps its own ${multipathConf}, which differs from the one in the backup archive.`);
     return {
       archive: { archive, takenAt, paths, passedOver: skipReasons, lacks, notes },
       facts: predictRestoredFacts(facts, entries, texts),
@@ -85,10 +87,10 @@ async function newestIntactArchive({ archive: all, settings }: ProbeContext, nam
     }
   }
   const [firstReason] = skipReasons;
-  throw new Refusal(
-    "return-no-archive",
-    `${folder} has no whole archive of it${firstReason === undefined ? "" : ` (${firstReason})`}`,
-  );
+  throw new Refusal("return-no-archive", {
+    summary: `There is no intact backup archive of ${name} in ${folder}.`,
+    details: firstReason,
+  });
 }
 
 /** Lists what a restore would change on the host, parents first. @throws Refusal if a path has another file type */

@@ -65,24 +65,26 @@ export async function readBackup(
   const manifestData = manifestSchema.safeParse(await readManifest(archive)).data;
   const expectedHash = options.sha256 ?? manifestData?.sha256;
   if (expectedHash === undefined)
-    throw new Refusal(
-      "backup-altered",
-      `${archive} has no manifest that can be read (${manifestPath(archive)}): give the sha256 it must have with --sha256, from a place you trust`,
-    );
+    throw new Refusal("backup-altered", {
+      summary: `Cannot verify the archive ${archive}.`,
+      details: `Its manifest, ${manifestPath(archive)}, is missing or unreadable.`,
+      fix: `Get the archive's SHA-256 hash from a source that you trust, and pass it to \`${cliCommand("restore")}\` with \`--sha256\`.`,
+    });
   const refuseUnreadable = (error: unknown): never => {
     if (error instanceof Refusal) throw error;
-    const reason = escapeControls(messageOf(error));
-    throw new Refusal(
-      "backup-altered",
-      `cannot read the archive ${archive} (${reason}): check its name, or take another`,
-    );
+    throw new Refusal("backup-altered", {
+      summary: `Could not read the archive ${archive}.`,
+      details: escapeControls(messageOf(error)),
+      fix: "Check the path, or use another archive.",
+    });
   };
   const { sha256, bytes } = await openArchive(archive, options).then(hashStream).catch(refuseUnreadable);
   if (sha256 !== expectedHash)
-    throw new Refusal(
-      "backup-altered",
-      `${archive} is not what was backed up: its sha256 is ${sha256}, and must be ${expectedHash}; take another archive`,
-    );
+    throw new Refusal("backup-altered", {
+      summary: `The archive ${archive} is damaged or was modified.`,
+      details: `Its SHA-256 hash is ${sha256}, but should be ${expectedHash}.`,
+      fix: "Use another archive.",
+    });
   const entries: ArchiveEntry[] = [];
   let volumeEntryCount = 0;
   await readEntries(await openTar(archive, options), {
@@ -91,10 +93,11 @@ export async function readBackup(
   const listed = manifestData?.entries.filter((entry) => !isVolumeEntry(entry));
   const problems = findArchiveProblems({ entries, paths: manifestData?.paths ?? masterArchiveContent.paths, listed });
   if (problems.length > 0)
-    throw new Refusal(
-      "backup-altered",
-      `refusing the whole archive ${archive}, nothing was touched:\n${bulletList(problems)}`,
-    );
+    throw new Refusal("backup-altered", {
+      summary: `The archive ${archive} is not safe to restore.`,
+      details: ["Nothing was restored from it, because of these entries:", ...bulletList(problems)],
+      fix: "Use another archive.",
+    });
   const metadata =
     manifestData === undefined
       ? {}
@@ -153,28 +156,39 @@ export async function restoreFiles(host: RemoteHost, options: RestoreRequest): P
   const location = { root, folder: options.folder, run: options.run };
   const changes = options.differences.filter(({ state }) => state !== "same");
   if (changes.length === 0) {
-    await host.run(cleanUpScript(location), { what: `clearing up ${options.folder}`, deadline: restoreTimeoutSeconds });
+    await host.run(cleanUpScript(location), {
+      what: `removing temporary restore files in ${options.folder}`,
+      deadline: restoreTimeoutSeconds,
+    });
     return;
   }
   const scriptInput = { ...location, changes, compressed: backup.compressed && options.tarBuffer === undefined };
   const list = restoreFileList(scriptInput);
   const neededKiB = Math.ceil(sumOf(changes, ({ entry: { size } }) => size + 4096) / 1024);
   const metadata = { bytes: list.length, sha256: sha256Hex(list), kib: neededKiB };
-  const what = `putting back ${changes.length} files and folders`;
+  const what = `restoring ${changes.length} files and folders`;
   const { stdout } = await host.run(restoreScript(scriptInput, metadata), {
     what,
     deadline: restoreTimeoutSeconds + Math.ceil(backup.bytes / minBytesPerSecond),
     stdin: () => Readable.from(restoreStdin(list, options), { objectMode: false }),
   });
   const restoreError = (seen: string) =>
-    new RemoteError({ host: host.name, what, outcome: "unknown", seen, remedy: "list it again" });
-  if (!/^restored$/m.test(stdout)) throw restoreError("it did not say that everything is in place");
+    new RemoteError({
+      host: host.name,
+      what,
+      outcome: "unknown",
+      seen,
+      remedy: "Run the same command again to see which files still differ.",
+    });
+  if (!/^restored$/m.test(stdout)) throw restoreError("the host did not confirm that all files were restored");
   const entries = changes.map((change) => change.entry);
   const { seen } = await probeFiles(host, entries, root);
   const problems = compareFiles(entries, seen).filter(({ state }) => state !== "same");
   const [problem] = problems;
   if (problem !== undefined)
-    throw restoreError(`read back, ${problems.length} are not as in the archive, first ${formatFileDiff(problem)}`);
+    throw restoreError(
+      `${problems.length} of them still differ from the archive, starting with: ${formatFileDiff(problem)}`,
+    );
 }
 
 async function* restoreStdin(list: Buffer, { backup, decryption, tarBuffer }: RestoreRequest): AsyncGenerator<Buffer> {

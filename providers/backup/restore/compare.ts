@@ -39,16 +39,17 @@ export function chooseEntries(archiveEntries: readonly ArchiveEntry[], choice: R
   const allEntries = [...entriesByPath.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
   const isLink = ({ type }: ArchiveEntry) => type === "symlink" || type === "link";
   const problems = [
-    ...missingPaths.map((name) => `/${escapeControls(name)}: the archive has nothing of that name`),
+    ...missingPaths.map((name) => `/${escapeControls(name)} is not in the archive.`),
     ...(choice.skipLinks
       ? []
-      : allEntries.filter(isLink).map((entry) => `${describeLink(entry)}; --skip-links leaves links out`)),
+      : allEntries
+          .filter(isLink)
+          .map((entry) => `${describeLink(entry)}. Use \`--skip-links\` to restore everything except links.`)),
     ...allEntries.flatMap((entry) =>
-      restoreProblems(entry).map((reason) => `${displayPath(entry)}: ${reason}; put it back by hand, with tar`),
+      restoreProblems(entry).map((reason) => `${displayPath(entry)} ${reason}. Extract it manually with tar.`),
     ),
   ];
-  if (problems.length > 0)
-    throw new Refusal("restore-unsafe", `refusing to put this back, nothing was touched:\n${bulletList(problems)}`);
+  if (problems.length > 0) throw unsafeRestore("Some of the selected files cannot be restored.", problems);
   const isSdnState = ({ path }: ArchiveEntry) => sdnStateFiles.includes(`/${path}`) && !targets.includes(path);
   const isRestorable = (entry: ArchiveEntry) =>
     !isLink(entry) && !isNonUtf8Name(entry.path) && !isSdnState(entry) && !isInUserHome(entry);
@@ -58,13 +59,15 @@ export function chooseEntries(archiveEntries: readonly ArchiveEntry[], choice: R
       ...allEntries.filter(isLink).map(describeLink),
       ...allEntries
         .filter(({ path }) => isNonUtf8Name(path))
-        .map((entry) => `${displayPath(entry)}: its name is no UTF-8`),
+        .map((entry) => `${displayPath(entry)}: its name is not valid UTF-8`),
       ...allEntries
         .filter(isSdnState)
-        .map((entry) => `${displayPath(entry)}: the SDN's pods write it; --files can select it by name`),
+        .map(
+          (entry) => `${displayPath(entry)}: the SDN pods write this file (to restore it anyway, list it in --files)`,
+        ),
       ...allEntries
         .filter(isInUserHome)
-        .map((entry) => `${displayPath(entry)}: it is in a user's home folder; extract it with tar`),
+        .map((entry) => `${displayPath(entry)}: it is in a user's home folder (extract it manually with tar)`),
     ],
   };
 }
@@ -73,22 +76,25 @@ export function chooseEntries(archiveEntries: readonly ArchiveEntry[], choice: R
 const isInUserHome = ({ path }: ArchiveEntry): boolean =>
   isHomeKubeconfig(`/${path}`) && !/^(?:root|var\/roothome)\/\.kube\//.test(path);
 
-export const bulletList = (lines: readonly string[], maxLines = 40): string =>
-  [...lines.slice(0, maxLines), ...(lines.length > maxLines ? [`and ${lines.length - maxLines} more`] : [])]
-    .map((line) => `  - ${line}`)
-    .join("\n");
+export const bulletList = (lines: readonly string[], maxLines = 40): string[] =>
+  [...lines.slice(0, maxLines), ...(lines.length > maxLines ? [`and ${lines.length - maxLines} more`] : [])].map(
+    (line) => `- ${line}`,
+  );
+
+const unsafeRestore = (summary: string, problems: readonly string[]): Refusal =>
+  new Refusal("restore-unsafe", { summary, details: ["No file was restored.", ...bulletList(problems)] });
 
 const displayPath = (entry: ArchiveEntry): string => `/${escapeControls(entry.path)}`;
 const describeLink = (entry: ArchiveEntry): string =>
-  `${displayPath(entry)}: a ${entry.type === "link" ? "hard link" : "link"} to ${escapeControls(entry.target ?? "")}`;
+  `${displayPath(entry)}: it is a ${entry.type === "link" ? "hard" : "symbolic"} link to ${escapeControls(entry.target ?? "")}`;
 
 function toRelativePath(file: string): string {
   const path = file.replace(/\/+$/, "");
   if (!path.startsWith("/") || path.split("/").some((part, index) => index > 0 && ["", ".", ".."].includes(part)))
-    throw new Refusal(
-      "restore-unsafe",
-      `--files takes absolute names without "." and "..", not ${JSON.stringify(file)}`,
-    );
+    throw new Refusal("restore-unsafe", {
+      summary: `${JSON.stringify(file)} is not a valid path for \`--files\`.`,
+      fix: 'Use an absolute path without "." or ".." components.',
+    });
   return path.slice(1);
 }
 
@@ -99,9 +105,9 @@ function restoreProblems(entry: ArchiveEntry): string[] {
   if (entry.type !== "file" || isNonUtf8Name(entry.path)) return [];
   const name = entry.path.slice(entry.path.lastIndexOf("/") + 1);
   return [
-    ...(entry.sha256 === undefined ? ["it has no hash to be proved by"] : []),
+    ...(entry.sha256 === undefined ? ["has no hash, so it cannot be verified"] : []),
     ...(new TextEncoder().encode(name).length > maxNameBytes
-      ? ["its name is too long to keep the old one beside it"]
+      ? ["has a name that is too long to save a copy of the old file next to it"]
       : []),
   ];
 }
@@ -125,15 +131,15 @@ export interface FileDifference {
 /** Compares each archive entry with the host's file at the same index. @throws Refusal if their file types differ */
 export function compareFiles(chosen: readonly ArchiveEntry[], seen: readonly FileOnHost[]): FileDifference[] {
   const problems = chosen.flatMap((entry, index) => typeConflict(entry, seen[index] ?? { is: "absent" }));
-  if (problems.length > 0)
-    throw new Refusal("restore-unsafe", `refusing to put this back, nothing was touched:\n${bulletList(problems)}`);
+  if (problems.length > 0) throw unsafeRestore("Some paths on the host cannot be overwritten safely.", problems);
   return chosen.map((entry, index) => compareEntry(entry, seen[index] as FileDifference["seen"]));
 }
 
 function typeConflict(entry: ArchiveEntry, seen: FileOnHost): string[] {
-  if (seen.is === "other") return [`${displayPath(entry)}: on the host ${seen.what}; see what it is and move it away`];
+  if (seen.is === "other")
+    return [`${displayPath(entry)} ${seen.what} on the host. Check what it is, and move it away.`];
   if (seen.is === "absent" || seen.is === entry.type) return [];
-  return [`${displayPath(entry)}: a ${entry.type} in the archive, a ${seen.is} on the host`];
+  return [`${displayPath(entry)} is a ${entry.type} in the archive, but a ${seen.is} on the host.`];
 }
 
 function compareEntry(entry: ArchiveEntry, seen: FileDifference["seen"]): FileDifference {
@@ -146,9 +152,9 @@ function compareEntry(entry: ArchiveEntry, seen: FileDifference["seen"]): FileDi
   return { entry, state: changes.length === 0 ? "same" : "differs", seen, in: changes };
 }
 
-/** Formats a difference for the user: `differs 0600 0:0 /etc/etcd/etcd.conf (there: content, mode 0644)`. */
+/** Formats a difference: `differs 0600 0:0 /etc/etcd/etcd.conf (different on the host: content, mode 0644)`. */
 export function formatFileDiff({ entry, state, in: changes }: FileDifference): string {
-  const hostNote = changes.length === 0 ? "" : `  (there: ${changes.join(", ")})`;
+  const hostNote = changes.length === 0 ? "" : `  (different on the host: ${changes.join(", ")})`;
   return `${state.padEnd(8)} ${entry.mode} ${entry.uid}:${entry.gid}  ${displayPath(entry)}${entry.type === "folder" ? "/" : ""}${hostNote}`;
 }
 
@@ -207,10 +213,10 @@ export function entriesToRestore(entries: readonly ArchiveEntry[], paths: readon
   const chosen = new Set(files.map(({ path }) => path));
   const danglingLink = links.find(({ type, target = "" }) => type === "link" && !chosen.has(target));
   if (danglingLink !== undefined)
-    throw new Refusal(
-      "restore-unsafe",
-      `${JSON.stringify(`/${danglingLink.path}`)} is a hard link to a file that is not put back`,
-    );
+    throw new Refusal("restore-unsafe", {
+      summary: `Cannot restore the hard link ${JSON.stringify(`/${danglingLink.path}`)}.`,
+      details: "The file that it links to is not among the files to restore.",
+    });
   const parentFolders = [...paths, "/var/lib/origin/", `${masterPaths.disabled}/`].flatMap((path) => {
     const parts = path.split("/").slice(1, -1);
     return parts.map((_part, index) => parts.slice(0, index + 1).join("/"));

@@ -65,12 +65,12 @@ function parseFileOnHost(answer: string): FileOnHost {
     /^(folder|file) ([0-7]{1,4}) (\d{1,10}) (\d{1,10})(?: ([0-9a-f]{64}))?$/.exec(answer) ?? [];
   const modeAndOwner = { mode, uid: Number(uid), gid: Number(gid) };
   if (answer === "absent") return { is: "absent" };
-  if (answer === "through") return { is: "other", what: "its folder is reached through a link" };
-  if (answer === "link") return { is: "other", what: "it is a link" };
-  if (answer === "special") return { is: "other", what: "it is neither a file nor a folder" };
+  if (answer === "through") return { is: "other", what: "has a symbolic link in its parent path" };
+  if (answer === "link") return { is: "other", what: "is a symbolic link" };
+  if (answer === "special") return { is: "other", what: "is neither a regular file nor a folder" };
   if (fileType === "folder" && sha256 === "") return { is: fileType, ...modeAndOwner };
   if (fileType === "file" && sha256 !== "") return { is: fileType, ...modeAndOwner, sha256 };
-  throw new Refusal("output-unparsable", "the host did not tell of every file what it has there");
+  throw new Refusal("output-unparsable", { summary: "The host did not report the state of every file." });
 }
 
 export interface RestoreLocation {
@@ -121,24 +121,25 @@ done`;
 const fileNamesLoop = `while [ $# -gt 0 ]; do [ "$1" != file ] || printf "%s\\0" "$2"; shift ${fieldsPerEntry}; done`;
 
 /** Checks, before anything is restored, that each file arrived intact and that its target has not changed. */
-const checkLoop = entryLoop(`  ! through "$above" || no "$above is reached through a link"
-  is_as_seen || no "$at is not what it was when it was listed; list again"
-  [ "$kind" = folder ] || { [ -f "$new" ] && [ ! -L "$new" ] && [ "$(sum "$new")" = "$hash" ]; } || no "$at did not arrive as the manifest lists it"`);
+const checkLoop =
+  entryLoop(`  ! through "$above" || no "The path $above contains a symbolic link, so it is not safe to restore files there."
+  is_as_seen || no "$at changed after it was compared with the archive. Run the same command again."
+  [ "$kind" = folder ] || { [ -f "$new" ] && [ ! -L "$new" ] && [ "$(sum "$new")" = "$hash" ]; } || no "The uploaded copy of $at does not match the manifest."`);
 
 /** Stages each new file next to its target. No existing file is changed yet. */
 const stageLoop = entryLoop(`  if [ "$kind" = folder ]; then
-    [ "$was" = folder ] || { mkdir -- "$at" && printf "%s\\0" "$at" >>"$work/made" && chown -- "$owner" "$at" && chmod -- "$mode" "$at" || no "the folder $at cannot be made"; }
+    [ "$was" = folder ] || { mkdir -- "$at" && printf "%s\\0" "$at" >>"$work/made" && chown -- "$owner" "$at" && chmod -- "$mode" "$at" || no "Could not create the folder $at."; }
     continue
   fi
-  cp -dT --preserve=all -- "$new" "$temp" || cp -dpT -- "$new" "$temp" || no "$temp cannot be written"
-  touch -- "$temp" && [ "$(stat -c %a:%u:%g -- "$temp")" = "$mode:$owner" ] && [ "$(sum "$temp")" = "$hash" ] || no "owner, mode or content cannot be put on $temp"
-  [ "$was" = absent ] || { cp -dT --preserve=all -- "$at" "$kept" && chmod 600 -- "$kept" && cmp -s -- "$at" "$kept"; } || no "the old $at cannot be kept"`);
+  cp -dT --preserve=all -- "$new" "$temp" || cp -dpT -- "$new" "$temp" || no "Could not write $temp."
+  touch -- "$temp" && [ "$(stat -c %a:%u:%g -- "$temp")" = "$mode:$owner" ] && [ "$(sum "$temp")" = "$hash" ] || no "Could not give $temp the right owner, mode and content."
+  [ "$was" = absent ] || { cp -dT --preserve=all -- "$at" "$kept" && chmod 600 -- "$kept" && cmp -s -- "$at" "$kept"; } || no "Could not save a copy of the old $at."`);
 
 /** Moves each staged file into place. It keeps its SELinux label from the archive, or else gets the default label. */
 const renameLoop =
-  entryLoop(`  if [ "$kind" = folder ]; then [ -d "$at" ] && [ ! -L "$at" ] && chown -- "$owner" "$at" && chmod -- "$mode" "$at" || no "owner and mode cannot be put on $at"; continue; fi
-  ! through "$above" && is_as_seen || no "$at changed in the meantime; what was renamed before it stays, list again"
-  mv -fT -- "$temp" "$at" || no "$temp cannot be renamed"
+  entryLoop(`  if [ "$kind" = folder ]; then [ -d "$at" ] && [ ! -L "$at" ] && chown -- "$owner" "$at" && chmod -- "$mode" "$at" || no "Could not set the owner and mode of $at."; continue; fi
+  ! through "$above" && is_as_seen || no "$at changed during the restore. The files that were already restored stay in place."
+  mv -fT -- "$temp" "$at" || no "Could not rename $temp to $at."
   if command -v selinuxenabled >/dev/null && selinuxenabled && [ "$(stat -c %C -- "$new")" = "$(stat -c %C -- "$work")" ]; then restorecon -- "$at" || :; fi`);
 
 const cleanupLoop = entryLoop(`  [ "$kind" != file ] || rm -f -- "$temp"
@@ -155,8 +156,8 @@ die() { printf '%s\\n' "$*" >&2; exit 1; }
 root=${options.root}; folder=${options.folder}; run=${options.run}; work=$folder/.restore-$run.work; renaming=; ended=
 export root work run renaming
 names=${fileNamesLoop}; check=${checkLoop}; stage=${stageLoop}; rename=${renameLoop}; drop=${cleanupLoop}
-mkdir -p -- "$folder" && [ -d "$folder" ] && [ ! -L "$folder" ] && [ "$(stat -c %u -- "$folder")" = "$(id -u)" ] || die "$folder is not our own folder; see who made it and move it away"
-chmod 700 -- "$folder" && exec 9>>"$folder/.restore.lock" && flock -w 30 9 || die "another restore is at work on this host (it holds $folder/.restore.lock)"`,
+mkdir -p -- "$folder" && [ -d "$folder" ] && [ ! -L "$folder" ] && [ "$(stat -c %u -- "$folder")" = "$(id -u)" ] || die "$folder is not a real folder owned by the current user. Check who created it, and move it away."
+chmod 700 -- "$folder" && exec 9>>"$folder/.restore.lock" && flock -w 30 9 || die "Another restore is running on this host, and holds $folder/.restore.lock."`,
     String.raw`${shellHelpers}
 find "$folder" -xdev -mindepth 1 -maxdepth 1 -name '.restore-*.work' | while IFS= read -r old; do
   [ ! -f "$old/list" ] || ( run=${"${old##*/.restore-}"}; run=${"${run%.work}"}; renaming=yes; ${xargsLoop(fieldsPerEntry, "drop")} <"$old/list" )
@@ -181,18 +182,18 @@ export function restoreScript(options: RestoreInput, list: { bytes: number; sha2
   }
   rm -rf -- "$work"
 }
-mkdir -- "$work" "$work/tree" || die "$work cannot be made"
+mkdir -- "$work" "$work/tree" || die "Could not create $work."
 ${cleanupOnExit("clean")}`,
-    sh`head -c ${list.bytes} >"$work/arriving" && [ "$(sum "$work/arriving")" = ${list.sha256} ] || die "the list did not arrive whole"
-has=$(df -Pk -- "$folder" | tail -n 1 | awk '{ print $4 }'); [ "$has" -ge ${list.kib * 2} ] || die "$folder has $has KiB free, twice the need of ${list.kib} KiB is wanted"`,
+    sh`head -c ${list.bytes} >"$work/arriving" && [ "$(sum "$work/arriving")" = ${list.sha256} ] || die "The list of files to restore was not uploaded completely."
+has=$(df -Pk -- "$folder" | tail -n 1 | awk '{ print $4 }'); [ "$has" -ge ${list.kib * 2} ] || die "Not enough disk space in $folder: $has KiB are free, but the restore needs twice ${list.kib} KiB."`,
     extractShell(options.compressed),
-    String.raw`[ -z "$(find "$work/tree" ! -type f ! -type d | head -n 1)" ] || die "something that is no file came out of the archive"
-${xargsLoop(fieldsPerEntry, "check")} <"$work/arriving" || die "nothing was changed"
+    String.raw`[ -z "$(find "$work/tree" ! -type f ! -type d | head -n 1)" ] || die "The archive contained an entry that is neither a regular file nor a folder."
+${xargsLoop(fieldsPerEntry, "check")} <"$work/arriving" || die "No file was changed."
 mv -- "$work/arriving" "$work/list"
-${xargsLoop(fieldsPerEntry, "stage")} <"$work/list" || die "nothing was changed"
+${xargsLoop(fieldsPerEntry, "stage")} <"$work/list" || die "No file was changed."
 sync
 renaming=yes
-${xargsLoop(fieldsPerEntry, "rename")} <"$work/list" || die "not everything is in place: run it again"
+${xargsLoop(fieldsPerEntry, "rename")} <"$work/list" || die "Not all files were restored. Run the same command again."
 sync
 ended=yes
 echo restored`,
@@ -204,7 +205,7 @@ const extractShell = (isCompressed: boolean): string => String.raw`${tarAttribut
 for option in --xattrs-include=*; do tar $option -cf /dev/null -T /dev/null 2>/dev/null && kept="$kept $option"; done
 ${xargsLoop(fieldsPerEntry, "names")} <"$work/arriving" >"$work/names"
 if [ -s "$work/names" ]; then
-  ${isCompressed ? "gzip -dc | " : ""}tar $kept -xpf - --numeric-owner --no-wildcards --no-unquote --no-recursion -C "$work/tree" --null -T "$work/names" || die "the archive did not arrive, or cannot be unpacked; is the disk of $folder full?"
+  ${isCompressed ? "gzip -dc | " : ""}tar $kept -xpf - --numeric-owner --no-wildcards --no-unquote --no-recursion -C "$work/tree" --null -T "$work/names" || die "Could not upload or unpack the archive. Check whether the disk that holds $folder is full."
 else cat >/dev/null; fi`;
 
 /** Creates each link, unless it is already correct. Any other file at the link's path is renamed first. */
@@ -214,7 +215,7 @@ aside() { { [ ! -e "$at" ] && [ ! -L "$at" ]; } || mv -T -- "$at" "$kept"; }
 label() { ! command -v selinuxenabled >/dev/null || ! selinuxenabled || restorecon -- "$at"; }
 while [ $# -gt 0 ]; do
   kind=$1; at=$root/$2; to=$3; owner=$4; above=$root/$5; kept=$root/$6; shift 6
-  ! through "$above" || { echo "$above is reached through a link" >&2; exit 255; }
+  ! through "$above" || { echo "The path $above contains a symbolic link, so it is not safe to restore files there." >&2; exit 255; }
   case $kind in
     link) [ "$at" -ef "$root/$to" ] || { aside && ln -T -- "$root/$to" "$at"; } ;;
     symlink) { [ "$(readlink -- "$at")" = "$to" ] || { aside && ln -sT -- "$to" "$at"; }; } && chown -h -- "$owner" "$at" && label ;;

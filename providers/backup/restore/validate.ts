@@ -44,20 +44,20 @@ function entryProblems(
   typeByPath: ReadonlyMap<string, string>,
 ): string[] {
   const { path, type } = entry;
-  if (path.startsWith("/")) return ["an absolute name"];
+  if (path.startsWith("/")) return ["the path is absolute"];
   const parts = path.split("/");
   if (parts.some((part) => part === "" || part === "." || part === "..") || path.includes("\0"))
-    return ['a name with ".", ".." or an empty part'];
-  if (type === "other") return ["neither a file, a folder nor a link: a device or a pipe"];
+    return ['the path contains ".", ".." or an empty component'];
+  if (type === "other") return ["it is a special file, such as a device or a pipe"];
   if (
     !isGeneratedFile(path) &&
     !paths.some((folder) => `/${path}` === folder || `/${path}`.startsWith(`${folder.replace(/\/+$/, "")}/`))
   )
-    return ["outside the paths of this backup"];
+    return ["it is outside the paths that were backed up"];
   const badParent = parts
     .map((_, depth) => parts.slice(0, depth).join("/"))
     .find((folder) => (typeByPath.get(folder) ?? "folder") !== "folder");
-  return badParent === undefined ? [] : [`below ${escapeControls(badParent)}, which is no folder in this archive`];
+  return badParent === undefined ? [] : [`its parent, ${escapeControls(badParent)}, is not a folder in this archive`];
 }
 
 /** Nested backup paths can include a file twice. That is harmless unless the two entries differ. */
@@ -69,7 +69,7 @@ function duplicateProblems(entries: readonly ArchiveEntry[]): string[] {
     keyByPath.set(entry.path, comparisonKey(entry));
     return previousKey === undefined || previousKey === comparisonKey(entry)
       ? []
-      : [formatProblem(entry.path, "there twice, and not the same")];
+      : [formatProblem(entry.path, "the archive contains two different versions of it")];
   });
 }
 
@@ -79,9 +79,11 @@ function manifestProblems(entries: readonly ArchiveEntry[], manifestEntries: rea
   const surplusPaths = (countsA: ReadonlyMap<string, number>, countsB: ReadonlyMap<string, number>) =>
     [...countsA].filter(([key, count]) => (countsB.get(key) ?? 0) < count).map(([key]) => key.split("\0")[0] ?? "");
   return [
-    ...surplusPaths(counts, listedCounts).map((path) => formatProblem(path, "not as the manifest lists it")),
+    ...surplusPaths(counts, listedCounts).map((path) =>
+      formatProblem(path, "it is in the archive, but the manifest has no matching entry"),
+    ),
     ...surplusPaths(listedCounts, counts).map((path) =>
-      formatProblem(path, "listed in the manifest, and not so in the archive"),
+      formatProblem(path, "it is in the manifest, but the archive has no matching entry"),
     ),
   ];
 }

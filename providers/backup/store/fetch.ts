@@ -22,7 +22,7 @@ export async function fetchBackup(
   expected: { bytes: number; sha256: string },
   verify: (localCopy: ReceivedFile) => Promise<object>,
 ): Promise<LocalBackup & { path: string }> {
-  const what = `copying ${location.path} to ${join(options.archive, host.name)}`;
+  const what = `downloading ${location.path} (into the local folder ${join(options.archive, host.name)})`;
   const transfer = {
     script: sh`cat -- ${location.part}`,
     what,
@@ -38,8 +38,8 @@ export async function fetchBackup(
         host: host.name,
         what,
         outcome: "failed",
-        seen: `${bytes} bytes of sha256 ${sha256} came, announced were ${expected.bytes} of ${expected.sha256}`,
-        remedy: "try again; if it happens again, look at that host's disk",
+        seen: `received ${bytes} bytes with SHA-256 ${sha256}, but expected ${expected.bytes} bytes with SHA-256 ${expected.sha256}`,
+        remedy: "Try again. If the error repeats, check that host's disk.",
       });
     const extraFields = await verify(download);
     await finalizeOnHost(host, download, location);

@@ -46,7 +46,9 @@ export async function describeLostBackups(
   );
   return states
     .filter(({ state }) => state !== "there")
-    .map(({ record, state }) => `${record.archive} is ${state}: ${remedy}`);
+    .map(
+      ({ record, state }) => `${record.archive} is ${state === "gone" ? "missing" : "damaged or modified"}: ${remedy}.`,
+    );
 }
 
 /** Returns a file's SHA-256 in hex. It reuses one buffer, as a stream would allocate as much as the file's size. */

@@ -30,7 +30,8 @@ export async function findLostArchives(
   return { recreatableLosses, permanentLosses };
 }
 
-const retiredHostMessage = "its host has left, so it cannot be taken again, and `up` removes its record";
+const retiredHostMessage =
+  "its host was retired, so this backup cannot be taken again, and the next run removes it from the Pulumi state";
 
 /** Reports the permanently lost archives in the resource output `notes`, which the next printed plan shows. */
 export const lostArchiveNotes = ({ permanentLosses }: LostArchives): { notes?: string[] } =>

@@ -54,8 +54,8 @@ export async function skippedArchives(chosenArchive: string): Promise<string[]> 
   );
   const messages = newerArchives.map(async ({ archive, set }) => {
     if (!manifestSchema.safeParse(await readManifest(archive)).success)
-      return `the manifest of ${archive} is missing or damaged`;
-    return isInFuture(backupSetTime(set), Date.now()) ? `${archive} is dated in the future` : [];
+      return `The manifest of ${archive} is missing or damaged.`;
+    return isInFuture(backupSetTime(set), Date.now()) ? `${archive} is dated in the future.` : [];
   });
   return (await Promise.all(messages)).flat();
 }
@@ -104,7 +104,7 @@ export async function readVerifiedFiles(
   return wantedFiles.map(({ path, source }): ArchivedFile => {
     const bytes = contents.get(source?.path ?? "");
     if (source === undefined || bytes === undefined || sha256Hex(bytes) !== source.sha256)
-      throw new Refusal("backup-altered", `/${path} cannot be read whole from ${archive}`);
+      throw new Refusal("backup-altered", { summary: `Could not read an intact copy of /${path} from ${archive}.` });
     return { entry: { ...source, path }, bytes };
   });
 }

@@ -37,7 +37,11 @@ export async function openArchive(path: string, options: DecryptionOptions = {})
     fileStream.destroy();
     throw new Refusal(
       "backup-identity",
-      `${path} cannot be decrypted (${messageOf(cause)}): is this the identity that belongs to the public key of backup.encrypt?`,
+      {
+        summary: `Could not decrypt ${path}.`,
+        details: `age reported: ${messageOf(cause)}`,
+        fix: "Check that the age identity (private key) matches the public key in `backup.encrypt`.",
+      },
       { cause },
     );
   }
@@ -50,10 +54,11 @@ function createDecrypter(path: string, identity: string, fileStream: Readable): 
     decrypter.addIdentity(identity);
   } catch {
     fileStream.destroy();
-    throw new Refusal(
-      "backup-identity",
-      `${path} cannot be decrypted: the identity given for it is not well-formed; is it cut off or mistyped?`,
-    );
+    throw new Refusal("backup-identity", {
+      summary: `Could not decrypt ${path}.`,
+      details: "The age identity (private key) is malformed.",
+      fix: "Check that the key in the identity file is complete and has no typos.",
+    });
   }
   return decrypter;
 }
@@ -69,18 +74,22 @@ export const gunzipStream = (bytes: Readable): Readable => pipeline(bytes, creat
 
 async function readAgeKey(path: string, file: string | undefined): Promise<string> {
   if (file === undefined)
-    throw new Refusal(
-      "backup-identity",
-      `${path} is encrypted: name the identity file of backup.encrypt's key (backup.identity in the configuration, or age -d -i <file> by hand)`,
-    );
+    throw new Refusal("backup-identity", {
+      summary: `${path} is encrypted, but no private key is configured.`,
+      fix: "Set `backup.identity` to the age identity file that matches the public key in `backup.encrypt`. Or decrypt the file manually with `age -d -i <identity file>`.",
+    });
   const text = await readFile(file, "utf8").catch((cause: unknown) => {
-    throw new Refusal(
-      "backup-identity",
-      `the identity file ${file} cannot be read (${cause instanceof Error ? cause.message : ""})`,
-    );
+    throw new Refusal("backup-identity", {
+      summary: `Could not read the age identity file ${file}.`,
+      details: messageOf(cause),
+      fix: "Check the file's path and permissions.",
+    });
   });
   const key = /^AGE-SECRET-KEY-[A-Z0-9-]+$/m.exec(text)?.[0];
   if (key === undefined)
-    throw new Refusal("backup-identity", `${file} holds no age identity (a line AGE-SECRET-KEY-1…)`);
+    throw new Refusal("backup-identity", {
+      summary: `${file} does not contain an age identity (private key).`,
+      fix: "Use a file that has a line starting with `AGE-SECRET-KEY-1`.",
+    });
   return key;
 }

@@ -17,7 +17,7 @@ import { openArchive } from "./open-archive.ts";
 export interface FileTransfer {
   /** The script that prints the file's content to stdout. */
   readonly script: string;
-  /** What the transfer does, for error messages, such as `copying /backup/…`. */
+  /** What the transfer does, for error messages, such as `downloading /backup/…`. */
   readonly what: string;
   /** The size in bytes that the host reported in advance. */
   readonly announced: number;
@@ -94,13 +94,16 @@ async function removePartialFiles(archive: string): Promise<void> {
   await Promise.all(leftoverFiles.map((name) => rm(join(folder, name), { force: true })));
 }
 
+const freeSpaceAdvice = "Free some disk space, or set `backup.archive` to a folder on another disk.";
+
 async function checkLocalSpace(folder: string, transfer: FileTransfer): Promise<void> {
   const availableBytes = await freeBytes(folder);
   if (availableBytes < 2 * transfer.announced + minFreeBytes)
-    throw new Refusal(
-      "disk-space",
-      `refusing to copy ${basename(transfer.into)} to ${folder}: ${formatMB(availableBytes)} free, twice its ${formatMB(transfer.announced)} and a reserve of ${formatMB(minFreeBytes)} wanted; free some, or name another backup.archive`,
-    );
+    throw new Refusal("disk-space", {
+      summary: `There is not enough disk space in ${folder} on this machine.`,
+      details: `Downloading ${basename(transfer.into)} (${formatMB(transfer.announced)}) needs twice its size plus a reserve of ${formatMB(minFreeBytes)}. Only ${formatMB(availableBytes)} is free.`,
+      fix: freeSpaceAdvice,
+    });
 }
 
 async function downloadToFile(
@@ -126,13 +129,16 @@ async function downloadToFile(
       plainCounter.take(chunk);
       reportProgress(plainCounter.bytes());
       if (plainCounter.bytes() > maxAcceptedBytes(transfer.announced))
-        throw transferError(`more than 1.2 times the announced ${transfer.announced} bytes came`, "look at that host");
+        throw transferError(
+          `the host sent more than 1.2 times the expected ${transfer.announced} bytes`,
+          "Check on that host why the backup is larger than expected.",
+        );
       if (plainCounter.bytes() - bytesAtDiskCheck > bytesPerDiskCheck) {
         bytesAtDiskCheck = plainCounter.bytes();
         if ((await freeBytes(dirname(part))) < minFreeBytes)
           throw transferError(
-            `this machine's disk is filling up: less than ${formatMB(minFreeBytes)} are left below ${dirname(part)}`,
-            "free some, or name another backup.archive",
+            `less than ${formatMB(minFreeBytes)} of disk space is left in ${dirname(part)} on the local machine`,
+            freeSpaceAdvice,
           );
       }
       if (transfer.tap !== undefined && !writeToTap(transfer.tap, chunk)) await waitForDrain(transfer.tap);
@@ -147,7 +153,7 @@ async function downloadToFile(
   // Wait for both results. A failed local write also makes the host's command fail, so it is the error to report.
   const [writeResult, exitResult] = await Promise.allSettled([writePromise, done]);
   if (writeResult.status === "rejected" || exitResult.status === "rejected" || exitResult.value.code !== 0)
-    transfer.tap?.destroy(new Error("the transfer broke"));
+    transfer.tap?.destroy(new Error("the download was interrupted"));
   // The host's exit status is more useful than a write error that only says that the stream ended.
   if (exitResult.status === "fulfilled" && exitResult.value.code !== 0 && hasNoLocalWriteError(writeResult))
     throw new RemoteError({
@@ -163,7 +169,11 @@ async function downloadToFile(
     if (reason instanceof RemoteError || reason instanceof Refusal) throw reason;
     if (exitResult.status === "rejected" && hasNoLocalWriteError(writeResult)) throw exitResult.reason;
     const problem = reason instanceof Error ? escapeControls(reason.message) : String(reason);
-    throw transferError(problem, "see that this machine can write there, and has room", reason);
+    throw transferError(
+      problem,
+      `Check that ${dirname(part)} on the local machine is writable and has enough disk space.`,
+      reason,
+    );
   }
   if (exitResult.status === "rejected") throw exitResult.reason;
   const stored =
@@ -214,7 +224,7 @@ async function writeFile(path: string, chunks: AsyncIterable<Uint8Array>): Promi
 const blockSize = 1 << 20;
 
 function writeToTap(tap: Writable, chunk: Uint8Array): boolean {
-  if (tap.destroyed) throw tap.errored ?? new Error("nobody reads the archive any more");
+  if (tap.destroyed) throw tap.errored ?? new Error("the archive's reader stopped before the download finished");
   return tap.write(chunk);
 }
 
@@ -224,7 +234,7 @@ async function waitForDrain(tap: Writable): Promise<void> {
     await Promise.race([
       once(tap, "drain", { signal: abortController.signal }),
       once(tap, "close", { signal: abortController.signal }).then(() => {
-        throw tap.errored ?? new Error("nobody reads the archive any more");
+        throw tap.errored ?? new Error("the archive's reader stopped before the download finished");
       }),
     ]);
   } finally {
@@ -256,7 +266,7 @@ function progressReporter(transfer: FileTransfer, hostName: string): (size: numb
     last = performance.now();
     const percent = Math.min(100, Math.floor((100 * size) / Math.max(1, transfer.announced)));
     transfer.log(
-      `${hostName}: ${basename(transfer.into)}: ${formatMB(size)} of ${formatMB(transfer.announced)} copied (${percent} %)`,
+      `${hostName}: downloading ${basename(transfer.into)}, ${formatMB(size)} of ${formatMB(transfer.announced)} (${percent}%)`,
     );
   };
 }

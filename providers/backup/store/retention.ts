@@ -29,7 +29,7 @@ export async function removeExpiredBackups(options: PruneOptions): Promise<void>
     ({ verified }) => verified,
   );
   if (!isCompleteSet({ files: current })) {
-    options.log("this run's set is not complete yet, so no old backup is removed");
+    options.log("keeping all old backups, because this run's backup set is not complete yet");
     return;
   }
   const copies = await checkBackups(filesForRetention(await ownClusterBackups(allFiles, current, options), current));
@@ -39,7 +39,7 @@ export async function removeExpiredBackups(options: PruneOptions): Promise<void>
     // Delete the archive before its manifest, because an archive without a manifest would never be deleted.
     await rm(archive, { force: true });
     await rm(manifestPath(archive), { force: true });
-    options.log(`removed ${archive}`);
+    options.log(`deleted the old backup ${archive}`);
   }
   const hosts = [...new Set(current.map(({ host }) => host))].map(options.host);
   const hostCopies = (await Promise.all(hosts.map((host) => listHostCopies(host, copies, options)))).flat();
@@ -74,8 +74,8 @@ async function ownClusterBackups(
   }
   if (foreignSets.length > 0)
     warn(
-      `${archive} also has sets of another cluster: ${truncatedList(foreignSets, 3)}. They are left alone, but a drill may ` +
-        "pick one. Give each stack its own backup.archive.",
+      `${archive} also contains backup sets of another cluster: ${truncatedList(foreignSets, 3)}. They are not deleted, but a drill may ` +
+        "choose one of them by mistake. Give each stack its own `backup.archive` folder.",
     );
   return ownFiles;
 }
@@ -91,14 +91,14 @@ function warnAboutIgnored(copies: readonly CheckedBackup[], { current, now, arch
   const futureSets = backupSetsOf(copies, now).flatMap(({ name, isFutureDated }) => (isFutureDated ? name : []));
   if (futureSets.length > 0)
     warn(
-      `${archive} has sets that are dated in the future: ${truncatedList(futureSets, 3)}. They are not counted and not removed. ` +
-        "Check this machine's clock; if it is right, delete their files here and on the hosts.",
+      `${archive} contains backup sets that are dated in the future: ${truncatedList(futureSets, 3)}. They do not count toward \`backup.keep\`, and are not deleted. ` +
+        "Check this machine's clock. If it is correct, delete their files on this machine and on the hosts.",
     );
   const damagedFiles = copies.flatMap((file) => (file.verified || file.set === current ? [] : file.archive));
   if (damagedFiles.length > 0)
     warn(
       `These files do not match their manifests, and do not count as backups: ${truncatedList(damagedFiles, 3)}. ` +
-        "Check this machine's disk, then delete them.",
+        "Check this machine's disk for errors, then delete these files.",
     );
 }
 
@@ -115,7 +115,7 @@ async function listHostCopies(
   const options = { what: `listing ${folder}`, deadline: 60 };
   const sizes = await queryHost(host, listBackupsScript(folder), options, parseSizes);
   if ("unreachable" in sizes) {
-    warn(`Old backups on ${host.name} were not removed: ${sizes.unreachable}`);
+    warn(`Old backups on ${host.name} were not deleted: ${sizes.unreachable}`);
     return [];
   }
   const localCopies = new Map(copies.map((file) => [posix.basename(file.archive, ".age"), file]));
@@ -142,10 +142,10 @@ async function removeHostCopies(
   try {
     for (let offset = 0; offset < paths.length; offset += removalBatchSize) {
       const batch = paths.slice(offset, offset + removalBatchSize);
-      await host.run(removeBackupsScript(batch), { what: "removing old backups", deadline: 300 });
-      for (const path of batch) options.log(`${host.name}: removed ${path}`);
+      await host.run(removeBackupsScript(batch), { what: "deleting old backups", deadline: 300 });
+      for (const path of batch) options.log(`${host.name}: deleted the old backup ${path}`);
     }
   } catch (error) {
-    options.warn(`Old backups on ${host.name} were not removed: ${messageOf(error)}`);
+    options.warn(`Old backups on ${host.name} were not deleted: ${messageOf(error)}`);
   }
 }

@@ -18,7 +18,11 @@ const listFolder = (folder: string): Promise<string[]> =>
     (names) => names.sort(),
     (error: unknown) => {
       if (["ENOENT", "ENOTDIR"].includes(errorCode(error))) return [];
-      throw new Refusal("no-backup", `${folder} cannot be read (${messageOf(error)}): do it as the user who owns it`);
+      throw new Refusal("no-backup", {
+        summary: `Could not read the backup folder ${folder}.`,
+        details: messageOf(error),
+        fix: "Run the command as the user who owns that folder.",
+      });
     },
   );
 

@@ -34,7 +34,9 @@ export async function readEntries(tarStream: Readable, listener: EntryListener):
     let count = 0;
     for await (const entry of extractor) {
       if ((count += 1) > maxEntries)
-        throw new Refusal("backup-altered", `the archive holds more than ${maxEntries} entries`);
+        throw new Refusal("backup-altered", {
+          summary: `The archive exceeds the limit of ${maxEntries} files and folders.`,
+        });
       listener.each(await readTarEntry(entry.header, entry as AsyncIterable<Buffer>, listener));
     }
   })();

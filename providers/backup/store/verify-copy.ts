@@ -23,10 +23,10 @@ export async function finalizeOnHost(host: RemoteHost, download: ReceivedFile, p
       host: host.name,
       what,
       outcome: "failed",
-      seen: `${download.bytes} bytes of sha256 ${local} came, and ${remote.bytes} of ${remote.sha256} lie there: it is not what was copied`,
-      remedy: "try again; if it happens again, look at that host's disk",
+      seen: `the local copy (${download.bytes} bytes, SHA-256 ${local}) differs from the file on the host (${remote.bytes} bytes, SHA-256 ${remote.sha256})`,
+      remedy: "Try again. If the error repeats, check that host's disk.",
     });
-  await host.run(finalizeBackupScript(place), { what: `naming ${place.path}`, deadline: 60 });
+  await host.run(finalizeBackupScript(place), { what: `renaming the finished backup to ${place.path}`, deadline: 60 });
   return local;
 }
 
@@ -53,10 +53,10 @@ export function checkCounts(
   if (local.entries === remote.entries && local.files === remote.files) return;
   throw new RemoteError({
     host: host.name,
-    what: `verifying the copy of ${place.path}`,
+    what: `verifying ${place.path}`,
     outcome: "failed",
-    seen: `${local.entries} entries here, ${remote.entries} counted on the host`,
-    remedy: "try again; if it happens again, look at that host",
+    seen: `the local copy has ${local.entries} entries (${local.files} files), but the host counted ${remote.entries} entries (${remote.files} files)`,
+    remedy: "Try again. If the error repeats, check that host.",
   });
 }
 

@@ -5,9 +5,10 @@ import { whyLabCannotRun } from "./demo/lab-support.ts";
 
 await main(async () => {
   const options = process.argv.slice(2);
-  if (options.some((option) => option !== "--simulate")) throw new Failed("usage: npm run demo [-- --simulate]");
+  if (options.some((option) => option !== "--simulate")) throw new Failed("Usage: npm run demo [-- --simulate]");
   const obstacle = whyLabCannotRun();
   if (options.length === 0 && obstacle === undefined) return (await import("./demo/on-lab.ts")).runLabDemo();
-  if (options.length === 0) showProgress(`the lab cannot run here, because ${obstacle ?? ""}; simulating the hosts`);
+  if (options.length === 0)
+    showProgress(`simulating the hosts, because the lab (a test cluster in containers) ${obstacle ?? ""}`);
   return (await import("./demo/simulated.ts")).runSimulatedDemo();
 });

@@ -29,7 +29,7 @@ export function mastersByPlace(
   const listed = inventoryGroups(readInventories([{ path: "hosts", text: inventory }]))["all"] ?? [];
   return {
     "etcd member": byAddress(members),
-    ...Object.fromEntries(Object.entries(servers).map(([host, lines]) => [`server of ${host}`, byAddress(lines)])),
+    ...Object.fromEntries(Object.entries(servers).map(([host, lines]) => [`backend on ${host}`, byAddress(lines)])),
     Endpoints: byAddress(endpoints),
     inventory: masters.filter((name) => listed.includes(qualifiedName(name))),
   };

@@ -23,10 +23,10 @@ function describeThisMachine(): LabMachine {
   };
 }
 
-/** Returns undefined if the lab can run. */
+/** Returns the reason as a predicate, such as `needs root`, or undefined if the lab can run. */
 export function whyLabCannotRun({ platform, uid, hasApt, canMount } = describeThisMachine()): string | undefined {
-  if (platform !== "linux") return "it needs Linux";
-  if (!hasApt) return "it needs Debian's packages";
-  if (uid !== 0) return "it needs root";
-  return canMount ? undefined : "it starts containers, which this container does not allow";
+  if (platform !== "linux") return "needs Linux";
+  if (!hasApt) return "needs Debian packages";
+  if (uid !== 0) return "needs root";
+  return canMount ? undefined : "cannot start containers inside this container";
 }

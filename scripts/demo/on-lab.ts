@@ -57,13 +57,13 @@ function requireSuccess(result: ProgramRun): ProgramRun {
   throw new Failed(`
 ${extractDiagnostics(result.output) || result.output.trimEnd()}
 
-\`${result.command}\` ended with exit ${result.code}. All that it said is in ${relativePath(log)}, and the lab is still up.
+\`${result.command}\` failed with exit code ${result.code}. The full output is in ${relativePath(log)}. The lab is still running.
 
-# go on from there, once the cause is mended
+# To continue after you have fixed the cause:
 ${labEnvCommand}
 ${displayCommand(["up"])}
 
-# or begin again; nothing is built anew
+# Or start the demo again (nothing is rebuilt):
 npm run demo`);
 }
 
@@ -79,20 +79,21 @@ function summarizeLoadResult(loadResult: LoadResult): string {
   const { requests } = loadResult;
   const failed = loadResult.failed.map((line) => escapeControls(line));
   appendToLog(`\n== requests through both load balancers\n${[describeLoad(loadResult), ...failed].join("\n")}\n`);
-  const first = failed.length === 0 ? "" : `\nthe first: ${failed[0] ?? ""}; all are in ${relativePath(log)}`;
-  return `requests lost: ${failed.length} of ${requests.toLocaleString("en")}${first}`;
+  const first =
+    failed.length === 0 ? "" : `\nFirst failure: ${failed[0] ?? ""}\nAll failures are listed in ${relativePath(log)}.`;
+  return `Failed API requests: ${failed.length} of ${requests.toLocaleString("en")}${first}`;
 }
 
 const commandsToTry = `${labEnvCommand}
 
-# look at a host; without a command you get a shell
+# Run a command on a host. Without a command, you get a shell.
 npm run lab -- ssh ${stayingHost} oc get nodes
 
-# which files of ${stayingHost} are not as they were backed up before the retirement
+# List the files on ${stayingHost} that differ from its backup, taken before the retirement.
 ${cliCommand("restore", "--host", qualifiedName(stayingHost), "--list", "--skip-links")} \\
   --from $(ls ${relativePath(stackFiles.archive)}/${stayingHost}*/${stayingHost}*.tar.gz | tail -1)
 
-# may the next one go? It is not safe, and the preview says why
+# Try to retire another master. That is not safe, and the preview explains why.
 sed -i --follow-symlinks /${nextHost}/d Pulumi.lab.yaml
 ${displayCommand(["preview"])}
 `;
@@ -118,16 +119,16 @@ export async function runLabDemo(): Promise<number> {
   print(`${extractDiagnostics(await run("adopt", up))}\n`);
   const before = await collectMentions(hosts, stayingHost);
 
-  printTitle("One line of Pulumi.lab.yaml is deleted");
+  printTitle(`Delete the entry of ${leavingHost} from Pulumi.lab.yaml`);
   print(deleteLine(leavingHost));
 
-  printTitle("What that will do");
+  printTitle("Preview the change");
   print(`$ ${displayCommand(previewArgs)}\n`);
   const previewed = await run("preview", previewArgs);
   const page = extractPlanPage(previewed);
-  print(`${page}\n\n    (its files and commands are in ${relativePath(log)})\n`);
+  print(`${page}\n\n    (every file edit and command is listed in ${relativePath(log)})\n`);
 
-  printTitle("It is done, while clients ask the API through both load balancers");
+  printTitle("Apply it while clients call the API through both load balancers");
   print(`$ ${displayCommand(up)}\n`);
   const load = await startLoad(
     Object.entries(hosts).flatMap(([host, address]) => (host.startsWith("lb-") ? [address] : [])),
@@ -148,12 +149,12 @@ export async function runLabDemo(): Promise<number> {
   await run("history", ["stack", "history"]);
 
   const after = await collectMentions(hosts, stayingHost);
-  printTitle("Who is where, before → after");
+  printTitle("Where each master is listed, before → after");
   print(`${comparisonTable(mastersByPlace(before, hosts), mastersByPlace(after, hosts))}\n\n${requests}\n`);
   const state = join(stackFiles.state, ".pulumi/stacks/openshift-masters/lab.json");
   appendToLog(demoSummary({ before, after, archive: stackFiles.archive, state, took }));
 
-  printTitle("The lab is still up: three things to try");
-  print(`${commandsToTry}\nAll that was said is in ${relativePath(log)}. To remove the lab: npm run lab -- down\n`);
+  printTitle("The lab is still running: three things to try");
+  print(`${commandsToTry}\nThe full output is in ${relativePath(log)}. To remove the lab: npm run lab -- down\n`);
   return loadResult.failed.length === 0 ? 0 : 1;
 }

@@ -20,7 +20,7 @@ export function parseResourceRow(line: string): ResourceRow | undefined {
 
 /** Extracts the message that the program prints as soon as it is interrupted. Other messages come at the end. */
 export const parseInterruption = (line: string): string | undefined =>
-  /^ +pulumi:pulumi:Stack \S+ +(?:running )?(interrupted\. .*)$/.exec(line)?.[1];
+  /^ +pulumi:pulumi:Stack \S+ +(?:running )?(Interrupted\. .*)$/.exec(line)?.[1];
 
 /** Counts the resources of each type that have work to do, in the order in which `preview --diff` lists them. */
 export function countPendingResources(preview: string): Map<string, number> {

@@ -65,13 +65,13 @@ class SimulatedDemo {
     };
     const child = spawn(program, withDefaultOptions(args, message), {
       cwd: this.project.folder,
-      env: { ...env, ...stackEnv },
+      env: { ...env, ...stackEnv, [ownCliVariable]: "1" },
       stdio: ["ignore", "pipe", "pipe"],
     });
     this.project.orderKill(after === undefined || child.pid === undefined ? undefined : { pid: child.pid, after });
     const exited = new Promise<number | null>((resolve, reject) => child.on("error", reject).on("exit", resolve));
     const [stdout, stderr, code] = await Promise.all([text(child.stdout), text(child.stderr), exited]);
-    const [command, output] = [`pulumi ${args.join(" ")}`, stdout + stderr];
+    const [command, output] = [cliCommand("pulumi", ...args), stdout + stderr];
     appendFileSync(this.log, `\n$ ${command}\n${output}`);
     const actual = code === null ? "is killed" : code === 0 ? "succeeds" : "fails";
     if (actual === outcome) return extractDiagnostics(output);
@@ -82,7 +82,7 @@ class SimulatedDemo {
   }
 
   async show(args: readonly string[], expectation?: Expectation): Promise<void> {
-    print(`$ pulumi ${args.join(" ")}\n`);
+    print(`$ ${cliCommand("pulumi", ...args)}\n`);
     const page = await this.pulumi(args, expectation);
     if (page !== "") print(`${page}\n`);
   }
@@ -119,25 +119,25 @@ export async function runSimulatedDemo(folder = join(programRoot, ".demo")): Pro
   demo.declareAllBut();
   await demo.show(up, { message: "adopt 4 masters" });
 
-  printTitle("2. Delete the lines of two masters: that is refused");
+  printTitle("2. Delete the entries of two masters: the change is refused");
   demo.declareAllBut(third, fourth);
   await demo.show(["preview"], { outcome: "fails" });
 
-  printTitle("3. Delete only the line of master-3: the plan");
+  printTitle("3. Delete only the entry of master-3, and preview the plan");
   demo.declareAllBut(fourth);
   await demo.show(["preview"]);
 
-  printTitle("4. Retire it, and kill pulumi right after its etcd member is removed");
+  printTitle("4. Retire master-3, and kill pulumi right after the etcd member is removed");
   await demo.show(up, { outcome: "is killed", after: "remove-member", message: `retire ${fourth}` });
   print("    Killed\n");
   demo.showCluster();
 
-  printTitle("5. The next run continues from there");
+  printTitle("5. The next run continues where the killed run stopped");
   await demo.show(["cancel", "--yes"]);
   await demo.show(up, { message: `retire ${fourth}` });
   demo.showCluster();
 
-  printTitle("6. Put the line back: the master returns");
+  printTitle("6. Put the entry back: master-3 is restored");
   demo.declareAllBut();
   await demo.show(up, { message: `bring back ${fourth}` });
   demo.showCluster();

@@ -28,7 +28,7 @@ export function planRecordFinished(change: Change): Step[] {
   const [host] = stayingMasters(change);
   const { operationIds: ids = [] } = change;
   if (host === undefined || ids.length === 0) return [];
-  const title = `record the end of this change in ${masterPaths.finished} on every master`;
+  const title = `mark this change as finished in ${masterPaths.finished} on every master`;
   return [{ do: "record-end", host, ids, title }];
 }
 

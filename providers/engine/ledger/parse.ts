@@ -4,17 +4,19 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { type Ledger, type Removal, ledgerSchema, ledgerVersion, removalsOn } from "./ledger.ts";
 import { type DeclaredAddresses, migrateToLedger, legacyKeysSchema } from "./migrate.ts";
 
-const startOverAdvice = "run `pulumi destroy`, which changes no host, and then `pulumi up`";
+const startOverAdvice = (): string =>
+  `Or start with a new state: run \`${pulumiCli("destroy")}\`, which changes no host, and then \`${pulumiCli("up")}\`.`;
 
 function parseOrRefuse<T>(schema: z.ZodType<T>, value: unknown, pathPrefix: readonly string[]): T {
   const { data, error } = schema.safeParse(value);
   if (error === undefined) return data;
   const [{ path, message } = { path: [], message: "" }] = error.issues;
   const location = escapeControls([...pathPrefix, ...path.map(String)].join(".")).slice(0, 200);
-  throw new Refusal(
-    "state-invalid",
-    `the stack's state is damaged at ${location} (${escapeControls(message)}). Import an earlier state with \`pulumi stack import\`, or ${startOverAdvice}`,
-  );
+  throw new Refusal("state-invalid", {
+    summary: "The Pulumi state of this stack is damaged.",
+    details: `The value at ${location} is invalid: ${escapeControls(message)}`,
+    fix: [`Import an earlier state with \`${pulumiCli("stack", "import")}\`.`, startOverAdvice()],
+  });
 }
 
 /**
@@ -26,10 +28,11 @@ export function parseLedger(properties: Readonly<Record<string, unknown>>, addre
   const rawLedger = properties["ledger"] as { readonly version?: unknown } | null | undefined;
   if (rawLedger === undefined) return migrateToLedger(parseOrRefuse(legacyKeysSchema, properties, []), addresses);
   if (typeof rawLedger?.version === "number" && rawLedger.version > ledgerVersion)
-    throw new Refusal(
-      "state-newer",
-      `the stack's state has format ${rawLedger.version}, and this release reads formats up to ${ledgerVersion}. Install the release that wrote it, or ${startOverAdvice}`,
-    );
+    throw new Refusal("state-newer", {
+      summary: "The Pulumi state was written by a newer release of openshift-masters.",
+      details: `The state has format ${rawLedger.version}, but this release can only read formats up to ${ledgerVersion}.`,
+      fix: ["Install the release that wrote the state.", startOverAdvice()],
+    });
   return parseOrRefuse(ledgerSchema, rawLedger, ["ledger"]);
 }
 

@@ -18,7 +18,7 @@ export interface FreshPlan {
 }
 
 export const reasonNotDone = (step: Step, { world, change, due }: FreshPlan, chain: Chain): string | undefined =>
-  isStillDue(step, due) ? "the hosts show it undone" : actionOf(step, chain).whyUnverified?.(step, world, change);
+  isStillDue(step, due) ? "the step has not taken effect" : actionOf(step, chain).whyUnverified?.(step, world, change);
 
 /** Returns how long to wait for a step's effect, because a command may keep running after its connection is lost. */
 function settleSecondsOf(step: Step, error: unknown, chain: Chain): number {
@@ -29,7 +29,7 @@ function settleSecondsOf(step: Step, error: unknown, chain: Chain): number {
 
 /**
  * Polls the hosts until the started but unfinished steps have taken effect, and returns the remaining steps.
- * @throws Error after the time limit, with the original failure and what the hosts show
+ * @throws ExplainedError after the time limit, with the original failure and what the hosts show
  */
 async function awaitStepEffects(
   startedSteps: readonly Step[],
@@ -41,18 +41,26 @@ async function awaitStepEffects(
   const deadline =
     clock.now() + Math.max(...startedSteps.map((step) => settleSecondsOf(step, error, session.chain))) * 1000;
   log(
-    `the answer was lost (${messageOf(error)}); reading back what the hosts show of: ${startedSteps.map(stepLabel).join("; ")}`,
+    `got no result from a command, so checking whether the step took effect (${startedSteps.map(stepLabel).join("; ")}). Cause: ${messageOf(error)}`,
   );
   for (;;) {
     await requireEngineAlive();
     const { problems, due } = await checkStepEffects(startedSteps, replan, session.chain);
     if (problems.length === 0) {
-      log("the answer was lost; the hosts show it done");
+      log("verified that the step took effect, although its command returned no result");
       return due;
     }
     if (clock.now() >= deadline)
-      throw new Error(
-        `${messageOf(error)}\nread back: ${problems.join("; ")}; it is not repeated in this run: the next \`pulumi up\` looks again, and does what is still due`,
+      throw new ExplainedError(
+        {
+          summary: "A command returned no result, and its step could not be verified.",
+          details: [
+            messageOf(error),
+            "A check of the hosts afterwards found:",
+            ...problems.map((problem) => `- ${problem}`),
+          ],
+          fix: `Run \`${pulumiCli("up")}\` again. It checks the hosts and does the steps that remain. This run does not repeat the step.`,
+        },
         { cause: error },
       );
     await clock.sleep(pollSeconds);
@@ -82,7 +90,7 @@ export async function applyPlanWithReadBack(
     for (const step of startedSteps) {
       progress.doneSteps.add(step);
       context.session.record.readBack(plan.resource, step);
-      plan.note(step, "not known: its answer was lost");
+      plan.note(step, "unknown: the response was lost");
     }
     return remainingSteps;
   }

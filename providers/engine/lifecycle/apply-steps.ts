@@ -127,7 +127,7 @@ async function applyPerHost(
 ): Promise<void> {
   const total = chains.length;
   const { count: countHost, stop } = startHostCounter(total, progress, plan.begin);
-  plan.begin(`${total} ${total === 1 ? "host" : "hosts"}, at most ${atOnce} at the same time …`);
+  plan.begin(`working on ${pluralize(total, "host")}, at most ${atOnce} at a time …`);
   try {
     await runConcurrently(chains, atOnce, async (chain) => {
       const host = chain[0]?.host ?? "";
@@ -139,7 +139,7 @@ async function applyPerHost(
         await throwIfFatal(context, error);
         progress.postponed.set(host, messageOf(error));
       }
-      if (progress.postponed.has(host)) context.log(`     left behind: ${host}: ${progress.postponed.get(host) ?? ""}`);
+      if (progress.postponed.has(host)) context.log(`     postponed ${host}: ${progress.postponed.get(host) ?? ""}`);
       countHost();
     });
   } finally {
@@ -157,7 +157,7 @@ function startHostCounter(
   const report = () => {
     reportedAt = Date.now();
     log(
-      `${doneCount} of ${total} hosts${progress.postponed.size === 0 ? "" : `, ${progress.postponed.size} left behind`}`,
+      `processed ${doneCount} of ${total} hosts${progress.postponed.size === 0 ? "" : `, ${progress.postponed.size} postponed`}`,
     );
   };
   const timer = setInterval(() => {

@@ -14,10 +14,11 @@ export function refusalUnlessApproved(plan: string): Refusal | undefined {
   const approvedHash = process.env[approvedPlanEnvVar];
   return approvedHash === undefined || approvedHash === plan
     ? undefined
-    : new Refusal(
-        "not-approved",
-        `the plan is ${plan} now, and ${approvedHash} is approved: look at the new one with preview`,
-      );
+    : new Refusal("not-approved", {
+        summary: "The current plan is not the plan that was approved.",
+        details: `The approved plan is ${approvedHash}, but the current plan is ${plan}.`,
+        fix: `Review the current plan with \`${pulumiCli("preview")}\`, and approve that plan if it is correct.`,
+      });
 }
 
 /** Returns a refusal for each file in the approved plan that has changed since the approval. */
@@ -26,7 +27,16 @@ export function changedFileRefusals(world: World, change: Change): Refusal[] {
   if (process.env[approvedPlanEnvVar] === undefined || path === undefined) return [];
   const plan = planSchema.parse(JSON.parse(readFileSync(path, "utf8")));
   return changedFiles(plan, world, change).map(
-    (file) => new Refusal("file-changed", `${file} has changed since the approved plan was shown`, { about: file }),
+    (file) =>
+      new Refusal(
+        "file-changed",
+        {
+          summary: `${file} has changed since the plan was approved.`,
+          details: "The approved plan edits this file, and is based on its earlier content.",
+          fix: `Review the new plan with \`${pulumiCli("preview")}\`, and approve that plan if it is correct.`,
+        },
+        { about: file },
+      ),
   );
 }
 

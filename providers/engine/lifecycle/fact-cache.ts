@@ -287,7 +287,7 @@ export class FactCache {
       this.#nodeEntries.set(name, { at, facts });
     });
     return Object.fromEntries(
-      hosts.map(([name]) => [name, this.#nodeEntries.get(name)?.facts ?? { unreachable: "it was not looked at" }]),
+      hosts.map(([name]) => [name, this.#nodeEntries.get(name)?.facts ?? { unreachable: "the host was not queried" }]),
     );
   }
 
@@ -322,7 +322,7 @@ export class FactCache {
 
   /** Queries the cluster through each remaining master in turn, until one returns complete facts. */
   async #probeCluster(change: Change): Promise<ClusterFacts | Unreachable> {
-    let lastResult: ClusterFacts | Unreachable = { unreachable: "no master to ask" };
+    let lastResult: ClusterFacts | Unreachable = { unreachable: "no master is available to query" };
     const leavingNames = Object.keys(leavingAs(mergeLeavingNodes(change), "node"));
     const stayingAddresses = stayingAs(change, "master");
     // If no master counts as staying, because the only one is provisionally marked as returning, query that one.

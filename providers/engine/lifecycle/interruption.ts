@@ -2,7 +2,7 @@
 import { onCancelRequest } from "../../remote/library-internals.ts";
 import { engineAddress } from "../../remote/machine/engine.ts";
 
-export class Interrupted extends Error {
+export class Interrupted extends ExplainedError {
   override readonly name = "Interrupted";
 }
 
@@ -28,6 +28,10 @@ export class Interruption {
   throwIfCancelled(): void {
     if (!this.#isCancelled) return;
     this.#onStop();
-    throw new Interrupted("interrupted: the step in hand was finished, and no other was begun");
+    throw new Interrupted({
+      summary: "The run was interrupted.",
+      details: "The step that was running has finished, and no further step was started.",
+      fix: `Run \`${pulumiCli("up")}\` to continue.`,
+    });
   }
 }

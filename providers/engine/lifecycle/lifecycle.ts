@@ -192,7 +192,7 @@ export class Lifecycle {
         const finalWorld = withoutForeignMachines(world, change, session.sharedFacts.identities);
         return this.#pages.showSummary(finalWorld, change, this.#previousHosts(olds, news));
       }
-      this.#showProgress(news, `waiting up to ${maxWaitSeconds} s: ${fault.problem}`);
+      this.#showProgress(news, `waiting up to ${maxWaitSeconds} s for this problem to clear: ${fault.problem}`);
       await clock.sleep(3);
     }
   }
@@ -266,7 +266,10 @@ export class Lifecycle {
       const shouldRetry = result.transient.length > 0 && result.refusals.length === 0 && clock.now() < deadline;
       if (!shouldRetry) return { ledger, world, change, result: { ...result, refusals } };
       if (!hasAnnounced)
-        this.#showProgress(news, `waiting up to ${maxWaitSeconds} s: ${refusalTexts(result.transient).join("; ")}`);
+        this.#showProgress(
+          news,
+          `waiting up to ${maxWaitSeconds} s for this problem to clear: ${refusalTexts(result.transient).join(" ")}`,
+        );
       await clock.sleep(2);
       this.#session().forget();
     }
@@ -407,9 +410,13 @@ export class Lifecycle {
       const undone = dueSteps.filter((step) => !isSkipped(step, progress));
       const failedSteps = undone.filter((step) => step.apart !== true);
       if (failedSteps.length > 0)
-        throw new Error(
-          `the steps were carried out and the hosts still show undone: ${failedSteps.map(stepLabel).join("; ")}`,
-        );
+        throw new ExplainedError({
+          summary: "The steps ran, but some of them did not take effect.",
+          details: [
+            "A check of the hosts shows that these steps are still needed:",
+            ...failedSteps.map((step) => `- ${stepLabel(step)}`),
+          ],
+        });
       const isDue = !hasNoOperations(baseChange) && this.#needsUpdate(olds, news);
       const unreachable = Object.entries(kind.unreachableHosts?.(finalState.world) ?? {}).filter(
         ([host]) => isDue || host in asStringMap(olds["left"]),
@@ -420,11 +427,11 @@ export class Lifecycle {
         this.#showDetail(
           news,
           this.#pages.log.isVerbose
-            ? `proved; ${describeCommandsSent(steps, before, session.connections)}`
-            : `${pluralize(progress.doneSteps.size, "step")} done and proved`,
+            ? `verified; ${describeCommandsSent(steps, before, session.connections)}`
+            : `${pluralize(progress.doneSteps.size, "step")} done and verified`,
         );
       for (const [host, reason] of Object.entries(left)) {
-        this.#showProgress(news, `left behind, to be done by the next \`pulumi up\`: ${host}: ${reason}`);
+        this.#showProgress(news, `postponed ${host} to the next run: ${reason}`);
         this.#pages.addPostponedHost(host, reason);
         session.shareFacts({ hasSkippedHosts: true });
         session.record.leftBehind(kind.type, host, reason);
@@ -476,7 +483,7 @@ export class Lifecycle {
 
   async #reportBug(inputs: Inputs, error: unknown): Promise<void> {
     await this.#pages.log.print(
-      `${this.#label(inputs)}: its outputs are those of before, by a fault of this program (please report it): ${messageOf(error)}`,
+      `Warning: The outputs of ${this.#label(inputs)} could not be updated, so they keep their previous values. This is a bug in openshift-masters. Please report it with this error: ${messageOf(error)}`,
     );
   }
 
@@ -502,7 +509,7 @@ export class Lifecycle {
       for (const drift of [...lostFiles, ...steps.map(describeStepDrift), ...notes])
         this.#pages.addDrift(this.#label(props), `drift: ${drift}`);
       for (const [host, reason] of Object.entries(asStringMap(props["left"])))
-        this.#pages.addDrift(this.#label(props), `left behind by an earlier run: ${host}: ${reason}`);
+        this.#pages.addDrift(this.#label(props), `An earlier run postponed the steps on ${host}: ${reason}`);
       if (this.#isLastResource) await this.#pages.showDrift();
       const unreachable = unreachableIn(world);
       const facts = unreachable.length > 0 ? {} : await this.#liveOutputs(world, change, props, props);
@@ -565,8 +572,12 @@ export function refuseSkippedResources(session: Session, label: string): void {
     (earlier) => !session.sharedFacts.checked.includes(earlier),
   );
   if (skippedLabels.length > 0)
-    throw new Refusal(
-      "run-partial",
-      `refused, nothing was touched: this run leaves out ${skippedLabels.join(", ")}, without which it is not known whether the change is safe: run \`pulumi up\` without --target and --exclude`,
-    );
+    throw new Refusal("run-partial", {
+      summary: "This run skips resources that the change depends on.",
+      details: [
+        `Skipped: ${skippedLabels.join(", ")}.`,
+        "Without them, the change cannot be checked for safety. Nothing was changed.",
+      ],
+      fix: `Run \`${pulumiCli("up")}\` without --target and --exclude.`,
+    });
 }

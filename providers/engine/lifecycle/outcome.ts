@@ -53,7 +53,7 @@ export function describeCommandsSent(
     commandCounts.length > maxListedHosts
       ? `${sumOf(commandCounts, ([, count]) => count)} on ${commandCounts.length} hosts`
       : commandCounts.map(([host, count]) => `${host} ${count}`).join(", ");
-  return `commands: ${counts}; ssh so far: ${stats.connections} connections, ${stats.commands} commands`;
+  return `commands sent: ${counts}; SSH total so far: ${stats.connections} connections, ${stats.commands} commands`;
 }
 
 /** Returns the hosts whose retirement this step is part of. A step about one node counts only for that node. */
@@ -106,7 +106,7 @@ export function errorForPulumi(
     ...mergedOutputs(kind, news, olds),
     [kind.list]: olds[kind.list],
     ...kind.outputsFromSteps?.(records, olds),
-    pending: left.length > 0 ? left.map(stepLabel) : [`prove ${kind.type}`],
+    pending: left.length > 0 ? left.map(stepLabel) : [`verify ${kind.type}`],
     record,
     unreachable: [],
   };
@@ -129,7 +129,7 @@ export function postponedHosts(
   undoneSteps: readonly Step[],
   failures: ReadonlyMap<string, string>,
 ): Record<string, string> {
-  const undoneReasons = undoneSteps.map((step) => [step.host, `it still shows undone: ${step.title}`] as const);
+  const undoneReasons = undoneSteps.map((step) => [step.host, `This step is still needed: ${step.title}`] as const);
   const reasonByHost = Object.fromEntries([...unreachableHosts, ...undoneReasons, ...failures]);
   return mapValues(reasonByHost, (reason) => escapeControls(withoutQuotedOutput(reason).replace(/\n[^]*/, "")));
 }
@@ -139,7 +139,7 @@ export function pendingSteps(left: Readonly<Record<string, string>>, steps: read
   const hostsWithoutSteps = Object.keys(left).filter((name) => !skippedSteps.some(({ host }) => host === name));
   return [
     ...new Set(skippedSteps.map(stepLabel)),
-    ...hostsWithoutSteps.map((host) => `${host}: ask what is left to do`),
+    ...hostsWithoutSteps.map((host) => `${host}: check which steps remain`),
   ];
 }
 
@@ -156,10 +156,15 @@ export function refusalOfUnshownEdit(step: Step, inputs: Inputs): Refusal | unde
   for (const edit of editsOfStep(step)) {
     const plannedHashes = files[`${step.host}:${edit.before.path}`];
     if (plannedHashes?.split(" ").includes(edit.before.sha256) === true) continue;
-    return new Refusal(
-      "file-changed",
-      `${step.host}: ${edit.before.path} ${plannedHashes === undefined ? "is not in the plan that was shown" : "was changed after the plan was shown"}: nothing was written; run \`pulumi up\` again and look at the new plan`,
-    );
+    const file = `${edit.before.path} on ${step.host}`;
+    return new Refusal("file-changed", {
+      summary:
+        plannedHashes === undefined
+          ? `${file} needs an edit that was not in the plan.`
+          : `${file} has changed since the plan was shown.`,
+      details: "The file was not written.",
+      fix: `Run \`${pulumiCli("up")}\` again, and review the new plan.`,
+    });
   }
   return undefined;
 }

@@ -114,7 +114,10 @@ export function createProviders(
   };
   const requireSession = (): Session => {
     if (session === undefined)
-      throw new Refusal("settings", "the provider was not configured: is the stack's configuration complete?");
+      throw new Refusal("settings", {
+        summary: "Pulumi did not pass the stack configuration to openshift-masters.",
+        fix: "Check that the stack configuration is complete.",
+      });
     return session;
   };
   return Object.fromEntries(kinds.map((kind) => [kind.type, { configure, ...engineProvider(kind, requireSession) }]));

@@ -110,7 +110,7 @@ export class RunPages {
     for (const part of this.#resourcePlans) {
       if (part.label !== label || part.open.length > 0) continue;
       Object.assign(part, { due: true, open });
-      if (this.log.hasEngine) this.addDetail(label, open.map((item) => `to be done besides: ${item}`).join("\n"));
+      if (this.log.hasEngine) this.addDetail(label, open.map((item) => `also pending: ${item}`).join("\n"));
     }
   }
 
@@ -160,7 +160,7 @@ export class RunPages {
     const name = planHash(outlineOf(plan), change);
     const refusal = refusalUnlessApproved(name);
     if (refusal !== undefined) return refusal;
-    const diffHint = this.log.command.showsDiff ? [] : ["every file and command: --diff"];
+    const diffHint = this.log.command.showsDiff ? [] : ["add --diff to see every file edit and command"];
     const page = renderPlan(plan, [`plan ${name}`, ...diffHint].join(" · "));
     const details = sortByLabel(this.#details).map(({ label, text }) => withLabel(label, text));
     await this.log.print([...details, ...(details.length === 0 ? [] : [""]), page].join("\n"));
@@ -183,9 +183,9 @@ export class RunPages {
       .toSorted((a, b) => b.left - a.left);
     if (slowestStep === undefined) return;
     const { step, left } = slowestStep;
-    const timeHint = left > 1 ? `, about ${formatDuration(left, "estimate")} more` : "";
+    const timeHint = left > 1 ? ` (about ${formatDuration(left, "estimate")} more)` : "";
     await this.log.print(
-      `interrupted. First the step in hand ends: ${stepLabel(step)}${timeHint}. No other is begun; \`pulumi up\` goes on from there.`,
+      `Interrupted. Waiting for the running step to finish${timeHint} on ${stepLabel(step)}. No further step will start. Run \`${pulumiCli("up")}\` to continue.`,
     );
   }
   stepFinished(label: string, step: Step): void {
@@ -197,7 +197,7 @@ export class RunPages {
   }
   /** Records a problem that does not stop the run. It is also shown immediately, because the run may not finish. */
   addFinding(note: string): void {
-    if (!this.#findings.has(note)) void this.log.print(`note: ${note}`);
+    if (!this.#findings.has(note)) void this.log.print(`Note: ${note}`);
     this.#findings.add(note);
   }
   recordStepResult(step: Step, record: object): void {

@@ -16,7 +16,7 @@ import type { StepContext } from "./session.ts";
 export function remoteHostOf(context: StepContext, name: string): RemoteHost {
   const { inventory } = context.change.settings;
   const address = addressInChange(name, context.change) ?? (inventory.host === name ? inventory.address : undefined);
-  if (address === undefined) throw new Error(`no host of the name ${name} is declared`);
+  if (address === undefined) throw new Error(`The host ${name} is not in the stack configuration.`);
   return context.session.host(name, address);
 }
 
@@ -26,6 +26,7 @@ export const requireChangeAllowed = (context: StepContext): Promise<void> =>
 
 /**
  * Polls until `poll` returns `done`, and throws after `timeoutSeconds`. The status in `seen` is logged every 15 s.
+ * @param what the awaited condition as a clause, such as `port 8443 on master-0 is closed`
  * @param interval the seconds between two polls, or a function of the number of pauses so far
  */
 export async function pollUntilDone<T>(
@@ -43,10 +44,15 @@ export async function pollUntilDone<T>(
     if ("done" in result) return result.done;
     const elapsed = (Date.now() - startedAt) / 1000;
     if (elapsed > timeoutSeconds)
-      throw new Error(`${what}: not so after ${Math.round(elapsed)} s; last seen: ${result.seen}`);
+      throw new ExplainedError({
+        summary: `Timed out after ${Math.round(elapsed)} s waiting until ${what}.`,
+        details: `Last status: ${result.seen}`,
+      });
     if (Date.now() - reportedAt > 15_000) {
       reportedAt = Date.now();
-      context.log(`${what}: ${Math.round(elapsed)} s so far, at most ${timeoutSeconds}; seen: ${result.seen}`);
+      context.log(
+        `waiting until ${what} (${Math.round(elapsed)} s of at most ${timeoutSeconds} s); status: ${result.seen}`,
+      );
     }
     await waitSeconds(typeof interval === "number" ? interval : interval(pauseCount));
   }
@@ -70,10 +76,13 @@ export async function queryPods(context: StepContext, host: string, node: string
 }
 
 async function queryCluster(context: StepContext, host: string, probe: string, section: string): Promise<ClusterFacts> {
-  const stdout = await queryOutput(context, host, probe, "asking the cluster", 90);
+  const stdout = await queryOutput(context, host, probe, "querying the cluster", 90);
   const facts = withDeclaredNames(parseClusterFacts(stdout, [section]), context.change);
   if (facts.unknown.length > 0)
-    throw new Error(`the cluster could not be asked through ${host}: ${facts.unknown.join("; ")}`);
+    throw new ExplainedError({
+      summary: `Could not query the cluster through ${host}.`,
+      details: facts.unknown.map((reason) => `- ${reason}`),
+    });
   return facts;
 }
 
@@ -99,10 +108,14 @@ export async function applyEdit(
 export async function disableService(context: StepContext, name: string, unit: string): Promise<void> {
   const host = remoteHostOf(context, name);
   await host.run(`${unitCommand("disable --now", unit)} 2>&1`, { what: `stopping ${unit}`, deadline: 120 });
-  const options = { what: `asking for ${unit}`, deadline: 20, ok: "any" } as const;
+  const options = { what: `checking the state of ${unit}`, deadline: 20, ok: "any" } as const;
   const { stdout } = await host.ask(`${unitCommand("is-active", unit)}; ${unitCommand("is-enabled", unit)}`, options);
   if (/^(active|activating|enabled)$/m.test(stdout))
-    throw new Error(`${name}: ${unit} is still ${stdout.trim().replace("\n", " and ")}`);
+    throw new ExplainedError({
+      summary: `Could not stop and disable ${unit} on ${name}.`,
+      details: `After \`systemctl disable --now\`, systemd reports the unit as ${stdout.trim().replace("\n", " and ")}.`,
+      fix: `Run \`systemctl status ${unit}\` on ${name} to find out why.`,
+    });
 }
 
 /** Returns the stdout of a read-only script, whatever its exit status. @param deadline the timeout in seconds */

@@ -19,15 +19,15 @@ import { isLeavingNode } from "../model/nodes.ts";
 import type { Change, World } from "../model/world.ts";
 import { pluralize, shortNames } from "./layout.ts";
 
-/** Describes the change's effect, e.g. `masters 4 → 3 · etcd 4 of 4 healthy → 3: one may fail, as before`. */
+/** Describes the change's effect, e.g. `masters: 4 → 3 · etcd members: 4 (4 healthy) → 3 · etcd tolerates …`. */
 export function describeStatusAfter(world: World, change: Change, leavingNames: readonly string[]): string {
   if (!hasOperation(change, "nodeRemoval")) return describeControlPlane(world, change, leavingNames);
   const { nodeCount, retiredCount } = countNodes(world, change);
   const isUnchanged =
     [leavingNames, rejoiningMasters(change), adoptedMasters(change), Object.keys(returningHosts(change))].flat()
       .length === 0;
-  const masters = isUnchanged ? "masters and etcd as before" : describeControlPlane(world, change, leavingNames);
-  return `nodes ${retiredCount > 0 ? `${nodeCount} → ` : ""}${nodeCount - retiredCount} · ${masters}`;
+  const masters = isUnchanged ? "masters and etcd: unchanged" : describeControlPlane(world, change, leavingNames);
+  return `nodes: ${retiredCount > 0 ? `${nodeCount} → ` : ""}${nodeCount - retiredCount} · ${masters}`;
 }
 
 /** Counts the Nodes that are not masters, and how many of them this change retires. */
@@ -51,22 +51,27 @@ function describeControlPlane(world: World, change: Change, leavingNames: readon
   const retiringCount = leavingNames.filter((name) => leavesAs(name, change, "master")).length;
   const masters =
     retiringCount + returningCount === 0
-      ? `masters ${stayingCount}, as before`
-      : `masters ${stayingCount + retiringCount} → ${stayingCount + returningCount}`;
+      ? `masters: ${stayingCount} (unchanged)`
+      : `masters: ${stayingCount + retiringCount} → ${stayingCount + returningCount}`;
   if (etcd === undefined) return masters;
   const membersAfter = [
     ...etcd.filter(({ name }) => !isLeaving(name, change) && !joiningMembers.includes(name)),
     ...joiningMembers.map(() => ({ started: true, healthy: true, learner: false })),
   ];
   // The fault tolerance counts only healthy members, because an unhealthy member has already failed.
-  const [oldTolerance, newTolerance] = [etcd, membersAfter].map((members) =>
-    Math.max(0, quorumState(members).tolerance),
-  );
-  const comparison = oldTolerance === newTolerance ? "as before" : `${formatTolerance(oldTolerance)} before`;
-  return `${masters} · etcd ${formatHealthy(etcd)} healthy → ${membersAfter.length}: ${formatTolerance(newTolerance)} may fail, ${comparison}`;
+  const toleranceOf = (members: Parameters<typeof quorumState>[0]): number =>
+    Math.max(0, quorumState(members).tolerance);
+  return [
+    masters,
+    `etcd members: ${etcd.length} (${countHealthy(etcd)} healthy) → ${membersAfter.length}`,
+    describeTolerance(toleranceOf(etcd), toleranceOf(membersAfter)),
+  ].join(" · ");
 }
 
-const formatTolerance = (count = 0): string => (count === 0 ? "none" : count === 1 ? "one" : String(count));
+function describeTolerance(before: number, after: number): string {
+  const failures = after === 0 ? "no failure" : pluralize(after, "failure");
+  return before === after ? `etcd tolerates ${failures}, as before` : `etcd will tolerate ${failures} (now: ${before})`;
+}
 
 export function describeCurrentStatus(world: World, change: Change): string {
   const etcd = currentEtcdMembers(world, change);
@@ -77,7 +82,7 @@ export function describeCurrentStatus(world: World, change: Change): string {
   const cordonSuffix = cordonedNames.length === 0 ? "" : ` (${cordonedText} cordoned)`;
   const nodeCount = ifReachable(world.cluster)?.nodes ?? [];
   const parts = [`${masters.length - degradedCount} of ${pluralize(masters.length, "master")} ready${cordonSuffix}`];
-  if (etcd !== undefined) parts.push(`etcd ${formatHealthy(etcd)} healthy`);
+  if (etcd !== undefined) parts.push(`${countHealthy(etcd)} of ${pluralize(etcd.length, "etcd member")} healthy`);
   if (nodeCount.length > 0)
     parts.push(`${nodeCount.filter((node) => node.ready).length} of ${pluralize(nodeCount.length, "node")} ready`);
   return parts.join(", ");
@@ -88,5 +93,4 @@ export function currentEtcdMembers(world: World, change: Change): readonly Obser
   return healthyHost && undefinedIfRefused(() => observedMembers(world, change, healthyHost.etcd));
 }
 
-const formatHealthy = (members: readonly ObservedMember[]): string =>
-  `${members.filter(({ healthy }) => healthy).length} of ${members.length}`;
+const countHealthy = (members: readonly ObservedMember[]): number => members.filter(({ healthy }) => healthy).length;

@@ -25,22 +25,22 @@ const secondsSchema = z.number().nonnegative();
 
 const fileSchema = z.object({
   path: textSchema,
-  before: textSchema.describe("SHA-256 of the file as it was seen"),
-  after: textSchema.describe("SHA-256 of the file as it will be"),
-  diff: textSchema.describe("Unified diff; what looks secret is masked"),
+  before: textSchema.describe("SHA-256 of the file before the edit"),
+  after: textSchema.describe("SHA-256 of the file after the edit"),
+  diff: textSchema.describe("Unified diff, with possible secrets masked"),
 });
 const stepSchema = z.object({
   host: textSchema,
   title: textSchema,
-  commands: textList.describe("What is run there, as far as it is known beforehand"),
+  commands: textList.describe("The commands that run on the host, as far as they are known in advance"),
   notes: textList,
-  files: z.array(fileSchema).describe("Files that are replaced"),
+  files: z.array(fileSchema).describe("The files that the step edits"),
 });
 const partSchema = z.object({
   what: textSchema,
   on: textSchema,
   seconds: secondsSchema,
-  open: textList.describe("What is due besides the steps: a host that was left behind and could not be asked since"),
+  open: textList.describe("Pending work that has no steps yet, such as work on a host that is still unreachable"),
   steps: z.array(stepSchema),
 });
 const masterSchema = z.object({
@@ -52,38 +52,40 @@ const masterSchema = z.object({
 export const planSchema = z
   .object({
     format: z.literal(1),
-    plan: textSchema.describe("Names the plan: equal as long as every file, command and host of it is"),
-    made: textSchema.describe("ISO 8601"),
+    plan: textSchema.describe("The plan's id. It stays the same as long as the plan's files, commands and hosts do"),
+    made: textSchema.describe("When the plan was made, in ISO 8601"),
     title: textSchema,
-    warnings: textList.optional().describe("Signs that the change may be a mistake"),
+    warnings: textList.optional().describe("Warnings that the change may be a mistake"),
     standing: textSchema,
     seconds: secondsSchema,
     restoreFrom: z
       .number()
       .int()
       .optional()
-      .describe("The part that removes a member of etcd, counted from 1: from there on its data never comes back"),
-    goingBack: textSchema.optional().describe("How the change is undone"),
+      .describe(
+        "The number (from 1) of the part that removes an etcd member. From then on, that member's data is lost",
+      ),
+    goingBack: textSchema.optional().describe("How to undo the change"),
     cluster: z.object({
       balancers: textList,
       masters: z.array(masterSchema),
-      etcd: textList.describe("Its other hosts"),
-      membersLeave: textList.optional().describe("Hosts of which only the member of etcd leaves"),
-      membersJoin: textList.optional().describe("Masters whose members are joined again"),
-      nodesLeave: textList.optional().describe("Nodes that are retired"),
-      mastersReturn: textList.optional().describe("Retired masters that come back"),
+      etcd: textList.describe("The etcd hosts that are not masters"),
+      membersLeave: textList.optional().describe("The hosts whose etcd member is removed, without retiring a master"),
+      membersJoin: textList.optional().describe("The masters that rejoin etcd"),
+      nodesLeave: textList.optional().describe("The nodes that are retired"),
+      mastersReturn: textList.optional().describe("The retired masters that are restored"),
     }),
     parts: z.array(partSchema),
-    accepted: textList.describe("Names of the risks that were acknowledged"),
-    leftToYou: textList.describe("What no step does"),
+    accepted: textList.describe("The names of the acknowledged risks"),
+    leftToYou: textList.describe("Manual steps, which the run does not do"),
     toKnow: textList,
   })
-  .describe("A plan of openshift-masters");
+  .describe("A plan made by openshift-masters");
 
 export type PlanDocument = z.infer<typeof planSchema>;
 export type StepDocument = z.infer<typeof stepSchema>;
 
-/** Returns a suffix such as `; undone by putting the line back`, or an empty string. */
+/** Returns a suffix such as `; to undo, put the entry back`, or an empty string. */
 export const formatUndoHint = ({ goingBack }: PlanDocument): string =>
   goingBack === undefined ? "" : `; ${goingBack}`;
 
@@ -121,11 +123,7 @@ export function planDocument(plan: Plan, createdAt: Date): PlanDocument {
       })),
     })),
     accepted: [...accepted],
-    leftToYou: escapeAll([
-      ...goneMasterWarnings(plan).map((warning) => `never ${warning}`),
-      ...(plan.degraded ?? []),
-      ...plan.left,
-    ]),
+    leftToYou: escapeAll([...goneMasterWarnings(plan), ...(plan.degraded ?? []), ...plan.left]),
     toKnow: escapeAll([...dependentsInChange(plan.change), ...(plan.room ?? []), ...plan.notes]),
   };
 }

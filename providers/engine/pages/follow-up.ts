@@ -31,12 +31,16 @@ export function summarizeFollowUp(reports: readonly HostReport[]): string {
     ...[...credentialsByAction].map(([verb, group]) => `${verb} ${pluralize(group.length, "credential")}`),
     ...(goneCount === 0
       ? []
-      : [`wipe the ${goneCount === 1 ? "lost disk, or rotate its" : "lost disks, or rotate their"} credentials`]),
+      : [
+          goneCount === 1
+            ? "wipe the lost host's disk, or rotate its credentials"
+            : "wipe the lost hosts' disks, or rotate their credentials",
+        ]),
     ...(places.length === 0 ? [] : [`edit ${truncatedList(places, 1)}`]),
-    ...(records.some(({ notSwept }) => notSwept.length > 0) ? ["search the places that were skipped"] : []),
+    ...(records.some(({ notSwept }) => notSwept.length > 0) ? ["check the places that could not be searched"] : []),
   ];
   const hasDisk = records.some(({ as }) => as !== "staying master");
-  return tasks.length > 0 || !hasDisk ? tasks.join("; ") : "nothing but wiping the disk, if the host is not in use";
+  return tasks.length > 0 || !hasDisk ? tasks.join("; ") : "wipe the disk if the host is no longer in use";
 }
 
 /** A credential on a retired host, as stored in the state. It never includes a key or a file's content. */

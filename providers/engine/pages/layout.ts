@@ -17,6 +17,17 @@ export function wrapText(text: string, width: number): string[] {
   return lines;
 }
 
+/** Wraps text whose segments are separated by ` · `. A segment is split only if it does not fit on a line of its own. */
+export function wrapSegments(text: string, width: number): string[] {
+  const lines: string[] = [];
+  for (const segment of text.split(" · ")) {
+    const line = lines.at(-1);
+    if (line === undefined || `${line} · ${segment}`.length > width) lines.push(...wrapText(segment, width));
+    else lines[lines.length - 1] = `${line} · ${segment}`;
+  }
+  return lines;
+}
+
 export function truncateLines(lines: readonly string[], limit: number, width: number): string[] {
   if (lines.length <= limit) return [...lines];
   const lastLineWords = splitWords(lines[limit - 1] ?? "");

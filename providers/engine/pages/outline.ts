@@ -114,23 +114,23 @@ function nodeWarnings({ world, change }: Plan): string[] {
       ? "the only Node that is not a master"
       : `${retiredCount} of the ${nodeCount} Nodes that are not masters`;
   return [
-    `This change retires ${retiredText}. If that is not intended, check the indentation in openshift-masters:nodes.`,
+    `This change retires ${retiredText}. If you did not intend that, check the YAML indentation in \`openshift-masters:nodes\`.`,
   ];
 }
 
 function describeUndo({ world, change }: Plan, leavingNames: readonly string[]): string {
-  const lines = (count: number): string => (count === 1 ? "the line" : "the lines");
-  if (Object.values(returningHosts(change)).some(({ anew }) => anew)) return "given up by deleting its line";
+  const entries = (count: number): string => (count === 1 ? "the entry" : "the entries");
+  if (Object.values(returningHosts(change)).some(({ anew }) => anew)) return "to cancel, delete the master's entry";
   if (hasOperation(change, "return"))
-    return `undone by deleting ${lines(Object.keys(returningHosts(change)).length)} again`;
-  if (hasOperation(change, "nodeRemoval")) return "a deleted Node comes back only by a scale-up";
+    return `to undo, delete ${entries(Object.keys(returningHosts(change)).length)} again`;
+  if (hasOperation(change, "nodeRemoval")) return "to add a deleted Node back, you need a scale-up";
   if (leavingNames.length === 0) return "";
   const masters = leavingNames.filter((name) => leavesAs(name, change, "master"));
   if (masters.some((name) => isAcknowledgedGone(name, world, change)))
-    return "going back takes that machine, or a new one";
-  if (masters.length === leavingNames.length) return `undone by putting ${lines(masters.length)} back`;
+    return "to undo, you need the lost machine or a new one";
+  if (masters.length === leavingNames.length) return `to undo, put ${entries(masters.length)} back`;
   const areStillMasters = leavingNames.every((name) => staysAs(name, change, "master"));
-  return areStillMasters ? "undone by taking `etcd: false` out again" : "going back takes a new member";
+  return areStillMasters ? "to undo, remove `etcd: false`" : "to undo, you must add a new etcd member";
 }
 
 /** Returns the hosts that this change removes, without those that were retired earlier. */
@@ -153,7 +153,7 @@ export const goneMasterWarnings = ({ world, change }: Pick<Plan, "world" | "chan
     .filter((name) => isAcknowledgedGone(name, world, change))
     .map(
       (name) =>
-        `start ${name} on the cluster's network: its API and its controllers would work again (docs/how-to/finish-a-retirement.md)`,
+        `Do not start ${name} on the cluster's network. Its API server and controllers would run again. See docs/how-to/finish-a-retirement.md`,
     );
 
 /** Describes the hosts that an earlier run retired, but that this plan still has to remove from config files. */
@@ -172,7 +172,7 @@ export function describeOldLeftovers({ change, before, parts }: Pick<Plan, "chan
     );
   return [...groupBy(earlierHosts, editedHosts)].map(
     ([hosts, names]) =>
-      `${truncatedList(names, 5)} left earlier and ${names.length === 1 ? "is" : "are"} still named on ${hosts}: that is taken out too`,
+      `${truncatedList(names, 5)} ${names.length === 1 ? "was removed earlier but is" : "were removed earlier but are"} still listed on ${hosts}. This run also removes those references.`,
   );
 }
 
@@ -180,7 +180,7 @@ function headline({ change, before }: Plan, leavingNames: readonly string[]): st
   const nameAndAddress = (name: string): string =>
     `${name} (${(leavingHosts(change)[name] ?? stayingHosts(change)[name])?.address ?? ""})`;
   const retiringNames = leavingNames.filter((name) => retiringHosts(change).includes(name));
-  const roleSuffix = (name: string): string => (leavingMembers(change).includes(name) ? ", a host of etcd" : "");
+  const roleSuffix = (name: string): string => (leavingMembers(change).includes(name) ? ", an etcd host" : "");
   const etcdOnlyNames = leavingNames.filter((name) => !retiringNames.includes(name));
   const adoptedNames = newlyAdoptedMasters(change, before);
   const sentences = [
@@ -189,17 +189,18 @@ function headline({ change, before }: Plan, leavingNames: readonly string[]): st
       ? []
       : [`Retire ${retiringNames.map((name) => nameAndAddress(name) + roleSuffix(name)).join(", ")}`]),
     ...nodesHeadline(change),
-    ...etcdOnlyNames.map((name) => `Take ${nameAndAddress(name)} out of etcd: it stays a master`),
-    ...rejoiningMasters(change).map((name) => `Join ${nameAndAddress(name)} to etcd again`),
-    ...Object.entries(returningHosts(change)).map(
-      ([name, { address, left, wasOut, anew }]) =>
-        `Bring back ${name} (${address})${anew ? " on a new machine, from its archive" : `, ${wasOut ? "" : "half "}retired ${formatRetirementDate(left)}`}`,
+    ...etcdOnlyNames.map((name) => `Remove ${nameAndAddress(name)} from etcd, but keep it as a master`),
+    ...rejoiningMasters(change).map((name) => `Rejoin ${nameAndAddress(name)} to etcd`),
+    ...Object.entries(returningHosts(change)).map(([name, { address, left, wasOut, anew }]) =>
+      anew
+        ? `Replace ${name} (${address}) with a new machine, from its backup`
+        : `Restore ${name} (${address}), ${wasOut ? "" : "partly "}retired ${formatRetirementDate(left)}`,
     ),
   ];
   if (sentences.length > 0) return sentences.join(". ");
   const masters = stayingMasters(change);
-  if (before === undefined) return `Adopt ${pluralize(masters.length, "master")}: nothing is changed but the backups`;
-  return "Mend what is not as it was left";
+  if (before === undefined) return `Adopt ${pluralize(masters.length, "master")}: only backups are taken`;
+  return "Repair drift: the hosts differ from their expected state";
 }
 
 const maxNodesListed = 40;
@@ -215,7 +216,7 @@ function nodesHeadline(change: Change): string[] {
   if (names.length === 1) {
     const address = leavingNodes(change)[firstName]?.address ?? "";
     return [
-      `Retire the node ${firstName} (${address})${isRenamed(firstName) ? `, which is the ${nodeLabel(firstName)}` : ""}`,
+      `Retire node ${firstName} (${address})${isRenamed(firstName) ? `, registered as ${nodeLabel(firstName)}` : ""}`,
     ];
   }
   const labels = formatHosts(names, change).split(", ");
@@ -233,7 +234,7 @@ function outlineRows({ world, change, parts, secondsOf }: Plan): OutlineRow[] {
     const [steps, open] = [group.flatMap((part) => part.steps), group.flatMap((part) => part.open ?? [])];
     const [firstTitle = ""] = [...steps.map(({ title }) => title), ...open];
     const brief = (steps.length > 0 ? group[0]?.summarize?.(steps, world, change) : undefined) ?? {
-      what: "go on",
+      what: "continue",
       on: firstTitle,
     };
     const seconds = secondsForType(group, { change, secondsOf });

@@ -18,10 +18,10 @@ export function renderPlan(plan: Plan, footer?: string): string {
   const { notes, left, degraded = [] } = plan;
   if (parts.length === 0)
     return [
-      `${title}: ${standing}.`,
+      ...wrapWithIndent(`${title}: ${standing}.`),
       ...degradedLines(degraded),
-      ...labelledItems("left to you", left.slice(0, 4), 4),
-      ...labelledItems("to know", notes.slice(0, 4), 4),
+      ...labelledItems("manual steps", left.slice(0, 4), 4),
+      ...labelledItems("notes", notes.slice(0, 4), 4),
     ].join("\n");
   const renderRows = (maxLines: number): string[] =>
     parts.flatMap(({ brief, seconds }, index) => {
@@ -34,24 +34,27 @@ export function renderPlan(plan: Plan, footer?: string): string {
       );
     });
   const optionalItems = (maxLines: number): string[] => [
-    ...labelledItems("accepted", accepted.length === 0 ? [] : [accepted.join(", ")], maxLines),
-    ...labelledItems("left to you", left, maxLines),
-    ...labelledItems("to know", notes, maxLines),
+    ...labelledItems("risks", accepted.length === 0 ? [] : [`acknowledged: ${accepted.join(", ")}`], maxLines),
+    ...labelledItems("manual steps", left, maxLines),
+    ...labelledItems("notes", notes, maxLines),
   ];
   const requiredItems = [
-    ...labelledItems("never", goneMasterWarnings(plan)),
+    ...labelledItems("warning", goneMasterWarnings(plan)),
     ...degradedLines(degraded),
-    ...labelledItems("dependents", truncateItems(dependentsInChange(plan.change), 2, "`plan --json` has all"), 3),
-    ...labelledItems("room", plan.room ?? [], 4),
+    ...labelledItems(
+      "dependents",
+      truncateItems(dependentsInChange(plan.change), 2, `see \`${cliCommand("plan", "--json")}\``),
+      3,
+    ),
+    ...labelledItems("capacity", plan.room ?? [], 4),
   ];
   const header = [
     ...wrapWithIndent(title),
     ...warnings.flatMap((warning) => ["", ...wrapWithIndent(`Warning: ${warning}`)]),
     "",
-    ...(hasOperation(plan.change, "nodeRemoval") ? wrapText(standing, pageColumns - 4) : [standing]).map(
-      (line) => `    ${line}`,
-    ),
-    `    about ${formatDuration(seconds, "estimate")}${goingBack === "" ? "" : ` · ${goingBack}`}`,
+    ...[standing, `takes about ${formatDuration(seconds, "estimate")}${goingBack === "" ? "" : ` · ${goingBack}`}`]
+      .flatMap((text) => wrapSegments(text, pageColumns - 4))
+      .map((line) => `    ${line}`),
     "",
   ];
   const spareLinesAfter = (lines: readonly string[]): number =>

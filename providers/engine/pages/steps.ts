@@ -53,7 +53,7 @@ export function renderSteps(steps: readonly Step[]): string {
   return steps
     .map((step, index) => {
       const details = [
-        ...(step.commands ?? []).map((command) => `$ ${escapeControls(command)}`),
+        ...(step.commands ?? []).map((command) => `${command.startsWith("# ") ? "" : "$ "}${escapeControls(command)}`),
         ...(step.notes ?? []).map((note) => `(${escapeControls(note)})`),
         ...editsOfStep(step).flatMap((edit) => diffInStep(step, edit).split("\n")),
       ];
@@ -66,18 +66,21 @@ export function renderSteps(steps: readonly Step[]): string {
 export function describeStepDrift(step: Step): string {
   const difference = describeDifference(step);
   return difference === undefined
-    ? `something is not done yet; \`pulumi up\` will do it: ${stepLabel(step)}`
-    : `${difference}; \`pulumi up\` will ${step.do === "edit-inventory" ? "edit " : ""}${step.title}`;
+    ? `A step is unfinished. The next run will do it on ${stepLabel(step)}`
+    : `${difference}. The next run will repair this with the step: ${step.title}`;
 }
 
 /** Describes the drift that a step repairs. Undefined for the steps of an unfinished retirement. */
 function describeDifference(step: Step): string | undefined {
   const { host } = step;
   if (step.do === "balance")
-    return step.edits.length > 0 ? `${host} has lost server lines` : `${host} runs without the last edit of its files`;
-  if (step.do === "put-back") return `${host} still has a master out of its pools`;
-  if (step.do === "restart-master") return `the API of ${host} started before its configuration was last written`;
-  if (step.do === "restart-flannel") return `flanneld on ${host} started before its file was last written`;
-  if (step.do === "edit-inventory") return `the inventory on ${host} lacks what is declared`;
+    return step.edits.length > 0
+      ? `Server lines are missing from the haproxy configuration on ${host}`
+      : `haproxy on ${host} has not loaded the last edit of its configuration`;
+  if (step.do === "put-back") return `A master is still out of the pools on ${host}`;
+  if (step.do === "restart-master")
+    return `The API server on ${host} was not restarted after its configuration changed`;
+  if (step.do === "restart-flannel") return `flanneld on ${host} was not restarted after its configuration changed`;
+  if (step.do === "edit-inventory") return `The inventory on ${host} does not match the stack configuration`;
   return undefined;
 }

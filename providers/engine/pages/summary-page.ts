@@ -41,30 +41,30 @@ export function renderRunSummary(summary: RunSummaryInput): string {
     ...describeHosts(summary.added ?? [], "adopted"),
     ...describeHosts([...retired, ...(nodes.length > maxListItems ? [] : nodes)], "retired"),
     ...(nodes.length > maxListItems ? [`${nodes.length} nodes are retired`] : []),
-    ...describeHosts(summary.outOfEtcd ?? [], "out of etcd"),
+    ...describeHosts(summary.outOfEtcd ?? [], "removed from etcd"),
     ...describeHosts(summary.joined ?? [], "in etcd again"),
-    ...describeHosts(summary.returned ?? [], "back"),
+    ...describeHosts(summary.returned ?? [], "restored"),
   ];
-  const fallback = adopted.length > 0 ? `${pluralize(adopted.length, "master")} adopted` : "mended what had changed";
+  const fallback = adopted.length > 0 ? `${pluralize(adopted.length, "master")} adopted` : "Drift repaired";
   const headline = achievements.join("; ") || fallback;
   const followUp = summarizeFollowUp(reports);
   const postponedLines = Object.entries(postponed).map(([host, reason]) => `${host}: ${reason}`);
   return [
     `${headline}: ${pluralize(stepCount, "step")} in ${formatDuration(seconds)}`,
-    `  ${status}`,
+    ...wrapText(status, pageColumns - 2).map((line) => `  ${line}`),
     ...degradedLines(summary.degraded ?? []),
-    ...labelledItems("not well", troubles),
+    ...labelledItems("problems", troubles),
     ...labelledItems("notes", summary.notes ?? []),
-    ...labelledItems("never", warnings),
-    ...labelledItems("dependents", truncateItems(summary.dependents ?? [], maxListItems, `\`${reportHint}\``)),
+    ...labelledItems("warning", warnings),
+    ...labelledItems("dependents", truncateItems(summary.dependents ?? [], maxListItems, `see \`${reportHint}\``)),
     ...labelledItems("backups", backupDir === undefined ? [] : [backupDir]),
-    ...labelledItems("left behind", truncateItems(postponedLines, maxListItems, "the next `pulumi up` does them all")),
-    ...labelledItems("follow-up", followUp === "" ? [] : [followUp, `details: \`${reportHint}\``], 2),
+    ...labelledItems("postponed", truncateItems(postponedLines, maxListItems, "the next run retries all of them")),
+    ...labelledItems("follow-up", followUp === "" ? [] : [followUp, `for details, run \`${reportHint}\``], 2),
   ].join("\n");
 }
 
 export const degradedLines = (faults: readonly string[]): string[] =>
-  labelledItems("degraded", truncateItems(faults, maxListItems, `\`${cliCommand("doctor")}\` lists all`));
+  labelledItems("degraded", truncateItems(faults, maxListItems, `see \`${cliCommand("doctor")}\``));
 
 const describeHosts = (names: readonly string[], state: string): string[] =>
   names.length === 0 ? [] : [`${names.join(", ")} ${names.length === 1 ? "is" : "are"} ${state}`];

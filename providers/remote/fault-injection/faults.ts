@@ -18,13 +18,13 @@ const faultRules = {
   /** The TCP connection to the step's host is destroyed. */
   "drop-link": anyPhaseRule,
   /** The host runs the command, but its response never arrives. */
-  "lose-answer": commandOnlyRule("no command was sent whose answer could get lost"),
+  "lose-answer": commandOnlyRule("no command is running whose response could be lost"),
   /** In the phase `in`, the command exits with 1 before it does anything. In other phases, the step throws. */
   fail: anyPhaseRule,
   /** The command does nothing on the host, and hangs until its deadline. */
-  hang: commandOnlyRule("no command was sent that could hang"),
+  hang: commandOnlyRule("no command is running that could hang"),
   /** For the rest of the step, every write to a file on the step's host fails. */
-  "disk-full": commandOnlyRule("nothing is written"),
+  "disk-full": commandOnlyRule("no file is being written"),
 } as const satisfies Readonly<Record<string, { readonly phases: readonly FaultPhase[]; readonly why: string }>>;
 
 export type FaultKind = keyof typeof faultRules;
@@ -59,15 +59,19 @@ function parseFault(text: string): Fault {
   const phase = faultPhases.find((word) => word === phaseText);
   const kind = faultKinds.find((word) => word === kindText);
   if (phase === undefined || kind === undefined || resource === "" || step === "" || extraFields.length > 0)
-    throw new Refusal(
-      "fault-injection",
-      `OPENSHIFT_MASTERS_FAULT: "${text}" is not <resource>:<step>:<${faultPhases.join("|")}>:<${faultKinds.join("|")}>`,
-    );
+    throw new Refusal("fault-injection", {
+      summary: `OPENSHIFT_MASTERS_FAULT has an invalid entry: "${text}".`,
+      fix: [
+        "Write each entry in this form:",
+        verbatim(`<resource>:<step>:<${faultPhases.join("|")}>:<${faultKinds.join("|")}>`),
+      ],
+    });
   if (!phasesOf(kind).includes(phase))
-    throw new Refusal(
-      "fault-injection",
-      `OPENSHIFT_MASTERS_FAULT: "${text}" cannot happen: ${phase} a step ${faultRules[kind].why}; ${kind} goes with ${phasesOf(kind).join(", ")}`,
-    );
+    throw new Refusal("fault-injection", {
+      summary: `OPENSHIFT_MASTERS_FAULT has a fault that cannot occur: "${text}".`,
+      details: `In the phase \`${phase}\`, ${faultRules[kind].why}.`,
+      fix: `Use ${kind} with the phase \`${phasesOf(kind).join("` or `")}\`.`,
+    });
   return { resource, step, phase, kind };
 }
 
@@ -96,7 +100,7 @@ export function commandWithFault(
 ): TimedScript {
   switch (kind) {
     case "fail":
-      return { script: "echo 'fault: the command ends before it does anything' >&2; exit 1", deadline };
+      return { script: "echo 'fault: the command failed on purpose, before it did anything' >&2; exit 1", deadline };
     case "hang":
       return { script: "exec sleep 86400", deadline: Math.min(deadline, maxHangSeconds) };
     case "disk-full":

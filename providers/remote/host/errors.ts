@@ -19,6 +19,8 @@ export interface RemoteFailure {
   readonly outcome: FailureOutcome;
   /** The observed failure: `exit 2`, `the connection was lost`. */
   readonly seen: string;
+  /** Replaces the standard sentence about the outcome. */
+  readonly details?: string;
   /** What the user can do about it, in full sentences. */
   readonly remedy?: string | undefined;
   readonly command?: string | undefined;
@@ -81,7 +83,7 @@ function explainFailure(
   const action = safe(what).replace(/^[a-z](?=[a-z]*ing\b)/, (letter) => letter.toUpperCase());
   return {
     summary: `${action} ${safe(`on ${host} failed${elapsedText}: ${seen}`)}`,
-    details: outcomeMessages[outcome],
+    details: safe(failure.details ?? outcomeMessages[outcome]),
     output,
     fix: safe(remedy),
   };

@@ -56,8 +56,9 @@ export async function readFile(
       host: host.name,
       what,
       outcome: "not-done",
-      seen: "the file changed while it was read",
-      remedy: "try again",
+      seen: "the file changed while it was being read",
+      details: "The file was only read, and nothing was written.",
+      remedy: "Try again.",
     });
   return { ...file, bytes };
 }
@@ -71,9 +72,9 @@ if ! seen=$(stat -L -c %F -- ${path} 2>&1); then
   esac
   printf '%s\\n' "$seen" >&2; exit 1
 fi
-[ -f ${path} ] || { printf '%s\\n' "it is a $seen, not a file" >&2; exit 1; }
+[ -f ${path} ] || { printf '%s\\n' "the path is a $seen, not a regular file" >&2; exit 1; }
 size=$(stat -L -c %s -- ${path})
-[ "$size" -le ${limit} ] || { printf '%s\\n' "it has $size bytes, more than ${limit}" >&2; exit 1; }
+[ "$size" -le ${limit} ] || { printf '%s\\n' "the file has $size bytes, but the limit is ${limit}" >&2; exit 1; }
 hash=$(sha256sum < ${path})
 readlink -zf -- ${path}
 printf '%s\\0' "\${hash%% *}"
@@ -88,10 +89,11 @@ export function encodeLikeOriginal(original: Buffer, text: string): Buffer {
   const encoding = original.equals(Buffer.from(original.toString("utf8"), "utf8")) ? "utf8" : "latin1";
   const bytes = Buffer.from(text, encoding);
   if (bytes.toString(encoding) !== text)
-    throw new Refusal(
-      "encoding",
-      `refusing to write a text with characters that its file's encoding (${encoding}) does not have`,
-    );
+    throw new Refusal("encoding", {
+      summary: `An edit adds characters that the file's encoding (${encoding}) cannot store.`,
+      details: "The file was not written.",
+      fix: "Convert the file to UTF-8, or make the edit manually.",
+    });
   return bytes;
 }
 
@@ -124,7 +126,7 @@ export interface ReplaceFileOptions {
 export async function replaceFile(host: ScriptRunner, options: ReplaceFileOptions): Promise<void> {
   const what = `replacing ${options.path}`;
   const readlinkResult = await host.ask(sh`readlink -zf -- ${options.path}`, {
-    what: `looking for ${options.path}`,
+    what: `resolving the path ${options.path}`,
     deadline: 30,
   });
   const path = readlinkResult.stdout.replace(/\0$/, "");
@@ -155,6 +157,7 @@ export async function replaceFile(host: ScriptRunner, options: ReplaceFileOption
     what,
     outcome: "not-done",
     seen,
+    details: "The file was not replaced.",
     remedy,
     command: script,
     exit: code,

@@ -5,24 +5,24 @@ import { cleanupOnExit, flushShell } from "../../formats/text/shell-cleanup.ts";
 export const replaceFailures = {
   changed: {
     exit: 81,
-    seen: "the file changed since it was read",
-    remedy: "look at what changed it, then plan again",
+    seen: "the file has changed since this run read it",
+    remedy: "Find out what changed the file. Then start a new run, which plans the edit again.",
   },
   arrival: {
     exit: 82,
-    seen: "not all of the new content arrived",
-    remedy: "check the folder's free space and the connection",
+    seen: "the new content did not arrive completely",
+    remedy: "Check the free disk space in the file's folder, and the connection to the host.",
   },
   attributes: {
     exit: 83,
-    seen: "owner, mode or SELinux label could not be put on the new file",
-    remedy: "use a user who may change them (root, or become: true)",
+    seen: "could not copy the owner, mode or SELinux label to the new file",
+    remedy: "Log in as a user who may set them: use root, or set `ssh.become: true`.",
   },
-  validation: { exit: 84, seen: "the check of the new file said no", remedy: "the old file is still in place" },
+  validation: { exit: 84, seen: "the new content failed validation", remedy: undefined },
   keeping: {
     exit: 85,
-    seen: "the old file could not be kept",
-    remedy: "check the free space and the rights where it is to be kept",
+    seen: "could not save a backup copy of the old file",
+    remedy: "Check the free disk space and the permissions of the folder for the backup copy.",
   },
 } as const;
 

@@ -31,7 +31,7 @@ export async function runWithProgress(
   const stdoutClosed = new Promise((resolve) => stdout.once("close", resolve));
   const { code, stderr } = await done.catch((error: unknown) => {
     if (receivedBytes <= maxOutputBytes) throw error;
-    const seen = `more than ${maxOutputBytes} bytes of output, so it was ended`;
+    const seen = `the command printed more than ${maxOutputBytes} bytes and was stopped`;
     throw new RemoteError({ host: host.name, what: options.what, outcome: "unknown", seen, cause: error });
   });
   await stdoutClosed;

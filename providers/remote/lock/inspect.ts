@@ -7,7 +7,7 @@ import { type LockFacts, checkLockClearable, parseLockFacts } from "./status.ts"
 /** Queries who holds the lock on a host. @throws RemoteError, or Error if the host's output cannot be parsed */
 export async function probeHostLock(host: RemoteHost): Promise<LockFacts> {
   return parseLockFacts(
-    (await host.ask(inspectLockScript, { what: "looking at the lock", deadline: 30, limit: 1 << 20 })).stdout,
+    (await host.ask(inspectLockScript, { what: "checking the lock", deadline: 30, limit: 1 << 20 })).stdout,
   );
 }
 
@@ -35,6 +35,8 @@ export async function clearHostLock(host: RemoteHost, getMachine: () => LocalMac
 
 type HeldLockFacts = Extract<LockFacts, { state: "held" }>;
 
+const takenMeanwhile = `Another run has just taken the lock, so no process was killed. Check again with \`${cliCommand("lock", "show")}\`.`;
+
 async function killLockHolders(
   host: RemoteHost,
   firstProbe: HeldLockFacts,
@@ -44,8 +46,7 @@ async function killLockHolders(
   const holders = secondProbe.holders.filter(({ pid, start }) =>
     firstProbe.holders.some((holder) => holder.pid === pid && holder.start === start),
   );
-  if (firstProbe.line !== secondProbe.line || holders.length === 0)
-    return { outcome: "kept", why: "another run has taken it meanwhile: look once more" };
+  if (firstProbe.line !== secondProbe.line || holders.length === 0) return { outcome: "kept", why: takenMeanwhile };
   if (!verdict.gone) return { outcome: "kept", why: verdict.why };
   const { stdout } = await host.run(clearLockScript(secondProbe.line, holders), {
     what: "clearing the lock",
@@ -59,9 +60,9 @@ async function killLockHolders(
     case "stuck":
       return {
         outcome: "kept",
-        why: `process ${holders[0]?.pid ?? 0} on the master does not end, not by KILL either: see what it waits for`,
+        why: `Process ${holders[0]?.pid ?? 0} on the master holds the lock and did not exit, even after SIGKILL. Check what that process is blocked on.`,
       };
     default:
-      return { outcome: "kept", why: "another run has taken it meanwhile: nothing was ended; look once more" };
+      return { outcome: "kept", why: takenMeanwhile };
   }
 }

@@ -108,21 +108,28 @@ export function checkOwnerGone(
   sshConnection: HolderConnection | undefined,
 ): OwnerGoneVerdict {
   if (owner === undefined)
-    return unsureVerdict("the line in the file is not one of this program's: see on the host who holds it");
+    return unsureVerdict(
+      "The lock file was not written by openshift-masters. Check on the master which process holds the lock.",
+    );
   if (sshConnection?.state === "CLOSE-WAIT")
-    return goneVerdict(`${sshConnection.peer} has closed the connection it came by`);
+    return goneVerdict(`${sshConnection.peer} has closed the SSH connection that took the lock`);
   const { origin } = owner;
   if (origin === undefined)
-    return unsureVerdict("an earlier version wrote its line, which holds nothing to prove it by");
+    return unsureVerdict(
+      "An earlier release wrote the lock file, without the data needed to verify that the run has exited.",
+    );
   const otherMachineVerdict = unsureVerdict(
-    `only on ${owner.host} it can be seen whether its process ${owner.pid} is still there: run this there`,
+    `The run was started on ${owner.host}, and only that machine can check whether its process ${owner.pid} is still running. Run this command on ${owner.host}.`,
   );
   if (origin.boot !== local.boot && (origin.machine !== local.machine || owner.host !== local.host))
     return otherMachineVerdict;
-  if (sshConnection === undefined) return unsureVerdict("the connection it came by is not found on the master");
+  if (sshConnection === undefined)
+    return unsureVerdict(
+      "The SSH connection that took the lock was not found on the master, so it is unknown whether the run has exited.",
+    );
   if (!local.addresses.includes(peerAddress(sshConnection.peer)))
     return unsureVerdict(
-      `it came from ${sshConnection.peer}, which is no address of this machine: where there is a bastion or NAT between, nothing can be proved from here`,
+      `The lock was taken from ${sshConnection.peer}, which is not an address of this machine. Behind a bastion or NAT, this command cannot verify that the run has exited.`,
     );
   return origin.boot === local.boot ? checkOwnerProcess(owner, origin, local) : checkRebootedSince(owner, local);
 }
@@ -132,23 +139,27 @@ const unsureVerdict = (why: string): OwnerGoneVerdict => ({ gone: false, why });
 
 function checkOwnerProcess({ pid }: LockOwner, origin: OwnerProcess, local: LocalMachine): OwnerGoneVerdict {
   if (origin.pidns !== local.pidns)
-    return unsureVerdict("it runs on this machine in another PID namespace (a container): run this in there");
+    return unsureVerdict(
+      "The run was started on this machine, but in another PID namespace (a container). Run this command in that container.",
+    );
   const start = local.startTimeOf(pid);
-  if (start === undefined) return goneVerdict(`process ${pid} is no longer on this machine`);
+  if (start === undefined) return goneVerdict(`the run's process ${pid} no longer exists on this machine`);
   if (start === "")
     return unsureVerdict(
-      `a process ${pid} is here, and this user may not see which one: run this as its user, or as root`,
+      `Process ${pid} exists on this machine, but your user may not inspect it. Run this command as the user who started the run, or as root.`,
     );
   if (start !== origin.start)
-    return goneVerdict(`process ${pid} on this machine is another one, begun at another time`);
-  return unsureVerdict(`its process ${pid} is on this machine and runs: wait until it has ended, or end it`);
+    return goneVerdict(`the run's process id ${pid} now belongs to a different process on this machine`);
+  return unsureVerdict(`The run's process ${pid} is still running on this machine. Wait until it exits, or stop it.`);
 }
 
 function checkRebootedSince(owner: LockOwner, local: LocalMachine): OwnerGoneVerdict {
   const bootTime = new Date(local.bootedAt).toISOString();
   if (local.bootedAt > Date.parse(owner.since))
-    return goneVerdict(`it came from this machine, which was started since, at ${bootTime}`);
-  return unsureVerdict(`this machine was started before it, at ${bootTime}: it was another machine of the same ids`);
+    return goneVerdict(`the run was started on this machine, which has rebooted since then, at ${bootTime}`);
+  return unsureVerdict(
+    `The run was started on another machine with the same host name and machine id. This machine has not rebooted since the lock was taken: it booted at ${bootTime}.`,
+  );
 }
 
 /** Extracts the address from `10.0.0.1:5`, `[::1]:5` or `[::ffff:10.0.0.1]:5`. */

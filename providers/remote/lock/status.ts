@@ -30,7 +30,7 @@ export function parseLockFacts(stdout: string): LockFacts {
   if (state === "free") return { state };
   const [line] = linesWithKey(stdout, "line");
   if (state !== "held" || line === undefined)
-    throw new Error(`the answer is none: ${escapeControls(stdout.slice(0, 200))}`);
+    throw new Error(`Could not parse the lock status that the host printed: ${escapeControls(stdout.slice(0, 200))}`);
   const lockLine = parseLockLine(line);
   const holders = parseHolders(stdout, lockLine?.holder);
   return { state, line, owner: lockLine?.owner, holders, connection: parseConnection(stdout, holders) };
@@ -77,12 +77,14 @@ export function formatLock(facts: LockFacts, local: LocalMachine): string[] {
   const { owner, holders, connection, line } = facts;
   const verdict = checkLockClearable(facts, local);
   const ownerText =
-    owner === undefined ? `somebody unknown; the file says: ${line.trim() || "nothing"}` : describeOwner(owner);
+    owner === undefined ? `an unknown owner (lock file: ${line.trim() || "empty"})` : describeOwner(owner);
   const processes = holders.map(({ pid, name }) => `${pid} (${name})`).join(", ");
   return [
     `held by ${ownerText}`,
-    `  on the master by process ${processes || "none that can be named"}${connection === undefined ? "" : `, through SSH from ${connection.peer} (${describeTcpState(connection)})`}`,
-    verdict.gone ? `  its owner is gone: ${verdict.proof}` : `  not to be cleared: ${verdict.why}`,
+    `  process on the master: ${processes || "unknown"}${connection === undefined ? "" : `, SSH connection from ${connection.peer} (${describeTcpState(connection)})`}`,
+    verdict.gone
+      ? `  can be cleared, because the run has exited: ${verdict.proof}`
+      : `  cannot be cleared: ${verdict.why}`,
   ].map((text) => escapeControls(text));
 }
 
@@ -95,14 +97,14 @@ export function checkLockClearable(
   if (!verdict.gone || facts.holders.length > 0) return verdict;
   return {
     gone: false,
-    why: "no process that has the lock is the one that the line in the file names: look once more",
+    why: `The process listed in the lock file is not the one that holds the lock. Check again with \`${cliCommand("lock", "show")}\`.`,
   };
 }
 
 function describeTcpState({ state, timer }: HolderConnection): string {
   const [kind, time = "", probes = "0"] = timer.split(",");
   if (state !== "ESTAB") return state;
-  if (kind === "on") return `does not acknowledge what is sent: ${probes} times so far, next in ${time}`;
-  if (kind === "keepalive" && probes !== "0") return `does not answer keep-alives: ${probes} so far`;
+  if (kind === "on") return `client not responding: ${probes} retransmissions so far, next in ${time}`;
+  if (kind === "keepalive" && probes !== "0") return `client not responding: ${probes} keep-alives unanswered`;
   return "established";
 }

@@ -93,7 +93,7 @@ export class Lock {
   /**
    * Verifies that every host still holds the lock for us.
    * @param maxAge the age in seconds up to which an earlier confirmation is accepted
-   * @throws Error if a host does not confirm the lock, after which nothing may be changed
+   * @throws ExplainedError if a host does not confirm the lock, after which nothing may be changed
    */
   async verify(maxAge = 2): Promise<void> {
     const allowedAge = this.#mayBeLost ? 0 : maxAge;
@@ -102,7 +102,14 @@ export class Lock {
       this.#anyLost(),
     ]);
     if (this.#lost !== undefined)
-      throw new Error(`the lock on the masters was lost, nothing more is done: ${this.#lost.message}`);
+      throw new ExplainedError({
+        summary: "This run lost its lock on the masters.",
+        details: [
+          "The lock prevents two runs from changing the cluster at once, so this run makes no further changes.",
+          this.#lost.message,
+        ],
+        fix: "Check the SSH connection to the masters, then run the command again.",
+      });
     this.#mayBeLost = false;
   }
 
@@ -145,9 +152,7 @@ export class Lock {
     while (!isRecent()) {
       const remainingMs = timeout - elapsedSince(askedAt);
       if (remainingMs <= 0) {
-        this.#markLost(
-          new Error(`${hostLock.host} did not answer for ${Math.round(timeout / 1000)} s whether it is still held`),
-        );
+        this.#markLost(new Error(`${hostLock.host} did not confirm the lock within ${Math.round(timeout / 1000)} s.`));
         return;
       }
       await waitAtMost(remainingMs / 1000, sendHeartbeat(hostLock));
@@ -172,7 +177,7 @@ async function lockHost(host: RemoteHost, owner: LockOwner, times: LockTimeouts)
   for (;;) {
     const confirmedAt = currentMoment();
     const command = await host.hold(takeLockScript(formatOwnerLine(owner), times.freedAfter), {
-      what: `taking the lock ${lockPath}`,
+      what: `holding the lock ${lockPath}`,
       deadline: 20,
     });
     const [lockedLine, freeSeconds = "0"] = /^locked(?: (-?\d+))?$/.exec(command.line) ?? [];
@@ -187,7 +192,7 @@ async function lockHost(host: RemoteHost, owner: LockOwner, times: LockTimeouts)
         ? 10 * times.ending
         : times.ending;
     if (elapsedSince(startedAt) > timeout * 1000)
-      throw new Refusal("lock-held", lockHeldMessage(host.name, line, otherOwner));
+      throw new Refusal("lock-held", explainHeldLock(host.name, line, otherOwner));
     await waitSeconds(Math.min(2, timeout / 5));
   }
 }
@@ -202,12 +207,15 @@ async function isKilledLocalRun(owner: LockOwner | undefined): Promise<boolean> 
   return port !== undefined && !(await isPortOpen("127.0.0.1", Number(port)));
 }
 
-function lockHeldMessage(host: string, line: string, owner: LockOwner | undefined): string {
+function explainHeldLock(host: string, line: string, owner: LockOwner | undefined): Explanation {
   const ownerText =
-    owner !== undefined
-      ? describeOwner(owner)
-      : line.trim() === ""
-        ? "a run that is just beginning or ending"
-        : line.trim();
-  return `another run works on this cluster: the lock ${lockPath} on ${host} is held by ${escapeControls(ownerText)}; wait until it has ended (a run whose machine is gone or asleep loses the lock within ${lockTimeoutSeconds} s; \`${cliCommand("lock", "show")}\` tells more)`;
+    owner === undefined ? line.trim() || "a run that is just starting or finishing" : describeOwner(owner);
+  return {
+    summary: "Another run is working on this cluster.",
+    details: `The lock ${lockPath} on ${host} is held by ${escapeControls(ownerText)}.`,
+    fix: [
+      `Wait until that run has finished, then try again. If its machine is off or suspended, the lock is released within ${lockTimeoutSeconds} s.`,
+      `For details, run \`${cliCommand("lock", "show")}\`.`,
+    ],
+  };
 }

@@ -69,6 +69,6 @@ function buildBundle(entry: string, root: string): Uint8Array {
     logLevel: "silent",
     write: false,
   }).outputFiles;
-  if (output === undefined) throw new Error(`nothing was made of ${entry}`);
+  if (output === undefined) throw new Error(`esbuild produced no output for ${entry}`);
   return output.contents;
 }

@@ -25,10 +25,12 @@ export function missingCommandPlugin(
   const file = `pulumi-resource-command-v${getVersion()}-linux-${process.arch === "x64" ? "amd64" : process.arch}.tar.gz`;
   return {
     cannotDownload: isTrue(environment["PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION"]),
-    message:
-      `${names.map((name) => `openshift-masters:loadBalancers.${name}`).join(" and ")} (kind: command) needs pulumi's plugin "command" ${getVersion()}, ` +
-      `which is neither in ${pluginFolder(environment)} nor on PATH. To get it: \`${installCommand}\`; where there is no internet, bring ${file} ` +
-      `(a release of pulumi/pulumi-command on GitHub) and \`${installCommand} --file <that file>\``,
+    message: [
+      `The Pulumi plugin "command" ${getVersion()} is not in ${pluginFolder(environment)} or on PATH.`,
+      `It is needed for \`kind: command\` in ${names.map((name) => `\`openshift-masters:loadBalancers.${name}\``).join(" and ")}.`,
+      `To install it, run \`${installCommand}\`.`,
+      `Without internet access, copy ${file} from the GitHub releases of pulumi/pulumi-command, and run \`${installCommand} --file <that file>\`.`,
+    ].join(" "),
   };
 }
 

@@ -25,22 +25,31 @@ export async function loadEncryptionKeys(file: string): Promise<EncryptionKeys> 
   const text = await readFile(path, "utf8").catch((cause: unknown) => {
     throw new Refusal(
       "backup-encrypt",
-      `backup.encrypt: ${path} cannot be read (${cause instanceof Error ? cause.message : ""})`,
+      {
+        summary: "Could not read the public key file set in `backup.encrypt`.",
+        details: `Reading ${path} failed: ${messageOf(cause)}`,
+        fix: "Set `backup.encrypt` to a readable file that contains your age public key.",
+      },
       { cause },
     );
   });
   if (/AGE-SECRET-KEY-/.test(text))
-    throw new Refusal(
-      "backup-encrypt",
-      `backup.encrypt: ${path} holds a secret key; name a file with the public one alone (age-keygen -y ${path})`,
-    );
+    throw new Refusal("backup-encrypt", {
+      summary: "The file set in `backup.encrypt` contains a secret key.",
+      details: `${path} must contain only the public key.`,
+      fix: [
+        "Save the output of this command in a new file, and set `backup.encrypt` to that file:",
+        verbatim(`age-keygen -y ${path}`),
+      ],
+    });
   const recipients = text.match(/\bage1[a-z0-9]{10,}\b/g) ?? [];
   const [recipient] = recipients;
   if (recipient === undefined || new Set(recipients).size > 1)
-    throw new Refusal(
-      "backup-encrypt",
-      `backup.encrypt: ${path} must hold one age public key (age1…, as \`age-keygen\` prints it), and has ${recipients.length}`,
-    );
+    throw new Refusal("backup-encrypt", {
+      summary: "The file set in `backup.encrypt` must contain exactly one age public key.",
+      details: `${path} contains ${recipients.length} public keys.`,
+      fix: "Put one public key in the file. It starts with `age1`, as printed by `age-keygen`.",
+    });
   const runSecretKey = await generateX25519Identity();
   const keys = { recipient, runSecretKey, runPublicKey: await identityToRecipient(runSecretKey) };
   try {
@@ -48,7 +57,11 @@ export async function loadEncryptionKeys(file: string): Promise<EncryptionKeys> 
   } catch (cause) {
     throw new Refusal(
       "backup-encrypt",
-      `backup.encrypt: ${path}: ${recipient} is no age public key (${cause instanceof Error ? cause.message : ""})`,
+      {
+        summary: "The file set in `backup.encrypt` contains an invalid age public key.",
+        details: `The key ${recipient} in ${path} was rejected: ${messageOf(cause)}`,
+        fix: "Copy the public key into the file again, exactly as `age-keygen` printed it.",
+      },
       { cause },
     );
   }

@@ -32,7 +32,9 @@ export function isPortOpen(host: string, port: number): Promise<boolean> {
 
 export async function requireEngineAlive(): Promise<void> {
   if (await isEngineAlive()) return;
-  throw new Error(
-    "pulumi is gone (its port no longer answers): nothing more is done; run `pulumi cancel` and `pulumi up` to go on",
-  );
+  throw new ExplainedError({
+    summary: "The pulumi process has exited, so this run makes no further changes.",
+    details: "The port of the pulumi process no longer accepts connections.",
+    fix: `To continue, run \`${pulumiCli("cancel")}\` and then \`${pulumiCli("up")}\`.`,
+  });
 }

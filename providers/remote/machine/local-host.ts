@@ -55,9 +55,9 @@ async function runLocally(script: string, options: CommandOptions, onStart: () =
       took,
       cause,
     });
-  if (stopReason !== undefined) throw fail("unknown", `${stopReason.message}, so it was ended`, stopReason);
-  if (code === null) throw fail("unknown", "it was killed");
-  if (!isAcceptedExit(code, options.ok)) throw fail("failed", `exit ${code}`);
+  if (stopReason !== undefined) throw fail("unknown", stopReason.message, stopReason);
+  if (code === null) throw fail("unknown", "the command was killed by a signal");
+  if (!isAcceptedExit(code, options.ok)) throw fail("failed", `exit code ${code}`);
   return { code, bytes: stdoutBytes, stdout: stdoutBytes.toString("utf8"), stderr, took };
 }
 
@@ -78,11 +78,15 @@ function waitForScript(child: ChildProcessWithoutNullStreams, options: CommandOp
     signalProcessGroup(child, "SIGTERM");
     killTimer = setTimeout(() => signalProcessGroup(child, "SIGKILL"), killGraceMs);
   };
-  const timer = setTimeout(() => stop(new Error(`not finished within ${options.deadline} s`)), options.deadline * 1000);
+  const timer = setTimeout(
+    () => stop(new Error(`the command timed out (limit: ${options.deadline} s) and was stopped`)),
+    options.deadline * 1000,
+  );
   for (const name of ["stdout", "stderr"] as const)
     child[name].on("data", (chunk: Buffer) => {
       outputBytes += chunk.length;
-      if (outputBytes > (options.limit ?? defaultOutputLimit)) stop(new Error("too much output"));
+      if (outputBytes > (options.limit ?? defaultOutputLimit))
+        stop(new Error("the command printed too much output and was stopped"));
       else output[name].push(chunk);
     });
   writeStdin(child, options.stdin, stop);
@@ -110,7 +114,7 @@ function writeStdin(
   }
   const source = stdin();
   source.once("error", (error: Error) =>
-    stop(new Error(`what was to be sent to it could not be read (${error.message})`)),
+    stop(new Error(`the command was stopped because its input could not be read: ${error.message}`)),
   );
   child.once("close", () => source.destroy());
   source.pipe(child.stdin);

@@ -25,13 +25,15 @@ export function checkSeals(lines: Iterable<string>): SealCheck {
     if (run === undefined) {
       runs.set(line.dated, { first: entry, last: line, hasSeals: entry.after !== undefined });
       if (entry.kind !== "run" || entry.state !== "begin" || entry.after !== undefined)
-        problems.push(`${escapeControls(entry.run)}: its beginning is missing, before ${describePosition(entry)}`);
+        problems.push(
+          `run ${escapeControls(entry.run)}: the first lines are missing, before ${describePosition(entry)}`,
+        );
       continue;
     }
     const hasHash = entry.after !== undefined || run.last.entry.after !== undefined;
     if (hasHash && entry.after !== auditLineHash(run.last.text))
       problems.push(
-        `${escapeControls(entry.run)}, between ${describePosition(run.last.entry)} and ${describePosition(entry)}`,
+        `run ${escapeControls(entry.run)}: the hash chain is broken between ${describePosition(run.last.entry)} and ${describePosition(entry)}`,
       );
     run.hasSeals ||= hasHash;
     run.last = line;
@@ -42,7 +44,7 @@ export function checkSeals(lines: Iterable<string>): SealCheck {
     .filter(({ first, last, hasSeals }) => !hasSeals && last.entry !== first)
     .map(({ first }) => first);
   for (const { run } of unhashedRunStarts.filter(writesHashes))
-    problems.push(`${escapeControls(run)} has no seals, although its version writes them`);
+    problems.push(`run ${escapeControls(run)}: the lines have no hashes, although the release that ran it writes them`);
   return {
     problems,
     unsealedRunIds: unhashedRunStarts.filter((first) => !writesHashes(first)).map(({ run }) => escapeControls(run)),
@@ -92,7 +94,9 @@ export function compareWithJournals(
     for (const { text, entry } of parseValidLines(journal))
       if (expectedLines.has(text)) same += 1;
       else if (completeRuns.has(entry.run))
-        others.push(`${host}, ${escapeControls(entry.run)}, ${timeOfDay(entry)}: ${describeEntry(entry)}`);
+        others.push(
+          `journal of ${host}, run ${escapeControls(entry.run)}, ${timeOfDay(entry)}: ${describeEntry(entry)}`,
+        );
   return { same, others };
 }
 
@@ -102,6 +106,6 @@ const describePosition = (entry: RecordEntry): string => `${timeOfDay(entry)} ($
 
 function describeEntry(entry: RecordEntry): string {
   const subject = "title" in entry ? entry.title : "what" in entry ? entry.what : entry.kind;
-  const outcome = "result" in entry ? entry.result : "outcome" in entry ? entry.outcome : "begun";
-  return escapeControls(`${truncateMiddle(subject, 80, " … ")}: ${outcome}`);
+  const outcome = "result" in entry ? entry.result : "outcome" in entry ? entry.outcome : "started";
+  return escapeControls(`${truncateMiddle(subject, 80, " … ")}: ${labelOfStatus(outcome)}`);
 }

@@ -13,6 +13,17 @@ export type RunResult = "done" | "failed" | "interrupted" | "pulumi is gone";
 /** `not-done`: the command never ran. `unknown`: it was interrupted, and may have done any part of its work. */
 type CommandOutcome = "done" | "failed" | "not-done" | "unknown";
 
+const statusLabels = new Map([
+  ["left behind", "postponed"],
+  ["pulumi is gone", "stopped because pulumi exited"],
+  ["not-done", "not done"],
+  ["read back", "verified later"],
+  ["booted", "test boot"],
+]);
+
+/** Returns the words with which a stored result, outcome or state is shown to the user. */
+export const labelOfStatus = (status: string): string => statusLabels.get(status) ?? status;
+
 export interface RunBeginEntry {
   readonly kind: "run";
   readonly state: "begin";
@@ -200,7 +211,7 @@ export function maskedReason(text: string): string {
 
 export function truncateMiddle(text: string, max: number, ellipsis?: string): string {
   if (text.length <= max) return text;
-  const separator = ellipsis ?? `\n… ${text.length - max} characters left out …\n`;
+  const separator = ellipsis ?? `\n… ${text.length - max} characters omitted …\n`;
   const headLength = Math.ceil(max * 0.4);
   return `${text.slice(0, headLength)}${separator}${text.slice(text.length - (max - headLength))}`;
 }

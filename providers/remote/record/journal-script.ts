@@ -23,7 +23,7 @@ export function splitJournalError(stderr: string, marker: string): { problem: st
   const nextLineIndex = lineEnd < 0 ? stderr.length : lineEnd + 1;
   const problem = stderr.slice(markerIndex + marker.length + 1, lineEnd < 0 ? undefined : lineEnd).trim();
   return {
-    problem: problem === "" ? "logger did not end in time" : problem,
+    problem: problem === "" ? "the logger command timed out" : problem,
     rest: stderr.slice(0, markerIndex) + stderr.slice(nextLineIndex),
   };
 }

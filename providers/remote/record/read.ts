@@ -201,13 +201,13 @@ function addBeginOrEnd<B extends { state: "begin" }, E extends { state: "end" }>
 /** Describes how a run finished, or which step it reached. `isAlive` is whether its process is still running. */
 export function describeRunEnd(run: RunSummary, isAlive: boolean): string {
   const missingNote = run.lostLineCount > 0 ? `, ${run.lostLineCount} lines missing` : "";
-  if (run.end !== undefined) return `${run.end.result}${missingNote}`;
-  if (run.fromJournals === true) return "unknown: it is in the hosts' journals alone";
+  if (run.end !== undefined) return `${labelOfStatus(run.end.result)}${missingNote}`;
+  if (run.fromJournals === true) return "unknown (found only in the hosts' journals)";
   const [firstStep, ...otherSteps] = [...run.openSteps.values()].map(
-    (begin) => `${begin.resource} ${begin.number}/${begin.of} on ${begin.host}`,
+    (begin) => `step ${begin.number}/${begin.of} of ${begin.resource} on ${begin.host}`,
   );
   const stepNote =
     firstStep === undefined ? "" : ` in ${firstStep}${otherSteps.length === 0 ? "" : ` and ${otherSteps.length} more`}`;
-  if (isAlive) return `under way${stepNote}${missingNote}`;
+  if (isAlive) return `still running${stepNote}${missingNote}`;
   return `${firstStep === undefined ? "killed between two steps" : `killed${stepNote}`}${missingNote}`;
 }

@@ -47,7 +47,7 @@ export class RunRecord {
 
   /** `backupFolder` is where the audit record is written. `log` prints warnings about failed writes. */
   constructor(backupFolder: string, run: string, log: (text: string) => void = console.log) {
-    this.#writer = new RecordWriter(backupFolder, run, (text) => log(`[record] ${escapeControls(text)}`));
+    this.#writer = new RecordWriter(backupFolder, run, (text) => log(`Warning: ${escapeControls(text)}`));
   }
 
   /** Creates the audit file. Call this before anything is changed. @throws Refusal if it cannot be written */
@@ -90,10 +90,11 @@ export class RunRecord {
   };
 
   #refusal(cause: unknown): Refusal {
-    return new Refusal(
-      "record-unwritable",
-      `the record of this run cannot be written to ${this.#writer.path} (${messageOf(cause)}): nothing was touched; make it writable, or name another folder in backup.archive`,
-    );
+    return new Refusal("record-unwritable", {
+      summary: "Could not write the audit record, so nothing was changed.",
+      details: `Writing to ${this.#writer.path} failed: ${messageOf(cause)}`,
+      fix: "Make the file writable, or set `backup.archive` to another folder.",
+    });
   }
 
   /** Throws if audit lines could not be written, in which case no further step may start. */
@@ -138,7 +139,7 @@ export class RunRecord {
 
   /** Records that a step did succeed, although it was first recorded as failed because the host's response was lost. */
   readBack(resource: string, { host, title }: { readonly host: string; readonly title: string }): void {
-    this.#writeHostEvent("read back", resource, host, `it shows done: ${textForRecord(title)}`);
+    this.#writeHostEvent("read back", resource, host, `the step took effect: ${textForRecord(title)}`);
   }
 
   /** Records the result of the backup drill, a test that boots a control plane from this run's backups. */

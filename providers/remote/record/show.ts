@@ -33,9 +33,9 @@ export function changesOfRun({ begin }: Pick<RunSummary, "begin">): { what: stri
   const { leaves = [], nodes = [], members = [], returns = [], joins = [], adopts = [] } = begin ?? {};
   return [
     { what: "retired", hosts: [...leaves, ...nodes] },
-    { what: "member removed", hosts: members },
-    { what: "returned", hosts: returns },
-    { what: "member rejoined", hosts: joins },
+    { what: "removed from etcd", hosts: members },
+    { what: "restored", hosts: returns },
+    { what: "rejoined etcd", hosts: joins },
     { what: "adopted", hosts: adopts },
   ].filter(({ hosts }) => hosts.length > 0);
 }
@@ -47,7 +47,7 @@ function summarizeChanges(run: RunSummary): string {
 }
 
 export function formatRunTable(runs: readonly RunSummary[], isAlive: (run: RunSummary) => boolean): string[] {
-  const headers = ["run", "began (UTC)", "who", "program", "change", "steps", "commands", "end"];
+  const headers = ["run", "started (UTC)", "user", "program", "change", "steps", "commands", "result"];
   const rows = runs.map((run) => [
     run.run,
     formatTime(run.begin?.at ?? run.lastLineAt),
@@ -66,25 +66,25 @@ export function* formatRunDetails(run: RecordedRun, isAlive: boolean, showsScrip
   const { begin, end } = run;
   yield* alignColumns([
     ["run", sanitize(run.run)],
-    ["began", sanitize(`${formatTime(begin?.at ?? run.lastLineAt)} UTC`)],
-    ["who", sanitize(`${describeRunUser(run)}, process ${begin?.pid ?? "unknown"}`)],
+    ["started", sanitize(`${formatTime(begin?.at ?? run.lastLineAt)} UTC`)],
+    ["user", sanitize(`${describeRunUser(run)}, process ${begin?.pid ?? "unknown"}`)],
     ["program", sanitize(begin?.program ?? "unknown")],
     ...(begin?.stack === undefined ? [] : [["stack", sanitize(`${begin.project ?? ""}/${begin.stack}`)]]),
     ...(begin?.plan === undefined ? [] : [["approved plan", sanitize(begin.plan)]]),
     ...changesOfRun(run).map(({ what, hosts }) => [what, sanitize(shortHostList(hosts))]),
-    ...(begin?.nodes === undefined ? [] : [["as nodes", sanitize(truncatedList(begin.nodes, 10))]]),
-    ["stays", sanitize(shortHostList(begin?.stays))],
+    ...(begin?.nodes === undefined ? [] : [["retired nodes", sanitize(truncatedList(begin.nodes, 10))]]),
+    ["remaining masters", sanitize(shortHostList(begin?.stays))],
     [
-      "end",
+      "result",
       sanitize(
-        `${describeRunEnd(run, isAlive)}, ${formatTime(end?.at ?? run.lastLineAt)} UTC${end === undefined ? " (its last line)" : `, ${formatElapsed(end.seconds)}`}`,
+        `${describeRunEnd(run, isAlive)}, ${formatTime(end?.at ?? run.lastLineAt)} UTC${end === undefined ? " (time of the last recorded line)" : `, ${formatElapsed(end.seconds)}`}`,
       ),
     ],
   ]);
   yield "";
   for (const [number, step] of run.steps) {
     const { resource, number: n, of, host, title, at } = step.begin;
-    const status = step.end?.result ?? (isAlive ? "under way" : "no end");
+    const status = labelOfStatus(step.end?.result ?? (isAlive ? "running" : "unfinished"));
     yield sanitize(
       `${at.slice(11, 19)}  ${status}  ${formatElapsed(step.end?.seconds)}  ${resource} ${n}/${of}  ${host}: ${title}`,
     );
@@ -93,7 +93,7 @@ export function* formatRunDetails(run: RecordedRun, isAlive: boolean, showsScrip
       if (command.begin.step === number) yield* formatCommand(command, showsScripts);
   }
   for (const { state, resource, host, reason } of run.hosts)
-    yield sanitize(`${state}  ${resource}  ${host}: ${reason}`);
+    yield sanitize(`${labelOfStatus(state)}  ${resource}  ${host}: ${reason}`);
   for (const { resource, result, reason } of run.resources)
     if (result === "failed") yield sanitize(`failed  ${resource}: ${reason ?? ""}`);
 }
@@ -104,7 +104,7 @@ function* formatCommand(
 ): Iterable<string> {
   const exit = end?.exit === undefined ? "" : ` (exit ${end.exit})`;
   yield sanitize(
-    `            ${end?.outcome ?? "no end"}${exit}  ${formatElapsed(end?.seconds)}  ${begin.host}: ${begin.what}`,
+    `            ${labelOfStatus(end?.outcome ?? "unfinished")}${exit}  ${formatElapsed(end?.seconds)}  ${begin.host}: ${begin.what}`,
   );
   if (!showsScripts) return;
   for (const line of begin.command.split("\n")) yield sanitize(`              $ ${line}`);

@@ -55,7 +55,7 @@ export class Transcript {
     // These flags avoid following a symbolic link and blocking on a named pipe.
     const file = openSync(this.path, O_RDWR | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK, 0o600);
     try {
-      if (!fstatSync(file).isFile()) throw new Error("it is not a file");
+      if (!fstatSync(file).isFile()) throw new Error("the path is not a regular file");
       work(file);
     } finally {
       closeSync(file);

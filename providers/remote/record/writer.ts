@@ -69,15 +69,17 @@ export class RecordWriter {
     this.#lastError = messageOf(error);
     if (this.#failedWrites > 1) return;
     this.#log(
-      `THE RECORD OF THIS RUN HAS A GAP: ${this.path} cannot be written (${this.#lastError}); the step in hand goes on, and no other is begun`,
+      `The audit record of this run is incomplete. The running step will finish, but no further step will start. Writing to ${this.path} failed: ${this.#lastError}`,
     );
   }
 
   throwIfWriteFailed(): void {
     if (this.#failedWrites === 0) return;
-    throw new Error(
-      `the record of this run cannot be written to ${this.path} (${this.#lastError}): no further step is begun; make it writable, and run \`pulumi up\` again`,
-    );
+    throw new ExplainedError({
+      summary: "Could not write the audit record, so no further step was started.",
+      details: `Writing to ${this.path} failed: ${this.#lastError}`,
+      fix: `Make the file writable, then run \`${pulumiCli("up")}\` again.`,
+    });
   }
 
   /** Queues a line for a host's journal. The first time, it also queues the run's first line, to identify the run. */

@@ -77,18 +77,40 @@ export class OpenSshConfig {
 }
 
 function querySsh(file: string | undefined, host: string, extraArgs: readonly string[]): Promise<SshConfigOptions> {
-  const refusal = (text: string): Refusal => new Refusal("ssh-config", `ssh.config: ${escapeControls(text)}`);
+  const refusal = (explanation: Explanation): Refusal => new Refusal("ssh-config", explanation);
   // Refuse unusual host names, because ssh inserts the name into shell commands without quoting it.
-  if (!/^[\w:][\w.:-]*$/.test(host)) return Promise.reject(refusal(`${host} is no name that ssh can be asked about`));
+  if (!/^[\w:][\w.:-]*$/.test(host))
+    return Promise.reject(
+      refusal({
+        summary: `The host name "${escapeControls(host)}" cannot be passed to ssh.`,
+        details: "`ssh.config` is set, so each host is looked up with `ssh -G`, which is not safe for this name.",
+        fix: "Use a host name that has only letters, digits, dots, colons, hyphens and underscores.",
+      }),
+    );
   const args = ["-G", "-T", ...(file === undefined ? [] : ["-F", file]), ...extraArgs, "--", host];
   return new Promise((resolve, reject) => {
     execFile("ssh", args, { env: envWithoutSecrets(), timeout: timeoutSeconds * 1000 }, (error, stdout, stderr) => {
       if (error === null) resolve(parseOptions(stdout));
-      else if (error.code === "ENOENT") reject(refusal("there is no ssh on the PATH: install OpenSSH's client"));
-      else if (error.killed === true) reject(refusal(`\`ssh -G ${host}\` gave no answer within ${timeoutSeconds} s`));
-      else reject(refusal(`ssh does not take its configuration (${lastLines(stderr, 3).join("; ")}): mend that`));
+      else reject(refusal(explainSshFailure(error, host, stderr)));
     });
   });
+}
+
+function explainSshFailure(error: ExecFileException, host: string, stderr: string): Explanation {
+  const purpose = `\`ssh.config\` is set, so the SSH options of ${host} are read with \`ssh -G ${host}\`.`;
+  if (error.code === "ENOENT")
+    return { summary: "The ssh command was not found on PATH.", details: purpose, fix: "Install the OpenSSH client." };
+  if (error.killed === true)
+    return {
+      summary: `Reading the OpenSSH configuration timed out after ${timeoutSeconds} s.`,
+      details: purpose,
+      fix: "Run that command manually to see why it hangs.",
+    };
+  return {
+    summary: "ssh rejects its configuration.",
+    details: [purpose, `That command failed: ${escapeControls(lastLines(stderr, 3).join("; "))}`],
+    fix: "Fix the OpenSSH configuration file.",
+  };
 }
 
 function parseOptions(stdout: string): SshConfigOptions {

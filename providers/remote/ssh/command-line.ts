@@ -53,14 +53,20 @@ function escapeOctal(script: string): string {
 
 /** Recognizes the errors that sudo prints when it refuses to run a command. Returns undefined for other output. */
 export function parseSudoError(stderr: string, user: string): { seen: string; remedy: string } | undefined {
-  const sudoersHint = `allow it in /etc/sudoers.d: "${user} ALL=(root) NOPASSWD: ALL", or connect as root with become: false`;
+  const sudoersHint = `Add \`${user} ALL=(root) NOPASSWD: ALL\` to a file in /etc/sudoers.d on the host, or log in as root with \`become: false\`.`;
   if (/^sudo: .*password is required/m.test(stderr))
-    return { seen: `sudo wants a password for ${user}`, remedy: sudoersHint };
+    return { seen: `sudo requires a password for ${user}`, remedy: sudoersHint };
   if (/^sudo: .*must have a tty/m.test(stderr))
-    return { seen: "sudo wants a terminal", remedy: `add "Defaults:${user} !requiretty" to /etc/sudoers.d` };
+    return {
+      seen: "sudo requires a terminal",
+      remedy: `Add \`Defaults:${user} !requiretty\` to a file in /etc/sudoers.d on the host.`,
+    };
   if (/^(sorry, user|.+ is not (in the sudoers file|allowed to))/im.test(stderr) && /sudo/.test(stderr))
-    return { seen: `sudo does not let ${user} run commands as root`, remedy: sudoersHint };
+    return { seen: `sudo does not allow ${user} to run commands as root`, remedy: sudoersHint };
   if (/sudo: (command )?not found/.test(stderr))
-    return { seen: "there is no sudo", remedy: "install it, or connect as root with become: false" };
+    return {
+      seen: "sudo is not installed",
+      remedy: "Install sudo on the host, or log in as root with `become: false`.",
+    };
   return undefined;
 }

@@ -48,8 +48,8 @@ export async function openConnection(endpoint: Endpoint, slowKex = false): Promi
   const { check } = endpoint;
   if (check.keyTypes.length > 0 && check.algorithms.length === 0)
     throw new NoConnection(
-      `${failurePrefix(endpoint)}: ${check.file} has only keys of a type that is not supported (${check.keyTypes.join(", ")})`,
-      "add the host's ssh-ed25519, ecdsa or rsa key",
+      `${failurePrefix(endpoint)}: ${check.file} has only unsupported key types for this host (${check.keyTypes.join(", ")})`,
+      `Add the host's ssh-ed25519, ecdsa or rsa key to ${check.file}.`,
     );
   const logIn = new LogInAttempt(endpoint.user, endpoint.identity);
   return new Promise((resolve, reject) => {
@@ -60,10 +60,10 @@ export async function openConnection(endpoint: Endpoint, slowKex = false): Promi
       reject(connectionFailure(endpoint, logIn, cause, slowKex));
     };
     const timeoutMs = slowKex ? 60_000 : connectTimeoutMs;
-    const timer = setTimeout(() => fail(new Error(`no log-in within ${timeoutMs / 1000} s`)), timeoutMs);
+    const timer = setTimeout(() => fail(new Error(`timed out after ${timeoutMs / 1000} s`)), timeoutMs);
     // This listener is never removed, because an `error` event without a listener would crash the process.
     client.on("error", fail);
-    client.once("close", () => fail(new Error("the connection was closed during log-in")));
+    client.once("close", () => fail(new Error("the connection was closed during login")));
     client.once("ready", () => {
       clearTimeout(timer);
       client.setNoDelay(true);
@@ -91,7 +91,7 @@ export function openTunnel(bastion: SshConnection, address: string, port: number
         new NoConnection(`the bastion could not reach ${address}:${String(port)} (${cause.message})`, undefined, cause),
       );
     };
-    const timer = setTimeout(() => failTunnel(new Error("no answer within 10 s")), connectTimeoutMs);
+    const timer = setTimeout(() => failTunnel(new Error("no response within 10 s")), connectTimeoutMs);
     const unsubscribe = bastion.onLost(failTunnel);
     bastion.client.forwardOut("127.0.0.1", 0, address, port, (error, channel) => {
       unsubscribe();
@@ -138,8 +138,8 @@ function connectionFailure(endpoint: Endpoint, logIn: LogInAttempt, cause: Error
     return new NeedsGroupExchange(prefix, undefined, cause);
   if (slowKex && /no matching .*(key exchange|cipher)/.test(cause.message))
     return new NoConnection(
-      `${prefix}: the ways to agree on a key that it offers are unknown here, or would take minutes (group exchange with a cipher of 256 bits)`,
-      "allow one of curve25519-sha256, ecdh-sha2-nistp256 and diffie-hellman-group14-sha256 in KexAlgorithms of its sshd_config",
+      `${prefix}: the host offers no usable key exchange algorithm`,
+      "Add curve25519-sha256, ecdh-sha2-nistp256 or diffie-hellman-group14-sha256 to KexAlgorithms in the host's sshd_config. Its current algorithms are either unsupported or would take minutes (group exchange with a 256-bit cipher).",
       cause,
     );
   const keyRejection = check.refused();
@@ -147,8 +147,8 @@ function connectionFailure(endpoint: Endpoint, logIn: LogInAttempt, cause: Error
   if (keyRejection) return new ErrorClass(`${prefix}: ${keyRejection.seen}`, keyRejection.remedy, cause);
   if (/no matching host key/.test(cause.message))
     return new HostKeyMismatch(
-      `${prefix}: it has no host key of the types ${check.file} knows it by (${check.keyTypes.join(", ")})`,
-      "this may be another machine; compare its keys on the host's own console before changing the file",
+      `${prefix}: the host offers none of the host key types that ${check.file} lists for it (${check.keyTypes.join(", ")})`,
+      `This may be a different machine. Check the host keys on the host's console before you change ${check.file}.`,
       cause,
     );
   const authFailure = logIn.explainFailure(cause);
@@ -189,24 +189,27 @@ class LogInAttempt {
     const user = this.#user;
     if (/too many authentication failures/i.test(cause.message))
       return {
-        seen: `it ended the log-in after too many keys (MaxAuthTries): the agent offers ${agentKeyCount}, one after the other`,
+        seen: `the host closed the connection after too many keys were tried (MaxAuthTries), and the ssh-agent has ${agentKeyCount} keys`,
         remedy:
-          "name the right one in ssh.privateKeyPath, or leave only that in the agent (ssh-add -D, then ssh-add it)",
+          "Set `ssh.privateKeyPath` to the correct key, or keep only that key in the agent: run `ssh-add -D`, then `ssh-add <key>`.",
       };
     if (!/authentication methods failed/.test(cause.message)) return undefined;
     if (this.#requiredMethods.length > 0 && !this.#requiredMethods.includes("publickey"))
       return {
-        seen: `a key is not enough there for ${user}: it also asks for ${this.#requiredMethods.join(" or ")}`,
-        remedy: `let ${user} log in from here by a key alone (in its sshd_config: Match Address …, AuthenticationMethods publickey)`,
+        seen: `the host requires ${this.#requiredMethods.join(" or ")} authentication for ${user}, so an SSH key is not enough`,
+        remedy: `Allow ${user} to log in from this machine with only a key. In the host's sshd_config, set \`AuthenticationMethods publickey\` in a \`Match Address\` block.`,
       };
     if (certificate !== undefined)
       return {
-        seen: `it does not accept our key for ${user} without its certificate, and ${certificate} cannot be shown to it: certificates are not supported here`,
-        remedy: `put the public key itself into ${user}'s authorized_keys there`,
+        seen: `the host rejected the SSH key for ${user}, and the key's certificate ${certificate} cannot be used because SSH certificates are not supported`,
+        remedy: `Add the public key itself to the authorized_keys file of ${user} on the host.`,
       };
     return {
-      seen: keys.length > 0 ? `it does not accept our key for ${user}` : `it accepts no key of the agent for ${user}`,
-      remedy: [`put the public key into ${user}'s authorized_keys there`, ...passedOver].join("; "),
+      seen: `the host rejected ${keys.length > 0 ? "the SSH key" : "every key in the ssh-agent"} for ${user}`,
+      remedy: [
+        `Add the public key to the authorized_keys file of ${user} on the host.`,
+        ...passedOver.map((reason) => `A key file was skipped: ${reason}`),
+      ].join(" "),
     };
   }
 }

@@ -25,7 +25,7 @@ export class SshConnection {
     this.client = client;
     let cause: Error | undefined;
     client.on("error", (error: Error) => (cause ??= error));
-    client.once("close", () => this.#markLost(cause ?? new Error("the other side closed the connection")));
+    client.once("close", () => this.#markLost(cause ?? new Error("the host closed the connection")));
   }
 
   #markLost(cause: Error): void {
@@ -67,7 +67,7 @@ export class SshConnection {
   closeIfIdle(seconds: number): void {
     if (this.#busyChannels > 0 || this.lost !== undefined || performance.now() - this.#lastUsedAt < seconds * 1000)
       return;
-    this.#markLost(new Error("nobody used it, so it was closed"));
+    this.#markLost(new Error("the idle connection was closed"));
     this.client.end();
     setTimeout(() => destroySshSocket(this.client), 2000).unref();
   }

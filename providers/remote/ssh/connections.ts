@@ -94,10 +94,10 @@ export class ConnectionPool {
   #warnJournal(host: string, reason: string): void {
     this.#journalErrorCount += 1;
     const lastWarningNote =
-      this.#journalErrorCount === maxJournalWarnings ? "; that of other hosts is told no more" : "";
+      this.#journalErrorCount === maxJournalWarnings ? " This warning is not repeated for further hosts." : "";
     if (this.#journalErrorCount <= maxJournalWarnings)
       this.#log(
-        `[record] the journal of ${host} cannot be written (${reason}): it has no further line of this run; the transcript on this machine has them all${lastWarningNote}`,
+        `Warning: Could not write the audit record to the journal of ${host}, so that journal gets no more lines from this run. The audit record on this machine has all of them.${lastWarningNote} Cause: ${reason}`,
       );
   }
 
@@ -107,7 +107,7 @@ export class ConnectionPool {
     await runConcurrently(pendingJournals, journalConcurrency, async ([host, journal]) => {
       while (journal.hasQueuedLines)
         await host
-          .ask(":", { what: "writing into its journal", deadline: 20 })
+          .ask(":", { what: "writing the audit record to the journal", deadline: 20 })
           .catch((error: unknown) => journal.fail(messageOf(error)));
     });
   }
@@ -140,7 +140,7 @@ export class ConnectionPool {
   }
 
   #connection(key: string, open: () => Promise<SshConnection>): Promise<SshConnection> {
-    if (this.#isClosed) return Promise.reject(new NoConnection("the connections were closed"));
+    if (this.#isClosed) return Promise.reject(new NoConnection("this run has already closed its SSH connections"));
     const pooledConnection = this.#connections.get(key);
     if (pooledConnection) return pooledConnection;
     const connection = open().then((opened) => {
@@ -162,7 +162,7 @@ export class ConnectionPool {
     const identity = await identityPromise;
     return this.#open(route, await loadHostKeyCheck(route.hostKey), identity).catch((error: unknown) => {
       if (!(error instanceof NoConnection) || route.ignoredOptions.length === 0) throw error;
-      const ignoredNote = `not taken over from ssh's configuration: ${route.ignoredOptions.join(", ")}`;
+      const ignoredNote = `unsupported ssh_config options were ignored: ${route.ignoredOptions.join(", ")}`;
       const ErrorClass = error instanceof HostKeyMismatch ? HostKeyMismatch : NoConnection;
       throw new ErrorClass(`${error.message} (${ignoredNote})`, error.remedy, error);
     });
@@ -188,7 +188,7 @@ export class ConnectionPool {
     if (through === undefined) return proxyCommand === undefined ? undefined : startProxyCommand(proxyCommand);
     const bastion = await this.#connection(bastionKey(through), () => this.#logIn(through)).catch((error: unknown) => {
       if (!(error instanceof NoConnection)) throw error;
-      throw new NoConnection(`bastion: ${error.message}`, error.remedy, error);
+      throw new NoConnection(`could not log in to the bastion: ${error.message}`, error.remedy, error);
     });
     return openTunnel(bastion, address, port);
   }

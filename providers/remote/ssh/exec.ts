@@ -28,7 +28,7 @@ export function startCommand(connection: SshConnection, command: string, timeout
     let hasTimedOut = false;
     const timer = setTimeout(() => {
       hasTimedOut = true;
-      reject(new StartTimeout("the host did not begin the command"));
+      reject(new StartTimeout("the host did not start the command"));
     }, timeoutMs);
     // Fail when the connection is lost, because ssh2 never calls the `exec` callback on a closing connection.
     const unsubscribe = connection.onLost((cause) => {

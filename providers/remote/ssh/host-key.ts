@@ -46,14 +46,18 @@ export async function loadHostKeyCheck(lookup: HostKeyLookup): Promise<HostKeyCh
   for (const file of files.map(expandHome))
     await readFile(file, "utf8").then(
       (text) => contents.push({ file, text }),
-      (cause: unknown) => errors.push(`${file} cannot be read (${errorCode(cause)})`),
+      (cause: unknown) => errors.push(`Reading ${file} failed with ${errorCode(cause)}.`),
     );
   const lookups = (triesWithoutPort && port !== 22 ? [port, 22] : [port]).flatMap((lookupPort) =>
     contents.map(({ file, text }) => ({ file, known: findKnownKeys(text, names, lookupPort) })),
   );
   const chosenLookup = lookups.find(({ known }) => known.types.length > 0) ?? lookups[0];
   if (chosenLookup === undefined)
-    throw new Refusal("known-hosts", `ssh.knownHosts: ${errors[0] ?? ""}; host keys are always verified`);
+    throw new Refusal("known-hosts", {
+      summary: "Could not read the known_hosts file.",
+      details: `${errors[0] ?? ""} The file is required, because SSH host keys are always verified.`,
+      fix: "Set `ssh.knownHosts` to a readable file that contains the keys of your hosts.",
+    });
   let rejection: ReturnType<HostKeyCheck["refused"]>;
   return {
     file: chosenLookup.file,
@@ -83,31 +87,35 @@ function hostKeyRefusal(
   verdict: "unknown" | "mismatch" | "revoked",
   { file, known, key, names, port }: PresentedHostKey,
 ): { seen: string; remedy: string } {
-  const presentedText = `it showed ${keyType(key) ?? "a key"} ${keyFingerprint(key)}`;
+  const presentedText = `The host presented ${keyType(key) ?? "the key"} ${keyFingerprint(key)}.`;
   const entryName = port === 22 ? (names[0] ?? "") : `[${names[0] ?? ""}]:${String(port)}`;
   const otherHost = known.describeOtherOwner(key);
-  const compareHint = "compare this with ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub on the host's own console";
+  const compareHint = `${presentedText} Compare this fingerprint with the output of \`ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub\` on the host's console.`;
   switch (verdict) {
     case "revoked":
       return {
-        seen: `its host key is marked @revoked in ${file} (${presentedText})`,
-        remedy: "do not log in to it; give the host new keys",
+        seen: `the host key is marked @revoked in ${file}`,
+        remedy: `${presentedText} Do not log in to this host with that key in place. Give the host new host keys.`,
       };
     case "mismatch":
       if (otherHost !== undefined)
         return {
-          seen: `its host key is that of another host in ${file}, ${escapeControls(otherHost)} (${presentedText})`,
-          remedy: `the address that is declared for ${names[0] ?? "it"} is probably that host's: correct the address, and leave the file as it is`,
+          seen: `the host key belongs to another host, according to ${file} ${escapeControls(otherHost)}`,
+          remedy: `${presentedText} The address configured for ${names[0] ?? "this host"} probably belongs to that other host. Correct the address, and do not change ${file}.`,
         };
       return {
-        seen: `its host key is not the one in ${file} line ${known.lineNumbers.join(", ")} (${presentedText})`,
-        remedy: `this may be another machine; ${compareHint}; only then replace the entry of ${entryName}`,
+        seen: `the host key does not match ${file} line ${known.lineNumbers.join(", ")}`,
+        remedy: `This may be a different machine. ${compareHint} Only if they match, replace the entry for ${entryName} in ${file}.`,
       };
     case "unknown": {
-      const caNote = known.hasOnlyCaEntry ? " (only an @cert-authority, which is not supported)" : "";
+      const caNote = known.hasOnlyCaEntry ? " (only an @cert-authority line, which is not supported)" : "";
+      const otherHostNote =
+        otherHost === undefined
+          ? ""
+          : `The host's key is already in ${escapeControls(otherHost)} of that file. If that line is for another host, correct the configured address instead of adding the key. `;
       return {
-        seen: `${file} has no key for ${names.join(" or ")} at port ${String(port)}${caNote} (${presentedText})${otherHost === undefined ? "" : `, but the same key in ${escapeControls(otherHost)}`}`,
-        remedy: `${otherHost === undefined ? "" : "if that is another host, correct the address; else "}${compareHint}, then add it to the file under the name ${entryName}`,
+        seen: `${file} has no host key for ${names.join(" or ")} on port ${String(port)}${caNote}`,
+        remedy: `${otherHostNote}${compareHint} If they match, add the key to ${file} under the name ${entryName}.`,
       };
     }
   }

@@ -32,8 +32,8 @@ export async function collectMarkedOutput(
   }
   const [firstLine = ""] = output.stdout.toString("utf8", 0, 200).trimStart().replace(marker, "\n").split("\n");
   throw new NoConnection(
-    `the log-in shell there prints something before any command has run: ${escapeControls(firstLine)}`,
-    "make its rc file (~/.bashrc, /etc/bashrc, /etc/profile.d) silent where the shell is not interactive, or remove the forced command",
+    `the login shell prints text of its own, which would corrupt the output of commands: ${escapeControls(firstLine)}`,
+    "Make the shell's startup files (~/.bashrc, /etc/bashrc, /etc/profile.d) print nothing in non-interactive sessions. If SSH has a forced command for this user, remove it.",
   );
 }
 

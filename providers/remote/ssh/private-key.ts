@@ -38,24 +38,28 @@ export async function loadIdentity(settings: SshKeySettings, passphrase: string 
   if (settings.openSshKeys !== undefined) return loadKeys(settings, settings.openSshKeys, passphrase);
   const socket = process.env["SSH_AUTH_SOCK"] ?? "";
   if (settings.agent === true && socket === "")
-    throw new Refusal(
-      "private-key",
-      "ssh.agent is true, but no agent is running here (SSH_AUTH_SOCK is not set); start one and ssh-add the key",
-    );
+    throw new Refusal("private-key", {
+      summary: "`ssh.agent` is true, but no ssh-agent is running on this machine.",
+      details: "The environment variable SSH_AUTH_SOCK is not set.",
+      fix: startAgentAdvice,
+    });
   const agent = settings.agent === true ? { agent: socket, agentKeyCount: await countAgentKeys(socket) } : {};
   if (settings.privateKeyPath !== undefined)
     return { ...agent, ...(await loadKey(settings.privateKeyPath, passphrase)) };
   if (agent.agentKeyCount === 0)
-    throw new Refusal(
-      "private-key",
-      "ssh.agent is true, but the agent holds no key that can be used here: ssh-add the private key (certificates and security keys do not count)",
-    );
+    throw new Refusal("private-key", {
+      summary: "`ssh.agent` is true, but the ssh-agent has no usable key.",
+      details: "SSH certificates and hardware security keys are not supported.",
+      fix: "Add your private key to the agent with `ssh-add`.",
+    });
   if (settings.agent === true) return { ...agent, keys: [] };
-  throw new Refusal(
-    "private-key",
-    "no way to log in is configured: set ssh.privateKeyPath, or ssh.agent or ssh.config to true",
-  );
+  throw new Refusal("private-key", {
+    summary: "No SSH key is configured for logging in to the hosts.",
+    fix: "Set `ssh.privateKeyPath` to your private key, or set `ssh.agent` or `ssh.config` to true.",
+  });
 }
+
+const startAgentAdvice = "Start an ssh-agent, and add your private key with `ssh-add`.";
 
 /** Loads keys as OpenSSH does: a key file that cannot be loaded is skipped, because the agent may hold that key. */
 async function loadKeys(
@@ -75,10 +79,14 @@ async function loadKeys(
   const socket = settings.agent === false ? "" : expandHome(openSsh.socket ?? "");
   const agentKeyCount = socket === "" ? 0 : await countAgentKeys(socket).catch(() => 0);
   if (identities.length + agentKeyCount === 0) {
-    const reason =
-      passedOver.join("; ") ||
-      `there is no ${truncatedList(openSsh.files, 2)}; name one as IdentityFile or in ssh.privateKeyPath`;
-    throw new Refusal("private-key", `no key to log in with, and none in an agent: ${reason}`);
+    const summary = "No usable SSH key was found in a key file or in an ssh-agent.";
+    if (passedOver.length > 0)
+      throw new Refusal("private-key", { summary, details: passedOver.map((reason) => `- ${reason}`) });
+    throw new Refusal("private-key", {
+      summary,
+      details: `None of these key files exists: ${truncatedList(openSsh.files, 2)}.`,
+      fix: "Set `ssh.privateKeyPath` to your private key, or set IdentityFile in the OpenSSH configuration.",
+    });
   }
   const identity = { ...identities[0], keys: identities.flatMap(({ keys }) => keys), passedOver };
   if (agentKeyCount === 0 || (openSsh.identitiesOnly && passedOver.length === 0)) return identity;
@@ -123,7 +131,11 @@ function countAgentKeys(socket: string): Promise<number> {
         reject(
           new Refusal(
             "private-key",
-            `ssh.agent is true, but no agent answers at ${socket} (SSH_AUTH_SOCK); start one and ssh-add the key`,
+            {
+              summary: "`ssh.agent` is true, but the ssh-agent does not respond.",
+              details: `SSH_AUTH_SOCK points to ${socket}, but no agent responds on that socket.`,
+              fix: startAgentAdvice,
+            },
             { cause },
           ),
         );
@@ -143,12 +155,16 @@ async function loadKey(
   const key = ssh2.utils.parseKey(privateKey, passphrase);
   if (key instanceof Error) {
     const reason = pkcs8Header.test(privateKey.toString("latin1")) ? "PKCS#8" : key.message;
-    throw new Refusal("private-key", `${setting}: ${keyProblem(path, reason, passphrase !== undefined)}`, {
+    throw new Refusal("private-key", explainUnusableKey(path, setting, reason, passphrase !== undefined), {
       cause: key,
     });
   }
   if (!key.isPrivateKey())
-    throw new Refusal("private-key", `${setting}: ${path} holds a public key; name the private one (without .pub)`);
+    throw new Refusal("private-key", {
+      summary: `\`${setting}\` points to a public key, not a private key.`,
+      details: `The configured file is ${path}.`,
+      fix: `Set \`${setting}\` to the private key, which is the file without .pub.`,
+    });
   const certificate = `${path}-cert.pub`;
   return { keys: [key], ...(existsSync(certificate) && { certificate }) };
 }
@@ -157,25 +173,51 @@ async function readKeyFile(path: string, setting: string): Promise<Buffer> {
   try {
     const { mode } = await stat(path);
     if ((mode & 0o077) !== 0)
-      throw new Refusal(
-        "private-key",
-        `${setting}: others may read or write ${path} (mode ${(mode & 0o777).toString(8).padStart(4, "0")}); chmod 600 it`,
-      );
+      throw new Refusal("private-key", {
+        summary: `The SSH key in \`${setting}\` is accessible to other users.`,
+        details: `${path} has mode ${(mode & 0o777).toString(8).padStart(4, "0")}.`,
+        fix: `Run \`chmod 600 ${path}\`.`,
+      });
     return await readFile(path);
   } catch (cause) {
     if (cause instanceof Refusal) throw cause;
-    throw new Refusal("private-key", `${setting}: ${path} cannot be read (${errorCode(cause)})`, { cause });
+    throw new Refusal(
+      "private-key",
+      {
+        summary: `Could not read the SSH key in \`${setting}\`.`,
+        details: `Reading ${path} failed with ${errorCode(cause)}.`,
+        fix: "Check the path and the file's permissions.",
+      },
+      { cause },
+    );
   }
 }
 
 const pkcs8Header = /-----BEGIN (ENCRYPTED )?PRIVATE KEY-----/;
 
-function keyProblem(path: string, message: string, hasPassphrase: boolean): string {
+function explainUnusableKey(path: string, setting: string, message: string, hasPassphrase: boolean): Explanation {
+  const subject = `The SSH key in \`${setting}\``;
+  const setPassphrase = pulumiCli("config", "set", "--secret", "--path", "openshift-masters:ssh.sshPassphrase");
   if (message === "PKCS#8")
-    return `${path} is in the form PKCS#8, which cannot be used here; \`ssh-keygen -p -f ${path}\` writes the same key in OpenSSH's own form`;
+    return {
+      summary: `${subject} is in PKCS#8 format, which is not supported.`,
+      fix: `Convert the key to the OpenSSH format with \`ssh-keygen -p -f ${path}\`.`,
+    };
   if (/no passphrase/i.test(message))
-    return `${path} is encrypted and no passphrase is configured; pulumi config set --secret --path openshift-masters:ssh.sshPassphrase, or use the agent`;
+    return {
+      summary: `${subject} needs a passphrase.`,
+      details: `${path} is encrypted, and no passphrase is configured.`,
+      fix: ["Use an ssh-agent, or set the passphrase with:", verbatim(setPassphrase)],
+    };
   if (hasPassphrase && /integrity check|bad passphrase|bad decrypt|decrypt|malformed openssh/i.test(message))
-    return `${path} cannot be decrypted: sshPassphrase is wrong`;
-  return `${path} is not a usable private key (${message})`;
+    return {
+      summary: `${subject} could not be decrypted.`,
+      details: `\`ssh.sshPassphrase\` is not the passphrase of ${path}.`,
+      fix: ["Set the correct passphrase with:", verbatim(setPassphrase)],
+    };
+  return {
+    summary: `\`${setting}\` does not point to a usable private key.`,
+    details: `Parsing ${path} failed: ${message}`,
+    fix: `Set \`${setting}\` to a private key in OpenSSH format.`,
+  };
 }

@@ -28,7 +28,10 @@ export function startProxyCommand(command: string): Duplex {
   child.stdin.on("error", () => undefined);
   child.once("error", (error) => stream.destroy(error));
   child.once("close", (code, signal) => {
-    const parts = [`its ProxyCommand ended with ${code ?? signal ?? ""}`, ...lastLines(stderrTail, 2)];
+    const parts = [
+      `the ProxyCommand exited with ${code === null ? `signal ${signal ?? ""}` : `code ${code}`}`,
+      ...lastLines(stderrTail, 2),
+    ];
     stream.destroy(new Error(escapeControls(parts.join(": "))));
   });
   return stream.on("error", () => undefined);

@@ -145,10 +145,11 @@ export class SshRoutes {
     if (bastion === undefined) return undefined;
     const { host, user, port, privateKeyPath } = bastion;
     if (depth > maxBastions)
-      throw new Refusal(
-        "ssh-config",
-        `ssh.config: the way to the bastion ${host} goes round in a circle: give the first bastion \`ProxyJump none\``,
-      );
+      throw new Refusal("ssh-config", {
+        summary: `The route to the bastion ${host} is a loop.`,
+        details: "In the OpenSSH configuration (`ssh.config`), each bastion is itself reached through a bastion.",
+        fix: "Set `ProxyJump none` for the first bastion.",
+      });
     const settings = { ...sshSettingsFor(nextHop, { privateKeyPath }), user, port };
     const options = await this.#optionsFor(host, user);
     const bastions = chain.length > 1 ? chain.slice(0, -1) : undefined;
@@ -178,10 +179,10 @@ function bastionsInOptions(options: SshConfigOptions, tokens: PercentTokens): Ba
     .map((jump) => {
       const bastion = parseJumpHost(jump);
       if (bastion !== undefined) return bastion;
-      throw new Refusal(
-        "ssh-config",
-        `ssh.config: ProxyJump ${escapeControls(jump)} is not understood: write [user@]host[:port]`,
-      );
+      throw new Refusal("ssh-config", {
+        summary: `Could not parse \`ProxyJump ${escapeControls(jump)}\` in the OpenSSH configuration.`,
+        fix: "Write each jump host as `[user@]host[:port]` in the file that `ssh.config` selects.",
+      });
     });
 }
 

@@ -137,7 +137,7 @@ export async function sendCommand(context: HostContext, request: CommandToSend):
 /** Injects a fault in which the command completes on the host, but its response is lost. */
 const withLostAnswer = (running: RunningCommand): RunningCommand => ({
   ...running,
-  ended: running.ended.then(({ lost = new Error("fault: the answer was lost") }) => ({ code: null, lost })),
+  ended: running.ended.then(({ lost = new Error("fault: the response was lost") }) => ({ code: null, lost })),
 });
 
 /** The command was not sent, because the lock on the masters was lost. */
@@ -156,16 +156,16 @@ function describeExit(end: CommandExit, output: string, settings: SshSettings, u
     return { outcome: "unknown", seen: `the connection was lost (${end.lost.message})`, output, cause: end.lost };
   const sudoError = settings.become && end.code !== 0 ? parseSudoError(output, user) : undefined;
   if (sudoError) return { outcome: "not-done", exit: end.code, output, ...sudoError };
-  if (end.code !== null) return { outcome: "failed", seen: `exit ${end.code}`, exit: end.code, output };
+  if (end.code !== null) return { outcome: "failed", seen: `exit code ${end.code}`, exit: end.code, output };
   return {
     outcome: "unknown",
-    seen: end.signal === undefined ? "no exit code came" : `killed by ${end.signal}`,
+    seen: end.signal === undefined ? "the host sent no exit code" : `the command was killed by ${end.signal}`,
     output,
   };
 }
 
 function describeStartFailure(cause: unknown): string {
   if (cause instanceof LockLostError) return cause.message;
-  if (cause instanceof StartTimeout) return "the host did not begin the command in time";
+  if (cause instanceof StartTimeout) return "the host did not start the command in time";
   return cause instanceof Error ? `the command could not be sent (${cause.message})` : String(cause);
 }

@@ -55,18 +55,22 @@ export class SshHost implements RemoteHost {
     const stderr = command.journalBatch.stripJournalError(result.stderr.toString("utf8"));
     const output = failureOutput(result.stdout, stderr);
     if (result.cut === "limit")
-      throw command.fail({ outcome: "unknown", seen: `more than ${limit} bytes of output, so it was ended`, output });
+      throw command.fail({
+        outcome: "unknown",
+        seen: `the command printed more than ${limit} bytes and was stopped`,
+        output,
+      });
     // The host's `timeout` can fire just before our timer, so a failure after the deadline also counts as a timeout.
     if (result.cut === "deadline" || (result.code !== 0 && !result.lost && took >= options.deadline * 1000))
       throw command.fail({
         outcome: "unknown",
-        seen: `not finished within ${options.deadline} s, so it was ended`,
+        seen: describeTimeout(options.deadline),
         output,
       });
     if (result.stdinError !== undefined)
       throw command.fail({
         outcome: "unknown",
-        seen: `what was to be sent to it could not be read here (${result.stdinError.message}), so it was ended`,
+        seen: `the command was stopped because its input could not be read on this machine: ${result.stdinError.message}`,
         output,
         cause: result.stdinError,
       });
@@ -94,9 +98,9 @@ export class SshHost implements RemoteHost {
     const [script, options] = withCommandFault(this.name, originalScript, originalOptions);
     const command = await this.#begin("change", script, options, { deadline: options.deadline, stdin: false });
     const seen: Record<AbortReason, string> = {
-      deadline: `not finished within ${options.deadline} s, so it was ended`,
-      idle: `no byte for ${options.idle} s, so it was ended`,
-      reader: "nobody read on, so it was ended",
+      deadline: describeTimeout(options.deadline),
+      idle: `the command printed nothing for ${options.idle} s and was stopped`,
+      reader: "the command was stopped because this run no longer read its output",
     };
     const abortFailure = deferred<never>();
     const limits = { deadline: options.deadline * 1000, idle: options.idle * 1000 };
@@ -134,7 +138,7 @@ export class SshHost implements RemoteHost {
       void stopCommand(command.running);
       channel.end();
       const seen =
-        line === "late" ? `no answer within ${options.deadline} s, so it was ended` : "64 KiB without an end of line";
+        line === "late" ? describeTimeout(options.deadline) : "the command printed 64 KiB without a line break";
       throw command.fail({ outcome: "unknown", seen, output: stderr() });
     }
     return { line: line.text, ask: createChannelRequester(channel), ...watchLockCommand(command, stderr) };
@@ -170,6 +174,8 @@ export class SshHost implements RemoteHost {
     return this.#context.settings.become && code !== 0 && parseSudoError(stderr, "") !== undefined;
   }
 }
+
+const describeTimeout = (seconds: number): string => `the command timed out (limit: ${seconds} s) and was stopped`;
 
 /** Returns the output to show for a failed command: stderr, or the end of stdout if stderr is empty. */
 function failureOutput(stdout: Buffer, stderr: string): string {

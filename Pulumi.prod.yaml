@@ -1,3 +1,4 @@
+# yaml-language-server: $schema=./docs/reference/stack.schema.json
 # An example to copy: a cluster with four masters. To retire a master, delete its entry and run:
 #   npm run pulumi -- -s prod preview --diff    shows what will happen on every host, without changing anything
 #   npm run pulumi -- -s prod up                applies the change

@@ -6,4 +6,4 @@ runtime:
   options:
     typescript: false # Node strips the types itself
 options:
-  refresh: always # every preview and update begins with what the hosts really hold
+  refresh: always # Every preview and update starts by reading the current state of the hosts.

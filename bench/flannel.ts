@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { sshDriver } from "../providers/actions/ssh-driver.ts";
 import { engineProvider } from "../providers/engine/lifecycle/provider.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
-import { checkSettings } from "../providers/formats/settings.ts";
+import { checkSettings } from "../providers/formats/check-settings.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { flannelNetwork } from "../providers/resources/flannel-network/resource.ts";
 import { main, showProgress } from "../tools/progress.ts";
@@ -63,7 +63,7 @@ await main(async () => {
     const olds = { masters: fourMasterHosts, nodes: manyNodes };
     const originalLog = console.log;
     // Print only the summary lines, because the plan for 200 hosts is very long.
-    console.log = (line: string) => (/\d hosts|left behind|proved;/.test(line) ? originalLog(line) : undefined);
+    console.log = (line: string) => (/\d hosts|postponed|verified;/.test(line) ? originalLog(line) : undefined);
     const shown = performance.now();
     const found = await provider.check?.(olds, { masters: stayingAddresses, nodes: manyNodes });
     const began = performance.now();

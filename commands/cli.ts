@@ -3,7 +3,8 @@
 import { ownCliVariable } from "../providers/formats/text/own-command.ts";
 import { packageVersion } from "../providers/remote/record/origin.ts";
 import { main } from "../tools/progress.ts";
-import { type OwnCommandName, generalHelp, helpByName, helpOf, isOwnCommand, withErrorPage } from "./help.ts";
+import { type OwnCommandName, helpByName, isOwnCommand } from "./help-texts.ts";
+import { generalHelp, helpOf, withErrorPage } from "./help.ts";
 import { enterFolder } from "./project.ts";
 import { commandIndex, takeOption, wantsHelp } from "./pulumi-args.ts";
 

@@ -2,13 +2,14 @@
 import { accessSync, constants, existsSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { createInterface } from "node:readline/promises";
-import { messageOf } from "../providers/formats/text/explained-error.ts";
+import { explanationsOf, linesOfParagraphs, messageOf } from "../providers/formats/text/explained-error.ts";
 import { manualLink } from "../providers/formats/text/own-command.ts";
 import { manualLocationByCode } from "../providers/formats/text/refusal-codes.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { errorCode } from "../providers/remote/host/errors.ts";
 import { expandHome } from "../providers/remote/machine/home.ts";
-import { type OwnCommandName, usageOf } from "./help.ts";
+import type { OwnCommandName } from "./help-texts.ts";
+import { usageOf } from "./help.ts";
 import type { StackOptions } from "./stack-settings.ts";
 
 export const textOption = { type: "string" } as const;

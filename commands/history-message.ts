@@ -10,7 +10,8 @@ import {
 import { parseLedger } from "../providers/engine/ledger/parse.ts";
 import { type RequestedOperation, requestsOf } from "../providers/engine/ledger/requests.ts";
 import { addressesOfInput } from "../providers/engine/model/inputs.ts";
-import { type Settings, checkSettings } from "../providers/formats/settings.ts";
+import { checkSettings } from "../providers/formats/check-settings.ts";
+import type { Settings } from "../providers/formats/settings.ts";
 import { truncatedList } from "../providers/formats/text/quote.ts";
 
 /** Runs a pulumi command and returns its parsed JSON output. */

@@ -2,7 +2,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { shim } from "../providers/dynamic.ts";
 import { messageOf } from "../providers/formats/text/explained-error.ts";
-import { cliCommand } from "../providers/formats/text/own-command.ts";
+import { cliCommand, pulumiCli } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { queryPulumi } from "../tools/engine.ts";
 import { usageOf } from "./help.ts";

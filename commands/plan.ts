@@ -5,7 +5,7 @@ import { parseArgs } from "node:util";
 import { z } from "zod";
 import { planFileVariable } from "../providers/engine/lifecycle/approval.ts";
 import { type PlanDocument, planSchema } from "../providers/engine/pages/document.ts";
-import { cliCommand } from "../providers/formats/text/own-command.ts";
+import { cliCommand, pulumiCli } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { pulumiProgram } from "../tools/engine.ts";
 import { withProgress } from "../tools/progress.ts";

@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { ownCliVariable } from "../providers/formats/text/own-command.ts";
 import { pulumiProgram, queryPulumi } from "../tools/engine.ts";
 import { main } from "../tools/progress.ts";
-import { type CommandName, helpOf, pulumiCommandHelp, withErrorPage } from "./help.ts";
+import { type CommandName, pulumiCommandHelp } from "./help-texts.ts";
+import { helpOf, withErrorPage } from "./help.ts";
 import { workingFolder } from "./project.ts";
 import { argsFromCommand, needsHistoryMessage, stackArgs, wantsHelp, withDefaultOptions } from "./pulumi-args.ts";
 

@@ -3,6 +3,7 @@ import { statSync } from "node:fs";
 import { hostname } from "node:os";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { pluralize } from "../providers/engine/pages/layout.ts";
 import type { Settings } from "../providers/formats/settings.ts";
 import { cliCommand } from "../providers/formats/text/own-command.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
@@ -24,11 +25,11 @@ import {
 import { recordHtml } from "./documents/record-html.ts";
 import { type RecordSources, evidenceOf } from "./evidence.ts";
 import {
+  describeUnreadLines,
   linesOfRuns,
-  verifyRecord,
   readJournals,
   runsOnlyInJournals,
-  describeUnreadLines,
+  verifyRecord,
   withDetails,
 } from "./recorded-lines.ts";
 import { type StackOptions, openStack, passphraseVariable } from "./stack-settings.ts";

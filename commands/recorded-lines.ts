@@ -1,12 +1,14 @@
 /** Reads the audit record's lines from the hosts' journals, and verifies the local transcript against them. */
+import { pluralize } from "../providers/engine/pages/layout.ts";
 import { addressesOf } from "../providers/formats/roles.ts";
 import { type Settings, declaredHosts, hostLoginSettings } from "../providers/formats/settings.ts";
+import { withoutQuotedOutput } from "../providers/formats/text/explained-error.ts";
 import { escapeControls, truncatedList } from "../providers/formats/text/quote.ts";
 import { queryHost } from "../providers/remote/host/host.ts";
 import { runConcurrently } from "../providers/remote/machine/concurrently.ts";
 import { checkSeals, compareWithJournals } from "../providers/remote/record/compare.ts";
 import { readJournalScript } from "../providers/remote/record/journal-script.ts";
-import { type RecordedRun, type RunSummary, parseRecordLines, parseRecord } from "../providers/remote/record/read.ts";
+import { type RecordedRun, type RunSummary, parseRecord, parseRecordLines } from "../providers/remote/record/read.ts";
 import { ConnectionPool } from "../providers/remote/ssh/connections.ts";
 
 /** Only this many of the newest bytes are read from each journal. */

@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { type VerifiedBackup, probeFiles, restoreFiles, readBackup } from "../providers/backup/restore/apply.ts";
+import { type VerifiedBackup, probeFiles, readBackup, restoreFiles } from "../providers/backup/restore/apply.ts";
 import {
   type FileDifference,
   chooseEntries,
@@ -12,6 +12,7 @@ import {
 } from "../providers/backup/restore/compare.ts";
 import { decryptionOptionsFor } from "../providers/backup/store/open-archive.ts";
 import { restartAdvice } from "../providers/cluster/archive/master-files.ts";
+import { pluralize } from "../providers/engine/pages/layout.ts";
 import { backupLocation } from "../providers/formats/backup-names.ts";
 import { type Settings, hostLoginSettings } from "../providers/formats/settings.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
@@ -23,9 +24,9 @@ import { RunRecord } from "../providers/remote/record/run-record.ts";
 import { ConnectionPool } from "../providers/remote/ssh/connections.ts";
 import { withProgress } from "../tools/progress.ts";
 import {
-  promptToConfirm,
   flagOption,
   pathOption,
+  promptToConfirm,
   stackOptions,
   stackOptionsOf,
   textOption,

@@ -1,8 +1,8 @@
 /** Chooses the stack for a command that runs without the engine, and reads its configuration as the engine would. */
 import { existsSync, readdirSync } from "node:fs";
 import { basename, extname, join, resolve } from "node:path";
+import { refuseUnknownKeys } from "../providers/formats/check-settings.ts";
 import { mapValues } from "../providers/formats/collections.ts";
-import { refuseUnknownKeys } from "../providers/formats/settings.ts";
 import { isCheckout, programRoot } from "../providers/formats/text/own-command.ts";
 import { Refusal, withRefusalContext } from "../providers/formats/text/refusal.ts";
 import { projectFileIn } from "./project.ts";

@@ -1,13 +1,9 @@
 /** Loads and validates a stack's settings for commands that run without the engine. */
+import { checkSettings, parseConfigValue, readSettings } from "../providers/formats/check-settings.ts";
 import { filterKeys, mapValues } from "../providers/formats/collections.ts";
-import {
-  type Settings,
-  checkSettings,
-  parseConfigValue,
-  readSettings,
-  settingKeys,
-} from "../providers/formats/settings.ts";
+import { type Settings, settingKeys } from "../providers/formats/settings.ts";
 import { messageOf } from "../providers/formats/text/explained-error.ts";
+import { pulumiCli } from "../providers/formats/text/own-command.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { queryPulumi } from "../tools/engine.ts";

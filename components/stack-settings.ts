@@ -1,13 +1,9 @@
 /** Reads and validates the stack's configuration before any resource is created. */
 import * as pulumi from "@pulumi/pulumi";
 import { pulumiIndent, renderError } from "../providers/engine/pages/error-page.ts";
-import {
-  type Settings,
-  readSettings,
-  refuseUnknownKeys,
-  settingKeys,
-  unknownKeys,
-} from "../providers/formats/settings.ts";
+import { readSettings, refuseUnknownKeys, unknownKeys } from "../providers/formats/check-settings.ts";
+import { type Settings, settingKeys } from "../providers/formats/settings.ts";
+import { explanationText } from "../providers/formats/text/explained-error.ts";
 import type { ManualLocation } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { missingCommandPlugin } from "../providers/remote/machine/command-plugin.ts";

@@ -6,7 +6,8 @@ import type { FollowUpReport } from "../providers/checks/follow-up/report.ts";
 import type { Probes } from "../providers/engine/lifecycle/probes.ts";
 import { Session } from "../providers/engine/lifecycle/session.ts";
 import type { Step } from "../providers/engine/model/step.ts";
-import { type Settings, checkSettings } from "../providers/formats/settings.ts";
+import { checkSettings } from "../providers/formats/check-settings.ts";
+import type { Settings } from "../providers/formats/settings.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import {
@@ -14,8 +15,8 @@ import {
   type HostList,
   type StackConfig,
   configFor,
-  hostLists,
   hostEntriesOf,
+  hostLists,
   listsFor,
 } from "./config.ts";
 import { changesCluster, describeStep } from "./describe.ts";

@@ -4,7 +4,7 @@ import { existsSync, globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { z } from "zod";
-import { helpByName } from "../commands/help.ts";
+import { helpByName } from "../commands/help-texts.ts";
 import { loginFields, settingsSchema } from "../providers/formats/settings.ts";
 import type { ManualLocation } from "../providers/formats/text/own-command.ts";
 import { manualLocationByCode } from "../providers/formats/text/refusal-codes.ts";

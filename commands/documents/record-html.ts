@@ -1,6 +1,7 @@
 /** Renders a run as audit evidence: who ran it and when, the approved plan, steps, backups and earlier attempts. */
 import { shortNames } from "../../providers/engine/pages/layout.ts";
 import { escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
+import { labelOfStatus } from "../../providers/remote/record/entries.ts";
 import { type RecordedRun, describeRunEnd } from "../../providers/remote/record/read.ts";
 import { changesOfRun, describeRunUser } from "../../providers/remote/record/show.ts";
 import { type RecordVerification, describeUnreadLines } from "../recorded-lines.ts";
@@ -84,7 +85,7 @@ function runSection(run: RecordedRun, isAlive: boolean): Markup {
   const all = [...run.steps.values()];
   const hosts = shortNames(all.map(({ begin: step }) => step.host));
   const steps = all.map(({ begin: step, end: done }, at) => {
-    const result = done?.result ?? (isAlive ? "in progress" : "no result recorded");
+    const result = done ? labelOfStatus(done.result) : isAlive ? "in progress" : "no result recorded";
     return html`<tr>
       <td>${step.at.slice(11, 19)}</td>
       <th scope="row">${escapeControls(hosts[at] ?? step.host)}</th>

@@ -1,6 +1,7 @@
 /** Generates the contents of a new project's files. */
 import { homedir } from "node:os";
 import { isAbsolute, relative } from "node:path";
+import { stackSchemaPath } from "../../providers/formats/text/own-command.ts";
 import { escapeControls } from "../../providers/formats/text/quote.ts";
 import type { HostLogIn, SshSettings } from "../../providers/remote/ssh/settings.ts";
 import type { InventoryGroup } from "./hosts.ts";
@@ -15,7 +16,7 @@ runtime:
     typescript: false
 options:
   refresh: always # Every preview and update starts by reading the current state of the hosts.
-${backend === undefined ? "" : `backend:\n  url: ${backend} # To share the state with a team, use another backend. See \`pulumi login --help\`\n`}`;
+${backend === undefined ? "" : `backend:\n  url: ${backend} # To share the state with a team, use another backend. See \`npx openshift-masters login --help\`\n`}`;
 
 export const programText = `module.exports = require("openshift-masters/program");\n`;
 export const ignoreText = "node_modules/\nbackups/\nstate/\n*.log\n";
@@ -59,7 +60,8 @@ export function configText({ inventory, ssh, comments, hosts, notes }: ProjectSe
   const sshLines = Object.entries(ssh)
     .filter(([, value]) => value !== false)
     .map(([key, value]) => `    ${key}: ${yamlFlow(value)}${yamlComment(comments[key])}\n`);
-  return `# To retire a master, delete its entry from openshift-masters:masters, then run \`npx openshift-masters preview\`.
+  return `# yaml-language-server: $schema=./node_modules/openshift-masters/${stackSchemaPath}
+# To retire a master, delete its entry from openshift-masters:masters, then run \`npx openshift-masters preview\`.
 ${notes.map((note) => `${yamlComment(note).trim()}\n`).join("")}config:
   openshift-masters:ssh:
 ${sshLines.join("")}${group("openshift-masters:masters", masters)}${

@@ -6,7 +6,7 @@ import { probeInventory } from "../../providers/cluster/inventory/collect.ts";
 import { repeatedVariableNotes, unreadVariableNotes } from "../../providers/cluster/inventory/variables/files.ts";
 import { groupBy } from "../../providers/formats/collections.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
-import { messageOf } from "../../providers/formats/text/explained-error.ts";
+import { linesOfParagraphs, messageOf } from "../../providers/formats/text/explained-error.ts";
 import { escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { localRunner } from "../../providers/remote/machine/local-host.ts";

@@ -7,7 +7,8 @@ import { remoteHostOf } from "../engine/lifecycle/step-context.ts";
 import { stayingMasters } from "../engine/model/change-hosts.ts";
 import { afterReturn } from "../engine/model/returns.ts";
 import type { Step } from "../engine/model/step.ts";
-import { messageOf } from "../formats/text/explained-error.ts";
+import { ExplainedError, messageOf } from "../formats/text/explained-error.ts";
+import { pulumiCli } from "../formats/text/own-command.ts";
 import { sh } from "../formats/text/quote.ts";
 
 /** Appends the lines to the file of finished operations, drops the oldest lines, and replaces the file atomically. */

@@ -4,17 +4,18 @@ import { isLeaving } from "../engine/model/change-hosts.ts";
 import { noHostLeaves } from "../engine/model/planner.ts";
 import type { Change, World } from "../engine/model/world.ts";
 import { ifReachable, isReachable } from "../formats/facts.ts";
+import { pulumiCli } from "../formats/text/own-command.ts";
 import { Refusal, dedupeRefusals } from "../formats/text/refusal.ts";
 import {
-  type CaHolders,
   type CaCopy,
+  type CaHolders,
   changeForCa,
-  describeCaConflicts,
+  describeCaCopy,
+  eligibleCaHosts,
+  findCaConflict,
   hasCertificateAndKey,
   hasSameCertificate,
-  describeCaCopy,
   hasValidDigest,
-  eligibleCaHosts,
   serialNumberOf,
 } from "./ca-holders.ts";
 

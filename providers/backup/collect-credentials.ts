@@ -17,7 +17,7 @@ import type { ProbeContext } from "../engine/lifecycle/probes.ts";
 import type { ReturningMaster } from "../engine/model/change-hosts.ts";
 import { type FileFacts, type Unknown, fileFromBytes } from "../formats/facts.ts";
 import type { Settings } from "../formats/settings.ts";
-import { messageOf } from "../formats/text/explained-error.ts";
+import { ExplainedError, messageOf } from "../formats/text/explained-error.ts";
 import { sh } from "../formats/text/quote.ts";
 import { type RemoteHost, queryHost } from "../remote/host/host.ts";
 import { probeFiles, readBackup } from "./restore/apply.ts";

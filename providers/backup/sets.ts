@@ -1,7 +1,8 @@
 /** A backup set consists of the backup files that one run created. */
 import { masterPaths } from "../cluster/paths.ts";
-import { type BackupKind, parseBackupSetId, backupNamePattern } from "../formats/backup-names.ts";
+import { type BackupKind, backupNamePattern, parseBackupSetId } from "../formats/backup-names.ts";
 import { groupBy } from "../formats/collections.ts";
+import { cliCommand } from "../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../formats/text/quote.ts";
 import { Refusal } from "../formats/text/refusal.ts";
 

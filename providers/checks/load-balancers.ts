@@ -20,6 +20,7 @@ import { ifReachable, isReachable } from "../formats/facts.ts";
 import { type Bind, bindsReachingHosts, describeBind, isBoundAt } from "../formats/haproxy/binds.ts";
 import { type ServerFileEntry, apiLines } from "../formats/haproxy/edit.ts";
 import { loneServerRisk } from "../formats/haproxy/refusals.ts";
+import type { Explanation } from "../formats/text/explained-error.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
 import { Refusal, undefinedIfRefused } from "../formats/text/refusal.ts";

@@ -11,6 +11,7 @@ import { ifReachable } from "../formats/facts.ts";
 import { allBinds, describeBind } from "../formats/haproxy/binds.ts";
 import { type ServerLine, addressPart, lineLocation, portPart } from "../formats/haproxy/servers.ts";
 import type { HaproxySettings } from "../formats/settings.ts";
+import type { Explanation } from "../formats/text/explained-error.ts";
 import { escapeControls } from "../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../formats/text/refusal.ts";
 

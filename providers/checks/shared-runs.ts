@@ -20,6 +20,8 @@ import { hasMember } from "../engine/model/members.ts";
 import { groupBy } from "../formats/collections.ts";
 import { isReachable } from "../formats/facts.ts";
 import { mastersWithoutEtcd } from "../formats/settings.ts";
+import type { Paragraphs } from "../formats/text/explained-error.ts";
+import { pulumiCli } from "../formats/text/own-command.ts";
 import { truncatedList } from "../formats/text/quote.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
 import { Refusal } from "../formats/text/refusal.ts";

@@ -3,6 +3,8 @@
  * container; `--job-mode=ignore-dependencies` does not (systemd 219, transaction_add_job_and_dependencies). A retry by
  * Restart=on-failure would also restart docker (service_enter_restart), so retries are temporarily disabled.
  */
+import type { Explanation } from "../formats/text/explained-error.ts";
+import { pulumiCli } from "../formats/text/own-command.ts";
 import { escapeControls, lastLines, quote } from "../formats/text/quote.ts";
 import { cleanupOnExit } from "../formats/text/shell-cleanup.ts";
 import { type UnitProperties, parseUnitProperties } from "../formats/unit-properties.ts";
@@ -32,10 +34,10 @@ part subnet:after subnet`);
 
 /** The result of restarting flanneld. If both fields are undefined, it succeeded and nothing else was affected. */
 export interface RestartVerdict {
-  /** An error message, if flanneld is down or was not restarted, but all other units kept running. */
-  readonly failed?: string;
-  /** An error message, if the host's containers may have been disrupted. The run then stops before the next host. */
-  readonly harm?: string;
+  /** Set if flanneld is down or was not restarted, but all other units kept running. */
+  readonly failed?: Omit<Explanation, "summary">;
+  /** Set if the host's containers may have been disrupted. The run then stops before the next host. */
+  readonly harm?: Omit<Explanation, "summary">;
 }
 
 export function evaluateFlannelRestart(stdout: string, units: readonly string[]): RestartVerdict {
@@ -46,29 +48,45 @@ export function evaluateFlannelRestart(stdout: string, units: readonly string[])
   const missingUnits = units.filter((unit) => !unitsBefore.has(unit) || !unitsAfter.has(unit));
   if (missingUnits.length > 0)
     return {
-      harm: `flanneld was restarted, but the host did not report whether ${missingUnits.join(", ")} kept running. Check this on the host. ${continueAdvice}`,
+      harm: {
+        details: `flanneld was restarted, but the host did not report whether ${missingUnits.join(", ")} kept running.`,
+        fix: `Check this on the host. ${continueAdvice}`,
+      },
     };
   const hasChanged = (unit: string) => !hasSameProperties(unitsBefore.get(unit), unitsAfter.get(unit));
   const restartedUnits = units.filter(hasChanged);
   if (restartedUnits.length > 0)
     return {
-      harm: `${restartedUnits.join(", ")} stopped unexpectedly while flanneld was restarted, so the host's containers were stopped too. Find the cause with \`journalctl -u flanneld -u ${restartedUnits.join(" -u ")}\`. ${continueAdvice}`,
+      harm: {
+        details: `${restartedUnits.join(", ")} stopped unexpectedly while flanneld was restarted, so the host's containers were stopped too.`,
+        fix: `Find the cause with \`journalctl -u flanneld -u ${restartedUnits.join(" -u ")}\`. ${continueAdvice}`,
+      },
     };
   const [oldSubnet, newSubnet] = [sectionText("subnet:before").trim(), sectionText("subnet:after").trim()];
   if (oldSubnet !== "" && newSubnet !== "" && oldSubnet !== newSubnet)
     return {
-      harm: `flannel changed the host's subnet from ${escapeControls(oldSubnet)} to ${escapeControls(newSubnet)}. Other hosts cannot reach this host's containers until you restart docker manually, which stops all of those containers. Find out why the subnet changed. ${continueAdvice}`,
+      harm: {
+        details: `flannel changed the host's subnet from ${escapeControls(oldSubnet)} to ${escapeControls(newSubnet)}. Other hosts cannot reach this host's containers until you restart docker manually, which stops all of those containers.`,
+        fix: `Find out why the subnet changed. ${continueAdvice}`,
+      },
     };
   const restartResult = sections.get("restart");
-  const lastLinesOf = (name: string) => escapeControls(lastLines(sectionText(name), 3).join(" / "));
+  const outputOf = (name: string) => lastLines(sectionText(name), 3).map((line) => escapeControls(line));
   if (restartResult === undefined)
     return {
-      failed: `flanneld was not restarted, because Restart=no could not be set temporarily on its systemd unit. Output: ${lastLinesOf("once") || "none"}`,
+      failed: {
+        details: "flanneld was not restarted, because Restart=no could not be set temporarily on its systemd unit.",
+        output: outputOf("once"),
+      },
     };
   const flannelState = unitsAfter.get("flanneld.service")?.get("ActiveState") ?? "unknown";
   if (restartResult.state === 0 && hasChanged("flanneld.service") && flannelState === "active") return {};
   return {
-    failed: `flanneld did not restart successfully, and its state is ${escapeControls(flannelState)}. ${units.join(", ")} and all containers are still running. Check \`journalctl -u flanneld\`, and repair flanneld before docker is restarted, because docker cannot start without it. Output of systemctl: ${lastLinesOf("restart") || "none"}`,
+    failed: {
+      details: `The state of flanneld is ${escapeControls(flannelState)}. ${units.join(", ")} and all containers are still running.`,
+      output: outputOf("restart"),
+      fix: "Check `journalctl -u flanneld`. Repair flanneld before docker is restarted, because docker cannot start without it.",
+    },
   };
 }
 

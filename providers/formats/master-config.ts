@@ -16,9 +16,10 @@ import {
   parseDocument,
 } from "yaml";
 import { type HostIdentity, addressMatcher, isAddressOf } from "./addresses.ts";
-import { sortedKeysJson, memoizeRecent } from "./collections.ts";
+import { memoizeRecent, sortedKeysJson } from "./collections.ts";
 import { hostAndPort } from "./etcd/conf.ts";
 import { appendItem, dropItems, effectiveAssignment, splitItems } from "./shell-assignments.ts";
+import type { Explanation } from "./text/explained-error.ts";
 import type { RefusalCode } from "./text/refusal-codes.ts";
 import { Refusal } from "./text/refusal.ts";
 

@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers";
 import { withDefaultOptions } from "../../commands/pulumi-args.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
-import { cliCommand, programRoot } from "../../providers/formats/text/own-command.ts";
+import { cliCommand, ownCliVariable, programRoot } from "../../providers/formats/text/own-command.ts";
 import { type StackConfig, configFor } from "../../simulator/config.ts";
 import { installCluster, site } from "../../simulator/model/install.ts";
 import { parseServers } from "../../simulator/model/parsed.ts";

@@ -1,8 +1,10 @@
 /** Simulates the steps that change etcd, including the real steps' final safety checks and etcd's own errors. */
 import { recheckRemoval } from "../../providers/actions/etcd/apply-recheck.ts";
+import { unsafeRemovalRefusal } from "../../providers/actions/etcd/apply.ts";
 import { memberJoinRefusals } from "../../providers/actions/etcd/join-refusals.ts";
 import { memberOfHost } from "../../providers/engine/model/members.ts";
 import { lostMemberRemoval } from "../../providers/engine/model/returns.ts";
+import { ExplainedError } from "../../providers/formats/text/explained-error.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import type { Cluster } from "../model/cluster.ts";
 import { type Machine, isEtcdEnabled } from "../model/machine.ts";

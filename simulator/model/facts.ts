@@ -146,7 +146,7 @@ export function balancerFactsOf(cluster: Cluster, machine: Machine): BalancerFac
   return {
     identity: identityFacts(cluster, machine),
     config: haproxy ? parseHaproxy(text) : new HaproxyConfig([]),
-    filesOutput: haproxy ? "" : "no answer",
+    filesOutput: haproxy ? "" : "no response",
     program: "/usr/sbin/haproxy",
     options: [],
     valid: haproxy !== undefined,

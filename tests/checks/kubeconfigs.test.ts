@@ -6,16 +6,16 @@ import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import {
   type HostLeftovers,
-  parseHostLeftovers,
   hostLeftoversScript,
+  parseHostLeftovers,
 } from "../../providers/cluster/leftovers/host-files.ts";
 import { apiCertificatePath } from "../../providers/cluster/master/certificates.ts";
 import { withLeaving } from "../../providers/engine/model/change-edits.ts";
 import { withObservedNames } from "../../providers/engine/model/host-names.ts";
 import { leavingPatterns } from "../../providers/engine/model/search-patterns.ts";
 import type { World } from "../../providers/engine/model/world.ts";
+import { checkSettings } from "../../providers/formats/check-settings.ts";
 import { asEtcdMembers } from "../../providers/formats/roles.ts";
-import { checkSettings } from "../../providers/formats/settings.ts";
 import { FakeShellHost } from "../support/fake-host.ts";
 import { preflightTexts as judge } from "../support/preflight.ts";
 import {

@@ -21,10 +21,10 @@ import { leavingHostNames, leavingNodes } from "../../providers/engine/model/cha
 import type { World } from "../../providers/engine/model/world.ts";
 import { describeCurrentStatus } from "../../providers/engine/pages/cluster-status.ts";
 import { type PlanDocument, planDocument, planSchema } from "../../providers/engine/pages/document.ts";
+import { checkSettings } from "../../providers/formats/check-settings.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
 import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
 import { InventoryTexts } from "../../providers/formats/inventory/texts.ts";
-import { checkSettings } from "../../providers/formats/settings.ts";
 import { parseRecord } from "../../providers/remote/record/read.ts";
 import { planOf } from "../engine/pages/plan.ts";
 import {

@@ -1,7 +1,7 @@
 /** Tests the help of the commands that are passed on to pulumi. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { helpByName, pulumiCommandHelp } from "../../commands/help.ts";
+import { helpByName, pulumiCommandHelp } from "../../commands/help-texts.ts";
 import { assertHelpEnding, cliOutput } from "./help.ts";
 
 for (const [name, help] of Object.entries(helpByName).filter(([name]) => name in pulumiCommandHelp))

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { backupCommandOptions } from "../../commands/backup.ts";
 import { doctorOptions } from "../../commands/doctor.ts";
 import { drillOptions } from "../../commands/drill.ts";
-import { helpByName, pulumiCommandHelp } from "../../commands/help.ts";
+import { helpByName, pulumiCommandHelp } from "../../commands/help-texts.ts";
 import { lockOptions } from "../../commands/lock.ts";
 import { planOptions } from "../../commands/plan.ts";
 import { recordOptions } from "../../commands/record.ts";

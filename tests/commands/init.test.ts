@@ -8,8 +8,9 @@ import { hostsOfInventory, scaleUpNotes } from "../../commands/init/hosts.ts";
 import { migratedState } from "../../commands/migrate.ts";
 import type { ClusterNode } from "../../providers/cluster/api/facts.ts";
 import { shim } from "../../providers/dynamic.ts";
+import { checkSettings } from "../../providers/formats/check-settings.ts";
 import { readInventories } from "../../providers/formats/inventory/files.ts";
-import { type HaproxySettings, checkSettings } from "../../providers/formats/settings.ts";
+import type { HaproxySettings } from "../../providers/formats/settings.ts";
 
 const sampleInventory = `[masters]
 m0.example.com ansible_host=10.99.0.8

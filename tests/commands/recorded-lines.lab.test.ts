@@ -9,9 +9,10 @@ import { dirname, join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { recordHtml } from "../../commands/documents/record-html.ts";
 import { evidenceOf } from "../../commands/evidence.ts";
-import { type JournalLines, verifyRecord, readJournals, runsOnlyInJournals } from "../../commands/recorded-lines.ts";
+import { type JournalLines, readJournals, runsOnlyInJournals, verifyRecord } from "../../commands/recorded-lines.ts";
 import { transcriptLines } from "../../commands/transcript-file.ts";
-import { type Settings, readSettings } from "../../providers/formats/settings.ts";
+import { readSettings } from "../../providers/formats/check-settings.ts";
+import type { Settings } from "../../providers/formats/settings.ts";
 import { describeRunEnd } from "../../providers/remote/record/read.ts";
 import { type Recorder, RecordingRun, startRecorder } from "../remote/record/recorder.ts";
 

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import { apiThroughBalancer } from "../../providers/cluster/haproxy/server-state.ts";
-import { checkSettings, findMisspelledKeys, settingKeys } from "../../providers/formats/settings.ts";
+import { checkSettings, findMisspelledKeys } from "../../providers/formats/check-settings.ts";
+import { settingKeys } from "../../providers/formats/settings.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { mastersOf, settingsWith } from "../support/world.ts";
 

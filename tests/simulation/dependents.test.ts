@@ -9,8 +9,8 @@ import { type HostPath, type PersistentVolume, noVolumes } from "../../providers
 import { Session } from "../../providers/engine/lifecycle/session.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import type { World } from "../../providers/engine/model/world.ts";
+import { checkSettings } from "../../providers/formats/check-settings.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
-import { checkSettings } from "../../providers/formats/settings.ts";
 import { retirementChain } from "../../providers/resources/chain.ts";
 import { preflight } from "../../providers/resources/preflight/resource.ts";
 import { runPreflightChecks } from "../../providers/resources/preflight/run-checks.ts";

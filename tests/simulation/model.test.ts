@@ -4,7 +4,7 @@ import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { masterPaths } from "../../providers/cluster/paths.ts";
-import { checkSettings } from "../../providers/formats/settings.ts";
+import { checkSettings } from "../../providers/formats/check-settings.ts";
 import { programRoot } from "../../providers/formats/text/own-command.ts";
 import { configFor } from "../../simulator/config.ts";
 import { simulatedDriver } from "../../simulator/driver/driver.ts";

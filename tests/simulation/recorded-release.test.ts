@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { parse } from "yaml";
 import { unhideProperties } from "../../providers/engine/lifecycle/provider.ts";
 import type { KnownIdentities } from "../../providers/engine/model/world.ts";
-import { readSettings } from "../../providers/formats/settings.ts";
+import { readSettings } from "../../providers/formats/check-settings.ts";
 import type { Stack } from "../../simulator/stack.ts";
 import { type Recording, operationStories, readRecordings } from "../states/recording.ts";
 import { runOnModel, stepsInTranscript } from "./operations.ts";

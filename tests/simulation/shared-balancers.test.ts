@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type Ledger, emptyLedger } from "../../providers/engine/ledger/ledger.ts";
 import { requestsOf } from "../../providers/engine/ledger/requests.ts";
-import { checkSettings } from "../../providers/formats/settings.ts";
+import { checkSettings } from "../../providers/formats/check-settings.ts";
 import { killAt } from "../../simulator/interruption.ts";
 import { editHaproxies, installCluster, installHaproxy, site } from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";
@@ -12,12 +12,12 @@ import { Stack } from "../../simulator/stack.ts";
 import {
   afterEachKill,
   assertNoAction,
+  filesOfSite,
   masterName,
   oneLineOf,
   quickUp,
   refusalOfUp,
   startedOn,
-  filesOfSite,
 } from "./support.ts";
 
 const [first, other, shared, infra] = [masterName(0), masterName(2), masterName(3), site.infra(0).name];

@@ -26,11 +26,7 @@ function checkedIsSameAs(this: Refusal, other: Refusal): boolean {
 
 /** Returns the risks that a message asks the user to acknowledge. */
 const risksIn = (text: string): Set<string> =>
-  new Set(
-    [...text.matchAll(/\backnowledge `([^`\s]+)`|`([^`\s]+)` is not acknowledged/g)].map(
-      ([, asked, missing]) => asked ?? missing ?? "",
-    ),
-  );
+  new Set([...text.matchAll(/\b[Aa]cknowledge `([^`\s]+)`/g)].map(([, risk = ""]) => risk));
 
 /** Asserts that each refusal has the risks in its message, and that only equal messages share a code and subject. */
 export function checkedRefusals(refusals: readonly Refusal[]): readonly Refusal[] {
@@ -65,7 +61,7 @@ export function preflightTexts(...args: Parameters<typeof runPreflightChecks>): 
 
 /** Creates refusals with these messages and an arbitrary code. */
 export const refusalsWithMessages = (...texts: readonly string[]): Refusal[] =>
-  texts.map((text) => new Refusal("change-refused", text, { about: text }));
+  texts.map((text) => new Refusal("change-refused", { summary: text }, { about: text }));
 
 /** Returns the end of a refusal's message, which points to this section of the manual. */
 export const manualReference = (section?: string): string =>

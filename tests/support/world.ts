@@ -25,6 +25,7 @@ import { withLeaving, withStaying } from "../../providers/engine/model/change-ed
 import { leavingHostNames } from "../../providers/engine/model/change-hosts.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import type { Change, World } from "../../providers/engine/model/world.ts";
+import { checkSettings } from "../../providers/formats/check-settings.ts";
 import {
   type FileFacts,
   type FileReplacement,
@@ -35,7 +36,7 @@ import { HaproxyConfig } from "../../providers/formats/haproxy/config.ts";
 import { serverEntries } from "../../providers/formats/haproxy/edit.ts";
 import { InventoryTexts } from "../../providers/formats/inventory/texts.ts";
 import { asMasters } from "../../providers/formats/roles.ts";
-import { type Settings, checkSettings, declaredHosts } from "../../providers/formats/settings.ts";
+import { type Settings, declaredHosts } from "../../providers/formats/settings.ts";
 import { changeBasis } from "../../providers/resources/chain.ts";
 import { jsonPart, leaderRowOf, podRowOf, rowOf, rowsPart } from "./oc-output.ts";
 

@@ -4,6 +4,7 @@ import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { pollUntilDone, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { findEtcdctlError, isUnsupportedCommand } from "../../formats/etcd/etcdctl-output.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 import { backoffSeconds, etcdRetrySeconds, recheckRemoval } from "./apply-recheck.ts";

@@ -7,6 +7,8 @@ import { leavingHostNames, stayingAs } from "../../engine/model/change-hosts.ts"
 import { matchingMembers, memberOfHost } from "../../engine/model/members.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change } from "../../engine/model/world.ts";
+import { ExplainedError } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
 import { RemoteError } from "../../remote/host/errors.ts";

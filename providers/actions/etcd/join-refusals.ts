@@ -4,9 +4,10 @@ import { masterPaths } from "../../cluster/paths.ts";
 import { observedMembers, stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { ifReachable } from "../../formats/facts.ts";
+import type { Explanation } from "../../formats/text/explained-error.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { refuseExpiringCerts } from "./health.ts";
+import { etcdDownRefusal, refuseExpiringCerts } from "./health.ts";
 
 const secondMemberRisk = "second-member";
 

@@ -4,6 +4,8 @@ import { drainScript, formatHaproxyOutput, runtimeCommandsScript } from "../../c
 import { type PoolServer, drainLimits, runtimeCommand } from "../../cluster/haproxy/server-state.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
+import { ExplainedError } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { runWithProgress } from "../../remote/host/run-with-progress.ts";
 import { haproxySettings } from "./collect.ts";
 

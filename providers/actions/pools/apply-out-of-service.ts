@@ -14,6 +14,7 @@ import { identityAtBalancer, loneServerSections } from "../../engine/model/pools
 import { balancerBatches } from "../../engine/model/schedule.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { runConcurrently, withBackgroundTasks } from "../../remote/machine/concurrently.ts";
 import { drainServers } from "./apply-drain.ts";
 import { editAndReload, expectServers, loadAndVerify } from "./apply-edit-and-reload.ts";

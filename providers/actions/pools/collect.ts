@@ -1,12 +1,14 @@
 /** Queries the current state of one haproxy during a step. */
 import { type BalancerFacts, parseBalancerFacts } from "../../cluster/haproxy/facts.ts";
 import { balancerProbe } from "../../cluster/haproxy/probe.ts";
-import { type PoolServer, isStatsRowOf, isServerUp } from "../../cluster/haproxy/server-state.ts";
+import { type PoolServer, isServerUp, isStatsRowOf } from "../../cluster/haproxy/server-state.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { remoteHostOf, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
+import { pollUntilDone, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { probeBalancerApi } from "../../engine/model/api-ports.ts";
 import { balancerProbeOptions } from "../../engine/model/pools.ts";
 import { serverEntries } from "../../formats/haproxy/edit.ts";
+import { ExplainedError } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 
 /** The time, in seconds, within which a load balancer must reach the expected state. */
 export const verifySeconds = 30;

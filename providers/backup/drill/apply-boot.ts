@@ -4,22 +4,22 @@ import {
   apiStartScript,
   etcdStartScript,
   memoryUsedScript,
-  writeHostsFileScript,
   programVersionScript,
   publishedCasScript,
   snapshotRestoreScript,
   startExitCodes,
   unpackScript,
   withProgramsInPath,
+  writeHostsFileScript,
 } from "../../cluster/drill/boot-scripts.ts";
 import { type ApiSettings, type MemberSettings, planSandboxNetwork } from "../../cluster/drill/boot-settings.ts";
 import { requireSameCluster } from "../../cluster/drill/certificates.ts";
 import {
   type CountedObjects,
   countTimeoutSeconds,
+  describeUnreadKinds,
   objectCountsProbe,
   parseObjectCounts,
-  describeUnreadKinds,
 } from "../../cluster/drill/objects.ts";
 import { drillProgramNames } from "../../cluster/drill/programs.ts";
 import { lastErrorIn } from "../../cluster/master/crash-log.ts";
@@ -31,8 +31,8 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
 import { type DecryptionOptions, isGzipped } from "../store/open-archive.ts";
 import type { FoundPrograms } from "./apply-programs.ts";
-import { type Sandbox, type SandboxCommand, inSandbox } from "./apply-sandbox.ts";
-import { type OpenedArchive, type CheckedDrillFile, openDrillFile } from "./collect-set.ts";
+import { type Sandbox, type SandboxCommand, type SandboxResult, inSandbox } from "./apply-sandbox.ts";
+import { type CheckedDrillFile, type OpenedArchive, openDrillFile } from "./collect-set.ts";
 
 export interface BootInput {
   readonly master: ApiSettings & OpenedArchive;

@@ -12,6 +12,7 @@ import { etcdManifest } from "../../cluster/paths.ts";
 import { type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
+import { cliCommand } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";

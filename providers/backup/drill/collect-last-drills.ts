@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
+import { cliCommand } from "../../formats/text/own-command.ts";
 import { locked } from "../../remote/machine/process-lock.mjs";
 import { manifestPath, readManifest, writeManifest } from "../store/local-archive.ts";
 import { type DrillSummary, drillSummarySchema } from "./report.ts";

@@ -6,6 +6,7 @@ import { masterArchiveContent } from "../../cluster/archive/script.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { sumOf } from "../../formats/collections.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
+import { cliCommand } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";

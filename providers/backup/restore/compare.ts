@@ -49,7 +49,7 @@ export function chooseEntries(archiveEntries: readonly ArchiveEntry[], choice: R
       restoreProblems(entry).map((reason) => `${displayPath(entry)} ${reason}. Extract it manually with tar.`),
     ),
   ];
-  if (problems.length > 0) throw unsafeRestore("Some of the selected files cannot be restored.", problems);
+  if (problems.length > 0) throw unsafeRestore("Some of the selected files cannot be restored, so none was.", problems);
   const isSdnState = ({ path }: ArchiveEntry) => sdnStateFiles.includes(`/${path}`) && !targets.includes(path);
   const isRestorable = (entry: ArchiveEntry) =>
     !isLink(entry) && !isNonUtf8Name(entry.path) && !isSdnState(entry) && !isInUserHome(entry);
@@ -82,7 +82,7 @@ export const bulletList = (lines: readonly string[], maxLines = 40): string[] =>
   );
 
 const unsafeRestore = (summary: string, problems: readonly string[]): Refusal =>
-  new Refusal("restore-unsafe", { summary, details: ["No file was restored.", ...bulletList(problems)] });
+  new Refusal("restore-unsafe", { summary, details: bulletList(problems) });
 
 const displayPath = (entry: ArchiveEntry): string => `/${escapeControls(entry.path)}`;
 const describeLink = (entry: ArchiveEntry): string =>

@@ -160,7 +160,7 @@ async function downloadToFile(
       host: host.name,
       what: transfer.what,
       outcome: "failed",
-      seen: `exit ${exitResult.value.code}`,
+      seen: `exit code ${exitResult.value.code}`,
       exit: exitResult.value.code,
       output: exitResult.value.stderr,
     });

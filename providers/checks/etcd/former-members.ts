@@ -1,12 +1,13 @@
 /** Finds etcd members that were removed manually but are still listed in the API servers' configuration. */
 import { leavingHosts, retiredMasters, stayingHosts, stayingMasters } from "../../engine/model/change-hosts.ts";
-import { allEtcdHosts, stayingEtcdHosts, identityOf } from "../../engine/model/identity.ts";
+import { allEtcdHosts, identityOf, stayingEtcdHosts } from "../../engine/model/identity.ts";
 import { stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isAddressOf } from "../../formats/addresses.ts";
 import { type ClusterHost, type ClusterHosts, addressesOf } from "../../formats/roles.ts";
 import { isAddress, isHostName } from "../../formats/settings.ts";
-import { type UndeclaredHost, findContradictions, describeSightings } from "../list-of-masters/undeclared/hosts.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
+import { type UndeclaredHost, describeSightings, findContradictions } from "../list-of-masters/undeclared/hosts.ts";
 import {
   firstAddressOf,
   isFormerMember,

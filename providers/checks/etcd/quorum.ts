@@ -10,14 +10,16 @@ import { etcdPod } from "../../cluster/paths.ts";
 import { isLeaving, leavingMasters, stayingHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
 import { canHaveEtcd } from "../../engine/model/host-names.ts";
-import { observedMembers, memberRemovalInput, stayingEtcd } from "../../engine/model/members.ts";
+import { memberRemovalInput, observedMembers, stayingEtcd } from "../../engine/model/members.ts";
 import { noHostLeaves } from "../../engine/model/planner.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { hasSeparateEtcd } from "../../formats/roles.ts";
+import { type Explanation, linesOfParagraphs } from "../../formats/text/explained-error.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { assumeReportedHealthy } from "../broken-hosts.ts";
-import { unreachableMemberIds, refusedMemberIds } from "../list-of-masters/undeclared-masters.ts";
+import { refusedMemberIds, unreachableMemberIds } from "../list-of-masters/undeclared-masters.ts";
 
 export const checkQuorum: PreflightCheck = (world, change, before) => {
   const etcdSource = stayingEtcd(world, change);

@@ -5,8 +5,9 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { shortNames } from "../../engine/pages/layout.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
+import { linesOfParagraphs } from "../../formats/text/explained-error.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
-import { findRestorations, classifyHostsEntries } from "./verdicts.ts";
+import { classifyHostsEntries, findRestorations } from "./verdicts.ts";
 
 type HostReasons = readonly (readonly [name: string, reason: string])[];
 

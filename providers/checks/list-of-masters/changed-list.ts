@@ -10,6 +10,7 @@ import { type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { isNewMaster } from "../host-identities.ts";
+import { addMasterEntryAdvice, scaleUpAdvice, scaleUpAlternative } from "./advice.ts";
 
 export const checkListChange: PreflightCheck = (_world, change, previousMasters) => {
   if (previousMasters === undefined) return {};

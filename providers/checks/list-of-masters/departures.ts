@@ -14,13 +14,13 @@ import {
   type Operation,
   type Operations,
   type Removal,
+  declaredHostsIn,
   isReturn,
   isUnfinished,
-  declaredHostsIn,
   masterRoles,
   operationsOn,
 } from "../../engine/ledger/ledger.ts";
-import { startedRetirements, deletedMasters } from "../../engine/ledger/requests.ts";
+import { deletedMasters, startedRetirements } from "../../engine/ledger/requests.ts";
 import { withHostNames, withLeaving, withLogIns, withRejoining, withRetired } from "../../engine/model/change-edits.ts";
 import {
   aliasesByHost,
@@ -35,15 +35,18 @@ import { type Successor, successorOf } from "../../engine/model/declared-hosts.t
 import { type ClusterTrace, clusterTraceOf, isTraceUnknown } from "../../engine/model/foreign-machines.ts";
 import { describeMachineChange, identityOf } from "../../engine/model/identity.ts";
 import type { Change, RemainingReference, World } from "../../engine/model/world.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { type HostAddresses, type Unreachable, ifReachable, isReachable } from "../../formats/facts.ts";
 import { namesInInventory } from "../../formats/inventory/files.ts";
 import { type ClusterHosts, addressesOf, asMasters } from "../../formats/roles.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { type IdentityKind, retiringIdentity } from "../host-identities.ts";
 import { replacementRemedy } from "../reaching-the-hosts/changed-hosts.ts";
+import { hostEntryYaml } from "./advice.ts";
 import { undeclaredSightings } from "./undeclared/sightings.ts";
 import { halfRetiredHosts } from "./undeclared/verdicts.ts";
 

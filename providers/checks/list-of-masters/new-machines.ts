@@ -6,14 +6,16 @@ import { returningHosts, stayingAs } from "../../engine/model/change-hosts.ts";
 import { type PreflightResult, mergeCheckResults } from "../../engine/model/check-result.ts";
 import { clusterTraceOf } from "../../engine/model/foreign-machines.ts";
 import { identityOf, nodeNameOf } from "../../engine/model/identity.ts";
-import { pendingArchive, lostMemberRemoval, lostMemberOf } from "../../engine/model/returns.ts";
+import { lostMemberOf, lostMemberRemoval, pendingArchive } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
+import { verbatim } from "../../formats/text/explained-error.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { findBrokenHosts } from "../broken-hosts.ts";
 import { identityRiskOf } from "../host-identities.ts";
+import { scaleUpAlternative } from "./advice.ts";
 
 /** A freshly installed machine gets the cluster's keys only after the user has acknowledged its machine id. */
 function refuseUnconfirmedId(name: string, address: string, { identity: { machineId } }: MasterFacts): Refusal {

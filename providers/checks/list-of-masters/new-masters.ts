@@ -8,10 +8,11 @@ import {
   staysAs,
 } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, trueUnlessRefused } from "../../engine/model/check-result.ts";
-import { stayingEtcdHosts, identityOf, nodeNameOf } from "../../engine/model/identity.ts";
+import { identityOf, nodeNameOf, stayingEtcdHosts } from "../../engine/model/identity.ts";
 import { noHostLeaves } from "../../engine/model/planner.ts";
 import { identityAtBalancer } from "../../engine/model/pools.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
 import { hostsInGroupOrder } from "../../formats/inventory/files.ts";

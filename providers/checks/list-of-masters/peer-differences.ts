@@ -11,7 +11,7 @@ import { ifKnown } from "../../formats/facts.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { compareWithPeers, formatDifference, formatDifferenceFix } from "../master-comparison/compare.ts";
-import { scaleUpAdvice } from "./new-machines.ts";
+import { explanationAsNote, scaleUpAdvice } from "./advice.ts";
 
 export function checkAgainstPeers(
   name: string,

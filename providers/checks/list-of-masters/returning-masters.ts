@@ -5,25 +5,27 @@ import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { imagesOf, repositoryOfImage } from "../../cluster/master/pod-mounts.ts";
 import { apiPod, controllersPod, etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { hasOperation, returningHosts, stayingMasters, staysAs } from "../../engine/model/change-hosts.ts";
-import { type PreflightCheck, mergeCheckResults, catchRefusals } from "../../engine/model/check-result.ts";
+import { type PreflightCheck, catchRefusals, mergeCheckResults } from "../../engine/model/check-result.ts";
 import { describeMachineChange, identityOf } from "../../engine/model/identity.ts";
 import { isNodeRestored } from "../../engine/model/joining.ts";
 import { hasMember, stayingEtcd } from "../../engine/model/members.ts";
 import {
-  pendingArchive,
   asRejoining,
-  ownMasterConfig,
   formatRetirementDate,
+  ownMasterConfig,
+  pendingArchive,
   withoutLostMember,
 } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { ifReachable, isReachable } from "../../formats/facts.ts";
 import { differingSettings } from "../../formats/master-config.ts";
 import { hasRole } from "../../formats/roles.ts";
+import { type Explanation, linesOfParagraphs } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
-import { checkNewMachine, scaleUpAdvice } from "./new-machines.ts";
+import { scaleUpAdvice, scaleUpAlternative } from "./advice.ts";
+import { checkNewMachine } from "./new-machines.ts";
 import { checkAgainstPeers } from "./peer-differences.ts";
 
 /** Refuses a returning master that is unreachable or is a different machine. Any other error would follow from this. */

@@ -1,19 +1,22 @@
 /** Checks masters that appear in the cluster but are not declared in the configuration. */
 import { masterPaths, nodeServiceUnits } from "../../cluster/paths.ts";
 import { allWithRole, isLeaving, retiredMasters, returningMasters } from "../../engine/model/change-hosts.ts";
-import type { PreflightResult, PreflightCheck } from "../../engine/model/check-result.ts";
+import type { PreflightCheck, PreflightResult } from "../../engine/model/check-result.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
+import type { Explanation } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
+import { addMasterEntryAdvice } from "./advice.ts";
 import { type UndeclaredHost, describeSightings } from "./undeclared/hosts.ts";
 import {
   type UndeclaredVerdict,
+  classifyUndeclared,
   firstAddressOf,
   isActiveInCluster,
   isListedAsMaster,
-  classifyUndeclared,
   undeclaredHosts,
 } from "./undeclared/verdicts.ts";
 

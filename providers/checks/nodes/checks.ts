@@ -4,22 +4,23 @@ import { isEvictable } from "../../actions/drain/dry-run.ts";
 import { type MasterFacts, runsEtcd } from "../../cluster/master/facts.ts";
 import { etcdPod } from "../../cluster/paths.ts";
 import {
-  type PreflightResult,
   type PreflightCheck,
+  type PreflightResult,
   mergeCheckResults,
   trueUnlessRefused,
 } from "../../engine/model/check-result.ts";
 import { nodesMatchingHostName, realNodeName } from "../../engine/model/foreign-machines.ts";
-import { stayingEtcdHosts, nodeNameOf } from "../../engine/model/identity.ts";
+import { nodeNameOf, stayingEtcdHosts } from "../../engine/model/identity.ts";
 import { leavingNodeNames } from "../../engine/model/nodes.ts";
 import { identityAtBalancer, poolsOfLeavingNodes } from "../../engine/model/pools.ts";
-import { type Change, type World, isAcknowledgedGone, cannotBeDrained } from "../../engine/model/world.ts";
+import { type Change, type World, cannotBeDrained, isAcknowledgedGone } from "../../engine/model/world.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
 import { ifKnown, ifReachable, isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { poolsLeftEmpty, checkEmptiedPools } from "../load-balancers.ts";
+import { checkEmptiedPools, poolsLeftEmpty } from "../load-balancers.ts";
 
 /** Each leaving node must be reachable and able to stop its pods. An etcd member on the node is reported. */
 export const checkLeavingNodes: PreflightCheck = (world, change) => {

@@ -10,8 +10,8 @@ import {
   type NodeBinding,
   type Operation,
   type Operations,
-  fieldByHost,
   declaredHostsIn,
+  fieldByHost,
   operationsOn,
 } from "../../engine/ledger/ledger.ts";
 import { keepsBalancer } from "../../engine/model/change-hosts.ts";
@@ -24,9 +24,10 @@ import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, groupBy, mapValues } from "../../formats/collections.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../../formats/facts.ts";
 import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
-import { type NodeIndex, bindDeclaredNodes, storedNodeFields, nodeIndexOf } from "./known-nodes.ts";
+import { type NodeIndex, bindDeclaredNodes, nodeIndexOf, storedNodeFields } from "./known-nodes.ts";
 
 export interface NodeDecision {
   readonly operations: Operations<"node">;

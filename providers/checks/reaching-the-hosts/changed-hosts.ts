@@ -10,20 +10,22 @@ import {
   returningHosts,
   stayingHosts,
 } from "../../engine/model/change-hosts.ts";
-import type { PreflightResult, PreflightCheck } from "../../engine/model/check-result.ts";
+import type { PreflightCheck, PreflightResult } from "../../engine/model/check-result.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { hasRole } from "../../formats/roles.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
 import {
   type IdentityKind,
   type LastUpState,
+  currentIdentities,
   identityChangeRisks,
   identityRiskOf,
-  currentIdentities,
   isNewIdAccepted,
   isNewMaster,
   undeclaredBalancers,
 } from "../host-identities.ts";
+import { hostEntryYaml } from "../list-of-masters/advice.ts";
 
 const identityKinds = Object.keys(identityChangeRisks) as readonly IdentityKind[];
 

@@ -1,13 +1,14 @@
 /** Queries a host for its credentials, without changing anything. */
 import type { Unreachable } from "../../formats/facts.ts";
+import { ExplainedError } from "../../formats/text/explained-error.ts";
 import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
 import {
   type CredentialFacts,
   type HashedFile,
-  parseCredentialFacts,
   credentialsScript,
-  parseHashedFiles,
   hashedFilesScript,
+  parseCredentialFacts,
+  parseHashedFiles,
 } from "./facts.ts";
 import { listingLimits } from "./listing-shell.ts";
 import type { Credential } from "./table.ts";

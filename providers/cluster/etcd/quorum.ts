@@ -1,4 +1,5 @@
 /** Decides whether etcd members may be removed, and in which order. The caller checks again before each removal. */
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 

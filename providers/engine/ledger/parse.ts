@@ -1,8 +1,9 @@
 import type { z } from "zod";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { type Ledger, type Removal, ledgerSchema, ledgerVersion, removalsOn } from "./ledger.ts";
-import { type DeclaredAddresses, migrateToLedger, legacyKeysSchema } from "./migrate.ts";
+import { type DeclaredAddresses, legacyKeysSchema, migrateToLedger } from "./migrate.ts";
 
 const startOverAdvice = (): string =>
   `Or start with a new state: run \`${pulumiCli("destroy")}\`, which changes no host, and then \`${pulumiCli("up")}\`.`;

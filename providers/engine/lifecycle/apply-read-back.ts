@@ -1,5 +1,6 @@
 /** If a command's response is lost, checks on the hosts whether its step took effect. The step is not retried. */
-import { messageOf } from "../../formats/text/explained-error.ts";
+import { ExplainedError, messageOf } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { unknownOutcomeErrors } from "../../remote/host/errors.ts";
 import { requireEngineAlive } from "../../remote/machine/engine.ts";
 import { isStillDue } from "../model/read-back.ts";

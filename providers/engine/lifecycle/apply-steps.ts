@@ -1,5 +1,5 @@
 /** Runs a plan stage by stage, and reports its progress. */
-import { messageOf } from "../../formats/text/explained-error.ts";
+import { ExplainedError, messageOf } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { runWithFaults } from "../../remote/fault-injection/inject.ts";
@@ -12,6 +12,7 @@ import { type ScheduleStage, scheduleOf } from "../model/schedule.ts";
 import type { Step } from "../model/step.ts";
 import type { Change } from "../model/world.ts";
 import { describeCurrentStatus } from "../pages/cluster-status.ts";
+import { pluralize } from "../pages/layout.ts";
 import { stepLabel } from "../pages/steps.ts";
 import { Interrupted } from "./interruption.ts";
 import type { StepRecord } from "./resource-definition.ts";
@@ -71,7 +72,7 @@ export async function applyPlannedSteps(
         }
       });
     if (stage === lastDrainStage && failedDrains.size > 0)
-      throw new Error(await context.session.chain.endBlockedDrains(context, plan.steps, failedDrains));
+      throw new ExplainedError(await context.session.chain.endBlockedDrains(context, plan.steps, failedDrains));
   }
 }
 

@@ -1,6 +1,7 @@
 /** Refuses a run if its plan, or a file that the plan edits, has changed since the plan was approved. */
 import { readFileSync } from "node:fs";
 import { groupBy } from "../../formats/collections.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { approvedPlanEnvVar } from "../../remote/record/origin.ts";
 import { inventoryHost } from "../model/inventory.ts";

@@ -1,4 +1,6 @@
 /** Handles Ctrl-C. Pulumi sends a cancel request, and the run stops once the running step has finished. */
+import { ExplainedError } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { onCancelRequest } from "../../remote/library-internals.ts";
 import { engineAddress } from "../../remote/machine/engine.ts";
 

@@ -6,7 +6,8 @@
 import type * as pulumi from "@pulumi/pulumi";
 import { filterKeys, sortedKeysJson } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
-import { messageOf } from "../../formats/text/explained-error.ts";
+import { ExplainedError, messageOf } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, refusalTexts, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { runOrigin } from "../../remote/record/origin.ts";

@@ -1,6 +1,7 @@
 /** Builds the state that is stored after a resource's update, whether it succeeded or failed. */
 import { filterKeys, groupBy, mapValues, sumOf } from "../../formats/collections.ts";
 import { withoutQuotedOutput } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { legacyKeys } from "../ledger/migrate.ts";

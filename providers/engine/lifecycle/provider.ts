@@ -3,7 +3,7 @@
  * Pulumi's diffs. The rest of the program uses the names without the prefix, and so do states from early releases.
  */
 import type * as pulumi from "@pulumi/pulumi";
-import { readSettings } from "../../formats/settings.ts";
+import { readSettings } from "../../formats/check-settings.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import type { Inputs, Outputs } from "../model/inputs.ts";
 import { Lifecycle } from "./lifecycle.ts";

@@ -2,6 +2,7 @@
 import { writeFileSync } from "node:fs";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { formatDuration } from "../../formats/text/duration.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import type { Refusal } from "../../formats/text/refusal.ts";
 import {
   leavingMembers,

@@ -5,6 +5,7 @@ import { withInitialState } from "../../cluster/api/facts.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import type { HostAddresses, Unreachable } from "../../formats/facts.ts";
 import { type LogInSettings, type Settings, hostLoginSettings } from "../../formats/settings.ts";
+import type { Explanation } from "../../formats/text/explained-error.ts";
 import { loadFaults } from "../../remote/fault-injection/inject.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import type { Lock } from "../../remote/lock/take-lock.ts";
@@ -13,7 +14,7 @@ import { type EncryptionKeys, loadEncryptionKeys } from "../../remote/machine/en
 import { isEngineAlive, requireEngineAlive } from "../../remote/machine/engine.ts";
 import { expandHome } from "../../remote/machine/home.ts";
 import { withTiming } from "../../remote/machine/timings.ts";
-import type { RunRecord, AffectedHosts } from "../../remote/record/run-record.ts";
+import type { AffectedHosts, RunRecord } from "../../remote/record/run-record.ts";
 import type { ConnectionPool } from "../../remote/ssh/connections.ts";
 import {
   type KnownHosts,
@@ -32,7 +33,7 @@ import type { Step, Steps } from "../model/step.ts";
 import type { Change, ChangeBasis, ExtraFacts, World } from "../model/world.ts";
 import type { StackResourceKinds } from "./declared-resources.ts";
 import type { FactCollectors } from "./fact-access.ts";
-import { FactCache, type ChangedFacts } from "./fact-cache.ts";
+import { type ChangedFacts, FactCache } from "./fact-cache.ts";
 import { Interruption } from "./interruption.ts";
 import type { Clock, Probes } from "./probes.ts";
 import { RunPages } from "./run-pages.ts";
@@ -59,7 +60,11 @@ export interface Chain extends StackResourceKinds {
   readonly collectors: FactCollectors;
   changeBasis(settings: Settings): ChangeBasis;
   /** Cleans up after failed node drains, and returns the error message. `blocked` maps each node to its failure. */
-  endBlockedDrains(context: StepContext, steps: readonly Step[], blocked: ReadonlyMap<string, string>): Promise<string>;
+  endBlockedDrains(
+    context: StepContext,
+    steps: readonly Step[],
+    blocked: ReadonlyMap<string, string>,
+  ): Promise<Explanation>;
 }
 
 export interface StepAction<Name extends keyof Steps> {

@@ -3,6 +3,7 @@ import { type ClusterFacts, type PodFacts, parseClusterFacts } from "../../clust
 import { endpointsProbe, nodeListProbe, podsProbe } from "../../cluster/api/probe.ts";
 import { unitCommand } from "../../cluster/commands.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
+import { ExplainedError } from "../../formats/text/explained-error.ts";
 import { encodeLikeOriginal, originalBytes, replaceFile } from "../../remote/host/files.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
@@ -24,6 +25,13 @@ export function remoteHostOf(context: StepContext, name: string): RemoteHost {
 export const requireChangeAllowed = (context: StepContext): Promise<void> =>
   context.session.requirePermission(context.change);
 
+interface AwaitedCondition {
+  /** A clause that follows "waiting until". */
+  readonly what: string;
+  /** What the user can do if the wait times out. */
+  readonly fix: string;
+}
+
 /**
  * Polls until `poll` returns `done`, and throws after `timeoutSeconds`. The status in `seen` is logged every 15 s.
  * @param what the awaited condition as a clause, such as `port 8443 on master-0 is closed`
@@ -31,11 +39,12 @@ export const requireChangeAllowed = (context: StepContext): Promise<void> =>
  */
 export async function pollUntilDone<T>(
   context: StepContext,
-  what: string,
+  condition: string | AwaitedCondition,
   timeoutSeconds: number,
   poll: () => Promise<{ done: T } | { seen: string }>,
   interval: number | ((pauseCount: number) => number) = 1,
 ): Promise<T> {
+  const { what, fix } = typeof condition === "string" ? { what: condition, fix: undefined } : condition;
   const startedAt = Date.now();
   let reportedAt = startedAt;
   for (let pauseCount = 0; ; pauseCount += 1) {
@@ -47,6 +56,7 @@ export async function pollUntilDone<T>(
       throw new ExplainedError({
         summary: `Timed out after ${Math.round(elapsed)} s waiting until ${what}.`,
         details: `Last status: ${result.seen}`,
+        fix,
       });
     if (Date.now() - reportedAt > 15_000) {
       reportedAt = Date.now();

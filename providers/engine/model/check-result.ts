@@ -1,6 +1,7 @@
 /** The result of a Preflight check, helpers that catch refusals, and the faults that a master can have. */
 import type { HostAddresses } from "../../formats/facts.ts";
-import { Refusal, FactsUnavailable, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { linesOfParagraphs } from "../../formats/text/explained-error.ts";
+import { FactsUnavailable, Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import type { Change, World } from "./world.ts";
 
 export interface PreflightResult {

@@ -16,6 +16,7 @@ import { type ServerFileEntry, hostServerEntries, serverEntries } from "../../fo
 import { loneServerRisk } from "../../formats/haproxy/refusals.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { type HaproxySettings, type Settings, haproxiesIn } from "../../formats/settings.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { undefinedIfRefused } from "../../formats/text/refusal.ts";
 import {
   type KnownHosts,
@@ -27,7 +28,7 @@ import {
 } from "./change-hosts.ts";
 import { identityOf } from "./identity.ts";
 import { leavingNodeNames } from "./nodes.ts";
-import { requireBalancerFacts, hasNoOperations } from "./planner.ts";
+import { hasNoOperations, requireBalancerFacts } from "./planner.ts";
 import type { Change, World } from "./world.ts";
 
 /** Returns a host's names and addresses, plus any names that resolve only to this host on the load balancer. */

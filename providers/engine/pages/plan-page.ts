@@ -1,7 +1,7 @@
 /** Renders the whole plan on one screen. A preview shows it last, just above Pulumi's confirmation prompt. */
 import { formatDuration } from "../../formats/text/duration.ts";
-import { hasOperation } from "../model/change-hosts.ts";
-import { labelledItems, pageColumns, truncateItems, truncateLines, wrapText } from "./layout.ts";
+import { cliCommand } from "../../formats/text/own-command.ts";
+import { labelledItems, pageColumns, truncateItems, truncateLines, wrapSegments, wrapText } from "./layout.ts";
 import { type Plan, dependentsInChange, goneMasterWarnings, outlineOf } from "./outline.ts";
 import { degradedLines } from "./summary-page.ts";
 

@@ -2,7 +2,7 @@
 import { formatDuration } from "../../formats/text/duration.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
 import { type HostReport, summarizeFollowUp } from "./follow-up.ts";
-import { pluralize, truncateItems, labelledItems } from "./layout.ts";
+import { labelledItems, pageColumns, pluralize, truncateItems, wrapText } from "./layout.ts";
 
 export interface RunSummaryInput {
   readonly retired: readonly string[];

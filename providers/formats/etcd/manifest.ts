@@ -2,6 +2,7 @@
 import { parse } from "yaml";
 import { type HostIdentity, isAddressOf } from "../addresses.ts";
 import { memoizeRecent } from "../collections.ts";
+import { messageOf } from "../text/explained-error.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 

@@ -2,6 +2,7 @@
 import type { HostIdentity } from "../addresses.ts";
 import { groupBy } from "../collections.ts";
 import { alignLines } from "../text/align-lines.ts";
+import { verbatim } from "../text/explained-error.ts";
 import { type TextLine, eolOf } from "../text/lines.ts";
 import { maskLine } from "../text/mask.ts";
 import { Refusal } from "../text/refusal.ts";

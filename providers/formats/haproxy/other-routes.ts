@@ -1,9 +1,8 @@
 /** Finds lines, other than a host's server lines, that send traffic to the host. */
 import { type HostIdentity, addressMatcher } from "../addresses.ts";
-import { maskLine } from "../text/mask.ts";
 import type { HaproxyConfig } from "./config.ts";
 import type { ConfigLine } from "./lines.ts";
-import { type ServerLine, addressPart, lineRefusal } from "./servers.ts";
+import { type ServerLine, addressPart, lineRefusal, quotedLine } from "./servers.ts";
 
 /** Refuses if a `server-template`, `dispatch`, `set-dst` or another server's health check still uses the host. */
 export function refuseRoutesToHost(

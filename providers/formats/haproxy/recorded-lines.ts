@@ -2,18 +2,19 @@
 import { hash } from "node:crypto";
 import type { HostIdentity } from "../addresses.ts";
 import { groupBy } from "../collections.ts";
+import { verbatim } from "../text/explained-error.ts";
 import { joinLines } from "../text/lines.ts";
 import { maskLine } from "../text/mask.ts";
 import { Refusal } from "../text/refusal.ts";
 import type { HaproxyConfig } from "./config.ts";
 import { type ServerFileLocation, serverLocationOf, withoutDisabledMark } from "./edit.ts";
 import {
-  type SectionVersions,
   type MissingServer,
+  type SectionVersions,
+  addMissingLineEnds,
   lineKey,
   mergeRestoredLines,
   placeMissingServers,
-  addMissingLineEnds,
 } from "./former-positions.ts";
 import { type ConfigLine, type ConfigSection, parseLineAt } from "./lines.ts";
 import { unusedServerName } from "./new-servers.ts";
@@ -23,8 +24,8 @@ import {
   groupBySection,
   lineLocation,
   optionsOf,
-  sectionKey,
   parseServerLines,
+  sectionKey,
   serversOfHost,
 } from "./servers.ts";
 import { haproxyWords } from "./tokens.ts";

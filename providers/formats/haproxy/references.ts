@@ -1,9 +1,7 @@
 import type { HostIdentity } from "../addresses.ts";
-import { maskLine } from "../text/mask.ts";
-import { Refusal } from "../text/refusal.ts";
 import type { ConfigLine } from "./lines.ts";
 import { mentionedServers, staleServerIds, testedServerIds } from "./mentions.ts";
-import { type ServerLine, groupBySection, lineLocation, lineRefusal, relativeLocation } from "./servers.ts";
+import { type ServerLine, groupBySection, lineRefusal, quotedLine, relativeLocation } from "./servers.ts";
 
 /** Refuses if another line refers to a leaving server by name or id. haproxy would fail or change its behavior. */
 export function refuseReferences(

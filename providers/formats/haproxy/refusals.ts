@@ -1,5 +1,4 @@
 import type { HostIdentity } from "../addresses.ts";
-import type { RefusalCode } from "../text/refusal-codes.ts";
 import { Refusal } from "../text/refusal.ts";
 import { type ServerLine, groupBySection, lineLocation, lineRefusal, optionsOf, sectionKey } from "./servers.ts";
 

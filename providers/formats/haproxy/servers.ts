@@ -1,5 +1,7 @@
 import { type HostIdentity, addressMatcher, hostApiPort, isIpLiteral } from "../addresses.ts";
 import { groupBy } from "../collections.ts";
+import { type Explanation, verbatim } from "../text/explained-error.ts";
+import { maskLine } from "../text/mask.ts";
 import type { RefusalCode } from "../text/refusal-codes.ts";
 import { Refusal } from "../text/refusal.ts";
 import type { ConfigLine, ConfigSection } from "./lines.ts";

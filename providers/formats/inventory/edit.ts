@@ -3,8 +3,8 @@ import type { HostIdentity } from "../addresses.ts";
 import { Refusal } from "../text/refusal.ts";
 import { type InventoryFile, readInventory } from "./file.ts";
 import {
-  type Inventories,
   type FileText,
+  type Inventories,
   joinInventories,
   namesInInventory,
   readInventories,
@@ -15,7 +15,7 @@ import { verifyInventoryEdit } from "./model/compare.ts";
 import { anyHostMatcher } from "./model/host-names.ts";
 import type { GroupLocation, InventoryFormat } from "./model/inventory.ts";
 import { type KeptGroup, etcdOnlyGroups, groupsToKeep, verifyKeptGroups, verifyLeftEtcd } from "./model/leave-group.ts";
-import { findMoveToFront } from "./model/move-to-front.ts";
+import { findMoveToFront, firstHostReason } from "./model/move-to-front.ts";
 import { restoreToYaml } from "./yaml/restore.ts";
 
 export interface GroupFirstHost {

@@ -30,3 +30,6 @@ export const manualPath = (location: ManualLocation): string => `${programRoot}/
 
 /** Formats the pointer to the manual that ends an error or a help text. The path comes last, so it is easy to copy. */
 export const manualLink = (location: ManualLocation): string => `See ${manualPath(location)}`;
+
+/** The JSON Schema of `Pulumi.<stack>.yaml`, relative to the root of the package. */
+export const stackSchemaPath = "docs/reference/stack.schema.json";

@@ -16,12 +16,8 @@ export class Refusal extends ExplainedError {
   readonly about: string;
   readonly risks: readonly string[];
 
-  constructor(
-    code: RefusalCode,
-    explanation: Explanation | string,
-    { about = "", risks = [], cause }: RefusalOptions = {},
-  ) {
-    super(typeof explanation === "string" ? { summary: explanation } : explanation, { cause });
+  constructor(code: RefusalCode, explanation: Explanation, { about = "", risks = [], cause }: RefusalOptions = {}) {
+    super(explanation, { cause });
     this.code = code;
     this.about = about;
     this.risks = risks;
@@ -48,7 +44,7 @@ export class Refusal extends ExplainedError {
 
 /** Thrown when planning needs data from a host that could not be queried. Preflight reports that host separately. */
 export class FactsUnavailable extends Refusal {
-  constructor(explanation: Explanation | string, options?: RefusalOptions) {
+  constructor(explanation: Explanation, options?: RefusalOptions) {
     super("facts-unavailable", explanation, options);
   }
 }

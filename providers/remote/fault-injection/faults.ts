@@ -1,4 +1,5 @@
 /** Parses `OPENSHIFT_MASTERS_FAULT`, a comma-separated list of `<resource>:<step number or action>:<phase>:<kind>`. */
+import { verbatim } from "../../formats/text/explained-error.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
 const faultPhases = ["before", "in", "after"] as const;

@@ -1,3 +1,4 @@
+import { cliCommand } from "../../formats/text/own-command.ts";
 import type { RemoteHost } from "../host/host.ts";
 import { waitSeconds } from "../machine/clock.ts";
 import type { LocalMachine, OwnerGoneVerdict } from "./owner.ts";

@@ -1,3 +1,4 @@
+import { cliCommand } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import {
   type HolderConnection,

@@ -3,15 +3,16 @@
  * channel. A host frees the lock when the channel closes, or 60 s after our last heartbeat. We change nothing unless
  * every host has just confirmed the lock.
  */
+import { ExplainedError, type Explanation } from "../../formats/text/explained-error.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import type { LockHoldingCommand, RemoteHost } from "../host/host.ts";
 import { type Moment, currentMoment, elapsedSince, waitAtMost, waitSeconds } from "../machine/clock.ts";
 import { isPortOpen } from "../machine/engine.ts";
-import { localMachineFacts, createLockOwner } from "../machine/process.ts";
+import { createLockOwner, localMachineFacts } from "../machine/process.ts";
 import { type LockOwner, describeOwner, formatOwnerLine, parseLockLine } from "./owner.ts";
-import { lockTimeoutSeconds, lockPath, takeLockScript } from "./script.ts";
+import { lockPath, lockTimeoutSeconds, takeLockScript } from "./script.ts";
 
 /** The timeouts and intervals of the lock, all in seconds. */
 export interface LockTimeouts {

@@ -8,6 +8,7 @@ import { resolve } from "node:path";
 import { Readable } from "node:stream";
 import type { ReadableStream } from "node:stream/web";
 import { Encrypter, generateX25519Identity, identityToRecipient } from "age-encryption";
+import { messageOf, verbatim } from "../../formats/text/explained-error.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { expandHome } from "./home.ts";
 

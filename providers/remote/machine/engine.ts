@@ -1,5 +1,7 @@
 /** A provider keeps running if the Pulumi engine is killed, so it checks that the engine is alive before each change. */
 import { connect } from "node:net";
+import { ExplainedError } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 
 /** The engine's address is the provider's first argument, `127.0.0.1:port`. In tests there is no such argument. */
 const addressMatch = /^([\d.]+):(\d+)$/.exec(process.argv[2] ?? "");

@@ -1,6 +1,13 @@
 /** Detects edits to the audit record. Each line holds the previous line's hash (its seal), and hosts keep copies. */
 import { escapeControls } from "../../formats/text/quote.ts";
-import { type RecordEntry, type RunBeginEntry, truncateMiddle, formatJournalLine, auditLineHash } from "./entries.ts";
+import {
+  type RecordEntry,
+  type RunBeginEntry,
+  auditLineHash,
+  formatJournalLine,
+  labelOfStatus,
+  truncateMiddle,
+} from "./entries.ts";
 import { type ParsedRecordLine, parseRecordLines } from "./read.ts";
 
 function* parseValidLines(lines: Iterable<string>): Iterable<ParsedRecordLine> {

@@ -1,13 +1,14 @@
-import type {
-  CommandBeginEntry,
-  CommandEndEntry,
-  HostEventEntry,
-  RecordEntry,
-  ResourceEndEntry,
-  RunBeginEntry,
-  RunEndEntry,
-  StepBeginEntry,
-  StepEndEntry,
+import {
+  type CommandBeginEntry,
+  type CommandEndEntry,
+  type HostEventEntry,
+  type RecordEntry,
+  type ResourceEndEntry,
+  type RunBeginEntry,
+  type RunEndEntry,
+  type StepBeginEntry,
+  type StepEndEntry,
+  labelOfStatus,
 } from "./entries.ts";
 
 type WithTimeAndRun<S> = S & Pick<RecordEntry, "at" | "run">;

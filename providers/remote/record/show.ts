@@ -1,6 +1,6 @@
 /** Formats the audit record for a terminal, truncated and escaped: a table of runs, or the details of one run. */
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
-import type { CommandBeginEntry, CommandEndEntry } from "./entries.ts";
+import { type CommandBeginEntry, type CommandEndEntry, labelOfStatus } from "./entries.ts";
 import { type RecordedRun, type RunSummary, describeRunEnd } from "./read.ts";
 
 const maxLineWidth = 300;

@@ -1,5 +1,6 @@
 /** Writes the audit lines of one run. A failed write is reported at once, and no further step may start after it. */
-import { messageOf } from "../../formats/text/explained-error.ts";
+import { ExplainedError, messageOf } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { type EntryContent, type RecordEntry, auditLineHash, formatJournalLine, formatRecordLine } from "./entries.ts";
 import type { Journal } from "./journal.ts";
 import { Transcript, transcriptPathIn } from "./transcript.ts";

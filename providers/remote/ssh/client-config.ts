@@ -1,10 +1,11 @@
 /** Reads a host's options from the OpenSSH client configuration (`~/.ssh/config`) with `ssh -G`, without connecting. */
-import { execFile } from "node:child_process";
+import { type ExecFileException, execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { homedir, tmpdir, userInfo } from "node:os";
 import { join, resolve } from "node:path";
 import { groupBy } from "../../formats/collections.ts";
+import type { Explanation } from "../../formats/text/explained-error.ts";
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { expandHome } from "../machine/home.ts";

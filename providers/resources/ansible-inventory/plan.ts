@@ -1,8 +1,8 @@
 /** Plans the removal of retired hosts from the inventory. */
 import {
-  findHostVarsAliases,
   describeGroupRemoval,
   editedInventory,
+  findHostVarsAliases,
   leavingHostVars,
   leavingIdentities,
   maxNamesInTitle,
@@ -21,6 +21,7 @@ import { inventoryHost } from "../../engine/model/inventory.ts";
 import { noHostLeaves } from "../../engine/model/planner.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
 import { type FileReplacement, fileWithText, isReachable } from "../../formats/facts.ts";
 import type { FileEdit } from "../../formats/inventory/edit.ts";
 import { truncatedList } from "../../formats/text/quote.ts";

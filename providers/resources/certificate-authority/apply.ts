@@ -4,21 +4,23 @@ import type { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { pack } from "tar-stream";
 import { isUnaltered } from "../../backup/store/local-archive.ts";
-import { isGzipped, openArchive, decryptionOptionsFor } from "../../backup/store/open-archive.ts";
+import { decryptionOptionsFor, isGzipped, openArchive } from "../../backup/store/open-archive.ts";
 import type { ArchivedCa } from "../../cluster/archive/archived-ca.ts";
 import { maxCaBytes } from "../../cluster/master/ca-shell.ts";
 import {
   type IncomingCaArchive,
   caDetails,
-  packCaShell,
   installEtcdCaShell,
   installFolderShell,
   installSerialShell,
+  packCaShell,
 } from "../../cluster/master/ca-transfer.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
+import { ExplainedError } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { RemoteError } from "../../remote/host/errors.ts";
 
 type HandOverStep = Step<"hand-over">;

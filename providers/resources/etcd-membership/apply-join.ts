@@ -10,6 +10,8 @@ import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { pollUntilDone, remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
 import type { Step } from "../../engine/model/step.ts";
+import { ExplainedError } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { Refusal, refusalTexts } from "../../formats/text/refusal.ts";
 
@@ -80,8 +82,9 @@ async function enableEtcdPod(context: StepContext, host: string): Promise<void> 
 
 /** Waits until the host's etcd member is healthy and has reached `revision`. Returns the ids of all members. */
 function waitUntilCaughtUp(context: StepContext, host: string, revision: string): Promise<string[]> {
-  const what = `the etcd member on ${host} is healthy and has reached revision ${revision} (check \`${masterLogsCommand("etcd")}\` on that host; to remove the member again, set \`etcd: false\` in its entry)`;
-  return pollUntilDone(context, what, memberSyncSeconds, async () => {
+  const what = `the etcd member on ${host} is healthy and has reached revision ${revision}`;
+  const fix = `To find the cause, run \`${masterLogsCommand("etcd")}\` on that host. To remove the member again, set \`etcd: false\` in the master's entry.`;
+  return pollUntilDone(context, { what, fix }, memberSyncSeconds, async () => {
     const { etcd, seen } = await queryMember(context, host);
     if (etcd?.healthy !== true) return { seen: etcd?.detail ?? seen };
     const memberRevision = revisionOf(etcd.status);

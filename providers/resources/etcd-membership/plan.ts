@@ -1,5 +1,5 @@
 /** Plans the removal of etcd members, one at a time, and the edits of etcd.conf on the remaining hosts. */
-import { etcdConfOf, disableEtcdSteps, disableEtcdCommands, setAsideDataStep } from "../../actions/etcd/plan.ts";
+import { disableEtcdCommands, disableEtcdSteps, etcdConfOf, setAsideDataStep } from "../../actions/etcd/plan.ts";
 import { disableManifestCommands } from "../../actions/static-pods/plan.ts";
 import { removeMemberCommand } from "../../cluster/commands.ts";
 import { type MemberRemoval, type ObservedMember, decideRemovals, quorumState } from "../../cluster/etcd/quorum.ts";
@@ -8,19 +8,20 @@ import { etcdPod } from "../../cluster/paths.ts";
 import { leavingAs, rejoiningMasters, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
 import { type ReturnListEditor, incomingMembers, joiningMember, planListRestore } from "../../engine/model/joining.ts";
-import { hasMember, observedMembers, memberRemovalInput, stayingEtcd } from "../../engine/model/members.ts";
+import { hasMember, memberRemovalInput, observedMembers, stayingEtcd } from "../../engine/model/members.ts";
 import {
   type ListEditor,
+  describeListEdit,
   editedList,
   fileEditStep,
   leavingMasterFacts,
-  describeListEdit,
   noHostLeaves,
 } from "../../engine/model/planner.ts";
 import { faultOnMaster } from "../../engine/model/read-back.ts";
 import { asRejoining } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
 import { type HostIdentity, isAddressOf } from "../../formats/addresses.ts";
 import {
   type ConfReader,
@@ -31,7 +32,7 @@ import {
 } from "../../formats/etcd/conf.ts";
 import type { ListedMember } from "../../formats/etcd/etcdctl-output.ts";
 import { sh } from "../../formats/text/quote.ts";
-import { Refusal, FactsUnavailable } from "../../formats/text/refusal.ts";
+import { FactsUnavailable, Refusal } from "../../formats/text/refusal.ts";
 
 declare module "../../engine/model/step.ts" {
   interface Steps {

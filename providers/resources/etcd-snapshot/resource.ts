@@ -13,8 +13,8 @@ import {
   archiveRecordsOf,
   findLostArchives,
   lostArchiveNotes,
-  replaceLostArchives,
   omitLostArchives,
+  replaceLostArchives,
 } from "../../backup/store/lost-records.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { removedHostsIn } from "../../engine/ledger/parse.ts";
@@ -22,6 +22,7 @@ import type { LocalProbes, StoredSnapshot } from "../../engine/lifecycle/probes.
 import type { BackupFileOwner, ResourceDefinition, StepRecord } from "../../engine/lifecycle/resource-definition.ts";
 import { formatHosts } from "../../engine/pages/outline.ts";
 import type { Settings } from "../../formats/settings.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { applyBackupDrill } from "./apply-drill.ts";
 import { applySnapshot } from "./apply.ts";
 import { planSnapshot } from "./plan.ts";

@@ -6,10 +6,11 @@ import { withFramedOutput } from "../../cluster/host/framed-output.ts";
 import { apiPortShell, readinessShell } from "../../cluster/host/probe.ts";
 import { parseMasterFacts } from "../../cluster/master/facts.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { remoteHostOf, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
+import { pollUntilDone, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { staysAs } from "../../engine/model/change-hosts.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { isReachable } from "../../formats/facts.ts";
+import { ExplainedError } from "../../formats/text/explained-error.ts";
 import { FatalHostError } from "../../remote/host/errors.ts";
 import { queryHost } from "../../remote/host/host.ts";
 
@@ -23,10 +24,10 @@ export async function restartFlannel(context: StepContext, step: Step<"restart-f
     if (harm !== undefined)
       throw new FatalHostError({
         summary: `Restarting flanneld on ${name} may have disrupted its containers.`,
-        details: harm,
+        ...harm,
       });
     if (failed !== undefined)
-      throw new ExplainedError({ summary: `Could not restart flanneld on ${name}.`, details: failed });
+      throw new ExplainedError({ summary: `Could not restart flanneld on ${name}.`, ...failed });
   }
   if (staysAs(name, context.change, "master")) await awaitMasterHealth(context, name);
 }

@@ -6,20 +6,22 @@ import { identityOf } from "../../engine/model/identity.ts";
 import { type ReturnListEditor, clientUrlToAdd, incomingMembers, planListRestore } from "../../engine/model/joining.ts";
 import {
   type ListEditor,
+  describeListEdit,
   editedList,
   fileEditStep,
-  describeListEdit,
   noHostEverLeft,
   requireMasterFacts,
 } from "../../engine/model/planner.ts";
 import { asRejoining } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { type FileFacts, type HostAddresses, isReachable } from "../../formats/facts.ts";
 import { addEndpoint, dropEndpoint } from "../../formats/flanneld.ts";
 import { type Settings, declaredHosts } from "../../formats/settings.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 

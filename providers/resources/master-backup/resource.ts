@@ -12,14 +12,16 @@ import {
   archiveRecordsOf,
   findLostArchives,
   lostArchiveNotes,
-  replaceLostArchives,
   omitLostArchives,
+  replaceLostArchives,
 } from "../../backup/store/lost-records.ts";
 import { removedHostsIn } from "../../engine/ledger/parse.ts";
 import type { LocalProbes } from "../../engine/lifecycle/probes.ts";
 import type { BackupFileOwner, ResourceDefinition } from "../../engine/lifecycle/resource-definition.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import type { Settings } from "../../formats/settings.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 
 interface BackupOutputs {
   readonly backups: ArchiveRecords;

@@ -38,10 +38,10 @@ export async function enableManifest(context: StepContext, step: Step<"enable-ma
   }
   await moveManifestBack(context, host, manifest);
   const isApi = manifest === apiPod.manifest;
-  const logHint = `check \`${masterLogsCommand(isApi ? "api" : "controllers")}\` on that host`;
+  const fix = `To find the cause, run \`${masterLogsCommand(isApi ? "api" : "controllers")}\` on that host.`;
   await pollUntilDone(
     context,
-    `${isApi ? "the API server is ready" : "the controllers are running"} on ${host} (${logHint})`,
+    { what: `${isApi ? "the API server is ready" : "the controllers are running"} on ${host}`, fix },
     apiRestartSeconds,
     async () => {
       if ((await findListeningPid(context, host, port)) === "") return { seen: `nothing listens on port ${port}` };

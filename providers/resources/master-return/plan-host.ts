@@ -27,11 +27,12 @@ import {
 } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
 import { hostApiPort } from "../../formats/addresses.ts";
 import { type FileFacts, ifKnown, ifReachable } from "../../formats/facts.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
 import { escapeControls, sh, truncatedList } from "../../formats/text/quote.ts";
-import { planFirstStart, removeLostMemberSteps, restoreSteps, disableInPoolsSteps } from "./new-machine/plan.ts";
+import { disableInPoolsSteps, planFirstStart, removeLostMemberSteps, restoreSteps } from "./new-machine/plan.ts";
 import { withCurrentClientUrls, withCurrentEndpoints, withCurrentNoProxy } from "./own-lists.ts";
 
 declare module "../../engine/model/step.ts" {

@@ -5,7 +5,8 @@ import type { Step } from "../../engine/model/step.ts";
 import type { Change, Planner, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { type RowSummary, formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
-import { withSummaryLabel, planReturningHost } from "./plan-host.ts";
+import { summarizeFlannel } from "../flannel-network/plan.ts";
+import { planReturningHost, withSummaryLabel } from "./plan-host.ts";
 
 const summaryLabelOrder = ["prepare host", "etcd", "start pods", "node"];
 

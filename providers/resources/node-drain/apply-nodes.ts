@@ -10,6 +10,8 @@ import { nodeNameOf } from "../../engine/model/identity.ts";
 import { leavingNodeNames, mergeLeavingNodes } from "../../engine/model/nodes.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
+import type { Explanation } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
 import { makeSchedulable } from "./apply-rollback.ts";
 import { awaitPods } from "./apply-scheduling.ts";
@@ -54,12 +56,12 @@ export async function scaleWorkload(context: StepContext, step: Step<"scale">): 
 
 const maxFailuresShown = 3;
 
-/** Uncordons the nodes whose drain failed, if so configured, and returns the error message for the user. */
+/** Uncordons the nodes whose drain failed, if so configured, and explains the failure. */
 export async function endBlockedDrains(
   context: StepContext,
   steps: readonly Step[],
   errorByNode: ReadonlyMap<string, string>,
-): Promise<string> {
+): Promise<Explanation> {
   const all = leavingNodeNames(context.change);
   const drainedNodes = all.filter((name) => !errorByNode.has(name));
   const blockedNodes = [...errorByNode.keys()];
@@ -69,17 +71,19 @@ export async function endBlockedDrains(
       uncordonMessages.push(`- ${(await makeSchedulable(context, step.node, true)).message}`);
   const formatNames = (items: readonly string[]): string => truncatedList(items, 8);
   const up = `\`${pulumiCli("up")}\``;
-  return [
-    `Could not drain ${formatNames(blockedNodes)}.`,
+  const details = [
     `Drained ${drainedNodes.length} of ${pluralize(all.length, "node")}${drainedNodes.length === 0 ? "" : `: ${formatNames(drainedNodes)}`}.`,
     ...[...errorByNode.values()].slice(0, maxFailuresShown),
     ...uncordonMessages,
     `No node service was stopped and no Node was deleted. All nodes being retired stay out of the load balancer pools, and ${uncordonMessages.length === 0 ? "they" : "the other ones"} stay cordoned.`,
+  ];
+  const fix = [
     `To retire all of them, fix what blocks the drain and run ${up} again.`,
     ...(drainedNodes.length === 0
       ? []
       : [
           `To retire only the drained nodes for now, add ${formatNames(blockedNodes)} back to \`openshift-masters:nodes\` and run ${up}.`,
         ]),
-  ].join("\n");
+  ];
+  return { summary: `Could not drain ${formatNames(blockedNodes)}.`, details, fix };
 }

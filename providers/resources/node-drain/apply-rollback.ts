@@ -12,6 +12,7 @@ import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Change } from "../../engine/model/world.ts";
 import { asMasters } from "../../formats/roles.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { uncordonNode } from "./apply-scheduling.ts";
 import type { DrainRollback } from "./plan.ts";
 

@@ -10,6 +10,8 @@ import { pollUntilDone, queryNodes, remoteHostOf } from "../../engine/lifecycle/
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { groupBy } from "../../formats/collections.ts";
+import { ExplainedError } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 
 const podPollSeconds = 2;
 

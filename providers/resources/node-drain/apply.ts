@@ -18,12 +18,20 @@ import { pollUntilDone, queryPods, remoteHostOf, requireChangeAllowed } from "..
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { Unknown } from "../../formats/facts.ts";
-import { messageOf } from "../../formats/text/explained-error.ts";
+import {
+  ExplainedError,
+  type Explanation,
+  explanationText,
+  explanationsOf,
+  messageOf,
+  withoutQuotedOutput,
+} from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls, lastLines } from "../../formats/text/quote.ts";
 import { type RemoteError, unknownOutcomeErrors } from "../../remote/host/errors.ts";
 import type { CommandResult } from "../../remote/host/host.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
-import { returnToService } from "./apply-rollback.ts";
+import { type DrainAftermath, returnToService } from "./apply-rollback.ts";
 import { awaitEvictedPods } from "./apply-scheduling.ts";
 
 type DrainStep = Step<"drain" | "drain-node">;

@@ -5,12 +5,13 @@ import {
   pinnedControllers,
   podsToMove,
 } from "../../actions/drain/applications.ts";
-import { describePdb, listFirstFive, namespacedName, dryRunDrain } from "../../actions/drain/dry-run.ts";
+import { describePdb, dryRunDrain, listFirstFive, namespacedName } from "../../actions/drain/dry-run.ts";
 import type { PdbFacts } from "../../cluster/api/disruption-budgets.ts";
 import type { PodFacts } from "../../cluster/api/facts.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
-import type { StepBase, Step, Steps } from "../../engine/model/step.ts";
+import type { Step, StepBase, Steps } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
 import type { Unknown } from "../../formats/facts.ts";
 import { sh } from "../../formats/text/quote.ts";
 

@@ -2,11 +2,13 @@
 import { recordHeartbeats } from "../../actions/collect-cluster.ts";
 import { ocAsAdmin } from "../../cluster/commands.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { disableService, remoteHostOf, queryNodes } from "../../engine/lifecycle/step-context.ts";
+import { disableService, queryNodes, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import { memberOfHost, stayingEtcd } from "../../engine/model/members.ts";
 import { isLeavingNode } from "../../engine/model/nodes.ts";
 import type { Step } from "../../engine/model/step.ts";
+import { ExplainedError } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { waitSeconds } from "../../remote/machine/clock.ts";
 import { withBackgroundTasks } from "../../remote/machine/concurrently.ts";
 

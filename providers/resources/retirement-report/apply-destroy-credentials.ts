@@ -12,7 +12,10 @@ import { masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
-import { escapeControls, truncatedList, lastLines } from "../../formats/text/quote.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
+import { ExplainedError, verbatim } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
+import { escapeControls, lastLines, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { readLocalMachineId } from "../../remote/machine/local-host.ts";
 

@@ -10,9 +10,10 @@ import type { Step } from "../../engine/model/step.ts";
 import type { RetirementRecord } from "../../engine/pages/follow-up.ts";
 import type { ClusterVerification } from "../../engine/pages/summary-page.ts";
 import { ownValue } from "../../formats/collections.ts";
+import { linesOfParagraphs } from "../../formats/text/explained-error.ts";
 import { maxVerifySeconds } from "./plan.ts";
 import { renderReport, retirementRecord } from "./record.ts";
-import { type Regression, findRegressions, emptyProgress, updateProgress } from "./regressions.ts";
+import { type Regression, emptyProgress, findRegressions, updateProgress } from "./regressions.ts";
 
 /** Builds and logs the report on a retired host. If the host is unreachable, the report says so instead of failing. */
 export async function reportRetirement(context: StepContext, step: Step<"report">): Promise<RetirementRecord> {

@@ -3,6 +3,7 @@ import { isEvictable } from "../../actions/drain/dry-run.ts";
 import { type InitialClusterState, controllerKey } from "../../cluster/api/facts.ts";
 import { type LeaseHistories, describeStaleLeases, updateLeaseHistory } from "../../cluster/api/leases.ts";
 import type { NodeHeartbeat, PendingPod, VerificationFacts } from "../../cluster/api/verification.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 

@@ -13,7 +13,8 @@ import { declaredResources } from "../../../providers/engine/lifecycle/declared-
 import { engineProvider } from "../../../providers/engine/lifecycle/provider.ts";
 import type { Session } from "../../../providers/engine/lifecycle/session.ts";
 import type { Inputs } from "../../../providers/engine/model/inputs.ts";
-import { type Settings, checkSettings } from "../../../providers/formats/settings.ts";
+import { checkSettings } from "../../../providers/formats/check-settings.ts";
+import type { Settings } from "../../../providers/formats/settings.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
 
 interface Resource {

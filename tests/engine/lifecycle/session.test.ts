@@ -15,8 +15,9 @@ import {
 } from "../../../providers/engine/model/change-edits.ts";
 import { leavingHostNames, stayingAs } from "../../../providers/engine/model/change-hosts.ts";
 import type { Change, ExtraFacts } from "../../../providers/engine/model/world.ts";
+import { checkSettings } from "../../../providers/formats/check-settings.ts";
 import { asMasters, asNodes } from "../../../providers/formats/roles.ts";
-import { checkSettings, declaredHosts } from "../../../providers/formats/settings.ts";
+import { declaredHosts } from "../../../providers/formats/settings.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import type { RecordEntry } from "../../../providers/remote/record/entries.ts";
 import { changeBasis, retirementChain } from "../../../providers/resources/chain.ts";

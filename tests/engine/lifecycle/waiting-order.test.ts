@@ -8,7 +8,8 @@ import { RunPages } from "../../../providers/engine/lifecycle/run-pages.ts";
 import type { Session } from "../../../providers/engine/lifecycle/session.ts";
 import { resourceLabel } from "../../../providers/engine/model/inputs.ts";
 import { balancerBatches } from "../../../providers/engine/model/schedule.ts";
-import { type Settings, checkSettings } from "../../../providers/formats/settings.ts";
+import { checkSettings } from "../../../providers/formats/check-settings.ts";
+import type { Settings } from "../../../providers/formats/settings.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
 import { mastersOf, removalPlanOf, settingsWith } from "../../support/world.ts";
 

@@ -7,8 +7,9 @@ import { withLeaving, withStaying } from "../../../providers/engine/model/change
 import { withObservedNames } from "../../../providers/engine/model/host-names.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
+import { checkSettings } from "../../../providers/formats/check-settings.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
-import { checkSettings, declaredHosts } from "../../../providers/formats/settings.ts";
+import { declaredHosts } from "../../../providers/formats/settings.ts";
 import { changeBasis, retirementChain } from "../../../providers/resources/chain.ts";
 import { planSnapshot } from "../../../providers/resources/etcd-snapshot/plan.ts";
 import {

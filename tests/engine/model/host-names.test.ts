@@ -9,9 +9,9 @@ import { withHostNames, withLeaving, withStaying } from "../../../providers/engi
 import { type HostNames, aliasesByHost, stayingHosts } from "../../../providers/engine/model/change-hosts.ts";
 import { withDeclaredNames, withObservedNames } from "../../../providers/engine/model/host-names.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
+import { checkSettings } from "../../../providers/formats/check-settings.ts";
 import { type HostAddresses, isReachable } from "../../../providers/formats/facts.ts";
 import { type ClusterHost, asMasters } from "../../../providers/formats/roles.ts";
-import { checkSettings } from "../../../providers/formats/settings.ts";
 import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
 import {

@@ -11,8 +11,8 @@ import { withLeaving, withStaying } from "../../../providers/engine/model/change
 import type { Inputs } from "../../../providers/engine/model/inputs.ts";
 import { type SharedFacts, noSharedFacts } from "../../../providers/engine/model/shared-facts.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
+import { checkSettings } from "../../../providers/formats/check-settings.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
-import { checkSettings } from "../../../providers/formats/settings.ts";
 import { changeBasis, retirementChain } from "../../../providers/resources/chain.ts";
 import { planFlannel } from "../../../providers/resources/flannel-network/plan.ts";
 import { flannelNetwork } from "../../../providers/resources/flannel-network/resource.ts";

@@ -3,14 +3,14 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
 import { describeRemainingPods, dryRunDrain } from "../../../providers/actions/drain/dry-run.ts";
-import { nodeServiceStatus, describeNodeStatus } from "../../../providers/actions/drain/node-status.ts";
+import { describeNodeStatus, nodeServiceStatus } from "../../../providers/actions/drain/node-status.ts";
 import { planBalancerReturn } from "../../../providers/actions/pools/plan-put-back.ts";
 import type { Pdb, PdbFacts, PodLabels } from "../../../providers/cluster/api/disruption-budgets.ts";
 import type { PodFacts } from "../../../providers/cluster/api/facts.ts";
 import { stayingAs } from "../../../providers/engine/model/change-hosts.ts";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import type { Change, World } from "../../../providers/engine/model/world.ts";
-import { checkSettings } from "../../../providers/formats/settings.ts";
+import { checkSettings } from "../../../providers/formats/check-settings.ts";
 import { serverLinesToStore } from "../../../providers/resources/load-balancer-pool/remembered-lines.ts";
 import { planDrain } from "../../../providers/resources/node-drain/plan.ts";
 import { preflightTexts as judge } from "../../support/preflight.ts";
@@ -22,8 +22,8 @@ import {
   settingsWith,
   unreachable,
   withCluster,
-  withMaster,
   withHaproxyConfig,
+  withMaster,
   worldAfter,
 } from "../../support/world.ts";
 

@@ -6,12 +6,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, afterEach, beforeEach, describe, it, mock } from "node:test";
 import { sshDriver } from "../../../providers/actions/ssh-driver.ts";
-import { parseNewestCopies, newestCopiesProbe } from "../../../providers/cluster/host/kept-copies.ts";
+import { newestCopiesProbe, parseNewestCopies } from "../../../providers/cluster/host/kept-copies.ts";
 import { Session } from "../../../providers/engine/lifecycle/session.ts";
 import { withLeaving, withStaying } from "../../../providers/engine/model/change-edits.ts";
+import { checkSettings } from "../../../providers/formats/check-settings.ts";
 import { isReachable } from "../../../providers/formats/facts.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
-import { checkSettings } from "../../../providers/formats/settings.ts";
 import type { RemoteHost } from "../../../providers/remote/host/host.ts";
 import { changeBasis, retirementChain } from "../../../providers/resources/chain.ts";
 import { nodeDrain } from "../../../providers/resources/node-drain/resource.ts";
@@ -22,7 +22,6 @@ import { manualReference } from "../../support/preflight.ts";
 import {
   type FakePart,
   balancerParts,
-  pdbParts,
   clusterParts,
   haproxyText,
   inventoryText,
@@ -32,6 +31,7 @@ import {
   mastersOf,
   membersText,
   nodeParts,
+  pdbParts,
   probeOutput,
   probedAt,
   settingsWith,

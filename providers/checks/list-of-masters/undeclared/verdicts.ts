@@ -15,18 +15,21 @@ import type { Change, World } from "../../../engine/model/world.ts";
 import { canonicalAddress } from "../../../formats/addresses.ts";
 import { type HostAddresses, isReachable } from "../../../formats/facts.ts";
 import { isAddress, isHostName } from "../../../formats/settings.ts";
+import type { Explanation } from "../../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../../formats/text/own-command.ts";
 import { escapeControls } from "../../../formats/text/quote.ts";
 import type { RefusalCode } from "../../../formats/text/refusal-codes.ts";
 import { Refusal } from "../../../formats/text/refusal.ts";
+import { addMasterEntryAdvice, explanationAsNote } from "../advice.ts";
 import {
+  balancersLackingHost,
   findRemovalEvidence,
   hasLostMember,
   isApiDisabled,
   isRetirementBegun,
   nodeOf,
-  balancersLackingHost,
 } from "./half-retired.ts";
-import { type UndeclaredHost, findContradictions, groupSightingsByHost, describeSightings } from "./hosts.ts";
+import { type UndeclaredHost, describeSightings, findContradictions, groupSightingsByHost } from "./hosts.ts";
 import { type SightingPlace, undeclaredSightings } from "./sightings.ts";
 
 export interface UndeclaredVerdict {

@@ -3,13 +3,14 @@ import type { BalancerFacts } from "../../../cluster/haproxy/facts.ts";
 import {
   backendOf,
   isInMaintenance,
-  isStatsRowOf,
   isServerUp,
+  isStatsRowOf,
   runtimeCommand,
 } from "../../../cluster/haproxy/server-state.ts";
 import { groupBy } from "../../../formats/collections.ts";
 import { isReachable } from "../../../formats/facts.ts";
 import { type ServerFileEntry, apiLines } from "../../../formats/haproxy/edit.ts";
+import { pulumiCli } from "../../../formats/text/own-command.ts";
 import { undefinedIfRefused } from "../../../formats/text/refusal.ts";
 import { stayingMasters } from "../change-hosts.ts";
 import type { ComponentFault } from "../check-result.ts";

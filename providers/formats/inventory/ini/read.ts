@@ -1,6 +1,6 @@
 import { splitLines } from "../../text/lines.ts";
 import { type HostPattern, parseHostPattern } from "../model/host-pattern.ts";
-import { type VariableValue, type Variables, refuseLine } from "../model/inventory.ts";
+import { type VariableValue, type Variables, refuseEncrypted, refuseLine } from "../model/inventory.ts";
 import { type InventoryWord, splitHostLine } from "./tokens.ts";
 
 /** A section of an INI inventory. Lines above the first header belong to the group `ungrouped`. */

@@ -1,4 +1,5 @@
 /** This file defines what one inventory file declares (hosts, groups and variables), whether it is INI or YAML. */
+import type { Explanation } from "../../text/explained-error.ts";
 import type { RefusalCode } from "../../text/refusal-codes.ts";
 import { Refusal } from "../../text/refusal.ts";
 

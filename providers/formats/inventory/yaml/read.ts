@@ -1,26 +1,27 @@
 import {
   type Document,
+  LineCounter,
+  type Node,
+  type Pair,
+  type Scalar,
   isCollection,
   isMap,
   isNode,
   isScalar,
-  LineCounter,
-  type Node,
-  type Pair,
   parseDocument,
-  type Scalar,
   visit,
 } from "yaml";
 import { type HostPattern, parseHostPattern } from "../model/host-pattern.ts";
 import {
-  type HostDeclaration,
   type GroupChild,
+  type HostDeclaration,
   type Inventory,
   type Variables,
+  refuseEncrypted,
   refuseLine,
 } from "../model/inventory.ts";
 import { usedVariableNames } from "../variables.ts";
-import { pairsOfMapping, resolveAlias, formatOnOneLine, type MappingPair, type DuplicateKeyHandler } from "./values.ts";
+import { type DuplicateKeyHandler, type MappingPair, formatOnOneLine, pairsOfMapping, resolveAlias } from "./values.ts";
 
 /** An entry of a `hosts:` mapping: a host or range, its variables, and its position in the text. */
 export interface YamlHost extends HostPattern {

@@ -12,6 +12,7 @@ import type { StepContext } from "../../../engine/lifecycle/session.ts";
 import { pollUntilDone, remoteHostOf, requireChangeAllowed } from "../../../engine/lifecycle/step-context.ts";
 import { returningHosts } from "../../../engine/model/change-hosts.ts";
 import { messageOf } from "../../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../../formats/text/own-command.ts";
 import { escapeControls, sh } from "../../../formats/text/quote.ts";
 import { Refusal } from "../../../formats/text/refusal.ts";
 import { parseUnitProperties } from "../../../formats/unit-properties.ts";
@@ -62,7 +63,10 @@ async function restartNetworkManager(context: StepContext, name: string): Promis
   };
   await pollUntilDone(
     context,
-    `${name} is reachable again and NetworkManager has restarted (check \`journalctl -u NetworkManager\` on its console)`,
+    {
+      what: `${name} is reachable again and NetworkManager has restarted`,
+      fix: "To find the cause, run `journalctl -u NetworkManager` on that host's console.",
+    },
     180,
     () => checkRestarted().catch((error: unknown) => ({ seen: messageOf(error) })),
   );

@@ -1,0 +1,326 @@
+import type { ManualLocation } from "../providers/formats/text/own-command.ts";
+
+/** What `--help` and the command reference say about each command. */
+export type HelpTable = Readonly<Record<string, string>>;
+
+export interface CommandHelp {
+  /** The summary in the list of commands: capitalised, without a full stop, and at most 63 characters long. */
+  readonly what: string;
+  /** The paragraphs that follow the summary. */
+  readonly description: readonly string[];
+  /** The synopsis, without the command's name. */
+  readonly usage: string;
+  /** The description of each argument and option. */
+  readonly options: HelpTable;
+  /** The description of each stack output. */
+  readonly outputs?: HelpTable;
+  /** The meaning of each exit status. */
+  readonly exitStatus?: HelpTable;
+  /** Example arguments, without the command's name. */
+  readonly example: string;
+  readonly manual: ManualLocation;
+}
+
+const stackUsage = "[--stack <name> | --config-file <file>] [--cwd <folder>] [--quiet]";
+
+const cwdHelp = { "-C, --cwd <folder>": "Run the command in this folder." };
+
+const stackHelp = (quiet = "Do not print the stack's name or the progress on stderr."): HelpTable => ({
+  "-s, --stack <name>":
+    "The stack to use. Defaults to PULUMI_STACK, or else to the project's only stack. The stack chosen with `stack select` is ignored.",
+  "--config-file <file>": "Read the stack configuration from this file.",
+  ...cwdHelp,
+  "--quiet": quiet,
+});
+
+const pulumiStackHelp = { "-s, --stack <name>": "The stack to use. Defaults to the currently selected stack." };
+const yesHelp = { "--yes": "Do not ask for confirmation." };
+const outputHelp = { "--output <file>": "Write to this file instead of stdout." };
+const formatHelp = {
+  "--html": "Print a self-contained HTML page instead of text.",
+  "--json": "Print JSON instead of text.",
+  ...outputHelp,
+};
+
+/** Help for the pulumi commands that the manual uses. */
+export const pulumiCommandHelp = {
+  preview: {
+    what: "Show what a configuration change would do on each host",
+    description: ["Runs the safety checks and prints the plan. Nothing is changed on the hosts."],
+    usage: "[--diff] [--stack <name>]",
+    options: { "--diff": "Also show every file change, command and note.", ...pulumiStackHelp },
+    example: "--diff",
+    manual: "docs/concepts/how-it-works.md",
+  },
+  up: {
+    what: "Apply the stack configuration, or resume an interrupted run",
+    description: [
+      "Shows the plan, asks for confirmation, and then changes the hosts. After a failure or an interruption, run `up` again to continue.",
+    ],
+    usage: "[--approved <plan>] [--diff] [--yes]\n    [-m <message>] [--suppress-outputs=false] [--stack <name>]",
+    options: {
+      "--approved <plan>":
+        "Apply the change only if it still matches this plan. Pass the plan's ID, or a file written by `plan --json`.",
+      "--diff": "Show every file change and command, and print a line for each step.",
+      ...yesHelp,
+      "-m <message>": "The message for `stack history`. Defaults to a description of the change.",
+      "--suppress-outputs=false": "Print the stack outputs, which are hidden by default.",
+      ...pulumiStackHelp,
+    },
+    example: "--approved 7f3a-91c2-0b5d",
+    manual: "docs/how-to/retire-a-master.md",
+  },
+  refresh: {
+    what: "Compare the Pulumi state with the hosts to detect drift",
+    description: [
+      "Nothing is changed on the hosts. Pulumi's option --run-program is added automatically, so that the current SSH settings are used instead of those of the last run.",
+    ],
+    usage: "[--yes] [--stack <name>]",
+    options: { ...yesHelp, ...pulumiStackHelp },
+    example: "--yes",
+    manual: "docs/concepts/how-it-works.md#drift",
+  },
+  cancel: {
+    what: "Unlock the Pulumi state after Pulumi was killed",
+    description: ["This does not release the lock on the masters. For that lock, see the `lock` command."],
+    usage: "[--yes] [--stack <name>]",
+    options: { ...yesHelp, ...pulumiStackHelp },
+    example: "--yes",
+    manual: "docs/how-to/recover-from-an-interrupted-run.md#pulumi-was-killed",
+  },
+  "stack history": {
+    what: "List the stack's updates: who changed what, and when",
+    description: [
+      'Each update has a message that describes the change, such as "adopt …", "retire …" or "bring back …" (restore). If no host was added or removed, the message is "keep the masters as they are".',
+      "If you run Pulumi directly instead of through this program, the message is the subject of the last git commit.",
+    ],
+    usage: "[--json] [--stack <name>]",
+    options: { "--json": "Print JSON instead of text.", ...pulumiStackHelp },
+    example: "--stack prod",
+    manual: "docs/how-to/work-in-a-team.md#the-audit-record",
+  },
+  "stack output": {
+    what: "Show the cluster, backups and retired hosts as of the last run",
+    description: ["The values are read from the Pulumi state. The hosts are not queried."],
+    usage: "[<output>] [--json] [--stack <name>]",
+    options: {
+      "<output>": "Show only this output. Defaults to all outputs.",
+      "--json": "Print JSON instead of text.",
+      ...pulumiStackHelp,
+    },
+    outputs: {
+      masters: "The names of the masters, sorted.",
+      etcd: "The etcd members with their IDs and peer URLs, the leader, and how many members can fail without losing quorum.",
+      loadBalancers: "The servers in each backend.",
+      backups: "The location, hash, size and time of each master's backup.",
+      snapshot:
+        "The location, hash, size and time of the etcd snapshot. Its field `rehearsal` has the result of the test restore, and `drill` has the result of the test boot.",
+      endpoints: "The addresses of the `kubernetes` Service.",
+      inventory: "The masters, nodes and etcd hosts in the Ansible inventory.",
+      certificateAuthorities: "The hosts that hold the CAs.",
+      retired: "The steps that were run for each retired host, with their times.",
+      report: "The remaining references to each retired host, and the credentials that are still on it.",
+    },
+    example: "report",
+    manual: "docs/reference/outputs.md",
+  },
+  destroy: {
+    what: "Stop managing the cluster, without changing any host",
+    description: ["Removes the stack's resources from the Pulumi state. The cluster keeps running."],
+    usage: "[--yes] [--stack <name>]",
+    options: { ...yesHelp, ...pulumiStackHelp },
+    example: "--stack prod",
+    manual: "docs/how-to/install.md#update-or-uninstall",
+  },
+} as const satisfies Record<string, CommandHelp>;
+
+const ownCommandHelp = {
+  init: {
+    what: "Create a project from an Ansible inventory",
+    description: [
+      "Writes Pulumi.<stack>.yaml, Pulumi.yaml, index.js and .gitignore, but never overwrites a file. It also writes known_hosts if SSH does not know all host keys, and creates state/ unless you are logged in to a Pulumi backend.",
+      "The SSH settings are imported from the inventory, host_vars and group_vars, or else from the ANSIBLE_* environment variables and ansible.cfg. A single bastion is imported from ProxyJump, -J or `ProxyCommand ssh -W` in Ansible's SSH arguments. `ssh.config` is set if the connection needs ~/.ssh/config or a file given with `ssh -F`.",
+      "A host's address is the first of these that is available: its address in the `kubernetes` Service, its openshift_ip, the address of its Node, or its address that is closest to the masters' network.",
+    ],
+    usage: "[--inventory <path>] [--stack <name>]\n    [--user <name>] [--key <file>] [--yes] [--cwd <folder>]",
+    options: {
+      "--inventory <path>": "The inventory file or folder. Defaults to the inventory that Ansible would use.",
+      "-s, --stack <name>": "The name of the new stack. Defaults to prod.",
+      "--user <name>": "Log in as this SSH user instead of Ansible's user.",
+      "--key <file>": "Log in with this private key instead of Ansible's key.",
+      "--yes": "Accept the fingerprints of unknown SSH host keys without asking.",
+      ...cwdHelp,
+    },
+    example: "--inventory /etc/ansible/hosts",
+    manual: "docs/how-to/install.md#create-a-project",
+  },
+  migrate: {
+    what: "Switch a stack from a git checkout to the npm package",
+    description: [
+      "Rewrites a Pulumi state that was created from a git checkout, so that it uses the installed package. The previous state is saved as state-before-migration-<time>.json. Nothing is changed on the hosts.",
+    ],
+    usage: "[--stack <name>] [--cwd <folder>]",
+    options: { ...pulumiStackHelp, ...cwdHelp },
+    example: "--stack prod",
+    manual: "docs/how-to/install.md#update-or-uninstall",
+  },
+  doctor: {
+    what: "Check the masters' health, and whether each can be retired",
+    description: [
+      "Also lists degraded masters, differences between the masters, certificates that expire within 90 days, and pending certificate signing requests. Nothing is changed on the hosts.",
+    ],
+    usage: `[--html | --json] [--output <file>]\n    ${stackUsage}`,
+    options: { ...formatHelp, ...stackHelp() },
+    exitStatus: {
+      0: "Any one of the masters can be retired, possibly after you accept a risk.",
+      1: "A problem must be fixed first, or the cluster could not be checked.",
+    },
+    example: "--html --output doctor.html",
+    manual: "docs/how-to/check-the-masters.md",
+  },
+  plan: {
+    what: "Write the plan as a document for review and approval",
+    description: [
+      "Runs a preview, so nothing is changed on the hosts. The document includes the plan's ID. To apply exactly that plan, pass the ID to `up --approved`.",
+    ],
+    usage:
+      "[--html | --markdown | --json | --schema]\n    [--output <file>] [--stack <name>] [--config-file <file>] [--cwd <folder>]",
+    options: {
+      "--html": "Print a self-contained HTML page. On paper, all its sections are expanded.",
+      "--markdown": "Print Markdown, for example for a ticket. This is the default.",
+      "--json":
+        "Print JSON. `goingBack` explains how to undo the change, `restoreFrom` identifies the part that removes an etcd member, and `cluster.mastersReturn` lists the masters to restore.",
+      "--schema": "Print the JSON Schema of the --json output, without running a preview.",
+      ...outputHelp,
+      ...pulumiStackHelp,
+      "--config-file <file>": "Read the stack configuration from this file.",
+      ...cwdHelp,
+    },
+    example: "--html --output plan.html",
+    manual: "docs/how-to/approve-a-plan.md",
+  },
+  report: {
+    what: "List the manual steps that remain for retired hosts",
+    description: [
+      "Checks the hosts again each time, so a step disappears from the list once you have done it. Nothing is changed on the hosts.",
+      "If the SSH host key or the machine id at a retired host's address has changed, no further command is run there.",
+    ],
+    usage: `[<host>…] [--html | --json] [--output <file>]\n    ${stackUsage}`,
+    options: {
+      "<host>…": "Report only on these hosts. Defaults to all retired hosts in the Pulumi state.",
+      ...formatHelp,
+      ...stackHelp(),
+    },
+    exitStatus: {
+      0: "No manual steps remain, except wiping the disk.",
+      1: "Other steps remain, or something could not be checked.",
+    },
+    example: "master-3",
+    manual: "docs/how-to/finish-a-retirement.md",
+  },
+  record: {
+    what: "Show the audit record of the runs that changed something",
+    description: [
+      'Lists the runs, or the steps of one run, and verifies that the audit record was not altered. The result of a run is "done" (nothing failed), "failed", "interrupted", or "pulumi is gone" (Pulumi exited during the run).',
+    ],
+    usage: `[<run>] [--journals] [--commands] [--all]\n    [--html [--output <file>]] [--archive <folder>]\n    ${stackUsage}`,
+    options: {
+      "<run>":
+        "Show the steps of the run with this ID. The form <date>-<run>, used in the names of backups, also works.",
+      "--journals":
+        "Compare the audit record with the copies in the hosts' journals or rsyslog files. If the local record is lost, read the runs from those copies.",
+      "--commands": "Also show the commands that each step ran.",
+      "--all": "Show everything, instead of only the newest 50 runs or the first 2,000 lines of a run.",
+      "--html": "Print one run as an HTML page for auditors. Defaults to the newest run that was not only a backup.",
+      "--output <file>": "Write the HTML page to this file instead of stdout.",
+      "--archive <folder>": "Read the audit record from this folder instead of `backup.archive`.",
+      ...stackHelp("Do not print the stack's name on stderr."),
+    },
+    exitStatus: {
+      0: "No alteration was found.",
+      1: "The audit record was altered, differs from the journals, or could not be read.",
+    },
+    example: "--html --output done.html",
+    manual: "docs/how-to/work-in-a-team.md#the-audit-record",
+  },
+  backup: {
+    what: "Back up the masters and etcd",
+    description: [
+      "Creates and verifies a new backup set, on the hosts and on this machine. Old sets are deleted according to `backup.keep`. The cluster is not changed.",
+    ],
+    usage: "[--stack <name> | --config-file <file>]\n    [--cwd <folder>] [--quiet]",
+    options: stackHelp("Print only errors."),
+    exitStatus: {
+      0: "All configured masters and etcd were backed up.",
+      1: "Something failed or is missing. Everything else was still backed up.",
+    },
+    example: "--stack prod --quiet",
+    manual: "docs/how-to/back-up-and-test-backups.md",
+  },
+  drill: {
+    what: "Test a backup set by booting it on this machine",
+    description: [
+      "Starts etcd and the API server from the backup, isolated from the network, and reports whether they work. The cluster is not changed.",
+    ],
+    usage: `[<set>] [--master <name>] [--identity <file>]\n    [--programs <folder>] [--html | --json] [--output <file>]\n    ${stackUsage}`,
+    options: {
+      "<set>":
+        "The backup set: its name, its run ID or one of its files. Defaults to the newest set that has an etcd snapshot, a master's archive and an etcd member's /etc/etcd.",
+      "--master <name>":
+        "Start the API server of this master. Defaults to the host on which the snapshot was taken, or else to the first master.",
+      "--identity <file>": "The private key that decrypts an encrypted set. Defaults to `backup.identity`.",
+      "--programs <folder>":
+        "A folder that contains oc, openshift, etcd and etcdctl. Defaults to `backup.programs`. Put any programs that these start in its subfolder libexec/, which is /programs/libexec during the drill.",
+      ...formatHelp,
+      ...stackHelp("Print only failures, and a warning if newer sets were skipped."),
+    },
+    exitStatus: { 0: "The backup set booted.", 1: "The backup set did not boot, or the drill could not run." },
+    example: "--html --output drill.html",
+    manual: "docs/how-to/back-up-and-test-backups.md",
+  },
+  restore: {
+    what: "Restore a master's files from a backup",
+    description: [
+      "Lists the files that differ from the backup, asks for confirmation if run in a terminal, and restores them. The previous version of each file is kept. No service is restarted.",
+    ],
+    usage: `--host <host> --from <archive>\n    [--files <path>…] [--list] [--yes] [--skip-links] [--other-machine]\n    [--address <address>] [--sha256 <hash>]\n    ${stackUsage}`,
+    options: {
+      "--host <host>": "The master or etcd host on which to restore the files. Required.",
+      "--from <archive>": "The backup archive on this machine. Required.",
+      "--files <path>…": "Restore only these files and folders. Use absolute paths.",
+      "--list": "Show the differences without restoring anything.",
+      ...yesHelp,
+      "--skip-links": "Skip the links in the archive, instead of stopping with an error.",
+      "--other-machine":
+        "Allow a backup of a different machine. Use this if the host replaces the machine that was backed up.",
+      "--address <address>": "The host's address, if the host is no longer in the stack configuration.",
+      "--sha256 <hash>": "The archive's expected SHA-256, if its manifest is missing.",
+      ...stackHelp("Do not print the stack's name on stderr."),
+    },
+    example: "--host master-1.example.com --from master-1.tar.gz --skip-links --list",
+    manual: "docs/how-to/restore-a-cluster.md#restore-a-masters-files",
+  },
+  lock: {
+    what: "Show who holds the lock on the masters, or clear a stale lock",
+    description: ["A run locks the masters, so that no other run can change them at the same time."],
+    usage: `show | clear\n    ${stackUsage}`,
+    options: {
+      show: "For each master, show that the lock is free, or the run, user, machine, process and connection that hold it.",
+      clear:
+        "Release the lock, but only if its owner is certainly gone. That is the case if the owner's side has closed the connection. If you run this on the owner's machine, it is also the case if the owner's process no longer exists, or the machine has rebooted.",
+      ...stackHelp("Do not print the stack's name on stderr."),
+    },
+    exitStatus: {
+      0: "The command succeeded on every master.",
+      1: "A master could not be checked, or a lock was not cleared.",
+    },
+    example: "show",
+    manual: "docs/how-to/work-in-a-team.md#the-lock",
+  },
+} as const satisfies Record<string, CommandHelp>;
+
+export type OwnCommandName = keyof typeof ownCommandHelp;
+export type CommandName = OwnCommandName | keyof typeof pulumiCommandHelp;
+export const helpByName: Readonly<Record<CommandName, CommandHelp>> = { ...pulumiCommandHelp, ...ownCommandHelp };
+
+export const isOwnCommand = (name: string): name is OwnCommandName => Object.hasOwn(ownCommandHelp, name);

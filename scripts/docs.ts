@@ -1,0 +1,32 @@
+/** `npm run docs` generates the command reference and the stack's schema. `--picture` also records the README's picture. */
+import { execFile } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { parseArgs, promisify } from "node:util";
+import { programRoot } from "../providers/formats/text/own-command.ts";
+import { Failed } from "../tools/command.ts";
+import { main, withProgress } from "../tools/progress.ts";
+import { generatedFiles } from "./manual/generated-files.ts";
+import { renderTerminal } from "./manual/terminal-picture.ts";
+
+/** Runs the simulated demo, and returns its parts 4 and 5: a retirement that is killed, and the run that finishes it. */
+async function recordDemo(): Promise<string> {
+  const demo = [join(programRoot, "scripts/demo.ts"), "--simulate"];
+  const { stdout } = await promisify(execFile)(process.execPath, demo, { env: { ...process.env, COLUMNS: "80" } });
+  const excerpt = /^== 4\. [^]*(?=^== 6\. )/m.exec(stdout)?.[0];
+  if (excerpt === undefined) throw new Failed("The demo did not print its parts 4 to 6.", stdout);
+  return excerpt;
+}
+
+await main(async () => {
+  const { values } = parseArgs({ options: { picture: { type: "boolean" } } });
+  for (const [path, text] of Object.entries(generatedFiles())) writeFileSync(join(programRoot, path), text);
+  if (values.picture === true) {
+    const title = "The demo kills a retirement half-way, and the next run finishes it";
+    writeFileSync(
+      join(programRoot, "docs/demo.svg"),
+      renderTerminal(await withProgress("running the demo", recordDemo), title),
+    );
+  }
+  return 0;
+});

@@ -42,32 +42,31 @@ interface ErrorLayout {
   readonly columns: number;
   /** What precedes the summary. The default is `Error`. */
   readonly label?: string;
-  /** The last line, which points to the manual. */
-  readonly reference?: string | undefined;
+  /** The last lines, which point to the manual. They are not wrapped. */
+  readonly reference?: readonly string[];
 }
 
 export function renderExplanation(
   { summary, details, output, fix }: Explanation,
-  { columns, label = "Error", reference }: ErrorLayout,
+  { columns, label = "Error", reference = [] }: ErrorLayout,
 ): string {
   const [headline = "", ...restOfSummary] = linesOfParagraphs(summary);
-  const body = [
-    [...restOfSummary, ...linesOfParagraphs(details), ...quotedOutput(output)],
-    linesOfParagraphs(fix),
-    reference === undefined ? [] : [reference],
-  ];
+  const body = [[...restOfSummary, ...linesOfParagraphs(details), ...quotedOutput(output)], linesOfParagraphs(fix)];
   return joinBlocks([
     wrapText(`${label}: ${headline}`, columns - 2).map((line, row) => (row === 0 ? line : `  ${line}`)),
     ...body.map((lines) => renderParagraphs(lines, columns - 2).map((line) => (line === "" ? "" : `  ${line}`))),
+    reference.map((line) => `  ${line}`),
   ]);
 }
 
-const codeReference = ({ code }: Refusal, location = manualLocationByCode[code]): string =>
-  `Error code: ${code}. ${manualLink(location)}`;
+const codeReference = ({ code }: Refusal, location = manualLocationByCode[code]): string[] => [
+  `Error code: ${code}`,
+  manualLink(location),
+];
 
 /** Renders any error. @param location replaces the page of the manual to which a refusal's code points */
 export function renderError(error: unknown, columns: number, location?: ManualLocation): string {
-  const reference = error instanceof Refusal ? codeReference(error, location) : undefined;
+  const reference = error instanceof Refusal ? codeReference(error, location) : [];
   return explanationsOf(error)
     .map((explanation) => renderExplanation(explanation, { columns, reference }))
     .join("\n\n");

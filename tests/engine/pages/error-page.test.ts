@@ -65,7 +65,7 @@ test("wrapping loses no word, and only a single word can exceed the width", () =
 
 test("a refusal ends with its code, and with the line that accepts its risk in this stack's file", () => {
   const page = renderRefusals([changedMachine], { columns: Infinity, acceptedRisks: ["even-members"], stack: "prod" });
-  assert.ok(page.includes(`\n  Error code: machine-changed. See ${errorsPage}#reaching-the-hosts\n`), page);
+  assert.ok(page.includes(`\n  Error code: machine-changed\n  See ${errorsPage}#reaching-the-hosts\n`), page);
   assert.match(
     page,
     /in Pulumi\.prod\.yaml.*\n\n {2}openshift-masters:acknowledge: \[even-members, machine-changed:master-1\]\n/,

@@ -82,6 +82,6 @@ function describePdbs(node: string, pods: readonly PodFacts[], facts: PdbFacts |
   const { blockingPdbs, slowPdbs } = dryRunDrain(node, pods, facts);
   return [...blockingPdbs, ...slowPdbs].map(
     ({ budget, pods: coveredPods }) =>
-      `# ${coveredPods.length} of these pods ${coveredPods.length === 1 ? "is" : "are"} covered by the PDB ${describePdb(budget)}`,
+      `# ${coveredPods.length} of these pods ${coveredPods.length === 1 ? "is" : "are"} covered by a PDB: ${describePdb(budget)}`,
   );
 }

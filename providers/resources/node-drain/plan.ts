@@ -154,7 +154,8 @@ function restorableServerLines(
     if (restored.length === 0) return "the positions of its server lines are not recorded, so restore them manually";
     return restored.map(({ section, server }) => escapeControls(`${server} (${section})`));
   } catch (error) {
-    if (error instanceof Refusal) return error.message;
+    // The reason becomes part of a one-line comment.
+    if (error instanceof Refusal) return error.message.replace(/\n */g, " ");
     throw error;
   }
 }

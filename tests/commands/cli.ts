@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { projectText } from "../../commands/init/files.ts";
+import { unwrappedErrors } from "../support/environment.ts";
 import { bundleCli } from "./bundle-cli.ts";
 
 const cli = await bundleCli();
@@ -16,7 +17,13 @@ export interface CliResult {
 }
 
 export function runCli(args: readonly string[], more: Readonly<Record<string, string>> = {}): CliResult {
-  const env = { ...process.env, PULUMI_STACK: undefined, NODE_COMPILE_CACHE: cli.compileCache, ...more };
+  const env = {
+    ...process.env,
+    PULUMI_STACK: undefined,
+    NODE_COMPILE_CACHE: cli.compileCache,
+    ...unwrappedErrors,
+    ...more,
+  };
   const options = { encoding: "utf8", env, maxBuffer: 2 ** 26 } as const;
   const { status, stdout, stderr } = spawnSync(process.execPath, [...cliArgs, ...args], options);
   return { status, stdout, stderr };

@@ -33,11 +33,7 @@ test("a plan fits a phone, loads nothing, prints completely, and works with a sc
     const { nodes } = await page.send<{ nodes: readonly Named[] }>("Accessibility.getFullAXTree");
     const named = (role: string) =>
       nodes.filter((entry) => entry.role.value === role).map((entry) => entry.name?.value);
-    assert.deepEqual(named("heading").slice(0, 3), [
-      "Retire master-3.example.com (192.168.55.21)",
-      "Steps, in this order",
-      "To know",
-    ]);
+    assert.deepEqual(named("heading").slice(0, 3), ["Retire master-3.example.com (192.168.55.21)", "Steps", "Notes"]);
     assert.deepEqual(named("columnheader"), ["#", "What", "Where", "Time"]);
     assert.ok(named("rowheader").includes("restart API"));
     await page.send("Emulation.setEmulatedMedia", { media: "print" });

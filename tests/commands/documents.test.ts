@@ -94,7 +94,7 @@ describe("a plan", () => {
       planOf(world, { ...change, settings: { ...change.settings, acknowledge: ["authority-lost"] } }, mastersOf(4)),
       made,
     );
-    assert.deepEqual(planDifferences(document, other), ["new: the acknowledged risk authority-lost"]);
+    assert.deepEqual(planDifferences(document, other), ["added: acknowledged risk authority-lost"]);
     assert.deepEqual(changedFiles(document, world, change), []);
     assert.deepEqual(changedFiles(document, touched, change), ["lb-0.example.com: /etc/haproxy/haproxy.cfg"]);
   });
@@ -107,11 +107,11 @@ describe("a plan", () => {
         .slice(1);
     };
     const [today = "", afterwards = ""] = drawn(["node-7.example.com"]);
-    assert.match(today, /aria-label="Nodes that leave">\s*<li class="leaves">node-7<small>node, leaves/);
-    assert.match(afterwards, /Afterwards/);
+    assert.match(today, /aria-label="Nodes to retire">\s*<li class="leaves">node-7<small>node, to be retired/);
+    assert.match(afterwards, />After</);
     assert.doesNotMatch(afterwards, /node-7/);
     const [many = ""] = drawn(Array.from({ length: 40 }, (_, n) => `node-${n}`));
-    assert.equal(many.match(/node, leaves/g)?.length, 11);
+    assert.equal(many.match(/node, to be retired/g)?.length, 11);
     assert.match(many, />29 more</);
     assert.equal(drawn([]).length, 1);
   });
@@ -207,11 +207,14 @@ describe("the doctor command", () => {
     );
     assert.match(
       diagnosisText(four),
-      /^ {2}master-1 {2}yes, 3 min {2}ready {2}member {2}up {5}\d{4}-\d\d-\d\d {4}3 days old$/m,
+      /^ {2}master-1 {2}yes, 3 min {3}ready {2}member {2}up {5}\d{4}-\d\d-\d\d {3}3 days old$/m,
     );
     const three = found(3);
     assert.deepEqual(three.masters[0]?.risks, ["below-three-masters", "even-members"]);
-    assert.match(diagnosisText(three), /^Against retiring any of them:\n {2}- `below-three-masters`/m);
+    assert.match(
+      diagnosisText(three),
+      /^Problems to fix or accept before retiring any master:\n {2}- Only 2 masters would remain\.[^-]*`below-three-masters`/m,
+    );
     const line = "  openshift-masters:acknowledge: [below-three-masters, even-members]";
     assert.equal(
       diagnosisText(three)
@@ -252,11 +255,11 @@ describe("the doctor command", () => {
     const text = diagnosisText(page).replaceAll(/\s+/g, " ");
     assert.match(
       text,
-      /Against retiring master-0\.example\.com, master-1\.example\.com, master-3\.example\.com: - etcd on master-2/,
+      /Problems to fix or accept before retiring master-0\.example\.com, master-1\.example\.com, master-3\.example\.com: - Could not query etcd on master-2/,
     );
-    assert.match(text, /Degraded masters: - the etcd member of master-2\S+ is not healthy: /);
+    assert.match(text, /Degraded masters: - The etcd member on master-2\S+ is not healthy\. Check the logs/);
     assert.equal(text.match(/ - /g)?.length, 2, text);
-    assert.match(text, /repair it first, or retire master-2\.example\.com instead/);
+    assert.match(text, /Repair etcd on master-2\S+ .*retire master-2\.example\.com/);
   });
 });
 

@@ -46,23 +46,23 @@ const failed: DrillReport = { ...common, result: "failed", cause: "a.db is damag
 
 test("invalid arguments produce the usage message", () => {
   for (const words of [["a", "b"], ["--html", "--json"], ["--yes"]])
-    assert.throws(() => drillOptions(words), /\nusage: .*drill/);
+    assert.throws(() => drillOptions(words), /Usage:\n.*drill/);
 });
 
 test("the page shows the backup's age, differences and expiring certificates, and escapes text from hosts", () => {
   const text = drillText(passed);
   assert.match(
     text,
-    /^The backup 20260101-020000-abcdef boots: ready after 21 s\n\n +revision +812, of 2026-01-01 02:00 UTC, 3 days ago\n/,
+    /^Backup set 20260101-020000-abcdef passed the test boot in 21 s\n\n +snapshot +etcd revision 812, taken 2026-01-01 02:00 UTC, 3 days\s+ago\n/,
   );
   assert.match(
     text,
-    /Nodes +4 +3 \(−1\)\n +pods +70 +the same\n\n +certificates +until 2026-01-16 \(12 days left\): master\.server\n/,
+    /Nodes +4 +3 \(−1\)\n +pods +70 +same\n\n +certificates +valid until 2026-01-16 \(12 days left\): master\.server\n/,
   );
-  assert.match(text, /2 packages .* among them\s+origin-3\.11\.0-1\.el7\n/);
+  assert.match(text, /2 packages .*\s+including\s+origin-3\.11\.0-1\.el7\n/);
   assert.doesNotMatch(text, /\x1b/);
   assert.match(drillHtml(passed), /&lt;img src=x&gt;/);
-  for (const page of [drillText, drillHtml]) assert.match(page(failed), /does NOT boot[^]*a\.db is damaged/);
+  for (const page of [drillText, drillHtml]) assert.match(page(failed), /FAILED the test boot[^]*a\.db is damaged/);
 });
 
 test("a drill that cannot run replaces the previous page, and is reported in JSON and by doctor", async () => {
@@ -71,14 +71,14 @@ test("a drill that cannot run replaces the previous page, and is reported in JSO
     writeProject({ "Pulumi.prod.yaml": stackText(), ...old, ...more }),
   ) as [string, string];
   for (const [folder, cause] of [
-    [empty, /there is no complete set of backups/],
-    [unclear, /there are several stacks/],
+    [empty, /There is no complete backup set/],
+    [unclear, /The project has several stacks/],
   ] as const) {
     const { status, stderr } = runCli(["drill", "-C", folder, "--quiet", "--html", "--output", "drill.html"]);
     const page = readFileSync(join(folder, "drill.html"), "utf8");
     const report = drillSchema.parse(JSON.parse(runCli(["drill", "-C", folder, "--json"]).stdout));
     assert.deepEqual([status, report.result], [1, "not tried"]);
-    assert.match(page, /<h1>The drill was NOT TRIED<\/h1>/);
+    assert.match(page, /<h1>The drill COULD NOT RUN<\/h1>/);
     for (const text of [stderr, page, report.cause ?? ""]) assert.match(text, cause);
   }
   assert.equal((await lastDrillsIn(join(empty, "backups"))).notTried?.result, "not tried");
@@ -86,10 +86,10 @@ test("a drill that cannot run replaces the previous page, and is reported in JSO
 
 test("stderr gets failures and skipped newer sets, so that cron mails them", () => {
   assert.equal(drillProblems(passed), "");
-  assert.match(drillProblems(failed), /does NOT boot/);
+  assert.match(drillProblems(failed), /FAILED the test boot/);
   assert.equal(
-    drillProblems({ ...passed, passedOver: ["20260102-020000-abcdef has no snapshot of etcd"] }),
-    "Warning: newer sets were skipped: 20260102-020000-abcdef has no snapshot of etcd\n",
+    drillProblems({ ...passed, passedOver: ["20260102-020000-abcdef has no etcd snapshot"] }),
+    "Warning: The drill skipped newer backup sets: 20260102-020000-abcdef has no etcd snapshot\n",
   );
 });
 
@@ -107,14 +107,20 @@ test("doctor reports the last drill that passed, and any failure since", () => {
       unchecked: [],
       drills,
     }).replaceAll(/\s+/g, " ");
-  assert.match(doctor({}), /A backup was last booted: - never here/);
-  assert.match(doctor({ damaged: "_drills.json was damaged" }), /last booted: - unknown: _drills\.json was damaged/);
+  assert.match(doctor({}), /Last drill \(test boot of a backup\): - No backup has been tested/);
+  assert.match(
+    doctor({ damaged: "_drills.json was damaged" }),
+    /Last drill .*: - The result is unknown: _drills\.json was damaged/,
+  );
   const notTried = drillSummaryOf({ ...common, set: "", result: "not tried", cause: "no set" });
-  assert.match(doctor({ notTried }), /last booted: - NOT TRIED 2026-01-04 03:00 UTC, 2 days ago: no set - never here/);
-  assert.doesNotMatch(doctor({ failed: drillSummaryOf(failed) }), /never here/);
+  assert.match(
+    doctor({ notTried }),
+    /Last drill .*: - COULD NOT RUN on 2026-01-04 03:00 UTC, 2 days ago: no set - No backup has been tested/,
+  );
+  assert.doesNotMatch(doctor({ failed: drillSummaryOf(failed) }), /No backup has been tested/);
   assert.match(
     doctor({ passed: drillSummaryOf(passed), failed: drillSummaryOf(failed) }),
-    /- FAILED .* is damaged - 2026-01-04 03:00 UTC, 2 days ago, .* ready after 21\.3 s, at revision 812, with 4 Nodes, 70 pods/,
+    /- FAILED .* is damaged - Passed on 2026-01-04 03:00 UTC, 2 days ago, .* ready after 21\.3 s, at etcd revision 812, with 4 Nodes, 70 pods/,
   );
 });
 

@@ -36,11 +36,11 @@ test("each command accepts the arguments of its example", () => {
 
 test("a refusal links to the command's page for a usage error, and otherwise to the page about its reason", () => {
   for (const [words, end] of [
-    [["lock", "open"], `More under "Who holds the lock?" in ${join(codeFolder, "docs/how-to/work-in-a-team.md")}`],
-    [["up", "--approved"], `More in ${join(codeFolder, "docs/concepts/how-it-works.md")}`],
+    [["lock", "open"], `  See ${join(codeFolder, "docs/how-to/work-in-a-team.md#the-lock")}`],
+    [["up", "--approved"], `  See ${join(codeFolder, "docs/how-to/retire-a-master.md")}`],
     [
       ["lock", "show", "--config-file", join(codeFolder, "no-such.yaml")],
-      `More in ${join(codeFolder, "docs/reference/configuration.md")}`,
+      `  See ${join(codeFolder, "docs/reference/configuration.md")}`,
     ],
   ] as const) {
     const { status, lines } = cliOutput(...words);

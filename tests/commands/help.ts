@@ -10,11 +10,18 @@ export function cliOutput(...args: readonly string[]): { status: number | null; 
 
 export function assertHelpEnding(
   args: readonly string[],
-  { example, manual }: { example: string; manual: { page: string } },
+  { example, manual }: { example: string; manual: string },
 ): void {
   const { status, lines } = cliOutput(...args, "--help");
   assert.equal(status, 0, lines.join("\n"));
-  assert.match(lines.at(-3) ?? "", /^example: np/);
-  assert.ok(lines.at(-3)?.endsWith(` ${example}`), lines.at(-3));
-  assert.ok(lines.at(-1)?.endsWith(` in ${join(codeFolder, manual.page)}`), lines.at(-1));
+  // A long example is continued with backslashes.
+  const [heading, command = ""] = lines
+    .join("\n")
+    .replaceAll(/\\\n +/g, "")
+    .split("\n")
+    .slice(-4);
+  assert.equal(heading, "Example:");
+  assert.match(command, /^ {2}np/);
+  assert.ok(command.endsWith(` ${example}`), command);
+  assert.equal(lines.at(-1), `See ${join(codeFolder, manual)}`);
 }

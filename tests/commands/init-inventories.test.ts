@@ -68,8 +68,11 @@ describe("one machine with several names or roles", () => {
       `${twoMasters}[etcd]\netcd0 ansible_host=127.0.0.2\netcd1 ansible_host=127.0.0.3\n[nodes:children]\nmasters`,
     );
     assert.deepEqual(roles, { master0: asMaster, master1: asMaster });
-    assert.match(text, /^# etcd0: declared as master0, which is the same machine$/m);
-    assert.match(text, /the inventory has none in \[lb\]/);
+    assert.match(
+      text,
+      /^# etcd0 is called master0 in the stack configuration, because both names refer to the same machine\.$/m,
+    );
+    assert.match(text, /The inventory has no hosts in \[lb\]/);
   });
 
   it("masters in [lb] are load balancers too, under the master's name and with its login", async () => {
@@ -77,7 +80,7 @@ describe("one machine with several names or roles", () => {
       `${oneMaster}master1 ansible_host=127.0.0.3 ansible_user=ops\n[etcd]\nmaster[0:1]\n[lb]\nmaster0\nlb1 ansible_host=127.0.0.3`,
     );
     assert.deepEqual(roles, { master0: `${asMaster} balancer`, master1: `${asMaster} balancer` });
-    assert.doesNotMatch(text, /has none in \[lb\]/);
+    assert.doesNotMatch(text, /has no hosts in \[lb\]/);
   });
 
   it("nodes in [lb] or [etcd] have each role, under the node's name", async () => {
@@ -93,13 +96,16 @@ describe("one machine with several names or roles", () => {
     const { text } = await init(
       "[masters]\nmaster0 ansible_host=127.0.0.2 openshift_ip=127.0.0.3\n[etcd]\netcd0 ansible_host=127.0.0.2",
     );
-    assert.match(text, /^# etcd0: .* may not find etcd0 in the inventory: set its ansible_host to 127\.0\.0\.3/m);
+    assert.match(
+      text,
+      /^# etcd0 .* may not find etcd0 in the Ansible inventory\. .* set its ansible_host to 127\.0\.0\.3/m,
+    );
   });
 
   it("a different port counts as a different machine, and an invalid configuration is not returned", () =>
     assert.rejects(
       init(`${oneMaster}[nodes]\nnode0 ansible_host=127.0.0.2 ansible_port=${otherPort}`),
-      /the project was not written:\n.*nodes\.node0: the address 127\.0\.0\.2 is already that of/,
+      /nodes\.node0: the address 127\.0\.0\.2 is already used by .*\nThe project was not created/,
     ));
 });
 
@@ -109,12 +115,12 @@ describe("names that the configuration does not accept", () => {
       "[masters]\nMaster0.Example.com ansible_host=127.0.0.2\nocp_1 ansible_host=127.0.0.3",
     );
     assert.deepEqual(Object.keys(roles), ["master0.example.com", "ocp-1"]);
-    assert.match(text, /^# ocp_1: declared as ocp-1, because a name has only/m);
+    assert.match(text, /^# ocp_1 is called ocp-1 in the stack configuration, because a name may contain only/m);
   });
 
   for (const [what, line, refusal] of [
-    ["two names become the same", "MASTER0 ansible_host=127.0.0.3", /would both be declared as master0/],
-    ["no valid character is left", "__ ansible_host=127.0.0.3", /__ is not a host name/],
+    ["two names become the same", "MASTER0 ansible_host=127.0.0.3", /would get the same name, master0/],
+    ["no valid character is left", "__ ansible_host=127.0.0.3", /__ is not a valid host name/],
     [
       "a retirement could not find the host",
       "m_1 ansible_host=127.0.0.3 openshift_ip=127.0.0.4",
@@ -141,7 +147,7 @@ describe("paths and values", () => {
   for (const value of ["{{ canary }}/key", "{{ lookup('env', 'canary') }}/key", "$canary/key", "~canary/key"])
     it(`the key ${value} is reported, and not written`, async () => {
       const { text } = await init(withKey(value));
-      assert.match(text, /^# master0: not taken over from Ansible: .*: set ssh\.privateKeyPath$/m);
+      assert.match(text, /^# master0: Could not import .* from Ansible, because .*\. Set ssh\.privateKeyPath\.$/m);
       assert.doesNotMatch(text, /canary/);
     });
 

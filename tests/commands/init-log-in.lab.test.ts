@@ -24,7 +24,7 @@ const setUp = (yes = true, inventory = "hosts") =>
 /** Returns the generated settings, after logging in to every master with them. */
 async function workingSettings(connectionsNeeded: number, inventory?: string): Promise<Settings> {
   const text = configText(await setUp(true, inventory));
-  assert.doesNotMatch(text, /could not be asked/);
+  assert.doesNotMatch(text, /could not be queried/);
   putInHome({ "stack.yaml": text });
   const settings = settingsFromConfig(readStackConfig("stack.yaml"), {});
   const connections = new ConnectionPool(settings.ssh);
@@ -87,7 +87,10 @@ it("follows ~/.ssh/config without copying it, and does not apply one host's vari
     m1: { ...plainLines.m1, user: testUser },
     m2: { ...plainLines.m2, sshAddress: "ocp_2" },
   });
-  assert.match(readFileSync("stack.yaml", "utf8"), /^# m1, m2: not taken over .*: StrictHostKeyChecking$/m);
+  assert.match(
+    readFileSync("stack.yaml", "utf8"),
+    /^# m1, m2: These options .* are ignored: StrictHostKeyChecking\.$/m,
+  );
 });
 
 it("uses the ssh configuration file that the ansible.cfg near the inventory specifies", async () => {
@@ -112,23 +115,23 @@ it("guesses the default key if there is only one, and tries all if there are sev
 it("a known host that is down keeps its key", async () => {
   const line = `[127.0.0.3]:${sshd.port} ${bastion.hostKey("ed25519")}\n`;
   putInHome({ ...twoMasters, "host_vars/m2.yml": "ansible_host: 127.0.0.3", ".ssh/known_hosts": line });
-  assert.match((await setUp()).hosts[1]?.guess ?? "", /could not be asked/);
+  assert.match((await setUp()).hosts[1]?.guess ?? "", /could not be queried/);
   assert.ok(readFileSync("known_hosts", "utf8").includes(line));
 });
 
 it("does not connect to a host whose route is unknown", async () => {
   putInHome({ ...twoMasters, "group_vars/masters": "ansible_ssh_common_args: -o ProxyCommand='tunnel %h'" });
   const { notes, hosts } = await setUp();
-  assert.match(notes.join("\n"), /^m1, m2: not taken over from Ansible: its ProxyJump or ProxyCommand/);
-  assert.match(hosts[0]?.guess ?? "", /the way to it was not taken over/);
+  assert.match(notes.join("\n"), /^m1, m2: Could not import ProxyJump or ProxyCommand from Ansible/);
+  assert.match(hosts[0]?.guess ?? "", /its SSH proxy settings were not imported/);
   assert.ok(!existsSync("known_hosts"));
 });
 
 it("host keys are confirmed once, and a changed one behind the bastion stops everything", async () => {
   putInHome({ ...twoMasters, "group_vars/masters": jumping });
-  await assert.rejects(setUp(false), /the host keys were not confirmed/);
+  await assert.rejects(setUp(false), /The SSH host keys were not confirmed/);
   putInHome({ ".ssh/known_hosts": `[m2]:${sshd.port} ${bastion.hostKey("ed25519")}\n` });
-  await assert.rejects(setUp(), /m2 \(127\.0\.0\.2\): the host key is another than the known one/);
+  await assert.rejects(setUp(), /host key does not match known_hosts.*\n- .*m2 \(127\.0\.0\.2\)/);
   assert.ok(!existsSync("known_hosts"));
   putInHome({ ".ssh/known_hosts": "" });
   await setUp();

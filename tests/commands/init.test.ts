@@ -41,7 +41,10 @@ describe("hosts of an inventory", () => {
 
   it("that a scale-up left in the new_* groups are reported", () => {
     const all = readInventories([{ path: "hosts", text: "[masters]\nm0\n[new_masters]\nm0\nm3\n[new_nodes]\n" }]);
-    assert.match(scaleUpNotes(all).join("\n"), /^m3: in \[new_masters\], and left out: .* to \[masters\].*$/);
+    assert.match(
+      scaleUpNotes(all).join("\n"),
+      /^m3: Not imported, because hosts in \[new_masters\] .* to \[masters\].*$/,
+    );
   });
 });
 
@@ -89,23 +92,31 @@ describe("how Ansible logs in", () => {
     });
 
   for (const [line, told, isWayUnknown] of [
-    ["ansible_ssh_common_args=-J a,canary", /not one plain bastion: set ssh\.bastion/, true],
-    ["ansible_ssh_common_args=-o ProxyCommand='sshpass -p canary ssh -W %h:%p b'", /not one plain bastion/, true],
-    ["ansible_ssh_common_args=-o ProxyCommand='ssh -F canary -W %h:%p b'", /not one plain bastion/, true],
-    ["ansible_ssh_common_args=-o ProxyCommand='ssh -W canary:22 b'", /not one plain bastion/, true],
-    ["ansible_ssh_common_args=-o ProxyCommand='ssh canary", /never closed/, true],
-    ["ansible_ssh_common_args=-J {{ canary }}", /is a template/, true],
-    ["ansible_ssh_common_args={{ canary }}", /is a template/, true],
-    ["ansible_ssh_common_args=-o ControlPath={{ canary }}", /is a template/, false],
-    ["ansible_ssh_extra_args=-o CertificateFile=canary", /^certificatefile of the arguments/, false],
-    ["ansible_user={{ canary }}", /^ansible_user, which is a template: set ssh\.user$/, false],
-    ["ansible_port=canary", /^ansible_port, which has a value/, false],
-    ["ansible_port=99999", /^ansible_port, which has a value/, false],
-    ["ansible_ssh_common_args=-p 0", /^the port in the arguments for ssh, which is invalid/, false],
-    ["ansible_ssh_common_args=-J b:99999", /not one plain bastion/, true],
-    ["ansible_ssh_common_args=-o ProxyCommand='ssh -p 99999 -W %h:%p b'", /not one plain bastion/, true],
-    ["ansible_become=yes\nansible_become_method=canary", /only `sudo -n`/, false],
-    ["ansible_ssh_pass=canary", /a key has to log in/, false],
+    ["ansible_ssh_common_args=-J a,canary", /not be parsed as a single bastion\. Set ssh\.bastion/, true],
+    [
+      "ansible_ssh_common_args=-o ProxyCommand='sshpass -p canary ssh -W %h:%p b'",
+      /not be parsed as a single bastion/,
+      true,
+    ],
+    ["ansible_ssh_common_args=-o ProxyCommand='ssh -F canary -W %h:%p b'", /not be parsed as a single bastion/, true],
+    ["ansible_ssh_common_args=-o ProxyCommand='ssh -W canary:22 b'", /not be parsed as a single bastion/, true],
+    ["ansible_ssh_common_args=-o ProxyCommand='ssh canary", /unclosed quote/, true],
+    ["ansible_ssh_common_args=-J {{ canary }}", /is a Jinja template/, true],
+    ["ansible_ssh_common_args={{ canary }}", /is a Jinja template/, true],
+    ["ansible_ssh_common_args=-o ControlPath={{ canary }}", /is a Jinja template/, false],
+    [
+      "ansible_ssh_extra_args=-o CertificateFile=canary",
+      /^Could not import certificatefile in the SSH arguments/,
+      false,
+    ],
+    ["ansible_user={{ canary }}", /^Could not import ansible_user .* is a Jinja template\. Set ssh\.user\.$/, false],
+    ["ansible_port=canary", /^Could not import ansible_port .* has an unsupported value/, false],
+    ["ansible_port=99999", /^Could not import ansible_port .* has an unsupported value/, false],
+    ["ansible_ssh_common_args=-p 0", /^Could not import the port in the SSH arguments .* is invalid/, false],
+    ["ansible_ssh_common_args=-J b:99999", /not be parsed as a single bastion/, true],
+    ["ansible_ssh_common_args=-o ProxyCommand='ssh -p 99999 -W %h:%p b'", /not be parsed as a single bastion/, true],
+    ["ansible_become=yes\nansible_become_method=canary", /Only `sudo -n`/, false],
+    ["ansible_ssh_pass=canary", /passwords are not supported\. Use an SSH key/, false],
   ] as const)
     it(`reports what it cannot import: ${line.replace("\n", " ")}`, () => {
       const host = hostWith(line);
@@ -145,7 +156,10 @@ describe("a host's cluster address", () => {
     assert.deepEqual(chosen({ own: "10.99.0.8" }, nodes, undefined, ["192.168.55.9", "192.168.55.8"]), right);
     assert.deepEqual(chosen({ own: "192.168.55.8" }, nodes), right);
     assert.deepEqual(chosen({}, nodes, "192.168.55.9"), right);
-    assert.deepEqual(chosen({}, nodes), { address: "10.99.0.8", guess: "a guess: it also has 192.168.55.8" });
+    assert.deepEqual(chosen({}, nodes), {
+      address: "10.99.0.8",
+      guess: "Verify this address, which is a guess. The host also has 192.168.55.8.",
+    });
   });
 
   it("is neither an outdated openshift_ip, nor the address of another Node with the same bridge address", () => {
@@ -186,6 +200,20 @@ it("the generated configuration parses correctly, even with unusual names", () =
   assert.deepEqual(hinted.config, { ...config, "openshift-masters:retireNodes": true });
   assert.equal(settings.inventory.path, "/srv/my hosts");
   assert.equal(settings.ssh.become, true);
+});
+
+it("the generated configuration starts with the line that points an editor to its schema", () => {
+  const text = configText({
+    inventory: "./hosts",
+    ssh: { become: false },
+    comments: {},
+    notes: ["A note."],
+    hosts: [],
+  });
+  assert.equal(
+    text.split("\n")[0],
+    "# yaml-language-server: $schema=./node_modules/openshift-masters/docs/reference/stack.schema.json",
+  );
 });
 
 it("a string that YAML would read as a number is quoted", () => {

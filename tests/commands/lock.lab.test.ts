@@ -86,7 +86,7 @@ async function startLockOwner(): Promise<{ run: LockRun; link: FreezableLink }> 
 it("requires `show` or `clear`", () => {
   assert.deepEqual(lockOptions(["show"]), { verb: "show", stack: undefined, configFile: undefined, quiet: false });
   for (const args of [[], ["free"], ["show", "clear"], ["--force", "clear"]])
-    assert.throws(() => lockOptions(args), { name: "Refusal", message: /usage: npm run lock -- show \| clear/ });
+    assert.throws(() => lockOptions(args), { name: "Refusal", message: /Usage:\n {2}npm run lock -- show \| clear/ });
 });
 
 it("both subcommands report a free lock", async () => {
@@ -104,15 +104,15 @@ describe("a lock that is held", () => {
     assert.match(who ?? "", new RegExp(`^${name}: held by run a of \\S+@\\S+, process ${pid}, since 20\\S+Z$`));
     assert.match(
       there ?? "",
-      /^ {2}on the master by process \d+ \(sh\), through SSH from 127\.0\.0\.1:\d+ \(established\)$/,
+      /^ {2}process on the master: \d+ \(sh\), SSH connection from 127\.0\.0\.1:\d+ \(established\)$/,
     );
     assert.equal(
       why,
-      `  not to be cleared: its process ${pid} is on this machine and runs: wait until it has ended, or end it`,
+      `  cannot be cleared: The run's process ${pid} is still running on this machine. Wait until it exits, or stop it.`,
     );
     const cleared = await runLockCli("clear");
     assert.deepEqual(
-      [cleared.code, cleared.output.includes(`not cleared: its process ${pid}`)],
+      [cleared.code, cleared.output.includes(`not cleared: The run's process ${pid}`)],
       [1, true],
       cleared.output,
     );
@@ -130,7 +130,9 @@ describe("a lock that is held", () => {
     const { code, output } = await runLockCli("clear");
     assert.match(
       output,
-      new RegExp(`cleared: process ${run.child.pid ?? 0} is no longer on this machine; its holder was ended`),
+      new RegExp(
+        `was cleared, .* process ${run.child.pid ?? 0} no longer exists on this machine\n.* held the lock was stopped`,
+      ),
     );
     assert.equal(code, 0);
     assert.equal(
@@ -151,7 +153,7 @@ if flock -n 9; then printf '%s\n' ${line} >${lockPath}; echo locked; cat >/dev/n
     const refused = await runLockCli("clear");
     assert.match(
       refused.output,
-      /held by run old of ops@desk, process 1.*\n.*process \d+ \(sh\), \d+ \(cat\).*\n {2}not cleared: an earlier version/,
+      /held by run old of ops@desk, process 1.*\n.*process on the master: \d+ \(sh\), \d+ \(cat\).*\n {2}The lock was not cleared: An earlier release/,
     );
     const collectFacts = await probeHostLock(host);
     assert.ok(collectFacts.state === "held" && collectFacts.connection !== undefined);
@@ -159,7 +161,10 @@ if flock -n 9; then printf '%s\n' ${line} >${lockPath}; echo locked; cat >/dev/n
     try {
       await theirs.close();
       const { code, output } = await runLockCli("clear");
-      assert.match(output, /\(CLOSE-WAIT\)\n {2}cleared: 127\.0\.0\.1:\d+ has closed the connection it came by/);
+      assert.match(
+        output,
+        /\(CLOSE-WAIT\)\n {2}The lock was cleared, .*: 127\.0\.0\.1:\d+ has closed the SSH connection that took the lock/,
+      );
       assert.equal(code, 0);
       assert.equal(await outputOnHost(sh`flock -n ${lockPath} echo free`), "free");
     } finally {
@@ -207,7 +212,7 @@ it("reports a master that cannot be queried, and exits with an error", async () 
     const { code, output } = await runLockCli("show");
     assert.match(
       output,
-      /^master-1\.example\.com: cannot be told: looking at the lock on master-1\S* failed: no SSH connection/,
+      /^master-1\.example\.com: could not check the lock: Checking the lock on master-1\S* failed.*SSH connection/,
     );
     assert.equal(code, 1);
   } finally {

@@ -20,16 +20,25 @@ const project = writeProject({
 });
 
 const mistakes: [words: string, says: RegExp][] = [
-  ["doctor --html --output missing/doctor.html", /^cannot write \S+missing\/doctor\.html \(ENOENT\)/],
-  ["drill --output missing/drill.txt", /^cannot write \S+missing\/drill\.txt \(ENOENT\)/],
-  ["plan --schema --output /dev/full", /^cannot write \/dev\/full \(ENOSPC\)/],
-  ["plan --schema --output folder", /^cannot write folder \(EISDIR\)/],
-  [`restore --host m0 --from gone.tar --sha256 ${"0".repeat(64)}`, /^cannot read the archive \S+gone\.tar \(ENOENT/m],
-  [`restore --host m0 --from noise.tar.gz --sha256 ${sha256Hex("noise")}`, /^cannot read the archive \S+noise/m],
-  ["backup --config-file empty.yaml", /empty\.yaml has no openshift-masters:masters/],
-  ["backup --config-file folder", /^cannot read the configuration \S+folder \(it is not a file/m],
-  ["record --archive folder", /^cannot read the record \S+transcript\.jsonl \(it is not a file\)/],
-  ["backup -C missing", /^cannot change to the folder "missing" \(ENOENT\)/],
+  [
+    "doctor --html --output missing/doctor.html",
+    /^Error: Could not write the output file \S+missing\/doctor\.html \(ENOENT\)/,
+  ],
+  ["drill --output missing/drill.txt", /^Error: Could not write the output file \S+missing\/drill\.txt \(ENOENT\)/],
+  ["plan --schema --output /dev/full", /^Error: Could not write the output file \/dev\/full \(ENOSPC\)/],
+  ["plan --schema --output folder", /^Error: Could not write the output file folder \(EISDIR\)/],
+  [
+    `restore --host m0 --from gone.tar --sha256 ${"0".repeat(64)}`,
+    /^Error: Could not read the archive \S+gone\.tar\.\s+ENOENT/m,
+  ],
+  [
+    `restore --host m0 --from noise.tar.gz --sha256 ${sha256Hex("noise")}`,
+    /^Error: Could not read the archive \S+noise/m,
+  ],
+  ["backup --config-file empty.yaml", /`openshift-masters:masters` is not set in \S*empty\.yaml/],
+  ["backup --config-file folder", /^Error: Could not read the configuration file \S+folder \(not a regular file/m],
+  ["record --archive folder", /^Error: Could not read the audit record \S+transcript\.jsonl \(not a regular file\)/],
+  ["backup -C missing", /^Error: Could not change to the folder "missing" \(ENOENT\)/],
 ];
 for (const [words, message] of mistakes)
   test(words, () => {
@@ -46,7 +55,7 @@ test("a closed pipe ends the output quietly; a full disk is reported", async () 
   const [stderr, [status]] = await Promise.all([text(child.stderr), once(child, "close") as Promise<[number]>]);
   assert.deepEqual([stderr, status], ["", 0]);
   const full = spawnSync(process.execPath, words, { stdio: ["ignore", openSync("/dev/full", "w")], encoding: "utf8" });
-  assert.match(full.stderr, /^cannot write the output \(ENOSPC[^\n]*\n$/);
+  assert.match(full.stderr, /^Could not write the output: ENOSPC[^\n]*\n$/);
   assert.equal(full.status, 1);
 });
 
@@ -55,11 +64,11 @@ const brokenLines: [line: string, says: RegExp][] = [
   ["{ sshPassphrase: CANARY, sshPassphrase: CANARY }", /at line 2, column \d+ \(duplicate key\)/],
   ['{ sshPassphrase: "CANARY\\q" }', /at line 2, column \d+ \(bad dq escape\)/],
   ["{ sshPassphrase: *CANARY }", /alias that cannot be resolved/],
-  ["{ sshPassphrase:CANARY }", /ssh\.sshPassphrase:\(not shown\): there is no such key/],
-  ["{ sshPassphrase CANARY }", /there is no such key/],
-  ["{ sshPasphrase: CANARY }", /ssh\.sshPasphrase: there is no such key/],
-  ["sshPassphrase=CANARY", /openshift-masters:ssh: .*expected object/],
-  ["[{ sshPassphrase: CANARY }]", /openshift-masters:ssh: .*expected object/],
+  ["{ sshPassphrase:CANARY }", /ssh\.sshPassphrase:\(not shown\): unknown key/],
+  ["{ sshPassphrase CANARY }", /unknown key/],
+  ["{ sshPasphrase: CANARY }", /ssh\.sshPasphrase: unknown key/],
+  ["sshPassphrase=CANARY", /openshift-masters:ssh: expected a mapping/],
+  ["[{ sshPassphrase: CANARY }]", /openshift-masters:ssh: expected a mapping/],
 ];
 for (const [line, message] of brokenLines)
   test(`ssh: ${line}`, () => {

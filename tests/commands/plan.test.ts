@@ -23,16 +23,22 @@ test("parses the format, the output file and the stack", () => {
     stack: "prod",
     configFile: undefined,
   });
-  assert.throws(() => planOptions(split("--html --json")), /one form at a time\nusage: /);
+  assert.throws(
+    () => planOptions(split("--html --json")),
+    /only one of --html, --markdown, --json and --schema\. Usage:\n.*plan/,
+  );
   assert.equal(doctorOptions(split("--json")).form, "json");
-  assert.throws(() => doctorOptions(["--yes"]), /usage: .*doctor/);
+  assert.throws(() => doctorOptions(["--yes"]), /Usage:\n.*doctor/);
 });
 
 test("--approved is removed from pulumi's arguments, and requires a preview", () => {
   for (const words of ["up --approved 7f3a --yes", "up --approved=7f3a --yes"])
     assert.deepEqual(parseApprovedOption(split(words)), { approved: "7f3a", rest: ["up", "--yes"] });
-  assert.throws(() => parseApprovedOption(split("up --approved")), /takes the name of a plan/);
-  assert.throws(() => parseApprovedOption(split("up -f --approved 7f3a")), /leave out --skip-preview/);
+  assert.throws(
+    () => parseApprovedOption(split("up --approved")),
+    /--approved needs a value\. Pass the ID of the plan/,
+  );
+  assert.throws(() => parseApprovedOption(split("up -f --approved 7f3a")), /Remove --skip-preview/);
 });
 
 test("a preview that produces a different plan is refused, and the differences are shown", async (t) => {
@@ -57,13 +63,13 @@ test("a preview that produces a different plan is refused, and the differences a
     assert.equal(refusalUnlessApproved(approved.plan), undefined);
     assert.match(
       refusalUnlessApproved(other.plan)?.message ?? "",
-      new RegExp(`is ${other.plan} now, and ${approved.plan} is approved`),
+      new RegExp(`approved plan is ${approved.plan}, but the current plan is ${other.plan}`),
     );
     used = environment[planFileVariable] ?? "";
     writeFileSync(used, JSON.stringify(other));
     return Promise.resolve(255);
   });
   assert.equal(code, 255);
-  assert.deepEqual(messages, ["Against the approved plan:\n  new: the acknowledged risk authority-lost"]);
+  assert.deepEqual(messages, ["Differences from the approved plan:\n  added: acknowledged risk authority-lost"]);
   assert.ok(!existsSync(used) && readFileSync(file, "utf8") !== "");
 });

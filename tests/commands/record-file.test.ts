@@ -27,9 +27,9 @@ test("a retirement is found behind more nightly backups than fit into memory", (
     assert.equal(ran.status, 0, ran.stderr);
     return ran.stdout;
   };
-  assert.match(record("120000"), /^who +ops@vm[^]*^retired +m3$/m);
-  assert.match(record("--html"), /<h1>Retirement of m3<\/h1>[^]*no seal is broken/);
-  assert.match(record(), /^449 earlier runs[^]* 1 +35 +done\n$/);
+  assert.match(record("120000"), /^user +ops@vm[^]*^retired +m3$/m);
+  assert.match(record("--html"), /<h1>Retirement of m3<\/h1>[^]*all seals are valid/);
+  assert.match(record(), /^Not shown: 449 earlier runs[^]* 1 +35 +done\n$/);
 });
 
 test("two runs that got the same id on different days are two runs", () => {
@@ -43,13 +43,16 @@ test("two runs that got the same id on different days are two runs", () => {
 test("a run whose first line is missing is reported as altered, on the terminal and on the page", () => {
   const [first = "", ...rest] = retirement;
   for (const lines of [rest.slice(2), [first.slice(0, 60), ...rest], withoutSeals(rest)])
-    assert.match(verifyRecord(lines).lines.join("\n"), /^ALTERED.*\n {2}120000-aaaaaa: its beginning is missing/);
+    assert.match(
+      verifyRecord(lines).lines.join("\n"),
+      /^ALTERED.*\n {2}run 120000-aaaaaa: the first lines are missing/,
+    );
   for (const words of [[], ["--html"]]) {
     const { status, stdout } = recordOf([first.slice(0, 60), ...rest], ...words);
     assert.equal(status, 1);
     assert.match(stdout, /ALTERED/);
-    assert.match(stdout, /1 lines are cut short, or not ours/);
-    assert.doesNotMatch(stdout, /no seal is broken/);
+    assert.match(stdout, /has 1 invalid line \(truncated/);
+    assert.doesNotMatch(stdout, /all seals are valid/);
   }
 });
 
@@ -60,7 +63,10 @@ test("a run without seals is reported as altered if its version wrote seals, and
     ...["version 0.2.0", "version 0.12.0", "version 1.0.0", commit("b761816e")].map((program) => ({ program })),
     { program: `${commit("1234567")}+changes`, version: "0.13.0" },
   ])
-    assert.match(verifyRecord(bare(begin)).lines.join("\n"), /^ALTERED.*\n.* has no seals, although its version/);
+    assert.match(
+      verifyRecord(bare(begin)).lines.join("\n"),
+      /^ALTERED.*\n.* have no hashes, although the release that ran it writes them/,
+    );
   for (const program of ["version 0.1.0", commit("3785390"), "unknown"]) {
     const { good, sealed, lines } = verifyRecord(bare({ program }));
     assert.deepEqual([good, sealed, lines.length], [true, false, 1]);
@@ -68,14 +74,14 @@ test("a run without seals is reported as altered if its version wrote seals, and
   for (const words of [[], ["--html"]]) {
     const { status, stdout } = recordOf(bare({ program: "version 0.1.0" }), ...words);
     assert.equal(status, 0);
-    assert.match(stdout, /120000-aaaaaa has no seals/);
+    assert.match(stdout, /Tampering cannot be detected in run 120000-aaaaaa\. .* no seals/);
   }
 });
 
 test("a transcript of random data is reported as altered, even if it is one endless line", () => {
   const { status, stderr } = recordOf(["noise", "x".repeat(3 * 2 ** 20)]);
   assert.equal(status, 1);
-  assert.match(stderr, /^ALTERED: none of the \d lines of \S+ can be read/);
+  assert.match(stderr, /^Error: .* ALTERED .* no valid line\.\s+\S+ has \d lines that cannot be parsed/);
 });
 
 test("a transcript that was copied through Windows keeps its seals", () => {
@@ -91,7 +97,10 @@ test("a folder without a transcript is refused if it was given explicitly, or if
   ]) {
     const { status, stderr } = runCli(["record", "--quiet", "-C", folder, ...words]);
     assert.equal(status, 1);
-    assert.match(stderr, /^there is no (?:record \S+typo\/transcript\.jsonl: check|run in the record)/);
+    assert.match(
+      stderr,
+      /^Error: The audit record (?:\S+typo\/transcript\.jsonl does not exist\.\s+Check|has no runs)/,
+    );
   }
   assert.ok(!existsSync(join(folder, "done.html")));
 });
@@ -107,7 +116,7 @@ test("escape sequences in an altered transcript reach neither the terminal nor t
   const lines = sealedRun(`a${hostile}`, 1, { leaves: [hostile] }).filter((_, at) => at !== 2);
   for (const words of [[], ["--html"]]) {
     const { stdout, stderr } = recordOf(lines, ...words);
-    assert.match(stdout, /ALTERED[^]*a\\x1b\[2J\\u202e, between/);
+    assert.match(stdout, /ALTERED[^]*a\\x1b\[2J\\u202e: the hash chain is broken between/);
     assert.doesNotMatch(stdout + stderr, /[\x1b\u202e]/);
   }
 });

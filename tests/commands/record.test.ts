@@ -23,9 +23,9 @@ const write = (...entries: RecordEntry[]) => {
 
 test("handles an empty record and an invalid argument", () => {
   const { status, stdout } = runRecord("--cwd", writeProject({ "Pulumi.prod.yaml": stackText() }));
-  assert.deepEqual([status, stdout.startsWith("there is no record yet")], [0, true]);
-  assert.throws(() => recordOptions(["--what"]), { name: "Refusal", message: /usage: npm run record/ });
-  assert.throws(() => recordOptions(["a", "b"]), { name: "Refusal", message: /one run at a time/ });
+  assert.deepEqual([status, /^The audit record \(\S+\) is empty/.test(stdout)], [0, true]);
+  assert.throws(() => recordOptions(["--what"]), { name: "Refusal", message: /Usage:\n {2}npm run record/ });
+  assert.throws(() => recordOptions(["a", "b"]), { name: "Refusal", message: /Specify only one run/ });
 });
 
 test("shows a run as in progress if its process exists, and as killed if the pid is reused or on another machine", () => {
@@ -36,7 +36,7 @@ test("shows a run as in progress if its process exists, and as killed if the pid
   );
   write({ ...beginEntry("reused", process.pid, hostname()), at: "2001-01-01T00:00:00.000Z" });
   const { stdout } = runRecord("--archive", archive);
-  assert.match(stdout, /^alive .* under way$/m);
+  assert.match(stdout, /^alive .* still running$/m);
   for (const run of ["killed", "away", "reused"])
     assert.match(stdout, new RegExp(`^${run} .* killed between two steps$`, "m"));
 });
@@ -57,8 +57,8 @@ test("uses the stack's archive folder, and does not need its passphrase", () => 
   assert.match(stdout, /^run +alive$/m);
   const unknown = runRecord("--config-file", config, "nobody");
   assert.deepEqual(
-    [unknown.status, unknown.stderr.split("\n")[0]],
-    [1, "there is no run nobody in the record; `npm run record` lists them"],
+    [unknown.status, ...unknown.stderr.split("\n\n").slice(0, 2)],
+    [1, "Error: The audit record has no run nobody.", "  Run `npm run record` to list the recorded runs."],
   );
 });
 
@@ -66,7 +66,7 @@ test("lists fifty runs unless --all is given, and counts truncated lines", () =>
   write(...Array.from({ length: 60 }, (_, n) => beginEntry(`many-${n}`, 2 ** 22 + 1, hostname())));
   appendFileSync(join(archive, "transcript.jsonl"), '{"at"');
   const { stdout } = runRecord("--archive", archive);
-  assert.deepEqual([stdout.match(/^many-/gm)?.length, /^14 earlier runs/m.test(stdout)], [50, true]);
-  assert.match(stdout, /^1 lines are cut short, or not ours$/m);
+  assert.deepEqual([stdout.match(/^many-/gm)?.length, /^Not shown: 14 earlier runs/m.test(stdout)], [50, true]);
+  assert.match(stdout, /^The audit record has 1 invalid line \(truncated/m);
   assert.equal(runRecord("--archive", archive, "--all").stdout.match(/^many-/gm)?.length, 60);
 });

@@ -65,16 +65,19 @@ describe("the record", () => {
     assert.equal(verifyRecord(lines, journals).good, true);
     assert.match(
       verificationText(lines, journals),
-      /^7 lines in the journals of 1 host are the same in the record\nthe journal of node-2 could not be read: .*REFUSED/,
+      /^7 lines in the journal of 1 host match the audit record\.\nCould not read the journal of node-2: .*REFUSED/,
     );
   });
 
   it("reports if the journals no longer have a run, or if only they have it", () => {
     assert.equal(
       verificationText(lines, { lines: { a: [] }, silent: {} }),
-      "no journal of a host has lines of it any more",
+      "No host's journal still has lines of this audit record to compare with.",
     );
-    assert.match(verificationText([], journals), /^the journals of 1 host alone have these lines/);
+    assert.match(
+      verificationText([], journals),
+      /^The lines in the journal of 1 host are not in the local audit record/,
+    );
   });
 
   const alterations: [what: string, alter: (all: string[]) => string[]][] = [
@@ -90,7 +93,7 @@ describe("the record", () => {
       assert.equal(proof.good, false);
       assert.match(
         proof.lines.join("\n"),
-        /^ALTERED: .*\n {2}095129-a1b2c3(?:, between \d\d:\d\d:\d\d \(| has no seals)/,
+        /^ALTERED: .*\n {2}run 095129-a1b2c3: (?:the hash chain is broken between \d\d:\d\d:\d\d \(|the lines have no hashes)/,
       );
     });
 
@@ -99,7 +102,7 @@ describe("the record", () => {
     assert.equal(verifyRecord(without).good, true);
     assert.match(
       verificationText(without, journals),
-      /DIFFERENT: the journals .*\n(?: {2}node-1, 095129-a1b2c3, .*\n)+/,
+      /DIFFERENT: the hosts' journals .*\n(?: {2}journal of node-1, run 095129-a1b2c3, .*\n)+/,
     );
   });
 
@@ -135,7 +138,7 @@ it("can be read from the journals if it is lost, but without the result of each 
   const page = recordHtml(
     evidenceOf({ lines: found, runs, archive: join(folder, "gone"), journals }, run, () => false),
   );
-  assert.match(page, /unknown: it is in the hosts&#39; journals alone/);
-  assert.match(page, /the journals of 1 host alone have these lines/);
-  assert.doesNotMatch(page, /ALTERED|no seal is broken/);
+  assert.match(page, /unknown \(found only in the hosts&#39; journals\)/);
+  assert.match(page, /The lines in the journal of 1 host are not in the local audit record/);
+  assert.doesNotMatch(page, /ALTERED|all seals are valid/);
 });

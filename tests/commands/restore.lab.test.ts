@@ -28,6 +28,7 @@ import type { Settings } from "../../providers/formats/settings.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { parseRecord } from "../../providers/remote/record/read.ts";
 import { type Sshd, startSshd, testUser } from "../remote/sshd.ts";
+import { unwrappedErrors } from "../support/environment.ts";
 
 const top = realpathSync(mkdtempSync(join(tmpdir(), "restore-tool-")));
 const at = (name: string) => join(top, name);
@@ -74,7 +75,10 @@ const restoreArgs = (...more: string[]) => [
   ...["--from", archive, ...more],
 ];
 const run = (...more: string[]) => {
-  const { status, stdout, stderr } = spawnSync(process.execPath, restoreArgs(...more), { encoding: "utf8" });
+  const { status, stdout, stderr } = spawnSync(process.execPath, restoreArgs(...more), {
+    encoding: "utf8",
+    env: { ...process.env, ...unwrappedErrors },
+  });
   return { status, output: stdout + stderr };
 };
 
@@ -82,8 +86,8 @@ test("--list only lists", () => {
   writeFileSync(keptPath, "wrong\n");
   const { status, output } = run("--list");
   assert.equal(status, 0, output);
-  assert.match(output, /^ {2}differs {2}0640 \d+:\d+ {2}\/.*\/live\/kept {2}\(there: content\)$/m);
-  assert.match(output, /^ {2}2 are the same already$/m);
+  assert.match(output, /^ {2}differs {2}0640 \d+:\d+ {2}\/.*\/live\/kept {2}\(different on the host: content\)$/m);
+  assert.match(output, /^ {2}files and folders that already match the backup: 2$/m);
   assert.equal(readFileSync(keptPath, "utf8"), "wrong\n");
   assert.ok(!existsSync(at("backup")));
 });
@@ -96,7 +100,7 @@ test("prompts on a terminal, and stops if the answer is no", () => {
     input: "no\n",
     encoding: "utf8",
   });
-  assert.match(ran.stdout, /Put these 1 back on master-1\.example\.com\? \(yes\/no\)/);
+  assert.match(ran.stdout, /Restore 1 file or folder on master-1\.example\.com\? \(yes\/no\)/);
   assert.equal(ran.status, 1, ran.stdout);
   assert.equal(readFileSync(keptPath, "utf8"), "wrong\n");
 });
@@ -109,17 +113,17 @@ test("proceeds without a terminal, keeps the old file and lists the changes, and
   assert.equal(readFileSync(at(`live/${old}`), "utf8"), "wrong\n");
   assert.match(
     output,
-    new RegExp(`in place on[^]*/live/kept \\(the old one: .*/live/${old}\\)[^]*nothing was restarted`),
+    new RegExp(`Restored on[^]*/live/kept \\(previous version: .*/live/${old}\\)[^]*No service was restarted`),
   );
   const transcript = readFileSync(at("archive/transcript.jsonl"), "utf8");
   const [recorded] = parseRecord(transcript.split("\n")).runs;
   assert.deepEqual([recorded?.begin?.stays, recorded?.end?.result], [["master-1.example.com"], "done"]);
   const titles = [...(recorded?.steps.values() ?? [])].map(({ begin, end }) => [begin.host, begin.title, end?.result]);
-  assert.deepEqual(titles, [["master-1.example.com", `put 1 files and folders back from ${archive}`, "done"]]);
+  assert.deepEqual(titles, [["master-1.example.com", `restore 1 file or folder from ${archive}`, "done"]]);
   const again = run();
   assert.equal(again.status, 0);
-  assert.match(again.output, /3 are the same already/);
-  assert.doesNotMatch(again.output, /in place on/);
+  assert.match(again.output, /already match the backup: 3$/m);
+  assert.doesNotMatch(again.output, /Restored on/);
 });
 
 test("another machine is refused unless it is acknowledged", () => {
@@ -127,7 +131,7 @@ test("another machine is refused unless it is acknowledged", () => {
   writeFileSync(manifestPath(archive), manifest.replace(/"machineId":"[0-9a-f]*"/, `"machineId":"${"0".repeat(32)}"`));
   const refused = run();
   assert.equal(refused.status, 1);
-  assert.match(refused.output, /the backup is of master-1\.example\.com \(machine id 0+\).*--other-machine/);
+  assert.match(refused.output, /The backup was taken on master-1\.example\.com \(machine id 0+\)[^]*--other-machine/);
   assert.doesNotMatch(refused.output, /at .*\.ts:\d+/);
   assert.equal(run("--other-machine").status, 0);
   writeFileSync(manifestPath(archive), manifest);
@@ -171,7 +175,7 @@ test("a secret passphrase comes from the environment, and a typo in the configur
     environment: {},
   });
   writeFileSync(secret, text.replace("masters:backup", "masters:bakcup"));
-  assert.throws(() => readSettingsOf(secret, {}), /there is no key openshift-masters:bakcup/);
+  assert.throws(() => readSettingsOf(secret, {}), /Unknown key in the stack configuration: openshift-masters:bakcup/);
 });
 
 test("settings that a program set itself are read from the state of the last up", () => {

@@ -42,5 +42,5 @@ config:
     Object.fromEntries(Object.entries(engines).map(([key, { value, objectValue }]) => [key, objectValue ?? value])),
   );
   assert.equal(settingsFromConfig(ours, {}).backup.encrypt, "./backup.pub");
-  assert.match(runCli(["record", "-C", folder], environment).stderr, /there are several stacks/);
+  assert.match(runCli(["record", "-C", folder], environment).stderr, /The project has several stacks/);
 });

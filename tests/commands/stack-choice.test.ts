@@ -24,7 +24,11 @@ test("with two stacks, every command refuses to guess", () => {
   for (const command of ["backup", "drill", "doctor", "record", "lock show", "restore --host m0 --from a.tar"]) {
     const { status, stderr } = runCli([...command.split(" "), "--cwd", two]);
     assert.equal(status, 1, command);
-    assert.match(stderr, /^there are several stacks \(prod, staging\): name one with --stack/, command);
+    assert.match(
+      stderr,
+      /^Error: The project has several stacks: prod, staging\.\s+Select a stack with --stack/,
+      command,
+    );
   }
 });
 
@@ -37,11 +41,14 @@ test("the options come first, then PULUMI_STACK, then the only stack", () => {
   assert.equal(fileOf(two, { stack: "acme/openshift-masters/prod" }), "Pulumi.prod.yaml");
   assert.equal(archiveOf(["record", "-C", two], { PULUMI_STACK: "staging" }), join(two, "of-staging"));
   assert.equal(fileOf(writeProject({ "Pulumi.prod.yaml": "" }), {}, ""), "Pulumi.prod.yaml");
-  assert.throws(() => fileOf(two, {}, "gone"), /there is no configuration \S+Pulumi\.gone\.yaml/);
-  assert.throws(() => fileOf(two, { stack: "" }, "prod"), /there is no configuration/);
-  assert.throws(() => fileOf(writeProject({}), {}), /run this in the project's folder, or name that folder with --cwd/);
+  assert.throws(() => fileOf(two, {}, "gone"), /\S+Pulumi\.gone\.yaml does not exist/);
+  assert.throws(() => fileOf(two, { stack: "" }, "prod"), /The stack configuration \S+ does not exist/);
+  assert.throws(
+    () => fileOf(writeProject({}), {}),
+    /Run the command in the project's folder, or pass that folder with --cwd/,
+  );
   const copy = writeProject({ "Pulumi.prod.yaml": "", "Pulumi.prod.old.yaml": "" });
-  assert.throws(() => fileOf(copy, {}), /several stacks \(prod, prod\.old\)/);
+  assert.throws(() => fileOf(copy, {}), /several stacks: prod, prod\.old\./);
 });
 
 test("only the checkout's own `prod` is an example", () => {
@@ -80,7 +87,7 @@ test("a misspelt prefix is refused, as `up` refuses it", () => {
   });
   const { status, stderr } = runCli(["backup", "--quiet", "-C", folder]);
   assert.equal(status, 1);
-  assert.match(stderr, /Pulumi\.prod\.yaml: nothing reads openshift-master:backup: /);
+  assert.match(stderr, /Pulumi\.prod\.yaml: .* misspelled prefix in openshift-master:backup\./);
 });
 
 test("a file with another encoding or other line breaks has the same keys", () => {

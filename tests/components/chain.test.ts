@@ -287,7 +287,10 @@ describe("settings that the program passes in code", () => {
   });
   it("are refused if a key is unknown or a value is invalid, with what was expected", async () => {
     const wrong = { master: {} } as ControlPlaneSettings;
-    await assert.rejects(declared({}, wrong), /ControlPlane has no setting master; there are ssh, masters/);
+    await assert.rejects(
+      declared({}, wrong),
+      /Unknown setting passed to ControlPlane: master\.\s+Use one of these settings: ssh, masters/,
+    );
     await assert.rejects(declared({}, { masters: {} }), /openshift-masters:masters: expected at least one master/);
   });
 });

@@ -6,9 +6,10 @@ import { join } from "node:path";
 import { after, before, beforeEach, it, mock } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { settingsWith, mastersOf } from "../support/world.ts";
+import { unwrappedErrors } from "../support/environment.ts";
 
 const home = mkdtempSync(join(tmpdir(), "program-"));
-const pulumiEnvironment = { PULUMI_HOME: home, PULUMI_IGNORE_AMBIENT_PLUGINS: "1" };
+const pulumiEnvironment = { PULUMI_HOME: home, PULUMI_IGNORE_AMBIENT_PLUGINS: "1", ...unwrappedErrors };
 const switchOff = "PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION";
 const savedEnvironment = { ...process.env };
 const registered: string[] = [];
@@ -58,11 +59,11 @@ it("refuses before registering anything if Pulumi may not download the plugin", 
     assert.ok(pulumi.RunError.isInstance(error), String(error));
     assert.match(
       error.message,
-      /^openshift-masters:loadBalancers\.f5 \(kind: command\) needs pulumi's plugin "command"/,
+      /Nothing was changed\.\s+Error: The Pulumi plugin "command" [^]*`kind: command` in `openshift-masters:loadBalancers\.f5`/,
     );
     assert.match(
       error.message,
-      /plugin install resource command .*Nothing was touched\.\n\nMore under "The plugin" in \/.*\/docs\/load-balancers\.md$/,
+      /plugin install resource command [^]*\n {2}See \/.*\/docs\/how-to\/use-another-load-balancer\.md#install-the-command-plugin$/,
     );
     assert.doesNotMatch(error.message, /hunter2/);
     return true;
@@ -73,7 +74,7 @@ it("refuses before registering anything if Pulumi may not download the plugin", 
 it("warns and registers the provider first if Pulumi may download the plugin", async () => {
   process.env[switchOff] = "0";
   await runStackProgram({ f5 });
-  assert.match(warned.mock.calls[0]?.arguments[0] ?? "", /plugin install resource command .*nothing is touched\.$/);
+  assert.match(warned.mock.calls[0]?.arguments[0] ?? "", /plugin install resource command .*nothing is changed\.$/);
   assert.deepEqual(registered.slice(0, 3), ["control-plane", "command", "preflight"]);
 });
 

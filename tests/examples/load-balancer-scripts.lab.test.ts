@@ -199,7 +199,7 @@ describe("f5.sh", () => {
     members.set(`/Common/${m1}:8443`, "down");
     const ran = await set([m0, m1, m2, m3], { F5_WAIT: "1" });
     assert.equal(ran.code, 1);
-    assert.match(ran.output, /should hold\n[\s\S]*and holds\n192\.168\.55\.12:8443 down\n/);
+    assert.match(ran.output, /Expected these members, all up:\n[\s\S]*Found:\n192\.168\.55\.12:8443 down\n/);
     assert.match(ran.output, /^lb: verify failed; exit status 1$/m);
   });
 
@@ -221,8 +221,8 @@ describe("f5.sh", () => {
 
   it("an empty server list, an IPv6 address and a missing pool are refused", async () => {
     for (const [pool, expected] of [
-      [wanted(), /refusing to empty the pool/],
-      [poolEnvironment("lb", { a: "[fd00::1]:8443" }), /IPv4 addresses only/],
+      [wanted(), /lists no servers\. This script never empties the pool/],
+      [poolEnvironment("lb", { a: "[fd00::1]:8443" }), /supports only IPv4 addresses/],
       [{}, /OPENSHIFT_MASTERS_POOL/],
       [{ OPENSHIFT_MASTERS_POOL: "{" }, /parse error/],
     ] as const) {
@@ -341,7 +341,7 @@ writeFileSync(${JSON.stringify(state)}, JSON.stringify(targets));
     holds({ [m0]: "healthy", [m1]: "unhealthy", [m3]: "healthy" });
     const ran = await set([m0, m1], { AWS_WAIT: "1" });
     assert.equal(ran.code, 1);
-    assert.match(ran.output, /and are\n192\.168\.55\.12:8443 unhealthy\n/);
+    assert.match(ran.output, /Found:\n192\.168\.55\.12:8443 unhealthy\n/);
     assert.match(ran.output, /^lb: set failed, verify was not run; exit status 1$/m);
     assert.equal(targets()[`${m3}:8443`], "healthy");
   });
@@ -360,7 +360,7 @@ writeFileSync(${JSON.stringify(state)}, JSON.stringify(targets));
     assert.doesNotMatch(ran.output, /wrong-one/);
     const empty = await set([]);
     assert.equal(empty.code, 1);
-    assert.match(empty.output, /refusing to empty the target group/);
+    assert.match(empty.output, /lists no servers\. This script never empties the target group/);
     assert.deepEqual(targets(), healthy(m0, m1, m2, m3));
   });
 

@@ -31,14 +31,14 @@ test("refuses to leave a key empty, and reports the line", () => {
     "FLANNEL_ETCD_ENDPOINTS=https://a:2379,https://192.168.55.21:2379\n\nFLANNEL_ETCD=https://192.168.55.21:2379\n";
   assert.throws(() => dropEndpoint(conf, host), {
     name: "Refusal",
-    message: /line 3: refusing to leave FLANNEL_ETCD empty/,
+    message: /line 3: Removing \S+ would leave FLANNEL_ETCD empty/,
   });
 });
 
 test("refuses an assignment that it cannot parse", () => {
   assert.throws(() => dropEndpoint("FLANNEL_ETCD=$FLANNEL_ETCD_ENDPOINTS\n", host), {
     name: "Refusal",
-    message: /line 1: .*FLANNEL_ETCD /,
+    message: /line 1: .*value of FLANNEL_ETCD\. /,
   });
 });
 

@@ -151,23 +151,31 @@ test("keeps the anchor and comment of masterCount, and does not add the key if i
 const REFUSED: [what: string, yaml: string, message: RegExp][] = [
   ["an empty file", "", /not a YAML mapping/],
   ["a list", "- a\n", /not a YAML mapping/],
-  ["two documents", "a: 1\n---\nb: 1\n", /line 2: more than one/],
-  ["a syntax error", 'a: 1\nb: "x\n', /line [23]: not valid YAML/],
+  ["two documents", "a: 1\n---\nb: 1\n", /line 2: The file contains more than one YAML document/],
+  ["a syntax error", 'a: 1\nb: "x\n', /line [23]: The file is not valid YAML/],
   [
     "a duplicate of the key to edit",
     `${urls("\n  - https://a:1")}etcdClientInfo: {}\n`,
-    /etcdClientInfo stands there twice/,
+    /The key etcdClientInfo is set more than once/,
   ],
-  ["the list twice", urls("\n  - https://a:1\n  urls: []"), /line 2 and line 4: urls stands there twice/],
-  ["no URL left", urls("\n  - https://192.168.55.21:2379"), /line 3: refusing to leave etcdClientInfo.urls empty/],
+  ["the list twice", urls("\n  - https://a:1\n  urls: []"), /line 2 and line 4: The key urls is set more than once/],
+  [
+    "no URL left",
+    urls("\n  - https://192.168.55.21:2379"),
+    /line 3: Removing \S+ would leave etcdClientInfo.urls empty/,
+  ],
   [
     "no URL left in a flow-style list",
     urls(" [https://master-3.example.com:1, https://192.168.55.21:2379]"),
-    /line 2: refusing to leave/,
+    /line 2: Removing \S+ would leave/,
   ],
   ["an alias in the list", `u: &u https://a:1\n${urls("\n  - *u\n  - https://192.168.55.21:2379")}`, /line 4: .*alias/],
-  ["an alias for the list", `u: &u [https://a:1]\n${urls(" *u")}`, /line 3: urls is an alias/],
-  ["a merge key", "b: &b {urls: [https://a:1]}\netcdClientInfo:\n  <<: *b\n", /line 3: urls may come from a merge key/],
+  ["an alias for the list", `u: &u [https://a:1]\n${urls(" *u")}`, /line 3: urls is a YAML alias/],
+  [
+    "a merge key",
+    "b: &b {urls: [https://a:1]}\netcdClientInfo:\n  <<: *b\n",
+    /line 3: urls may come from a YAML merge key/,
+  ],
   [
     "a merge key of YAML 1.1",
     "%YAML 1.1\n---\nb: &b {urls: [https://a:1]}\netcdClientInfo:\n  <<: *b\n",
@@ -178,7 +186,7 @@ const REFUSED: [what: string, yaml: string, message: RegExp][] = [
   ["a string instead of the list", urls(" https://a:1"), /line 2: .*not a list/],
   ["comments around the comma", urls(" [https://a:1, # x\n    https://192.168.55.21:2379]"), /line 3: .*comments/],
   ["a count in words", "kubernetesMasterConfig:\n  masterCount: four\n", /line 2: .*whole number/],
-  ["a count by alias", "n: &n 4\nkubernetesMasterConfig:\n  masterCount: *n\n", /line 3: masterCount is an alias/],
+  ["a count by alias", "n: &n 4\nkubernetesMasterConfig:\n  masterCount: *n\n", /line 3: masterCount is a YAML alias/],
 ];
 for (const [what, yaml, message] of REFUSED) {
   test(`refuses ${what}`, () => assert.throws(() => dropMasterFromConfig(yaml, host, 3), { name: "Refusal", message }));

@@ -19,10 +19,11 @@ function problemsOf(raw: RawSettings): string[] {
   } catch (error) {
     assert.ok(error instanceof Refusal, String(error));
     const [head, ...lines] = error.message.split("\n");
-    assert.equal(head, "refusing the stack's configuration, nothing was touched:");
+    assert.equal(head, "The stack configuration is not valid.");
+    assert.equal(lines.pop(), "Correct these keys in `Pulumi.<stack>.yaml`.");
     return lines.map((line) => {
-      assert.match(line, /^ {2}- openshift-masters:/);
-      return line.slice("  - openshift-masters:".length);
+      assert.match(line, /^- openshift-masters:/);
+      return line.slice("- openshift-masters:".length);
     });
   }
 }
@@ -37,63 +38,63 @@ const commandWithEnvironment = (variables: unknown): RawSettings => command({ en
 
 describe("an invalid value is reported with the key's path, the expected form and the actual value", () => {
   const cases: [what: string, raw: RawSettings, line: RegExp][] = [
-    ["an unknown key of the stack", withKey("mastres", {}), /^mastres: there is no such key$/],
-    ["an unknown key of ssh", withKey("ssh", { hostKeyCheck: false }), /^ssh\.hostKeyCheck: there is no such key$/],
+    ["an unknown key of the stack", withKey("mastres", {}), /^mastres: unknown key$/],
+    ["an unknown key of ssh", withKey("ssh", { hostKeyCheck: false }), /^ssh\.hostKeyCheck: unknown key$/],
     [
       "an unknown key of a master",
       oneMaster(name, { address: "10.0.0.1", ip: "10.0.0.1" }),
-      /^masters\.master-0\.example\.com\.ip: there is no such key$/,
+      /^masters\.master-0\.example\.com\.ip: unknown key$/,
     ],
     [
       "an unknown key of a load balancer",
       lb({ address: "10.0.0.9", file: "/a" }),
-      /^loadBalancers\.lb-0\.example\.com\.file: there is no such key$/,
+      /^loadBalancers\.lb-0\.example\.com\.file: unknown key$/,
     ],
     [
       "an unknown key of the bastion",
       withKey("ssh", { bastion: { host: "b", user: "u", key: "k" } }),
-      /^ssh\.bastion\.key: there is no such key$/,
+      /^ssh\.bastion\.key: unknown key$/,
     ],
-    ["no masters", withKey("masters", undefined), /^masters: .*expected record.*, got nothing$/],
-    ["an empty list of masters", withKey("masters", {}), /^masters: expected at least one master, got \{\}$/],
-    ["an array of masters", withKey("masters", [name]), /^masters: .*expected record.*got \["master-0/],
-    ["no inventory", withKey("inventory", undefined), /^inventory: .*expected object.*got nothing$/],
+    ["no masters", withKey("masters", undefined), /^masters: this key is required, but is not set$/],
+    ["an empty list of masters", withKey("masters", {}), /^masters: expected at least one master, but found \{\}$/],
+    ["an array of masters", withKey("masters", [name]), /^masters: expected a mapping, but found \["master-0/],
+    ["no inventory", withKey("inventory", undefined), /^inventory: this key is required, but is not set$/],
     [
       "an upper-case host name",
       oneMaster("Master-0.example.com", { address: "10.0.0.1" }),
-      /^masters\.Master-0\.example\.com: expected a host name as of RFC 1123, in lower case, got "Master-0\.example\.com"$/,
+      /^masters\.Master-0\.example\.com: expected a lower-case host name \(RFC 1123\), but found "Master-0\.example\.com"$/,
     ],
     [
       "a host name with an underscore",
       oneMaster("master_0", { address: "10.0.0.1" }),
-      /^masters\.master_0: expected a host name/,
+      /^masters\.master_0: expected a lower-case host name/,
     ],
     [
       "a host name that begins with a dash",
       oneMaster("-rf", { address: "10.0.0.1" }),
-      /^masters\.-rf: expected a host name/,
+      /^masters\.-rf: expected a lower-case host name/,
     ],
-    ["a label of 64 letters", oneMaster("a".repeat(64), { address: "10.0.0.1" }), /: expected a host name/],
-    ["an empty label", oneMaster("master..com", { address: "10.0.0.1" }), /: expected a host name/],
+    ["a label of 64 letters", oneMaster("a".repeat(64), { address: "10.0.0.1" }), /: expected a lower-case host name/],
+    ["an empty label", oneMaster("master..com", { address: "10.0.0.1" }), /: expected a lower-case host name/],
     [
       "a master that is only its address",
       oneMaster(name, "10.0.0.1"),
-      /^masters\.master-0\.example\.com: .*expected object.*got "10\.0\.0\.1"$/,
+      /^masters\.master-0\.example\.com: expected a mapping, but found "10\.0\.0\.1"$/,
     ],
     [
       "a master without its address",
       oneMaster(name, {}),
-      /^masters\.master-0\.example\.com\.address: .*expected string.*got nothing$/,
+      /^masters\.master-0\.example\.com\.address: this key is required, but is not set$/,
     ],
     [
       "an address out of range",
       oneMaster(name, { address: "10.0.0.256" }),
-      /^masters\.master-0\.example\.com\.address: expected an IP address or a host name, got "10\.0\.0\.256"$/,
+      /^masters\.master-0\.example\.com\.address: expected an IP address or a host name, but found "10\.0\.0\.256"$/,
     ],
     [
       "an address of three numbers",
       oneMaster(name, { address: "10.0.1" }),
-      /address: expected an IP address or a host name, got "10\.0\.1"$/,
+      /address: expected an IP address or a host name, but found "10\.0\.1"$/,
     ],
     ["an address with a port", oneMaster(name, { address: "10.0.0.1:22" }), /address: expected an IP address/],
     [
@@ -104,43 +105,59 @@ describe("an invalid value is reported with the key's path, the expected form an
     [
       "an address that ends with a newline",
       oneMaster(name, { address: "10.0.0.1\n" }),
-      /address: expected an IP address or a host name, got "10\.0\.0\.1\\n"$/,
+      /address: expected an IP address or a host name, but found "10\.0\.0\.1\\n"$/,
     ],
-    ["a port of 0", withKey("ssh", { port: 0 }), /^ssh\.port: .*>=1, got 0$/],
-    ["a port above 65535", withKey("ssh", { port: 65536 }), /^ssh\.port: .*<=65535, got 65536$/],
-    ["a port in quotes", withKey("ssh", { port: "22" }), /^ssh\.port: .*expected number.*got "22"$/],
-    ["become in quotes", withKey("ssh", { become: "yes" }), /^ssh\.become: .*expected boolean.*got "yes"$/],
+    ["a port of 0", withKey("ssh", { port: 0 }), /^ssh\.port: .*>=1, but found 0$/],
+    ["a port above 65535", withKey("ssh", { port: 65536 }), /^ssh\.port: .*<=65535, but found 65536$/],
+    ["a port in quotes", withKey("ssh", { port: "22" }), /^ssh\.port: expected a number, but found "22"$/],
+    ["become in quotes", withKey("ssh", { become: "yes" }), /^ssh\.become: expected true or false, but found "yes"$/],
     [
       "a user of two lines",
       withKey("ssh", { user: "root\nops" }),
-      /^ssh\.user: expected one line of text, got "root\\nops"$/,
+      /^ssh\.user: expected one line of text, but found "root\\nops"$/,
     ],
     [
       "a bastion without its user",
       withKey("ssh", { bastion: { host: "b" } }),
-      /^ssh\.bastion\.user: .*expected string.*got nothing$/,
+      /^ssh\.bastion\.user: this key is required, but is not set$/,
     ],
     [
       "a relative configuration file",
       lb({ address: "10.0.0.9", config: "haproxy.cfg" }),
-      /^loadBalancers\.lb-0\.example\.com\.config: expected an absolute path, got "haproxy\.cfg"$/,
+      /^loadBalancers\.lb-0\.example\.com\.config: expected an absolute path, but found "haproxy\.cfg"$/,
     ],
     [
       "a unit with a space",
       lb({ address: "10.0.0.9", service: "haproxy; reboot" }),
-      /service: expected a systemd unit's name, without \.service, got "haproxy; reboot"$/,
+      /service: expected the name of a systemd unit, without \.service, but found "haproxy; reboot"$/,
     ],
-    ["a unit with its suffix", lb({ address: "10.0.0.9", service: "haproxy.service" }), /without \.service, got/],
-    ["a unit that begins with a dash", lb({ address: "10.0.0.9", service: "-now" }), /without \.service, got/],
+    ["a unit with its suffix", lb({ address: "10.0.0.9", service: "haproxy.service" }), /without \.service, but found/],
+    ["a unit that begins with a dash", lb({ address: "10.0.0.9", service: "-now" }), /without \.service, but found/],
     [
       "a negative drain time",
       lb({ address: "10.0.0.9", drain: -1 }),
-      /^loadBalancers\.lb-0\.example\.com\.drain: .*>=0, got -1$/,
+      /^loadBalancers\.lb-0\.example\.com\.drain: .*>=0, but found -1$/,
     ],
-    ["a drain time of more than an hour", lb({ address: "10.0.0.9", drain: 3601 }), /\.drain: .*<=3600, got 3601$/],
-    ["a drain time of half a second", lb({ address: "10.0.0.9", drain: 0.5 }), /\.drain: .*expected int.*got 0\.5$/],
-    ["a drain time with a unit", lb({ address: "10.0.0.9", drain: "60s" }), /\.drain: .*expected number.*got "60s"$/],
-    ["restart in quotes", lb({ address: "10.0.0.9", restart: "no" }), /\.restart: .*expected boolean.*got "no"$/],
+    [
+      "a drain time of more than an hour",
+      lb({ address: "10.0.0.9", drain: 3601 }),
+      /\.drain: .*<=3600, but found 3601$/,
+    ],
+    [
+      "a drain time of half a second",
+      lb({ address: "10.0.0.9", drain: 0.5 }),
+      /\.drain: expected a whole number, but found 0\.5$/,
+    ],
+    [
+      "a drain time with a unit",
+      lb({ address: "10.0.0.9", drain: "60s" }),
+      /\.drain: expected a number, but found "60s"$/,
+    ],
+    [
+      "restart in quotes",
+      lb({ address: "10.0.0.9", restart: "no" }),
+      /\.restart: expected true or false, but found "no"$/,
+    ],
     ...[
       "10.0.0.9",
       "10.0.0.9:",
@@ -162,165 +179,173 @@ describe("an invalid value is reported with the key's path, the expected form an
       `an API at ${JSON.stringify(api)}`,
       lb({ address: "10.0.0.9", api }),
       new RegExp(
-        `^loadBalancers\\.lb-0\\.example\\.com\\.api: expected <address>:<port>, got ${JSON.stringify(api).replace(/[[\]\\.*/]/g, "\\$&")}$`,
+        `^loadBalancers\\.lb-0\\.example\\.com\\.api: expected <address>:<port>, but found ${JSON.stringify(api).replace(/[[\]\\.*/]/g, "\\$&")}$`,
       ),
     ]),
-    ["an API that is a port", lb({ address: "10.0.0.9", api: 8443 }), /\.api: .*expected string.*got 8443$/],
+    ["an API that is a port", lb({ address: "10.0.0.9", api: 8443 }), /\.api: expected a string, but found 8443$/],
     [
       "an unknown kind of load balancer",
       lb({ kind: "nginx", address: "10.0.0.9" }),
-      /^loadBalancers\.lb-0\.example\.com\.kind: .*"haproxy".*got "nginx"$/,
+      /^loadBalancers\.lb-0\.example\.com\.kind: .*"haproxy".*but found "nginx"$/,
     ],
     [
       "a command without verify",
       lb({ kind: "command", set: "./set.sh" }),
-      /^loadBalancers\.lb-0\.example\.com\.verify: .*expected string.*got nothing$/,
+      /^loadBalancers\.lb-0\.example\.com\.verify: this key is required, but is not set$/,
     ],
     [
       "a load balancer's address",
       lb({ address: 10 }),
-      /^loadBalancers\.lb-0\.example\.com\.address: .*expected string.*got 10$/,
+      /^loadBalancers\.lb-0\.example\.com\.address: expected a string, but found 10$/,
     ],
     [
       "a relative folder for backups",
       withKey("backup", { directory: "backup" }),
-      /^backup\.directory: expected an absolute path, got "backup"$/,
+      /^backup\.directory: expected an absolute path, but found "backup"$/,
     ],
-    ["a drain that lasts for ever", withKey("drain", { timeout: 0 }), /^drain\.timeout: .*>=10, got 0$/],
-    ["a drain of more than a day", withKey("drain", { timeout: 86_401 }), /^drain\.timeout: .*<=86400, got 86401$/],
-    ["a drain in minutes", withKey("drain", { timeout: "5m" }), /^drain\.timeout: .*expected number.*got "5m"$/],
+    ["a drain that lasts for ever", withKey("drain", { timeout: 0 }), /^drain\.timeout: .*>=10, but found 0$/],
+    [
+      "a drain of more than a day",
+      withKey("drain", { timeout: 86_401 }),
+      /^drain\.timeout: .*<=86400, but found 86401$/,
+    ],
+    ["a drain in minutes", withKey("drain", { timeout: "5m" }), /^drain\.timeout: expected a number, but found "5m"$/],
     [
       "an unknown value of drain.blocked",
       withKey("drain", { blocked: "back" }),
-      /^drain\.blocked: .*expected one of "leave"\|"put-back".*got "back"$/,
+      /^drain\.blocked: .*expected one of "leave"\|"put-back".*but found "back"$/,
     ],
-    ["flannel.atOnce of 0", withKey("flannel", { atOnce: 0 }), /^flannel\.atOnce: .*>=1, got 0$/],
-    ["flannel.atOnce above 100", withKey("flannel", { atOnce: 101 }), /^flannel\.atOnce: .*<=100, got 101$/],
-    ["a fractional flannel.atOnce", withKey("flannel", { atOnce: 2.5 }), /^flannel\.atOnce: .*expected int.*got 2\.5$/],
-    ["an unknown key of flannel", withKey("flannel", { batch: 5 }), /^flannel\.batch: there is no such key$/],
-    ["an unknown key of the drain", withKey("drain", { force: true }), /^drain\.force: there is no such key$/],
-    ["keeping no backups", withKey("backup", { keep: 0 }), /^backup\.keep: .*>=1, got 0$/],
-    ["keeping a fractional number of backups", withKey("backup", { keep: 1.5 }), /^backup\.keep: .*int.*got 1\.5$/],
+    ["flannel.atOnce of 0", withKey("flannel", { atOnce: 0 }), /^flannel\.atOnce: .*>=1, but found 0$/],
+    ["flannel.atOnce above 100", withKey("flannel", { atOnce: 101 }), /^flannel\.atOnce: .*<=100, but found 101$/],
+    [
+      "a fractional flannel.atOnce",
+      withKey("flannel", { atOnce: 2.5 }),
+      /^flannel\.atOnce: expected a whole number, but found 2\.5$/,
+    ],
+    ["an unknown key of flannel", withKey("flannel", { batch: 5 }), /^flannel\.batch: unknown key$/],
+    ["an unknown key of the drain", withKey("drain", { force: true }), /^drain\.force: unknown key$/],
+    ["keeping no backups", withKey("backup", { keep: 0 }), /^backup\.keep: .*>=1, but found 0$/],
+    [
+      "keeping a fractional number of backups",
+      withKey("backup", { keep: 1.5 }),
+      /^backup\.keep: expected a whole number, but found 1\.5$/,
+    ],
     [
       "a stamp that is not a string",
       withKey("backup", { stamp: 20261123 }),
-      /^backup\.stamp: .*expected string.*got 20261123$/,
+      /^backup\.stamp: expected a string, but found 20261123$/,
     ],
     [
       "a backup.rehearsal that is neither a boolean nor a host",
       withKey("backup", { rehearsal: "yes" }),
-      /^backup\.rehearsal: expected true, false, or a host: \{ host, address \}, got "yes"$/,
+      /^backup\.rehearsal: expected true, false, or a host: \{ host, address \}, but found "yes"$/,
     ],
     [
       "a test restore host without its address",
       withKey("backup", { rehearsal: { host: "etcd.example.com" } }),
-      /^backup\.rehearsal\.address: .*expected string.*got nothing$/,
+      /^backup\.rehearsal\.address: this key is required, but is not set$/,
     ],
     [
       "a test restore host that looks like an option",
       withKey("backup", { rehearsal: { host: "-x", address: "10.0.0.5" } }),
-      /^backup\.rehearsal\.host: expected a host name/,
+      /^backup\.rehearsal\.host: expected a lower-case host name/,
     ],
     [
       "an unknown key of backup.rehearsal",
       withKey("backup", { rehearsal: { host: "e", address: "10.0.0.5", port: 2 } }),
-      /^backup\.rehearsal\.port: there is no such key$/,
+      /^backup\.rehearsal\.port: unknown key$/,
     ],
     [
       "a master's name at another address",
       withKey("backup", { rehearsal: { host: name, address: "10.0.0.5" } }),
-      /^backup\.rehearsal\.address: master-0\.example\.com is declared with the address 192\.168\.55\.8 in openshift-masters:masters; name that one$/,
+      /^backup\.rehearsal\.address: master-0\.example\.com has the address 192\.168\.55\.8 in openshift-masters:masters\. Use the same address here\.$/,
     ],
     [
       "a risk that does not exist",
       withKey("acknowledge", ["losing-quorum"]),
-      /^acknowledge\.0: expected below-three-masters, even-members, .*host-gone:<name>.*, got "losing-quorum"$/,
+      /^acknowledge\.0: expected the name of a risk \(below-three-masters, even-members, .*host-gone:<name>.*, but found "losing-quorum"$/,
     ],
     [
       "a risk without its host",
       withKey("acknowledge", ["even-members", "host-gone"]),
-      /^acknowledge\.1: expected below-three-masters.*, got "host-gone"$/,
+      /^acknowledge\.1: expected the name of a risk \(below-three-masters.*, but found "host-gone"$/,
     ],
     [
       "risks that are not a list",
       withKey("acknowledge", "even-members"),
-      /^acknowledge: .*expected array.*got "even-members"$/,
+      /^acknowledge: expected a list, but found "even-members"$/,
     ],
     [
       "an unknown key of a command",
       command({ triggers: [] }),
-      /^loadBalancers\.lb-0\.example\.com\.triggers: there is no/,
+      /^loadBalancers\.lb-0\.example\.com\.triggers: unknown key$/,
     ],
-    ["a command of two lines", command({ set: "a\nb" }), /\.set: expected one line of text, got "a\\nb"$/],
+    ["a command of two lines", command({ set: "a\nb" }), /\.set: expected one line of text, but found "a\\nb"$/],
     [
       "an environment variable with a dash",
       commandWithEnvironment({ "F5-TOKEN": "x" }),
-      /\.environment\.F5-TOKEN: expected the name of an environment variable.*, got "F5-TOKEN"$/,
+      /\.environment\.F5-TOKEN: expected a variable name.*, but found "F5-TOKEN"$/,
     ],
     [
       "an environment variable that begins with a digit",
       commandWithEnvironment({ "5F": "x" }),
-      /\.environment\.5F: expected the name/,
+      /\.environment\.5F: expected a variable name/,
     ],
     [
       "a reserved environment variable",
       commandWithEnvironment({ OPENSHIFT_MASTERS_POOL: "{}" }),
-      /\.environment\.OPENSHIFT_MASTERS_POOL: expected the name .*OPENSHIFT_MASTERS_… are taken, got/,
+      /\.environment\.OPENSHIFT_MASTERS_POOL: expected a variable name .*does not start with OPENSHIFT_MASTERS_, but found/,
     ],
-    [
-      "a number in the environment",
-      commandWithEnvironment({ PORT: 443 }),
-      /\.environment\.PORT: .*expected string, received number$/,
-    ],
+    ["a number in the environment", commandWithEnvironment({ PORT: 443 }), /\.environment\.PORT: expected a string$/],
     [
       "a NUL in the environment",
       commandWithEnvironment({ A: "x\0y" }),
-      /\.environment\.A: expected text .* without NUL$/,
+      /\.environment\.A: expected a string without NUL characters$/,
     ],
     [
       "a backup.encrypt that is not a file name",
       withKey("backup", { encrypt: true }),
-      /^backup\.encrypt: .*expected string.*got true$/,
+      /^backup\.encrypt: expected a string, but found true$/,
     ],
     [
       "a remote inventory without its address",
       withKey("inventory", { path: "/etc/ansible/hosts", host: "admin.example.com" }),
-      /^inventory\.address: the inventory lies on another host, expected its address$/,
+      /^inventory\.address: this key is required when inventory\.host is set$/,
     ],
     [
       "commit with a remote inventory",
       withKey("inventory", { path: "/h", host: "admin.example.com", address: "10.0.0.4", commit: true }),
-      /^inventory\.commit: the inventory lies on another host, and git is asked on this machine only$/,
+      /^inventory\.commit: cannot be used with inventory\.host, because git commits are made only on this machine$/,
     ],
     [
       "a remote inventory without its path",
       withKey("inventory", { host: "admin.example.com", address: "10.0.0.4" }),
-      /^inventory\.path: the inventory lies on another host, expected its path$/,
+      /^inventory\.path: this key is required when inventory\.host is set$/,
     ],
     [
       "one address twice",
       withKey("masters", { a: { address: "10.0.0.1" }, b: { address: "10.0.0.1" } }),
-      /^masters\.b: the address 10\.0\.0\.1 is already that of openshift-masters:masters\.a; every host needs its own$/,
+      /^masters\.b: the address 10\.0\.0\.1 is already used by openshift-masters:masters\.a\. Each host needs its own name and address\.$/,
     ],
     [
       "a master's address at a node",
       withKey("nodes", { n: { address: "192.168.55.8" } }),
-      /^nodes\.n: the address 192\.168\.55\.8 is already that of openshift-masters:masters\.master-0\.example\.com;/,
+      /^nodes\.n: the address 192\.168\.55\.8 is already used by openshift-masters:masters\.master-0\.example\.com\. /,
     ],
     [
       "a master's address at a load balancer",
       lb({ address: "192.168.55.8" }),
-      /^loadBalancers\.lb-0\.example\.com: the address 192\.168\.55\.8 is already that of openshift-masters:masters/,
+      /^loadBalancers\.lb-0\.example\.com: the address 192\.168\.55\.8 is already used by openshift-masters:masters/,
     ],
     [
       "a master's name at a load balancer with another address",
       withKey("loadBalancers", { [name]: { address: "10.0.0.77" } }),
-      /^loadBalancers\.master-0\.example\.com: the name is already .* use the same name and address in both lines$/,
+      /^loadBalancers\.master-0\.example\.com: the name is already .* use the same name and address in both entries\.$/,
     ],
     [
       "different logins for a master and its haproxy",
       withKey("loadBalancers", { [name]: { address: "192.168.55.8", port: 2222 } }),
-      /^loadBalancers\.master-0\.example\.com\.port: differs from .* need the same SSH settings$/,
+      /^loadBalancers\.master-0\.example\.com\.port: differs from .* must have the same SSH settings\.$/,
     ],
     [
       "a master with a haproxy among the hosts of etcd",
@@ -328,12 +353,12 @@ describe("an invalid value is reported with the key's path, the expected form an
         ...withKey("loadBalancers", { [name]: { address: "192.168.55.8" } }),
         etcd: { hosts: { [name]: { address: "10.0.0.77" } } },
       },
-      /^etcd\.hosts\.master-0\.example\.com: the name is already that of openshift-masters:masters/,
+      /^etcd\.hosts\.master-0\.example\.com: the name is already used by openshift-masters:masters/,
     ],
     [
       "a master's name at a node",
       withKey("nodes", { [name]: { address: "10.0.0.77" } }),
-      /^nodes\.master-0\.example\.com: the name is already that of openshift-masters:masters\.master-0\.example\.com;/,
+      /^nodes\.master-0\.example\.com: the name is already used by openshift-masters:masters\.master-0\.example\.com\. /,
     ],
   ];
   for (const [what, raw, line] of cases)
@@ -348,7 +373,7 @@ describe("an invalid value is reported with the key's path, the expected form an
     assert.equal(lines.length, 1, lines.join("\n"));
     assert.match(
       lines[0] ?? "",
-      /^masters\.b: the address fd00:0:0:0:0:0:0:1 is already that of openshift-masters:masters\.a;/,
+      /^masters\.b: the address fd00:0:0:0:0:0:0:1 is already used by openshift-masters:masters\.a\. /,
     );
   });
 });
@@ -374,7 +399,7 @@ describe("the refusal", () => {
 
   it("never shows a passphrase", () => {
     const lines = problemsOf(withKey("ssh", { sshPassphrase: ["hunter2"] }));
-    assert.match(lines.join("\n"), /^ssh\.sshPassphrase: .*expected string/);
+    assert.match(lines.join("\n"), /^ssh\.sshPassphrase: expected a string/);
     assert.doesNotMatch(lines.join("\n"), /hunter2/);
   });
 

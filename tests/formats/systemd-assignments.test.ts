@@ -34,7 +34,7 @@ for (const value of ["a,\\\nb", '"a', "'a'b"])
   it(`the value ${JSON.stringify(value)} is refused with its line number`, () =>
     assert.throws(
       () => systemdAssignment(`A=1\nKEY=${value}\n`, "KEY"),
-      /^Refusal: line 2: cannot tell what systemd sets KEY to/,
+      /^Refusal: line 2: Could not determine the value that systemd reads for KEY/,
     ));
 
 it("a file of the maximum size is read to its end", () => {

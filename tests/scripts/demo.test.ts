@@ -114,7 +114,7 @@ suite("the progress display", () => {
     const lines = (screensOf("up-interrupted").at(-1) ?? "").split("\n").slice(3);
     assert.deepEqual(lines, [
       "      4 drain         master-3: 1 pod moves: demo/web-5469c7c458-sn9zc        …",
-      "    interrupted. First the step in hand ends: master-0.example.com: make master-3.example.com unschedulable. No other is begun; `pulumi up` goes on from there.",
+      "    Interrupted. Waiting for the running step to finish on master-0.example.com: make master-3.example.com unschedulable. No further step will start. Run `npm run pulumi -- up` to continue.",
       "      4 drain         master-3: 1 pod moves: demo/web-5469c7c458-sn9zc not done",
       "",
     ]);
@@ -148,9 +148,9 @@ test("the table shows where each master is listed before and after, whatever the
   };
   assert.equal(
     comparisonTable(mastersByPlace(before, hosts), mastersByPlace(after, hosts)),
-    `          etcd member  server of lb-0  Endpoints  inventory
-master-0  yes          yes             yes        yes
-master-1  yes          yes             yes        yes
-master-3  yes → no     yes → no        yes        yes → no`,
+    `          etcd member  backend on lb-0  Endpoints  inventory
+master-0  yes          yes              yes        yes
+master-1  yes          yes              yes        yes
+master-3  yes → no     yes → no         yes        yes → no`,
   );
 });

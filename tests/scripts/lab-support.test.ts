@@ -7,12 +7,6 @@ test("the demo uses the lab for root on Debian, and otherwise reports why it can
   const machines = [{}, { platform: "darwin" }, { hasApt: false }, { uid: 1000, canMount: false }, { canMount: false }];
   assert.deepEqual(
     machines.map((machine) => whyLabCannotRun({ ...debian, ...machine })),
-    [
-      undefined,
-      "it needs Linux",
-      "it needs Debian's packages",
-      "it needs root",
-      "it starts containers, which this container does not allow",
-    ],
+    [undefined, "needs Linux", "needs Debian packages", "needs root", "cannot start containers inside this container"],
   );
 });

@@ -11,18 +11,18 @@ test("without root, the demo simulates the hosts and says so", async () => {
   const asNobody = ["--user", "--map-user=65534", "--map-group=65534"];
   const demo = [process.execPath, join(programRoot, "scripts/demo.ts")];
   const { stdout, stderr } = await promisify(execFile)("unshare", [...asNobody, ...demo]);
-  assert.match(stderr, /the lab cannot run here, because it needs root; simulating the hosts/);
+  assert.match(stderr, /simulating the hosts, because the lab .* needs root/);
   const inOrder = [
     "THE HOSTS ARE SIMULATED",
     "4 masters adopted",
-    "refused, nothing was touched",
+    "The change was refused. Nothing was changed.",
     "Retire master-3.example.com",
     "Killed",
     "etcd members  master-0, master-1, master-2\n",
     "master Nodes  master-0, master-1, master-2, master-3\n",
     "master-3.example.com is retired",
     "master Nodes  master-0, master-1, master-2\n",
-    "master-3.example.com is back",
+    "master-3.example.com is restored",
     "etcd members  master-0, master-1, master-2, master-3\n",
   ];
   assert.match(stdout, new RegExp(inOrder.join("[^]*")));

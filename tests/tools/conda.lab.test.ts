@@ -49,7 +49,10 @@ suite(
     test("refuses a package that does not match its pinned hash, and leaves no files", async () => {
       const target = join(folder, "other");
       for (const [other, message] of [
-        [{ sha256: "00" }, `tini 0.19.0 of conda-forge is not the pinned one: sha256 ${tini.sha256}, not 00`],
+        [
+          { sha256: "00" },
+          `tini 0.19.0 from conda-forge has the wrong checksum. Its SHA-256 is ${tini.sha256}, but 00 is expected.`,
+        ],
         [{ version: "0.0.1" }, /tini[^]*0\.0\.1/],
       ] as const) {
         await assert.rejects(installFromConda([{ ...tini, ...other }], target, tool ?? ""), {

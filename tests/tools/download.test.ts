@@ -92,12 +92,17 @@ test("follows a redirect", async () => {
 
 test("does not unpack an archive with the wrong hash", async () => {
   answer = (_, response) => response.end(Buffer.concat([archive, Buffer.from("x")]));
-  await leavesNothing(highLimits, /is not what its release notes say: sha512 [0-9a-f]{128}, not [0-9a-f]{128}$/);
+  await leavesNothing(
+    highLimits,
+    /has the wrong checksum\. Its SHA-512 is [0-9a-f]{128}, but the published value is [0-9a-f]{128}\.$/,
+  );
 });
 
 test("refuses an archive that lacks a requested file", async () => {
   answer = (_, response) => response.end(archive);
-  await leavesNothing(highLimits, /^unpacking http.* failed with exit 2/, { files: [...files, "kubernetes/none"] });
+  await leavesNothing(highLimits, /^unpacking http.* failed with exit code 2/, {
+    files: [...files, "kubernetes/none"],
+  });
 });
 
 test("fails on a truncated response", async () => {
@@ -105,23 +110,23 @@ test("fails on a truncated response", async () => {
     response.writeHead(200, { "content-length": archive.length });
     response.write(archive.subarray(0, archive.length / 2), () => response.destroy());
   };
-  await leavesNothing(highLimits, /cannot be downloaded: /);
+  await leavesNothing(highLimits, /Could not download \S+: /);
 });
 
 test("fails on an HTTP error", async () => {
   answer = (_, response) => response.writeHead(503).end("not now");
-  await leavesNothing(highLimits, /answered HTTP 503$/);
+  await leavesNothing(highLimits, /Could not download \S+: HTTP 503$/);
 });
 
 test("fails if the server is unreachable", async () => {
   const { port, free } = await reserveClosedPort();
-  await leavesNothing(highLimits, /cannot be downloaded: .*ECONNREFUSED/, { url: `http://127.0.0.1:${port}/` });
+  await leavesNothing(highLimits, /Could not download \S+: .*ECONNREFUSED/, { url: `http://127.0.0.1:${port}/` });
   free();
 });
 
 test("aborts if the response does not start in time", async () => {
   answer = () => undefined;
-  await leavesNothing({ ...highLimits, answer: 0.2 }, /^127\.0\.0\.1:\d+ did not answer within 0\.2 s$/);
+  await leavesNothing({ ...highLimits, answer: 0.2 }, /^127\.0\.0\.1:\d+ did not respond within 0\.2 s\.$/);
 });
 
 test("aborts if the response is too slow", async () => {
@@ -129,7 +134,10 @@ test("aborts if the response is too slow", async () => {
     const drop = setInterval(() => response.write("x"), 20);
     response.on("close", () => clearInterval(drop));
   };
-  await leavesNothing({ answer: 300, window: 0.3, bytes: 2 ** 20 }, /sent \d+ bytes in 0\.3 s, which is too slow$/);
+  await leavesNothing(
+    { answer: 300, window: 0.3, bytes: 2 ** 20 },
+    /is too slow\. It sent only \d+ bytes in 0\.3 s\.$/,
+  );
 });
 
 test("stops when a parallel task fails", async () => {
@@ -153,6 +161,6 @@ test("distinguishes a reachable server from an unreachable one", async () => {
   answer = () => undefined;
   await assert.rejects(
     requireReachable(release().url, { ...highLimits, answer: 0.2 }),
-    /did not answer within 0\.2 s$/,
+    /did not respond within 0\.2 s\.$/,
   );
 });

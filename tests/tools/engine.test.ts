@@ -103,7 +103,7 @@ suite("without pulumi on PATH", () => {
     const build = () => Promise.reject(new MissingRequirement("Go is not installed."));
     await assert.rejects(findEngine({ path: "/nowhere", download: noNetwork, build }), {
       name: "Missing",
-      message: /on PATH, the download failed, and it cannot be built\. Go is not installed\./,
+      message: /on PATH\. The download failed, and it cannot be built from source\.\nGo is not installed\./,
     });
   });
 
@@ -111,7 +111,8 @@ suite("without pulumi on PATH", () => {
     const written = context.mock.method(process.stderr, "write", () => true);
     await assert.rejects(findEngine({ path: "/nowhere", download: noNetwork, build: never, canBuild: false }), {
       name: "Missing",
-      message: /the download failed \(no network\)\. Install the Pulumi CLI .*-official\/bin\. Then run this again\.$/,
+      message:
+        /the download failed: no network\nInstall the Pulumi CLI .*-official\/bin\. Then run this command again\.$/,
     });
     const progress = written.mock.calls.map((call) => String(call.arguments[0])).join("");
     assert.match(progress, /downloading pulumi/);

@@ -11,15 +11,18 @@ suite("before the first run", () => {
     const all = Object.values(setupParts);
     assert.match(
       setupAnnouncement(all),
-      /openshift-masters: the lab's hosts \(.*\), Kubernetes, the Pulumi CLI, etcd 3\.2; about 5 min and 7 GiB of disk with downloads, about 17 min and 13 GiB of disk where/,
+      /setup of the lab's hosts \(.*\), Kubernetes, the Pulumi CLI, etcd 3\.2\. This needs about 5 min and 7 GiB of disk space, or about 17 min and 13 GiB of disk space if downloads are blocked\. .* cached in \S+openshift-masters\.$/,
     );
     assert.deepEqual(minSetupCost(all), { minutes: 5, GiB: 7 });
   });
   test("omits parts that already exist from the list and from the total", () => {
-    assert.match(setupAnnouncement([setupParts.system]), /: the lab's hosts \([^)]*\); about 2 min and 4 GiB of disk$/);
+    assert.match(
+      setupAnnouncement([setupParts.system]),
+      /setup of the lab's hosts \([^)]*\)\. This needs about 2 min and 4 GiB of disk space\. /,
+    );
     assert.match(
       setupAnnouncement([setupParts.engine]),
-      /: the Pulumi CLI; about 1 min and 1 GiB .* about 5 min and 3 GiB/,
+      /setup of the Pulumi CLI\. This needs about 1 min and 1 GiB .* about 5 min and 3 GiB/,
     );
   });
 });
@@ -34,7 +37,7 @@ suite("after a failure", () => {
     return spawnSync(process.execPath, args, { encoding: "utf8", env: { ...process.env, ...env } }).stdout;
   };
   test("suggests resuming with the command that the user typed", () => {
-    const kept = "compiling a failed\nWhat was made until now is kept. To go on: ";
+    const kept = "compiling a failed\nThe finished parts of the setup are cached. To continue, run: ";
     // With --eval there is no script argument, so the first argument takes its place.
     assert.equal(messageFrom({ npm_lifecycle_event: "demo" }, "script"), `${kept}npm run demo\n`);
     assert.equal(
@@ -47,7 +50,7 @@ suite("after a failure", () => {
     const failed = withResumeHint(new Failed("a", "all of the output"));
     assert.ok(failed instanceof Failed && failed.output === "all of the output");
     assert.equal(withResumeHint(failed), failed);
-    const missing = new MissingRequirement("Go is not installed: install it and run this again.");
+    const missing = new MissingRequirement("Go is not installed. Install it, then try again.");
     assert.equal(withResumeHint(missing), missing);
   });
 });

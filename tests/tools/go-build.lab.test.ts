@@ -80,7 +80,7 @@ suite("goBuild", { skip: hasGo() ? false : "no Go here" }, () => {
     await assert.rejects(goBuild({ modules, into: "broken-1", programs }), {
       name: "Failed",
       message:
-        /^compiling broken-1 failed with exit 1 \(after .*; all of its output is in \S+\/log\/broken-1-broken\.log\)\n[^]*undefined: x/,
+        /^compiling broken-1 failed with exit code 1 \(after .*; full output in \S+\/log\/broken-1-broken\.log\)\n[^]*undefined: x/,
     });
     assert.equal(existsSync(cached("broken-1")), false);
     assert.equal(existsSync(cached("src", "broken-1-broken")), false);
@@ -101,7 +101,7 @@ suite("goBuild", { skip: hasGo() ? false : "no Go here" }, () => {
   test("reports too little disk space up front, counting all running builds", async () => {
     const modules = module("large", { "main.go": prints("large") });
     const order = { modules, into: "large-1", programs: [{ name: "large", package: "." }], diskGiB: 1e9 };
-    await assert.rejects(goBuild(order), { name: "Missing", message: /1000000000 GiB are needed/ });
+    await assert.rejects(goBuild(order), { name: "Missing", message: /1000000000 GiB is needed/ });
     assert.equal(existsSync(cached("large-1")), false);
   });
 });

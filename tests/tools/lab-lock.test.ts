@@ -30,7 +30,7 @@ test("a second user of the lab waits, and gets the lab once the first is killed"
   const first = startLabUser();
   assert.equal((await first.lines.next()).value, "mine");
   const second = startLabUser();
-  assert.match((await second.lines.next()).value as string, /another run is using the lab; waiting for it/);
+  assert.match((await second.lines.next()).value as string, /waiting for another process that is using the lab/);
   first.process.kill("SIGKILL");
   await once(first.process, "exit");
   for (let line = ""; line !== "mine";) {

@@ -17,11 +17,23 @@ suite("requireMachine", () => {
     assert.doesNotThrow(() => requireMachine({ linux: true }, { ...right, uid: 1000, goVersion: () => undefined })));
 
   const sentences: [string, Partial<MachineFacts>, RegExp][] = [
-    ["not Linux", { platform: "darwin" }, /^This needs Linux and this is darwin: run it on a Linux machine/],
-    ["not root", { uid: 1000 }, /^This must run as root and runs as user id 1000: run it again from a root shell/],
-    ["no Go", { goVersion: () => undefined }, /^Go is not installed: install Go 1\.26 or newer/],
-    ["an old Go", { goVersion: () => "1.9.7" }, /^Go 1\.9\.7 is too old: install Go 1\.26 or newer/],
-    ["a full disk", { freeGiB: () => 3.21 }, /^The disk of \/data has 3\.2 GiB free and 20 GiB are needed: free some/],
+    [
+      "not Linux",
+      { platform: "darwin" },
+      /^This command requires Linux, but this machine runs darwin\. Run it on a Linux machine/,
+    ],
+    [
+      "not root",
+      { uid: 1000 },
+      /^This command must run as root, but it runs as user id 1000\. Run it again from a root shell/,
+    ],
+    ["no Go", { goVersion: () => undefined }, /^Go is not installed\. Install Go 1\.26 or newer/],
+    ["an old Go", { goVersion: () => "1.9.7" }, /^Go 1\.9\.7 is too old\. Install Go 1\.26 or newer/],
+    [
+      "a full disk",
+      { freeGiB: () => 3.21 },
+      /^Not enough disk space for \/data: 3\.2 GiB is free, and 20 GiB is needed\. Free some/,
+    ],
   ];
   for (const [what, fact, message] of sentences)
     test(`${what}: gives a one-sentence error`, () =>
@@ -30,7 +42,7 @@ suite("requireMachine", () => {
   test("the free space of a folder that does not exist yet is that of its disk", () =>
     assert.throws(
       () => requireMachine({ diskGiB: 1e9, path: "/tmp/not/yet/there" }),
-      /^Missing: The disk of \/tmp\/not\/yet\/there/,
+      /^Missing: Not enough disk space for \/tmp\/not\/yet\/there/,
     ));
 });
 
@@ -56,21 +68,18 @@ suite("runCommand", () => {
   });
   test("reports the exit code and the last lines of output", () =>
     assert.rejects(runCommand("sh", ["-c", "seq 100; exit 3"]), (error: Error) => {
-      assert.match(error.message, /^sh -c seq 100; exit 3 failed with exit 3 \(after 0\.\d s\)\n86\n/);
+      assert.match(error.message, /^sh -c seq 100; exit 3 failed with exit code 3 \(after 0\.\d s\)\n86\n/);
       return error.message.endsWith("\n100");
     }));
   test("reports a command that does not exist", () =>
     assert.rejects(runCommand("not-a-command", []), {
       name: "Failed",
-      message: /^not-a-command cannot be started: .*ENOENT/,
+      message: /^not-a-command could not be started: .*ENOENT/,
     }));
   test("kills the command's children too on a timeout", async () => {
     const folder = mkdtempSync(join(tmpdir(), "run-test-"));
     const grandchild = `(sleep 2; touch ${folder}/alive) & wait`;
-    await assert.rejects(
-      runCommand("sh", ["-c", grandchild], { timeoutSeconds: 0.3 }),
-      /took too long and was stopped/,
-    );
+    await assert.rejects(runCommand("sh", ["-c", grandchild], { timeoutSeconds: 0.3 }), /timed out and was stopped/);
     await pause(2200);
     assert.equal(existsSync(join(folder, "alive")), false);
     rmSync(folder, { recursive: true });
@@ -144,9 +153,9 @@ suite("runTogether", () => {
     const other = () => runCommand("sh", forever).catch((error: unknown) => ended.push(error));
     await assert.rejects(
       runTogether(other, () => runCommand("sh", ["-c", "exit 3"], { as: "the first step" })),
-      /^Failed: the first step failed with exit 3/,
+      /^Failed: the first step failed with exit code 3/,
     );
-    assert.match(String(ended[0]), /^Stopped: something beside it has failed$/);
+    assert.match(String(ended[0]), /^Stopped: Stopped because a parallel task failed\.$/);
   });
   test("lets a command with `toItsEnd` finish", async () => {
     let done = "";

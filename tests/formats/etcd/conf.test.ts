@@ -79,24 +79,24 @@ const REFUSED: [what: string, value: string, member: typeof leaving, message: Re
     "two candidates",
     "m=https://h1:2380,x=https://h2:2380,a=https://h3:2380",
     { name: "m", peerURLs: ["https://h2:2380"] },
-    /line 1: .*m at https:\/\/h1:2380.*https:\/\/h2:2380/,
+    /line 1: .*peer URL for m\. The file has https:\/\/h1:2380.*https:\/\/h2:2380/,
   ],
   [
     "the name at a URL the cluster does not know",
     "m=https://h1:2380,a=https://h3:2380",
     { name: "m", peerURLs: ["https://h2:2380"] },
-    /line 1: .*not certain/,
+    /line 1: .*not clear which entry to remove/,
   ],
   [
     "the last entry",
     "m=https://h1:2380",
     { name: "m", peerURLs: [] },
-    /line 1: refusing to leave ETCD_INITIAL_CLUSTER empty/,
+    /line 1: Removing \S+ would leave ETCD_INITIAL_CLUSTER empty/,
   ],
-  ["an entry without a name", "https://h1:2380", { name: "m", peerURLs: [] }, /line 1: .*not name=url/],
-  ["an entry without a URL", "a=https://h1:2380,b=", { name: "m", peerURLs: [] }, /not name=url/],
+  ["an entry without a name", "https://h1:2380", { name: "m", peerURLs: [] }, /line 1: .*not a valid name=URL entry/],
+  ["an entry without a URL", "a=https://h1:2380,b=", { name: "m", peerURLs: [] }, /not a valid name=URL entry/],
   ["an expansion", "$ALL", leaving, /line 1: .*ETCD_INITIAL_CLUSTER.*expansion/],
-  ["an invalid peer URL", "a=https://h1:2380", { name: "m", peerURLs: ["https://h 1"] }, /not a URL/],
+  ["an invalid peer URL", "a=https://h1:2380", { name: "m", peerURLs: ["https://h 1"] }, /not a valid URL/],
 ];
 for (const [what, value, member, message] of REFUSED) {
   test(`refuses ${what}`, () => assert.throws(() => dropMember(line(value), member), { name: "Refusal", message }));

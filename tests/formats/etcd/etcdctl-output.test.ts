@@ -79,12 +79,12 @@ test("ignores log lines before, between and after members and alarms", () => {
 });
 test("reads output with only log lines as no alarms, but refuses it as a member list", () => {
   assert.deepEqual(etcdctl.parseAlarms(LOGGED.join("\n")), []);
-  assert.throws(() => etcdctl.parseMembers(LOGGED.join("\n")), refusal(/no member at all/));
+  assert.throws(() => etcdctl.parseMembers(LOGGED.join("\n")), refusal(/printed no members/));
 });
 test("refuses output with a fatal error, whatever was logged before it", () => {
   for (const line of FATAL)
     for (const read of [etcdctl.parseMembers, etcdctl.parseAlarms])
-      assert.throws(() => read([...LOGGED, line].join("\n")), refusal(/cannot make out/), line);
+      assert.throws(() => read([...LOGGED, line].join("\n")), refusal(/Could not parse the output/), line);
 });
 
 test("parses an old v2 member list without isLeader and with upper-case ids", () => {
@@ -93,17 +93,17 @@ test("parses an old v2 member list without isLeader and with upper-case ids", ()
 });
 
 const WRONG_LISTS: [output: string, message: RegExp][] = [
-  ["", /no member at all/],
-  ["Component etcd is stopped or not running\n", /cannot make out "Component etcd is/],
-  ["Error:  context deadline exceeded", /cannot make out/],
-  ["10501334649042878790, started, m, http://a:1, http://a:2", /cannot make out/],
-  ["1a, started, , http://a:1, http://a:2", /cannot make out/],
-  ["1a, unstarted, m, http://a:1, ", /cannot make out/],
-  ["1a, started, m, http://a:1", /cannot make out/],
-  ["1a, started, m, http://a:1, http://a:2, maybe", /cannot make out/],
-  ["1a, started, m, http://a:1, http://a:2, false, more", /cannot make out/],
-  ["1a: name=m peerURLs=http://a:1", /cannot make out/],
-  ["1a, started, m, http://a:1, http://a:2\n1A, started, n, http://b:1, http://b:2", /1a is listed twice/],
+  ["", /printed no members/],
+  ["Component etcd is stopped or not running\n", /The unexpected output is "Component etcd is/],
+  ["Error:  context deadline exceeded", /Could not parse the output/],
+  ["10501334649042878790, started, m, http://a:1, http://a:2", /Could not parse the output/],
+  ["1a, started, , http://a:1, http://a:2", /Could not parse the output/],
+  ["1a, unstarted, m, http://a:1, ", /Could not parse the output/],
+  ["1a, started, m, http://a:1", /Could not parse the output/],
+  ["1a, started, m, http://a:1, http://a:2, maybe", /Could not parse the output/],
+  ["1a, started, m, http://a:1, http://a:2, false, more", /Could not parse the output/],
+  ["1a: name=m peerURLs=http://a:1", /Could not parse the output/],
+  ["1a, started, m, http://a:1, http://a:2\n1A, started, n, http://b:1, http://b:2", /printed member 1a twice/],
 ];
 for (const [output, message] of WRONG_LISTS) {
   test(`refuses the member list ${JSON.stringify(output)}`, () =>
@@ -196,7 +196,7 @@ test("parses the alarm list", () => {
     { memberId: "5ee0b4528001", alarm: "CORRUPT" },
   ]);
   assert.deepEqual(etcdctl.parseAlarms("\n"), []);
-  assert.throws(() => etcdctl.parseAlarms("alarm:NOSPACE \n"), refusal(/cannot make out "alarm:NOSPACE"/));
+  assert.throws(() => etcdctl.parseAlarms("alarm:NOSPACE \n"), refusal(/The unexpected output is "alarm:NOSPACE"/));
 });
 
 test("parses snapshot status", () => {
@@ -221,5 +221,5 @@ test("parses the key count and exact revision of a range, reads a missing count 
   assert.deepEqual(etcdctl.parseKeyCount(`${json}\n`), { revision: "9223372036854775807", count: 41 });
   assert.deepEqual(etcdctl.parseKeyCount(`a warning\n{"header":{"revision":3}}`), { revision: "3", count: 0 });
   for (const text of ["", "no pod", "{}", `{"header":{"revision":3},"count":"x"}`, `{"header":`])
-    assert.throws(() => etcdctl.parseKeyCount(text), refusal(/^get: cannot make out/), text);
+    assert.throws(() => etcdctl.parseKeyCount(text), refusal(/^Could not parse the output of `etcdctl get`/), text);
 });

@@ -84,7 +84,7 @@ describe("finds the host's own endpoint", () => {
       assert.throws(() => findOwnEndpoint(stock(other), host), {
         name: "Refusal",
         message:
-          /^the liveness probe of etcd asks .*, which is not master-1\.example\.com \(192\.168\.55\.12\); put this/,
+          /^The liveness probe of etcd .* connects to .*, but master-1\.example\.com has the address 192\.168\.55\.12\. Set `--endpoints`/,
       }));
   test("refuses invalid YAML", () => assert.throws(() => findOwnEndpoint("a: [\n", host), Refusal));
   test("refuses aliases that expand a few lines to a billion nodes", () =>

@@ -62,8 +62,8 @@ type ReadingCase = [recording: string, read: Reader, expected: unknown, merged?:
 const threeHealthy = ["m1 true", "m2 true", "m3 true"];
 const twoUp = ["m1 true", "m2 true", "m3 false"];
 const unstarted = [...three, "m4"];
-const empty = /no member at all/;
-const outside = /cannot make out/;
+const empty = /printed no members/;
+const outside = /Could not parse the output/;
 
 const rows: readonly ReadingCase[] = [
   ["member list", readMemberNames, three],
@@ -78,7 +78,7 @@ const rows: readonly ReadingCase[] = [
   ["v2 member list, no quorum", readMemberNames, empty, outside],
   ["member list, quorum again", readMemberNames, three],
   ["member list, NOSPACE", readMemberNames, three],
-  ["endpoint status", status, /endpoint status: cannot/],
+  ["endpoint status", status, /Could not parse the output of `etcdctl endpoint status`/],
   ["endpoint status, json", status, leaderStatus],
   ["endpoint status, one stalled, json", status, leaderStatus.slice(0, 2)],
   ["endpoint status, one down, json", status, leaderStatus.slice(0, 2)],

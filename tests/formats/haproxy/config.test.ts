@@ -33,7 +33,7 @@ describe("a HaproxyConfig", () => {
 
   it("refuses an invalid server line every time that its servers are accessed", () => {
     const odd = configOf("backend api\n  server m1\n");
-    const refusal = { name: "Refusal", message: /line 2 .*without a name/ };
+    const refusal = { name: "Refusal", message: /no name or no address.* line 2\b/ };
     assert.throws(() => serverEntries(odd), refusal);
     assert.throws(() => serverEntries(odd), refusal);
   });

@@ -72,7 +72,7 @@ describe("a configuration with several files", () => {
     const config = configOf(api, ["backend api", leavingServer]);
     assert.throws(
       () => dropHostServers(config, leaving),
-      refusal(/^\/etc\/haproxy\/1\.cfg line 2 \(backend api\).*no server/),
+      refusal(/Removing \/etc\/haproxy\/1\.cfg line 2 \(backend api\).*no server/),
     );
   });
 
@@ -134,7 +134,7 @@ describe("a configuration with several files", () => {
   it("counts the host's unselected lines as remaining servers", () => {
     const config = configOf(["backend api", leavingServer, "  server c 192.168.55.12:22623"]);
     assert.equal(disableHostServers(config, leaving, true, ({ port }) => port === 8443).changed.length, 1);
-    assert.throws(() => disableHostServers(config, leaving, true), refusal(/0\.cfg line 2 .*last enabled/));
+    assert.throws(() => disableHostServers(config, leaving, true), refusal(/last enabled.*0\.cfg line 2 /));
   });
 });
 
@@ -169,23 +169,27 @@ describe("a reference to a leaving server is refused, with its file and line", (
     ...lines.map((line) => ({
       line,
       config: configOf(["global"], [...api, line]),
-      at: /^\/etc\/haproxy\/1\.cfg line 4 /,
+      at: /Location: \/etc\/haproxy\/1\.cfg line 4 /,
     })),
     ...anywhere.map((line) => ({
       line,
       config: configOf(api, ["frontend f", "  mode tcp"], ["listen l", `  ${line}`, "  server z 10.0.0.1"]),
-      at: /^\/etc\/haproxy\/2\.cfg line 2 \(listen l\) refers to m1 of backend api \(master-1.*, \/etc\/haproxy\/0\.cfg line 2\)/,
+      at: /refers to the server of master-1.* Location: \/etc\/haproxy\/2\.cfg line 2 \(listen l\)\. Server m1 of `backend api` \(\/etc\/haproxy\/0\.cfg line 2\)/,
     })),
-    { line: "acl a srv_name m1", config: configOf(["frontend f", "acl a srv_name m1"], api), at: /^\S+0\.cfg line 2 / },
+    {
+      line: "acl a srv_name m1",
+      config: configOf(["frontend f", "acl a srv_name m1"], api),
+      at: /Location: \S+0\.cfg line 2 /,
+    },
     {
       line: "acl a srv_id 2",
       config: configOf(["frontend f", "acl a srv_id 2"], api),
-      at: /^\S+0\.cfg line 2 .*by its number/,
+      at: /uses `srv_id`\. Location: \S+0\.cfg line 2 /,
     },
     {
       line: "default-server",
       config: configOf(["defaults", "default-server track m1"], api),
-      at: /^\S+0\.cfg line 2 /,
+      at: /Location: \S+0\.cfg line 2 /,
     },
   ];
   for (const { line, config, at } of places) {
@@ -243,19 +247,22 @@ describe("a reference to a leaving server is refused, with its file and line", (
 
 describe("a line that reaches the host without being its server line is refused", () => {
   const routes: [string, RegExp][] = [
-    ["server-template m 3 api-1.internal:8443", /makes servers of master-1/],
+    ["server-template m 3 api-1.internal:8443", /template for servers that point to master-1/],
     ["dispatch 192.168.55.12:8443", /sends traffic to master-1/],
     ["http-request set-dst str(192.168.55.12)", /sends traffic to master-1/],
     ["tcp-request content set-dst ipv4(192.168.55.12)", /sends traffic to master-1/],
-    ["server m3 10.0.0.3 check addr 192.168.55.12 port 1936", /health of another server/],
-    ["default-server agent-check agent-addr 192.168.55.12", /health of another server/],
-    ["http-check connect addr 192.168.55.12 port 80", /health of another server/],
+    ["server m3 10.0.0.3 check addr 192.168.55.12 port 1936", /health checks of another server to master-1/],
+    ["default-server agent-check agent-addr 192.168.55.12", /health checks of another server to master-1/],
+    ["http-check connect addr 192.168.55.12 port 80", /health checks of another server to master-1/],
   ];
   for (const [line, message] of routes) {
     it(line, () => {
       const config = configOf(api, ["backend b", "server x 10.0.0.1", line]);
       assert.throws(() => dropHostServers(config, leaving), refusal(message));
-      assert.throws(() => dropHostServers(config, leaving), refusal(/^\/etc\/haproxy\/1\.cfg line 3 \(backend b\)/));
+      assert.throws(
+        () => dropHostServers(config, leaving),
+        refusal(/Location: \/etc\/haproxy\/1\.cfg line 3 \(backend b\)/),
+      );
       const other = config.withTexts(({ text }) => text.replace(line, line.replace(/192\S+12|api-1\S+/, "10.9.9.9")));
       assert.equal(dropHostServers(other, leaving).dropped.length, 1);
     });
@@ -271,7 +278,10 @@ describe("an address from an environment variable is refused", () => {
   for (const written of ["${M1}:8443", "$M1:8443", "'${M1}':8443", '"$M1":8443'])
     it(written, () => {
       const config = configOf(["global"], ["backend a", `server x ${written}`, stays]);
-      assert.throws(() => dropHostServers(config, leaving), refusal(/^\/etc\/haproxy\/1\.cfg line 2 .*environment/));
+      assert.throws(
+        () => dropHostServers(config, leaving),
+        refusal(/The address in \/etc\/haproxy\/1\.cfg line 2 .*environment/),
+      );
     });
 });
 

@@ -15,7 +15,7 @@ function withoutLines(text: string, numbers: readonly number[]): string {
 function assertRefused(action: () => unknown, { line, words }: ExpectedRefusal): void {
   assert.throws(action, (error: Error) => {
     assert.equal(error.name, "Refusal");
-    assert.match(error.message, new RegExp(`^haproxy\\.cfg line ${line} \\(`));
+    assert.match(error.message, new RegExp(` haproxy\\.cfg line ${line} \\(`));
     assert.match(error.message, words);
     return true;
   });

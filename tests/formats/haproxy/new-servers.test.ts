@@ -65,10 +65,18 @@ it("adds the host to every API pool that has all other masters, but not to a rou
 
 describe("refuses when the new line cannot be derived with certainty", () => {
   const cases: [string, string, RegExp][] = [
-    ["options differ", pool((n) => `${stock(n)} weight ${n}`), /line 4 \(listen api\) has other options than line 3/],
-    ["an option of one server", pool((n) => `${stock(n)} cookie a`), /has an option that is that server's alone/],
-    ["a condition", `listen api\n${stock(1)}\n.if true\n${stock(2)}\n.endif\n`, /stands between \.if and \.endif/],
-    ["no pool has all other masters", `listen api\n${stock(1)}\n`, /no pool of the API has all other masters/],
+    [
+      "options differ",
+      pool((n) => `${stock(n)} weight ${n}`),
+      /line 4 \(listen api\)\. .* has different options from line 3/,
+    ],
+    ["an option of one server", pool((n) => `${stock(n)} cookie a`), /has an option that is specific to one server/],
+    ["a condition", `listen api\n${stock(1)}\n.if true\n${stock(2)}\n.endif\n`, /is between `\.if` and `\.endif`/],
+    [
+      "no pool has all other masters",
+      `listen api\n${stock(1)}\n`,
+      /backends that list all other masters, and there is no such backend/,
+    ],
   ];
   for (const [what, text, pattern] of cases) it(what, () => assert.throws(() => added(text), pattern));
 
@@ -76,10 +84,10 @@ describe("refuses when the new line cannot be derived with certainty", () => {
     const dualHomed = others.map((other, at) => ({ ...other, addresses: [`10.0.0.${at}`, ...other.addresses] }));
     assert.throws(
       () => addHostServers(configOf(pool(stock)), host, dualHomed),
-      /by another address than the declared one/,
+      /does not use the address that \S+ has in the stack configuration/,
     );
   });
 
   it("if the new master's API is on another port", () =>
-    assert.throws(() => added(pool(stock), { ...host, apiPort: 443 }), /another port/));
+    assert.throws(() => added(pool(stock), { ...host, apiPort: 443 }), /does not use port 443/));
 });

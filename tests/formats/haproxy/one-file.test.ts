@@ -149,16 +149,20 @@ describe("dropServers removes exactly the host's lines", () => {
 
 describe("dropServers refuses", () => {
   const cases: { why: string; lines: string[]; message: RegExp }[] = [
-    { why: "an empty backend", lines: [leavingLine], message: /line 2 \(backend api\).*no server that takes traffic;/ },
+    {
+      why: "an empty backend",
+      lines: [leavingLine],
+      message: /line 2 \(backend api\).*no server there to receive traffic\. Add or enable/,
+    },
     {
       why: "only disabled servers left",
       lines: [leavingLine, `${stays} disabled`],
-      message: /line 2 .*only m2 \(disabled\)/,
+      message: /line 2 .*not active: m2 \(disabled\)/,
     },
     {
       why: "only servers disabled by default left",
       lines: ["default-server disabled", `${leavingLine} enabled`, stays],
-      message: /line 3 .*only m2 \(disabled\)/,
+      message: /line 3 .*not active: m2 \(disabled\)/,
     },
     {
       why: "only backups left",
@@ -174,7 +178,7 @@ describe("dropServers refuses", () => {
     {
       why: "use-server",
       lines: [leavingLine, stays, "use-server m1 if TRUE"],
-      message: /line 4 \(backend api\) refers to m1/,
+      message: /line 4 \(backend api\)\. Server m1 .* still refers to it/,
     },
     { why: "a stick rule", lines: [leavingLine, stays, "stick on src if m1"], message: /line 4 / },
     {
@@ -200,18 +204,22 @@ describe("dropServers refuses", () => {
       message: /line 4 \(backend api\).*\.if/,
     },
     { why: "an unclosed condition", lines: [".endif", stays, ".if defined(X)", leavingLine], message: /line 5 / },
-    { why: "a continued line", lines: [stays, `${leavingLine} \\`, "  weight 3"], message: /line 3 .*backslash/ },
+    {
+      why: "a continued line",
+      lines: [stays, `${leavingLine} \\`, "  weight 3"],
+      message: /ends with a backslash.* line 3 /,
+    },
     {
       why: "an unclosed quote",
       lines: [stays, 'server m1 "192.168.55.12:8443'],
-      message: /line 3 \(backend api\).*quote/,
+      message: /unclosed quote.* line 3 \(backend api\)/,
     },
-    { why: "a nameless line", lines: [stays, "server m1"], message: /line 3 .*without a name/ },
+    { why: "a nameless line", lines: [stays, "server m1"], message: /no name or no address.* line 3 / },
     { why: "an environment variable", lines: [stays, 'server m1 "${M1}:8443"'], message: /line 3 .*environment/ },
     {
       why: "a name and an address that conflict",
       lines: ["server master-1.example.com 10.9.9.9:8443", leavingLine, stays],
-      message: /line 2 .*line 3 gives/,
+      message: /line 2 .* is on line 3, under the name/,
     },
   ];
   for (const { why, lines, message } of cases) {
@@ -324,7 +332,7 @@ describe("setDisabled", () => {
     for (const rest of [[], [`${stays} disabled`], [`${stays} weight 0`]]) {
       assert.throws(
         () => setDisabled(backend(leavingLine, ...rest), leaving, true),
-        refusal(/line 2 .*last enabled server of backend api/),
+        refusal(/last enabled server of haproxy's `backend api`.* line 2 /),
       );
     }
     assert.equal(setDisabled(backend(leavingLine, `${stays} backup`), leaving, true).changed.length, 1);
@@ -431,9 +439,9 @@ describe("parsing the output of show stat", () => {
   it("refuses output that is not a table, or is truncated", () => {
     assert.throws(
       () => parseServerStats("Unknown command. Please enter one of:\n"),
-      refusal(/no header.*Unknown command/),
+      refusal(/header .* is missing.*Unknown command/),
     );
-    assert.throws(() => parseServerStats(""), refusal(/no header/));
-    assert.throws(() => parseServerStats("# pxname,svname,scur,status\napi,m0,4\n"), refusal(/line 2 .*cut off/));
+    assert.throws(() => parseServerStats(""), refusal(/header .* is missing/));
+    assert.throws(() => parseServerStats("# pxname,svname,scur,status\napi,m0,4\n"), refusal(/Line 2 .*truncated/));
   });
 });

@@ -224,17 +224,18 @@ describe("restoring server lines", () => {
     {
       why: "the section is gone",
       now: fileWithLines("backend b", m(0)),
-      message: /^backend api is no longer in \/etc\/haproxy\/haproxy\.cfg, so "server m1 \S+" of master-1/,
+      message:
+        /of master-1.* `backend api`, which is no longer in \/etc\/haproxy\/haproxy\.cfg\. .*\n {2}server m1 \S+$/,
     },
     {
       why: "the file is gone",
       now: { ...previous, path: "/etc/other.cfg" },
-      message: /^backend api is no longer in \/etc\/haproxy\/haproxy\.cfg/,
+      message: /`backend api`, which is no longer in \/etc\/haproxy\/haproxy\.cfg/,
     },
     {
       why: "the position is inside an .if block",
       now: backend(".if 1", m(0), m(2), ".endif"),
-      message: /haproxy\.cfg line 3 \(backend api\) stands between \.if and \.endif/,
+      message: /haproxy\.cfg line 3 \(backend api\), which is between `\.if` and `\.endif`/,
     },
     { why: "the position is inside an unclosed .if block", now: backend(".if 1", m(0)), message: /line 3 .*\.endif/ },
   ];
@@ -271,7 +272,11 @@ describe("restoring server lines", () => {
         const options = (n: number): string => ` check ${option} ${n + 1}`;
         assert.throws(
           () => restore(numbered([11, 12, 13], options), numbered([11, 13], options)),
-          refusal(new RegExp(`line 3 .* server m1 at 192.168.55.13:8443 with the \`${option}\` that master-1\\S+ had`)),
+          refusal(
+            new RegExp(
+              `of master-1\\S+ Its \`${option}\` value is now used by server m1 \\(192.168.55.13:8443\\) in \\S+ line 3\\b`,
+            ),
+          ),
         );
       });
 
@@ -306,7 +311,7 @@ describe("restoring server lines", () => {
     const odd: RecordedLines = { [`${path} backend api`]: `${m(0)}\n${m(1)} \\` };
     assert.throws(
       () => restoreHostServers(configOf(backend(m(0))), odd, rememberedHost),
-      refusal(/^what is remembered of \S+haproxy\.cfg, line 2 .*backslash/),
+      refusal(/backslash\. Location: the saved copy of \S+haproxy\.cfg, line 2 /),
     );
   });
 

@@ -49,7 +49,10 @@ describe("parsing recorded output of show stat", () => {
 
   it("refuses other responses of the stats socket", () => {
     for (const file of ["unknown-command-1.5.txt", "set-server-2.6-unknown.txt", "disable-server-user-level.txt"])
-      assert.throws(() => parseServerStats(fixture(file)), { name: "Refusal", message: /no header/ });
+      assert.throws(() => parseServerStats(fixture(file)), {
+        name: "Refusal",
+        message: /header "# pxname,svname" is missing/,
+      });
   });
 
   it("the columns that are used have the same position in every recorded version", () => {

@@ -70,16 +70,16 @@ describe("an inventory with several files", () => {
   it("moves a group's new first host within the file in which the group begins", () => {
     const texts = { a: "[masters]\nm1\nm2\nm3\n", b: "[masters]\nm4\n" };
     assert.deepEqual(edits(texts, ["m3"], [first("m2")]), [["a", "[masters]\nm2\nm1\n"]]);
-    assert.throws(() => edits(texts, ["m3"], [first("m4")]), /which begins in a, and m4 is in another file/);
+    assert.throws(() => edits(texts, ["m3"], [first("m4")]), /The group starts in a, but m4 is listed in another file/);
   });
 
   const refused: [what: string, texts: Record<string, string>, why: RegExp][] = [
-    ["a line in the second file that cannot be parsed", { a: "[m]\nm2\n", b: "[m\n" }, /Refusal: b: inventory line 1 /],
+    ["a line in the second file that cannot be parsed", { a: "[m]\nm2\n", b: "[m\n" }, /Refusal: b: Inventory line 1 /],
     ["a group that no file declares", { a: "[m]\nm2\n", b: "[x:children]\nnone\n" }, /group none/],
     [
       "two names of one address with different ports",
       { a: "[m]\nx ansible_host=10.0.0.9\n", b: "[m]\ny ansible_host=10.0.0.9 ansible_port=23\n" },
-      /line 2 of b gives y the address of x \(line 2 of a\)/,
+      /Both x \(set in line 2 of a\) and y \(set in line 2 of b\) have its address/,
     ],
   ];
   for (const [what, texts, why] of refused)
@@ -122,18 +122,24 @@ describe("AnsibleInventory with an inventory folder", () => {
     const steps = planInventory(folder, change);
     assert.deepEqual(
       steps.map(({ title }) => title),
-      ["00", "01"].map((name) => `/srv/inventory/${name}: take master-3.example.com out of every group`),
+      ["00", "01"].map((name) => `/srv/inventory/${name}: remove master-3.example.com from every group`),
     );
     const half = steps.slice(0, 1).reduce(worldAfter, folder);
     assert.deepEqual(planInventory(half, change), steps.slice(1));
     assert.deepEqual(planInventory(steps.reduce(worldAfter, folder), change), []);
   });
   it("shows how many backup copies are kept, and which are deleted", () => {
-    assert.match(renderSteps(planInventory(folder, keeping(7))), /kept beside it; 7 such copies are, the newest\)/);
+    assert.match(
+      renderSteps(planInventory(folder, keeping(7))),
+      /saved in the same folder\. Only the newest 7 copies are kept\.(?! After)/,
+    );
     const [step] = planInventory(folder, keeping(2));
     assert.ok(step?.do === "edit-inventory");
     assert.deepEqual(step.surplus, ["/srv/inventory/00.before-101009-abcdef"]);
-    assert.match(renderSteps([step]), /2 such copies are, .* these go: \/srv\/inventory\/00\.before-101009-abcdef\)/);
+    assert.match(
+      renderSteps([step]),
+      /newest 2 copies are kept\. .* these are deleted: \/srv\/inventory\/00\.before-101009-abcdef\)?$/m,
+    );
     assert.equal(oldCopiesToDelete({ ...a, kept }, 1).length, 2);
   });
   const beside: World = {
@@ -158,7 +164,7 @@ describe("AnsibleInventory with an inventory folder", () => {
     const inventory = { ...change.settings.inventory, moveHostVars: true };
     const asked = { ...change, settings: { ...change.settings, inventory } };
     const names =
-      "this machine: /srv/group_vars/all.yml names a host that leaves (line 3, 8): look whether that is still right";
+      "this machine: /srv/group_vars/all.yml refers to a host being retired (line 3, 8). Check whether that is still correct.";
     assert.deepEqual(
       messageFrom(change).map((note) => note.replace(/ has variables .*/, "")),
       ["this machine: /srv/host_vars/master-3.example.com", "this machine: /srv/host_vars/192.168.55.21.yaml", names],
@@ -175,7 +181,7 @@ describe("AnsibleInventory with an inventory folder", () => {
     );
     assert.match(
       renderSteps(steps),
-      /this machine: \/srv\/host_vars\/master-3\.example\.com, \S+21\.yaml: move aside, into the folder retired-<run> there/,
+      /this machine: move \/srv\/host_vars\/master-3\.example\.com, \S+21\.yaml into the subfolder retired-<run>/,
     );
     assert.deepEqual(planInventory(steps.reduce(worldAfter, beside), asked), []);
     assert.deepEqual(

@@ -28,16 +28,23 @@ it("completely removes an alias that is used only for the node", () => {
 });
 
 it("refuses if one line puts the host into both groups", () => {
-  const both = /b is to stay in \[etcd\] alone, and its line there puts it into \[nodes\] too/;
+  const both = /Cannot remove b from all inventory groups except \[etcd\]\. .* also makes it a member of \[nodes\]/;
   isRefused("[etcd]\nb\n[nodes:children]\netcd\n", both);
   isRefused("[infra]\nb\n[nodes:children]\ninfra\n[etcd:children]\ninfra\n", both);
-  isRefused("etcd:\n  hosts: &all\n    a:\n    b:\nnodes:\n  hosts: *all\n", /would leave \[etcd\] too/, "yaml");
+  isRefused(
+    "etcd:\n  hosts: &all\n    a:\n    b:\nnodes:\n  hosts: *all\n",
+    /would also be removed from \[etcd\]/,
+    "yaml",
+  );
 });
 
 it("refuses if the host would lose a connection variable, unless its line in [etcd] sets the same value", () => {
-  isRefused("[etcd]\nb\n[nodes]\nb ansible_host=192.0.2.2\n", /has its ansible_host from a group that it leaves/);
+  isRefused(
+    "[etcd]\nb\n[nodes]\nb ansible_host=192.0.2.2\n",
+    /lose the variable ansible_host, which comes from a group that it leaves/,
+  );
   const nodes = "[nodes]\nb\n[nodes:vars]\nansible_user=ops\nzone=a\n";
-  isRefused(`[etcd]\nb\n${nodes}`, /has its ansible_user from a group that it leaves/);
+  isRefused(`[etcd]\nb\n${nodes}`, /lose the variable ansible_user, which comes from a group that it leaves/);
   assert.doesNotMatch(edited(`[etcd]\nb ansible_user=ops\n${nodes}`), /^b$/m);
 });
 
@@ -50,10 +57,10 @@ it("a master that remains a load balancer keeps only [lb], and needs its address
     assert.equal(editInventory(inventory(line, lb), "ini", [master]).text, inventory("", lb));
   assert.throws(
     () => editInventory(inventory(line, "b"), "ini", [master]),
-    /ansible_host .* set that on its line in \[lb\]/,
+    /Set ansible_host on the host's line in \[lb\]/,
   );
   assert.throws(
     () => editInventory("[masters]\na\nb\n[lb:children]\nmasters\n", "ini", [master]),
-    /puts it into \[masters\] too/,
+    /also makes it a member of \[masters\]/,
   );
 });

@@ -135,19 +135,19 @@ describe("invalid input is refused", () => {
   const cases: [string, RegExp][] = [
     ["[g]\nm[1:3", /line 2 .*bracket/],
     ["[g]\nm1:3]", /line 2 .*bracket/],
-    ["[g]\n\nm[1]", /line 3 .*begin:end/],
-    ["[g]\nm[1:]", /line 2 .*begin:end/],
-    ["[g]\nm[3:1]", /line 2 .*behind its end/],
-    ["[g]\nm[01:3]", /line 2 .*widths/],
-    ["[g]\nm[a:3]", /line 2 .*behind/],
+    ["[g]\n\nm[1]", /line 3 .*start:end/],
+    ["[g]\nm[1:]", /line 2 .*start:end/],
+    ["[g]\nm[3:1]", /line 2 .*start must not be after its end/],
+    ["[g]\nm[01:3]", /line 2 .*must have the same length/],
+    ["[g]\nm[a:3]", /line 2 .*start must not be after its end/],
     ["[g]\nm[1:3:0]", /line 2 /],
     ["[g]\nm[1:999999999]", /line 2 /],
-    ["[g]\nm[1:200][1:200]", /line 2 .*too many/],
-    ["[g]\n[g:parents]\n", /line 2 .*unknown kind ":parents"/],
-    ["[g]\n[g:constructor]\n", /line 2 .*unknown kind/],
-    ["[g h]\n", /line 1 is no section header/],
-    ["[]\n", /line 1 is no section header/],
-    ["[g:vars]\nsecret\n", /line 2 of \[g:vars\] has no "="/],
+    ["[g]\nm[1:200][1:200]", /line 2 .*expands to more than \d+ hosts/],
+    ["[g]\n[g:parents]\n", /line 2 .*unknown suffix ":parents"/],
+    ["[g]\n[g:constructor]\n", /line 2 .*unknown suffix/],
+    ["[g h]\n", /line 1 is not a valid section header/],
+    ["[]\n", /line 1 is not a valid section header/],
+    ["[g:vars]\nsecret\n", /line 2 is in \[g:vars\], but is not `key=value`/],
     ["[g]\nm1 check\n", /line 2 .*key=value/],
     ["[g]\nm1 a='b\n", /line 2 .*quote/],
     ["[g]\nm1 a=b\\", /line 2 .*backslash/],
@@ -155,7 +155,7 @@ describe("invalid input is refused", () => {
     ["---\nall:\n", /line 1 .*YAML/],
     ["all:\n  hosts:\n", /line 1 .*YAML/],
     ["$ANSIBLE_VAULT;1.1;AES256\n6234\n", /line 1 is encrypted/],
-    ["[g:children]\na b\n", /line 2 .*no group name/],
+    ["[g:children]\na b\n", /line 2 .*not a group name/],
   ];
   for (const [text, message] of cases) {
     it(JSON.stringify(text), () => {
@@ -190,29 +190,35 @@ describe("invalid input is refused", () => {
   it("an undeclared group and a cycle", () => {
     assert.throws(() => groupsOfText("[g:children]\nh\n"), refusal(/line 2 .*group h/));
     assert.throws(() => groupsOfText("[g:vars]\na=b\n"), refusal(/line 1 .*group g/));
-    assert.throws(() => groupsOfText("[a:children]\nb\n[b:children]\na\n"), refusal(/line [24] .*descendant/));
-    assert.throws(() => groupsOfText("[a:children]\na\n"), refusal(/line 2 .*descendant/));
+    assert.throws(() => groupsOfText("[a:children]\nb\n[b:children]\na\n"), refusal(/line [24] .*a child of itself/));
+    assert.throws(() => groupsOfText("[a:children]\na\n"), refusal(/line 2 .*a child of itself/));
   });
 
   it("two machines behind the host's address", () => {
     const text = "a ansible_host=192.168.55.12 ansible_port=22\nb ansible_host=192.168.55.12 ansible_port=23\n";
-    assert.throws(() => dropFromInventory(text, leaving, "ini"), refusal(/line 2 gives b the address of a \(line 1\)/));
+    assert.throws(
+      () => dropFromInventory(text, leaving, "ini"),
+      refusal(/Both a \(set in line 1\) and b \(set in line 2\) have its address/),
+    );
     assert.throws(
       () => dropFromInventory("m[1:2] ansible_host=192.168.55.12\n", leaving, "ini"),
-      refusal(/line 1 gives m2/),
+      refusal(/and m2 \(set in line 1\) have its address/),
     );
     assert.equal(dropFromInventory(text.replace("port=23", "port=22"), leaving, "ini").text, "");
   });
 
   it("a range that contains quotes, but only if it has to be split", () => {
-    assert.throws(() => dropFromInventory('m"[1:2]"\n', host("m1"), "ini"), refusal(/line 1 .*quotes within/));
+    assert.throws(() => dropFromInventory('m"[1:2]"\n', host("m1"), "ini"), refusal(/line 1 .*quotes inside/));
     assert.equal(dropFromInventory('m"[1:1]"\n', host("m1"), "ini").text, "");
     assert.equal(dropFromInventory('"m[1:2]" a=b\n', host("m1"), "ini").text, '"m2" a=b\n');
   });
 
   it("characters that Ansible treats as a line ending", () => {
     for (const character of ["\r", "\f", "\u0085", "\u2028", "\ufeff"])
-      assert.throws(() => groupsOfText(`[g]\nm1 # a${character}m2\n`), refusal(/line 2 holds the character U\+/));
+      assert.throws(
+        () => groupsOfText(`[g]\nm1 # a${character}m2\n`),
+        refusal(/line 2 contains the invisible character U\+/),
+      );
   });
 });
 
@@ -332,7 +338,7 @@ describe("restoring a host to an INI inventory", () => {
   it("refuses when the group no longer exists", () => {
     assert.throws(
       () => restoreToInventory("[g]\n", previous, candidate, "ini"),
-      refusal(/\[h\] is no longer .*line 7/),
+      refusal(/group \[h\], on line 7 .* no longer exists/),
     );
   });
 });
@@ -398,23 +404,26 @@ describe("a YAML inventory", () => {
   });
 
   const refused: [string, RegExp][] = [
-    ["a:\n  hosts:\n    m1:\n      x: &x\n        k: v\n    m2: *x\n", /line 3 .*&x, which other lines need/],
-    ["a:\n  hosts:\n    m1: &x\n      k: v\n    m2: {y: *x}\n", /line 3 .*&x, which other lines need/],
-    ["a:\n  hosts:\n    m[0:2]: &x\n      k: v\n    m5: *x\n", /line 3 .*&x, which cannot be there twice/],
+    ["a:\n  hosts:\n    m1:\n      x: &x\n        k: v\n    m2: *x\n", /line 3 .*&x .* Other lines use this anchor/],
+    ["a:\n  hosts:\n    m1: &x\n      k: v\n    m2: {y: *x}\n", /line 3 .*&x .* Other lines use this anchor/],
+    ["a:\n  hosts:\n    m[0:2]: &x\n      k: v\n    m5: *x\n", /line 3 .*&x\. .* would duplicate the anchor/],
     ["a:\n  hosts:\n    ? m1\n    : {}\n", /line 3 .*other text/],
     ["a:\n  hosts:\n    m[1:2:\n", /line 3 .*bracket/],
     ["a:\n  hosts:\n    - m1\n", /line 2 .*mapping/],
     ["a:\n  hosts: &m m1\nb:\n  hosts: *m\n", /line 2 .*alias/],
     ["a:\n  hosts:\n    m1: 5\n", /line 3 .*variables/],
-    ["a:\n  hosts: &h\nb:\n  hosts:\n    <<: *h\n    m1:\n", /line 4 .*<< that is no mapping/],
-    ["a:\n  hosts:\n    12:\n", /line 3 .*plain name/],
-    ["a:\n  hosts:\n    m1:\n    m1:\n", /line 2 has in hosts of a the key m1 twice/],
-    ["a:\n\thosts:\n", /line 2 is no YAML/],
+    ["a:\n  hosts: &h\nb:\n  hosts:\n    <<: *h\n    m1:\n", /line 4 .*merge key \(<<\) is not a mapping/],
+    ["a:\n  hosts:\n    12:\n", /line 3 .*non-string key/],
+    [
+      "a:\n  hosts:\n    m1:\n    m1:\n",
+      /line 2 has an error in the hosts of the group a\. The key m1 is listed twice/,
+    ],
+    ["a:\n\thosts:\n", /line 2 is not valid YAML/],
     [
       "# masters\ra:\r  hosts:\r    m1:\r",
-      /line 1 has U\+000D alone for the end of a line; save the file with line feeds/,
+      /line 1 ends with a carriage return \(CR\) that has no line feed \(LF\)\. Save the file with LF/,
     ],
-    ["a: &a\n  children:\n    b:\n      children:\n        a: *a\n", /line 5 .*descendant/],
+    ["a: &a\n  children:\n    b:\n      children:\n        a: *a\n", /line 5 .*a child of itself/],
     ["plugin: aws_ec2\n", /line 1 .*plugin/],
     ["$ANSIBLE_VAULT;1.1;AES256\n6234\n", /line 1 is encrypted/],
     ["[masters]\nm1\n", /line \d /],

@@ -31,18 +31,21 @@ it("removes a retired master from every group in the same edit", () => {
 it("refuses if [etcd] gets its hosts from [masters]", () => {
   assert.throws(
     () => edited("[masters]\na\nb\n[etcd:children]\nmasters\n"),
-    /\[etcd\] has it through \[masters\]: list the hosts/,
+    /in \[etcd\] through the child group \[masters\]\. List the etcd hosts directly/,
   );
 });
 
 it("refuses if another role gets its hosts from [etcd], or shares its lines", () => {
-  assert.throws(() => edited("[etcd]\na\nb\n[nodes:children]\netcd\n"), /would leave \[nodes\] too/);
+  assert.throws(() => edited("[etcd]\na\nb\n[nodes:children]\netcd\n"), /would also be removed from \[nodes\]/);
   assert.throws(
     () => edited("masters:\n  hosts: &all\n    a:\n    b:\netcd:\n  hosts: *all\n", "yaml"),
-    /would leave \[masters\] too/,
+    /would also be removed from \[masters\]/,
   );
 });
 
 it("refuses if the host would lose a variable that its other roles may need", () => {
-  assert.throws(() => edited("[etcd]\na\nb ansible_user=ops\n[nodes]\nb\n"), /only its line there sets ansible_user/);
+  assert.throws(
+    () => edited("[etcd]\na\nb ansible_user=ops\n[nodes]\nb\n"),
+    /ansible_user, which is set only on its line in \[etcd\]/,
+  );
 });

@@ -91,7 +91,7 @@ describe("the texts of an inventory", () => {
 
   it("are refused on every access if they are invalid", () => {
     const texts = new InventoryTexts([fileFactsOf("a", "[masters\n")]);
-    assert.throws(() => texts.read(), /^Refusal: inventory line 1 /);
-    assert.throws(() => texts.read(), /^Refusal: inventory line 1 /);
+    assert.throws(() => texts.read(), /^Refusal: Inventory line 1 /);
+    assert.throws(() => texts.read(), /^Refusal: Inventory line 1 /);
   });
 });

@@ -102,11 +102,15 @@ describe("moving a host to the front of its group", () => {
     [
       "[masters:children]\na\nb\n[a]\nm1\n[b]\nm2\n",
       "ini",
-      /m2 is to be the first of \[masters\].* from \[a\], and m2 is not in that/,
+      /Cannot make m2 the first host of \[masters\].* from \[a\], which does not list m2/,
     ],
-    ["x:\n  hosts: &h\n    m1:\nmasters:\n  hosts:\n    <<: *h\n    m2:\n", "yaml", /line 7 has m2 in another mapping/],
+    [
+      "x:\n  hosts: &h\n    m1:\nmasters:\n  hosts:\n    <<: *h\n    m2:\n",
+      "yaml",
+      /line 7 lists m2, .* in different YAML mappings/,
+    ],
     // The port is taken from the host's first line.
-    ["[masters]\nm1\n[etcd]\nm2:22\n[masters]\nm2:23\n", "ini", /m2 would have another value of ansible_port/],
+    ["[masters]\nm1\n[etcd]\nm2:22\n[masters]\nm2:23\n", "ini", /m2 would get a different value for ansible_port/],
   ];
   for (const [text, form, message] of refused)
     it(`refuses ${JSON.stringify(text)}`, () => assert.throws(() => first(text, form), { name: "Refusal", message }));
@@ -123,7 +127,7 @@ describe("moving a host to the front of its group", () => {
             { group: "etcd", host: m2 },
           ],
         ),
-      { name: "Refusal", message: /m3 is to be the first of \[masters\] .* and m2 would be/ },
+      { name: "Refusal", message: /Cannot make m3 the first host of \[masters\] .* m2 would be first/ },
     ));
 
   it("makes the host first and changes nothing else, for any lines", () => {
@@ -140,7 +144,7 @@ describe("moving a host to the front of its group", () => {
             result = first(text, "ini");
           } catch (error) {
             // A variable may change here, because the host's lines contradict each other.
-            assert.match(String(error), /would have another value/);
+            assert.match(String(error), /would get a different value/);
             return;
           }
           const groups = groupsIn(result, "ini");
@@ -182,7 +186,7 @@ describe("AnsibleInventory puts the host that holds a CA first", () => {
     );
     assert.match(
       step.title,
-      /out of every group, put master-2\.example\.com first in \[masters\], since it holds the CA, put/,
+      /from every group, move master-2\.example\.com to the top of \[masters\] because it has the CA, move/,
     );
   });
 
@@ -192,7 +196,7 @@ describe("AnsibleInventory puts the host that holds a CA first", () => {
       ...world,
       inventory: inventoryOfFile("./hosts", "[etcd]\nmaster-1.example.com\nmaster-2.example.com\n"),
     });
-    assert.equal(step?.title, "./hosts: put master-2.example.com first in [etcd], since it holds the CA");
+    assert.equal(step?.title, "./hosts: move master-2.example.com to the top of [etcd] because it has the CA");
     assert.deepEqual(planInventory({ ...world, inventory: inventoryOfFile("./hosts", step.after) }, change), []);
   });
 

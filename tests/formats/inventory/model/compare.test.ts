@@ -31,38 +31,42 @@ describe("the verification of an edit", () => {
   it("fails if an overridden mapping is lost, because hash_behaviour = merge would have merged it", () => {
     const both = resolveIni(`[a]\nm0 x="{'a': 1}"\n[b]\nm0 x="{'b': 2}"\n[b:vars]\ny={'a': 1}\ny={'b': 2}\n`);
     for (const [entry, what] of [
-      [`[a]\nm0\n[b]\nm0 x="{'b': 2}"\n[b:vars]\ny={'a': 1}\ny={'b': 2}\n`, "m0 would have another value of x"],
-      [`[a]\nm0 x="{'a': 1}"\n[b]\nm0 x="{'b': 2}"\n[b:vars]\ny={'b': 2}\n`, "m0 would have another value of y"],
+      [`[a]\nm0\n[b]\nm0 x="{'b': 2}"\n[b:vars]\ny={'a': 1}\ny={'b': 2}\n`, "m0 would get a different value for x"],
+      [`[a]\nm0 x="{'a': 1}"\n[b]\nm0 x="{'b': 2}"\n[b:vars]\ny={'b': 2}\n`, "m0 would get a different value for y"],
     ] as const)
       assert.equal(inventoryDifference(both, resolveIni(entry), { leaving }), what);
   });
 
   const cases: [string, string, string][] = [
     ["the host is still listed somewhere", good.replace("n1", "n1\nm1"), "m1 would still be in nodes"],
-    ["another host is removed", good.replace("n1\n", ""), "n1 would be gone"],
+    ["another host is removed", good.replace("n1\n", ""), "n1 would be removed"],
     ["a host is added", good.replace("n1", "n1\nn2"), "n2 would be added"],
     ["a host leaves a group", good.replace("[masters]\nm0\n", "[masters]\n"), "m0 would leave the group masters"],
     ["a host joins a group", good.replace("[empty]\n", "[empty]\nn1\n"), "n1 would join the group empty"],
-    ["a host's variable changes", good.replace("'b'", "'c'"), "m0 would have another value of label"],
-    ["a host's variable is removed", good.replace(/ label=.*/, ""), "m0 would have another value of label"],
-    ["a host's variable is added", good.replace("n1", "n1 y=2"), "n1 would have another value of y"],
-    ["a group's variable changes", good.replace("CANARY", "OTHER"), "m0 would have another value of secret"],
+    ["a host's variable changes", good.replace("'b'", "'c'"), "m0 would get a different value for label"],
+    ["a host's variable is removed", good.replace(/ label=.*/, ""), "m0 would get a different value for label"],
+    ["a host's variable is added", good.replace("n1", "n1 y=2"), "n1 would get a different value for y"],
+    ["a group's variable changes", good.replace("CANARY", "OTHER"), "m0 would get a different value for secret"],
     [
       "a variable of a group without hosts changes",
       `${good}[empty:vars]\nx=1\n`,
-      "the group empty would have another value of x",
+      "the group empty would get a different value for x",
     ],
-    ["a group is removed", good.replace("[empty]\n", ""), "the group empty would be gone"],
+    ["a group is removed", good.replace("[empty]\n", ""), "the group empty would be removed"],
     [
       "a group's priority changes",
       good.replace("secret", "ansible_group_priority=9\nsecret"),
-      "the group nodes would have another priority",
+      "the group nodes would get a different priority",
     ],
-    ["a group's parents change", `${good}[nodes:children]\nempty\n`, "the group empty would have other parents"],
+    [
+      "a group's parents change",
+      `${good}[nodes:children]\nempty\n`,
+      "the group empty would get different parent groups",
+    ],
     [
       "the order changes",
       good.replace(`m0 label="{'a': 'b'}"\nn1`, `n1\nm0 label="{'a': 'b'}"`),
-      "the group all would have its hosts in another order",
+      "the group all would list its hosts in a different order",
     ],
   ];
   for (const [what, after, sentence] of cases)
@@ -74,7 +78,7 @@ describe("the verification of an edit", () => {
         (error: Error) => {
           assert.equal(
             error.message,
-            `taking out m1 would change the inventory otherwise: ${sentence}; edit it by hand`,
+            `Cannot safely remove m1 from the inventory. The automatic edit would have an unintended result: ${sentence}. Edit the inventory manually.`,
           );
           return error.name === "Refusal" && !/CANARY|OTHER/.test(error.message);
         },
@@ -135,11 +139,11 @@ describe("merging variables", () => {
   it("refuses a priority that is not a number, and an ungrouped host that has a group's name", () => {
     assert.throws(
       () => resolveIni("[a]\n[a:vars]\nansible_group_priority=high\n"),
-      /^Refusal: ansible_group_priority of .* group a is no number/,
+      /^Refusal: ansible_group_priority of .* group a is not a number/,
     );
     assert.throws(
       () => resolveIni("[all]\na\n[a]\n"),
-      /^Refusal: the inventory's host a is in no group and a group has its name/,
+      /^Refusal: The inventory has both an ungrouped host and a group named a\./,
     );
   });
 });

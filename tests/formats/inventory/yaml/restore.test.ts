@@ -95,14 +95,14 @@ describe("a host is restored to a YAML inventory", () => {
   });
 
   const refused: [what: string, now: string, former: string, why: RegExp][] = [
-    ["its group is gone", "b:\n  hosts:\n    m0:\n", former, /mapping of line 4 .* no longer there, .*; put it back by hand, where the former file has it: a \(line 4\)$/],
-    ["the file is indented differently", "a:\n   hosts:\n      m0: {x: 1}\n      m2:\n", former, /line 4 .* now indented otherwise/],
-    ["its group is now in flow style", "a:\n  hosts: {m0: {x: 1}, m2: }\n", former, /by hand/],
-    ["its group is an alias now", "z: &z\n  hosts:\n    m0:\na: *z\n", former, /by hand/],
-    ["its flow mapping was changed", "a:\n  hosts: {m0: , m3: }\n", "a:\n  hosts: {m0: , m1: {pw: canary}, m2: }\n", /line 2 of the former file was "hosts" and would be "hosts" without it, and the inventory has neither now/],
-    ["the anchor it needs is gone", "a:\n  hosts:\n    m0:\n", "a:\n  hosts:\n    m0: &x {k: v}\n    m1: *x\n", /by hand/],
-    ["the anchor it needs has another value", "a:\n  hosts:\n    m0: &x {k: w}\n", "a:\n  hosts:\n    m0: &x {k: v}\n    m1: *x\n", /m1 would have another value of k than it had/],
-    ["the anchor it defined is now elsewhere", "a:\n  hosts:\n    m3: *x\n    m2: &x {k: v}\n", "a:\n  hosts:\n    m1: &x {k: v}\n    m2: *x\n    m3: *x\n", /by hand|no YAML|cannot be understood/],
+    ["its group is gone", "b:\n  hosts:\n    m0:\n", former, /mapping that contained line 4 .* no longer exists\. Add the host manually .*: a \(line 4\)\.$/],
+    ["the file is indented differently", "a:\n   hosts:\n      m0: {x: 1}\n      m2:\n", former, /line 4 .* now indented differently/],
+    ["its group is now in flow style", "a:\n  hosts: {m0: {x: 1}, m2: }\n", former, /Add the host manually/],
+    ["its group is an alias now", "z: &z\n  hosts:\n    m0:\na: *z\n", former, /Add the host manually/],
+    ["its flow mapping was changed", "a:\n  hosts: {m0: , m3: }\n", "a:\n  hosts: {m0: , m1: {pw: canary}, m2: }\n", /line 2 of the earlier version .* was "hosts" with the host, and "hosts" without it\. The inventory now has neither form/],
+    ["the anchor it needs is gone", "a:\n  hosts:\n    m0:\n", "a:\n  hosts:\n    m0: &x {k: v}\n    m1: *x\n", /Add the host manually/],
+    ["the anchor it needs has another value", "a:\n  hosts:\n    m0: &x {k: w}\n", "a:\n  hosts:\n    m0: &x {k: v}\n    m1: *x\n", /m1 would get a different value for k than before/],
+    ["the anchor it defined is now elsewhere", "a:\n  hosts:\n    m3: *x\n    m2: &x {k: v}\n", "a:\n  hosts:\n    m1: &x {k: v}\n    m2: *x\n    m3: *x\n", /Add the host manually|not valid YAML|not a valid host entry/],
   ]; // prettier-ignore
   for (const [what, now, then, why] of refused)
     it(`but not if ${what}`, () =>

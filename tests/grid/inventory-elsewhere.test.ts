@@ -63,7 +63,7 @@ test("a run with a new stamp restores a missing master to both files, and change
   await putFile(yaml, without(etcdText));
 
   const run = await stack.refresh();
-  assert.match(run.output, /drift: .*02-hosts: put master-1\.example\.com back, which works and is declared/);
+  assert.match(run.output, /drift: .*02-hosts: restore the lines of the configured master master-1\.example\.com/);
   stack.edit((text) => text.replace('stamp: "lab"', 'stamp: "lab-2"'));
   const shown = await stack.preview();
   assert.equal(shown.code, 0, shown.output.slice(-4000));

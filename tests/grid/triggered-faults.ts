@@ -40,9 +40,7 @@ export function parseTriggeredFaults(run: WatchedRun): TriggeredFault[] {
     const number = / (\d+) \(/.exec(match[1] ?? "")?.[1] ?? "";
     const rest = text.slice(match.index, found[n + 1]?.index);
     // Steps on other hosts may run concurrently with this one.
-    const over = new RegExp(
-      `\\[${type}[^\\]]*\\] (?:${number}/\\d+ done in|the answer was lost; the hosts show it done)`,
-    );
+    const over = new RegExp(`\\[${type}[^\\]]*\\] (?:${number}/\\d+ done in|verified that the step took effect)`);
     const passed = over.exec(text.slice(match.index));
     const beside = points.filter((other) => other !== point && mayRunConcurrently(point.step, other.step));
     const isOpen = run.code !== 0 && (n === found.length - 1 || (beside.length > 0 && passed === null));
@@ -68,10 +66,11 @@ const labelBefore = (text: string, type: string, number: string): string =>
  * @param after everything that the run printed after the fault
  */
 function describeSymptom(rest: string, ended: WatchedRun | undefined, after: string): string {
-  const message = /the answer was lost \(.*|the answer to .* was lost.*|no answer to .*/.exec(rest)?.[0];
+  const message = /got no (?:result from|response to) .*|checking which pods are still on .*/.exec(rest)?.[0];
   if (ended === undefined) return shorten(message ?? "nothing: the step went on");
   if (ended.code === -1) return "pulumi was killed";
-  const reason = /^\s+\* (.+)$/m.exec(after)?.[1];
+  // The program's own failures have an `Error:` line. Pulumi reports a killed provider itself.
+  const reason = /^\s*Error: (.+)$/m.exec(after)?.[1] ?? /^\s+\* (.+)$/m.exec(after)?.[1];
   const errors = [...after.matchAll(/error: (.+)/g)].map((match) => match[1] ?? "");
   return shorten(
     reason ?? errors.find((message) => !/^(update failed|\d+ errors? occurred)/.test(message)) ?? "no error was told",
@@ -80,6 +79,6 @@ function describeSymptom(rest: string, ended: WatchedRun | undefined, after: str
 
 /** Shortens a message, and drops the lead-in to the host's last output lines. */
 const shorten = (text: string): string => {
-  const message = text.replace(/; last lines:\s*$/, "");
+  const message = text.replace(/ Last lines of output:\s*$/, "");
   return (message.length > 240 ? `${message.slice(0, 240)}…` : message).trim();
 };

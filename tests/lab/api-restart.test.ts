@@ -40,7 +40,7 @@ test("under the real engine, a preview queries the leaving master once, and not 
   const path = join(workFolder, "timings-api-restart.jsonl");
   rmSync(path, { force: true });
   assertSucceeded(await stack.with({ [timingsEnvVar]: path }, () => stack.previewInBrief()));
-  assert.equal(readFileSync(path, "utf8").match(/master-3\.example\.com: asking for the state/g)?.length, 1);
+  assert.equal(readFileSync(path, "utf8").match(/master-3\.example\.com: collecting facts/g)?.length, 1);
 });
 
 test("the reason why an API does not come back stays on screen, and the run continues once it is repaired", async () => {
@@ -48,13 +48,13 @@ test("the reason why an API does not come back stays on screen, and the run cont
   await runScriptOn("master-1", `mv ${etcdClientKey} ${etcdClientKey}.away`);
   let mended: Promise<PulumiRun> | undefined;
   ran = await stack.watchedUp((output) => {
-    if (output.includes("it said last: "))
+    if (output.includes("Its log ends with: "))
       mended ??= runScriptOn("master-1", `mv ${etcdClientKey}.away ${etcdClientKey}`);
   });
   assert.equal(ran.code, 0, ran.output.slice(-6000));
   assert.ok(mended !== undefined, "it was never told");
   const [, after, words = ""] =
-    /master-1\.example\.com: its API was restarted (\d+) s ago and does not listen on port 8443; it said last: (.*)/.exec(
+    /master-1\.example\.com: the API server was restarted (\d+) s ago, but is not listening on port 8443\. Its log ends with: (.*)/.exec(
       ran.output,
     ) ?? [];
   assert.ok(Number(after) < 45, `after ${after ?? ""} s`);
@@ -62,7 +62,9 @@ test("the reason why an API does not come back stays on screen, and the run cont
 });
 
 test("… the master whose controllers lead restarted last, and only its controllers exited", async () => {
-  const order = [...ran.output.matchAll(/\] \d+\/\d+ (master-\d)\.example\.com: restart api/g)].map(([, name]) => name);
+  const order = [...ran.output.matchAll(/\] \d+\/\d+ (master-\d)\.example\.com: restart the API server/g)].map(
+    ([, name]) => name,
+  );
   assert.deepEqual(order, ["master-1", "master-2", "master-0"]);
   const now = await restarts();
   for (const name of ["master-1", "master-2"])
@@ -87,7 +89,7 @@ test("a manifest that cannot be replaced is left unchanged, and master-restart r
   assert.equal(again.code, 0, again.output.slice(-6000));
   assert.match(
     again.output.replaceAll(/\s+/g, " "),
-    /could not be edited .* so its API was restarted with master-restart/,
+    /API server on master-2\S+ was restarted with master-restart, because \S+apiserver\.yaml could not be edited/,
   );
   assert.equal(await read(), text);
   await assertNothingToDo(stack);

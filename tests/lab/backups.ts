@@ -199,14 +199,14 @@ export function backupTests(): void {
         return flawIn(copy);
       };
       assert.equal(await flawOf(whole), undefined);
-      assert.match((await flawOf(whole.subarray(0, -512))) ?? "", /its content has/);
-      assert.match((await flawOf(whole.subarray(0, -32))) ?? "", /not whole pages/);
-      assert.match((await flawOf(Buffer.alloc(0))) ?? "", /^0 bytes/);
+      assert.match((await flawOf(whole.subarray(0, -512))) ?? "", /the SHA-256 of its content is/);
+      assert.match((await flawOf(whole.subarray(0, -32))) ?? "", /whole database pages/);
+      assert.match((await flawOf(Buffer.alloc(0))) ?? "", /^its size \(0 bytes\)/);
       const flipped = Buffer.from(whole);
       flipped.writeUInt8(flipped.readUInt8(4711) ^ 8, 4711);
-      assert.match((await flawOf(flipped)) ?? "", /its content has/);
+      assert.match((await flawOf(flipped)) ?? "", /the SHA-256 of its content is/);
       truncateSync(copy, 100);
-      assert.match((await flawIn(copy)) ?? "", /^100 bytes/);
+      assert.match((await flawIn(copy)) ?? "", /^its size \(100 bytes\)/);
     });
 
     const refused: [string, Partial<SnapshotOptions>, (s: string) => string, RegExp][] = [
@@ -214,27 +214,27 @@ export function backupTests(): void {
         "nobody listens there",
         { endpoint: "https://192.168.55.12:2" },
         String,
-        /asking etcd at https:\/\/192\.168\.55\.12:2 /,
+        /Querying the status of etcd at https:\/\/192\.168\.55\.12:2 /,
       ],
       [
         "master-exec says 0 without a pod",
         { via: "master-exec" },
         (s) => (s.includes("snapshot save") ? s.replaceAll("/usr/local/bin/master-exec", ":") : s),
-        /did not say/,
+        /did not report a saved snapshot/,
       ],
       [
         "the words, but no file",
         {},
         (s) => s.replace(/^ETCDCTL_API=3 etcdctl .* snapshot save .*? >/m, "echo Snapshot saved >"),
-        /is not there/,
+        /the snapshot file is missing/,
       ],
       [
         "it is behind the live revision",
         { liveRevision: "99999999999" },
         String,
-        /the cluster was already at 99999999999/,
+        /the cluster was already at revision 99999999999/,
       ],
-      ["several endpoints", { endpoint: "https://a:1,https://b:1" }, String, /not exactly one endpoint/],
+      ["several endpoints", { endpoint: "https://a:1,https://b:1" }, String, /must be a single URL/],
     ];
     for (const [what, over, run, message] of refused)
       test(`is refused: ${what}`, async () => {
@@ -255,7 +255,7 @@ export function backupTests(): void {
         ...slow,
         run: (s, r) => slow.run(s, s.includes("snapshot save") ? { ...r, deadline: 3 } : r),
       };
-      const seen = /not finished within 3 s[^]*openshift-masters-ended\.db/;
+      const seen = /timed out \(limit: 3 s\)[^]*openshift-masters-ended\.db/;
       await assert.rejects(takeSnapshot(hurried, await snapshot("ended")), (error) => seen.test(String(error)));
       assert.equal(await inEtcd(), "member\n");
       assert.equal((await second.run(sh`ls -A ${directory}/${second.name} | grep ended || :`, quick)).stdout, "");
@@ -266,7 +266,7 @@ export function backupTests(): void {
         s.replace("\nchmod 600 --", '\nprintf x | dd of="$part" bs=1 seek=5000 conv=notrunc 2>/dev/null\nchmod 600 --');
       await assert.rejects(
         takeSnapshot(withEditedScripts(second, { run: script }), await snapshot("rotten")),
-        /its content has/,
+        /the SHA-256 of its content is/,
       );
       assert.equal(await inEtcd(), "member\n");
     });

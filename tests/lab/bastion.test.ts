@@ -55,13 +55,16 @@ Host ocp-m0 lb-* 192.168.55.*\n  ProxyJump jump\n`,
   const edit = (from: RegExp, to: string): void =>
     writeFileSync(config, readFileSync(config, "utf8").replace(from, to));
 
-  assert.doesNotMatch(await run("init", "--inventory", "hosts", "--yes"), /could not be asked|not taken over|a guess/);
+  assert.doesNotMatch(
+    await run("init", "--inventory", "hosts", "--yes"),
+    /could not be queried|Could not import|not imported|are ignored|is a guess/,
+  );
   assert.match(readFileSync(config, "utf8"), /^ {4}config: true/m);
   const preview = (await run("preview")).replace(/\s+/g, " ");
-  assert.match(preview, /Adopt 4 masters: nothing is changed but the backups/);
-  assert.match(preview, /lb-1 is the standby for 192\.168\.55\.7/);
-  assert.match(preview, /etcd\.conf line \d+ is neither a setting nor a comment/);
-  assert.doesNotMatch(preview, /host-gone|is not declared/);
+  assert.match(preview, /Adopt 4 masters: only backups are taken/);
+  assert.match(preview, /lb-1 is the standby load balancer for 192\.168\.55\.7/);
+  assert.match(preview, /Line \d+ of \/etc\/etcd\/etcd\.conf is neither a setting nor a comment/);
+  assert.doesNotMatch(preview, /host-gone|is not in the stack configuration/);
 
   // Under this name, only its host_vars link the host to the inventory.
   edit(/ocp-m3:/, "master-3.example.com:");

@@ -108,13 +108,16 @@ test("an invalid configuration is refused with the key, the value and what is ex
   assert.notEqual(refused.code, 0);
   assert.match(
     refused.output,
-    /openshift-masters:masters\.master-3\.example\.com\.address: expected an IP address or a host name, got "192\.168\.55\.999"/,
+    /openshift-masters:masters\.master-3\.example\.com\.address: expected an IP address or a host name, but found "192\.168\.55\.999"/,
   );
-  assert.match(refused.output, /openshift-masters:acknowledge\.0: .*got "yolo"/);
+  assert.match(refused.output, /openshift-masters:acknowledge\.0: .*but found "yolo"/);
   assert.doesNotMatch(refused.output, /at .*\.ts:\d+/, "no stack trace for an administrator's slip");
   stack.edit(() => text);
   stack.edit((config) => config.replace("openshift-masters:nodes:", "openshift-masters:noeds:"));
-  assert.match((await stack.preview()).output, /there is no key openshift-masters:noeds; there are ssh, masters, /);
+  assert.match(
+    (await stack.preview()).output,
+    /Unknown key in the stack configuration: openshift-masters:noeds\.\s+The valid keys .* are ssh, masters, /,
+  );
   stack.edit(() => text);
 });
 
@@ -285,8 +288,14 @@ test("a missing copy and an altered copy count as drift, and up repairs both", o
   appendFileSync(snapshot.archive, "x");
   const refreshed = await stack.refresh();
   assertSucceeded(refreshed);
-  assert.match(refreshed.output, /MasterBackup\] drift: .*master-2\.example\.com.* is gone: `up` takes a fresh set/);
-  assert.match(refreshed.output, /EtcdSnapshot\] drift: .*etcd-snapshot.* is altered: `up` takes a fresh snapshot/);
+  assert.match(
+    refreshed.output,
+    /MasterBackup\] drift: .*master-2\.example\.com.* is missing.*`pulumi up` to back up every master again/,
+  );
+  assert.match(
+    refreshed.output,
+    /EtcdSnapshot\] drift: .*etcd-snapshot.* is damaged or modified.*`pulumi up` to take a new snapshot/,
+  );
   const mended = await stack.up();
   assertSucceeded(mended);
   assert.match(mended.output, /2 updated/);
@@ -308,28 +317,34 @@ test("a preview of retiring two masters lists every host's changes, and leaves e
   assert.equal(seen.output.match(/- master-3\.example\.com: "192\.168\.55\.21/g)?.length, 1, "the list changes once");
   assert.match(seen.output, /-\s+server\s+master3 192\.168\.55\.21:8443 check/);
   assert.equal(new Set(seen.output.match(/etcdctl member remove [0-9a-f]{8,16}/g)).size, 2);
-  assert.match(seen.output, /etcd 5→3: tolerates 1 failure, 2 before \(quorum 2\)/);
+  assert.match(
+    seen.output,
+    /etcd goes from 5 to 3 members \(quorum 2\)\. It will tolerate 1 member failure, compared with 2 now/,
+  );
   // The leader is removed last. etcd 3.2 cannot transfer leadership, so its pod is stopped first.
   const [first, moved, last] = [
     seen.output.indexOf("etcdctl member remove"),
     seen.output.search(
-      /etcd pod off before its member is removed, since it leads and etcd(ctl)? 3\.2\.32 has no move-leader/,
+      /is the leader and etcd(ctl)? 3\.2\.32 does not support move-leader, so it is stopped before it is removed/,
     ),
     seen.output.lastIndexOf("etcdctl member remove"),
   ];
   assert.ok(first < moved && moved < last, `${first} ${moved} ${last}`);
   assert.doesNotMatch(seen.output, /etcdctl move-leader/);
-  assert.match(seen.output, /note: .*has no hash of its data/);
   assert.match(
     seen.output,
-    /note: master-3\.example\.com is named by what this change mends: .*EtcdMembership \(\/etc\/etcd\/etcd\.conf on 3 hosts\)/,
+    /note: Could not verify that all etcd members hold the same data, because .*cannot hash its data/,
   );
   assert.match(
     seen.output,
-    /note: master-3\.example\.com, master-4\.example\.com are named in a place that is left to you: \/etc\/hosts:\d+, \d+ on master-0\.example\.com, /,
+    /note: This change removes the references to master-3\.example\.com in these steps: .*EtcdMembership \(\/etc\/etcd\/etcd\.conf on 3 hosts\)/,
+  );
+  assert.match(
+    seen.output,
+    /note: A reference to master-3\.example\.com, master-4\.example\.com needs a manual fix in \/etc\/hosts:\d+, \d+ on master-0\.example\.com, /,
   );
   for (const host of threeStaying)
-    assert.match(seen.output, new RegExp(`${host}\\.example\\.com: /etc/etcd/etcd\\.conf: take master-3`));
+    assert.match(seen.output, new RegExp(`${host}\\.example\\.com: /etc/etcd/etcd\\.conf: remove master-3`));
   for (const line of [
     /node-0\.example\.com: \/etc\/sysconfig\/flanneld/,
     /-\s*master-3\.example\.com openshift_node_group_name/,
@@ -349,10 +364,11 @@ test("without --diff a preview ends with the whole change on one screen", onlyWi
   for (const line of lines) assert.ok(line.length <= 80, line);
   for (const part of [
     /^ {4}Retire master-3\.example\.com \(192\.168\.55\.21\), master-4/,
-    /masters 5 → 3 · etcd 5 of 5 healthy → 3: one may fail, 2 before$/m,
-    /about .+ · undone by putting the lines back$/m,
+    /masters: 5 → 3 · etcd members: 5 \(5 healthy\) → 3$/m,
+    /^ +etcd will tolerate 1 failure \(now: 2\)$/m,
+    /takes about .+ · to undo, put the entries back$/m,
     /^ +\d+ etcd +remove member [0-9a-f]+ \(master-[34]\),/m,
-    /^ +left to you +\/etc\/hosts names /m,
+    /^ +manual steps +Check \/etc\/hosts on /m,
   ])
     assert.match(page, part);
   assert.doesNotMatch(seen.output, /\$ etcdctl member remove/);
@@ -424,7 +440,7 @@ test(
     assert.notEqual(ran.code, 0, ran.output.slice(-4000));
     assert.match(ran.output, /demo\/web-[^]*none-may-go/);
     // A master that was already drained has no reason to come back, so it stays out.
-    const expected = /lb-1\.example\.com: (master-[34])\.example\.com is back in its pools, proved UP/g;
+    const expected = /(master-[34])\.example\.com is back in the pools of lb-1\.example\.com \(verified as UP\)/g;
     const back = new Set([...ran.output.matchAll(expected)].map(([, name = ""]) => name));
     assert.ok(back.size > 0, ran.output.slice(-4000));
     assert.equal((await labEtcdctl("master-0", "member list")).output.trim().split("\n").length, 5);
@@ -449,7 +465,7 @@ test("an approved plan is refused before anything is touched when a byte of one 
   assert.notEqual(refused.code, 0);
   assert.match(
     refused.output,
-    /lb-1\.example\.com: \/etc\/haproxy\/haproxy\.cfg has changed since the approved plan was shown/,
+    /lb-1\.example\.com: \/etc\/haproxy\/haproxy\.cfg has changed since the plan was approved/,
   );
   await runScriptOn("lb-1", "truncate -s -1 /etc/haproxy/haproxy.cfg");
 });
@@ -499,12 +515,12 @@ test("… and showed each step once, followed by a summary and the manual follow
     lines[0] ?? "",
     /^master-3\.example\.com, master-4\.example\.com are retired: \d+ steps in \d+ min \d+ s$/,
   );
-  assert.equal(lines[1], "3 of 3 masters ready, etcd 3 of 3 healthy, 3 of 3 nodes ready");
+  assert.equal(lines[1], "3 of 3 masters ready, 3 of 3 etcd members healthy, 3 of 3 nodes ready");
   const all = lines.join(" ");
   for (const part of [
     // With --all, the earlier run took the backups.
     ...(onlyWithAll.skip === undefined ? [] : [/ backups +\//]),
-    / follow-up +destroy \d+ credentials; edit \/etc\/hosts on 6 hosts details: `npm run report`$/,
+    / follow-up +destroy \d+ credentials; edit \/etc\/hosts on 6 hosts for details, run `npm run report`$/,
   ])
     assert.match(all, part);
 });
@@ -657,11 +673,9 @@ test("… the outputs and the history show the retirement", async () => {
   };
   assert.deepEqual(Object.keys(retired).sort(), ["master-3.example.com", "master-4.example.com"]);
   const steps = (retired["master-3.example.com"]?.steps ?? []).map((step) => step.step);
-  assert.ok(
-    steps.findIndex((step) => step.startsWith("EtcdSnapshot")) <
-      steps.findIndex((step) => step.startsWith("EtcdMembership: remove etcd member")),
-  );
-  assert.equal(steps.filter((step) => step.startsWith("EtcdMembership: remove etcd member")).length, 2);
+  const isRemoval = (step: string): boolean => /^EtcdMembership: .*remove etcd member/.test(step);
+  assert.ok(steps.findIndex((step) => step.startsWith("EtcdSnapshot")) < steps.findIndex(isRemoval));
+  assert.equal(steps.filter(isRemoval).length, 2);
   assert.ok(steps.some((step) => step.startsWith("NodeRemoval: delete the Node")));
   assert.deepEqual(
     Object.keys(etcd.members),
@@ -712,7 +726,7 @@ test("… the record shows the run, its user and every step, both next to the ba
   }
   const compared = await stack.own("record", run.run, "--journals");
   assertSucceeded(compared);
-  assert.match(compared.output, /^\d+ lines in the journals of 6 hosts are the same in the record$/m);
+  assert.match(compared.output, /^\d+ lines in the journals of 6 hosts match the audit record\.$/m);
 });
 
 test("… independent steps ran concurrently, and steps that safety requires in order did not", () => {
@@ -745,7 +759,7 @@ test("… the report lists the remaining references to each host and the credent
   assert.ok(record?.reachable);
   assert.deepEqual([record.notMended, record.notSwept], [[], []]);
   assert.equal(record.stillNamed.length, 1, record.stillNamed.join("\n"));
-  assert.match(record.stillNamed[0] ?? "", /^\/etc\/hosts:\d+ on .*delete the line/);
+  assert.match(record.stillNamed[0] ?? "", /^\/etc\/hosts:\d+ on .*Delete the line/);
   const admin = record.credentials.find(({ path }) => path === "/etc/origin/master/admin.kubeconfig");
   assert.equal(admin?.subject, "CN=system:admin,O=system:masters");
   assert.ok(Date.parse(admin.notAfter ?? "") > Date.now());
@@ -856,14 +870,14 @@ test(
     assert.doesNotMatch(refreshed.output, /drift: .*master-3/);
     assert.match(
       refreshed.output,
-      /LoadBalancerPool lb-1\.example\.com\] drift: .*put the lost lines of master-1\.example\.com back where they were/,
+      /LoadBalancerPool lb-1\.example\.com\] drift: .*restore the missing server lines of master-1\.example\.com/,
     );
     const repaired = await stack.up();
     assertSucceeded(repaired);
     assert.match(repaired.output, /1 updated/);
     assert.match(
       repaired.output.replace(/\s+/g, " "),
-      /master-3\.example\.com \(192\.168\.55\.21\) left, and is named again in the pool of lb-0\.example\.com \(master3, line \d+\); nothing is done about that: take it out there/,
+      /master-3\.example\.com \(192\.168\.55\.21\) was retired, but appears again in the haproxy backend on lb-0\.example\.com \(server master3, line \d+\)\. This run will not change that\. Remove these references manually/,
     );
     const line = "/etc/haproxy/haproxy.cfg && systemctl reload haproxy";
     assert.equal((await runScriptOn("lb-0", `grep -c master3 ${line}`)).output, "1\n");

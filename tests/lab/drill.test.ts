@@ -106,17 +106,17 @@ async function assertBrokenSetsReported(member: string): Promise<void> {
   const first = ["--master", "master-0.example.com"];
   assert.match(
     await drillFailureAfter((set) => flipByteIn(fileOf(set, "master", "master-2"), 999)),
-    /master-2\S+\.tar\.gz is damaged: its sha256 is /,
+    /master-2\S+\.tar\.gz is damaged\. Its SHA-256 hash is /,
   );
   const pages = await drillFailureAfter((set) => {
     flipByteIn(fileOf(set, "etcd-snapshot"), 99_999);
     updateManifest(fileOf(set, "etcd-snapshot"));
   });
-  assert.match(pages, /^restoring \S+\.db failed: .*sha256/);
+  assert.match(pages, /^The drill failed while restoring \S+\.db\. .*sha256/);
 
   assert.match(
     await drillFailureAfter((set) => ofMaster(set, newCaShell("etc/origin/master/ca", "stranger")), ...first),
-    /^wrong certificate authority: \S+admin\.kubeconfig of master-0\S+ is signed by a "openshift-signer" that is not in \/etc\/origin\/master\/ca\.crt of master-0\S+, which holds "stranger"/,
+    /^\S+admin\.kubeconfig in the backup of master-0\S+ is signed by the wrong CA\. Its issuer is "openshift-signer"\. That CA is not in \/etc\/origin\/master\/ca\.crt in the backup of master-0\S+, which contains "stranger"/,
   );
   const ofEtcd = await drillFailureAfter(
     ({ files }) => {
@@ -128,7 +128,7 @@ async function assertBrokenSetsReported(member: string): Promise<void> {
   assert.match(
     ofEtcd,
     new RegExp(
-      `^wrong certificate authority: \\S+master\\.etcd-client\\.crt .* not in /etc/etcd/ca\\.crt of ${member}`,
+      `^\\S+master\\.etcd-client\\.crt .* is signed by the wrong CA\\. .* not in /etc/etcd/ca\\.crt in the backup of ${member}`,
     ),
   );
 
@@ -136,15 +136,15 @@ async function assertBrokenSetsReported(member: string): Promise<void> {
   const published = "/kubernetes.io/configmaps/kube-system/extension-apiserver-authentication";
   assert.match(
     await drillFailureAfter((set) => replaceSnapshot(set, { [published]: readFileSync(scratch("other.crt"), "utf8") })),
-    /\.db is a snapshot of another cluster: its APIs trusted a "other-signer"/,
+    /snapshot is from a different cluster .*\.db, its API servers trusted the CA "other-signer"/,
   );
   assert.match(
     await drillFailureAfter((set) => replaceSnapshot(set, { "/registry/pods/a": "b" })),
-    /another cluster, or of an empty etcd/,
+    /snapshot is empty, or belongs to another cluster/,
   );
   assert.match(
     await drillFailureAfter((set) => ofMaster(set, "rm etc/origin/master/serviceaccounts.private.key"), ...first),
-    /^the API of master-0\S+ does not start from its backup: .*serviceaccounts\.private\.key/,
+    /^In the drill, the API server from the backup of master-0\S+ did not start\. .*serviceaccounts\.private\.key/,
   );
 }
 
@@ -169,7 +169,7 @@ test("the set of the first `up` boots, and is compared with the live cluster", a
   );
   assert.equal(booted.certificates.length, 9);
   assert.deepEqual(booted.lacks.images, ["localhost/lab/pod:v1"]);
-  assert.deepEqual(booted.lacks.others, ["the data of volumes and of the registry: no backup holds it"]);
+  assert.deepEqual(booted.lacks.others, ["the data in volumes and in the registry (never included in these backups)"]);
   // The booted API wrote its lease and endpoints to its own etcd.
   assert.equal(
     (await runScriptOn("master-0", "oc get endpoints kubernetes -o 'jsonpath={..ip}' | wc -w")).output,
@@ -182,7 +182,7 @@ test("a broken set is reported with its cause, and doctor shows the failure", on
   const { output } = await stack.own("doctor");
   assert.match(
     oneLine(output),
-    /A backup was last booted: - FAILED .* does not start .* - 20\d\d.* the API of master-2\S+ was ready after/,
+    /Last drill \(test boot of a backup\): - FAILED on .* did not start\. .*- Passed on 20\d\d.* the API server from the backup of master-2\S+ was ready after/,
   );
 });
 
@@ -191,7 +191,7 @@ test(
   onlyWithAll,
   async () => {
     const other = await drillFailureAfter((set) => replaceSnapshot(set, { "/kubernetes.io/other": "cluster" }));
-    assert.match(other, /boots, and is a snapshot of another cluster: its namespace kube-system has the uid /);
+    assert.match(other, /boots, but belongs to another cluster\. In \S+, the namespace kube-system has the UID /);
   },
 );
 
@@ -205,8 +205,14 @@ test(
     // The lab's `openshift` and `oc` are scripts that need other files on their host, so the drill fails when it runs
     // them.
     const [first, second] = [await stack.own("drill"), await stack.own("drill")];
-    assert.match(first.output, /copying openshift from master-0[^]*copying oc [^]*copying etcd [^]*copying etcdctl /);
-    assert.match(second.output, /^(?![^]*copying)[^]*\noc does not run on this machine \(.*kubectl: No such file/);
+    assert.match(
+      first.output,
+      /downloading the openshift binary from master-0[^]*downloading the oc [^]*downloading the etcd [^]*downloading the etcdctl /,
+    );
+    assert.match(
+      second.output,
+      /^(?![^]*downloading)[^]*\n +The drill cannot run the oc binary on this machine\. .*kubectl: No such file/,
+    );
     const kept = (name: string): string =>
       join(archive, "_programs", name, readdirSync(join(archive, "_programs", name)).sort()[0] ?? "");
     const sources = {
@@ -255,7 +261,10 @@ test(
     const before = [await prints(), await memberIdsOn("master-0")];
     const ran = await stack.drop("master-2").own("backup");
     assertSucceeded(ran);
-    assert.match(ran.output, /is verified, on the hosts and in \S+: 2 masters, 2 members, a snapshot\n/);
+    assert.match(
+      ran.output,
+      /is verified, on the hosts and in \S+\nIt contains the files of 2 masters, the configuration of 2 etcd members and an etcd snapshot\.\n/,
+    );
     assert.deepEqual([await prints(), await memberIdsOn("master-0")], before);
     assertSucceeded(await runScriptOn("lb-0", "mv /root/whole /etc/haproxy/haproxy.cfg"));
 
@@ -295,13 +304,16 @@ test(
     );
     const ran = await stack.own("backup", "--quiet").finally(() => onAll("rm /usr/local/sbin/du"));
     assert.equal(ran.code, 1);
-    assert.match(ran.output, /has 3 masters, 3 members, no snapshot\n$/);
+    assert.match(
+      ran.output,
+      /contains the files of 3 masters, the configuration of 3 etcd members and no etcd snapshot\.\n/,
+    );
     const [failed = "", ...others] = await setsOnBothSides();
     assert.deepEqual(others, before);
     const drill = await stack.own("drill", "--quiet");
     assert.deepEqual(
       [drill.code, drill.output],
-      [0, `Warning: newer sets were skipped: ${failed} has no snapshot of etcd\n`],
+      [0, `Warning: The drill skipped newer backup sets: ${failed} has no etcd snapshot\n`],
     );
   },
 );
@@ -318,7 +330,7 @@ test(
     assert.equal(ran.code, 1);
     assert.match(
       ran.output,
-      /^master-1\S+ is not backed up: it has no master-config\.yaml.*\nthe set \S+ in \S+ has 2 masters, 3 members, a snapshot\n$/,
+      /^Error: The backup finished with errors\.\s+master-1\S+ was not backed up: it has no master-config\.yaml.*\s+Backup set \S+ in \S+ contains the files of 2 masters, the configuration of 3 etcd members and an etcd snapshot\.\s+Fix these errors/,
     );
     assert.ok(existsSync(kept));
     assert.ok(!existsSync(kept.replaceAll("master-1", "master-0")), "the others are pruned");
@@ -341,17 +353,20 @@ test("with `backup.drill`, no member is removed before the encrypted set has boo
   setBackupKey("drill", "true").drop("master-2").acknowledge("below-three-masters", "even-members");
   assert.match(
     await refusedPreview(setBackupKey("programs", scratch("state"))),
-    /backup\.drill: \S+\/openshift is missing/,
+    /test boot of the backup cannot run on this machine\. \S+\/openshift is missing .*backup\.drill/,
   );
   const preview = await setBackupKey("programs", stackFiles.programs).previewInBrief();
-  assert.match(oneLine(preview.output), /snapshot etcd, from .* then booted here, as master-0/);
+  assert.match(oneLine(preview.output), /back up etcd snapshot on .* then test-boot it locally with master-0's backup/);
 
   const key = "/etc/origin/master/serviceaccounts.private.key";
   assertSucceeded(await runScriptOn("master-0", `mv ${key} /root/`));
   const failed = await stack.up();
   assertSucceeded(await runScriptOn("master-0", `mv /root/serviceaccounts.private.key ${key}`));
   assert.notEqual(failed.code, 0);
-  assert.match(failed.output, /does not boot: the API of master-0\S+ does not start from its backup/);
+  assert.match(
+    failed.output,
+    /test boot of backup set \S+ failed\.\s+In the drill, the API server from the backup of master-0\S+ did not start/,
+  );
   assert.equal((await labEtcdctl("master-0", "member list")).output.trim().split("\n").length, 3);
   assert.equal(
     (await runScriptOn("master-2", "ls /etc/origin/node/pods")).output,
@@ -361,11 +376,14 @@ test("with `backup.drill`, no member is removed before the encrypted set has boo
   // MasterBackup has already finished with the broken archive, so the drill takes its own.
   await stack.killedBy("Controllers:1:before:kill-engine");
   const { name } = await newestSet();
-  const booted = new RegExp(`the set ${name}: the API of master-0\\S+ was ready after`);
+  const booted = new RegExp(`backup set ${name}: the API server from the backup of master-0\\S+ was ready after`);
   assert.match((await stack.own("record", name.slice(9))).output, booted);
   assert.match((await stack.own("record", "--html")).output, booted);
 
-  assert.match((await stack.own("drill")).output, /is encrypted: name the identity file/);
+  assert.match(
+    (await stack.own("drill")).output,
+    /is encrypted, but no private key is configured\.\s+Set `backup\.identity`/,
+  );
   await bootedBy(name, "--identity", scratch("backup.key"));
 });
 
@@ -384,13 +402,16 @@ test(
     await resetLab({ masters: 3, shape: ["etcd-apart", "port-443"] });
     stack = await TestStack.create("drill-apart", 3);
     const ran = await stack.own("backup");
-    assert.match(ran.output, /: 3 masters, 4 members, a snapshot\n/);
+    assert.match(
+      ran.output,
+      /contains the files of 3 masters, the configuration of 4 etcd members and an etcd snapshot\.\n/,
+    );
     assertSucceeded(ran);
     const { master, member, objects, lacks } = await bootedBy();
     assert.match(`${master} ${member}`, /^master-0\S+ etcd-\d/);
     assert.deepEqual([objects[0], lacks.others.length], [{ kind: "Nodes", backup: 3, today: 3 }, 1]);
     await assertBrokenSetsReported("etcd-");
     stack.edit((text) => text.replace(/^ {4}programs: .*\n/m, ""));
-    assert.match((await stack.own("drill")).output, /copying etcd from etcd-0/);
+    assert.match((await stack.own("drill")).output, /downloading the etcd binary from etcd-0/);
   },
 );

@@ -44,8 +44,11 @@ const changesIn = (command: string): string[] =>
  */
 const optionalChanges = new Map([["oc patch endpoints kubernetes", "jsonpath={range .subsets[0].addresses[*]}"]]);
 
-/** Matches a restart's note for a load balancer whose runtime socket cannot disable a server. */
-const takenOutByEdit = /^(\S+): `disabled` on its server lines, reload$/;
+/** Matches a restart's comment for a load balancer whose runtime socket cannot disable a server. */
+const takenOutByEdit = /^(\S+): +# add `disabled` to the master's server lines, then reload haproxy$/;
+
+/** Matches a restart's comment on the manifest, which is the only place where the plan mentions that file. */
+const manifestEdit = /^# (set the annotation \S+ in \S+), .*/;
 
 /** Returns the steps' commands without their explanatory comments. */
 const commandsOf = (steps: readonly StepDocument[]): string[] =>
@@ -53,6 +56,7 @@ const commandsOf = (steps: readonly StepDocument[]): string[] =>
     commands.flatMap((line) =>
       line
         .replace(takenOutByEdit, "systemctl reload haproxy")
+        .replace(manifestEdit, "$1")
         .replace(/(?:^| )#.*/, "")
         .split("; "),
     ),

@@ -26,8 +26,8 @@ test("the leader, which holds the CA, is retired although pulumi is killed repea
   stack.edit((text) => text.replace(/^ {2}openshift-masters:lab:/m, "  openshift-masters:credentials: destroy\n$&"));
   const preview = await stack.drop("etcd-0").previewInBrief();
   assertSucceeded(preview);
-  assert.match(preview.output, /Retire etcd-0\.example\.com \(192\.168\.55\.41\), a host of etcd\n/);
-  assert.match(preview.output, /masters 3, as before · etcd 4 of 4 healthy → 3/);
+  assert.match(preview.output, /Retire etcd-0\.example\.com \(192\.168\.55\.41\), an etcd host\n/);
+  assert.match(preview.output, /masters: 3 \(unchanged\) · etcd members: 4 \(4 healthy\) → 3/);
 
   await underClientLoad("the leader of 3.2.32 leaves", [...staying, "etcd-0"], async () => {
     await stack.killedBy("CertificateAuthority:hand-over:in:kill-engine");
@@ -52,7 +52,7 @@ test("a member that was removed manually before the cluster was adopted counts a
   const refreshed = await stack.refresh();
   assert.match(
     refreshed.output.replace(/\s+/g, " "),
-    /drift: etcd-3\.example\.com is no member of etcd, and is still named/,
+    /drift: etcd-3\.example\.com is no longer an etcd member, but is still listed as one/,
   );
   assertSucceeded(await stack.up());
   await assertMembers(["etcd-1", "etcd-2"], threeMasters);

@@ -36,7 +36,7 @@ test("a damaged member is refused with both remedies, and `etcd: false` removes 
   );
   assert.match(
     await refusedPreview(stack),
-    /acknowledge `member-down:master-0\.example\.com`; `etcd: false` in its line/,
+    /acknowledge `member-down:master-0\.example\.com`\. To remove only the etcd member .*add `etcd: false` to its entry/,
   );
 
   stack.withMember("master-0", false).acknowledge("below-three-masters", "even-members");
@@ -44,7 +44,7 @@ test("a damaged member is refused with both remedies, and `etcd: false` removes 
     await stack.killedBy("EtcdMembership:remove-member:in:kill-engine");
     const ran = await stack.upInBrief();
     assertSucceeded(ran);
-    assert.match(ran.output, /master-0\.example\.com is out of etcd/);
+    assert.match(ran.output, /master-0\.example\.com is removed from etcd/);
   });
   await assertMembers(others, threeMasters);
   const there = await runScriptOn(

@@ -45,8 +45,8 @@ test("a live host that leads etcd is retired as planned, although the state lack
   stack.drop("etcd-2").acknowledge(...fewer);
   await underClientLoad("the leader of 3.3.25 leaves", ["master-0", "master-1", "etcd-2"], async () => {
     const { plan, ran } = await upAsPlanned(stack, Object.keys(stack.hosts));
-    assert.equal(plan.title, "Retire etcd-2.example.com (192.168.55.43), a host of etcd");
-    assert.match(ran.output, /move etcd's leadership from etcd-2/);
+    assert.equal(plan.title, "Retire etcd-2.example.com (192.168.55.43), an etcd host");
+    assert.match(ran.output, /transfer etcd leadership from etcd-2/);
   });
   await assertMembers(["master-0", "master-1"], threeMasters);
   await assertEtcdServiceOff("etcd-2");

@@ -140,7 +140,7 @@ describe("a live first master, with a dozen interruptions by every kind of fault
     const ran = await stack.meeting(interruptions.full, () => stack.up());
     assert.notEqual(ran.code, 0);
     const [, full = ""] =
-      /(?:packing|preparing) .* on (master-\d)\.example\.com failed: [^]*(?:is its disk full\?|cannot be written)/.exec(
+      /(?:Creating|Preparing) .* on (master-\d)\.example\.com failed after [^]*(?:Check whether the disk is full|could not write to)/.exec(
         ran.output,
       ) ?? [];
     assert.ok(full !== "", ran.output.slice(-4000));
@@ -161,13 +161,13 @@ describe("a live first master, with a dozen interruptions by every kind of fault
     assert.ok(keys.length >= 2);
     const { result, seen } = await watchingProcesses(() => stack.killedBy(...interruptions.killed));
     assert.equal(
-      (result.output.split("Diagnostics:")[0]?.match(/the answer was lost; the hosts show it done/g) ?? []).length,
+      (result.output.split("Diagnostics:")[0]?.match(/verified that the step took effect/g) ?? []).length,
       2,
     );
     assert.equal((await memberIdsOn(newFirst)).length, 4, "killed right before the removal");
     assert.match((await labEtcdctl(oldFirst, "endpoint health")).output, /is healthy/);
     assert.ok(result.output.indexOf("[CertificateAuthority] 1/") < result.output.indexOf("[LoadBalancerPool"));
-    assert.match(result.output, /restored on trial|rehears/i);
+    assert.match(result.output, /test[ -]restore|rehearsal/i);
     const state = execFileSync(
       "sh",
       ["-c", `find ${join(stackFiles.config, "..", "state-first-alive")} -type f -exec cat {} +`],
@@ -198,7 +198,7 @@ describe("a live first master, with a dozen interruptions by every kind of fault
       const ran = await stack.meeting(interruptions.unheard, () => stack.watchedUp(cut));
       assert.ok(mend, "the host was cut off");
       assert.notEqual(ran.code, 0, ran.output.slice(-4000));
-      assert.match(ran.output, /the answer to the removal was lost [^]*reading the list back/);
+      assert.match(ran.output, /got no response to etcdctl member remove, reading the member list/);
       assert.match(ran.output, /etcd\.yaml[^]*master-0\.example\.com/);
       const left = await memberIdsOn(newFirst);
       assert.equal(left.length, 3);
@@ -221,10 +221,10 @@ describe("a live first master, with a dozen interruptions by every kind of fault
     };
     await ended(
       interruptions.hanging,
-      /replacing \/etc\/etcd\/etcd\.conf on master-\d\.example\.com failed: not finished within 3 s[^]*read back: .*the hosts show it undone; it is not repeated/,
+      /Replacing \/etc\/etcd\/etcd\.conf on master-\d\.example\.com failed after [\d.]+ s: the command timed out \(limit: 3 s\)[^]*afterwards found:\s+- .*the step has not taken effect[^]*does not repeat the step/,
     );
     await ended(interruptions.orphaned, /fault: kill-provider after EtcdMembership/);
-    await ended(interruptions.failing, /replacing \S+ on master-\d\.example\.com failed: exit 1/);
+    await ended(interruptions.failing, /Replacing \S+ on master-\d\.example\.com failed after [\d.]+ s: exit code 1/);
   });
 
   test("after a kill in the rolling restart, a plain up finishes despite three lost responses, and removes no member twice", async () => {
@@ -337,7 +337,7 @@ describe("a live first master, with a dozen interruptions by every kind of fault
     assert.match(
       refused.output.replace(/\s+/g, " "),
       new RegExp(
-        `master-0\\.example\\.com \\(192\\.168\\.55\\.8\\) left, and is a master of the cluster again, in etcd \\(member ${id}\\): declare it`,
+        `is a master of the cluster again\\. master-0\\.example\\.com \\(192\\.168\\.55\\.8\\) appears in etcd \\(member ${id}\\), .* Add this entry .* master-0\\.example\\.com: \\{ address: 192\\.168\\.55\\.8 \\}`,
       ),
     );
     assert.equal((await memberIdsOn(newFirst)).length, 4);
@@ -407,7 +407,7 @@ describe("a dead first master", onlyWithAll, () => {
     assertSucceeded(seen);
     const { backups } = (await stack.outputs()) as { backups: Record<string, { sha256: string }> };
     assert.ok(seen.output.includes((backups["master-0.example.com"]?.sha256 ?? "none").slice(0, 12)), "its hash");
-    assert.doesNotMatch(seen.output, /master-0\.example\.com: (back up|API off|controllers off)/);
+    assert.doesNotMatch(seen.output, /master-0\.example\.com: (back up|stop the API server|stop the controllers)/);
     const ran = await stack.up();
     assertSucceeded(ran);
     assert.equal(await caFilesOn(newFirst), before0);
@@ -448,7 +448,7 @@ describe("a dead first master", onlyWithAll, () => {
     assert.match(ran.output, /19 unchanged/);
     assert.match(
       ran.output.replace(/\s+/g, " "),
-      /master-0\.example\.com \(192\.168\.55\.8\) left, and is in the Nodes.* again; nothing is done about that\..*`systemctl disable --now` origin-node/,
+      /master-0\.example\.com \(192\.168\.55\.8\) was retired, but appears again in the Node list.*\. This run will not change that\..*`systemctl disable --now` for origin-node/,
     );
     assert.equal((await runScriptOn(oldFirst, "systemctl is-active origin-node")).output, "active\n");
     // Follow the advice in the message.
@@ -471,6 +471,6 @@ describe("a dead first master", onlyWithAll, () => {
     });
     const quiet = await stack.up();
     assertSucceeded(quiet);
-    assert.doesNotMatch(quiet.output, /left, and is/);
+    assert.doesNotMatch(quiet.output, /was retired, but/);
   });
 });

@@ -43,7 +43,7 @@ export async function assertPastedCommandsFinish(host: string, stack: TestStack)
   const [replaced] = (await reportOf(stack, host)).hosts;
   assertSucceeded(await runScriptOn(host, "umount /etc/machine-id"));
   assert.equal(replaced?.state, "replaced");
-  assert.ok(replaced.reason?.endsWith(`was ${id.trim()}`), replaced.reason);
+  assert.ok(replaced.reason?.endsWith(`instead of ${id.trim()}`), replaced.reason);
 }
 
 export async function assertNothingIsLeft(host: string, stack: TestStack): Promise<void> {
@@ -59,7 +59,7 @@ export async function assertNothingIsLeft(host: string, stack: TestStack): Promi
   setKey(stack, "credentials: destroy");
   const retired = await stack.drop(host).upInBrief();
   assertSucceeded(retired);
-  assert.match(oneLineOf(retired.output), /follow-up nothing but wiping the disk/);
+  assert.match(oneLineOf(retired.output), /follow-up wipe the disk if the host is no longer in use/);
   const entry = new RegExp(`^.* ${qualifiedName(host)} .*\\n`, "m");
   assert.ok(before.every((text) => entry.test(text)));
   assert.deepEqual(

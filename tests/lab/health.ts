@@ -79,7 +79,7 @@ async function assertDoctorFindsAll(stack: TestStack): Promise<void> {
 export async function assertReturnWithDegradedMaster(host: string, stack: TestStack): Promise<void> {
   const masters = (await stack.outputs())["masters"] as string[];
   const config = readFileSync(stack.config, "utf8");
-  const fault = /degraded the controllers of master-1\S+ are disabled: to start them, move /;
+  const fault = /degraded The controllers on master-1\S+ are disabled\. To start them, move /;
   const [secretHash] = await Promise.all([
     mustRun(
       degraded,
@@ -92,7 +92,8 @@ export async function assertReturnWithDegradedMaster(host: string, stack: TestSt
   await assertDoctorFindsAll(stack);
 
   const refused = oneLineOf((await declareMaster(stack, host).previewInBrief()).output);
-  const advice = /cannot come back: it differs from .*? in the front-proxy CA .*? To fix it, copy (.*?) from master-/;
+  const advice =
+    /cannot be restored, because it differs from .*? in the front-proxy CA .*? On master-\S+, copy (.*?) from master-/;
   await copyFromFirstMaster(advice.exec(refused)?.[1]?.split(", ") ?? assert.fail(refused), host);
   assert.match(oneLineOf((await stack.previewInBrief()).output), fault);
 

@@ -53,8 +53,10 @@ export function leavingHostTests(refused: (...sentences: RegExp[]) => Promise<vo
       });
       await runScriptOn("master-3", "systemctl stop origin-node");
       await refused(
-        /master-3\.example\.com stores data of the cluster: it runs storage that no drain moves \(demo\/glusterfs-storage-\w+\), it has perhaps a replica of the volume orders\. .*`lost-replicas:master-3\.example\.com`/s,
-        /the node service of master-3\.example\.com \(origin-node\) is not running, so nothing there would end/,
+        /Retiring master-3\.example\.com would lose data .*`lost-replicas:master-3\.example\.com`/s,
+        /master-3\.example\.com runs the storage server demo\/glusterfs-storage-\w+/,
+        /master-3\.example\.com serves the GlusterFS volume orders\./,
+        /The node service is not running on master-3\.example\.com\.\s+Without origin-node .*the pods on this host cannot be stopped/,
       );
     } finally {
       await runScriptOn("master-3", "systemctl start origin-node");

@@ -53,7 +53,7 @@ export function loadBalancerTests(stackOf: () => TestStack): void {
       assert.notEqual(ran.code, 0);
       assert.match(
         ran.output,
-        /refused, nothing was touched: the load balancer lb-1\.example\.com cannot be reached: /,
+        /Nothing was changed\.\s+Error: The load balancer lb-1\.example\.com is unreachable\.\s+Reason: /,
       );
     } finally {
       inside("systemctl start ssh");
@@ -65,10 +65,7 @@ export function loadBalancerTests(stackOf: () => TestStack): void {
     const print = await fingerprintOf("lb-1");
     const ran = await stack.up("--refresh=false", "--target", target("lb-1"));
     assert.notEqual(ran.code, 0);
-    assert.match(
-      ran.output,
-      /this run leaves out Preflight, MasterBackup, [^]*run `pulumi up` without --target and --exclude/,
-    );
+    assert.match(ran.output, /Skipped: Preflight, MasterBackup, [^]*Run `pulumi up` without --target and --exclude/);
     assert.deepEqual(await fingerprintOf("lb-1"), print);
   });
 
@@ -88,7 +85,7 @@ export function loadBalancerTests(stackOf: () => TestStack): void {
         const left = { text: await textOn("lb-1"), servers: await servers("lb-1") };
         await write(text);
         assert.notEqual(ran.code, 0);
-        assert.match(ran.output, /the check of the new file said no[\s\S]*unable to find server/);
+        assert.match(ran.output, /the new content failed validation[\s\S]*unable to find server/);
         assert.deepEqual(left, { text: text + rule, servers: allUp });
       },
       true,
@@ -102,7 +99,7 @@ export function loadBalancerTests(stackOf: () => TestStack): void {
       assert.notEqual(ran.code, 0);
       assert.match(
         ran.output,
-        /lb-0\.example\.com: the edit was taken back[\s\S]*Reload failed[\s\S]*haproxy runs on as before[\s\S]*Why: [\s\S]*Reload failed/,
+        /change on lb-0\.example\.com failed[^]*failed with this error: [^]*Reload failed[^]*The old files were restored[^]*Reload failed[^]*haproxy is still running as before/,
       );
       assert.equal(await textOn("lb-0"), text);
       assert.deepEqual(await servers("lb-0"), allUp);
@@ -124,8 +121,11 @@ export function loadBalancerTests(stackOf: () => TestStack): void {
     try {
       const ran = await upOf("lb-1");
       assert.notEqual(ran.code, 0);
-      assert.match(ran.output, /atomic-openshift-api\/master1 is (DOWN|UP \d\/\d|not checked yet)/);
-      assert.match(ran.output, /the edit was taken back, and the old configuration is loaded and proved again/);
+      assert.match(
+        ran.output,
+        /atomic-openshift-api\/master1 (is DOWN|is UP \d\/\d|has not had its first health check)/,
+      );
+      assert.match(ran.output, /failed, and was rolled back\.[^]*The old configuration was reloaded and verified/);
     } finally {
       route("delete");
     }
@@ -153,7 +153,7 @@ export function loadBalancerTests(stackOf: () => TestStack): void {
           await textOn("lb-1", "/etc/haproxy/conf.d/20-api.cfg"),
           before.slice(at).replace(/.*192\.168\.55\.21.*\n/, ""),
         );
-        const cost = /LoadBalancerPool lb-1\.example\.com\] proved; commands: lb-1\.example\.com (\d+)/.exec(
+        const cost = /LoadBalancerPool lb-1\.example\.com\] verified; commands sent: lb-1\.example\.com (\d+)/.exec(
           ran.output,
         )?.[1];
         assert.ok(Number(cost) <= 6, `${cost ?? "?"} commands`);

@@ -54,7 +54,7 @@ export function membershipTests(refused: (...sentences: RegExp[]) => Promise<voi
         // A member cannot join under a name that is taken, but it can take that name after joining.
         await start("twin");
         await start("master-3.example.com");
-        await refused(new RegExp(`refusing to choose: 2 etcd members fit master-3\\.example\\.com: .*${id}`));
+        await refused(new RegExp(`2 etcd members match master-3\\.example\\.com, .*\\s+Their ids are .*${id}`));
       } finally {
         await labEtcdctl("master-0", `member remove ${id}`);
         await runScriptOn("master-3", "systemctl stop twin; rm -rf /var/twin");
@@ -70,9 +70,9 @@ export function membershipTests(refused: (...sentences: RegExp[]) => Promise<voi
         await withShortCertificate(() =>
           refused(
             /NOSPACE/,
-            /master-1\.example\.com: .*\/etc\/etcd\/peer\.crt.*(3|2) days/,
+            /\/etc\/etcd\/peer\.crt on master-1\.example\.com expires on .*, in (3|2) days/,
             new RegExp(
-              `etcd has a member that is not declared: ${id} \\(unstarted, https://192\\.168\\.55\\.99:2380\\)`,
+              `The etcd member ${id} is not in the stack configuration\\.\\s+This member has never started, and its peer URL is https://192\\.168\\.55\\.99:2380`,
             ),
           ),
         );

@@ -47,7 +47,10 @@ async function acceptLossOfVolume(): Promise<void> {
   });
   const refused = await stack.upInBrief();
   assert.notEqual(refused.code, 0);
-  assert.match(onOneLine(refused), /nothing was touched: node-0\.example\.com serves the NFS volume registry-volume\./);
+  assert.match(
+    onOneLine(refused),
+    /Nothing was changed\. Error: Retiring node-0\.example\.com would lose data .* node-0\.example\.com serves the NFS volume registry-volume\./,
+  );
   const [line = ""] = /openshift-masters:acknowledge: \[.*\]/.exec(refused.output) ?? [];
   assert.match(line, /lost-replicas:node-0\.example\.com/);
   stack.edit((text) =>
@@ -73,14 +76,14 @@ test("a node that serves a volume is refused, and then the preview shows which p
   const ran = await stack.previewInBrief();
   assertSucceeded(ran);
   const page = onOneLine(ran);
-  assert.match(page, /Retire 3 nodes: infra-1, node-0, node-1 nodes 12 → 9 · masters and etcd as before/);
+  assert.match(page, /Retire 3 nodes: infra-1, node-0, node-1 nodes: 12 → 9 · masters and etcd: unchanged/);
   assert.match(
     page,
-    /1 balancers lb-0, lb-1: infra-1 out of router-http,.* 2 drain 3 pods move: infra-1, node-0, then.* 3 scale default\/router 2 → 1/,
+    /1 load balancer lb-0, lb-1: remove infra-1 from router-http,.* 2 drain infra-1, node-0, then .*evict 3 pods .* 3 scale down default\/router 2 → 1/,
   );
   assert.match(page, /dependents node-0\.example\.com serves the NFS volume registry-volume/);
-  assert.match(page, /room the 3 evicted pods fit/);
-  assert.match(page, /the drain of node-1\.example\.com would be blocked: the budget shop\/shop/);
+  assert.match(page, /capacity The 3 evicted pods fit/);
+  assert.match(page, /would block the drain of node-1\.example\.com\. The PDB shop\/shop/);
 });
 
 test("two are drained while the third is blocked; later runs finish all three, and no request fails", async () => {
@@ -91,7 +94,7 @@ test("two are drained while the third is blocked; later runs finish all three, a
     assert.notEqual(blocked.code, 0);
     assert.match(
       onOneLine(blocked),
-      /2 of 3 nodes drained: .*; not drained: node-1\.example\.com\..*the budget shop\/shop/,
+      /Could not drain node-1\.example\.com\. Drained 2 of 3 nodes: .*the PDB shop\/shop/,
     );
     assert.equal(await nodeServiceStateOn("infra-1"), "active enabled");
     for (const balancer of ["lb-0", "lb-1"])
@@ -104,11 +107,11 @@ test("two are drained while the third is blocked; later runs finish all three, a
     const { plan, ran } = await upAsPlanned(stack, ["lb-0", "infra-1"]);
     assert.deepEqual(
       plan.parts.map(({ what }) => what),
-      ["inventory", "report"],
+      ["inventory", "verify"],
     );
     assert.match(ran.output, /3 nodes are retired: /);
     assert.match(onOneLine(ran), /dependents node-0\.example\.com serves the NFS volume registry-volume/);
-    assert.doesNotMatch(ran.output, /not well/);
+    assert.doesNotMatch(ran.output, /^ +problems /m);
   });
   console.log(
     `three nodes leave: ${((Date.now() - started) / 1000).toFixed(0)} s; none of ${requests} requests failed`,
@@ -139,7 +142,7 @@ test(
     const all = await stack.drop("node-8").drop("node-9").previewInBrief();
     assert.match(
       onOneLine(all),
-      /would stay Pending: shop\/filler-\S+, .* since no host that stays has lab\.example\.com\/kubelet=simulated/,
+      /shop\/filler-\S+, .* would stay Pending, because no remaining host matches its node selector lab\.example\.com\/kubelet=simulated/,
     );
     stack.edit(() => five);
     await underRouteLoad(async () => {
@@ -156,7 +159,7 @@ test("a node and a master leave in one change", onlyWithAll, async () => {
   stack.drop("node-8").drop("master-2").acknowledge("below-three-masters", "even-members");
   await underRouteLoad(async () => {
     const { plan } = await upAsPlanned(stack, [...threeMasters, "lb-0", "lb-1", "node-8"]);
-    assert.match(plan.title, /^Retire master-2\.example\.com .*\. Retire the node node-8\.example\.com/);
+    assert.match(plan.title, /^Retire master-2\.example\.com .*\. Retire node node-8\.example\.com/);
   });
   assert.deepEqual(await labNodeNames(), ["infra-0", "master-0", "master-1", "node-2", "node-9"].map(qualifiedName));
   await assertNothingToDo(stack);

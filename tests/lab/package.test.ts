@@ -54,7 +54,7 @@ test("from the tarball: the manual's commands retire a master, and bring it back
   await typed("npx openshift-masters init --inventory /etc/ansible/hosts", { "/etc/ansible/hosts": "hosts --yes" });
   const whole = `${readFileSync(config, "utf8").replace(/(lb-\d\S+: \{.*) \}/g, "$1, drain: 2 }")}  openshift-masters:backup: { programs: ${stackFiles.programs} }\n`;
   writeFileSync(config, whole);
-  assert.match(await typed("npx openshift-masters up"), /Adopt 4 masters: nothing is changed but the backups/);
+  assert.match(await typed("npx openshift-masters up"), /Adopt 4 masters: only backups are taken/);
 
   await story.test("can I do it tonight?", async () =>
     assert.match(await typed("npx openshift-masters doctor"), /master-3 +yes/),
@@ -63,7 +63,8 @@ test("from the tarball: the manual's commands retire a master, and bring it back
   await story.test("it was refused, and the page that it names is there", async () => {
     deleteLines(whole, /^ +master-[23]\.example\.com:.*\n/gm);
     const refusal = await failed("npx openshift-masters preview");
-    assert.ok(refusal.includes(`More under "etcd" in ${installed}/docs/reference/errors.md\n`), refusal);
+    const [, link] = /Error code: below-three-masters\n +See (\S+)\n/.exec(refusal) ?? [];
+    assert.equal(link, `${installed}/docs/reference/errors.md#etcd`, refusal);
     assert.match(readFileSync(join(installed, "docs/reference/errors.md"), "utf8"), /^## etcd$/m);
     assert.ok(
       (await typed("npx openshift-masters drill --help")).endsWith(
@@ -96,22 +97,25 @@ test("from the tarball: the manual's commands retire a master, and bring it back
 
   await story.test("I want it back", async () => {
     writeFileSync(config, whole);
-    assert.match(await typed("npx openshift-masters up"), /Bring back master-3\.example\.com/);
+    assert.match(await typed("npx openshift-masters up"), /Restore master-3\.example\.com/);
     assert.equal((await memberIdsOn("master-0")).length, 4);
     assert.doesNotMatch(await typed("npx openshift-masters refresh"), /drift:/);
   });
 
   await story.test("backups are taken and booted, by hand and by cron", async () => {
     await typed("npx openshift-masters backup");
-    const [, set = ""] = /The backup (\S+) boots: ready after/.exec(await typed("npx openshift-masters drill")) ?? [];
+    const [, set = ""] =
+      /Backup set (\S+) passed the test boot in/.exec(await typed("npx openshift-masters drill")) ?? [];
     writeFileSync(join(where, "Pulumi.staging.yaml"), "");
-    assert.match(await failed("npx openshift-masters backup --quiet"), /there are several stacks \(prod, staging\)/);
+    assert.match(await failed("npx openshift-masters backup --quiet"), /has several stacks: prod, staging/);
     assert.equal(await typed("npx openshift-masters backup --stack prod --quiet"), "");
     await typed("npx openshift-masters drill --stack prod --quiet --html --output drill.html");
     rmSync(join(where, "Pulumi.staging.yaml"));
     assert.match(await typed("cd backups && npx openshift-masters plan"), /Nothing to do/);
-    assert.match(readFileSync(join(where, "drill.html"), "utf8"), /boots: ready after/);
-    assert.ok((await typed("npx openshift-masters drill <set>", { "<set>": set })).includes(`${set} boots`));
+    assert.match(readFileSync(join(where, "drill.html"), "utf8"), /passed the test boot in/);
+    assert.ok(
+      (await typed("npx openshift-masters drill <set>", { "<set>": set })).includes(`${set} passed the test boot`),
+    );
   });
 
   await story.test("locks that nobody holds", async () => {
@@ -184,9 +188,12 @@ test("from git: the stack of a checkout keeps working, and the migration can be 
   writeFileSync(join(where, "index.js"), programText);
   copyFileSync(stack.config, join(where, "Pulumi.moved.yaml"));
   const message = await shellIn(where).typed("npx openshift-masters migrate --stack prod", { prod: "moved" });
-  const [, kept = ""] = /stack import --file (\S+)/.exec(message) ?? [];
+  const [, kept = ""] = /stack import --file ([^\s`]+)/.exec(message) ?? [];
   assert.match(await runInFolder(where, "npx", "openshift-masters", "preview", "--stack", "moved"), / 19 unchanged/);
-  assert.match(await runInFolder(where, "npx", "openshift-masters", "migrate", "--stack", "moved"), /nothing to do/);
+  assert.match(
+    await runInFolder(where, "npx", "openshift-masters", "migrate", "--stack", "moved"),
+    /Nothing to migrate/,
+  );
   await runInFolder(where, "npx", "openshift-masters", "stack", "import", "--stack", "moved", "--file", kept);
   const back = await stack.preview();
   assert.match(back.output, / 19 unchanged/, back.output.slice(-4000));

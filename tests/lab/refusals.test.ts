@@ -32,7 +32,7 @@ async function refusedBy(run: () => Promise<PulumiRun>, ...sentences: readonly R
   const ran = await run();
   assert.notEqual(ran.code, 0, ran.output);
   for (const sentence of sentences) assert.match(ran.output, sentence);
-  assert.match(ran.output, /refused, nothing was touched/);
+  assert.match(ran.output, /The change was refused\. Nothing was changed\./);
   assert.deepEqual(await Promise.all(watched.map(fingerprintOf)), prints);
 }
 const refused = (...sentences: readonly RegExp[]): Promise<void> =>
@@ -87,7 +87,7 @@ test("a remaining master with a stopped etcd is refused, even with `up --skip-pr
     );
     await refusedBy(
       () => stack.up(),
-      /etcd on master-1\.example\.com cannot be asked \(nothing listens on port 2379\).*repair it first/,
+      /Could not query etcd on master-1\.example\.com\.\s+The health check failed: nothing listens on port 2379[^]*Repair etcd on master-1\.example\.com/,
     );
   } finally {
     await runScriptOn("master-1", "mv /root/etcd.yaml /etc/origin/node/pods/etcd.yaml");
@@ -118,9 +118,9 @@ test("an unreachable master, a wrong host key and a missing inventory are report
         text.replace(stackFiles.knownHosts, other).replace(/inventory: \{ ?path: /, "inventory: { path: /nowhere"),
       () =>
         refused(
-          /master-2\.example\.com cannot be reached, and every master that stays must be: .*192\.168\.55\.13/,
-          /master-1\.example\.com cannot be reached.*host key/s,
-          /the inventory cannot be read .*\/nowhere/,
+          /master-2\.example\.com is unreachable\.\s+Every remaining master must be reachable.*\s+Could not connect to .*192\.168\.55\.13/,
+          /Could not connect to master-1\.example\.com: .*host key/,
+          /Could not read the inventory \/nowhere/,
         ),
     );
   } finally {
@@ -141,8 +141,8 @@ test("too few masters, an invalid haproxy.cfg and an unparsable inventory are re
       () =>
         refused(
           /below-three-masters|last/,
-          /lb-1\.example\.com: haproxy does not accept its own configuration \/etc\/haproxy\/haproxy\.cfg as it is now.*repair it first/,
-          /the inventory is not understood \(this machine: .*hosts\): .*line \d+/,
+          /haproxy configuration on lb-1\.example\.com is invalid\.\s+haproxy rejects \/etc\/haproxy\/haproxy\.cfg: [^]*Fix the haproxy configuration/,
+          /Could not parse the inventory \S*hosts on this machine: .*line \d+/,
         ),
     );
   } finally {
@@ -156,8 +156,8 @@ test("a declared host that is not a master is refused, and so is a changed addre
     (text) => text.replace("192.168.55.13", "192.168.55.14"),
     () =>
       refused(
-        /the address of master-2\.example\.com changes from 192\.168\.55\.13 to 192\.168\.55\.14/,
-        /\nMore under "The list of masters" in \/\S+\/docs\/refusals\.md\n/,
+        /The address of master-2\.example\.com was changed.*\s+It was 192\.168\.55\.13 at the last run, and is now 192\.168\.55\.14/,
+        /Error code: address-changed\n +See \/\S+\/docs\/reference\/errors\.md#the-list-of-masters\n/,
       ),
   );
   await withStackConfig(
@@ -170,8 +170,8 @@ test("a declared host that is not a master is refused, and so is a changed addre
         ),
     () =>
       refused(
-        /node-0\.example\.com: \/etc\/origin\/master\/master-config\.yaml is not there: is this a master of OpenShift 3\.11\?/,
-        /node-0\.example\.com is declared and has no Node object: register its node first/,
+        /node-0\.example\.com has no master-config\.yaml\.[^]*Check that node-0\.example\.com is an OpenShift 3\.11 master/,
+        /node-0\.example\.com has no Node object[^]*Register node-0\.example\.com as a Node first/,
       ),
   );
 });
@@ -187,7 +187,7 @@ test("the CA holder cannot leave while there are two different etcd CAs, and can
   try {
     await withStackConfig(first, () =>
       refused(
-        /etcd's CA \(\/etc\/etcd\/ca\) is not one but several: .*\/etc\/etcd\/ca, ca\.crt [0-9a-f]{12}; .*\/etc\/origin\/master\/etc\/etcd\/ca, ca\.crt [0-9a-f]{12}/,
+        /etcd's CA \(\/etc\/etcd\/ca\) have different certificates\.[^]*- \/etc\/etcd\/ca on \S+ \(ca\.crt hash [0-9a-f]{12}\)[^]*- \/etc\/origin\/master\/etc\/etcd\/ca on \S+ \(ca\.crt hash [0-9a-f]{12}\)/,
       ),
     );
   } finally {
@@ -196,7 +196,7 @@ test("the CA holder cannot leave while there are two different etcd CAs, and can
   await withStackConfig(first, async () => {
     const ran = await stack.preview();
     assert.equal(ran.code, 0, ran.output);
-    assert.match(ran.output, /master-1\.example\.com: take over etcd's CA/);
+    assert.match(ran.output, /master-1\.example\.com: copy etcd's CA/);
   });
 });
 
@@ -205,13 +205,16 @@ test("a leaving master without SSH is refused, even with `host-gone` if it is st
   try {
     const ran = await stack.preview();
     assert.notEqual(ran.code, 0);
-    assert.match(ran.output, /master-3\.example\.com leaves and cannot be reached .*host-gone:master-3\.example\.com/s);
+    assert.match(
+      ran.output,
+      /master-3\.example\.com is being retired, but it is unreachable\..*host-gone:master-3\.example\.com/s,
+    );
     await withStackConfig(
       (text) => text.replace("acknowledge: []", "acknowledge: ['host-gone:master-3.example.com']"),
       async () => {
         const running = await stack.preview();
         assert.notEqual(running.code, 0);
-        assert.match(running.output, /is acknowledged, but the master is still running/);
+        assert.match(running.output, /is acknowledged as gone, but it is still running/);
       },
     );
   } finally {

@@ -28,7 +28,10 @@ test("a firewall stops the run before etcd is touched, and later runs survive a 
   await underClientLoad("it comes back through kills", stay, async () => {
     await stack.killedBy("MasterReturn:restore-master:in:kill-engine");
     firewall("add");
-    assert.match((await stack.up()).output, /does not get through to master-2\S+ \(192\.168\.55\.13\) on port 2380: /);
+    assert.match(
+      (await stack.up()).output,
+      /cannot reach master-2\S+ on port 2380\.\s+A firewall probably blocks the connection to 192\.168\.55\.13/,
+    );
     assert.deepEqual(await memberIdsOn("master-0"), members);
     firewall("del");
     await stack.killedBy("MasterReturn:start-node-service:in:kill-engine");

@@ -43,12 +43,12 @@ test("a new machine gets nothing until its host key and its id are confirmed, an
   await loseMachine("master-0");
   const { machineId, trustHostKey } = await newMachineFor("master-0");
   await addHostServices("master-0");
-  assert.match(await refusedPreview(stack), /master-0\S+ cannot be reached.* its host key is not the one in /);
+  assert.match(await refusedPreview(stack), /master-0\S+ is unreachable\..* the host key does not match /);
   trustHostKey();
   const risk = machineRisk("master-0", machineId);
   assert.match(await refusedPreview(stack), new RegExp(`is an empty machine.* acknowledge \`${risk}\``));
   const refusal = await refusedPreview(stack.acknowledge(risk));
-  const pulls = [...new Set(refusal.match(/docker pull \S+@sha256:\w{64} && docker tag \S+ [^`]+/g))];
+  const pulls = [...new Set(refusal.match(/docker pull \S+@sha256:\w{64} && docker tag \S+ \S+/g))];
   assert.deepEqual(
     pulls.map((command) => command.split(" ").at(-1)),
     ["pod", "node", "sandbox"].map((name) => `localhost/lab/${name}:v1`),
@@ -65,13 +65,13 @@ test("the first master is restored from its archive in one run, and the other ma
   assertSucceeded(await runScriptOn("master-0", "mkdir /root/.kube; echo another cluster >/root/.kube/config"));
   await underClientLoad("the first master comes back on a new machine", stay, async () => {
     const { plan, ran } = await upAsPlanned(stack, others);
-    const end = ran.output.slice(ran.output.lastIndexOf("master-0.example.com is back: ")).replace(/\s+/g, " ");
-    assert.match(end, / notes master-1\S+ cannot reach port 8053 of master-0\S+: open it in the firewall/);
-    assert.doesNotMatch(end, /port 10250|port 8444|resolves on|did not start|setsebool/);
-    assert.equal(plan.title, "Bring back master-0.example.com (192.168.55.8) on a new machine, from its archive");
+    const end = ran.output.slice(ran.output.lastIndexOf("master-0.example.com is restored: ")).replace(/\s+/g, " ");
+    assert.match(end, / notes master-1\S+ cannot reach port 8053 of master-0\S+ Open it in the firewall/);
+    assert.doesNotMatch(end, /port 10250|port 8444|cannot resolve|did not start|setsebool/);
+    assert.equal(plan.title, "Replace master-0.example.com (192.168.55.8) with a new machine, from its backup");
     assert.deepEqual(
       plan.parts.map(({ what }) => what),
-      ["back up", "snapshot", "make ready", "etcd", "switch on", "node", "balancers", "report"],
+      ["back up", "back up etcd", "prepare host", "etcd", "start pods", "node", "load balancer", "verify"],
     );
   });
   assert.deepEqual([await editedFilesOn(others), await apiProcessesOn(stay)], [files, apis]);

@@ -1,4 +1,4 @@
-/** Runs the commands of docs/how-to/restore-a-cluster.md verbatim on real hosts, after etcd's data was destroyed on every master. */
+/** Destroys etcd's data on every master, then runs the commands of docs/how-to/restore-a-cluster.md verbatim. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -13,7 +13,7 @@ import { type PulumiRun, TestStack, labEtcdctl, eventually, runScriptOn } from "
 const etcdMasters = ["master-0", "master-1", "master-2", "master-3"];
 const others = etcdMasters.slice(1);
 const documentFolder = join(stackFiles.config, "..", "restore-document");
-const blocks = blocksOf(join(import.meta.dirname, "..", "..", "docs", "restore.md"));
+const blocks = blocksOf(join(import.meta.dirname, "..", "..", "docs/how-to/restore-a-cluster.md"));
 let stack: TestStack;
 let revision: string;
 let count: string;

@@ -34,10 +34,10 @@ test("a retirement that stopped after the drain is reversed", async () => {
       stack.edit(() => config),
       [...others, "master-3"],
     );
-    assert.match(plan.title, /^Bring back master-3\.example\.com \(192\.168\.55\.21\), half retired on /);
+    assert.match(plan.title, /^Restore master-3\.example\.com \(192\.168\.55\.21\), partly retired on /);
     assert.deepEqual(
       plan.parts.map(({ what }) => what),
-      ["back up", "snapshot", "switch on", "node", "balancers", "report"],
+      ["back up", "back up etcd", "start pods", "node", "load balancer", "verify"],
     );
   });
   assert.deepEqual(await editedFilesOn(others), files);
@@ -49,12 +49,12 @@ test("a retired master returns despite a kill within each kind of step, and no o
   assertSucceeded(await stack.drop("master-3").up());
   const apis = await apiProcessesOn(stay);
   const { output } = await stack.edit(() => config).previewInBrief();
-  assert.match(output, /Bring back master-3\.example\.com \(192\.168\.55\.21\), retired on \d{4}-/);
+  assert.match(output, /Restore master-3\.example\.com \(192\.168\.55\.21\), retired on \d{4}-/);
   assert.match(
     output,
-    /masters 3 → 4 · etcd 3 of 3 healthy → 4: one may fail, as before\n.*undone by deleting the line/,
+    /masters: 3 → 4 · etcd members: 3 \(3 healthy\) → 4\s+etcd tolerates 1 failure, as before\n.*to undo, delete the entry again/,
   );
-  assert.doesNotMatch(output, /differs from/);
+  assert.doesNotMatch(output, /differs\s+from|differ\s+between/);
   await underClientLoad("it comes back", stay, async () => {
     const kinds = ["edit", "set-aside-data", "start-node-service", "join-member", "enable-manifest", "restore-node"];
     for (const kind of [...kinds, "restart-flannel", "balance"])

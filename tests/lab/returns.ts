@@ -74,7 +74,7 @@ export async function bringBack(host: string, stack: TestStack): Promise<string>
     const ran = await stack.upInBrief();
     ({ output } = ran);
     assertSucceeded(ran);
-    assert.match(ran.output, new RegExp(`${host}\\.example\\.com is back: `));
+    assert.match(ran.output, new RegExp(`${host}\\.example\\.com is restored: `));
   });
   assert.deepEqual(await apiProcessesOn(stay), apis);
   await assertMembers([...stay, host], [...stay, host]);

@@ -34,7 +34,7 @@ export async function assertHalfRetirementIsReversed(host: string, stack: TestSt
   const refused = await stack.upInBrief();
   assert.notEqual(refused.code, 0);
   const [kept, picked] = [qualifiedName(host), qualifiedName(other)];
-  const refusal = `the return of ${kept} cannot share a run with the retirement of ${picked}. Do one at a time: undo the change to the line of ${picked}, run`;
+  const refusal = `cannot combine the restore of ${kept} with the retirement of ${picked}. Make one change at a time. Undo your change for ${picked} in the stack configuration and run`;
   assert.ok(refused.output.replaceAll(/\s+/g, " ").includes(refusal), refused.output.slice(-4000));
   assert.deepEqual(await Promise.all(everyone.map(fingerprintOf)), fingerprints);
   assert.match(await nodeRowOf(host), /SchedulingDisabled/);

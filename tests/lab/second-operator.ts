@@ -49,7 +49,7 @@ export function secondOperatorTests(): void {
       stacks.map((stack) =>
         stack.watchedUp((output) => {
           // The hosts' lines appear in the order in which the hosts respond.
-          if (shown === "" && output.includes("another run works on this cluster"))
+          if (shown === "" && output.includes("Another run is working on this cluster"))
             shown = runLockCommand(stack, "show");
         }),
       ),
@@ -61,7 +61,7 @@ export function secondOperatorTests(): void {
       ran.map(({ output }) => output.slice(-2000)).join("\n=====\n"),
     );
     const refusal =
-      /another run works on this cluster: the lock \/run\/lock\/openshift-masters\.lock on master-\d\.example\.com is held by (run \S+ of \S+@\S+, process \d+, since \d{4}-\S+Z); wait/;
+      /Another run is working on this cluster\.\s+The lock \/run\/lock\/openshift-masters\.lock on master-\d\.example\.com is held by (run \S+ of \S+@\S+, process \d+, since \d{4}-\S+Z)\.\s+Wait/;
     const holders = ran
       .filter(({ code }) => code !== 0)
       .map(({ output }: PulumiRun) => refusal.exec(output)?.[1] ?? output.slice(-3000));
@@ -69,7 +69,7 @@ export function secondOperatorTests(): void {
     assert.ok(shown.includes(`master-0.example.com: held by ${holders[0] ?? ""}`), shown);
     assert.match(
       shown,
-      /through SSH from [\d.]+:\d+ \(established\)\n {2}not to be cleared: its process \d+ is on this machine and runs/,
+      /SSH connection from [\d.]+:\d+ \(established\)\n {2}cannot be cleared: The run's process \d+ is still running on this machine/,
     );
     // Each master has one set, from the winning run. The other runs have not started a local set either.
     for (const host of fourMasters) {

@@ -78,7 +78,7 @@ export function secondRetirementTests(current: () => TestStack, everyone: readon
       assertSucceeded(seen);
       assert.match(
         seen.output,
-        /etcd pod off before its member is removed, since it leads and etcd(ctl)? 3\.2\.32 has no move-leader/,
+        /is the leader and etcd(ctl)? 3\.2\.32 does not support move-leader, so it is stopped before it is removed/,
       );
     },
   );
@@ -113,9 +113,9 @@ export function secondRetirementTests(current: () => TestStack, everyone: readon
       assertSucceeded(ran);
       assert.equal((await stopped)?.code, 0);
       const [, end = ""] = /(master-2\.example\.com is retired: [^]*?`npm run report`)/.exec(ran.output) ?? [];
-      assert.match(end, /1 of 2 masters ready, etcd 2 of 2 healthy, 1 of 2 nodes ready/);
-      assert.match(end, /degraded +the Node of master-1\.example\.com is NotReady: /);
-      assert.match(end, /not well +master-1\.example\.com is NotReady: /);
+      assert.match(end, /1 of 2 masters ready, 2 of 2 etcd members healthy, 1 of 2 nodes ready/);
+      assert.match(end, /degraded +The Node of master-1\.example\.com is NotReady\./);
+      assert.match(end, /problems +master-1\.example\.com is NotReady: /);
       assert.doesNotMatch(end, /master-[34]/);
       assert.equal(await logIns(before), visits + 1);
     },

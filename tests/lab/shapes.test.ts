@@ -61,7 +61,7 @@ async function assertInitPreviews(name: string, shape: readonly Shape[]): Promis
   await npmInstall(where, await tarball());
   await runInFolder(where, "npx", "openshift-masters", "init", "--inventory", "hosts", "--yes");
   const preview = await runInFolder(where, "npx", "openshift-masters", "preview");
-  assert.match(preview, /Adopt 5 masters: nothing is changed but the backups/, preview);
+  assert.match(preview, /Adopt 5 masters: only backups are taken/, preview);
 }
 
 /** Goes from five masters to three. After the adoption and after the retirement, a second `up` has nothing to do. */
@@ -132,7 +132,7 @@ const membersOn = async (host: string): Promise<string[]> => {
 
 test("retires masters with port 443, short names and a proxy all at once", onlyWithAll, async () => {
   const { adopted } = await retire("shapes", ["port-443", "short-names", "behind-a-proxy"]);
-  assert.match(adopted.output, /master-4\.example\.com is the Node master-4/);
+  assert.match(adopted.output, /The Node name of master-4\.example\.com is master-4\./);
   assert.equal(
     await queryAsRoot("master-1", "oc get nodes -o name"),
     stayingInShape.map((name) => `node/${name}\n`).join(""),
@@ -145,7 +145,7 @@ test(
   "with no load balancer and a separate SSH network, the DNS change is reported as a manual step",
   onlyWithAll,
   async () => {
-    const expected = /the name lb-0\.example\.com.*192\.168\.55\.(?:8|22) out of it in DNS/;
+    const expected = /DNS name lb-0\.example\.com.*remove 192\.168\.55\.(?:8|22) from this name in DNS/;
     const apis = () => Promise.all(stayingInShape.map((host) => queryAsRoot(host, apiProcessScript)));
     let running: string[] = [];
     const { stack } = await retire("bare", ["no-balancer", "two-networks"], {
@@ -169,7 +169,7 @@ test(
 
     // The APIs keep using the retired members until they restart, which happens once the configuration asks for it.
     assert.deepEqual(await apis(), running);
-    assert.match((await stack.preview()).output, /start no etcd on master-/);
+    assert.match((await stack.preview()).output, /Do not start etcd on master-/);
     assertSucceeded(await stack.edit((text) => text.replace("restart: later", "restart: now")).up());
     for (const [at, now] of (await apis()).entries()) assert.notEqual(now, running[at]);
     assert.match((await stack.up()).output, nothingToDo);
@@ -179,7 +179,7 @@ test(
 test("with etcd on four dedicated hosts, no member is removed", onlyWithAll, async () => {
   const { ran } = await retire("apart", ["etcd-apart"], { etcd: rhelEtcdVersion });
   assert.deepEqual(await membersOn("etcd-0"), ["etcd-0", "etcd-1", "etcd-2", "etcd-3"]);
-  assert.doesNotMatch(ran.output, /remove(?:s|d)? the (?:etcd )?member/i);
+  assert.doesNotMatch(ran.output, /remove etcd member|etcdctl member remove/);
 });
 
 test("with etcd on two masters and one dedicated host, the first master's member is removed", onlyWithAll, async () => {

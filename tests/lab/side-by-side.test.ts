@@ -32,7 +32,7 @@ test("if the first load balancer fails while the controllers stop, restoring the
       stack.edit(() => config),
       [...stay, "master-3", "lb-0", "lb-1"],
     );
-    assert.ok(plan.parts.some(({ what }) => what === "switch on"));
+    assert.ok(plan.parts.some(({ what }) => what === "start pods"));
   });
   await assertBack("master-3", stack);
 });

@@ -61,7 +61,7 @@ for (const commit of ["3785390", "ede7d90"])
     assertSucceeded(seen);
     assert.doesNotMatch(seen.output, /to (delete|replace)/, "each resource is taken for what it was");
     assert.match(seen.output, / 2 to create/, "these two, and no other");
-    assert.match(seen.output, /fresh set/, "its backups are not here");
+    assert.match(seen.output, /to back up every master again/, "its backups are not here");
     const after = await released.outputs();
     for (const name of ["masters", "etcd", "backups", "certificateAuthorities", "endpoints"])
       assert.deepEqual(after[name], before[name], name);
@@ -84,13 +84,13 @@ describe("a lost or outdated state", () => {
     const message = refused.output.replace(/\s+/g, " ");
     assert.match(
       message,
-      /refused, nothing was touched: master-3\.example\.com \(192\.168\.55\.21\) is not declared and is a master/,
+      /Nothing was changed\. Error: The master master-3\.example\.com \(192\.168\.55\.21\) is not in the stack configuration/,
     );
     assert.ok(
-      message.includes(`\`${name}: { address: ${address} }\` below openshift-masters:masters`),
+      message.includes(`Add this entry to \`openshift-masters:masters\`: ${name}: { address: ${address} }`),
       message.slice(-3000),
     );
-    assert.doesNotMatch(message, /half retired|remove etcd member/);
+    assert.doesNotMatch(message, /partly retired|remove etcd member/);
     assert.deepEqual(await memberIdsOn("master-0"), ids);
     assert.equal(await pools("lb-0"), balancer);
     assert.deepEqual(await fingerprintOf("master-3"), host);
@@ -103,7 +103,7 @@ describe("a lost or outdated state", () => {
     await makeLeader("master-3");
     const killed = await stack.killedBy("EtcdMembership:remove-member:after:kill-engine");
     assert.match(killed.output, /etcdctl move-leader/);
-    assert.doesNotMatch(killed.output, /has no hash of its data|has no move-leader/);
+    assert.doesNotMatch(killed.output, /cannot hash its data|does not support move-leader/);
     assert.equal((await memberIdsOn("master-0")).length, 3);
     stack = await withoutState();
     const seen = await stack.preview();
@@ -111,15 +111,15 @@ describe("a lost or outdated state", () => {
     const message = seen.output.replace(/\s+/g, " ");
     assert.match(
       message,
-      /note: master-3\.example\.com \(192\.168\.55\.21\) is not declared and is half retired: gone from etcd, /,
+      /note: master-3\.example\.com \(192\.168\.55\.21\) is not in the stack configuration and is partly retired\. It was already removed from etcd, /,
     );
     assert.match(
       message,
-      /the pool of lb-0\.example\.com \(\/etc\/haproxy\/haproxy\.cfg\.before-\S+ still has its line\)/,
+      /the haproxy backend on lb-0\.example\.com \(the backup \/etc\/haproxy\/haproxy\.cfg\.before-\S+ still has its server line\)/,
     );
     assert.match(
       message,
-      /still in the Nodes, (the kubernetes service, )?the inventory's \[masters\], \[etcd\], etcdClientInfo\.urls of master-0/,
+      /still appears in the Node list, (the endpoints of the kubernetes service, )?the inventory under \[masters\], \[etcd\], etcdClientInfo\.urls on master-0/,
     );
     assert.match(message, /\[NodeRemoval\].*delete the Node master-3\.example\.com/);
     assert.doesNotMatch(message, /etcdctl member remove/);

@@ -64,12 +64,12 @@ describe("parsing the faults of a run", () => {
         [
           "[NodeDrain] 1/2 master-1: make master-0 unschedulable …",
           "fault: lose-answer in NodeDrain 1 (cordon)",
-          "[NodeDrain] the answer was lost (making master-0 unschedulable on master-1 failed: x); reading back",
-          "[NodeDrain] the answer was lost; the hosts show it done",
+          "[NodeDrain] got no result from a command, so checking whether the step took effect (master-1: make master-0 unschedulable). Cause: Cordoning master-0 on master-1 failed: x.",
+          "[NodeDrain] verified that the step took effect, although its command returned no result",
           "[StaticPods] 1/2 master-0: controllers off …",
           "fault: fail in StaticPods 1 (disable-manifest)",
         ],
-        "  pulumi-nodejs:dynamic/openshift:StaticPods (x):\n    error: 1 error occurred:\n    \t* moving controller.yaml away on master-0 failed: exit 1\n",
+        "  pulumi-nodejs:dynamic/openshift:StaticPods (x):\n    error: 1 error occurred:\n    \t* The run stopped.\n\n    Error: Moving controller.yaml on master-0 failed: exit code 1.\n",
       ),
     );
     assert.deepEqual(met, [
@@ -79,7 +79,7 @@ describe("parsing the faults of a run", () => {
         step: "NodeDrain:cordon",
         label: "master-1: make master-0 unschedulable",
         at: 2,
-        seen: "the answer was lost (making master-0 unschedulable on master-1 failed: x); reading back",
+        seen: "got no result from a command, so checking whether the step took effect (master-1: make master-0 unschedulable). Cause: Cordoning master-0 on master-1 failed: x.",
         inRun: 2,
       },
       {
@@ -88,7 +88,7 @@ describe("parsing the faults of a run", () => {
         step: "StaticPods:disable-manifest",
         label: "master-0: controllers off",
         at: 6,
-        seen: "moving controller.yaml away on master-0 failed: exit 1",
+        seen: "Moving controller.yaml on master-0 failed: exit code 1.",
         inRun: undefined,
       },
     ]);
@@ -97,13 +97,13 @@ describe("parsing the faults of a run", () => {
     const lines = [
       "[MasterConfig] 1/2 m: t …",
       "fault: drop-link in MasterConfig 1 (edit)",
-      "[MasterConfig] the answer was lost; the hosts show it done",
+      "[MasterConfig] verified that the step took effect, although its command returned no result",
     ];
     const reason =
-      "  x:\n    error: 1 error occurred:\n    \t* the lock on the masters was lost, nothing more is done: x\n";
+      "  x:\n    error: 1 error occurred:\n    \t* The run stopped.\n\n    Error: This run lost its lock on the masters.\n";
     assert.deepEqual(
       parseTriggeredFaults(run(1, lines, reason)).map(({ seen, inRun }) => [seen, inRun]),
-      [["the lock on the masters was lost, nothing more is done: x", undefined]],
+      [["This run lost its lock on the masters.", undefined]],
     );
   });
   it("handles a killed pulumi, a killed provider, and a run that did not stop", () => {

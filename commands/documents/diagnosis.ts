@@ -101,7 +101,7 @@ export function checkRetirement(
   const { acknowledge } = change.settings;
   // Never suggest accepting the risk of an unreachable host (it may still be running), of a member that is down (it
   // needs repair), or of a check that could not run.
-  const risks = missingRisks(against.filter(({ code }) => !code.endsWith("-unanswered"))).filter(
+  const risks = missingRisks(against.filter(({ code }) => !code.endsWith("-query-failed"))).filter(
     (risk) => !/^(?:host-gone|member-down):/.test(risk),
   );
   const accepted = {

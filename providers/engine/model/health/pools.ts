@@ -31,10 +31,11 @@ export function findPoolFaults(master: string, world: World, change: Change): Co
       : [{ state: "could not be checked", fix: "make the load balancer reachable" }];
     return poolFaults.map((fault) => ({ ...fault, balancer }));
   });
-  return [...groupBy(faults, ({ state, fix }) => state + fix).values()].map((group) => ({
-    problem: `${master} ${group[0].state} on the load balancer ${[...new Set(group.map(({ balancer }) => balancer))].join(", ")}`,
-    fix: group[0].fix,
-  }));
+  return [...groupBy(faults, ({ state, fix }) => state + fix).values()].map((group) => {
+    const balancers = [...new Set(group.map(({ balancer }) => balancer))];
+    const noun = balancers.length === 1 ? "load balancer" : "load balancers";
+    return { problem: `${master} ${group[0].state} on the ${noun} ${balancers.join(", ")}`, fix: group[0].fix };
+  });
 }
 
 function faultsOnBalancer(master: string, facts: BalancerFacts, change: Change): PoolFault[] {

@@ -80,7 +80,7 @@ function explainFailure(
   const { what, host, seen, took, outcome, remedy = "" } = failure;
   const elapsedText = took === undefined ? "" : ` after ${formatSeconds(took)}`;
   const safe = (text: string): string => escapeControls(clean(text));
-  const action = safe(what).replace(/^[a-z](?=[a-z]*ing\b)/, (letter) => letter.toUpperCase());
+  const action = safe(what).replace(/^[a-z](?=[a-z-]*ing\b)/, (letter) => letter.toUpperCase());
   return {
     summary: `${action} ${safe(`on ${host} failed${elapsedText}: ${seen}`)}`,
     details: safe(failure.details ?? outcomeMessages[outcome]),

@@ -249,17 +249,17 @@ describe("an archive that cannot be trusted does not get its final name", () => 
     [
       "truncated",
       { stream: (s) => s.replace("| copy", "| copy | head -c 5000") },
-      /no whole archive|is not what was copied|has not the \d+ bytes/,
+      /incomplete or damaged|differs from the file on the host/,
     ],
     [
       "empty",
       { stream: (s) => s.replace("| copy", "| copy | head -c 0") },
-      /no whole archive|has not the 0 bytes|entries here/,
+      /incomplete or damaged|entries .*but the host counted/,
     ],
     [
       "endless",
       { stream: (s) => s.replace("| copy", "| cat - /dev/zero | copy") },
-      /more than 1\.2 times the announced/,
+      /more than 1\.2 times the expected/,
     ],
     [
       "altered",
@@ -267,27 +267,31 @@ describe("an archive that cannot be trusted does not get its final name", () => 
         stream: (s) =>
           s.replace("| copy", "| copy | { head -c 4000; head -c 1 | tr '\\000-\\377' '\\001-\\377\\000'; cat; }"),
       },
-      /no whole archive|is not what was copied/,
+      /incomplete or damaged|differs from the file on the host/,
     ],
-    ["torn", { stream: (s) => s.replace('code=$(cat "$work/code")', "exit 3") }, /exit 3/],
-    ["gave-up", { stream: (s) => s.replace("echo $? >", "echo 2 >") }, /tar gave up with exit 2/],
+    ["torn", { stream: (s) => s.replace('code=$(cat "$work/code")', "exit 3") }, /exit code 3/],
+    ["gave-up", { stream: (s) => s.replace("echo $? >", "echo 2 >") }, /tar failed with exit status 2/],
     [
       "miscounted",
       { stream: (s) => s.replace("'\\nentries %s", "'\\nentries 9%s") },
-      /\d+ entries here, 9\d+ counted on the host/,
+      /the local copy has \d+ entries .*but the host counted 9\d+ entries/,
     ],
-    ["mute", { stream: (s) => s.replace("printf '\\nentries", "printf '\\nnothing") }, /printed no entries/],
+    [
+      "mute",
+      { stream: (s) => s.replace("printf '\\nentries", "printf '\\nnothing") },
+      /The value of `entries` should be a number/,
+    ],
     [
       "disk-lies",
       { run: (s) => s.replace("chmod 600 --", 'printf x >>"$part"; chmod 600 --') },
-      /lie there: it is not what was copied/,
+      /the local copy .* differs from the file on the host/,
     ],
     [
       "disk-space",
       { run: (s) => s.replace('echo "$k"', "echo 1") },
-      /has 1 KiB free, twice the need of \d+ KiB is wanted/,
+      /: 1 KiB is free, but the backup needs twice its size of \d+ KiB/,
     ],
-    ["wrong-host", { run: (s) => s.replaceAll(tree.slice(1), "no/such/tree") }, /none of the paths to save is there/],
+    ["wrong-host", { run: (s) => s.replaceAll(tree.slice(1), "no/such/tree") }, /none of the paths to back up exists/],
   ];
   for (const [run, how, message] of failures)
     test(`${run}: is refused, and leaves no file on the host or locally`, async () => {
@@ -415,14 +419,14 @@ describe("full disks", () => {
     try {
       await assert.rejects(
         takeArchive(host, oc("full-there", { directory })),
-        /KiB free, twice the need of \d+ KiB is wanted/,
+        /KiB is free, but the backup needs twice its size of \d+ KiB/,
       );
       // Another process fills the disk after the check.
       const hurried = tamperedHost({ run: (s) => s.replace('echo "$k"', "echo 999999999") });
       execFileSync("sh", ["-c", `head -c 7000000 /dev/zero >${directory}/other`]);
       await assert.rejects(
         takeArchive(hurried, oc("fills-there", { directory })),
-        /writing .*\.part failed; is its disk full\?/,
+        /could not write .*\.part\. Check whether the disk is full/,
       );
       assert.deepEqual(readdirSync(join(directory, name)), []);
       assert.deepEqual(namesIn(join(here, name), "-there"), []);
@@ -440,7 +444,7 @@ describe("full disks", () => {
       try {
         await assert.rejects(takeArchive(host, oc("full-here", { archive })), (error) => {
           assert.ok(error instanceof Refusal, String(error));
-          assert.match(error.message, /free, twice its .* and a reserve of 67 MB wanted/);
+          assert.match(error.message, /needs twice its size plus a reserve of 67 MB\. Only .* is free/);
           return true;
         });
         unmount(archive);
@@ -455,7 +459,7 @@ describe("full disks", () => {
         });
         await assert.rejects(
           takeArchive(meanwhile, oc("fills-here", { archive })),
-          /this machine's disk is filling up: less than 67 MB are left/,
+          /less than 67 MB of disk space is left in .* on the local machine/,
         );
         assert.deepEqual(readdirSync(join(archive, name)), []);
         assert.deepEqual(filesOfRun("fills-here"), []);
@@ -491,7 +495,7 @@ describe("the volumes of pods", () => {
       manifest(archive).entries.map(({ path }) => path.replace(root.slice(1), "")),
       ["absent.txt", "/origin-link", "/origin", "/origin/.docker", "/origin/.docker/config.json"],
     );
-    assert.match(messages.join("\n"), /: 4 entries, at most 0\.1 MB/);
+    assert.match(messages.join("\n"), /downloading 4 files and folders \(at most 0\.1 MB\)/);
   });
 });
 
@@ -516,9 +520,12 @@ describe("encrypted copies", () => {
     assert.equal(entries, manifest(record.archive).entries.length);
     const bytes = await openTar(record.archive, { identityFile: secret }).then((stream) => stream.toArray());
     assert.ok(bytes.length > 0);
-    await assert.rejects(openTar(record.archive), /is encrypted: name the identity file/);
+    await assert.rejects(
+      openTar(record.archive),
+      /is encrypted, but no private key is configured\. Set `backup\.identity`/,
+    );
     const other = await keys();
-    await assert.rejects(openTar(record.archive, { identityFile: other.secret }), /cannot be decrypted/);
+    await assert.rejects(openTar(record.archive, { identityFile: other.secret }), /Could not decrypt/);
     appendFileSync(record.archive, "x");
     assert.equal(await archiveState(record), "altered");
   });
@@ -541,11 +548,14 @@ describe("encrypted copies", () => {
 
   test("a key file that is invalid, secret, missing or has several keys gives a clear error", async () => {
     const { secret, open } = await keys();
-    await assert.rejects(loadEncryptionKeys(join(root, "nowhere")), /backup\.encrypt: .*nowhere cannot be read/);
-    await assert.rejects(loadEncryptionKeys(secret), /holds a secret key; name a file with the public one alone/);
+    await assert.rejects(
+      loadEncryptionKeys(join(root, "nowhere")),
+      /Could not read .*`backup\.encrypt`\. Reading .*nowhere failed/,
+    );
+    await assert.rejects(loadEncryptionKeys(secret), /contains a secret key\. .* must contain only the public key/);
     writeFileSync(open, "ssh-ed25519 AAAA\n");
-    await assert.rejects(loadEncryptionKeys(open), /must hold one age public key/);
+    await assert.rejects(loadEncryptionKeys(open), /must contain exactly one age public key/);
     writeFileSync(open, `age1qqqqqqqqqqqqqqqqqqqq\n`);
-    await assert.rejects(loadEncryptionKeys(open), /is no age public key/);
+    await assert.rejects(loadEncryptionKeys(open), /contains an invalid age public key/);
   });
 });

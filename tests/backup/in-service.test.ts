@@ -28,7 +28,7 @@ test("refuses etcd members that belong to two different clusters", () => {
   const status = ifReachable(world.hosts[master(3)])?.etcd?.status ?? assert.fail();
   assert.throws(
     () => inService(withEtcd(world, { status: { ...status, clusterId: "1" } }, master(3))),
-    /master-0\S+ and master-3\S+ are members of different clusters/,
+    /master-0\S+ and master-3\S+ belong to different etcd clusters/,
   );
 });
 

@@ -161,7 +161,10 @@ test("while it is unknown which set booted last, nothing is removed", async () =
   writeFileSync(join(site.archive, "_drills.json"), "{");
   await site.nights([2], { boots: false });
   assert.deepEqual(site.days("master", "m0"), onBothSides(1, 2));
-  assert.match(site.warnings.join(), /the last set that booted is unknown: \S+_drills\.json was damaged/);
+  assert.match(
+    site.warnings.join(),
+    /unknown which backup set last passed a drill: The drill history in \S+_drills\.json was damaged/,
+  );
   await site.nights([3], { boots: true });
   assert.deepEqual(site.days("master", "m0"), onBothSides(3));
 });
@@ -216,7 +219,7 @@ test("another cluster's sets in the same folder are reported and left alone", as
   site.clusterId = "c2";
   await site.nights([2, 3], { hosts: ["staging-0"] });
   assert.deepEqual(site.days("etcd-snapshot"), onBothSides(1, 3));
-  assert.match(site.warnings.join(), new RegExp(`also has sets of another cluster: ${setOfDay(1)}\\.`));
+  assert.match(site.warnings.join(), new RegExp(`also contains backup sets of another cluster: ${setOfDay(1)}\\.`));
 });
 
 test("old snapshots still expire after all hosts were replaced, and after a restore changed etcd's cluster id", async () => {
@@ -234,7 +237,7 @@ test("a host that fails during pruning is reported, and the others are pruned", 
   await site.nights([1, 2], { member: "m1" });
   assert.deepEqual(site.days("master", "m0"), { here: [2], there: [1, 2] });
   assert.deepEqual(site.days("master", "m1"), onBothSides(2));
-  assert.match(site.warnings.join(), /Old backups on m0 were not removed: no connection/);
+  assert.match(site.warnings.join(), /Old backups on m0 were not deleted: no connection/);
 });
 
 test("the hosts are pruned even if the local copies are moved elsewhere every day", async () => {

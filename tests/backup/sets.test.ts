@@ -30,21 +30,18 @@ const chosen = async (named?: string) => {
 };
 
 test("chooses the newest complete set, and reports a newer incomplete one", async () => {
-  await assert.rejects(chosen(), /there is no complete set of backups in here: take one with/);
+  await assert.rejects(chosen(), /There is no complete backup set in here\. Run `npm run backup` to create one/);
   const [first] = [...takeWhole(1), ...takeWhole(2)];
   writeFileSync(`${taken("master", "m0", 3).archive.replace("m0-", "etcd-config-m0-")}.part`, "");
-  assert.deepEqual(await chosen(), [
-    setOfDay(2),
-    `${setOfDay(3)} has no snapshot of etcd, no archive of a member's /etc/etcd`,
-  ]);
+  assert.deepEqual(await chosen(), [setOfDay(2), `${setOfDay(3)} has no etcd snapshot, no archive of /etc/etcd`]);
   for (const name of [setOfDay(1), first?.archive]) assert.deepEqual(await chosen(name), [setOfDay(1)]);
   storeBackup({ archive: folder }, "master", "m0", setOfDay(4, "000004"));
-  await assert.rejects(chosen("021500-000004"), /\(20260104-021500-000004 has no snapshot/);
+  await assert.rejects(chosen("021500-000004"), /Backup set 20260104-021500-000004 has no etcd snapshot/);
   await assert.rejects(
     chosen(setOfDay(3)),
-    /no complete set "20260103-\S+" in here \(.* has no snapshot.*\): name one of 20260102-\S+, 20260101-/,
+    /no complete backup set named "20260103-\S+" in here\. .* has no etcd snapshot.*\. Choose one of these backup sets: 20260102-\S+, 20260101-/,
   );
-  await assert.rejects(chosen(""), /no complete set ""/);
+  await assert.rejects(chosen(""), /no complete backup set named ""/);
 });
 
 test("chooses a set dated in the future only if there is no other", async () => {
@@ -63,7 +60,7 @@ test('reports "not tried" if the set is deleted during its drill', async () => {
   const files = takeWhole(1);
   const { result, cause = "" } = await drill(() => files.forEach(({ archive }) => rmSync(archive)));
   assert.equal(result, "not tried");
-  assert.match(cause, /was removed during the drill/);
+  assert.match(cause, /was deleted during the drill/);
   assert.deepEqual(Object.keys(await lastDrillsIn(folder)), ["notTried"]);
 });
 
@@ -79,11 +76,14 @@ test("treats a size that is one byte off as damage, both for the stored file and
   const proved = await verifyDrillFile(listed);
   assert.equal(Buffer.concat(await (await openDrillFile(proved, {})).toArray()).length, bytes);
   for (const wrong of [bytes - 1, bytes + 1])
-    await assert.rejects((await openDrillFile({ ...proved, bytes: wrong }, {})).toArray(), /is damaged: its content/);
+    await assert.rejects(
+      (await openDrillFile({ ...proved, bytes: wrong }, {})).toArray(),
+      /is damaged\. The size of its content differs/,
+    );
   writeFileSync(`${archive}.json`, readFileSync(`${archive}.json`, "utf8").replace(`:${bytes},`, `:${bytes + 1},`));
   await assert.rejects(
     verifyDrillFile(listed),
-    new RegExp(`it has ${bytes} bytes, and its manifest says ${bytes + 1}`),
+    new RegExp(`Its size is ${bytes} bytes, but its manifest lists ${bytes + 1}`),
   );
 });
 
@@ -106,11 +106,11 @@ test("a missing manifest or an invalid archive fails the drill before any progra
   const [master] = takeWhole(1);
   assert.match(
     (await drill()).cause ?? "",
-    /m0-\S+\.tar\.gz is damaged: it is no whole archive \(incorrect header check\)/,
+    /m0-\S+\.tar\.gz is damaged\. It is not a complete tar archive: incorrect header check/,
   );
   writeFileSync(`${master?.archive ?? ""}.json`, "{");
   const { result, cause = "", made } = await drill();
-  assert.match(cause, /is damaged: its manifest \S+ is missing or cannot be read/);
+  assert.match(cause, /is damaged\. Its manifest, \S+, is missing or unreadable/);
   assert.deepEqual(await lastDrillsIn(folder), { failed: { at: made, set: setOfDay(1), result, says: cause } });
 });
 
@@ -129,7 +129,7 @@ test("only a later, verified archive of the same host can replace a lost archive
   rmSync(later.archive);
   assert.match(
     (await masterBackup.lost(await masterBackup.superseded(outputs, probes), probes)).join(),
-    /20260102-\S+\.tar\.gz is gone/,
+    /20260102-\S+\.tar\.gz is missing/,
   );
 });
 

@@ -6,10 +6,12 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import {
+  type RestartVerdict,
   evaluateFlannelRestart,
   flannelRestartCommand,
   flannelRestartScript,
 } from "../../providers/cluster/flannel-restart.ts";
+import { explanationText } from "../../providers/formats/text/explained-error.ts";
 import { parseNodeFacts } from "../../providers/cluster/master/facts.ts";
 import { renderSteps } from "../../providers/engine/pages/steps.ts";
 import { planFlannel } from "../../providers/resources/flannel-network/plan.ts";
@@ -17,6 +19,8 @@ import { FakeShellHost, shells } from "../support/fake-host.ts";
 import { nodeParts, probeOutput, removalPlanOf } from "../support/world.ts";
 
 const docker = "docker.service";
+
+const textOf = (problem: RestartVerdict["failed"]): string => explanationText({ summary: "", ...problem });
 
 describe("the script", () => {
   let host: FakeShellHost;
@@ -74,26 +78,36 @@ esac`,
     const { failed, harm } = await runRestart();
     assert.equal(harm, undefined);
     assert.match(
-      failed ?? "",
-      /^flanneld did not come back \(failed; Job for flanneld\.service failed\.\); docker\.service and all/,
+      textOf(failed),
+      /^The state of flanneld is failed\. docker\.service and all containers are still running\./,
     );
+    assert.deepEqual(failed?.output, ["Job for flanneld.service failed."]);
     assert.equal(host.read(docker), "200");
   });
 
   it("does not restart flanneld if Restart=no cannot be set", async () => {
     host.file("deaf", "");
-    assert.match((await runRestart()).failed ?? "", /^flanneld was not restarted: /);
+    assert.match(
+      textOf((await runRestart()).failed),
+      /^flanneld was not restarted, because Restart=no could not be set/,
+    );
     assert.equal(host.read("flanneld.service"), "100");
   });
 
   it("reports a disruption if docker was restarted anyway", async () => {
     host.file("old", "");
-    assert.match((await runRestart()).harm ?? "", /^docker\.service did not run on .*journalctl -u flanneld -u docker/);
+    assert.match(
+      textOf((await runRestart()).harm),
+      /^docker\.service stopped unexpectedly .*journalctl -u flanneld -u docker/,
+    );
   });
 
   it("reports a disruption if the subnet changed, and does not restart docker", async () => {
     host.file("renumbers", "");
-    assert.match((await runRestart()).harm ?? "", /another subnet, 10\.1\.9\.1\/24 for 10\.1\.3\.1\/24: .*left to you/);
+    assert.match(
+      textOf((await runRestart()).harm),
+      /subnet from 10\.1\.3\.1\/24 to 10\.1\.9\.1\/24\. .*restart docker manually/,
+    );
     assert.equal(host.read(docker), "200");
   });
 });
@@ -102,7 +116,10 @@ it("does not report success if the output lacks docker's state", () => {
   const flanneld = (at: number) => `Id=flanneld.service\nActiveState=active\nActiveEnterTimestampMonotonic=${at}\n`;
   const silent = probeOutput({ before: flanneld(1), restart: ["", 0], after: flanneld(2) });
   for (const answer of ["", silent])
-    assert.match(evaluateFlannelRestart(answer, [docker]).harm ?? "", /does not tell whether docker\.service ran on/);
+    assert.match(
+      textOf(evaluateFlannelRestart(answer, [docker]).harm),
+      /did not report whether docker\.service kept running/,
+    );
 });
 
 describe("the units that restart with flanneld", () => {
@@ -131,7 +148,7 @@ describe("the units that restart with flanneld", () => {
     );
     assert.match(
       renderSteps(steps),
-      /\$ systemctl --job-mode=ignore-dependencies restart flanneld\.service\n +\(without docker\.service, which systemd would restart with it: proved to run on\)/,
+      /\$ systemctl --job-mode=ignore-dependencies restart flanneld\.service\n +\(systemd would normally also restart docker\.service\. .*verifies that the rest keeps running\.\)/,
     );
   });
 });

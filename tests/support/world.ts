@@ -697,7 +697,7 @@ export function worldAfter(world: World, step: Step): World {
         pods: facts.pods.filter((file) => file !== step.manifest),
         disabledPods: [...facts.disabledPods, step.manifest],
         listeners: facts.listeners.filter(({ port }) => port !== step.port),
-        ...(step.port === 8443 ? { readiness: { ready: false, asked: "/readyz", seen: "HTTP no answer" } } : {}),
+        ...(step.port === 8443 ? { readiness: { ready: false, asked: "/readyz", seen: "no HTTP response" } } : {}),
         ...(step.port === 2379 ? { etcd: undefined, etcdOutput: "nothing listens on port 2379" } : {}),
       }));
       const gone = Object.keys(world.hosts).indexOf(step.host);

@@ -102,13 +102,13 @@ ln -s ${folder} etc/outside; chmod 0 etc/origin/shut/key etc/origin/shut; tar -c
 test("a hanging command or truncated input gives a clear error, and endless output is limited", async () => {
   await assert.rejects(
     inSandbox(layout, (sandbox) => sandbox("sleep 600", { what: "waiting", deadline: 0.2 })),
-    /^Refusal: waiting failed: it took more than 0\.2 s$/,
+    /^Refusal: The drill failed while waiting\. It timed out after 0\.2 s\.$/,
   );
   assert.ok((await inSandbox(layout, (sandbox) => printed(sandbox, "yes"))).length <= 65_536);
   const data: Readable = new Readable({ read: () => data.destroy(new Error("invalid tag")) });
   await assert.rejects(
     inSandbox(layout, (sandbox) => sandbox("head -c 9 <&4", { ...quickly, data })),
-    /trying failed: invalid tag$/,
+    /failed while trying\. invalid tag\.$/,
   );
 });
 
@@ -149,6 +149,6 @@ test("reports a machine that does not allow namespaces", async () => {
   );
   assert.match(
     await text(child.stdout),
-    /^drill-impossible no backup can be booted on this machine, which does not let this user .*\(unshare: .*user\.max_user_namespaces/,
+    /^drill-impossible Could not create an isolated sandbox for the drill on this machine\..* as this user failed: unshare: .*user\.max_user_namespaces/,
   );
 });

@@ -238,8 +238,8 @@ describe("an archive is refused entirely", () => {
     return archive;
   }
   const bad: [string, Parameters<typeof crafted>, RegExp][] = [
-    ["an absolute path", [{ name: "/etc/origin/x", content: "x" }], /an absolute name/],
-    ["..", [{ name: "etc/origin/../../etc/shadow", content: "x" }], /name with/],
+    ["an absolute path", [{ name: "/etc/origin/x", content: "x" }], /the path is absolute/],
+    ["..", [{ name: "etc/origin/../../etc/shadow", content: "x" }], /the path contains "\.", "\.\."/],
     ["a file outside the allowed paths", [{ name: "etc/cron.d/x", content: "x" }], /outside the paths/],
     [
       "a file through a link",
@@ -247,7 +247,7 @@ describe("an archive is refused entirely", () => {
         { name: "etc/origin/l", type: "symlink", linkname: "/etc" },
         { name: "etc/origin/l/cron.d/x", content: "x" },
       ],
-      /below etc\/origin\/l/,
+      /its parent, etc\/origin\/l, is not a folder/,
     ],
     [
       "a device",
@@ -283,18 +283,18 @@ describe("an archive is refused entirely", () => {
     writeFileSync(manifestPath(archive), lying);
     await assert.rejects(
       readBackup(archive, {}),
-      matchesError(Refusal, /master-config\.yaml: not as the manifest lists it/),
+      matchesError(Refusal, /master-config\.yaml: it is in the archive, but the manifest has no matching entry/),
     );
     rmSync(manifestPath(archive));
-    await assert.rejects(readBackup(archive, {}), matchesError(Refusal, /no manifest.*--sha256/));
+    await assert.rejects(readBackup(archive, {}), matchesError(Refusal, /Its manifest, .* is missing.*--sha256/));
     assert.ok((await readBackup(archive, { sha256 })).entries.length > 10);
     await assert.rejects(
       readBackup(archive, { sha256: "0".repeat(64) }),
-      matchesError(Refusal, /not what was backed up/),
+      matchesError(Refusal, /is damaged or was modified/),
     );
     writeFileSync(manifestPath(archive), manifest);
     truncateSync(archive, statSync(archive).size - 10);
-    await assert.rejects(readBackup(archive, {}), matchesError(Refusal, /not what was backed up/));
+    await assert.rejects(readBackup(archive, {}), matchesError(Refusal, /is damaged or was modified/));
   });
 
   test("if a file's content does not match its hash in the manifest", async () => {
@@ -303,7 +303,10 @@ describe("an archive is refused entirely", () => {
     const wrong = createHash("sha256").update("other").digest("hex");
     const right = createHash("sha256").update("config\n").digest("hex");
     writeFileSync(manifestPath(archive), manifest.replace(right, wrong));
-    await assert.rejects(readBackup(archive, {}), matchesError(Refusal, /listed in the manifest, and not so/));
+    await assert.rejects(
+      readBackup(archive, {}),
+      matchesError(Refusal, /it is in the manifest, but the archive has no matching entry/),
+    );
   });
 });
 
@@ -313,14 +316,14 @@ describe("unexpected conditions on the host", () => {
     const elsewhere = join(top, `elsewhere ${run}`);
     mkdirSync(elsewhere);
     symlinkSync(elsewhere, join(root, "etc/origin/sticky"));
-    await assert.rejects(prepared(archive), matchesError(Refusal, /sticky: on the host it is a link/));
+    await assert.rejects(prepared(archive), matchesError(Refusal, /sticky is a symbolic link on the host/));
     await assert.rejects(
       prepared(archive, ["/etc/origin/sticky/s"]),
-      matchesError(Refusal, /s: on the host its folder is reached through a link/),
+      matchesError(Refusal, /s has a symbolic link in its parent path on the host/),
     );
     rmSync(join(root, "etc/origin/sticky"));
     symlinkSync("/etc/passwd", join(root, "etc/origin/empty"));
-    await assert.rejects(prepared(archive), matchesError(Refusal, /empty: on the host it is a link/));
+    await assert.rejects(prepared(archive), matchesError(Refusal, /empty is a symbolic link on the host/));
     assert.deepEqual(readdirSync(elsewhere), []);
   });
 
@@ -333,7 +336,10 @@ describe("unexpected conditions on the host", () => {
     const was = walk(root);
     await assert.rejects(
       restoreFiles(host, order),
-      matchesError(RemoteError, /sticky is (not what it was|reached through a link)[^]*nothing was changed/),
+      matchesError(
+        RemoteError,
+        /sticky (changed after it was compared|contains a symbolic link)[^]*No file was changed/,
+      ),
     );
     assert.equal(walk(root), was);
     assert.deepEqual(readdirSync(elsewhere), []);
@@ -346,7 +352,10 @@ describe("unexpected conditions on the host", () => {
     const order = await prepared(archive);
     appendFileSync(join(root, "etc/origin/größe"), "er");
     const was = walk(root);
-    await assert.rejects(restoreFiles(host, order), matchesError(RemoteError, /is not what it was when it was listed/));
+    await assert.rejects(
+      restoreFiles(host, order),
+      matchesError(RemoteError, /changed after it was compared with the archive/),
+    );
     assert.equal(walk(root), was);
   });
 
@@ -358,7 +367,7 @@ describe("unexpected conditions on the host", () => {
     const was = walk(root);
     await assert.rejects(
       restoreFiles(host, order),
-      matchesError(RemoteError, /did not arrive as the manifest lists it|cannot be unpacked/),
+      matchesError(RemoteError, /does not match the manifest|Could not upload or unpack the archive/),
     );
     assert.equal(walk(root), was);
     assert.deepEqual(leftoverFiles(), []);
@@ -380,7 +389,10 @@ describe("unexpected conditions on the host", () => {
       ),
     );
     const was = walk(root);
-    await assert.rejects(restored(archive, [], evil), matchesError(RemoteError, /something that is no file came out/));
+    await assert.rejects(
+      restored(archive, [], evil),
+      matchesError(RemoteError, /an entry that is neither a regular file nor a folder/),
+    );
     assert.equal(walk(root), was);
   });
 
@@ -399,7 +411,7 @@ describe("unexpected conditions on the host", () => {
     );
     await assert.rejects(
       restored(archive, [], full),
-      matchesError(RemoteError, /cannot be written[^]*nothing was changed/),
+      matchesError(RemoteError, /Could not write [^]*No file was changed/),
     );
     assert.equal(walk(root), was);
     assert.deepEqual(leftoverFiles(), []);

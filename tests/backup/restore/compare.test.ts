@@ -51,11 +51,11 @@ describe("validating an archive", () => {
     assert.deepEqual([chosen.filter(({ type }) => type === "file"), leftOut], [[file("etc/origin/x")], []]);
   });
   const table: [string, ArchiveEntry[], RegExp][] = [
-    ["absolute", [file("/etc/origin/x")], /^\/etc\/origin\/x: an absolute name/],
+    ["absolute", [file("/etc/origin/x")], /^\/etc\/origin\/x: the path is absolute/],
     ["..", [file("etc/origin/../shadow")], /"\."/],
     [".. at the end", [folder("etc/origin/..")], /"\."/],
     [".", [file("./etc/origin/x")], /"\."/],
-    ["an empty path component", [file("etc/origin//x")], /empty part/],
+    ["an empty path component", [file("etc/origin//x")], /empty component/],
     ["device", [{ ...file("etc/origin/x"), type: "other" }], /a device or a pipe/],
     ["outside", [file("etc/shadow")], /outside the paths/],
     ["a path that only shares a prefix with an allowed one", [file("etc/origin-other/x")], /outside the paths/],
@@ -63,17 +63,25 @@ describe("validating an archive", () => {
     [
       "through a link",
       [link("etc/origin/l", "/etc"), file("etc/origin/l/shadow")],
-      /below etc\/origin\/l, which is no folder/,
+      /its parent, etc\/origin\/l, is not a folder/,
     ],
-    ["through a link that comes later", [file("etc/origin/l/m/x"), link("etc/origin/l", "/")], /below etc\/origin\/l/],
-    ["below a file", [file("etc/origin/f"), file("etc/origin/f/x")], /below etc\/origin\/f/],
+    [
+      "through a link that comes later",
+      [file("etc/origin/l/m/x"), link("etc/origin/l", "/")],
+      /its parent, etc\/origin\/l,/,
+    ],
+    ["below a file", [file("etc/origin/f"), file("etc/origin/f/x")], /its parent, etc\/origin\/f,/],
     [
       "two different entries with the same name",
       [file("etc/origin/x"), file("etc/origin/x", { mode: "4755" })],
-      /there twice/,
+      /two different versions/,
     ],
-    ["a link and a file of one name", [link("etc/origin/x", "/etc/shadow"), file("etc/origin/x")], /there twice/],
-    ["control characters are not shown", [file("etc/\x1b[2J")], /\\x1b\[2J: outside/],
+    [
+      "a link and a file of one name",
+      [link("etc/origin/x", "/etc/shadow"), file("etc/origin/x")],
+      /two different versions/,
+    ],
+    ["control characters are not shown", [file("etc/\x1b[2J")], /\\x1b\[2J: it is outside/],
   ];
   for (const [name, entries, pattern] of table)
     test(name, () =>
@@ -87,8 +95,8 @@ describe("validating an archive", () => {
     const other = { ...file("etc/dnsmasq.conf"), sha256: "b".repeat(64) };
     const wrong = findArchiveProblems({ entries: [...good.slice(0, 3), other], paths: backupPaths, listed: good });
     assert.deepEqual(wrong, [
-      "etc/dnsmasq.conf: not as the manifest lists it",
-      "etc/dnsmasq.conf: listed in the manifest, and not so in the archive",
+      "etc/dnsmasq.conf: it is in the archive, but the manifest has no matching entry",
+      "etc/dnsmasq.conf: it is in the manifest, but the archive has no matching entry",
     ]);
     for (const over of [{ mode: "0644" }, { uid: 1 }, { gid: 1 }, { size: 4 }])
       assert.equal(
@@ -128,24 +136,26 @@ describe("choosing the entries to restore", () => {
   test("all links are refused, or skipped and reported on request", () => {
     assert.throws(
       () => names([], false),
-      matchesRefusal(/origin\/h: a hard link to etc\/origin\/master\/a; --skip-links[^]*origin\/l: a link to master;/),
+      matchesRefusal(
+        /origin\/h: it is a hard link to etc\/origin\/master\/a\. Use `--skip-links`[^]*origin\/l: it is a symbolic link to master\./,
+      ),
     );
     assert.deepEqual(chooseEntries(entries, { files: [], skipLinks: true }).leftOut, [
-      "/etc/origin/h: a hard link to etc/origin/master/a",
-      "/etc/origin/l: a link to master",
+      "/etc/origin/h: it is a hard link to etc/origin/master/a",
+      "/etc/origin/l: it is a symbolic link to master",
     ]);
     assert.equal(names(["/etc/origin/master"], false).length, 4, "links elsewhere do not matter");
   });
   test("paths that are not in the archive, or are not absolute, are refused", () => {
     assert.throws(
       () => names(["/etc/origin/master", "/etc/nothing"]),
-      matchesRefusal(/\/etc\/nothing: the archive has nothing/),
+      matchesRefusal(/\/etc\/nothing is not in the archive/),
     );
     for (const name of ["etc/origin", "/etc/../etc/origin", "/etc//origin", "/etc/./origin", "/packages.txt/..", "/"])
-      assert.throws(() => names([name]), matchesRefusal(/absolute names/), name);
+      assert.throws(() => names([name]), matchesRefusal(/Use an absolute path/), name);
     assert.throws(
       () => chooseEntries([file("packages.txt")], { files: ["/etc"], skipLinks: true }),
-      matchesRefusal(/nothing of that/),
+      matchesRefusal(/is not in the archive/),
     );
   });
   test("a file without a hash or with too long a name is refused, and a name that is not UTF-8 is skipped", () => {
@@ -169,9 +179,13 @@ describe("comparing entries with the host", () => {
     [
       file("f"),
       { is: "file", ...there, mode: "4644", sha256: "b".repeat(64) },
-      "differs  0600 0:0  /f  (there: content, mode 4644)",
+      "differs  0600 0:0  /f  (different on the host: content, mode 4644)",
     ],
-    [file("f"), { is: "file", ...there, gid: 7, sha256: hash }, "differs  0600 0:0  /f  (there: owner 0:7)"],
+    [
+      file("f"),
+      { is: "file", ...there, gid: 7, sha256: hash },
+      "differs  0600 0:0  /f  (different on the host: owner 0:7)",
+    ],
     [folder("d"), { is: "folder", ...there, mode: "755" }, "same     0755 0:0  /d/"],
   ];
   for (const [entry, seen, line] of table)
@@ -179,11 +193,11 @@ describe("comparing entries with the host", () => {
   test("a path that has a different file type on the host is refused", () => {
     assert.throws(
       () => compareFiles([file("f")], [{ is: "folder", ...there }]),
-      matchesRefusal(/a file in the archive, a folder on the host/),
+      matchesRefusal(/a file in the archive, but a folder on the host/),
     );
     assert.throws(
-      () => compareFiles([file("f")], [{ is: "other", what: "it is a link" }]),
-      matchesRefusal(/on the host it is a link/),
+      () => compareFiles([file("f")], [{ is: "other", what: "is a symbolic link" }]),
+      matchesRefusal(/\/f is a symbolic link on the host/),
     );
   });
 });
@@ -207,7 +221,7 @@ test("staged and saved files are next to their target, and hidden in folders who
 
 test("the services to restart are derived from the paths", () => {
   assert.deepEqual(restartAdvice(["etc/origin/node/pods/etcd.yaml"]).length, 1);
-  assert.match(restartAdvice(["etc/origin/node/pods/etcd.yaml"])[0] ?? "", /nothing: the node service/);
+  assert.match(restartAdvice(["etc/origin/node/pods/etcd.yaml"])[0] ?? "", /no action is needed\. The node service/);
   assert.match(restartAdvice(["etc/etcd/ca/serial", "etc/origin/master/x"]).join("\n"), /restart etcd[^]*restart api/);
   assert.deepEqual(restartAdvice(["etc/etcd-other"]), []);
 });

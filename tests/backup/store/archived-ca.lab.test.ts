@@ -204,7 +204,7 @@ describe("an encrypted archive", () => {
     for (const opening of [{ identity: mistyped }, { identityFile: file(mistyped) }])
       await assert.rejects(openArchive(path, opening), (error) => {
         assert.ok(error instanceof Refusal);
-        assert.match(error.message, /is not well-formed/);
+        assert.match(error.message, /identity \(private key\) is malformed/);
         assert.doesNotMatch(inspect(error), /AGE-SECRET-KEY/i);
         return true;
       });
@@ -216,7 +216,7 @@ describe("an encrypted archive", () => {
       await archived("20261120", { encrypted: bytes });
       await assert.rejects(
         async () => handOverCa(context(file(identity)), await step("etcd"), to),
-        /could not be read here/,
+        /input could not be read on this machine/,
       );
       assert.deepEqual(
         readdirSync(to.etcd).filter((name) => !name.startsWith(".")),
@@ -282,13 +282,13 @@ describe("the handover step", () => {
       assert.equal(treeDigest(to.etcd), treeDigest(join(root, "etc/etcd")));
       assert.equal(readFileSync(join(to.openshift, "ca.serial.txt"), "utf8"), "3A7F", time);
     }
-    assert.match(lines.at(-1) ?? "", /signed a throw-away certificate with it/);
+    assert.match(lines.at(-1) ?? "", /installed the CA, and verified a test certificate from it/);
   });
   test("an archive that was altered since it was offered is not used", async () => {
     const path = await archived("20261120");
     const planned = await step("etcd");
     appendFileSync(path, "x");
-    await assert.rejects(handOverCa(context(), planned, to), /is no longer what its manifest says/);
+    await assert.rejects(handOverCa(context(), planned, to), /no longer matches its manifest/);
     assert.equal(existsSync(join(to.etcd, "ca")), false);
   });
 });

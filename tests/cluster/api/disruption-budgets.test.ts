@@ -114,7 +114,7 @@ describe("parsing the output of the PDB probe", () => {
     assert.deepEqual(facts(parsePdbFacts(output, [node])).jobs, new Set(["demo/going", "demo/held"]));
     assert.equal(read().jobs, undefined);
     const none = probeOutput({ budgets: [listOf(), 0], [`pods:${node}`]: rowsPart(), jobs: ["Forbidden\n", 1] });
-    assert.deepEqual(parsePdbFacts(none, [node]), { unknown: "jobs: Forbidden" });
+    assert.deepEqual(parsePdbFacts(none, [node]), { unknown: "listing Jobs failed: Forbidden" });
   });
   it("accepts empty lists of PDBs and pods", () =>
     assert.deepEqual(read(listOf(), "end\n"), { budgets: [], pods: new Map([[node, new Map()]]) }));
@@ -128,24 +128,44 @@ describe("parsing the output of the PDB probe", () => {
 
 describe("invalid output makes the facts unknown", () => {
   const cases: [what: string, stdout: string, told: RegExp][] = [
-    ["no answer at all", "", /^budgets: no answer$/],
+    ["no answer at all", "", /^listing PodDisruptionBudgets failed: no response$/],
     [
       "an error of oc",
       answer("error: You must be logged in\x07", "", 1),
-      /^budgets: error: You must be logged in\\x07$/,
+      /^listing PodDisruptionBudgets failed: error: You must be logged in\\x07$/,
     ],
-    ["an answer that was cut off", answer(budgetsText.slice(0, -5)), /^budgets: the answer was cut off$/],
-    ["a PDB without a name", answer(listOf({ spec: {} })), /^budgets: the answer is not understood$/],
-    ["JSON that is not a list", answer(jsonPart({ kind: "Status" })[0]), /not understood/],
-    ["a warning inside the JSON", answer(budgetsText.replace("\n", "\nWarning: x\n")), /not understood/],
-    ["a negative count", answer(listOf(pdb("b", {}, { status: { disruptionsAllowed: -1 } }))), /not understood/],
-    ["a count that is too large", answer(listOf(pdb("b", {}, { status: { expectedPods: 1e40 } }))), /not understood/],
-    ["a label without a value", answer(listOf(pdb("b", { selector: { matchLabels: { a: null } } }))), /not understood/],
-    ["an error after a part of the list", answer(`${budgetsText}error: gone\n`, "", 1), /^budgets: error: gone$/],
+    [
+      "an answer that was cut off",
+      answer(budgetsText.slice(0, -5)),
+      /^listing PodDisruptionBudgets failed: the command output was truncated$/,
+    ],
+    [
+      "a PDB without a name",
+      answer(listOf({ spec: {} })),
+      /^listing PodDisruptionBudgets failed: the output of oc could not be parsed$/,
+    ],
+    ["JSON that is not a list", answer(jsonPart({ kind: "Status" })[0]), /could not be parsed/],
+    ["a warning inside the JSON", answer(budgetsText.replace("\n", "\nWarning: x\n")), /could not be parsed/],
+    ["a negative count", answer(listOf(pdb("b", {}, { status: { disruptionsAllowed: -1 } }))), /could not be parsed/],
+    [
+      "a count that is too large",
+      answer(listOf(pdb("b", {}, { status: { expectedPods: 1e40 } }))),
+      /could not be parsed/,
+    ],
+    [
+      "a label without a value",
+      answer(listOf(pdb("b", { selector: { matchLabels: { a: null } } }))),
+      /could not be parsed/,
+    ],
+    [
+      "an error after a part of the list",
+      answer(`${budgetsText}error: gone\n`, "", 1),
+      /^listing PodDisruptionBudgets failed: error: gone$/,
+    ],
     [
       "pods that were cut off",
       answer(budgetsText, rowOf({ name: "b" })),
-      /^pods of master-3\.example\.com: the answer was cut off$/,
+      /^listing the pods on master-3\.example\.com failed: the command output was truncated$/,
     ],
   ];
   for (const [what, stdout, expected] of cases)
@@ -154,7 +174,9 @@ describe("invalid output makes the facts unknown", () => {
       assert.match("unknown" in found ? found.unknown : "it was understood", expected);
     });
   it("the pods of a queried node are missing", () =>
-    assert.deepEqual(parsePdbFacts(answer(), [node, other]), { unknown: `pods of ${other}: no answer` }));
+    assert.deepEqual(parsePdbFacts(answer(), [node, other]), {
+      unknown: `listing the pods on ${other} failed: no response`,
+    }));
   it("the parser never throws", () =>
     fc.assert(
       fc.property(fc.json(), fc.string(), (budgets, pods) => {

@@ -59,10 +59,10 @@ describe("a host", () => {
     for (const called of ["master-3", "master-3.example.com", "Master-3.Example.com"])
       assert.equal(
         describeHeldLeases({ ...others, [scheduler]: called }, "master-3.example.com"),
-        "master-3.example.com (kube-scheduler)",
+        "master-3.example.com is still the leader for kube-scheduler",
       );
     assert.match(describeHeldLeases({ [manager]: "master-3.example.com" }, "master-3") ?? "", /^master-3 /);
   });
   it("may still be a leader while the holders are unknown", () =>
-    assert.equal(describeHeldLeases({}, "master-3"), "nobody that can be asked"));
+    assert.equal(describeHeldLeases({}, "master-3"), "could not query which host holds the controller leases"));
 });

@@ -31,13 +31,13 @@ describe("a lease counts as renewed", () => {
   });
   it("only after a second query, however recent its renewal time is", () =>
     assert.deepEqual(watchThrough({ [manager]: renewal("m1", "2026-01-01T00:00:00Z") }), [
-      "the lease kube-controller-manager is with m1, which did not renew it for 0 s",
+      "m1 holds the leader lease kube-controller-manager, but has not renewed it for 0 s",
     ]));
   it("for 10 s after the last change, and no longer", () => {
     const [old, last] = [{ [manager]: renewal("m1", "a") }, { [manager]: renewal("m1", "b") }];
     assert.deepEqual(watchThrough(old, last, last, last, last, last, last), []);
     assert.deepEqual(watchThrough(old, last, last, last, last, last, last, last), [
-      "the lease kube-controller-manager is with m1, which did not renew it for 12 s",
+      "m1 holds the leader lease kube-controller-manager, but has not renewed it for 12 s",
     ]);
   });
   it("if its holder has changed", () =>
@@ -51,10 +51,10 @@ describe("a missing lease", () => {
         { [manager]: renewal("m1", "a"), [scheduler]: renewal("m1", "a") },
         { [manager]: renewal("m1", "b") },
       ),
-      ["nobody holds the lease kube-scheduler"],
+      ["no host holds the leader lease kube-scheduler"],
     ));
   it("is reported as unknown if no query succeeded, but one failed query in between is ignored", () => {
-    assert.deepEqual(watchThrough({}), ["who leads the controllers cannot be asked"]);
+    assert.deepEqual(watchThrough({}), ["could not query which host holds the controller leases"]);
     assert.deepEqual(watchThrough({ [manager]: renewal("m1", "a") }, {}, { [manager]: renewal("m1", "b") }), []);
   });
 });

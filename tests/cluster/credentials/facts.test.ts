@@ -55,7 +55,7 @@ describe("the credential table", () => {
       const facts = await tree.list({ shell });
       assert.deepEqual(verdicts(facts), {
         ...withValue([...files, ...folders, ...kubeconfigs], "destroy"),
-        "/home/ops/.ssh/id_rsa": "it may open hosts outside this cluster",
+        "/home/ops/.ssh/id_rsa": "it may give access to hosts outside this cluster",
         "/var/lib/etcd": "wipe",
       });
       assert.equal(facts.whole, true);
@@ -72,7 +72,7 @@ describe("the credential table", () => {
     assert.deepEqual(verdicts(await tree.list()), {
       "/etc/origin/master/master.env.before-1": "destroy",
       "/etc/sysconfig/atomic-openshift-node": "destroy",
-      "/etc/sysconfig/docker": "the container runtime still needs the file's other settings",
+      "/etc/sysconfig/docker": "the container runtime still needs the other settings in the file",
     });
   });
 
@@ -102,7 +102,7 @@ describe("a user's kubeconfig", () => {
     [
       "of another cluster",
       kubeconfigText(["b", otherAuthority]),
-      "its entries are for another cluster, or for an earlier CA",
+      "its entries are for another cluster, or use an earlier CA",
     ],
     ["that is damaged", "token: x", "its cluster entries could not be read"],
   ];
@@ -124,8 +124,8 @@ describe("a user's kubeconfig", () => {
     symlinkSync("../opt/a", tree.path("/root/.kube"));
     const facts = await tree.list();
     assert.deepEqual(verdicts(facts), {
-      ...withValue(["/root/.kube/config", dev], "it is reached through a symbolic link"),
-      [ops]: "it has another hard link, which may be somebody else's file",
+      ...withValue(["/root/.kube/config", dev], "its path goes through a symbolic link"),
+      [ops]: "it has another hard link, which may be another user's file",
     });
     assert.deepEqual(shredCommands(facts.found), []);
   });
@@ -173,10 +173,10 @@ describe("network mounts", () => {
       assert.deepEqual(verdicts(facts), {
         ...withValue(
           [...shared, "/home/ops", "/srv/józef's home"],
-          "it is on a network or shared file system, and was not checked",
+          "it is on a network or shared file system, so it was not checked",
         ),
         "/etc/origin/logging": "destroy",
-        "/tmp/a/a.key": "it is not known what the key opens",
+        "/tmp/a/a.key": "the purpose of this key is unknown",
       });
       assert.doesNotMatch(tree.read("touched"), /home|backup|shared|named_cert|^\.\/(?:tmp|etc\/origin) /m);
       assert.deepEqual(
@@ -208,9 +208,9 @@ describe("the content search", () => {
     assert.deepEqual(verdicts(await tree.list()), {
       ...withValue(["/etc/origin/broker/client_key", "/etc/origin/copy"], "destroy"),
       "/etc/origin/both": "it also has entries for another cluster",
-      "/etc/origin/node/pods/disabled/etcd.yaml": "a return needs the manifests of the static pods",
-      "/home/gone/shop.pem": "it is not known what the key opens",
-      "/tmp/ansible-1/admin": "it is outside the folders that a backup holds",
+      "/etc/origin/node/pods/disabled/etcd.yaml": "the static pod manifests are needed to restore the master",
+      "/home/gone/shop.pem": "the purpose of this key is unknown",
+      "/tmp/ansible-1/admin": "it is in a folder that is not backed up",
     });
   });
 

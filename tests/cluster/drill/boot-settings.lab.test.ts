@@ -117,20 +117,17 @@ describe("names and addresses", () => {
     const refusal = (text: string) => () => masterWith({ "master-config.yaml": text });
     assert.throws(
       refusal(`${archivedConfig}  x: [CANARY`),
-      /^(?![^]*CANARY).*master-0: \/etc\/origin\/master\/master-config\.yaml in its archive is no YAML \(line 1\d\)/,
+      /^(?![^]*CANARY).*\/etc\/origin\/master\/master-config\.yaml in the archive of master-0 is not valid YAML \(line 1\d\)/,
     );
-    assert.throws(
-      refusal(archivedConfig.replace("etcd-0.example.com", "a b")),
-      /has no usable etcdClientInfo\.urls\.0/,
-    );
-    assert.throws(refusal(""), /has no usable content/);
+    assert.throws(refusal(archivedConfig.replace("etcd-0.example.com", "a b")), /has no valid etcdClientInfo\.urls\.0/);
+    assert.throws(refusal(""), /has no valid content/);
     assert.throws(
       refusal(archivedConfig.replace("openshift-master.kube", "gone.kube")),
-      /gone\.kubeconfig in its archive is missing/,
+      /gone\.kubeconfig in the archive of master-0 is missing/,
     );
     assert.throws(
       () => memberWith({ "etcd.conf": "ETCD_NAME=a\n" }),
-      /etcd-1: .* does not set ETCD_LISTEN_CLIENT_URLS/,
+      /etcd\.conf in the archive of etcd-1 does not set ETCD_LISTEN_CLIENT_URLS/,
     );
   });
 });
@@ -180,34 +177,38 @@ describe("the CA checks", () => {
     [
       "the client CA",
       checking({ "ca.crt": foreignCa }),
-      /admin\.kubeconfig of master-0 is signed by a "ca" that is not in \S+\/ca\.crt of master-0, which holds "stranger"/,
+      /admin\.kubeconfig in the backup of master-0 is signed by the wrong CA\. Its issuer is "ca"\. That CA is not in \S+\/ca\.crt in the backup of master-0, which contains "stranger"/,
     ],
     [
       "the API's certificate",
       checking({ "master.server.crt": foreignCa + pem("between.crt") }),
-      /master\.server\.crt of master-0 is signed by a "stranger"/,
+      /master\.server\.crt in the backup of master-0 is signed by the wrong CA\. Its issuer is "stranger"/,
     ],
     [
       "the etcd CA on the master",
       checking({ "master.etcd-ca.crt": foreignCa }),
-      /server\.crt of etcd-1 .* not in \S+master\.etcd-ca\.crt of master-0/,
+      /server\.crt in the backup of etcd-1 .* not in \S+master\.etcd-ca\.crt in the backup of master-0/,
     ],
     [
       "the etcd CA on the member",
       checking({}, { "ca.crt": foreignCa }),
-      /etcd-client\.crt of master-0 .* not in \/etc\/etcd\/ca\.crt of etcd-1/,
+      /etcd-client\.crt in the backup of master-0 .* not in \/etc\/etcd\/ca\.crt in the backup of etcd-1/,
     ],
-    ["the CA key", checking({ "ca.key": pem("stranger.key") }), /master\/ca\.key is not the key of /],
+    [
+      "the CA key",
+      checking({ "ca.key": pem("stranger.key") }),
+      /master\/ca\.key does not match its certificate\. The certificate is \S+\/ca\.crt /,
+    ],
     [
       "the etcd CA key",
       checking({}, { "ca/ca.crt": foreignCa, "ca/ca.key": "" }),
-      /\/etc\/etcd\/ca\/ca\.key is not the key of /,
+      /\/etc\/etcd\/ca\/ca\.key does not match its certificate\. The certificate is \S+\/ca\.crt /,
     ],
-    ["an empty file", checking({ "ca.crt": "" }), /ca\.crt of master-0 holds no certificate/],
+    ["an empty file", checking({ "ca.crt": "" }), /ca\.crt in the backup of master-0 contains no certificate/],
     [
       "an expired certificate",
       checking({}, {}, now + 31 * 86_400_000),
-      /admin\.kubeconfig of master-0 ended on 20\d\d-/,
+      /admin\.kubeconfig in the backup of master-0 has expired\. It expired on 20\d\d-/,
     ],
   ] as const)
     it(`report ${what}`, () => assert.throws(attempt, cause));
@@ -216,6 +217,6 @@ describe("the CA checks", () => {
     const published = (value: string) => () => requireSameCluster(masterWith(), `k8s\0\x12${value}\x1a`, "a.db");
     assert.doesNotThrow(published(foreignCa + pem("ca.crt")));
     assert.doesNotThrow(published("k8s:enc:aescbc:v1:key1:"));
-    assert.throws(published(foreignCa), /a\.db is a snapshot of another cluster: its APIs trusted a "stranger"/);
+    assert.throws(published(foreignCa), /from a different cluster .*a\.db, its API servers trusted the CA "stranger"/);
   });
 });

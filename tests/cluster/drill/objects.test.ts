@@ -34,7 +34,7 @@ routes.*) echo "error: the server doesn't have a resource type" >&2; exit 1 ;;`)
   const secrets = "secrets (Error from server: no matching prefix found)";
   assert.deepEqual(describeUnreadKinds(booted, undefined), [secrets]);
   assert.deepEqual(describeUnreadKinds(booted, { cluster: uid, counts: { routes: 2 }, unread: {} }), [
-    "routes (it does not know them)",
+    "routes (the restored API server does not have this resource type)",
     secrets,
   ]);
 });
@@ -43,5 +43,5 @@ test("reports oc's error if the API does not respond", () => {
   assert.deepEqual(countedWith("*) echo 'The connection was refused' >&2; exit 1 ;;"), {
     unreachable: "The connection was refused",
   });
-  assert.deepEqual(parseObjectCounts("garbage"), { unreachable: "no answer" });
+  assert.deepEqual(parseObjectCounts("garbage"), { unreachable: "no response" });
 });

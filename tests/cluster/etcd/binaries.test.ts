@@ -86,37 +86,42 @@ describe("selecting an etcd version", () => {
     });
 
   const refusedCases: [string, string, string[], string][] = [
-    ["none", "3.4.23", [], "no etcd on this machine: install etcd 3.4 or later"],
-    ["an etcd that reports no version", "3.4.23", ["etcd - /e"], "no etcd on this machine: install etcd 3.4 or later"],
+    ["none", "3.4.23", [], "etcd was not found on this machine. Install etcd 3.4 or later on this machine"],
+    [
+      "an etcd that reports no version",
+      "3.4.23",
+      ["etcd - /e"],
+      "etcd was not found on this machine. Install etcd 3.4 or later on this machine",
+    ],
     [
       "an older etcd",
       "3.4.23",
       etcdAndCtl("3.3.1"),
-      "etcd 3.3.1 on this machine is older than the cluster's 3.4.23: install etcd 3.4 or later on this machine",
+      "etcd 3.3.1 on this machine is older than the cluster's etcd 3.4.23. Install etcd 3.4 or later on this machine",
     ],
     [
       "versions are compared as numbers: 3.9 is older than 3.10",
       "3.10.0",
       etcdAndCtl("3.9.9"),
-      "etcd 3.9.9 on this machine is older than the cluster's 3.10.0: install etcd 3.10 or later on this machine",
+      "etcd 3.9.9 on this machine is older than the cluster's etcd 3.10.0. Install etcd 3.10 or later on this machine",
     ],
     [
-      "another major release",
+      "a different major version",
       "3.4.23",
       etcdAndCtl("4.4.0"),
-      "etcd 4.4.0 on this machine is of another major release than the cluster's 3.4.23: install etcd 3.4 or later on this machine",
+      "etcd 4.4.0 on this machine is a different major version than the cluster's etcd 3.4.23. Install etcd 3.4 or later on this machine",
     ],
     [
       "no etcdctl",
       "3.4.23",
       ["etcd 3.4.23 /e", "etcdctl 3.5.0 /c"],
-      "etcd 3.4.23 on this machine has no etcdctl of its own release: install etcdctl there",
+      "etcd 3.4.23 on this machine needs etcdctl of the same minor version. Install etcdctl on this machine",
     ],
     [
       "3.6 without etcdutl",
       "3.4.23",
       etcdAndCtl("3.6.0"),
-      "etcd 3.6.0 on this machine has no etcdctl and etcdutl of its own release: install etcdctl and etcdutl there",
+      "etcd 3.6.0 on this machine needs etcdctl and etcdutl of the same minor version. Install etcdctl and etcdutl on this machine",
     ],
   ];
   for (const [what, cluster, lines, reason] of refusedCases)
@@ -125,6 +130,6 @@ describe("selecting an etcd version", () => {
   test("refuses an invalid cluster version", () =>
     assert.throws(() => chooseFrom("3", ...etcdAndCtl("3.4.23")), {
       name: "Refusal",
-      message: /"3" is not like 3\.4\.23/,
+      message: /Expected a version such as 3\.4\.23, but got "3"/,
     }));
 });

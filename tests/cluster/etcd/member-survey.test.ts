@@ -148,12 +148,12 @@ describe("parsing the members' responses", () => {
       ["7", ""],
       ["", "context deadline exceeded"],
     ],
-    ["no answer at all", {}, ["", ""], ["no answer", "no answer"]],
+    ["no answer at all", {}, ["", ""], ["no response", "no response"]],
     [
       "nothing printed, as master-exec does without its pod",
       { "status:0": ["", 0], "status:1": ["\n", 0] },
       ["", ""],
-      ["no answer", "no answer"],
+      ["no response", "no response"],
     ],
     [
       "terminal control characters",
@@ -165,13 +165,13 @@ describe("parsing the members' responses", () => {
       "another member answers",
       { "status:0": [statusJson(b, "7"), 0], "status:1": [statusJson(b, "8"), 0] },
       ["", "8"],
-      [`member ${b} answers there, and not ${a}`, ""],
+      [`The response came from etcd member ${b} instead of ${a}.`, ""],
     ],
     [
       "truncated output",
       { "status:0": [statusJson(a, "7").slice(0, 50), 0], "status:1": [statusJson(b, "8"), 0] },
       ["", "8"],
-      [/cannot make out/, ""],
+      [/Could not parse the output of `etcdctl endpoint status`/, ""],
     ],
     ["no revision", { "status:0": [statusJson(a, ""), 0], "status:1": [statusJson(b, '"x"'), 0] }, ["", ""], ["", ""]],
   ];

@@ -94,30 +94,36 @@ for (const [spec, leaving, acknowledge, removals, before, after] of ACCEPTED) {
 const REFUSED: [what: string, picture: string, leaving: string[], acknowledge: string[], reasons: RegExp[]][] = [
   ["both risks at once", "a* b c", ["c"], [], [/`below-three-masters`/, /`even-members`/]],
   ["a risk that is not acknowledged", "a* b c", ["c"], ["even-members"], [/`below-three-masters`/]],
-  ["an even count", "a* b c d e", ["e"], [], [/`even-members`.*4 etcd members tolerate no more failures than 3/]],
+  [
+    "an even count",
+    "a* b c d e",
+    ["e"],
+    [],
+    [/4 etcd members tolerates no more failures than a cluster of 3\..*`even-members`/],
+  ],
   ["the last member", "a*", ["a"], BOTH_RISKS, [/last etcd member/]],
   ["all members", "a* b c", ["a", "b", "c"], BOTH_RISKS, [/last etcd member/]],
-  ["an unhealthy remaining member", "a* b c! d e", ["d", "e"], [], [/survivor c \(c\) is not healthy/]],
+  ["an unhealthy remaining member", "a* b c! d e", ["d", "e"], [], [/remaining etcd member c \(c\) is not healthy/]],
   [
     "a remaining member that never started",
     "a* b c d ?",
     ["d"],
     ["even-members"],
-    [/survivor \(no name\) \(e\) has not started/],
+    [/remaining etcd member \(no name\) \(e\) has not started/],
   ],
   [
     "a remaining member that is a learner",
     "a* b c d e^",
     ["d"],
     [],
-    [/survivor e \(e\) is a learner, .*promote it, or remove it, first/],
+    [/remaining etcd member e \(e\) is a non-voting learner\..*Promote the learner to a voting member, or remove it/],
   ],
   [
     "a learner that would be the last member",
     "a* b^",
     ["a"],
     BOTH_RISKS,
-    [/last etcd member/, /survivor b \(b\) is a learner/],
+    [/last etcd member/, /remaining etcd member b \(b\) is a non-voting learner/],
   ],
   [
     "a remaining member that is 1001 revisions behind",
@@ -125,7 +131,7 @@ const REFUSED: [what: string, picture: string, leaving: string[], acknowledge: s
     ["d"],
     [],
     [
-      /survivor b \(b\) is 1001 revisions behind the newest \(it has 9007199254740992, another 9007199254741993\): wait/,
+      /remaining etcd member b \(b\) is 1001 revisions behind\. It is at revision 9007199254740992, but another member is at 9007199254741993\..* Wait until/,
     ],
   ],
   [
@@ -133,25 +139,33 @@ const REFUSED: [what: string, picture: string, leaving: string[], acknowledge: s
     "a*=3.2.32 b=3.3.27 c=3.2.32 d=3.4.1",
     ["d"],
     [],
-    [/different versions \(a \(a\) 3\.2\.32, b \(b\) 3\.3\.27, c \(c\) 3\.2\.32, d \(d\) 3\.4\.1\): bring all to one/],
+    [
+      /different versions .*\n- a \(a\) runs 3\.2\.32\n- b \(b\) runs 3\.3\.27\n- c \(c\) runs 3\.2\.32\n- d \(d\) runs 3\.4\.1\nUpgrade all etcd members to the same version/,
+    ],
   ],
-  ["an alarm on a remaining member", "a* b~ c d", ["d"], [], [/b \(b\) has an alarm \(NOSPACE\)/]],
-  ["an alarm on the leaving member", "a* b c d~", ["d"], [], [/d \(d\) has an alarm/]],
+  ["an alarm on a remaining member", "a* b~ c d", ["d"], [], [/b \(b\) has an active alarm: NOSPACE/]],
+  ["an alarm on the leaving member", "a* b c d~", ["d"], [], [/d \(d\) has an active alarm/]],
   [
     "no quorum to commit the removal",
     "a b!",
     ["b"],
     BOTH_RISKS,
-    [/losing quorum: 1 of 2 members healthy, quorum needs 2 before/],
+    [/would not have quorum .*Before the removal, only 1 of 2 members would be healthy, but quorum needs 2/],
   ],
-  ["no quorum at all", "a b! c! d!", ["b", "c", "d"], BOTH_RISKS, [/losing quorum/]],
+  ["no quorum at all", "a b! c! d!", ["b", "c", "d"], BOTH_RISKS, [/would not have quorum/]],
   ["two members with the same name", "a* b c d d", ["d"], [], [/named d/]],
   [
     "everything at once",
     "a~ b! c",
     ["c"],
     [],
-    [/survivor b/, /alarm/, /losing quorum: 1 of 2 .* after/, /below-three/, /even-members/],
+    [
+      /remaining etcd member b/,
+      /alarm/,
+      /would not have quorum .*After the removal, only 1 of 2 members/,
+      /below-three/,
+      /even-members/,
+    ],
   ],
 ];
 for (const [what, spec, leaving, acknowledge, reasons] of REFUSED) {
@@ -280,8 +294,8 @@ test("refuses a planned order that would lose fault tolerance, and suggests the 
   assert.deepEqual(decideRemovals({ ...question, planned: ["e", "d"] }).order, ["e", "d"]);
   assert.deepEqual(decideRemovals({ ...question, planned: ["e"] }).order, ["e", "d"]);
   assert.deepEqual(refusalTexts(decideRemovals({ ...question, planned: ["d", "e"] }).reasons), [
-    "refusing to remove d from etcd before e: 3 of 4 members healthy would tolerate no failure, and with e first etcd " +
-      "tolerates 1; run this again, which plans that order",
+    "It is not safe to remove d from etcd before e. In the planned order, 3 of 4 members would be healthy, so one more " +
+      "failure would break quorum. If e is removed first, 1 more can fail. Run `pulumi up` again. It will plan the safer order.",
   ]);
 });
 

@@ -35,14 +35,18 @@ for (const shell of shells)
       [
         "etcd's manifest is still in place",
         () => host.file("pods/etcd.yaml", ""),
-        /^etcd\.yaml is still among the static pods$/m,
+        /^etcd may still be running: etcd\.yaml is still in the static pod folder$/m,
       ],
-      ["etcd's port is open", () => ss("echo 'LISTEN 0 4096 *:2379'"), /^port 2379 is still open$/m],
+      [
+        "etcd's port is open",
+        () => ss("echo 'LISTEN 0 4096 *:2379'"),
+        /^etcd may still be running: port 2379 is still open$/m,
+      ],
       ["the port cannot be checked", () => ss("exit 3"), /^$/],
       [
         "the target name already exists",
         () => host.file("etcd of it/member.removed-run", "x"),
-        /member\.removed-run is there already$/m,
+        /member\.removed-run already exists$/m,
       ],
     ];
     for (const [what, arrange, expected] of cases)

@@ -53,7 +53,10 @@ describe("the configuration files", () => {
   it("are not inside a declared folder whose name is only a prefix", () => {
     const parts = { configured: "/etc/haproxy/conf\n", ...file(1, "/etc/haproxy/conf.d/10-api.cfg") };
     const { config, filesOutput } = factsWith(parts, "/etc/haproxy/conf");
-    assert.deepEqual([config.files, filesOutput], [[], "haproxy there reads /etc/haproxy/conf.d/10-api.cfg instead"]);
+    assert.deepEqual(
+      [config.files, filesOutput],
+      [[], "the running haproxy uses /etc/haproxy/conf.d/10-api.cfg instead"],
+    );
   });
   it("may be the target of a declared link, and are shown by haproxy's path", () => {
     const facts = factsWith({ configured: "/srv/lb.cfg\n", ...file(1, "/run/lb.cfg", "a\n", "/srv/lb.cfg") });
@@ -61,22 +64,29 @@ describe("the configuration files", () => {
   });
   it("are reported if they are not the declared file", () => {
     const { config, filesOutput } = factsWith({ ...file(1, "/opt/a.cfg"), ...file(2, "/opt/b\x1b.cfg") });
-    assert.deepEqual([config.files, filesOutput], [[], "haproxy there reads /opt/a.cfg and /opt/b\\x1b.cfg instead"]);
+    assert.deepEqual(
+      [config.files, filesOutput],
+      [[], "the running haproxy uses /opt/a.cfg and /opt/b\\x1b.cfg instead"],
+    );
   });
   it("do not match a declared path that does not exist", () => {
     const { config, filesOutput } = factsWith({ configured: "", ...file(1, "/opt/a.cfg") }, "/nowhere/haproxy.cfg");
-    assert.deepEqual([config.files, filesOutput], [[], "haproxy there reads /opt/a.cfg instead"]);
+    assert.deepEqual([config.files, filesOutput], [[], "the running haproxy uses /opt/a.cfg instead"]);
   });
-  for (const state of ["absent", "large", "unreadable"])
+  for (const [state, problem] of [
+    ["absent", "does not exist"],
+    ["large", "is over the limit of 4 MiB per file or 64 files"],
+    ["unreadable", "is not a readable file"],
+  ] as const)
     it(`are not edited if one of them is ${state}, which is reported`, () => {
       const { config, filesOutput } = factsWith({ ...file(1, declared), ...file(2, "/etc/haproxy/b.cfg", { state }) });
-      assert.deepEqual([config.files, filesOutput], [[], `/etc/haproxy/b.cfg: ${state}`]);
+      assert.deepEqual([config.files, filesOutput], [[], `/etc/haproxy/b.cfg ${problem}`]);
     });
   it("are listed by Preflight if they are not the declared file", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const balancers = { ...world.balancers, "lb-0.example.com": factsWith(file(1, "/opt/a.cfg")) };
     assert.deepEqual(judge({ ...world, balancers }, change, mastersOf(4)).refusals, [
-      `lb-0.example.com: ${declared} cannot be read (haproxy there reads /opt/a.cfg instead): correct the path in openshift-masters:loadBalancers`,
+      `Could not read ${declared} on the load balancer lb-0.example.com. Reason: the running haproxy uses /opt/a.cfg instead. Set \`config\` in \`openshift-masters:loadBalancers.lb-0.example.com\` to the path of the haproxy configuration.`,
     ]);
   });
 });

@@ -248,7 +248,7 @@ describe("the configuration files", () => {
     const { facts } = await probeBalancer();
     assert.deepEqual(
       [facts.config.files, facts.filesOutput],
-      [[], `haproxy there reads ${host.at("other.cfg")} instead`],
+      [[], `the running haproxy uses ${host.at("other.cfg")} instead`],
     );
   });
   it("does not accept a declared path that does not exist", async () => {
@@ -257,24 +257,30 @@ describe("the configuration files", () => {
     const { facts } = await probeBalancer({ config: "/nowhere/at/all/haproxy.cfg" });
     assert.deepEqual(
       [facts.config.files, facts.filesOutput],
-      [[], `haproxy there reads ${host.at("other.cfg")} instead`],
+      [[], `the running haproxy uses ${host.at("other.cfg")} instead`],
     );
   });
   it("reports a missing file", async () => {
     host.file("haproxy.cfg", "#\n");
     startHaproxy(["-f", "haproxy.cfg", "-f", "gone.cfg"]);
-    assert.equal((await probeBalancer()).facts.filesOutput, `${host.at("gone.cfg")}: absent`);
+    assert.equal((await probeBalancer()).facts.filesOutput, `${host.at("gone.cfg")} does not exist`);
   });
   it("reports a file that is larger than 4 MiB", async () => {
     host.file("haproxy.cfg", "#".repeat(4 * 2 ** 20 + 1));
     startHaproxy(["-f", "haproxy.cfg"]);
-    assert.equal((await probeBalancer()).facts.filesOutput, `${host.at("haproxy.cfg")}: large`);
+    assert.equal(
+      (await probeBalancer()).facts.filesOutput,
+      `${host.at("haproxy.cfg")} is over the limit of 4 MiB per file or 64 files`,
+    );
   });
   it("reads at most 64 files of a folder, and does not treat them as the complete list", async () => {
     for (let n = 0; n < 66; n += 1) host.file(`conf.d/${String(n).padStart(3, "0")}.cfg`, "#\n");
     startHaproxy(["-f", "conf.d"]);
     const { facts } = await probeBalancer({ config: host.at("conf.d") });
-    assert.deepEqual([facts.config.files, facts.filesOutput], [[], "the 65th file: large"]);
+    assert.deepEqual(
+      [facts.config.files, facts.filesOutput],
+      [[], "the 65th file is over the limit of 4 MiB per file or 64 files"],
+    );
   });
   it("reports each file's modification time and the time of its newest copy", async () => {
     const path = host.file("haproxy.cfg", "#\n");
@@ -350,7 +356,10 @@ describe("the stats socket", () => {
     startHaproxy(["-f", "haproxy.cfg"]);
     const result = await probeBalancer();
     assert.deepEqual([result.facts.stats, result.facts.admin], [undefined, true]);
-    assert.equal(result.part("stats"), "neither socat nor python is on this host\n");
+    assert.equal(
+      result.part("stats"),
+      "cannot use the haproxy socket: neither socat nor python is installed on this host\n",
+    );
   });
 });
 

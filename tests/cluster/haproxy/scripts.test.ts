@@ -118,7 +118,7 @@ describe("runtimeCommandsScript", () => {
       assert.equal(code, balancerExitCodes.refused);
       assert.deepEqual(sentCommands(), ["order a", "order b"]);
       const [first = "", ...more] = stdout.trimEnd().split("\n");
-      assert.equal(first, `haproxy was told: order b; it said: ${fixture(refusal).split("\n")[0] ?? ""}`);
+      assert.equal(first, `the haproxy command 'order b' failed: ${fixture(refusal).split("\n")[0] ?? ""}`);
       assert.ok(more.length < 5);
     });
   it("fails if the socket does not respond", async () => {
@@ -126,7 +126,7 @@ describe("runtimeCommandsScript", () => {
     const { code, stdout } = await sendCommands("order a");
     assert.deepEqual(
       [code, stdout],
-      [87, "haproxy was told: order a; it said: socat: E connect: Connection refused\n"],
+      [87, "the haproxy command 'order a' failed: socat: E connect: Connection refused\n"],
     );
   });
   it("fails if the client fails without any output", async () => {
@@ -134,7 +134,10 @@ describe("runtimeCommandsScript", () => {
     assert.deepEqual((await sendCommands("order a")).code, 87);
   });
   it("reports that neither socat nor Python is installed", async () =>
-    assert.match((await sendCommands("order a")).stdout, /it said: neither socat nor python is on this host/));
+    assert.match(
+      (await sendCommands("order a")).stdout,
+      /failed: cannot use the haproxy socket: neither socat nor python is installed on this host/,
+    ));
 });
 
 describe("drainScript", () => {
@@ -211,7 +214,7 @@ describe("drainScript", () => {
     assert.equal(code, balancerExitCodes.refused);
     assert.match(
       stdout,
-      /^haproxy was told: set server atomic-openshift-api\/master3 state drain; it said: No such server\./,
+      /^the haproxy command 'set server atomic-openshift-api\/master3 state drain' failed: No such server\./,
     );
     assert.deepEqual(sentCommands(), [...states("drain", m1, m3), ...states("ready", m1, m3)]);
   });
@@ -221,7 +224,7 @@ describe("drainScript", () => {
     const { code, stdout } = await drain({ then: states("maint", m3) });
     assert.deepEqual(
       [code, stdout.split("\n")[1]],
-      [87, "haproxy was told: set server atomic-openshift-api/master3 state maint; it said: no"],
+      [87, "the haproxy command 'set server atomic-openshift-api/master3 state maint' failed: no"],
     );
     assert.deepEqual(sentCommands(), states("drain", m3).concat(states("maint", m3)));
   });
@@ -236,8 +239,8 @@ describe("drainScript", () => {
     host.fake("socat", "exit 1");
     const { code, stdout } = await drain();
     assert.deepEqual(
-      [code, stdout.split(";")[0]],
-      [balancerExitCodes.refused, `haproxy was told: ${states("drain", m3).join()}`],
+      [code, stdout.split(":")[0]],
+      [balancerExitCodes.refused, `the haproxy command '${states("drain", m3).join()}' failed`],
     );
     assert.equal(host.read("asked"), "");
   });
@@ -274,7 +277,7 @@ describe("reloadScript", () => {
     assert.equal(code, balancerExitCodes.reload);
     assert.equal(
       stdout,
-      "systemctl reload haproxy: Job for haproxy.service failed.\njournal of -u haproxy.service -n 5 --no-pager -o cat\n",
+      "systemctl reload haproxy failed: Job for haproxy.service failed.\njournal of -u haproxy.service -n 5 --no-pager -o cat\n",
     );
   });
 });
@@ -325,7 +328,7 @@ describe("verifyBalancerScript", () => {
     });
     it("still checks the standby's own servers and listening socket", async () => {
       host.fake("ss", "echo State; case $2 in sport*) echo LISTEN ;; esac");
-      assert.equal((await verify(standby)).stdout, "nothing listens at 192.168.55.7, port 8443\n");
+      assert.equal((await verify(standby)).stdout, "nothing listens on the virtual IP 192.168.55.7, port 8443\n");
       host.socket(rows(row("master0"), row("master1", { status: "DOWN" })));
       assert.match((await verify(standby)).stdout, /master1 is DOWN/);
     });
@@ -343,54 +346,81 @@ describe("verifyBalancerScript", () => {
       host.socket(rows(...lines));
   const fake = (name: string, script: string) => (): void => void host.fake(name, script);
   const cases: [reason: string, make: () => void, over?: Partial<BalancerVerification>][] = [
-    ["the unit is failed", () => host.unit({ ActiveState: "failed", MainPID: "0" })],
-    ["the unit is activating", () => host.unit({ ActiveState: "activating", MainPID: "77" })],
+    ["the haproxy service is failed", () => host.unit({ ActiveState: "failed", MainPID: "0" })],
+    ["the haproxy service is activating", () => host.unit({ ActiveState: "activating", MainPID: "77" })],
     ["nothing listens on port 8443", fake("ss", "echo State")],
     [
       "nothing listens on port 443",
       fake("ss", '[ "$2" = "sport = :443" ] || echo LISTEN; echo State'),
       { api: "[fd00::5]:443" },
     ],
-    ["its stats socket does not answer", () => host.fake("socat", "exit 1")],
-    ["its stats socket gives no statistics", () => host.socket("Unknown command\n")],
-    ["its stats socket gives no statistics", () => host.socket("")],
+    ["the haproxy stats socket does not respond", () => host.fake("socat", "exit 1")],
+    ["the haproxy stats socket returned no statistics", () => host.socket("Unknown command\n")],
+    ["the haproxy stats socket returned no statistics", () => host.socket("")],
     [
-      "atomic-openshift-api/master1 is DOWN",
+      "server atomic-openshift-api/master1 is DOWN, but should be UP",
       stats(row("master0"), row("master1", { status: "DOWN", check_status: "L4CON" })),
     ],
-    ["atomic-openshift-api/master1 is UP 1/3", stats(row("master0"), row("master1", { status: "UP 1/3" }))],
-    ["atomic-openshift-api/master1 is NOLB", stats(row("master0"), row("master1", { status: "NOLB" }))],
-    ["atomic-openshift-api/master1 is DRAIN", stats(row("master0"), row("master1", { status: "DRAIN" }))],
     [
-      "atomic-openshift-api/master1 is MAINT (resolution)",
+      "server atomic-openshift-api/master1 is UP 1/3, but should be UP",
+      stats(row("master0"), row("master1", { status: "UP 1/3" })),
+    ],
+    [
+      "server atomic-openshift-api/master1 is NOLB, but should be UP",
+      stats(row("master0"), row("master1", { status: "NOLB" })),
+    ],
+    [
+      "server atomic-openshift-api/master1 is DRAIN, but should be UP",
+      stats(row("master0"), row("master1", { status: "DRAIN" })),
+    ],
+    [
+      "server atomic-openshift-api/master1 is MAINT (resolution), but should be UP",
       stats(row("master0"), row("master1", { status: "MAINT (resolution)" })),
     ],
-    ["atomic-openshift-api/master1 is not there", stats(row("master0"), row("master1", { pxname: "other" }))],
-    ["atomic-openshift-api/master1 is not checked yet", stats(row("master0"), row("master1", { check_status: "INI" }))],
     [
-      "atomic-openshift-api/master1 is not checked yet",
+      "server atomic-openshift-api/master1 is missing from haproxy, but should be UP",
+      stats(row("master0"), row("master1", { pxname: "other" })),
+    ],
+    [
+      "server atomic-openshift-api/master1 has not had its first health check yet",
+      stats(row("master0"), row("master1", { check_status: "INI" })),
+    ],
+    [
+      "server atomic-openshift-api/master1 has not had its first health check yet",
       stats(row("master0"), row("master1", { check_status: "* INI" })),
     ],
     [
-      "atomic-openshift-api/master3 is still there",
+      "server atomic-openshift-api/master3 is still in haproxy",
       stats(...good, row("master3", { status: "MAINT" })),
       { wanted: [...up, { be: "gone", server: m3 }] },
     ],
-    ["atomic-openshift-api/master1 is UP", stats(...good), { wanted: [{ be: "out", server: m1 }] }],
-    ["atomic-openshift-api/master1 is not there", stats(row("master0")), { wanted: [{ be: "out", server: m1 }] }],
-    [`the API through ${api} (/healthz/ready): HTTP 503`, fake("curl", "printf 'no\\n503'")],
-    [`the API through ${api} (/healthz/ready): HTTP 200`, fake("curl", "printf 'not ok\\n200'")],
     [
-      `the API through ${api} (/readyz): HTTP 500`,
+      "server atomic-openshift-api/master1 is UP, but should be in MAINT or DRAIN",
+      stats(...good),
+      { wanted: [{ be: "out", server: m1 }] },
+    ],
+    [
+      "server atomic-openshift-api/master1 is missing from haproxy, but should be in MAINT or DRAIN",
+      stats(row("master0")),
+      { wanted: [{ be: "out", server: m1 }] },
+    ],
+    [`the API is not ready through ${api}: /healthz/ready returned HTTP 503`, fake("curl", "printf 'no\\n503'")],
+    [`the API is not ready through ${api}: /healthz/ready returned HTTP 200`, fake("curl", "printf 'not ok\\n200'")],
+    [
+      `the API is not ready through ${api}: /readyz returned HTTP 500`,
       fake("curl", "for u; do :; done; case $u in */readyz) printf 'no\\n500' ;; *) printf 'no\\n404' ;; esac"),
     ],
-    [`the API through ${api} (/healthz/ready): HTTP 000`, fake("curl", "printf '\\n000'; exit 7")],
+    [`the API is not ready through ${api}: /healthz/ready returned HTTP 000`, fake("curl", "printf '\\n000'; exit 7")],
     [
-      "no process was started by the reload",
+      "the reload did not start a new haproxy process",
       () => void host.file("age", "9"),
       { first: { script: ":", reloads: true } },
     ],
-    ["no process was started by the reload", fake("ps", "echo 1 0 9"), { first: { script: ":", reloads: true } }],
+    [
+      "the reload did not start a new haproxy process",
+      fake("ps", "echo 1 0 9"),
+      { first: { script: ":", reloads: true } },
+    ],
   ];
   for (const shell of shells)
     for (const [reason, make, overrides] of cases)
@@ -409,8 +439,12 @@ describe("verifyBalancerScript", () => {
     const { stdout } = await verify({ wanted: [...up, { be: "gone", server: m3 }] });
     assert.equal(
       stdout,
-      ["/master0 is DOWN", "/master1 is not there", "/master3 is still there"]
-        .map((message) => `atomic-openshift-api${message}\n`)
+      [
+        "/master0 is DOWN, but should be UP",
+        "/master1 is missing from haproxy, but should be UP",
+        "/master3 is still in haproxy",
+      ]
+        .map((message) => `server atomic-openshift-api${message}\n`)
         .join(""),
     );
   });
@@ -447,7 +481,10 @@ describe("verifyBalancerScript", () => {
   it("applies the change first, and stops if that fails", async () => {
     host.unit({ ActiveState: "active", MainPID: "77", CanReload: "yes" }, "echo no; exit 1");
     const { code, stdout } = await verify({ first: { script: reloadScript("haproxy", false), reloads: true } });
-    assert.deepEqual([code, stdout, sentCommands()], [balancerExitCodes.reload, "systemctl reload haproxy: no\n", []]);
+    assert.deepEqual(
+      [code, stdout, sentCommands()],
+      [balancerExitCodes.reload, "systemctl reload haproxy failed: no\n", []],
+    );
     host.socket(rows(...good), "*ready) echo Permission denied ;;");
     const refused = await verify({
       first: { script: runtimeCommandsScript("/run/s", states("ready", m1)), reloads: false },
@@ -463,30 +500,32 @@ describe("verifyBalancerScript", () => {
     );
   });
 
+  const notUp = (state: string): string => `is ${state}, but should be UP`;
+  const unchecked = "has not had its first health check yet";
   /** For each recorded statistics file: the expected message for each server that should be up. */
   const recorded: Record<string, Record<string, string>> = {
-    "show-stat-2.6.csv": { master0: "", master1: "is DOWN 1/2", master2: "is MAINT" },
-    "show-stat-1.5.csv": { master0: "", master1: "is DOWN 1/2", master2: "is MAINT" },
+    "show-stat-2.6.csv": { master0: "", master1: notUp("DOWN 1/2"), master2: notUp("MAINT") },
+    "show-stat-1.5.csv": { master0: "", master1: notUp("DOWN 1/2"), master2: notUp("MAINT") },
     "show-stat-2.6-first-checks.csv": {
-      master0: "is UP 1/3",
-      master2: "is not checked yet",
+      master0: notUp("UP 1/3"),
+      master2: unchecked,
       master3: "",
-      master4: "is MAINT",
-      master5: "is MAINT (resolution)",
+      master4: notUp("MAINT"),
+      master5: notUp("MAINT (resolution)"),
     },
-    "show-stat-2.6-in-check.csv": { master0: "", master1: "is NOLB", master2: "" },
-    "show-stat-2.6-falling.csv": { master0: "", master1: "is UP 1/3" },
-    "show-stat-2.6-down.csv": { master1: "is DOWN" },
-    "show-stat-2.6-rising.csv": { master1: "is DOWN 2/3" },
-    "show-stat-2.6-ready-at-once.csv": { master0: "is UP 1/3", master2: "" },
+    "show-stat-2.6-in-check.csv": { master0: "", master1: notUp("NOLB"), master2: "" },
+    "show-stat-2.6-falling.csv": { master0: "", master1: notUp("UP 1/3") },
+    "show-stat-2.6-down.csv": { master1: notUp("DOWN") },
+    "show-stat-2.6-rising.csv": { master1: notUp("DOWN 2/3") },
+    "show-stat-2.6-ready-at-once.csv": { master0: notUp("UP 1/3"), master2: "" },
     "show-stat-1.5-states.csv": {
       master0: "",
-      master1: "is UP 1/3",
-      master5: "is DRAIN",
+      master1: notUp("UP 1/3"),
+      master5: notUp("DRAIN"),
       master7: "",
-      master8: "is NOLB",
+      master8: notUp("NOLB"),
     },
-    "show-stat-1.5-first-checks.csv": { master0: "", master1: "is UP 1/3", master4: "is not checked yet" },
+    "show-stat-1.5-first-checks.csv": { master0: "", master1: notUp("UP 1/3"), master4: unchecked },
   };
   for (const [file, servers] of Object.entries(recorded))
     it(`reads ${file}`, async () => {
@@ -497,7 +536,7 @@ describe("verifyBalancerScript", () => {
         stdout,
         Object.entries(servers)
           .filter(([, output]) => output !== "")
-          .map(([server, output]) => `atomic-openshift-api/${server} ${output}\n`)
+          .map(([server, output]) => `server atomic-openshift-api/${server} ${output}\n`)
           .join(""),
       );
     });

@@ -69,9 +69,12 @@ for (const [what, places, listening] of [
 it("accepts the standby, and the preview says how it is verified", async () => {
   const { refused, note = "" } = await probeAndCheck(shared, { [shared]: standby });
   assert.equal(refused, "");
-  assert.match(note, /is the standby for 192\.168\.55\.7, .* proved by its statistics$/);
+  assert.match(
+    note,
+    /is the standby load balancer for 192\.168\.55\.7, .* verifies it with haproxy's statistics instead\.$/,
+  );
   const without = await probeAndCheck(shared, { [shared]: { ...standby, stats: ["", 1] } });
-  assert.match(without.note ?? "", /only proved to run and listen$/);
+  assert.match(without.note ?? "", /only verifies that haproxy is running and listening\.$/);
 });
 it("prefers an address that the host holds to its partner's address", async () => {
   const api = "10.0.0.5:8443";
@@ -84,13 +87,16 @@ it("prefers an address that the host holds to its partner's address", async () =
 it("reports the bind line if the virtual IP does not respond", async () => {
   assert.match(
     (await probeAndCheck(shared, {})).refused,
-    /at 192\.168\.55\.7:8443 \(.*haproxy\.cfg line \d+\): repair it/,
+    /haproxy binds 192\.168\.55\.7:8443 in \S+haproxy\.cfg line \d+\. Repair the load balancer/,
   );
   const { refused } = await probeAndCheck(shared, { [shared]: { ...standby, ...noResponse } });
-  assert.match(refused, /does not hold 192\.168\.55\.7; look at keepalived/);
+  assert.match(refused, /does not currently hold the virtual IP 192\.168\.55\.7\. Check keepalived/);
 });
 it("asks for the `api` setting if the bind address is an environment variable", async () =>
-  assert.match((await probeAndCheck('"${VIP}:8443"', {})).refused, /it binds .*VIP.* line \d+\): name where it does/));
+  assert.match(
+    (await probeAndCheck('"${VIP}:8443"', {})).refused,
+    /haproxy binds .*VIP.* line \d+\. Set `\S+\.api` to the host:port/,
+  ));
 
 const host = new FakeShellHost();
 after(() => host.remove());

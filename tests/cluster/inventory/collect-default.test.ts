@@ -29,16 +29,20 @@ describe("the default inventory", () => {
     [
       "several",
       "a, b",
-      /^\S+ansible\.cfg names several inventories \(a, b\), and one is edited: name a file or folder/,
+      /^\S+ansible\.cfg specifies several inventories .*`a, b`.* can edit only one .*Set `openshift-masters:inventory\.path`/,
     ],
-    ["a list of one host", "m1,", /names a list of hosts/],
-    ["a template", "{{ here }}/hosts", /which has a template/],
-    ["an unset variable", "$SITE/hosts", /names the inventory \$SITE\/hosts, which has .* an unset variable/],
+    ["a list of one host", "m1,", /specifies a list of hosts/],
+    ["a template", "{{ here }}/hosts", /contains a template/],
+    ["an unset variable", "$SITE/hosts", /The path \$SITE\/hosts contains .* an unset variable/],
     ["another user's home", "~nobody-else/hosts", /another user's home/],
-    ["quotes", "'hosts'", /takes quotes .* for a part of the name: write the path alone/],
-    ["nothing", "", /ansible\.cfg says `inventory` without a path: name a file or folder/],
-    ["two inventory settings", "a\ninventory = b", /names the inventory 2 times \(a; b\)/],
-    ["a line that Ansible does not understand", "a\nb", /cannot read \S+ansible\.cfg: line 5 is neither a section nor/],
+    ["quotes", "'hosts'", /treats quotes .* as part of the path\. Write the path on one line, without quotes/],
+    ["nothing", "", /ansible\.cfg sets `inventory` to an empty value\. Set `openshift-masters:inventory\.path`/],
+    ["two inventory settings", "a\ninventory = b", /sets `inventory` 2 times, with different values\.\n- a\n- b\n/],
+    [
+      "a line that Ansible does not understand",
+      "a\nb",
+      /ansible\.cfg has a syntax error, so Ansible cannot read it\. Line 5 is neither a section header nor/,
+    ],
   ];
   for (const [what, value, message] of refused)
     it(`refuses ${what}`, () => {
@@ -49,7 +53,7 @@ describe("the default inventory", () => {
     putCfgFile("checkout/ansible.cfg", "inventory = ./hosts\n");
     assert.throws(
       () => defaultInventory(cfgSurroundings()),
-      /line 1 stands in front of the first section, such as \[defaults\]/,
+      /Line 1 comes before the first section header, such as \[defaults\]/,
     );
   });
 });

@@ -57,7 +57,7 @@ describe("the search of a host's files", () => {
         ],
       );
       assert.deepEqual(unread, [
-        "a file has a name that is no plain text",
+        "a file has unprintable characters in its name",
         "/etc/sysconfig/docker is larger than 4 MiB",
       ]);
       assert.equal(cut, "");
@@ -105,7 +105,7 @@ describe("the limits of the search", () => {
         named.reduce((sum, { lines }) => sum + lines.length, 0),
         200,
       );
-      assert.equal(cut, "more than 200 places");
+      assert.equal(cut, "the search stopped after 200 matches");
     } finally {
       host.remove();
     }
@@ -118,7 +118,7 @@ describe("the limits of the search", () => {
       for (const n of [1, 2, 3, 4, 5]) host.file(`root/etc/cron.d/${n}`, "x 192.168.55.21\n");
       const { stdout } = await host.run(hostLeftoversScript(patterns, host.at("root")));
       const { named, cut } = parseHostLeftovers(stdout, [m3, m4]);
-      assert.deepEqual([named.length, cut], [2, "15 s were over"]);
+      assert.deepEqual([named.length, cut], [2, "the search timed out after 15 s"]);
     } finally {
       host.remove();
     }
@@ -162,9 +162,9 @@ describe("parsing malformed output", () => {
   it("returns at most 200 line numbers", () => {
     const text = Array.from({ length: 900 }, (_, n) => `named 0 1,2, /etc/${n}\n`).join("");
     const { named, cut } = read(`${text}end\n`);
-    assert.deepEqual([named.length, cut], [100, "more than 200 places"]);
+    assert.deepEqual([named.length, cut], [100, "the search stopped after 200 matches"]);
   });
   for (const output of ["", "leftovers 0 \n", "nonsense\n"])
     it(`reports output that was cut off: ${JSON.stringify(output)}`, () =>
-      assert.equal(parseHostLeftovers(output, [m3]).cut, "its answer ended early"));
+      assert.equal(parseHostLeftovers(output, [m3]).cut, "the command output was truncated"));
 });

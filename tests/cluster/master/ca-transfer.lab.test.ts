@@ -233,7 +233,7 @@ describe("transferring etcd's CA from an archive", () => {
     const members = tree.map((name) => `etc/etcd/${name}`);
     await assertRefused(
       () => installEtcdCa(bytes, digest, { members, root: "etc/etcd" }),
-      /cannot be unpacked|hard link/,
+      /could not extract the archive|hard link/,
     );
     await installEtcdCa(bytes, digest, { members: [...members, "etc/sysconfig/docker"], root: "etc/etcd" });
     assert.equal(treeDigest(to), digest);
@@ -247,7 +247,10 @@ describe("transferring etcd's CA from an archive", () => {
       archive.entry({ name: "ca/", type: "directory" });
       archive.entry({ name: "ca/ca.key", type: "link", linkname });
       archive.finalize();
-      await assertRefused(async () => installEtcdCa(await buffer(archive), "0".repeat(64)), /cannot be unpacked/);
+      await assertRefused(
+        async () => installEtcdCa(await buffer(archive), "0".repeat(64)),
+        /could not extract the archive/,
+      );
     }
   });
 
@@ -259,10 +262,13 @@ describe("transferring etcd's CA from an archive", () => {
     const flipped = Buffer.from(whole);
     flipped.writeUInt8(flipped.readUInt8(whole.length >> 1) ^ 1, whole.length >> 1);
     for (const bytes of [whole.subarray(0, whole.length >> 1), flipped, Buffer.alloc(0), Buffer.from("no archive")])
-      await assertRefused(() => installEtcdCa(bytes, digest, options), /cannot be unpacked|is not what was read/);
+      await assertRefused(
+        () => installEtcdCa(bytes, digest, options),
+        /could not extract the archive|do not have the expected checksum/,
+      );
     await assertRefused(
       () => installEtcdCa(whole, digest, { ...options, members: ["etc/etcd/gone"] }),
-      /cannot be unpacked/,
+      /could not extract the archive/,
     );
   });
 });
@@ -272,48 +278,48 @@ describe("etcd's CA is not installed if there is a problem", () => {
     [
       "a symbolic link in it",
       () => symlinkSync("ca.crt", join(from, "ca/link")),
-      /no file and no folder: \/ca\/link|no file and no folder: .*ca\/link/,
+      /not a regular file or a folder: \/ca\/link|not a regular file or a folder: .*ca\/link/,
     ],
     [
       "a link that leads out",
       () => symlinkSync("/etc", join(from, "generated_certs/out")),
-      /no file and no folder: .*generated_certs\/out/,
+      /not a regular file or a folder: .*generated_certs\/out/,
     ],
-    ["a fifo", () => execFileSync("mkfifo", [join(from, "ca/fifo")]), /no file and no folder/],
+    ["a fifo", () => execFileSync("mkfifo", [join(from, "ca/fifo")]), /not a regular file or a folder/],
     [
       "ca is a link",
       () => {
         renameSync(join(from, "ca"), join(from, "real"));
         symlinkSync("real", join(from, "ca"));
       },
-      /no file and no folder/,
+      /not a regular file or a folder/,
     ],
     [
       "the key of another",
       () => cpSync(join(caFolders.foreign, "ca.key"), join(from, "ca/ca.key")),
-      /it cannot sign \(openssl ca\)/,
+      /could not sign a test certificate \(openssl ca\)/,
     ],
     [
       "another CA",
       () => cpSync(caFolders.foreign, join(from, "ca"), { recursive: true }),
-      /not one of the cluster's \(openssl verify/,
+      /the cluster does not trust a test certificate .*\(openssl verify/,
     ],
-    ["no key", () => rmSync(join(from, "ca/ca.key")), /its ca\.key or ca\.crt is missing/],
-    ["no index", () => rmSync(join(from, "ca/index.txt")), /index\.txt is missing/],
+    ["no key", () => rmSync(join(from, "ca/ca.key")), /has no ca\.key or no ca\.crt/],
+    ["no index", () => rmSync(join(from, "ca/index.txt")), /has no serial file or no index\.txt/],
     [
       "a serial that openssl does not take",
       () => writeFileSync(join(from, "ca/serial"), "xyz"),
-      /it cannot sign \(openssl ca\)/,
+      /could not sign a test certificate \(openssl ca\)/,
     ],
     [
       "a broken openssl.cnf",
       () => writeFileSync(join(from, "ca/openssl.cnf"), "[ etcd_ca ]\npolicy = nowhere\n"),
-      /it cannot sign \(openssl ca\)/,
+      /could not sign a test certificate \(openssl ca\)/,
     ],
     [
       "an openssl.cnf without a CA",
       () => writeFileSync(join(from, "ca/openssl.cnf"), "[ req ]\n"),
-      /neither a section etcd_ca nor a default_ca/,
+      /neither an etcd_ca section nor a default_ca/,
     ],
     [
       "the wrong key and no openssl.cnf",
@@ -321,7 +327,7 @@ describe("etcd's CA is not installed if there is a problem", () => {
         rmSync(join(from, "ca/openssl.cnf"));
         cpSync(join(caFolders.foreign, "ca.key"), join(from, "ca/ca.key"));
       },
-      /it cannot sign \(openssl x509 -req\)/,
+      /could not sign a test certificate \(openssl x509 -req\)/,
     ],
   ];
   for (const [n, [what, corrupt, reason]] of cases.entries())
@@ -341,24 +347,27 @@ describe("etcd's CA is not installed if there is a problem", () => {
     const bytes = await pack(from, ...tree);
     await assertRefused(
       () => installEtcdCa(bytes, digest),
-      /what arrived is not what was read: did the authority change meanwhile\?/,
+      /the copied CA files do not have the expected checksum\. The CA may have changed/,
     );
   });
   test("the trusted ca.crt is missing, or belongs to another CA", async () => {
     etcdTree(from, caFolders.cluster, "0A", labConfiguration);
     const bytes = await pack(from, ...tree);
     cpSync(join(caFolders.foreign, "ca.crt"), join(to, "ca.crt"));
-    await assertRefused(() => installEtcdCa(bytes, treeDigest(from)), /not one of the cluster's/);
+    await assertRefused(() => installEtcdCa(bytes, treeDigest(from)), /the cluster does not trust a test certificate/);
     rmSync(join(to, "ca.crt"));
-    await assertRefused(() => installEtcdCa(bytes, treeDigest(from)), /which the cluster trusts, is not there/);
+    await assertRefused(
+      () => installEtcdCa(bytes, treeDigest(from)),
+      /ca\.crt \(the CA certificate that the cluster trusts\) is missing/,
+    );
   });
   test("the target folder or the source is missing", async () => {
     etcdTree(from, caFolders.cluster, "0A", labConfiguration);
     const bytes = await pack(from, ...tree);
-    await assert.rejects(installEtcdCa(bytes, treeDigest(from), { folder: join(to, "gone") }), /gone is not there/);
+    await assert.rejects(installEtcdCa(bytes, treeDigest(from), { folder: join(to, "gone") }), /gone does not exist/);
     rmSync(join(from, "ca"), { recursive: true });
     rmSync(join(from, "generated_certs"), { recursive: true });
-    await assert.rejects(pack(from, ...tree), /nothing of it is there any more/);
+    await assert.rejects(pack(from, ...tree), /the CA files no longer exist/);
   });
 });
 
@@ -394,17 +403,25 @@ describe("OpenShift's serial", () => {
     assert.equal(readFileSync(join(to, name), "utf8"), "3A7F");
   });
   const cases: [what: string, spoil: () => void, reason: RegExp][] = [
-    ["a serial that is not a number", () => writeFileSync(join(from, name), "3A7G"), /it cannot sign/],
+    [
+      "a serial that is not a number",
+      () => writeFileSync(join(from, name), "3A7G"),
+      /could not sign a test certificate/,
+    ],
     [
       "a link",
       () => {
         renameSync(join(from, name), join(from, "real"));
         symlinkSync("real", join(from, name));
       },
-      /no file and no folder/,
+      /not a regular file or a folder/,
     ],
-    ["a missing CA key", () => rmSync(join(to, "ca.key")), /ca\.key is not there/],
-    ["the key of another", () => cpSync(join(caFolders.foreign, "ca.key"), join(to, "ca.key")), /it cannot sign/],
+    ["a missing CA key", () => rmSync(join(to, "ca.key")), /ca\.key is missing/],
+    [
+      "the key of another",
+      () => cpSync(join(caFolders.foreign, "ca.key"), join(to, "ca.key")),
+      /could not sign a test certificate/,
+    ],
   ];
   for (const [what, corrupt, reason] of cases)
     test(`is not installed: ${what}`, async () => {
@@ -415,7 +432,7 @@ describe("OpenShift's serial", () => {
     });
   test("is not installed if its digest differs from the one that was read", async () => {
     const bytes = await pack(from, name);
-    await assertRefused(() => installSerial(bytes, "0".repeat(64)), /did the serial change meanwhile/);
+    await assertRefused(() => installSerial(bytes, "0".repeat(64)), /The serial number may have changed/);
   });
 });
 
@@ -446,7 +463,7 @@ describe("the folder of another CA", () => {
     const packed = await pack(from, name);
     await assert.rejects(
       installFolder(packed),
-      /no file and no folder: .*logging\/link; copy it to .*logging on this host by hand/s,
+      /not a regular file or a folder: .*logging\/link\. Copy the CA folder to .*logging on this host manually/s,
     );
     assert.deepEqual(readdirSync(to), ["ca.crt"]);
   });

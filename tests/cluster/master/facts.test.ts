@@ -258,9 +258,9 @@ describe("parseMasterFacts", () => {
     const facts = parseMasterFacts("");
     assert.deepEqual(facts.files, {});
     assert.equal(facts.etcd, undefined);
-    assert.equal(facts.etcdOutput, "neither etcdctl nor master-exec nor oc is there");
+    assert.equal(facts.etcdOutput, "none of etcdctl, master-exec and oc is installed");
     assert.equal(facts.readiness.ready, false);
-    assert.equal(facts.readiness.seen, "HTTP no answer");
+    assert.equal(facts.readiness.seen, "no HTTP response");
     assert.equal(facts.nodeService, undefined);
     assert.deepEqual([facts.pods, facts.listeners, facts.authority], [[], [], []]);
     assert.deepEqual(facts.identity, { hostname: "", machineId: "", time: 0 });
@@ -297,7 +297,10 @@ describe("parseMasterFacts", () => {
     });
     it("reports why a file cannot be edited", () => {
       const facts = factsWith({ "master-config": { state: "large" }, flanneld: { state: "unreadable" } });
-      assert.deepEqual(facts.unreadable, ["master-config is larger than 4 MiB", "flanneld is no readable file"]);
+      assert.deepEqual(facts.unreadable, [
+        "/etc/origin/master/master-config.yaml is larger than 4 MiB",
+        "/etc/sysconfig/flanneld is not a readable file",
+      ]);
       assert.equal(facts.files.masterConfig, undefined);
     });
   });
@@ -336,7 +339,7 @@ describe("parseMasterFacts", () => {
       ["healthz/ready\n[+]ping ok\n[-]etcd failed\nhealthz check failed\n500", false, "/healthz/ready", "HTTP 500"],
       ["readyz\nnot ok\n200", false, "/readyz", "HTTP 200"],
       ["readyz\n<html>login</html>\n200", false, "/readyz", "HTTP 200"],
-      ["readyz\n\n000", false, "/readyz", "HTTP no answer"],
+      ["readyz\n\n000", false, "/readyz", "no HTTP response"],
       ["readyz\nForbidden\n403", false, "/readyz", "HTTP 403"],
       ["readyz\nok\n\x1b[2J", false, "/readyz", "HTTP \\x1b[2J"],
     ];
@@ -362,24 +365,24 @@ describe("parseMasterFacts", () => {
         /^nothing listens on port 2379$/,
       ));
     it("reports that there is no way to run etcdctl", () =>
-      assertNoEtcdFacts({ via: "none\n" }, /neither etcdctl nor master-exec/));
+      assertNoEtcdFacts({ via: "none\n" }, /none of etcdctl, master-exec and oc is installed/));
     it("detects a missing pod although master-exec exits with 0", () =>
       assertNoEtcdFacts(
         { via: "master-exec\n", members: ["Component etcd is stopped or not running\n", 0] },
         /^Component etcd is stopped or not running$/,
       ));
-    it("rejects an empty member list", () => assertNoEtcdFacts({ members: ["", 0] }, /^no answer$/));
+    it("rejects an empty member list", () => assertNoEtcdFacts({ members: ["", 0] }, /^no response$/));
     it("rejects the member list of a failed command, whatever it prints", () =>
       assertNoEtcdFacts({ members: [`${memberIdOf(0)}, started, a, https://a:2380, https://a:2379\n`, 1] }, /started/));
     it("rejects a member list with a malformed line", () =>
       assertNoEtcdFacts(
         { members: [`${memberIdOf(0)}, started, a, https://a:2380, https://a:2379\nrm, -rf\n`, 0] },
-        /cannot make out "rm, -rf"/,
+        /The unexpected output is "rm, -rf"/,
       ));
     it("escapes control characters in the error", () =>
       assertNoEtcdFacts({ members: ["\x1b]0;owned\x07\n\x1b[2Jgone\n", 1] }, /^\\x1b\]0;owned\\x07 \/ \\x1b\[2Jgone$/));
     it("has no etcd facts if the status is not JSON", () =>
-      assertNoEtcdFacts({ status: ["[oops\n", 0] }, /endpoint status: cannot make out/));
+      assertNoEtcdFacts({ status: ["[oops\n", 0] }, /Could not parse the output of `etcdctl endpoint status`/));
     it("leaves the status unknown if its command failed", () =>
       assert.equal(etcd({ status: ["[]", 1] }).etcd?.status, undefined));
     it("skips a warning before the JSON", () => {
@@ -397,7 +400,7 @@ describe("parseMasterFacts", () => {
     });
     it("treats missing health output as unhealthy", () => {
       const { etcd: facts } = etcd({ health: undefined });
-      assert.deepEqual([facts?.healthy, facts?.detail], [false, "no answer"]);
+      assert.deepEqual([facts?.healthy, facts?.detail], [false, "no response"]);
     });
     it("parses alarms, with hexadecimal member ids", () =>
       assert.deepEqual(etcd({ alarms: [fixture("etcdctl/v3-alarm-list.txt"), 0] }).etcd?.alarms, [
@@ -421,7 +424,7 @@ describe("parseMasterFacts", () => {
     it("treats the member as unhealthy if its alarms cannot be listed", () => {
       for (const [alarms, detail] of [
         [["Error: context deadline exceeded\n", 1], "Error: context deadline exceeded"],
-        [{ state: "absent" }, "no answer"],
+        [{ state: "absent" }, "no response"],
       ] as const) {
         const facts = etcd({ alarms }).etcd;
         assert.deepEqual([facts?.healthy, facts?.detail, facts?.alarms], [false, detail, []]);
@@ -516,13 +519,17 @@ describe("parseBalancerFacts", () => {
     const facts = parseBalancerFacts("", "/c");
     assert.deepEqual(
       [facts.config.files, facts.filesOutput, facts.valid, facts.active, facts.stats, facts.version],
-      [[], "no answer", false, false, undefined, "unknown"],
+      [[], "no response", false, false, undefined, "unknown"],
     );
   });
-  for (const state of ["absent", "large", "unreadable"])
+  for (const [state, problem] of [
+    ["absent", "does not exist"],
+    ["large", "is over the limit of 4 MiB per file or 64 files"],
+    ["unreadable", "is not a readable file"],
+  ] as const)
     it(`reports a configuration that is ${state}`, () => {
       const facts = balancerFrom({ "config:1": { state } });
-      assert.deepEqual([facts.config.files, facts.filesOutput], [[], `/etc/haproxy/haproxy.cfg: ${state}`]);
+      assert.deepEqual([facts.config.files, facts.filesOutput], [[], `/etc/haproxy/haproxy.cfg ${problem}`]);
     });
   it("keeps the last four lines of `haproxy -c`, escaped", () => {
     const facts = balancerFrom({ valid: ["1\n2\n[ALERT] \x1b[31mparsing\n4\n5\n", 1] });
@@ -530,7 +537,12 @@ describe("parseBalancerFacts", () => {
   });
   it("leaves the statistics undefined if no socket provides them", () => {
     assert.equal(balancerFrom({ stats: undefined }).stats, undefined);
-    assert.equal(balancerFrom({ stats: ["neither socat nor python is on this host\n", 1] }).stats, undefined);
+    assert.equal(
+      balancerFrom({
+        stats: ["cannot use the haproxy socket: neither socat nor python is installed on this host\n", 1],
+      }).stats,
+      undefined,
+    );
     assert.equal(balancerFrom({ stats: ["Permission denied\n", 0] }).stats, undefined);
   });
   it("parses the statistics of haproxy 1.5 and 2.6", () => {
@@ -675,7 +687,7 @@ describe("parseClusterFacts", () => {
       ["10.0.0.1", "10.0.0.2"],
     ));
   it("does not mistake empty output for a cluster without nodes", () => {
-    assert.deepEqual(parseClusterFacts("").unknown, ["nodes: no answer", "endpoints: no answer"]);
+    assert.deepEqual(parseClusterFacts("").unknown, ["nodes: no response", "endpoints: no response"]);
     assert.deepEqual(cluster({ endpoints: ["Unable to connect\n", 1] }).unknown, ["endpoints: Unable to connect"]);
   });
   it("accepts a node name such as __proto__", () =>

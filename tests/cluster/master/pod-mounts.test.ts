@@ -23,9 +23,9 @@ describe("the mounts of static pods", () => {
     ]);
     assert.deepEqual(leftOut, [
       "/ (the whole file system)",
-      "/opt/lab/bin (programs: packages bring them)",
-      "/var/lib/etcd (etcd's data: the snapshot holds it)",
-      "/var/run/docker.sock (of the running system)",
+      "/opt/lab/bin (programs, which are installed from packages)",
+      "/var/lib/etcd (etcd data, which is in the etcd snapshot)",
+      "/var/run/docker.sock (runtime or temporary files)",
     ]);
   });
 
@@ -43,7 +43,7 @@ describe("the mounts of static pods", () => {
     const { saved, leftOut } = mountsOf([pod(...hostile)]);
     assert.deepEqual(saved, []);
     assert.equal(leftOut.length, 6);
-    assert.ok(leftOut.every((line) => line.endsWith("(no plain absolute path)")));
+    assert.ok(leftOut.every((line) => line.endsWith("(not a plain absolute path)")));
     assert.ok(leftOut.every((line) => !line.includes("\n")));
   });
 

@@ -37,7 +37,10 @@ test("an empty variable means no faults, and a malformed entry is quoted in the 
     "EtcdMembership::in:kill-engine",
     "EtcdMembership:1:in:kill-engine:more",
   ])
-    assert.throws(() => parseFaults(wrong), { name: "Refusal", message: new RegExp(`"${wrong}" is not`) });
+    assert.throws(() => parseFaults(wrong), {
+      name: "Refusal",
+      message: new RegExp(`has an invalid entry: "${wrong}"`),
+    });
 });
 
 test("a fault in an impossible phase is refused, with the reason and the valid phases", () => {
@@ -48,7 +51,9 @@ test("a fault in an impossible phase is refused, with the reason and the valid p
       else
         assert.throws(() => parseFaults(text), {
           name: "Refusal",
-          message: new RegExp(`"${text}" cannot happen: ${phase} a step .+; ${kind} goes with in$`),
+          message: new RegExp(
+            `cannot occur: "${text}"\\. In the phase \`${phase}\`, .+\\. Use ${kind} with the phase \`in\`\\.$`,
+          ),
         });
     }
   assert.deepEqual(

@@ -94,7 +94,7 @@ describe("in a step", () => {
     const error = await errorOf(readAndWrite());
     assert.match(
       error.message,
-      /^writing the file on master-0\.example\.com failed: not finished within 3 s, so it was ended after \d[.\d]* s; how much of it was done is unknown/,
+      /^Writing the file on master-0\.example\.com failed after \d[.\d]* s: the command timed out \(limit: 3 s\) and was stopped\. The command may have run completely, partly or not at all/,
     );
     assert.equal(written(), undefined);
   });
@@ -140,7 +140,7 @@ describe("in a step", () => {
     await step();
     assert.deepEqual(printed, []);
     for (const [kind, message] of [
-      ["fail", /exit 1/],
+      ["fail", /exit code 1/],
       ["disk-full", full],
     ] as const) {
       setFaults(`MasterConfig:edit:in:${kind}`);
@@ -209,9 +209,12 @@ it("no kind of fault leaves a backup under its final name, and the next backup c
   const sets = () =>
     readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".tar.gz"));
   for (const [kind, seen] of [
-    ["disk-full", /(?:packing|preparing) .* failed: exit 1.*(?:is its disk full\?|cannot be written)/s],
-    ["fail", /preparing .* failed: exit 1/],
-    ["hang", /not finished within 3 s/],
+    [
+      "disk-full",
+      /(?:Archiving|Preparing) .* failed.*: exit code 1.*(?:Check whether the disk is full|could not write to)/s,
+    ],
+    ["fail", /Preparing .* failed.*: exit code 1/],
+    ["hang", /timed out \(limit: 3 s\)/],
     ["lose-answer", /the connection was lost/],
     ["drop-link", /the connection was lost/],
   ] as const) {

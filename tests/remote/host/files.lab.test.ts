@@ -91,9 +91,12 @@ describe("readFile", () => {
   });
 
   test("fails for a folder and for a file that is too large", async () => {
-    await assert.rejects(readFile(host, folder), /it is a directory, not a file/);
+    await assert.rejects(readFile(host, folder), /the path is a directory, not a regular file/);
     writeFileSync(join(folder, "big"), Buffer.alloc(1001));
-    await assert.rejects(readFile(host, join(folder, "big"), { limit: 1000 }), /it has 1001 bytes, more than 1000/);
+    await assert.rejects(
+      readFile(host, join(folder, "big"), { limit: 1000 }),
+      /the file has 1001 bytes, but the limit is 1000/,
+    );
     assert.equal((await readFile(host, join(folder, "big"), { limit: 1001 }))?.bytes.length, 1001);
   });
 
@@ -192,14 +195,14 @@ describe("replaceFile", () => {
   test("refuses a file that changed since it was read", async () => {
     await refused(
       replaceFile(host, replacement({ expected: hash("something else") })),
-      /changed since it was read.*nothing was done/,
+      /changed since this run read it\. The file was not replaced/,
     );
   });
 
   test("refuses a file that changed during validation", async () => {
     const { mode } = statSync(at("haproxy.cfg"));
     const before = replaceFile(host, replacement({ validate: () => sh`echo other > ${at("haproxy.cfg")}` }));
-    await assert.rejects(before, /changed since it was read/);
+    await assert.rejects(before, /changed since this run read it/);
     assert.equal(readFileSync(at("haproxy.cfg"), "utf8"), "other\n");
     assert.equal(statSync(at("haproxy.cfg")).mode, mode);
     assert.deepEqual(temporaries(), []);
@@ -213,7 +216,7 @@ describe("replaceFile", () => {
     const no = () => "echo '[ALERT] parsing: unknown keyword' >&2; exit 1";
     await refused(
       replaceFile(host, replacement({ validate: no })),
-      /check of the new file said no.*\n {2}\| \[ALERT\] parsing/,
+      /the new content failed validation.*\n {2}\| \[ALERT\] parsing/,
     );
   });
 
@@ -225,14 +228,14 @@ describe("replaceFile", () => {
   test("changes nothing if the validator modifies the file, hangs or cannot be run", async () => {
     await refused(
       replaceFile(host, replacement({ validate: (t) => sh`echo x >> ${t}` })),
-      /not all of the new content arrived/,
+      /the new content did not arrive completely/,
     );
     await refused(replaceFile(host, replacement({ validate: () => "no-such-program" })), /no-such-program: not found/);
     const before = fileState("haproxy.cfg");
     const deadline = await shortDeadline(host);
     await assert.rejects(
       replaceFile(host, replacement({ validate: () => "sleep 120", deadline })),
-      /not finished within [\d.]+ s/,
+      /timed out \(limit: [\d.]+ s\)/,
     );
     await waitUntil(() => temporaries().length === 0);
     assert.deepEqual(fileState("haproxy.cfg"), before);
@@ -250,7 +253,10 @@ describe("replaceFile", () => {
       run: (script, options) => host.run(script, options.stdin === undefined ? options : { ...options, stdin: bytes }),
     });
     for (const length of [0, 1, content.length - 1])
-      await refused(replaceFile(cut(content.subarray(0, length)), replacement()), /not all of the new content arrived/);
+      await refused(
+        replaceFile(cut(content.subarray(0, length)), replacement()),
+        /the new content did not arrive completely/,
+      );
   });
 
   test("leaves the file unchanged and no temporary file if the connection is lost", async () => {
@@ -275,15 +281,18 @@ describe("replaceFile", () => {
     writeFileSync(at("in the way"), "");
     await refused(
       replaceFile(host, replacement({ backupPath: at("in the way/haproxy.cfg") })),
-      /old file could not be kept/,
+      /could not save a backup copy of the old file/,
     );
     mkdirSync(at("folder"));
-    await refused(replaceFile(host, replacement({ backupPath: at("folder") })), /old file could not be kept/);
+    await refused(
+      replaceFile(host, replacement({ backupPath: at("folder") })),
+      /could not save a backup copy of the old file/,
+    );
   });
 
   test("fails if the file no longer exists", async () => {
     await assert.rejects(replaceFile(host, replacement({ path: at("gone/haproxy.cfg") })), RemoteError);
-    await assert.rejects(replaceFile(host, replacement({ path: at("gone.cfg") })), /changed since it was read/);
+    await assert.rejects(replaceFile(host, replacement({ path: at("gone.cfg") })), /changed since this run read it/);
     assert.equal(existsSync(at("gone.cfg")), false);
   });
 });

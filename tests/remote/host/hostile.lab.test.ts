@@ -51,7 +51,7 @@ async function forced(script: string): Promise<Sshd> {
 it("truncated probe output is not quoted in errors, because it contains whole files", async () => {
   const script = `${withFramedOutput("part secrets seq 1000")}; exit 3`;
   await assert.rejects(openHost(sshd).ask(script, quick), ({ message }: Error) => {
-    assert.match(message, /exit 3[^]*\(encoded\)/);
+    assert.match(message, /exit code 3[^]*\(encoded\)/);
     return !/[A-Za-z\d+/]{60}/.test(message);
   });
 });
@@ -130,7 +130,7 @@ describe("10,000 shell arguments", () => {
   it("an argument that is too long for the kernel (128 KiB) is reported, and nothing is run", async () => {
     const failed = openHost(sshd).run(sh`printf '%s' ${"a b".repeat(350_000)}; echo ran`, quick);
     await assert.rejects(failed, (error: Error) => {
-      assert.match(error.message, /^testing on master-1\.example\.com failed: /);
+      assert.match(error.message, /^Testing on master-1\.example\.com failed( after [\d.]+ s)?: /);
       assert.ok(error.message.length < 4000, `${error.message.length}`);
       return !/ran$/.test(error.message);
     });
@@ -149,11 +149,11 @@ describe("a host that returns arbitrary output", () => {
       `${wanted}; printf '\\033[2Jhostname 0 G1sySg==\\nhostname 0 G1sySg==\\n'`,
       /^$/,
     ],
-    ["endless output", `${wanted}; exec yes garbage`, /more than \d+ bytes of output, so it was ended/],
+    ["endless output", `${wanted}; exec yes garbage`, /printed more than \d+ bytes and was stopped/],
     [
       "terminal escapes on stderr",
       `${wanted}; printf '\\033]0;owned\\007' >&2; kill -9 $$`,
-      /killed|no exit code|exit 137/,
+      /killed|no exit code|exit code 137/,
     ],
   ];
   for (const [what, script, seen] of cases)
@@ -180,7 +180,7 @@ describe("a host that returns arbitrary output", () => {
 
 describe("a shell rc file that prints text", () => {
   const expected =
-    /the log-in shell there prints something before any command has run: .*; nothing was done; make its rc file .* silent/;
+    /the login shell prints text of its own, .* The command was not run\. Make the shell's startup files .* print nothing/;
 
   it("is reported with its output before anything is changed, and is not mistaken for a held lock", async () => {
     const home = join(sshd.folder, "home");
@@ -212,7 +212,10 @@ describe("a shell rc file that prints text", () => {
   });
   it("is also reported for an account that may not log in", async () => {
     const script = "echo 'This account is currently not available.'; exit 1";
-    await assert.rejects(openHost(await forced(script)).run("echo in", quick), /not available.*nothing was done/);
+    await assert.rejects(
+      openHost(await forced(script)).run("echo in", quick),
+      /not available.*The command was not run/,
+    );
   });
 });
 
@@ -227,12 +230,12 @@ describe("an unusable backup folder", () => {
     };
   };
   const cases: [what: string, mount: string, fill: string, seen: RegExp][] = [
-    ["read-only", "-o ro,size=64k", "true", /failed: .*\n(?:.*\n)*.*the folder cannot be made/],
+    ["read-only", "-o ro,size=64k", "true", /failed.*\n(?:.*\n)*.*could not create the backup folder/],
     [
       "full",
       "-o size=64k",
       'head -c 1m /dev/zero >"$1/filler" 2>/dev/null; true',
-      /has \d+ KiB free, twice the need|cannot be (made|written)/,
+      /\d+ KiB is free, but the backup needs twice|could not (create|write to)/,
     ],
   ];
   for (const [what, options, fill, seen] of cases)

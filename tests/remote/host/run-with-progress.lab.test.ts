@@ -85,13 +85,13 @@ describe("limits", () => {
       assert.equal(error.outcome, "unknown");
       assert.match(
         error.message,
-        /^draining master3 on lb-0\.example\.com failed: more than 1048576 bytes of output, so it was ended/,
+        /^Draining master3 on lb-0\.example\.com failed: the command printed more than 1048576 bytes and was stopped/,
       );
     });
   test("a host that prints forever is stopped", async () => {
     let count = 0;
     const error = await failure(drainWith("exec yes", () => (count += 1)));
-    assert.match(error.message, /more than 1048576 bytes of output/);
+    assert.match(error.message, /printed more than 1048576 bytes/);
     assert.ok(count <= most / 2, String(count));
   });
 });
@@ -100,12 +100,12 @@ test("the idle timeout and the deadline both stop the command", async () => {
   const short = await shortDeadline(host());
   assert.match(
     (await failure(drainWith("echo a; sleep 120", undefined, { idle: short }))).message,
-    /no byte for [\d.]+ s/,
+    /printed nothing for [\d.]+ s/,
   );
   const slow = "while :; do echo a; sleep 0.1; done";
   assert.match(
     (await failure(drainWith(slow, undefined, { deadline: short }))).message,
-    /not finished within [\d.]+ s/,
+    /timed out \(limit: [\d.]+ s\)/,
   );
 });
 test("a lost connection is an error, regardless of the output so far", async () => {

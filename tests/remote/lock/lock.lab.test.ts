@@ -153,7 +153,7 @@ describe("several runs at once", () => {
     assert.equal(winners.length, 1, JSON.stringify(answers));
     const [winner = 0] = winners;
     const expected = new RegExp(
-      `^another run works on this cluster: the lock ${lockPath} on \\d-master-0.* is held by run run-${winner} of \\S+@\\S+, process ${started[winner]?.child.pid ?? 0}, since 20.*Z; wait`,
+      `^Another run is working on this cluster\\. The lock ${lockPath} on \\d-master-0.* is held by run run-${winner} of \\S+@\\S+, process ${started[winner]?.child.pid ?? 0}, since 20.*Z\\. Wait`,
     );
     for (const [n, { why }] of answers.entries()) if (n !== winner) assert.match(why ?? "", expected);
     assert.equal((await started[winner]?.told("verify"))?.did, "verify");
@@ -213,7 +213,7 @@ describe("an owner that is gone", () => {
     while (answer.did === "verify") answer = await run.told("verify");
     assert.match(
       answer.why ?? "",
-      /the lock on the masters was lost, nothing more is done: master-0\S* did not answer for \d+ s/,
+      /This run lost its lock on the masters\..* makes no further changes\. master-0\S* did not confirm the lock within \d+ s/,
     );
     assert.ok(answer.at < (await free), `known at ${answer.at}, free at ${await free}`);
     (await lockAllHosts([masterHost(target(0))], "b", longTimeouts)).release();
@@ -230,9 +230,9 @@ describe("an owner that is gone", () => {
     run.child.kill("SIGCONT");
     assert.match(
       (await woken).why ?? "",
-      /working on master-0\S* failed: the lock on the masters was lost.*nothing was done/,
+      /Working on master-0\S* failed after [\d.]+ s: This run lost its lock on the masters.*The command was not run/,
     );
-    assert.match((await run.told("work")).why ?? "", /nothing was done/);
+    assert.match((await run.told("work")).why ?? "", /The command was not run/);
     assert.deepEqual([await worked(0), await worked(1)], ["", ""]);
     await other.verify();
     other.release();

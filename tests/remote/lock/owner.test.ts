@@ -98,17 +98,24 @@ describe("deciding whether the owner is gone", () => {
     gone: boolean,
     says: RegExp,
   ][] = [
-    ["its process is running", owner, hereIs(), link, false, /process 42 is on this machine and runs/],
+    ["its process is running", owner, hereIs(), link, false, /process 42 is still running on this machine/],
     [
       "its process no longer exists",
       owner,
       hereIs({ startTimeOf: () => undefined }),
       link,
       true,
-      /process 42 is no longer on this machine/,
+      /process 42 no longer exists on this machine/,
     ],
-    ["its process id was reused", owner, hereIs({ startTimeOf: () => "701" }), link, true, /another one/],
-    ["/proc hides it", owner, hereIs({ startTimeOf: () => "" }), link, false, /may not see which one/],
+    [
+      "its process id was reused",
+      owner,
+      hereIs({ startTimeOf: () => "701" }),
+      link,
+      true,
+      /42 now belongs to a different process/,
+    ],
+    ["/proc hides it", owner, hereIs({ startTimeOf: () => "" }), link, false, /may not inspect it/],
     [
       "in a container on this machine",
       owner,
@@ -123,7 +130,7 @@ describe("deciding whether the owner is gone", () => {
       hereIs({ addresses: ["10.0.0.8"], startTimeOf: () => undefined }),
       link,
       false,
-      /no address of this machine/,
+      /not an address of this machine/,
     ],
     [
       "through a bastion",
@@ -140,7 +147,7 @@ describe("deciding whether the owner is gone", () => {
       hereIs({ machine: "dd", boot: "ee", startTimeOf: () => undefined }),
       link,
       false,
-      /only on desk/,
+      /Run this command on desk/,
     ],
     [
       "on a machine with the same id and another name",
@@ -148,25 +155,32 @@ describe("deciding whether the owner is gone", () => {
       { ...rebooted, host: "lap" },
       link,
       false,
-      /only on desk/,
+      /Run this command on desk/,
     ],
-    ["this machine has rebooted since", owner, rebooted, link, true, /started since, at 2026-11-30T10:16/],
+    ["this machine has rebooted since", owner, rebooted, link, true, /rebooted since then, at 2026-11-30T10:16/],
     [
       "a clone that has booted since",
       owner,
       { ...rebooted, addresses: ["10.0.0.8"] },
       link,
       false,
-      /no address of this/,
+      /not an address of this machine/,
     ],
-    ["another machine with the same ids", owner, { ...rebooted, bootedAt: 0 }, link, false, /started before it/],
+    [
+      "another machine with the same ids",
+      owner,
+      { ...rebooted, bootedAt: 0 },
+      link,
+      false,
+      /another machine with the same host name and machine id/,
+    ],
     [
       "an earlier version",
       { ...owner, origin: undefined },
       hereIs({ startTimeOf: () => undefined }),
       link,
       false,
-      /earlier version/,
+      /earlier release/,
     ],
     [
       "an earlier version that closed its connection",
@@ -190,7 +204,7 @@ describe("deciding whether the owner is gone", () => {
       hereIs({ machine: "d", boot: "e" }),
       { ...link, timer: "on,1min,9" },
       false,
-      /only on desk/,
+      /Run this command on desk/,
     ],
     [
       "an unknown owner that closed its connection",
@@ -198,7 +212,7 @@ describe("deciding whether the owner is gone", () => {
       hereIs(),
       { ...link, state: "CLOSE-WAIT" },
       false,
-      /not one of this program's/,
+      /not written by openshift-masters/,
     ],
   ];
   for (const [what, who, here, by, gone, message] of table)
@@ -260,18 +274,18 @@ describe("inspecting the lock", () => {
       });
       assert.deepEqual(formatLock(collectFacts, hereIs()).slice(0, 2), [
         `held by ${describeOwner(owner)}`,
-        "  on the master by process 900 (sh), through SSH from 10.0.0.9:50000 (does not acknowledge what is sent: 4 times so far, next in 1.2sec)",
+        "  process on the master: 900 (sh), SSH connection from 10.0.0.9:50000 (client not responding: 4 retransmissions so far, next in 1.2sec)",
       ]);
     });
   it("escapes text from the host, and reports output that cannot be parsed", () => {
     const evil = parseLockFacts("state held\nline \x1b[2J\x1b]0;gotcha\x07\u202e\nopen 900 55 yes \x1b[31msh\n");
     const shown = formatLock(evil, hereIs()).join("\n");
     assert.doesNotMatch(shown, /[\x00-\x09\x0b-\x1f\u202e]/);
-    assert.match(shown, /somebody unknown; the file says: \\x1b\[2J/);
+    assert.match(shown, /an unknown owner \(lock file: \\x1b\[2J/);
     for (const answer of ["", "hello\x1b[2J", "state held\n", "state\n"])
       assert.throws(
         () => parseLockFacts(answer),
-        (error: Error) => /^the answer is none: [^\x00-\x1f]*$/.test(error.message),
+        (error: Error) => /^Could not parse the lock status that the host printed: [^\x00-\x1f]*$/.test(error.message),
       );
   });
 });

@@ -68,9 +68,9 @@ describe("reporting a missing plugin", () => {
     const missing = missingCommandPlugin({ loadBalancers: { f5, lb: haproxy, aws: f5 } }, absent);
     assert.equal(missing?.cannotDownload, false);
     for (const part of [
-      "openshift-masters:loadBalancers.f5 and openshift-masters:loadBalancers.aws (kind: command)",
+      "`kind: command` in `openshift-masters:loadBalancers.f5` and `openshift-masters:loadBalancers.aws`",
       `plugin "command" ${version}`,
-      `${home("none")}/plugins/resource-command-v${version} nor on PATH`,
+      `${home("none")}/plugins/resource-command-v${version} or on PATH`,
       `\`npm run pulumi -- plugin install resource command ${version}\``,
       `plugin install resource command ${version} --file `,
       `pulumi-resource-command-v${version}-linux-`,

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import fc from "fast-check";
+import { explanationText } from "../../../providers/formats/text/explained-error.ts";
 import {
   type RecordEntry,
   formatJournalLine,
@@ -99,11 +100,12 @@ describe("a recorded command", () => {
   });
   it("is cut to 2,000 characters, from its start and its end", () => {
     const kept = maskedCommand(`first\n${"echo -\n".repeat(5000)}etcdctl member remove 29f8`);
-    assert.match(kept, /^first\n[^]*\n… \d+ characters left out …\n[^]*etcdctl member remove 29f8$/);
+    assert.match(kept, /^first\n[^]*\n… \d+ characters omitted …\n[^]*etcdctl member remove 29f8$/);
     assert.ok(kept.length < 2100);
   });
   it("a recorded reason is one line, without the host's output", () => {
-    assert.equal(maskedReason("x on y failed: exit 1; last lines:\n  | LABCANARY"), "x on y failed: exit 1");
+    const summary = "x on y failed: exit code 1.";
+    assert.equal(maskedReason(explanationText({ summary, output: ["LABCANARY"] })), summary);
     assert.equal(maskedReason("first\nsecond"), "first");
     assert.doesNotMatch(maskedReason("seen: password=LABCANARY"), /LABCANARY/);
   });
@@ -112,10 +114,10 @@ describe("a recorded command", () => {
 describe("parsing the record", () => {
   const table: [end: string, entries: RecordEntry[], isAlive: boolean][] = [
     ["failed", [begin, stepBegins(1), stepEnds(1), runEnds], false],
-    ["killed in FlannelNetwork 2/4 on node-1", [begin, stepBegins(1), stepEnds(1), stepBegins(2)], false],
-    ["killed in FlannelNetwork 1/4 on node-1 and 1 more", [begin, stepBegins(1), stepBegins(2)], false],
+    ["killed in step 2/4 of FlannelNetwork on node-1", [begin, stepBegins(1), stepEnds(1), stepBegins(2)], false],
+    ["killed in step 1/4 of FlannelNetwork on node-1 and 1 more", [begin, stepBegins(1), stepBegins(2)], false],
     ["killed between two steps", [begin, stepBegins(1), stepEnds(1)], false],
-    ["under way in FlannelNetwork 1/4 on node-1", [begin, stepBegins(1)], true],
+    ["still running in step 1/4 of FlannelNetwork on node-1", [begin, stepBegins(1)], true],
     ["failed, 3 lines missing", [begin, { at, run, kind: "gap", state: "end", missed: 3 }, runEnds], false],
   ];
   for (const [end, entries, isAlive] of table)
@@ -137,7 +139,7 @@ describe("parsing the record", () => {
     const run = only(stepEnds(1), commandEnds(2, "draining"));
     assert.match(
       [...formatRunDetails(run, false, true)].join("\n"),
-      /left behind {2}1\.3 s[^]*failed \(exit 3\).*draining/,
+      /postponed {2}1\.3 s[^]*failed \(exit 3\).*draining/,
     );
     for (const wrong of [{ seconds: "1" }, { title: {} }])
       assert.equal(parseRecord([formatRecordLine({ ...stepEnds(1), ...wrong } as never)]).invalidLineCount, 1);
@@ -154,14 +156,14 @@ describe("parsing the record", () => {
     assert.deepEqual(
       runs.map((run) => [run.run, describeRunEnd(run, false)]),
       [
-        [run, "killed in FlannelNetwork 1/4 on node-1"],
+        [run, "killed in step 1/4 of FlannelNetwork on node-1"],
         ["other", "killed between two steps"],
       ],
     );
   });
   it("the table shows each run's user, machine, program version and result", () => {
     const [heads = "", row = ""] = formatRunTable([only(begin, stepBegins(1), command(2, "x"), runEnds)], () => false);
-    assert.match(heads, /^run +began \(UTC\) +who +program +change +steps +commands +end$/);
+    assert.match(heads, /^run +started \(UTC\) +user +program +change +steps +commands +result$/);
     assert.match(
       row,
       /^095129-a1b2c3 {2}2026-11-30 09:51:29 {2}alice as root@admin from 10\.0\.0\.9 {2}570ef02c33c9\+changes {2}retired: master-3 +1 +1 +failed$/,
@@ -179,7 +181,7 @@ describe("parsing the record", () => {
     const lines = [...formatRunDetails(run, false, true)];
     const text = lines.join("\n");
     for (const wanted of [
-      /^09:51:29 {2}left behind {2}1\.3 s {2}FlannelNetwork 1\/4 {2}node-1: edit flannel's file$/m,
+      /^09:51:29 {2}postponed {2}1\.3 s {2}FlannelNetwork 1\/4 {2}node-1: edit flannel's file$/m,
       /^ +it is silent$/m,
       /^ +failed \(exit 3\) {2}0\.5 s {2}node-1: editing\\x1b\[2J\\u202e$/m,
       /^ +\$ a\n +\$ b$/m,

@@ -123,7 +123,7 @@ describe("the transcript", () => {
       ends.slice(1).map((entry) => ("result" in entry ? entry.result : entry.state)),
       ["failed", "left behind", "left behind", "read back", "failed", "failed"],
     );
-    assert.match(candidate.text(), /"reason":"restarting x on node-1 failed: exit 1 after [\d.]+ s"/);
+    assert.match(candidate.text(), /"reason":"Restarting x on node-1 failed after [\d.]+ s: exit code 1\."/);
     assert.match(candidate.text(), /"reason":"no"/);
     assert.doesNotMatch(candidate.text(), /LABCANARY/);
   });
@@ -187,7 +187,7 @@ cat >/dev/null`;
 describe("a transcript that cannot be written", () => {
   it("causes a refusal before anything is changed", () => {
     mkdirSync(candidate.path, { recursive: true });
-    assert.throws(() => candidate.record.prepare(), { name: "Refusal", message: /EISDIR.*nothing was touched/ });
+    assert.throws(() => candidate.record.prepare(), { name: "Refusal", message: /nothing was changed.*EISDIR/ });
     rmSync(candidate.path, { recursive: true });
     symlinkSync("/dev/null", candidate.path);
     assert.throws(() => candidate.record.prepare(), { name: "Refusal", message: /ELOOP/ });
@@ -197,7 +197,7 @@ describe("a transcript that cannot be written", () => {
     rmSync(candidate.path);
     mkdirSync(candidate.path);
     const subject = { leaves: [], stays: [] };
-    await assert.rejects(candidate.record.begin(subject), { name: "Refusal", message: /nothing was touched/ });
+    await assert.rejects(candidate.record.begin(subject), { name: "Refusal", message: /nothing was changed/ });
     rmSync(candidate.path, { recursive: true });
     await candidate.record.begin(subject);
     assert.deepEqual(candidate.lines(), ["run begin"]);
@@ -213,10 +213,10 @@ describe("a transcript that cannot be written", () => {
     });
     assert.equal(did, "done\n");
     assert.equal(candidate.told.length, 1);
-    assert.match(candidate.told[0] ?? "", /^\[record\] THE RECORD OF THIS RUN HAS A GAP: .*EISDIR/);
-    assert.throws(() => candidate.record.require(), /no further step is begun/);
+    assert.match(candidate.told[0] ?? "", /^Warning: The audit record of this run is incomplete\..*EISDIR/);
+    assert.throws(() => candidate.record.require(), /no further step was started/);
     const never = () => assert.fail("it was begun");
-    await assert.rejects(candidate.step("node-1", "second", never), /no further step is begun.*pulumi up/);
+    await assert.rejects(candidate.step("node-1", "second", never), /no further step was started.*pulumi up/);
     rmSync(candidate.path, { recursive: true });
     writeFileSync(candidate.path, before);
     await candidate.step("node-1", "third", () => Promise.resolve());
@@ -280,7 +280,7 @@ describe("a host's journal", () => {
 
   const failures: [what: string, logger: string, seen: RegExp][] = [
     ["that cannot be written", "echo 'socket /dev/log: no such file' >&2; exit 1", /socket \/dev\/log: no such file/],
-    ["that hangs", "exec sleep 60", /logger did not end in time/],
+    ["that hangs", "exec sleep 60", /the logger command timed out/],
   ];
   for (const [what, logger, seen] of failures)
     it(`${what} causes no failure, is reported once, and is not written to again`, async (context) => {
@@ -296,7 +296,7 @@ describe("a host's journal", () => {
         await candidate.connections.flushJournals();
         assert.deepEqual([result.stdout, result.stderr], ["out\n", "err\n"]);
         assert.equal(printed.length, 1, printed.join("\n"));
-        assert.match(printed[0] ?? "", /^\[record\] the journal of node-1 cannot be written \(/);
+        assert.match(printed[0] ?? "", /^Warning: Could not write the audit record to the journal of node-1, /);
         assert.match(printed[0] ?? "", seen);
         assert.equal(candidate.lines().at(-1), "step end edit done");
       } finally {
@@ -337,7 +337,7 @@ describe("a run that is killed", () => {
     ]);
     assert.deepEqual(
       [describeRunEnd(during, true), describeRunEnd(during, false)],
-      ["under way in FlannelNetwork 1/2 on node-1", "killed in FlannelNetwork 1/2 on node-1"],
+      ["still running in step 1/2 of FlannelNetwork on node-1", "killed in step 1/2 of FlannelNetwork on node-1"],
     );
     assert.deepEqual(journalSummary(), [
       ...["run begin", "step begin first", "command end node-1 changing done 0", "step end first done"],

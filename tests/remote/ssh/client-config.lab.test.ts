@@ -79,7 +79,7 @@ it("a known_hosts entry without a port is used unless there is one with the port
   putInHome({ ".ssh/known_hosts": withoutPort });
   assert.equal(await logIn(), 1);
   putInHome({ ".ssh/known_hosts": `${withoutPort}[127.0.0.1]:${sshd.port} ${bastion.hostKey("ed25519")}\n` });
-  await assert.rejects(logIn(), /its host key is/);
+  await assert.rejects(logIn(), /the host key (does not match|belongs to another host)/);
 });
 
 it("at most five ProxyCommands start at a time, so that a bastion does not drop logins", async (context) => {
@@ -127,16 +127,16 @@ it("any other ProxyCommand is run without the stack's secrets, and its failure i
   assert.equal(await logIn(), 1);
   assert.doesNotMatch(readFileSync("environment", "utf8"), /canary/);
   putInHome({ ".ssh/known_hosts": "" });
-  await assert.rejects(logIn(), /has no key for m0/);
+  await assert.rejects(logIn(), /has no host key for m0/);
   configure("ProxyCommand sh -c 'echo token expired >&2; exit 3'");
-  await assert.rejects(logIn(), /its ProxyCommand ended with 3: token expired/);
+  await assert.rejects(logIn(), /the ProxyCommand exited with code 3: token expired/);
 });
 
 it("host keys, including those of bastions, are verified regardless of the configuration", async () => {
   configure("StrictHostKeyChecking no\nUserKnownHostsFile /dev/null\nHost m0\n ProxyJump jump");
   assert.equal(await logIn(), 2);
   putInHome({ ".ssh/known_hosts": knownLines[0] ?? "" });
-  await assert.rejects(logIn(), /bastion: .* has no key for jump.*not taken over .*StrictHostKeyChecking/);
+  await assert.rejects(logIn(), /bastion: .* has no host key for jump.*options were ignored: .*StrictHostKeyChecking/);
 });
 
 it("a host key is found by its alias in any of the files, and any file can revoke it", async () => {
@@ -144,7 +144,7 @@ it("a host key is found by its alias in any of the files, and any file can revok
   putInHome({ b: `first-master ${sshd.hostKey("ed25519")}\n` });
   assert.equal(await logIn(), 1);
   putInHome({ c: `@revoked * ${sshd.hostKey("ed25519")}\n` });
-  await assert.rejects(logIn(), /marked @revoked in \S+\/c /);
+  await assert.rejects(logIn(), /marked @revoked in \S+\/c\. /);
 });
 
 it("keys are tried in order, and a missing key file is skipped", async () => {
@@ -158,7 +158,10 @@ it("an encrypted key is decrypted with the passphrase, or found among many other
   keygen("locked", "ed25519", "secret");
   writeFileSync(join(sshd.folder, "more_keys"), readFileSync("locked.pub"));
   configure(`IdentitiesOnly yes\nIdentityAgent ${resolve("agent")}`, "~/locked");
-  await assert.rejects(logIn(), /no key to log in with.*IdentityFile: \S+locked is encrypted/);
+  await assert.rejects(
+    logIn(),
+    /No usable SSH key was found.*\n- .*`IdentityFile` needs a passphrase\. \S+locked is encrypted/,
+  );
   assert.equal(await logIn(["m0"], { sshPassphrase: "secret" }), 1);
   const agent = spawn("ssh-agent", ["-D", "-a", resolve("agent")], { stdio: ["ignore", "pipe", "ignore"] });
   context.after(() => agent.kill());
@@ -169,15 +172,18 @@ it("an encrypted key is decrypted with the passphrase, or found among many other
   execFileSync("ssh-keygen", ["-p", "-P", "secret", "-N", "", "-f", "open"]);
   execFileSync("ssh-add", ["-q", ...others, "open"], { env: { ...process.env, SSH_AUTH_SOCK: resolve("agent") } });
   assert.equal(await logIn(), 1);
-  await assert.rejects(logIn(["m0"], { agent: false }), /no key to log in with/);
+  await assert.rejects(logIn(["m0"], { agent: false }), /No usable SSH key was found/);
 });
 
 it("an invalid line, a bastion loop and a name with shell characters are each refused with a clear error", async () => {
   configure("\nHostnam x");
-  await assert.rejects(logIn(), /ssh does not take its configuration \(\S+config: line 2: Bad configuration option/);
+  await assert.rejects(
+    logIn(),
+    /ssh rejects its configuration\..* failed: \S+config: line 2: Bad configuration option/,
+  );
   configure("Host jump1\n ProxyJump jump2\nHost *\n ProxyJump jump1");
-  await assert.rejects(logIn(), /goes round in a circle/);
+  await assert.rejects(logIn(), /The route to the bastion \S+ is a loop/);
   configure('Match exec "true %h"');
-  await assert.rejects(logIn(["m0;>made"]), /is no name that ssh can be asked about/);
+  await assert.rejects(logIn(["m0;>made"]), /"m0;>made" cannot be passed to ssh/);
   assert.ok(!existsSync("made"));
 });

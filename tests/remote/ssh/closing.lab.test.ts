@@ -11,7 +11,7 @@ test("closing the connections while a command waits for its login leaves no time
   const before = timers();
   const connections = new ConnectionPool(sshd.settings());
   const host = connections.host({ name: "master-0.example.com", address: "127.0.0.1" });
-  const failed = assert.rejects(host.ask("sleep 5", { what: "waiting", deadline: 20 }), /waiting on master-0/);
+  const failed = assert.rejects(host.ask("sleep 5", { what: "waiting", deadline: 20 }), /Waiting on master-0/);
   await connections.close();
   await failed;
   assert.ok(timers() <= before, `${timers()} timers, and ${before} before`);

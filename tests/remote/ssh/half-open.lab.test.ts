@@ -61,7 +61,10 @@ test("a running command and a held lock detect it within 30 s, and the error has
   assert.equal(error.outcome, "unknown");
   assert.match(
     error.message,
-    /^restarting api on master-0\.example\.com failed: the connection was lost \(Keepalive timeout\) after \d+ s; how much of it was done is unknown$/,
+    /^Restarting api on master-0\.example\.com failed after \d+ s: the connection was lost \(Keepalive timeout\)\. The command may have run completely, partly or not at all\.$/,
   );
-  assert.match(lost.message, /^taking the lock on master-0\.example\.com failed: the connection was lost \(Keepalive/);
+  assert.match(
+    lost.message,
+    /^Taking the lock on master-0\.example\.com failed after \d+ s: the connection was lost \(Keepalive/,
+  );
 });

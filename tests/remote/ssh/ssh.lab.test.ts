@@ -81,7 +81,7 @@ describe("host keys", () => {
   test("an unknown host is refused, with the fingerprint ssh-keygen would show", async () => {
     const error = await failure(withKnown("# nothing"));
     assert.equal(error.outcome, "not-done");
-    assert.match(error.message, /has no key for lb-0\.example\.com or 127\.0\.0\.1/);
+    assert.match(error.message, /has no host key for lb-0\.example\.com or 127\.0\.0\.1/);
     const [, shown = ""] = /SHA256:([A-Za-z0-9+/]{43})/.exec(error.message) ?? [];
     const keys = (["ed25519", "rsa", "ecdsa"] as const).map((type) =>
       Buffer.from(sshd.hostKey(type).split(" ")[1] ?? "", "base64"),
@@ -97,7 +97,10 @@ describe("host keys", () => {
     keygen(join(sshd.folder, "stranger"), "ed25519");
     const stranger = readFileSync(join(sshd.folder, "stranger.pub"), "utf8").trim();
     const error = await failure(withKnown("# first", `${place()} ${stranger}`));
-    assert.match(error.message, /host key is not the one in .*known_hosts.* line 2 .*SHA256:.*may be another machine/);
+    assert.match(
+      error.message,
+      /host key does not match .*known_hosts.* line 2\..*may be a different machine.*SHA256:/,
+    );
   });
 
   test("the report distinguishes a changed key from an unknown one, and sends no command to either host", async () => {
@@ -119,12 +122,12 @@ describe("host keys", () => {
     const known = await failure(withKnown(others, `[lb-0.example.com]:${sshd.port} ${original}`));
     assert.match(
       known.message,
-      /its host key is that of another host in .*, line 1 \(\[master-2\.example\.com\]:\d+\).*; the address that is declared for lb-0\.example\.com is probably that host's: correct the address/,
+      /the host key belongs to another host, according to .* line 1 \(\[master-2\.example\.com\]:\d+\).*The address configured for lb-0\.example\.com probably belongs to that other host\. Correct the address/,
     );
     assert.doesNotMatch(known.message, /replace the entry/);
     assert.match(
       (await failure(withKnown(others))).message,
-      /has no key for lb-0\.example\.com .*, but the same key in line 1 .*if that is another host, correct the address; else compare/,
+      /has no host key for lb-0\.example\.com .*key is already in line 1 .*If that line is for another host, correct the configured address .*Compare this fingerprint/,
     );
   });
 
@@ -138,7 +141,7 @@ describe("host keys", () => {
   test("without a known_hosts file, no connection is made", async () => {
     await assert.rejects(connect({ knownHosts: "/nowhere/known_hosts" }).host.run("true", quick), {
       name: "Refusal",
-      message: /\/nowhere\/known_hosts cannot be read \(ENOENT\)/,
+      message: /Reading \/nowhere\/known_hosts failed with ENOENT/,
     });
   });
 });
@@ -159,7 +162,7 @@ describe("a host that supports only group exchange", () => {
   test("is refused immediately if it needs the longest prime, which would block the process for a minute", async (t) =>
     assert.match(
       (await failure(runOn(t, "Ciphers aes256-ctr"))).message,
-      /group exchange.*curve25519-sha256.*KexAlgorithms/,
+      /curve25519-sha256.*KexAlgorithms.*group exchange/,
     ));
 });
 
@@ -178,15 +181,15 @@ describe("the client key", () => {
         (await connect({ privateKeyPath, sshPassphrase: "open sesame" }).host.run("echo in", quick)).stdout,
         "in\n",
       );
-      await refused({ privateKeyPath }, /is encrypted and no passphrase/);
-      await refused({ privateKeyPath, sshPassphrase: "close sesame" }, /sshPassphrase is wrong/);
+      await refused({ privateKeyPath }, /is encrypted, and no passphrase/);
+      await refused({ privateKeyPath, sshPassphrase: "close sesame" }, /`ssh\.sshPassphrase` is not the passphrase of/);
     }
   });
 
   test("a key that is missing, public, readable by others or not configured is refused", async () => {
-    await refused({ privateKeyPath: "/nowhere/key" }, /\/nowhere\/key cannot be read \(ENOENT\)/);
+    await refused({ privateKeyPath: "/nowhere/key" }, /Reading \/nowhere\/key failed with ENOENT/);
     writeFileSync(key("public"), readFileSync(`${sshd.clientKey}.pub`), { mode: 0o600 });
-    await refused({ privateKeyPath: key("public") }, /holds a public key/);
+    await refused({ privateKeyPath: key("public") }, /points to a public key/);
     keygen(key("open"), "ed25519");
     chmodSync(key("open"), 0o640);
     await refused({ privateKeyPath: key("open") }, /mode 0640.*chmod 600/);
@@ -198,7 +201,7 @@ describe("the client key", () => {
   test("a key that the host does not accept is reported", async () => {
     keygen(key("unknown"), "ed25519");
     const error = await failure(connect({ privateKeyPath: key("unknown") }).host.run("true", quick));
-    assert.match(error.message, /does not accept our key.*authorized_keys/);
+    assert.match(error.message, /rejected the SSH key.*authorized_keys/);
     assert.equal(error.outcome, "not-done");
   });
 
@@ -206,7 +209,7 @@ describe("the client key", () => {
     const privateKeyPath = key("pkcs8");
     const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
     writeFileSync(privateKeyPath, privateKey.export({ type: "pkcs8", format: "pem" }), { mode: 0o600 });
-    await refused({ privateKeyPath }, /pkcs8 is in the form PKCS#8.*`ssh-keygen -p -f .*pkcs8`/);
+    await refused({ privateKeyPath }, /is in PKCS#8 format.*`ssh-keygen -p -f .*pkcs8`/);
     execFileSync("ssh-keygen", ["-q", "-p", "-N", "", "-f", privateKeyPath]);
     writeFileSync(key("more_keys"), execFileSync("ssh-keygen", ["-y", "-f", privateKeyPath]));
     assert.equal((await connect({ privateKeyPath }).host.run("echo in", quick)).stdout, "in\n");
@@ -217,13 +220,13 @@ describe("the client key", () => {
     keygen(key("vouched"), "ed25519");
     execFileSync("ssh-keygen", ["-q", "-s", key("authority"), "-I", "me", "-n", testUser, key("vouched.pub")]);
     const error = await failure(connect({ privateKeyPath: key("vouched") }).host.run("true", quick));
-    assert.match(error.message, /vouched-cert\.pub.*certificates are not supported here.*authorized_keys/);
+    assert.match(error.message, /vouched-cert\.pub.*certificates are not supported.*authorized_keys/);
   });
 
   test("a host that requires more than a key is reported with its methods, for both a key file and the agent", async (t) => {
     const strict = await startSshd(["PasswordAuthentication yes", "AuthenticationMethods publickey,password"]);
     t.after(() => strict.stop());
-    const wantsMore = /a key is not enough there for .*: it also asks for password; .*by a key alone/;
+    const wantsMore = /requires password authentication for .*, so an SSH key is not enough.* with only a key/;
     assert.match((await failure(log(strict.settings()))).message, wantsMore);
     await withAgent([strict.clientKey], async () =>
       assert.match((await failure(log(keyless({ ...strict.settings(), agent: true })))).message, wantsMore),
@@ -242,11 +245,14 @@ describe("the client key", () => {
     await withAgent([...others, sshd.clientKey], async () =>
       assert.match(
         (await failure(log(keyless({ agent: true })))).message,
-        /too many keys \(MaxAuthTries\): the agent offers 8, .*ssh\.privateKeyPath/,
+        /too many keys were tried \(MaxAuthTries\), and the ssh-agent has 8 keys.*ssh\.privateKeyPath/,
       ),
     );
     await withAgent([], () =>
-      assert.rejects(log(keyless({ agent: true })), { name: "Refusal", message: /the agent holds no key.*ssh-add/ }),
+      assert.rejects(log(keyless({ agent: true })), {
+        name: "Refusal",
+        message: /the ssh-agent has no usable key.*ssh-add/,
+      }),
     );
     const before = process.env["SSH_AUTH_SOCK"];
     t.after(() => {
@@ -256,7 +262,7 @@ describe("the client key", () => {
     process.env["SSH_AUTH_SOCK"] = "/nowhere/agent";
     await assert.rejects(log(keyless({ agent: true })), {
       name: "Refusal",
-      message: /no agent answers at \/nowhere\/agent/,
+      message: /\/nowhere\/agent, but no agent responds/,
     });
   });
 
@@ -311,7 +317,7 @@ describe("commands", () => {
     assert.deepEqual(error.lastLines, ["bad \\x1b[31mthing"]);
     assert.match(
       error.message,
-      /^reading x on lb-0\.example\.com failed: exit 3 after \d\.\d s; last lines:\n {2}\| bad/,
+      /^Reading x on lb-0\.example\.com failed after \d\.\d s: exit code 3\. Last lines of output:\n {2}\| bad/,
     );
   });
 
@@ -343,7 +349,7 @@ describe("commands", () => {
     const early = await host.run("echo enough", { ...quick, stdin: () => createReadStream(file) });
     assert.equal(early.stdout, "enough\n");
     const gone = host.run("cat >/dev/null", { ...quick, stdin: () => createReadStream(join(sshd.folder, "nowhere")) });
-    await assert.rejects(gone, /could not be read here \(ENOENT/);
+    await assert.rejects(gone, /input could not be read on this machine: ENOENT/);
   });
 
   test("stdin bytes arrive unchanged, and a command without stdin reads end of file", async () => {
@@ -379,7 +385,7 @@ describe("commands", () => {
       );
       assert.match(
         error.message,
-        /^waiting on .* failed: not finished within [\d.]+ s, so it was ended after [\d.]+ s/,
+        /^Waiting on .* failed after [\d.]+ s: the command timed out \(limit: [\d.]+ s\) and was stopped/,
       );
       assert.equal(error.outcome, "unknown");
       assert.deepEqual(error.lastLines, ["begun"]);
@@ -420,7 +426,7 @@ describe("commands", () => {
     const { port, free } = await reserveClosedPort();
     const error = await failure(connect({ port, knownHosts: sshd.knownHosts("# none") }).host.run("true", quick));
     free();
-    assert.match(error.message, /no SSH connection to .*@127\.0\.0\.1:\d+: .*ECONNREFUSED.*nothing was done/);
+    assert.match(error.message, /no SSH connection to .*@127\.0\.0\.1:\d+: .*ECONNREFUSED.*The command was not run/);
   });
 });
 
@@ -467,7 +473,10 @@ describe("a connection that is lost", () => {
     const error = await running;
     assert.equal(error.outcome, "unknown");
     assert.equal(error.exit, null);
-    assert.match(error.message, /the connection was lost .* after .* s; how much of it was done is unknown/);
+    assert.match(
+      error.message,
+      /after .* s: the connection was lost .*The command may have run completely, partly or not at all/,
+    );
     assert.equal((await host.run("echo back", quick)).stdout, "back\n");
     assert.equal(connections.stats.connections, 2);
   });
@@ -524,8 +533,8 @@ describe("streams", () => {
     const short = await shortDeadline(host);
     const begun = connections.stats.commands;
     const table: [script: string, options: { deadline: number; idle: number }, seen: RegExp][] = [
-      ["echo a; sleep 120", { deadline: 60, idle: short }, /no byte for [\d.]+ s/],
-      ["while :; do echo a; sleep 0.1; done", { deadline: short, idle: 60 }, /not finished within [\d.]+ s/],
+      ["echo a; sleep 120", { deadline: 60, idle: short }, /printed nothing for [\d.]+ s/],
+      ["while :; do echo a; sleep 0.1; done", { deadline: short, idle: 60 }, /timed out \(limit: [\d.]+ s\)/],
     ];
     for (const [script, limits, seen] of table) {
       const { stdout, done } = await host.stream(script, { what: "copying", ...limits });
@@ -544,7 +553,7 @@ describe("streams", () => {
     const { host } = connect();
     const goOn = join(sshd.folder, "ended there");
     const { stdout, done } = await host.stream(sh`until [ -e ${goOn} ]; do sleep 0.05; done; exit 124`, options);
-    const ended = [assert.rejects(read(stdout), /not finished/), assert.rejects(done, /not finished within 60 s/)];
+    const ended = [assert.rejects(read(stdout), /timed out/), assert.rejects(done, /timed out \(limit: 60 s\)/)];
     const now = performance.now.bind(performance);
     context.mock.method(performance, "now", () => now() + 60_000);
     writeFileSync(goOn, "");
@@ -559,7 +568,7 @@ describe("streams", () => {
     assert.equal((await read(slow.stdout)).length, 10_000_000);
     const left = await host.stream("while :; do echo a; sleep 0.05; done", options);
     left.stdout.destroy();
-    await assert.rejects(left.done, /nobody read on/);
+    await assert.rejects(left.done, /no longer read its output/);
   });
 });
 
@@ -581,11 +590,14 @@ describe("a held command", () => {
   test("reports an exit or a timeout before the first line, and an exit or a lost connection after it", async () => {
     const { host } = connect();
     const options = { what: "locking", deadline: 60 };
-    assert.match((await failure(host.hold("echo taken >&2; exit 1", options))).message, /exit 1 .*\n {2}\| taken/);
+    assert.match(
+      (await failure(host.hold("echo taken >&2; exit 1", options))).message,
+      /exit code 1\..*\n {2}\| taken/,
+    );
     const deadline = await shortDeadline(host);
     assert.match(
       (await failure(host.hold("sleep 120", { ...options, deadline }))).message,
-      /no answer within [\d.]+ s/,
+      /timed out \(limit: [\d.]+ s\)/,
     );
     const ended = await host.hold("echo in; exit 2", options);
     assert.equal((await ended.lost).exit, 2);
@@ -614,12 +626,12 @@ describe("becoming root", () => {
     const table: [says: string, seen: RegExp][] = [
       [
         "sudo: a password is required",
-        /sudo wants a password for .*nothing was done; allow it in \/etc\/sudoers\.d: ".* NOPASSWD: ALL"/,
+        /sudo requires a password for .*The command was not run\. Add `.* NOPASSWD: ALL` to a file in \/etc\/sudoers\.d/,
       ],
-      ["sudo: sorry, you must have a tty to run sudo", /sudo wants a terminal.*!requiretty/],
+      ["sudo: sorry, you must have a tty to run sudo", /sudo requires a terminal.*!requiretty/],
       [
         "Sorry, user ops is not allowed to execute '/bin/sh' as root on lb-0. (sudo)",
-        /does not let .* run commands as root/,
+        /does not allow .* to run commands as root/,
       ],
     ];
     try {
@@ -646,7 +658,7 @@ describe("per-host login settings", () => {
   };
   test("a host's user, port and key override the common ones, and other hosts are unaffected", async () => {
     assert.equal((await reach(logIn(), nobody).run("echo in", quick)).stdout, "in\n");
-    await assert.rejects(reach({}, nobody).run("true", quick), /nowhere cannot be read/);
+    await assert.rejects(reach({}, nobody).run("true", quick), /nowhere failed with ENOENT/);
   });
   test("the SSH address can differ from the host's address in the cluster", async () => {
     const host = reach({ sshAddress: "127.0.0.1" }, {}, "192.0.2.7");
@@ -659,7 +671,7 @@ describe("per-host login settings", () => {
     const through = { host: "127.0.0.1", user: testUser, port: sshd.port };
     assert.equal((await reach({ bastion: through }).run("echo in", quick)).stdout, "in\n");
     const other = { ...through, privateKeyPath: "/nowhere" };
-    await assert.rejects(reach({ bastion: other }).run("true", quick), /nowhere cannot be read/);
+    await assert.rejects(reach({ bastion: other }).run("true", quick), /nowhere failed with ENOENT/);
   });
 });
 
@@ -683,14 +695,14 @@ test("connects through a bastion, whose host key is verified too", async () => {
     const error = await failure(
       connect({ bastion: place, knownHosts: sshd.knownHosts(inner) }).host.run("true", quick),
     );
-    assert.match(error.message, /bastion: no SSH connection .* has no key for 127\.0\.0\.1/);
+    assert.match(error.message, /bastion: no SSH connection .* has no host key for 127\.0\.0\.1/);
     const wrong = sshd.knownHosts(
       entry(sshd.port, bastion.hostKey("ed25519")),
       entry(bastion.port, bastion.hostKey("ed25519")),
     );
     assert.match(
       (await failure(connect({ bastion: place, knownHosts: wrong }).host.run("true", quick))).message,
-      /host key is not the one/,
+      /host key does not match/,
     );
     const { port, free } = await reserveClosedPort();
     const closed = { ...sshd.settings({ bastion: place, knownHosts: both }), port };

@@ -250,7 +250,7 @@ describe("a file that cannot be edited is refused with its host and path", () =>
       "haproxy",
       planBalancer(lb0),
       withHaproxyConfig(world, lb0, (text) => text.replace(/ {4}server {6}master[0-2].*\n/g, "")),
-      /^lb-0\.example\.com: \/etc\/haproxy\/haproxy\.cfg line 23 \(backend atomic-openshift-api\) .*would have no server/,
+      /^lb-0\.example\.com: .* \/etc\/haproxy\/haproxy\.cfg line 23 \(backend atomic-openshift-api\) would leave no server/,
     ],
     [
       "etcd.conf",
@@ -290,9 +290,11 @@ describe("a planner refuses if it lacks the facts that it needs", () => {
   const unknown = withCluster(world, { nodes: [], pods: {}, unknown: ["nodes: connection refused"] });
   const [lost0, lost1, lost3] = [0, 1, 3].map((n) => unreachable(world, master(n))) as [World, World, World];
   const handshake = "Timed out while waiting for handshake";
-  const unreachableMessage = (n: number) => `${master(n)} could not be asked: ${master(n)}: ${handshake}`;
-  const noCluster = "the cluster could not be asked: connection refused";
-  const noNodes = "the cluster could not be asked: nodes: connection refused";
+  const unreachableMessage = (n: number) => `Could not query ${master(n)}. Reason: ${master(n)}: ${handshake}.`;
+  const noCluster = "Could not query the cluster. Reason: connection refused.";
+  const noNodes = "Could not query the cluster. These queries failed:\n- nodes: connection refused";
+  const checkEtcd = "Check that the remaining etcd hosts are reachable and that etcd is healthy on them.";
+  const noEtcd = `Could not query a healthy etcd member on any remaining host. The member list is needed to plan the removal of an etcd member. ${checkEtcd}`;
   const noMember = withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) }));
   const withoutHosts = (state: World): World => ({ ...state, hosts: {} });
   const cases: [what: string, plan: Planner, world: World, message: string][] = [
@@ -301,47 +303,32 @@ describe("a planner refuses if it lacks the facts that it needs", () => {
       "every remaining master's etcd, for the snapshot",
       planSnapshot,
       withEtcd(world, { healthy: false }),
-      "no healthy surviving etcd member to take a snapshot of",
+      `No remaining host has a healthy etcd member to take a snapshot from. ${checkEtcd}`,
     ],
     [
       "a load balancer that does not answer",
       planBalancer(lb0),
       unreachable(world, lb0),
-      `${lb0} could not be asked: ${lb0}: ${handshake}`,
+      `Could not query ${lb0}. Reason: ${lb0}: ${handshake}.`,
     ],
-    [
-      "a load balancer that was not queried",
-      planBalancer(lb1),
-      { ...world, balancers: {} },
-      `${lb1} could not be asked: it was not looked at`,
-    ],
+    ["a load balancer that was not queried", planBalancer(lb1), { ...world, balancers: {} }, `Could not query ${lb1}.`],
     [
       "a load balancer without its file",
       planBalancer(lb0),
       withBalancer(world, lb0, { config: new HaproxyConfig([]), filesOutput: "absent" }),
-      `${lb0}: /etc/haproxy/haproxy.cfg could not be read (absent)`,
+      `Could not read /etc/haproxy/haproxy.cfg on the load balancer ${lb0}. Reason: absent.`,
     ],
     ["the cluster, for the drain", planDrain, silent, noCluster],
     ["the list of nodes, for the drain", planDrain, unknown, noNodes],
     ["the leaving master, for its controllers", planControllers, lost3, unreachableMessage(3)],
     ["the leaving master, for its pods", planStaticPods, lost3, unreachableMessage(3)],
     ["the leaving master and the cluster, for its pods", planStaticPods, { ...lost3, cluster: refused }, noCluster],
-    [
-      "every remaining master's etcd",
-      planMembership,
-      withEtcd(world, { healthy: false }),
-      "no healthy etcd member that stays could be asked",
-    ],
-    ["every remaining master", planMembership, withoutHosts(world), "no healthy etcd member that stays could be asked"],
+    ["every remaining master's etcd", planMembership, withEtcd(world, { healthy: false }), noEtcd],
+    ["every remaining master", planMembership, withoutHosts(world), noEtcd],
     ["the leaving master, for its etcd pod", planMembership, lost3, unreachableMessage(3)],
     ["a remaining master, for its etcd.conf", planMembership, unreachable(noMember, master(1)), unreachableMessage(1)],
     ["a remaining master, for its master-config", planMasterConfig, lost1, unreachableMessage(1)],
-    [
-      "a remaining master that was not queried",
-      planMasterConfig,
-      withoutHosts(world),
-      `${master(1)} could not be asked: it was not looked at`,
-    ],
+    ["a remaining master that was not queried", planMasterConfig, withoutHosts(world), `Could not query ${master(1)}.`],
     ["a remaining master, for its flannel", planFlannel, lost1, unreachableMessage(1)],
     ["the cluster, for the endpoints", planEndpoints, silent, noCluster],
     ["the list of nodes, for the endpoints", planEndpoints, unknown, noNodes],
@@ -352,7 +339,7 @@ describe("a planner refuses if it lacks the facts that it needs", () => {
       "the inventory",
       planInventory,
       { ...world, inventory: { unreachable: "ENOENT" } },
-      "the inventory could not be read: ENOENT",
+      "Could not read the Ansible inventory. ENOENT.",
     ],
   ];
   for (const [what, plan, state, message] of cases)

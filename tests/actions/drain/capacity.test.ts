@@ -85,12 +85,12 @@ describe("the output of the capacity probe", () => {
 
   it("is unknown if the probe failed or its output was truncated", () => {
     assert.deepEqual(parseCapacityFacts(probeOutput({ pods: ["row&name=a\n", 0] })), {
-      unknown: "pods: the answer was cut off",
+      unknown: "listing pods failed: the command output was truncated",
     });
     assert.deepEqual(parseCapacityFacts(probeOutput({ objects: ["Forbidden", 1], pods: ["end\n", 0] })), {
-      unknown: "objects: Forbidden",
+      unknown: "listing objects failed: Forbidden",
     });
-    assert.deepEqual(parseCapacityFacts(""), { unknown: "no answer" });
+    assert.deepEqual(parseCapacityFacts(""), { unknown: "no response" });
   });
 });
 
@@ -99,28 +99,32 @@ describe("a pod that would stay Pending", () => {
   const web = [{ key: "app", operator: "In", values: ["web"] }];
   const cases: readonly (readonly [Partial<CapacityPod>, Partial<CapacityNode>, string | undefined])[] = [
     [{}, {}, undefined],
-    [{}, { canRunPods: false }, "no host that stays is Ready and schedulable"],
-    [{ selector: new Map([["disk", "ssd"]]) }, {}, "no host that stays has disk=ssd"],
+    [{}, { canRunPods: false }, "no remaining host is Ready and schedulable"],
+    [{ selector: new Map([["disk", "ssd"]]) }, {}, "no remaining host matches its node selector disk=ssd"],
     [
       { nodeAffinity: [[{ key: "host", operator: "In", values: ["node-1"] }]] },
       {},
-      "no host that stays meets its node affinity",
+      "no remaining host matches its node affinity",
     ],
-    [{}, { taints: [taint] }, "its hosts have taints that it does not tolerate"],
+    [{}, { taints: [taint] }, "every matching host has a taint that it does not tolerate"],
     [
       { tolerations: [{ ...taint, value: "no", matchesAnyValue: false }] },
       { taints: [taint] },
-      "its hosts have taints that it does not tolerate",
+      "every matching host has a taint that it does not tolerate",
     ],
     [{ tolerations: [{ key: "gpu", value: "", effect: "", matchesAnyValue: true }] }, { taints: [taint] }, undefined],
     [{}, { taints: [{ ...taint, effect: "PreferNoSchedule" }] }, undefined],
-    [{ hostPorts: ["53/TCP"] }, {}, "its host ports (53/TCP) are taken"],
+    [{ hostPorts: ["53/TCP"] }, {}, "its host ports (53/TCP) are in use on every matching host"],
     [{ hostPorts: ["53/UDP"] }, {}, undefined],
-    [{ apart: [{ by: "host", from: web }] }, {}, "its anti-affinity leaves no host"],
-    [{}, { allocatable: { cpu: 4, memory: 8 * gibibyte, pods: 1 } }, "its hosts have all the pods that they may have"],
-    [{ asks: { cpu: 3.6, memory: 0 } }, {}, "none of its hosts has 3.6 CPU free"],
+    [{ apart: [{ by: "host", from: web }] }, {}, "its pod anti-affinity excludes every matching host"],
+    [
+      {},
+      { allocatable: { cpu: 4, memory: 8 * gibibyte, pods: 1 } },
+      "every matching host has reached its maximum number of pods",
+    ],
+    [{ asks: { cpu: 3.6, memory: 0 } }, {}, "no matching host has 3.6 CPU free"],
     [{ asks: { cpu: 3.5, memory: 7 * gibibyte } }, {}, undefined],
-    [{ asks: { cpu: 0, memory: 7.5 * gibibyte } }, {}, "none of its hosts has 7.5 GiB free"],
+    [{ asks: { cpu: 0, memory: 7.5 * gibibyte } }, {}, "no matching host has 7.5 GiB of memory free"],
     [{ asks: { cpu: 9, memory: 0 }, owner: "DaemonSet" }, {}, undefined],
   ];
   it("is reported with the rule that excluded its last candidate hosts", () => {
@@ -135,7 +139,7 @@ describe("a pod that would stay Pending", () => {
       capacityPodOf(name, "node-1", { asks: { cpu: 0, memory: 5 * gibibyte } }),
     );
     assert.deepEqual(pendingReasons(pods, [capacityNodeOf("node-2"), capacityNodeOf("node-3")]), [
-      "none of its hosts has 5 GiB free",
+      "no matching host has 5 GiB of memory free",
     ]);
   });
 
@@ -184,7 +188,7 @@ describe("a pod that would stay Pending", () => {
     const room = rehearse();
     assert.deepEqual(
       room.pendingPods.map(({ pod, why }) => `${pod.controller}: ${why}`),
-      Array(4).fill("everywhere: its anti-affinity leaves no host"),
+      Array(4).fill("everywhere: its pod anti-affinity excludes every matching host"),
     );
     assert.ok(lookups < 10 * pods.length, `${lookups} lookups of labels`);
     assert.equal(rehearse(), room, "Preflight and the plan share one result");
@@ -228,8 +232,8 @@ describe("routers and the registry", () => {
     };
     const { room } = checkCapacity(world, changeWithout(4, [3]), undefined);
     assert.deepEqual(room, [
-      "1 pod asks for 0.5 CPU, 1 GiB; 1 host has 3.5 CPU, 7 GiB free; memory asked for: 13 % → 25 %",
-      `would stay Pending: default/router-1-${master(3)}, since its host ports (80/TCP, 443/TCP) are taken`,
+      "1 evicted pod requests 0.5 CPU, 1 GiB. 1 remaining node has 3.5 CPU, 7 GiB free. Requested memory goes from 13 % to 25 %.",
+      `default/router-1-${master(3)} would stay Pending, because its host ports (80/TCP, 443/TCP) are in use on every matching host.`,
     ]);
   });
 });

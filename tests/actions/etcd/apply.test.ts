@@ -10,7 +10,11 @@ import { FakeEtcd } from "./fake-etcd.ts";
 
 const versions = ["3.2.32", "3.4.27"] as const;
 const removalTask = (n: number) => `removing etcd member ${memberIdOf(n)}`;
-const [off, move, aside] = ["moving etcd.yaml away", "moving etcd's leadership", "setting etcd's data aside"] as const;
+const [off, move, aside] = [
+  "moving etcd.yaml to /etc/origin/node/pods/disabled",
+  "transferring etcd leadership",
+  "renaming the etcd data folder",
+] as const;
 const remainingMembers = (count: number, leaving: readonly number[]) =>
   Array.from({ length: count }, (_, n) => n).filter((n) => !leaving.includes(n));
 const finishesInNoTime = async (work: () => Promise<unknown>) => assert.equal(await withFakeClock(work), undefined);
@@ -100,7 +104,10 @@ for (const version of versions)
         `${master(3)}: ${off}`,
         `${master(0)}: ${removalTask(3)}`,
       ]);
-      assert.match(etcd.said.join("\n"), /move-leader is not offered there: stopping the leaving etcd gracefully/);
+      assert.match(
+        etcd.said.join("\n"),
+        /master-3\.example\.com has no move-leader command, so stopping etcd there gracefully/,
+      );
       assertRemoved(etcd, 4, [3]);
     });
 
@@ -110,7 +117,7 @@ for (const version of versions)
         what === removalTask(3) && countCommands(etcd, removalTask(3)) === 1 ? etcd.lost(what) : undefined;
       await finishesInNoTime(() => etcd.up());
       assert.equal(countCommands(etcd, removalTask(3)), 2);
-      assert.match(etcd.said.join("\n"), /the answer to the removal was lost .*; reading the list back/);
+      assert.match(etcd.said.join("\n"), /got no response to etcdctl member remove, reading the member list/);
       assertRemoved(etcd, 4, [3]);
     });
 
@@ -138,7 +145,7 @@ for (const version of versions)
         } else
           assert.match(
             await failureWithFakeClock(() => etcd.up()),
-            /^every surviving etcd member is healthy and lists 3 members, twice: not so after 9\d s; last seen: master-0\.example\.com: .*no route to host/,
+            /^Timed out after 9\d s waiting until all remaining etcd members are healthy and list 3 members, in two checks in a row\. Last status: master-0\.example\.com: .*no route to host/,
           );
         assert.equal(countCommands(etcd, removalTask(3)), 1);
       }
@@ -196,7 +203,7 @@ for (const version of versions)
       const message = await failureWithFakeClock(() => etcd.up());
       assert.match(
         message,
-        /^etcd member ed4f0efd277d7599 removed: not so after \d+ s; last seen: .*unhealthy cluster/,
+        /^Timed out after \d+ s waiting until etcd member ed4f0efd277d7599 is removed\. Last status: .*unhealthy cluster/,
       );
       assert.ok(Date.now() - begun < 130_000);
       assert.deepEqual(etcd.removed, []);
@@ -209,7 +216,7 @@ for (const version of versions)
       const begun = Date.now();
       assert.equal(
         await failureWithFakeClock(() => etcd.up()),
-        `etcd on ${master(0)} did not remove member ${memberIdOf(3)}: Error: etcdserver: permission denied\\x1b[2J`,
+        `etcd on ${master(0)} did not remove member ${memberIdOf(3)}. etcdctl reported: Error: etcdserver: permission denied\\x1b[2J. Fix the cause, then run \`pulumi up\` again.`,
       );
       assert.ok(Date.now() - begun < 5000);
       assert.equal(countCommands(etcd, removalTask(3)), 1);
@@ -236,7 +243,7 @@ for (const version of versions)
       assert.equal(error?.name, "Refusal");
       assert.match(
         error.message,
-        /^refused, etcd member ed4f0efd277d7599 of master-3\.example\.com was not removed; .*NOSPACE/,
+        /^The etcd member of master-3\.example\.com \(ed4f0efd277d7599\) was not removed, .*\n- .*NOSPACE/,
       );
       assert.ok(Date.now() - begun < 5000);
       assert.deepEqual(etcd.told, []);
@@ -267,7 +274,7 @@ for (const version of versions)
         assert.equal(error?.name, "Refusal");
         assert.match(
           error.message,
-          /^refused, etcd member a3f1c5e7d9b8240a of master-4\.example\.com was not removed; seen just before: .*master-2\.example\.com \(fd422379fda50e48\) is not healthy/,
+          /^The etcd member of master-4\.example\.com \(a3f1c5e7d9b8240a\) was not removed, because that is no longer safe\.\n- .*master-2\.example\.com \(fd422379fda50e48\) is not healthy/,
         );
         assert.ok(Date.now() - begun > 85_000 && Date.now() - begun < 130_000, `${Date.now() - begun}`);
         assert.deepEqual(etcd.members, [0, 1, 2, 4]);
@@ -286,7 +293,7 @@ for (const version of versions)
         (etcd.hosts[4] ?? assert.fail()).ill = "failed to commit proposal: context deadline exceeded";
         assert.match(
           await failureWithFakeClock(() => etcd.up(steps)),
-          /refusing to remove master-3\.example\.com from etcd before master-4/,
+          /not safe to remove master-3\.example\.com from etcd before master-4/,
         );
         assert.deepEqual(etcd.told, []);
         await finishesInNoTime(() => etcd.up());
@@ -364,7 +371,7 @@ for (const version of versions)
       const step = etcd.plan().find((step) => step.do === "set-aside-data") ?? assert.fail();
       assert.match(
         await failureWithFakeClock(() => etcd.up([step])),
-        /stays: master-0\.example\.com still lists its member ed4f/,
+        /was not renamed\. master-0\.example\.com still lists master-3\.example\.com as etcd member ed4f/,
       );
       assert.deepEqual(etcd.told, []);
       await finishesInNoTime(() => etcd.up());
@@ -377,7 +384,10 @@ describe("does not stop an etcd 3.2 leader first if too few other members would 
   it("going from two members to one, the removal itself ends the leadership, as the plan says", async () => {
     const { change } = removalPlanOf(2, [1], ["below-three-masters"]);
     const etcd = new FakeEtcd("3.2.32", 2, change, 1);
-    assert.match(etcd.plan()[0]?.title ?? "", /^remove etcd member .*, which ends its leadership; judged anew/);
+    assert.match(
+      etcd.plan()[0]?.title ?? "",
+      /^check again that it is safe, remove etcd member .*, which is the leader, /,
+    );
     await finishesInNoTime(() => etcd.up());
     assert.deepEqual(
       etcd.told.filter((message) => !message.endsWith(move)),
@@ -394,7 +404,7 @@ describe("does not stop an etcd 3.2 leader first if too few other members would 
     assert.equal(error?.name, "Refusal");
     assert.match(
       error.message,
-      /^refused, the etcd of master-3\.example\.com, which led, was not stopped .*master-0\.example\.com/,
+      /^The etcd leader on master-3\.example\.com .* was not stopped or removed, .*\n- .*master-0\.example\.com/,
     );
     assert.deepEqual(etcd.told, []);
   });
@@ -403,7 +413,7 @@ describe("does not stop an etcd 3.2 leader first if too few other members would 
     const stop: Step = { do: "stop-leader", host: master(1), member: memberIdOf(1), title: "stop" };
     assert.match(
       await failureWithFakeClock(() => etcd.up([stop])),
-      /without it 1 of 2 members are healthy, and a quorum needs 2$/,
+      /Only 1 of 2 members would be healthy, and quorum needs 2\./,
     );
     assert.deepEqual(etcd.told, []);
   });

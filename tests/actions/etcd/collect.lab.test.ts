@@ -137,7 +137,10 @@ describe("a survey of real etcd processes", { skip }, () => {
     installEtcdctlWrapper();
     const survey = await runSurvey({ "master-0": { id: "1", url: "https://10.0.0.10:2379" } });
     assert.deepEqual([survey.revision, survey.members["master-0"]?.status], ["", undefined]);
-    assert.match(survey.members["master-0"]?.seen ?? "", /^member [0-9a-f]+ answers there, and not 1$/);
+    assert.match(
+      survey.members["master-0"]?.seen ?? "",
+      /^The response came from etcd member [0-9a-f]+ instead of 1\.$/,
+    );
   });
 
   it("tries again if one member has not compacted yet, and then finds equal data", async () => {
@@ -179,7 +182,7 @@ describe("a survey of real etcd processes", { skip }, () => {
     installEtcdctlWrapper(`case "$url $*" in *11:2379*status*) echo '[{"Endpoint":"x","Status":{}}]'; exit 0 ;; esac`);
     const survey = await runSurvey();
     assert.equal(survey.members["master-1"]?.status, undefined);
-    assert.match(survey.members["master-1"]?.seen ?? "", /not a 64-bit member id|cannot make out/);
+    assert.match(survey.members["master-1"]?.seen ?? "", /not a valid 64-bit member id|The unexpected output is/);
     assert.equal(survey.members["master-0"]?.seen, "");
   });
 
@@ -282,7 +285,7 @@ describe("collecting the survey for the World", () => {
     assert.ok(hasSurveyResult(survey));
     assert.deepEqual(
       [survey.through, survey.members[first]?.status, survey.members[first]?.seen],
-      [first, undefined, "no answer"],
+      [first, undefined, "no response"],
     );
   });
   it("does not try a second master because of a dead leaving member", async () => {

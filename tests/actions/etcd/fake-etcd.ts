@@ -166,9 +166,9 @@ export class FakeEtcd {
       new RemoteError({ host: name, what, outcome, seen });
     if (this.dead) throw new Error("pulumi is gone");
     if (!this.#host(n).reachable) throw lost("not-done", "no route to host");
-    if (what === "asking etcd") return answer(probeOutput(this.#parts(n)));
-    if (what === "asking who leads etcd") return answer(this.#runs(n) ? this.#status(n) : "");
-    if (what === "asking for port 2379") return answer(this.#runs(n) ? "LISTEN 0 4096 0.0.0.0:2379\n" : "");
+    if (what === "querying etcd") return answer(probeOutput(this.#parts(n)));
+    if (what === "querying the etcd leader") return answer(this.#runs(n) ? this.#status(n) : "");
+    if (what === "checking port 2379") return answer(this.#runs(n) ? "LISTEN 0 4096 0.0.0.0:2379\n" : "");
     this.told.push(`${name}: ${what}`);
     const instead = this.before(what);
     if (instead instanceof Error) throw instead;
@@ -193,12 +193,12 @@ export class FakeEtcd {
       this.leader = at;
       return answer(`Leadership transferred from ${memberIdOf(n)} to ${id}\n`);
     }
-    if (what === "moving etcd.yaml away") {
+    if (what === "moving etcd.yaml to /etc/origin/node/pods/disabled") {
       this.#host(n).pod = false;
       this.elect();
       return answer("");
     }
-    if (what === "setting etcd's data aside") {
+    if (what === "renaming the etcd data folder") {
       this.#host(n).data = false;
       return answer("");
     }

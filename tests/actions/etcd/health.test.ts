@@ -72,7 +72,7 @@ function assertMessages(found: readonly string[] = [], sentences: readonly RegEx
 }
 
 const renew =
-  "renew etcd's certificates first \\(openshift-ansible's playbooks/openshift-etcd/redeploy-certificates\\.yml\\)$";
+  "Renew the etcd certificates first, with the openshift-ansible playbook playbooks/openshift-etcd/redeploy-certificates\\.yml\\.$";
 const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[], notes: RegExp[]][] = [
   ["a healthy cluster whose members were not surveyed", world, [], [], []],
   ["a healthy cluster", withSurvey(), [], [], []],
@@ -80,7 +80,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     "differing data",
     withSurvey({ 1: surveyedMember(1, { hash: "78" }), 3: surveyedMember(3, { hash: "78" }) }),
     [
-      /^the etcd members hold different data at revision 900 \(hashes on 3 looks: master-0\.example\.com and master-2\.example\.com 77, master-1\.example\.com and master-3\.example\.com 78\): one of them is corrupt; find out which/,
+      /^The etcd members hold different data, so one of them is corrupt\. .* at revision 900 still differed after 3 checks:\n- master-0\.example\.com and master-2\.example\.com: 77\n- master-1\.example\.com and master-3\.example\.com: 78\nFind out which/,
     ],
     [],
     [],
@@ -91,7 +91,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     withSurvey({ 1: surveyedMember(1, { dead: "connection refused" }) }),
     [],
     [
-      /^the etcd member of master-1\.example\.com could not be asked at https:\/\/192\.168\.55\.12:2379 from master-0\.example\.com \(connection refused\): how far it is, .* is not known; make it answer there first$/,
+      /^Could not query the etcd member of master-1\.example\.com\. The query from master-0\.example\.com to https:\/\/192\.168\.55\.12:2379 failed: connection refused\. .* unknown whether this member is up to date .* Make sure that etcd on master-1\.example\.com is reachable/,
     ],
     [],
   ],
@@ -99,7 +99,9 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     "a survey that failed completely",
     { ...world, survey: { unknown: "master-0: connection lost\x1b[2J" } },
     [],
-    [/^how far the etcd members are, .* could not be asked \(master-0: connection lost\\x1b\[2J\): run this again$/],
+    [
+      /^Could not check whether the etcd members are in sync\. .* failed: master-0: connection lost\\x1b\[2J\. Run the same command again\.$/,
+    ],
     [],
   ],
   [
@@ -107,28 +109,30 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     withSurvey(Object.fromEntries([0, 1, 2, 3].map((n) => [n, surveyedMember(n, { hash: "none" })]))),
     [],
     [],
-    [/^this etcd has no hash of its data \(it came with 3\.3\): that all members hold the same is not proved$/],
+    [
+      /^Could not verify that all etcd members hold the same data, because this etcd version cannot hash its data\. That needs etcd 3\.3 or later\.$/,
+    ],
   ],
   [
     "one member without hashes",
     withSurvey({ 2: surveyedMember(2, { hash: "none" }) }),
     [],
     [],
-    [/^the etcd of master-2\.example\.com has no hash of its data/],
+    [/, because etcd on master-2\.example\.com cannot hash its data/],
   ],
   [
     "a hash that failed",
     withSurvey({ 2: failedHash(2, "context deadline exceeded") }),
     [],
     [],
-    [/^the hash of etcd's data could not be had of master-2\.example\.com: context deadline exceeded$/],
+    [/^Could not get the data hash of these etcd members: master-2\.example\.com: context deadline exceeded$/],
   ],
   [
     "members compacted at different revisions",
     withSurvey({ 2: surveyedMember(2, { compacted: "5", hash: "99" }) }),
     [],
     [],
-    [/^the etcd members were compacted at different revisions on 3 looks: their data was not compared$/],
+    [/^The etcd members' data was not compared, because they were compacted at different revisions in all 3 checks\.$/],
   ],
   [
     "different patch versions",
@@ -136,7 +140,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     [],
     [],
     [
-      /^the etcd members run different versions: master-0\.example\.com 3\.2\.32, .*, master-2\.example\.com 3\.2\.33, /,
+      /^The etcd members run different versions: 3\.2\.32 on master-0\.example\.com, .*, 3\.2\.33 on master-2\.example\.com, /,
     ],
   ],
   [
@@ -144,7 +148,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     withCertificateExpiry(-1, "peer", 1),
     [
       new RegExp(
-        `^master-1\\.example\\.com: /etc/etcd/peer\\.crt expired on 2023-11-15T23:13Z by the clock of that host: ${renew}`,
+        `^The certificate /etc/etcd/peer\\.crt on master-1\\.example\\.com expired on 2023-11-15T23:13Z according to that host's clock\\. ${renew}`,
       ),
     ],
     [],
@@ -155,9 +159,9 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     withCertificateExpiry(7 * day - 1, "ca", 0, withCertificateExpiry(3600, "server", 2)),
     [
       new RegExp(
-        `^master-0\\.example\\.com: /etc/etcd/ca\\.crt expires on 2023-11-22T23:13Z, in 6 days, by .*: ${renew}`,
+        `^The certificate /etc/etcd/ca\\.crt on master-0\\.example\\.com expires on 2023-11-22T23:13Z, in 6 days, according to .*\\. ${renew}`,
       ),
-      /^master-2\.example\.com: \/etc\/etcd\/server\.crt expires on .*, in less than a day, by/,
+      /^The certificate \/etc\/etcd\/server\.crt on master-2\.example\.com expires on .*, in less than a day, according/,
     ],
     [],
     [],
@@ -168,7 +172,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
       certificates: [...certificates, { path: "/etc/origin/master/master.server.crt", ends: probedAt - day }],
     })),
     [
-      /^master-1\.example\.com: \/etc\/origin\/master\/master\.server\.crt expired on .*: its API would not start again; renew/,
+      /^The certificate \/etc\/origin\/master\/master\.server\.crt on master-1\.example\.com expired on .* API server .* would not start again after a restart\. Renew/,
     ],
     [],
     [],
@@ -179,8 +183,8 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     [],
     [],
     [
-      /^master-1\.example\.com: \/etc\/etcd\/peer\.crt expires on .*, in 7 days, by the clock of that host$/,
-      /^master-2\.example\.com: \/etc\/etcd\/ca\.crt expires on .*, in 29 days, by the clock of that host$/,
+      /^The certificate \/etc\/etcd\/peer\.crt on master-1\.example\.com expires on .*, in 7 days, according to that host's clock\.$/,
+      /^The certificate \/etc\/etcd\/ca\.crt on master-2\.example\.com expires on .*, in 29 days, according to that host's clock\.$/,
     ],
   ],
   ["a certificate that is valid for a month or more", withCertificateExpiry(30 * day, "peer", 1), [], [], []],
@@ -197,7 +201,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     withMaster(world, master(1), { openssl: false, certificates: [] }),
     [],
     [],
-    [/^master-1\.example\.com: openssl is not there to tell when etcd's certificates end$/],
+    [/^Could not check when the etcd certificates on master-1\.example\.com expire, because openssl is not installed/],
   ],
   [
     "certificates that are missing or cannot be parsed",
@@ -208,7 +212,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     })),
     [],
     [],
-    [/^master-1\.example\.com: when \/etc\/etcd\/peer\.crt, \/etc\/etcd\/ca\.crt ends could not be told$/],
+    [/^Could not read the expiry date of \/etc\/etcd\/peer\.crt, \/etc\/etcd\/ca\.crt on master-1\.example\.com\.$/],
   ],
   [
     "a host whose clock is not known",
@@ -217,7 +221,9 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     })),
     [],
     [],
-    [/^master-1\.example\.com: its clock could not be asked, so whether etcd's certificates have ended is not known$/],
+    [
+      /^Could not check whether the etcd certificates on master-1\.example\.com have expired, because the host's clock could not be read\.$/,
+    ],
   ],
 ];
 describe("etcd's health", () => {
@@ -253,7 +259,7 @@ describe("etcd's health", () => {
     it(`refuses nothing, but reports the certificate, if ${what}`, () => {
       const found = withRefusalMessages(checkEtcdHealth(state, of, undefined));
       assert.deepEqual([found.refusals ?? [], found.transient ?? []], [[], []]);
-      assertMessages(found.notes, [/^master-1\.example\.com: \/etc\/etcd\/peer\.crt expired on/]);
+      assertMessages(found.notes, [/^The certificate \/etc\/etcd\/peer\.crt on master-1\.example\.com expired on/]);
       assert.deepEqual(etcdRefusals(state, of), []);
     });
 });
@@ -263,17 +269,17 @@ describe("every reason not to remove a member now", () => {
     [
       "an unhealthy remaining member",
       withUnhealthyMember(1),
-      [/survivor master-1\.example\.com \(91bc3c398fb3c146\) is not healthy/],
+      [/remaining etcd member master-1\.example\.com \(91bc3c398fb3c146\) is not healthy/],
     ],
     [
       "no member can be queried",
       withEtcd(world, { healthy: false }),
-      [/^no master that stays could say who the etcd members are$/],
+      [/^Could not read the etcd member list from any remaining host\./],
     ],
     [
       "an alarm",
       withEtcd(world, { alarms: [{ memberId: memberIdOf(3), alarm: "NOSPACE" }] }),
-      [/master-3\.example\.com \(ed4f0efd277d7599\) has an alarm \(NOSPACE\)/],
+      [/master-3\.example\.com \(ed4f0efd277d7599\) has an active alarm: NOSPACE/],
     ],
     [
       "a remaining member that is far behind, and mixed versions",
@@ -282,8 +288,8 @@ describe("every reason not to remove a member now", () => {
         2: surveyedMember(2, { revision: "1200" }),
       }),
       [
-        /survivor master-1\.example\.com .* is 1100 revisions behind the newest \(it has 100, another 1200\)/,
-        /different versions \(master-0/,
+        /remaining etcd member master-1\.example\.com .* is 1100 revisions behind\. It is at revision 100, but another member is at 1200/,
+        /different versions .*\n- master-0/,
       ],
     ],
     [
@@ -291,7 +297,7 @@ describe("every reason not to remove a member now", () => {
       withEtcd(world, ({ members }) => ({
         members: members.map((member) => (member.id === memberIdOf(2) ? { ...member, learner: true } : member)),
       })),
-      [/survivor master-2.* is a learner/, /`below-three-masters`/, /`even-members`/],
+      [/remaining etcd member master-2.* is a non-voting learner/, /`below-three-masters`/, /`even-members`/],
     ],
     [
       "two members match one host",
@@ -300,7 +306,7 @@ describe("every reason not to remove a member now", () => {
           member.id === memberIdOf(2) ? { ...member, peerURLs: ["https://192.168.55.12:2380"] } : member,
         ),
       })),
-      [/^refusing to choose: 2 etcd members fit master-1/],
+      [/^2 etcd members match master-1/],
     ],
   ];
   for (const [what, state, sentences] of reasons)
@@ -313,7 +319,7 @@ describe("every reason not to remove a member now", () => {
     assert.deepEqual(etcdRefusals(state, three, [master(5)]), []);
     const weak = withEtcd(removalPlanOf(5, [3, 4]).world, { healthy: false }, master(4));
     assertMessages(refusalTexts(checkedRefusals(etcdRefusals(weak, changeWithout(5, [3, 4]), [master(3)]))), [
-      /^refusing to remove master-3\.example\.com from etcd before master-4\.example\.com: 3 of 4 members healthy would tolerate no failure/,
+      /^It is not safe to remove master-3\.example\.com from etcd before master-4\.example\.com\. .* 3 of 4 members would be healthy, so one more failure would break quorum/,
     ]);
   });
 });

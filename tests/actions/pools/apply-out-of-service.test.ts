@@ -36,9 +36,9 @@ class FakeHaproxies {
     const run = async (script: string, { what, stdin }: CommandOptions): Promise<object> => {
       const text = this.files.get(name) ?? "";
       const answer = { code: 0, stdout: "", stderr: "", took: 1 };
-      if (what.startsWith("looking at"))
+      if (what.startsWith("reading the haproxy configuration"))
         return { ...answer, stdout: probeOutput({ ...balancerParts(name, 4), "config:1": text }) };
-      if (what.startsWith("looking for")) return { ...answer, stdout: configPath };
+      if (what.startsWith("resolving the path")) return { ...answer, stdout: configPath };
       const hash = createHash("sha256").update(text).digest("hex");
       if (what.startsWith("reading")) return { ...answer, bytes: Buffer.from(`${configPath}\0${hash}\0${text}`) };
       this.told.push({ name, what, script });
@@ -55,7 +55,7 @@ class FakeHaproxies {
   assertPutBack(): void {
     assert.equal(this.files.get(lb0), haproxyText(4, false));
     const [last0, last1] = [lb0, lb1].map((balancer) => this.told.findLast(({ name }) => name === balancer));
-    assert.deepEqual([last0?.what, last1?.what], ["loading and proving haproxy", "proving haproxy"]);
+    assert.deepEqual([last0?.what, last1?.what], ["reloading and verifying haproxy", "verifying haproxy"]);
     assert.match(last1?.script ?? "", /(?:enable|set) server atomic-openshift-api\/master0/);
   }
 }
@@ -66,7 +66,7 @@ it("drains both load balancers, verifies the other servers and runs the extra wo
     "meanwhile",
     `${lb0} ${sessionsOfMaster}`,
     `${lb1} ${sessionsOfMaster}`,
-    `${lb0} proving haproxy`,
+    `${lb0} verifying haproxy`,
   ]);
   const { promise: allHaveBegun, resolve } = deferred<number>();
   const waits = (what: string): Promise<number> => {
@@ -81,7 +81,7 @@ it("drains both load balancers, verifies the other servers and runs the extra wo
   assert.equal(together.size, 0);
   assert.deepEqual(
     haproxies.told.filter(({ name }) => name === lb0).map(({ what }) => what.replace(/^replacing.*/, "replacing")),
-    ["replacing", "loading and proving haproxy", sessionsOfMaster, "proving haproxy"],
+    ["replacing", "reloading and verifying haproxy", sessionsOfMaster, "verifying haproxy"],
   );
   assert.notEqual(haproxies.files.get(lb0), haproxyText(4, false));
 });
@@ -97,7 +97,10 @@ it("puts the master back into both load balancers if the extra work fails", asyn
 
 it("puts the master back if the other servers are not UP after the reload", async () => {
   const haproxies = new FakeHaproxies();
-  haproxies.answers = (name, what) => Promise.resolve(name === lb0 && what === "proving haproxy" ? 89 : 0);
-  await assert.rejects(haproxies.takeOut(), /lb-0\.example\.com: the edit was taken back, and the old configuration/);
+  haproxies.answers = (name, what) => Promise.resolve(name === lb0 && what === "verifying haproxy" ? 89 : 0);
+  await assert.rejects(
+    haproxies.takeOut(),
+    /on lb-0\.example\.com failed, and was rolled back\.[^]*The old configuration was reloaded and verified/,
+  );
   haproxies.assertPutBack();
 });

@@ -19,6 +19,7 @@ import { balancerParts, master, probeOutput, removalPlanOf, withBalancer } from 
 
 const lb1 = "lb-1.example.com";
 const { world, change } = removalPlanOf(4, [3]);
+const probeTask = "reading the haproxy configuration and status";
 
 /** Responds to every probe with the statistics in `stats`, and to every other command with success. */
 class RecordingBalancer {
@@ -31,9 +32,8 @@ class RecordingBalancer {
   }
   run(_script: string, { what }: { what: string }) {
     this.done.push(what);
-    const stdout = what.startsWith("looking")
-      ? probeOutput({ ...balancerParts(lb1, 4), ...(this.stats && { stats: this.stats }) })
-      : "";
+    const stdout =
+      what === probeTask ? probeOutput({ ...balancerParts(lb1, 4), ...(this.stats && { stats: this.stats }) }) : "";
     return Promise.resolve({ code: 0, stdout, stderr: "", took: 1 });
   }
   /** Whether a drain completes. */
@@ -116,16 +116,16 @@ describe("a pool is never left without a server", () => {
     const error = await runWithMockTimers(() => editPools(host.context, step));
     assert.match(
       String(error),
-      /another server of each pool is UP: not so after 3\d s; last seen: master3 is the only one of backend/,
+      /after 3\d s waiting until each affected backend on lb-1\S+ has another server that is UP\. Last status: no server other than master3 is UP in backend/,
     );
-    assert.deepEqual([...new Set(host.done)], [`looking at ${lb1}`]);
+    assert.deepEqual([...new Set(host.done)], [probeTask]);
   });
   it("does not wait for servers that were DOWN at planning time and are UP now", async () => {
     const host = new RecordingBalancer();
     host.drains = true;
     mock.timers.enable({ apis: ["setTimeout"] });
     await editPools(host.context, planned(mastersDown(world, "master3")));
-    assert.deepEqual(host.done.slice(0, 2), [`looking at ${lb1}`, "draining 192.168.55.21:8443"]);
+    assert.deepEqual(host.done.slice(0, 2), [probeTask, "draining 192.168.55.21:8443"]);
   });
   it("does not wait for another server in a pool that may be emptied", async () => {
     const host = new RecordingBalancer();
@@ -134,7 +134,7 @@ describe("a pool is never left without a server", () => {
     await runWithMockTimers(() =>
       editPools(host.context, { ...step, emptied: step.gone.map(({ section }) => section) }),
     );
-    assert.deepEqual(host.done.slice(0, 2), [`looking at ${lb1}`, "draining 192.168.55.21:8443"]);
+    assert.deepEqual(host.done.slice(0, 2), [probeTask, "draining 192.168.55.21:8443"]);
   });
   it("does not wait for another server if the leaving one is DOWN anyway", async () => {
     const host = new RecordingBalancer();
@@ -143,14 +143,14 @@ describe("a pool is never left without a server", () => {
     const error = await runWithMockTimers(() => editPools(host.context, step));
     assert.match(String(error), /nothing was to be drained/);
     // The servers that the failed drain may have affected are put back.
-    assert.deepEqual(host.done, [`looking at ${lb1}`, "draining 192.168.55.21:8443", "putting drained servers back"]);
+    assert.deepEqual(host.done, [probeTask, "draining 192.168.55.21:8443", "re-enabling the drained haproxy servers"]);
   });
   it("does not take a master out for a restart while it is the last one that is UP", async () => {
     const host = new RecordingBalancer();
     host.stats = csv(host.stats, "master0");
     const error = await runWithMockTimers(() => takeOutOfPools(host.context, [lb1], identityOf(master(0), change)));
-    assert.match(String(error), /last seen: master0 is the only one of backend/);
-    assert.deepEqual([...new Set(host.done)], [`looking at ${lb1}`]);
+    assert.match(String(error), /Last status: no server other than master0 is UP in backend/);
+    assert.deepEqual([...new Set(host.done)], [probeTask]);
   });
 });
 
@@ -175,7 +175,7 @@ describe("if pulumi dies while a server is being drained", () => {
     host.drains = true;
     host.meanwhile = () => (host.dead = true);
     await assert.rejects(editPools(host.context, planned(world)), /pulumi is gone/);
-    assert.deepEqual(host.done, [`looking at ${lb1}`, "draining 192.168.55.21:8443"]);
+    assert.deepEqual(host.done, [probeTask, "draining 192.168.55.21:8443"]);
   });
   it("the file is edited as usual if pulumi is still running", async () => {
     const host = new RecordingBalancer();
@@ -183,7 +183,7 @@ describe("if pulumi dies while a server is being drained", () => {
     await editPools(host.context, planned(world));
     assert.deepEqual(
       [host.done[1], host.done.at(-1), host.done.filter((what) => what.startsWith("replacing")).length],
-      ["draining 192.168.55.21:8443", "loading and proving haproxy", 1],
+      ["draining 192.168.55.21:8443", "reloading and verifying haproxy", 1],
     );
   });
 });

@@ -89,11 +89,11 @@ describe("an inventory in a git work tree", () => {
     put(".git/hooks/commit-msg", '#!/bin/sh\necho "Hooked: yes" >> "$1"\n', 0o755);
     const steps = await planInTree();
     assert.deepEqual(stepKinds(steps), ["edit-inventory", "commit-inventory"]);
-    assert.match(renderSteps(steps), /2\. this machine: .*it's a \$tree: commit .*hosts/);
+    assert.match(renderSteps(steps), /2\. this machine: commit .*hosts to the git repository .*it's a \$tree/);
     await applySteps(steps);
     assert.equal(
       git("log", "-1", "--name-only", "--format=%an <%ae>%n%B"),
-      `Ada <ada@example.com>\nopenshift-masters: master-3.example.com retired\n\n- ${join(tree, "hosts")}: take master-3.example.com out of every group\nHooked: yes\n\n\nhosts\n`,
+      `Ada <ada@example.com>\nopenshift-masters: master-3.example.com retired\n\n- ${join(tree, "hosts")}: remove master-3.example.com from every group\nHooked: yes\n\n\nhosts\n`,
     );
     assert.equal(git("diff", "--cached", "--name-only"), "other\n");
     assert.deepEqual(await planInTree(), []);
@@ -124,9 +124,9 @@ describe("an inventory in a git work tree", () => {
     put("hosts", `${inventoryText(4)}# mine\n`);
     assert.match(
       renderSteps(await planInTree(false)),
-      /\(the file is in the git work tree .*, with changes that are not committed: nothing/,
+      /already has uncommitted changes in the git repository .*\. This run commits nothing/,
     );
-    await assert.rejects(planInTree(), /hosts has changes that are not committed, .* commit or stash them first/);
+    await assert.rejects(planInTree(), /hosts has uncommitted changes\. .* Commit or stash the changes first/);
     put("hosts", `${inventoryText(3)}# mine\n`);
     assert.deepEqual(await planInTree(), []);
   });
@@ -136,7 +136,7 @@ describe("an inventory in a git work tree", () => {
     assert.deepEqual(stepKinds(steps), ["edit-inventory"]);
     assert.match(
       renderSteps(steps),
-      /\(the file is in the git work tree .*\$tree: commit the change, or have it committed by inventory\.commit\)/,
+      /The file is in the git repository .*\$tree\. Commit the edit yourself, or enable `inventory\.commit`/,
     );
   });
 
@@ -144,9 +144,12 @@ describe("an inventory in a git work tree", () => {
     git("rm", "-q", "--cached", "hosts");
     const steps = await planInTree();
     assert.deepEqual(stepKinds(steps), ["edit-inventory"]);
-    assert.match(renderSteps(steps), /and not tracked: it is not committed\)/);
+    assert.match(
+      renderSteps(steps),
+      /The edit is not committed, because the git repository .* does not track this file/,
+    );
     rmSync(join(tree, ".git"), { recursive: true });
-    assert.doesNotMatch(renderSteps(await planInTree()), /work tree/);
+    assert.doesNotMatch(renderSteps(await planInTree()), /git repository/);
   });
 
   const message = () => git("log", "-1", "--format=%s%n%n%b");
@@ -160,7 +163,7 @@ describe("an inventory in a git work tree", () => {
     await applySteps(commit === undefined ? [] : [commit]);
     assert.match(
       message(),
-      /^openshift-masters: master-2\.example\.com, master-3\.example\.com retired\n\n- .*hosts: take master-2\.example\.com, master-3\.example\.com out of every group/,
+      /^openshift-masters: master-2\.example\.com, master-3\.example\.com retired\n\n- .*hosts: remove master-2\.example\.com, master-3\.example\.com from every group/,
     );
     assert.deepEqual(await planInTree(true, later), []);
   });
@@ -172,7 +175,7 @@ describe("an inventory in a git work tree", () => {
     const steps = await planInTree(true, second);
     assert.deepEqual(stepKinds(steps), ["edit-inventory", "commit-inventory"]);
     put("hosts", `${inventoryText(3)}# mine\n`);
-    await assert.rejects(planInTree(true, second), /has changes that are not committed/);
+    await assert.rejects(planInTree(true, second), /has uncommitted changes/);
     put("hosts", inventoryText(3));
     await applySteps(steps);
     assert.match(message(), /^openshift-masters: master-3\.example\.com, master-2\.example\.com retired/);
@@ -191,7 +194,7 @@ describe("an inventory in a git work tree", () => {
     await applySteps(steps.slice(0, 1));
     assert.deepEqual(await planInTree(true, later), steps.slice(1));
     await applySteps(steps.slice(1));
-    assert.match(message(), /^openshift-masters: worker retired\n\n- .*hosts: take worker out of every group/);
+    assert.match(message(), /^openshift-masters: worker retired\n\n- .*hosts: remove worker from every group/);
     assert.deepEqual(await planInTree(true, later), []);
   });
 
@@ -204,7 +207,7 @@ describe("an inventory in a git work tree", () => {
     await applySteps(
       await planInTree(true, withRetiredNodes(withStaying(rest, { ...stayingHosts(rest), both }), { both })),
     );
-    assert.match(message(), /hosts: take both out of every group but \[etcd\]/);
+    assert.match(message(), /hosts: remove both from every group except \[etcd\]/);
   });
 
   describe("a master that is restored", () => {
@@ -231,7 +234,7 @@ describe("an inventory in a git work tree", () => {
       await applySteps(again);
       assert.match(
         message(),
-        /^openshift-masters: master-3\.example\.com put back\n\n- .*hosts: put master-3\.example\.com back, which works and is declared/,
+        /^openshift-masters: master-3\.example\.com restored\n\n- .*hosts: restore the lines of the configured master master-3\.example\.com/,
       );
       assert.equal(git("status", "--porcelain", "--", "hosts"), "");
       assert.deepEqual(await plans(), []);
@@ -242,7 +245,7 @@ describe("an inventory in a git work tree", () => {
       assert.deepEqual(await plans(), []);
       assert.match(
         (await notes()).join(),
-        new RegExp(`${master(3)}, not in \\[masters\\] .* has changes that are not committed`),
+        new RegExp(`Cannot add ${master(3)} to \\[masters\\] .* has uncommitted changes`),
       );
     });
   });

@@ -41,33 +41,37 @@ interface Case {
 export const cfgWithInventory = (path: string): string =>
   `[defaults]\n# comment\nforks = 5\ninventory = ${path}\n[ssh_connection]\ninventory=no\n`;
 export const defaultInventoryCases: Case[] = [
-  { what: "no ansible.cfg", path: "system/hosts", through: /^Ansible's default: there is no ansible\.cfg$/ },
   {
-    what: "one that names none",
+    what: "no ansible.cfg",
+    path: "system/hosts",
+    through: /^which is Ansible's default, because no ansible\.cfg was found$/,
+  },
+  {
+    what: "one that sets no inventory",
     files: { "home/.ansible.cfg": "[defaults]\nforks=5\n", "system/ansible.cfg": cfgWithInventory("/x") },
     path: "system/hosts",
-    through: /^Ansible's default: \S+home\/\.ansible\.cfg names none$/,
+    through: /^which is Ansible's default, because \S+home\/\.ansible\.cfg sets no inventory$/,
   },
   {
     what: "the checkout's, relative to it",
     files: { "checkout/ansible.cfg": cfgWithInventory("./inv/hosts"), "home/.ansible.cfg": cfgWithInventory("/x") },
     path: "checkout/inv/hosts",
-    through: /^which \S+checkout\/ansible\.cfg names$/,
+    through: /^which is set in \S+checkout\/ansible\.cfg$/,
   },
   {
-    what: "the checkout's is passed over where everybody may write",
+    what: "the checkout's is ignored in a world-writable folder",
     files: { "checkout/ansible.cfg": cfgWithInventory("/x"), "home/.ansible.cfg": cfgWithInventory("~/hosts") },
     open: true,
     path: "home/hosts",
     through:
-      /^which \S+home\/\.ansible\.cfg names; \S+checkout\/ansible\.cfg is not read, since everybody may write its folder$/,
+      /^which is set in \S+home\/\.ansible\.cfg \(\S+checkout\/ansible\.cfg is ignored, because its folder is world-writable\)$/,
   },
   {
     what: "ANSIBLE_CONFIG of this process, a folder",
     files: { "other/ansible.cfg": cfgWithInventory("hosts.yml"), "checkout/ansible.cfg": cfgWithInventory("/x") },
     environment: { ANSIBLE_CONFIG: "@/other" },
     path: "other/hosts.yml",
-    through: /^which \S+other\/ansible\.cfg names$/,
+    through: /^which is set in \S+other\/ansible\.cfg$/,
   },
   {
     what: "ANSIBLE_CONFIG that is not there",
@@ -81,7 +85,7 @@ export const defaultInventoryCases: Case[] = [
     files: { "checkout/ansible.cfg": cfgWithInventory("/x") },
     environment: { ANSIBLE_INVENTORY: "@/mine" },
     path: "mine",
-    through: /^which ANSIBLE_INVENTORY of pulumi's environment names$/,
+    through: /^which is set by the environment variable ANSIBLE_INVENTORY$/,
   },
 ];
 

@@ -128,32 +128,44 @@ describe("finding an inventory", () => {
   });
 
   const refused: [what: string, make: () => string, why: RegExp][] = [
-    ["a path that does not exist", () => join(folder, "none"), /none is not there$/],
+    ["a path that does not exist", () => join(folder, "none"), /none does not exist$/],
     [
       "UTF-16",
       () => {
         writeFileSync(join(folder, "utf16"), Buffer.from("\ufeff[masters]\nm1\n", "utf16le"));
         return join(folder, "utf16");
       },
-      /utf16 holds zero bytes, as UTF-16 of Windows does, and Ansible cannot read it: save it as UTF-8$/,
+      /utf16 contains NUL bytes, so Ansible cannot read it\. .* UTF-16 on Windows\. Save it as UTF-8$/,
     ],
-    ["an empty folder", () => folder, /has no file that Ansible would read; name a file$/],
-    ["only files that are not read", () => dirname(put("hosts.ini", "")), /\(not read: .*hosts\.ini\); name a file$/],
-    ["a script", () => put("hosts", "#!/bin/sh\necho {}\n", 0o755), /hosts is a script .* not run/],
+    [
+      "an empty folder",
+      () => folder,
+      /has no file that Ansible would read\. Configure a single inventory file instead$/,
+    ],
+    [
+      "only files that are not read",
+      () => dirname(put("hosts.ini", "")),
+      /\(Ansible ignores .*hosts\.ini\)\. Configure a single inventory file instead$/,
+    ],
+    ["a script", () => put("hosts", "#!/bin/sh\necho {}\n", 0o755), /hosts is a dynamic inventory script, .* not run/],
     [
       "a script in a folder",
       () => dirname(put("hosts", "#!/bin/sh\necho {}\n", 0o755)),
-      /hosts is a script .* not run/,
+      /hosts is a dynamic inventory script, .* not run/,
     ],
-    ["a plugin's YAML", () => put("x.aws_ec2.yml", "---\nplugin: aws_ec2\n"), /configuration of an inventory plugin/],
-    ["a large file", () => put("hosts", "#".repeat(4 * 2 ** 20 + 1)), /hosts is larger than 4 MiB/],
+    ["a plugin's YAML", () => put("x.aws_ec2.yml", "---\nplugin: aws_ec2\n"), /configures a dynamic inventory plugin/],
+    [
+      "a large file",
+      () => put("hosts", "#".repeat(4 * 2 ** 20 + 1)),
+      /hosts is too large\. .* 4 MiB for one inventory file/,
+    ],
     [
       "files that are too large in total",
       () => {
         for (let n = 0; n < 5; n += 1) put(`hosts${n}`, "#".repeat(3.9 * 2 ** 20));
         return folder;
       },
-      /or its folder than 16 MiB/,
+      /is too large\. .* 16 MiB for an inventory folder/,
     ],
     [
       "too many files",
@@ -169,7 +181,7 @@ describe("finding an inventory", () => {
         symlinkSync(put("a", "h\n"), join(folder, "b"));
         return folder;
       },
-      /b is .*a once more/,
+      /b is in the inventory twice, because two paths lead to .*\/a\./,
     ],
     [
       "a dangling link",
@@ -178,7 +190,7 @@ describe("finding an inventory", () => {
         symlinkSync("nowhere", join(folder, "b"));
         return folder;
       },
-      /b is not there/,
+      /b does not exist/,
     ],
   ];
   for (const [what, make, why] of refused)
@@ -237,7 +249,7 @@ describe("editing an inventory", () => {
     for (const name of others) assert.ok(existsSync(join(folder, name)), name);
   });
 
-  it("removes nothing if the file has changed since it was read", async () => {
+  it("removes nothing if the file has changed since this run read it", async () => {
     const path = put("hosts", inventoryText(4));
     for (const n of [1, 2, 3]) put(`hosts.before-${run(n)}`, "");
     const [step] = planInventory({ ...world, inventory: await readableInventory(path) }, keeping(1));
@@ -245,7 +257,7 @@ describe("editing an inventory", () => {
     assert.equal(step.surplus.length, 3);
     writeFileSync(path, `${inventoryText(4)}# mine\n`);
     const context = { session: { run: run(4) }, change } as unknown as StepContext;
-    await assert.rejects(replaceInventoryFile(context, step), /changed since it was read/);
+    await assert.rejects(replaceInventoryFile(context, step), /changed since this run read it/);
     assert.equal(readdirSync(folder).length, 4);
   });
 
@@ -297,7 +309,7 @@ describe("files that only openshift-ansible's playbooks read", () => {
     );
     assert.match(
       renderSteps(steps.slice(1, 2)),
-      /openshift-ansible's playbooks read this file, though a bare ansible does/,
+      /openshift-ansible playbooks read this file, although a plain `ansible` command ignores it/,
     );
     await carryOut();
     assert.equal(readFileSync(join(folder, "more.txt"), "utf8"), "[nodes]\nnode-0.example.com\n");
@@ -315,15 +327,15 @@ describe("files that only openshift-ansible's playbooks read", () => {
     const why = await plan().then(() => "", messageOf);
     assert.match(
       why,
-      /playbooks read \S.*\/hosts\.bak too, .*, and would set master-3\.example\.com up again: rename it/,
+      /ignores \S.*\/hosts\.bak, but the openshift-ansible playbooks read it, and would reinstall master-3\.example\.com\. Rename it/,
     );
     const { refusals } = judge({ ...world, inventory: await readableInventory() }, change, stayingAs(change, "master"));
     assert.equal(refusals.filter((message) => message.includes("hosts.bak")).length, 1);
     assert.match(
       (await notes()).join("\n"),
-      /and with that master-9\.example\.com, which no other file has: if that is no/,
+      /This adds master-9\.example\.com, which no other file lists\. If that is not intended/,
     );
-    const command = /`(.*)`$/.exec(why)?.[1] ?? "false";
+    const command = /\n {2}(.*)$/.exec(why)?.[1] ?? "false";
     execFileSync("sh", ["-c", command]);
     assert.equal(readFileSync(join(folder, "hosts.bak.cfg"), "utf8"), `${masters(4)}master-9.example.com\n`);
     await carryOut();
@@ -334,7 +346,7 @@ describe("files that only openshift-ansible's playbooks read", () => {
     put("hosts", masters(4));
     for (const name of ["hosts~", "it's ours.bak"]) put(name, masters(4));
     const why = await plan().then(() => "", messageOf);
-    execFileSync("sh", ["-c", /`(.*)`$/.exec(why)?.[1] ?? "false"]);
+    execFileSync("sh", ["-c", /\n {2}(.*)$/.exec(why)?.[1] ?? "false"]);
     assert.equal((await plan()).length, 1);
   });
 
@@ -342,7 +354,7 @@ describe("files that only openshift-ansible's playbooks read", () => {
     put("hosts", masters(4));
     put("hosts.before-101010-abcdef.orig", masters(4));
     assert.equal((await plan()).length, 1);
-    assert.match((await notes()).join("\n"), /playbooks read .*\.orig too, .* rename it with `mv -n -- /);
+    assert.match((await notes()).join("\n"), /playbooks also read .*\.orig as inventory, .* run `mv -n -- /);
   });
 
   it("plain text is only relevant where Ansible parses it as hosts", { skip: withoutAnsible }, async () => {
@@ -354,7 +366,7 @@ describe("files that only openshift-ansible's playbooks read", () => {
     assert.equal((await plan()).length, 1);
     assert.deepEqual(await notes(), []);
     writeFileSync(readme, "master-3.example.com\nand some words\n");
-    await assert.rejects(plan(), /README\.md too/);
+    await assert.rejects(plan(), /README\.md, but the openshift-ansible playbooks read it/);
     put("hosts", masters(3));
     assert.ok(hostsListedByAnsible(folder, playbookEnvironment).includes("master-3.example.com"));
   });
@@ -425,7 +437,7 @@ describe("host variables next to an inventory", () => {
       assert.ok(!listed.includes("canary") && listed.includes('"other": 3'), listed);
       // An existing file of the same name is not overwritten.
       put("host_vars/alias.yml", "canary: 4\n");
-      await assert.rejects(moveHostVars(context, step), /is there already/);
+      await assert.rejects(moveHostVars(context, step), /already exists/);
       assert.equal(readFileSync(join(at, "alias.yml"), "utf8"), "canary: 4\n");
       assert.deepEqual(
         planInventory({ ...world, inventory: await readableInventory(path, words) }, checkWithAnsible).map(
@@ -469,16 +481,16 @@ describe("checking an edit with ansible-inventory", () => {
   });
 
   const answers: [what: string, program: string, says: object][] = [
-    ["cannot read the inventory", "exit 5", { unanswered: "it cannot read the inventory as it is (exit 5)" }],
+    ["cannot read the inventory", "exit 5", { unanswered: "it cannot read the current inventory (exit status 5)" }],
     [
       "does not print JSON",
       "echo canary",
-      { unanswered: "it cannot read the inventory as it is (its answer is no JSON)" },
+      { unanswered: "it cannot read the current inventory (its output is not valid JSON)" },
     ],
     [
       "cannot read the edited inventory",
       "case $* in *after*) exit 4 ;; esac; echo '{}'",
-      { difference: "it could not read the inventory any more (exit 4)" },
+      { difference: "it cannot read the edited inventory (exit status 4)" },
     ],
     [
       "still lists the host",
@@ -488,12 +500,12 @@ describe("checking an edit with ansible-inventory", () => {
     [
       "loses another host",
       `case $* in *after*) echo '{}' ;; *) echo '{"masters": {"hosts": ["m1"]}}' ;; esac`,
-      { difference: "m1 would leave the group masters" },
+      { difference: "m1 would be removed from the group masters" },
     ],
     [
       "shows a changed variable",
       `case $* in *after*) v=1 ;; *) v=canary ;; esac; printf '{"_meta": {"hostvars": {"m1": {"k": "%s"}}}}' $v`,
-      { difference: "m1 would have another value of k" },
+      { difference: "the value of k would change for m1" },
     ],
   ];
   for (const [what, program, expected] of answers)
@@ -504,11 +516,15 @@ describe("checking an edit with ansible-inventory", () => {
 
   it("a difference causes a refusal, also in Preflight, and a check that could not run causes a note", async () => {
     const inventory = await readableInventory(put("hosts", inventoryText(4)));
-    const no = { ...world, inventory, ansible: { difference: "m1 would leave the group masters" } };
-    assert.throws(() => planInventory(no, change), /ansible-inventory does not agree with the edit: m1 would leave/);
+    const no = { ...world, inventory, ansible: { difference: "m1 would be removed from the group masters" } };
+    assert.throws(
+      () => planInventory(no, change),
+      /`ansible-inventory` does not show the expected result for the edited inventory: m1 would be removed/,
+    );
     assert.equal(
-      judge(no, change, stayingAs(change, "master")).refusals.filter((message) => /does not agree/.test(message))
-        .length,
+      judge(no, change, stayingAs(change, "master")).refusals.filter((message) =>
+        /failed its check with Ansible/.test(message),
+      ).length,
       1,
     );
     const { refusals, notes } = judge(
@@ -517,7 +533,7 @@ describe("checking an edit with ansible-inventory", () => {
       stayingAs(change, "master"),
     );
     assert.deepEqual(
-      [refusals, notes.filter((message) => /ansible-inventory was not asked/.test(message)).length],
+      [refusals, notes.filter((message) => /`ansible-inventory` could not be used/.test(message)).length],
       [[], 1],
     );
   });
@@ -548,17 +564,17 @@ describe("checking an edit with ansible-inventory", () => {
       [
         "the host would not be added",
         `echo '{"etcd": {"hosts": ["master-3.example.com"]}}'`,
-        "master-3.example.com would not be there",
+        "master-3.example.com would still be missing from the inventory",
       ],
       [
         "the host would leave another group",
         `case $* in *after*) echo '{"a": {"hosts": ["master-3.example.com"]}, "c": {"hosts": ["master-3.example.com"]}}' ;; *) echo '{"b": {"hosts": ["master-3.example.com"]}}' ;; esac`,
-        "master-3.example.com would leave the group b",
+        "master-3.example.com would be removed from the group b",
       ],
       [
         "another host would be added with it",
         `case $* in *after*) echo '{"a": {"hosts": ["m9", "master-3.example.com"]}}' ;; *) echo '{}' ;; esac`,
-        "m9 would join the group a",
+        "m9 would be added to the group a",
       ],
     ];
     for (const [what, program, difference] of differences)
@@ -577,7 +593,9 @@ describe("checking an edit with ansible-inventory", () => {
       ...localRunner,
       ask: (script, options) => localRunner.ask(`${sh`PATH=${bin}`}\n${script}`, options),
     };
-    assert.deepEqual(await checkWithAnsible(path, bare), { unanswered: "it is not installed there" });
+    assert.deepEqual(await checkWithAnsible(path, bare), {
+      unanswered: "it is not installed on the machine that has the inventory",
+    });
   });
 });
 

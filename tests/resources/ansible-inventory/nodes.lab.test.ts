@@ -40,7 +40,7 @@ describe("a node that keeps its etcd member", () => {
       return (await checkEditsWithAnsible(machine, worldWithInventory(yaml, {}, "/h.yml"), change)).ansible;
     };
     assert.deepEqual(await answerTo("node-0", "node-1"), {
-      difference: "node-0.example.com would leave the group etcd",
+      difference: "node-0.example.com would be removed from the group etcd",
     });
     assert.deepEqual(await answerTo("[1:2]", "[0:2]"), {
       difference: "node-0.example.com would still be in the group nodes",

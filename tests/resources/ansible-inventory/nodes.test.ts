@@ -27,7 +27,7 @@ it("a node is removed from every group, and the CA holder is moved to the top on
   );
   assert.deepEqual(
     steps.map(({ title }) => title),
-    ["/h: take node-0.example.com out of every group"],
+    ["/h: remove node-0.example.com from every group"],
   );
   assert.equal(textAfter(steps), `${text(withoutNode)}[infra]\n`);
   const { world: four, change: from } = removalPlanOf(4, [3]);
@@ -44,7 +44,7 @@ describe("a node that keeps its etcd member", () => {
     const steps = planInventory(seen, change);
     assert.deepEqual(
       steps.map(({ title }) => title),
-      ["/h: take node-0.example.com out of every group but [etcd]"],
+      ["/h: remove node-0.example.com from every group except [etcd]"],
     );
     assert.equal(textAfter(steps), withoutNode + etcd);
     assert.equal(planInventory(seen, retiringNodes(retiredNode, { moveHostVars: true }))[0]?.do, "move-host-vars");
@@ -64,11 +64,14 @@ it("a node that is not found in the inventory is reported if it has a Node, or i
   const told = (text: string, nodes: HostAddresses): string =>
     notesOf(worldWithInventory(text), retiringNodes(nodes)).join("\n");
   assert.equal(told(inventoryText(3), retiredNode), "");
-  assert.match(told(withoutNode, retiredNode), /has node-0\.example\.com by no name or address, and so no line goes/);
+  assert.match(
+    told(withoutNode, retiredNode),
+    /Could not find node-0\.example\.com in the inventory by name or by address\. .* remove that line manually/,
+  );
   assert.equal(told(withoutNode, { gone: "192.0.2.8" }), "");
   assert.match(
     told(`${withoutNode}w ansible_host="{{ x }}"\n`, { gone: "192.0.2.8" }),
-    /has gone by no name .* of w is a template/,
+    /Could not find gone in the inventory .* of w is a template/,
   );
 });
 
@@ -77,7 +80,7 @@ it("a variable that still refers to a node is reported, in any spelling", () => 
   const isTold = (value: string): boolean =>
     notesOf(worldWithInventory(`${inventoryText(3)}[nodes:vars]\nx=${value}\n`), retiringNodes(retiredNode))
       .join()
-      .includes("still names node-0");
+      .includes("still refers to node-0");
   assert.deepEqual(values.map(isTold), [true, true, true, false]);
 });
 
@@ -98,7 +101,7 @@ describe("many nodes", () => {
     for (const { title } of steps) assert.match(title, /^.{1,200} and 35 more\b/);
     const notes = notesOf(seen, retiringNodes(nodes));
     assert.equal(notes.length, 11);
-    assert.match(notes.at(-1) ?? "", /: 30 more files or folders of host_vars/);
+    assert.match(notes.at(-1) ?? "", /: 30 more files or folders in host_vars/);
   });
 
   // The limit is several times the usual duration. Searching the whole inventory for each node would far exceed it.

@@ -87,10 +87,16 @@ describe("a node leaves while a master is missing", () => {
 
   it("a difference in the removal is refused, but a difference in the return does not block the removal", async () => {
     const { asked: refused } = await askedWith({ difference: "x" });
-    assert.throws(() => ansibleInventory.plan(refused, retiring), /does not agree with the edit: x/);
+    assert.throws(
+      () => ansibleInventory.plan(refused, retiring),
+      /does not show the expected result for the edited inventory: x/,
+    );
     const { asked } = await askedWith({ agrees: true }, { difference: "y" });
     assert.deepEqual(ansibleInventory.plan(asked, retiring), planInventory(state, retiring));
-    assert.match(ansibleInventory.notes(asked, retiring).join(), /does not agree with putting it back: y/);
+    assert.match(
+      ansibleInventory.notes(asked, retiring).join(),
+      /Cannot add .* does not show the expected result for the planned edit: y/,
+    );
   });
 
   const committing = (change: Change): Change => ({
@@ -107,7 +113,9 @@ describe("a node leaves while a master is missing", () => {
   it("one commit has both edits, even after a kill, and never includes someone else's change", () => {
     const plan = (text: string) =>
       ansibleInventory.plan(seen(inGit(file("/h", text, copy), now)), committing(retiring));
-    const subject = new RegExp(`^openshift-masters: ${node} retired; ${m2} put back\n\n- /h: take .*; put .* back`);
+    const subject = new RegExp(
+      `^openshift-masters: ${node} retired; ${m2} restored\n\n- /h: remove .*; restore the lines of `,
+    );
     for (const text of [now, wanted]) {
       const steps = plan(text);
       assert.deepEqual(written(steps), text === now ? [wanted] : []);
@@ -115,7 +123,7 @@ describe("a node leaves while a master is missing", () => {
       assert.match(commitsOf(steps)[0]?.message ?? "", subject);
     }
     assert.deepEqual(plan(`${wanted}# mine\n`), []);
-    assert.throws(() => plan(`${now}# mine\n`), /has changes that are not committed/);
+    assert.throws(() => plan(`${now}# mine\n`), /has uncommitted changes/);
   });
 
   it("a file is edited twice if aliases in a folder need opposite orders, and the next run finishes after any kill", () => {
@@ -195,7 +203,10 @@ describe("a returning master and the [etcd] group", () => {
     const noMember = yaml({ masters: three, etcd: two });
     const state = seen(file("/h.yml", yaml({ masters: two, etcd: two }), noMember));
     assertWrites(state, withMember, noMember);
-    assert.match(ansibleInventory.notes(state, withMember).join(), /^master-2\S+ works and is not in \[etcd\]/);
+    assert.match(
+      ansibleInventory.notes(state, withMember).join(),
+      /^master-2\S+ is a configured master, but is missing from \[etcd\]/,
+    );
   });
 
   it("a master counts as missing from [etcd] only if it has an etcd member", () => {
@@ -208,13 +219,13 @@ describe("a returning master and the [etcd] group", () => {
       "[etcd] has all masters as a child group",
       ini({ masters: two, "etcd:children": ["masters"] }),
       ini({ masters: three, "etcd:children": ["masters"] }),
-      /would put it into \[etcd\] too/,
+      /would also add it to \[etcd\]/,
     ],
     [
       "only its line in [etcd] has its login",
       ini({ masters: two, etcd: two }),
       ini({ masters: three, etcd: [...two, `${m2} ansible_user=ops`] }),
-      /only its former line in \[etcd\] sets ansible_user/,
+      /its variable ansible_user\. Only its old line in \[etcd\] sets/,
     ],
   ] as const)
     it(`a master without an etcd member is reported if ${what}`, () => {

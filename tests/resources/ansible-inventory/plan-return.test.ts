@@ -38,7 +38,7 @@ describe("a working master that is missing from the inventory", () => {
     assert.deepEqual(texts(steps), [["/srv/hosts", before]]);
     assert.match(
       steps[0]?.title ?? "",
-      /^\/srv\/hosts: put master-1\.example\.com back, which works and is declared, with its lines of \/srv\/hosts\.before-101010-abcdef\.orig$/,
+      /^\/srv\/hosts: restore the lines of the configured master master-1\.example\.com from \/srv\/hosts\.before-101010-abcdef\.orig$/,
     );
     assert.deepEqual(ansibleInventory.plan(steps.reduce(worldAfter, state), change), []);
   });
@@ -73,7 +73,10 @@ describe("a working master that is missing from the inventory", () => {
     const state = worldWithCopies(`[masters]\n${m(2)}\n`, [both]);
     const steps = planInventoryReturn(state, change);
     assert.deepEqual(texts(steps), [["/srv/hosts", both]]);
-    assert.match(steps[0]?.title ?? "", /put master-0\.example\.com, master-1\.example\.com back, which work and are/);
+    assert.match(
+      steps[0]?.title ?? "",
+      /restore the lines of the configured masters master-0\.example\.com, master-1\.example\.com from/,
+    );
     // The lifecycle requires an empty plan after the steps have run.
     assert.deepEqual(planInventoryReturn(steps.reduce(worldAfter, state), change), []);
   });
@@ -81,7 +84,10 @@ describe("a working master that is missing from the inventory", () => {
   it("is restored even if another master cannot be", () => {
     const state = worldWithCopies(`[masters]\n${m(2)}\n`, [`[masters]\n${m(1)} k=v\n${m(2)}\n`]);
     assert.deepEqual(texts(planInventoryReturn(state, change)), [["/srv/hosts", `[masters]\n${m(1)} k=v\n${m(2)}\n`]]);
-    assert.match(ansibleInventory.notes(state, change).join(), /^master-0\.example\.com works .* no kept copy has it/);
+    assert.match(
+      ansibleInventory.notes(state, change).join(),
+      /^master-0\.example\.com is a configured master, .* No backup copy of the inventory lists it/,
+    );
   });
 
   const yaml = (lines: readonly string[]) => `masters:\n  hosts:\n${lines.map((line) => `    ${line}\n`).join("")}`;
@@ -134,11 +140,11 @@ describe("a working master that is missing from the inventory", () => {
 
   it("is not restored if Ansible disagrees with the edit", () => {
     const state = inYaml(yaml([m0, m2]), yaml([m0, m1, m2]));
-    const no = { difference: "m9 would leave the group masters", back: [m(1)] };
+    const no = { difference: "m9 would be removed from the group masters", back: [m(1)] };
     assert.deepEqual(ansibleInventory.plan({ ...state, ansible: no }, change), []);
     assert.match(
       ansibleInventory.notes({ ...state, ansible: no }, change).join(),
-      /^master-1.* does not agree .* m9 would/,
+      /^Cannot add master-1.* does not show the expected result .* m9 would/,
     );
     // A difference that Ansible reports for a removal does not affect the return.
     assert.equal(ansibleInventory.plan({ ...state, ansible: { difference: "m9" } }, change).length, 1);
@@ -148,7 +154,10 @@ describe("a working master that is missing from the inventory", () => {
     const state = worldWithCopies(`${without1}[lb]\n${m(3)}\n`, [before]);
     const steps = ansibleInventory.plan(state, removing);
     assert.deepEqual(texts(steps), [["/srv/hosts", `${before}[lb]\n`]]);
-    assert.match(steps[0]?.title ?? "", /: take master-3\S+ out of every group; put master-1\S+ back/);
+    assert.match(
+      steps[0]?.title ?? "",
+      /: remove master-3\S+ from every group; restore the lines of the configured master master-1/,
+    );
     assert.deepEqual(ansibleInventory.plan(steps.reduce(worldAfter, state), removing), []);
   });
 
@@ -165,17 +174,17 @@ describe("a working master that is missing from the inventory", () => {
     [
       "a master that no copy lists",
       worldWithCopies(without1, [without1]),
-      /works and is not in \[masters\] .*, and no kept copy has it/,
+      /is missing from \[masters\] .* No backup copy of the inventory lists it/,
     ],
     [
       "a master whose section is gone",
       worldWithCopies(`[masters]\n${m(0)}\n${m(2)}\n`, [before]),
-      /\[etcd\] is no longer in the inventory/,
+      /in the group \[etcd\], .* That section no longer exists/,
     ],
     [
       "a master in a YAML inventory that was reindented",
       inYaml(yaml([m0, m2]).replaceAll("  ", "   "), yaml([m0, m1, m2])),
-      /is now indented otherwise, so .*; put it back by hand, where the former file has it: masters \(line 4\)$/,
+      /is now indented differently\. Add the host manually .* earlier version of the file: masters \(line 4\)\.$/,
     ],
     ["a master in an inventory that cannot be parsed", worldWithCopies("[masters\n", [before]), undefined],
     ["a master in an inventory that cannot be read", { ...world, inventory: { unreachable: "no" } }, undefined],

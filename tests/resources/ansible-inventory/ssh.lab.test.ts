@@ -136,7 +136,7 @@ describe("an inventory folder on another host", () => {
     const { notes } = judge({ ...world, inventory: facts }, remoteChange(removing), mastersOf(4));
     assert.match(
       notes.join("\n"),
-      /^admin\.example\.com: .*group_vars\/OSEv3\.yml names a host that leaves \(line 2\)/m,
+      /^admin\.example\.com: .*group_vars\/OSEv3\.yml refers to a host being retired \(line 2\)/m,
     );
     // The git status is only collected for a local inventory.
     assert.deepEqual(
@@ -182,7 +182,10 @@ describe("an inventory folder on another host", () => {
     const change = remoteChange(removing);
     const steps = await planRemote(change);
     put("01-masters", `${mastersIni(4)}# mine\n`);
-    await assert.rejects(applyRemote(steps, change, testRunName(1)), /admin\.example\.com.*changed since it was read/s);
+    await assert.rejects(
+      applyRemote(steps, change, testRunName(1)),
+      /admin\.example\.com.*changed since this run read it/s,
+    );
     assert.equal(get("01-masters"), `${mastersIni(4)}# mine\n`);
   });
 

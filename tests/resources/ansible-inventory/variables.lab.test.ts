@@ -102,8 +102,11 @@ ansible_private_key_file: !vault |\n  $ANSIBLE_VAULT;1.1;AES256\n  3031\n`;
     become: true,
     bastion: { host: "b", user: "j" },
   });
-  assert.match(hostsIn(own)[0]?.notTaken.join() ?? "", /ansible_private_key_file, which is encrypted/);
-  assert.match(adoptionWith(own).notes.join("\n"), /group_vars\/all\.yml sets a variable a second time in line 5/);
+  assert.match(
+    hostsIn(own)[0]?.notTaken.join() ?? "",
+    /ansible_private_key_file from Ansible, because it is encrypted/,
+  );
+  assert.match(adoptionWith(own).notes.join("\n"), /group_vars\/all\.yml sets a variable more than once \(line 5\)/);
 });
 
 it(
@@ -117,15 +120,15 @@ it(
     const { refusals, notes } = adoptionWith(locked);
     assert.match(
       refusals.join("\n"),
-      /^master-3\S+ is declared and not in .*ocp-m3\.yml \(encrypted by ansible-vault\)/,
+      /^master-3\S+ is missing from \[masters\] .*ocp-m3\.yml \(encrypted by ansible-vault\)/,
     );
-    assert.match(notes.join("\n"), /ocp-m3 .* may be master-3\.example\.com/);
+    assert.match(notes.join("\n"), /ocp-m3 .* may be another name for master-3\.example\.com/);
     assert.doesNotMatch(notes.join("\n"), /host-gone/);
     const { world, change } = removalPlanOf(4, [3]);
     const leaving = preflightTexts({ ...world, inventory: locked }, change, mastersOf(4));
     assert.match(
       leaving.notes.join("\n"),
-      /has master-3\S+ by no name or address, and the variables in \S+ocp-m3\.yml/,
+      /Could not find master-3\S+ in the inventory by name or by address\. Could not read the Ansible variables in \S+ocp-m3\.yml/,
     );
     putInHome({ password: '#!/bin/sh\necho "$VAULT_WORD"\n' });
     chmodSync("password", 0o700);
@@ -159,7 +162,7 @@ it("an unreadable file is reported with the cause but never quoted, and the othe
   });
   const { refusals, notes } = adoptionWith(await fromFiles());
   assert.deepEqual(refusals, []);
-  assert.match(notes.join("\n"), /\/a \(line 2 is not .*\/b \(.*UTF-16.*\/c \(.*larger than 4 MiB/);
+  assert.match(notes.join("\n"), /\/a \(line 2 is not .*\/b \(.*UTF-16.*\/c \(.*total more than 4 MiB/);
   assert.doesNotMatch(notes.join("\n"), /canary/);
 });
 
@@ -204,5 +207,8 @@ it("an address that group_vars assign to several hosts does not cause any of the
   putInHome({ hosts: aliasLines(4), "group_vars/all": `ansible_host: ${masterAddress(3)}` });
   const { world, change } = removalPlanOf(4, [3]);
   for (const inventory of [await fromFiles(), await withAnsible()])
-    assert.throws(() => planInventory({ ...world, inventory }, change), /it cannot be told which is master-3/);
+    assert.throws(
+      () => planInventory({ ...world, inventory }, change),
+      /Could not determine which inventory host is master-3/,
+    );
 });

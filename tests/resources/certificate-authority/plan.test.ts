@@ -86,11 +86,11 @@ describe("the first master leaves", () => {
     const [first, last] = [steps[0], steps[3]];
     assert.equal(
       first?.title,
-      "take over OpenShift's CA (ca.serial.txt), serial 1F, from master-0.example.com (/etc/origin/master/ca.serial.txt); proved by a throw-away certificate",
+      "copy OpenShift's CA (ca.serial.txt) with serial 1F to this host from master-0.example.com (/etc/origin/master/ca.serial.txt), and sign a test certificate",
     );
     assert.equal(
       last?.title,
-      "take over etcd's CA (/etc/etcd/ca), serial 0A, from master-0.example.com (/etc/etcd/ca); proved by a throw-away certificate",
+      "copy etcd's CA (/etc/etcd/ca) with serial 0A to this host from master-0.example.com (/etc/etcd/ca), and sign a test certificate",
     );
     assert.match(last.commands?.join("\n") ?? "", /openssl ca .*\n.*mv .*generated_certs; mv .*\/etc\/etcd\/ca$/);
   });
@@ -215,14 +215,17 @@ describe("choosing the source and the target of a hand-over", () => {
     const step = planCaHandOvers(withCaHolders(world, { 0: [caFactsAt(slip, "0A")] }), change)[0];
     assert.ok(step?.do === "hand-over");
     assert.equal(step.place, slip);
-    assert.match(step.title, /from master-0\.example\.com \(\/etc\/origin\/master\/etc\/etcd\/ca\);/);
+    assert.match(step.title, /from master-0\.example\.com \(\/etc\/origin\/master\/etc\/etcd\/ca\),/);
   });
   it("the step reports the serial that it replaces", () => {
     const state = withCaHolders(world, {
       0: [caFactsAt(etcdSerialPath, "0A")],
       1: [caFactsAt(etcdSerialPath, "09")],
     });
-    assert.match(planCaHandOvers(state, change)[0]?.title ?? "", /, in place of serial 09, which is kept; proved/);
+    assert.match(
+      planCaHandOvers(state, change)[0]?.title ?? "",
+      /, keep a copy of the existing one \(serial 09\), and sign/,
+    );
   });
   it("if a holder in the middle leaves and serials are equal, the first host in the inventory is the source", () => {
     const middle = removalPlanOf(4, [2]);
@@ -318,7 +321,7 @@ describe("the holder is gone", () => {
     assert.match(
       steps[0]?.title ?? "",
       new RegExp(
-        `from the archive /srv/backups/2026-11-22\\.tar\\.gz of master-0\\.example\\.com, taken 2026-11-22T10:00:00\\.000Z, sha256 ${sha256OfText(days[0]).slice(0, 12)}; proved`,
+        `from the archive /srv/backups/2026-11-22\\.tar\\.gz of master-0\\.example\\.com \\(taken 2026-11-22T10:00:00\\.000Z, sha256 ${sha256OfText(days[0]).slice(0, 12)}\\), and sign`,
       ),
     );
   });
@@ -388,7 +391,9 @@ describe("a refused hand-over is not planned", () => {
     assert.throws(
       () => planCaHandOvers(state, fourth.change),
       (error) =>
-        error instanceof Refusal && !(error instanceof FactsUnavailable) && /is not the cluster's/.test(error.message),
+        error instanceof Refusal &&
+        !(error instanceof FactsUnavailable) &&
+        /The cluster does not trust/.test(error.message),
     );
   });
 });
@@ -433,7 +438,7 @@ describe("the notes that `read` reports", () => {
   it("reports a lost CA", () =>
     assert.deepEqual(
       caDriftNotes(withMaster(world, master(0), { authority: [caFactsAt(etcdSerialPath, "0A")] }), change, recorded),
-      [`${master(0)} held OpenShift's CA (ca.serial.txt) and has it no more: no declared master has it`],
+      [`${master(0)} no longer has OpenShift's CA (ca.serial.txt). No configured host has this CA.`],
     ));
   it("reports a CA that was moved manually", () =>
     assert.deepEqual(
@@ -442,7 +447,7 @@ describe("the notes that `read` reports", () => {
         change,
         recorded,
       ),
-      [`${master(0)} held etcd's CA (/etc/etcd/ca) and has it no more: it is on ${master(2)} now`],
+      [`${master(0)} no longer has etcd's CA (/etc/etcd/ca). This CA is now on ${master(2)}.`],
     ));
   it("treats a CA without its key as lost", () =>
     assert.equal(
@@ -464,7 +469,7 @@ describe("the notes that `read` reports", () => {
     });
     assert.match(
       caDriftNotes(state, change, recorded).join("\n"),
-      /^etcd's CA .* is not one but several: master-0.*; master-2.*$/,
+      /^The copies of etcd's CA .* have different certificates\. Found: \S+ on master-0.*, \S+ on master-2.*$/,
     );
     assert.deepEqual(
       caDriftNotes(withMaster(world, master(2), { authority: [caFactsAt(etcdSerialPath, "01")] }), change, recorded),

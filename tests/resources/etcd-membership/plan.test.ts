@@ -280,18 +280,26 @@ describe("the titles of the steps", () => {
     const [first, second] = planMembership(title(healthyWorld(count, leavingHostNames(change), last)), change);
     return [first?.title ?? "", second?.title ?? ""];
   };
-  it("for an etcd 3.2 leader, the title explains why its pod is stopped and what is awaited", () =>
+  it("for an etcd 3.2 leader, the step says what is awaited, and its note explains why the pod is stopped", () => {
+    const [stop] = planMembership(three(healthyWorld(4, [master(3)], 3)), removalPlanOf(4, [3], all).change);
     assert.equal(
-      title(three)[0],
-      "etcd pod off before its member is removed, since it leads and etcd 3.2.32 has no move-leader: etcd.yaml to disabled/, until port 2379 is closed and another member leads; the API may answer up to 10 s late meanwhile",
-    ));
-  it("for an etcd 3.2 leader with too few other members, the title says that the removal ends its leadership", () =>
+      stop?.title,
+      "stop the etcd pod (move etcd.yaml to disabled/) and wait until port 2379 is closed and another member is the leader",
+    );
+    assert.deepEqual(stop.notes, [
+      "This member is the leader and etcd 3.2.32 does not support move-leader, so it is stopped before it is removed. API requests may be delayed by up to 10 s.",
+    ]);
+  });
+  it("for an etcd 3.2 leader with too few other members, the title says that the leader is removed", () =>
     assert.match(
       title(three, 2)[0] ?? "",
-      /^remove etcd member 91bc3c398fb3c146 \(.*\), which ends its leadership; judged anew right before, then prove 1 healthy member$/,
+      /^check again that it is safe, remove etcd member 91bc3c398fb3c146 \(.*\), which is the leader, and verify 1 healthy member$/,
     ));
   it("for an etcd 3.4 leader, the title shows the next leader", () =>
-    assert.equal(title(four)[0], `move etcd's leadership from ${master(3)} to member ${memberIdOf(0)} (${master(0)})`));
+    assert.equal(
+      title(four)[0],
+      `transfer etcd leadership from ${master(3)} to member ${memberIdOf(0)} (${master(0)})`,
+    ));
   it("the step that stops the leader shows the commands that disable the pod", () => {
     const { change } = removalPlanOf(4, [3]);
     const [stop] = planMembership(three(healthyWorld(4, [master(3)], 3)), change);
@@ -323,7 +331,7 @@ describe("retiring one of four masters", () => {
     assert.equal(removal.member, memberIdOf(3));
     assert.match(removal.title, /, https:\/\/192\.168\.55\.21:2380\)/);
     assert.deepEqual(removal.commands, [`etcdctl member remove ${memberIdOf(3)}`]);
-    assert.match(removal.title, /\); judged anew right before, then prove 3 healthy members$/);
+    assert.match(removal.title, /^check again that it is safe, .*\), and verify 3 healthy members$/);
     assert.deepEqual([pod.manifest, pod.port, pod.lease], ["etcd.yaml", 2379, false]);
     for (const [n, step] of edits.entries()) {
       assert.ok(step.do === "edit");
@@ -346,7 +354,10 @@ describe("retiring one of four masters", () => {
       () => planMembership(lost1, change),
       (error) => {
         assert.ok(error instanceof Refusal && !(error instanceof FactsUnavailable));
-        assert.match(error.message, /^refusing to remove a member while survivor master-1/);
+        assert.match(
+          error.message,
+          /^It is not safe to remove the etcd member\.\n- The remaining etcd member master-1/,
+        );
         return true;
       },
     ));
@@ -367,7 +378,10 @@ describe("matching etcd members to hosts", () => {
     );
     assert.equal(memberOfHost(master(3), change, unstarted)?.id, memberIdOf(3));
     const steps = planMembership(withEtcd(world, { members: unstarted }), change);
-    assert.match(steps[0]?.title ?? "", new RegExp(`^remove etcd member ${memberIdOf(3)} \\(unstarted, `));
+    assert.match(
+      steps[0]?.title ?? "",
+      new RegExp(`^check again that it is safe, remove etcd member ${memberIdOf(3)} \\(unstarted, `),
+    );
   });
   it("matches by name if no peer URL matches", () => {
     const elsewhere = members.map((member, n) =>
@@ -383,7 +397,10 @@ describe("matching etcd members to hosts", () => {
   });
   it("refuses if two members match, and reports both ids", () => {
     const twice = [...members, { ...members[3], id: "abc", name: "again" } as (typeof members)[number]];
-    const refusal = { name: "Refusal", message: new RegExp(`2 etcd members fit ${master(3)}: ${memberIdOf(3)}, abc;`) };
+    const refusal = {
+      name: "Refusal",
+      message: new RegExp(`2 etcd members match ${master(3)}, .* ids are ${memberIdOf(3)}, abc\\.`),
+    };
     assert.throws(() => memberOfHost(master(3), change, twice), refusal);
     assert.deepEqual(
       matchingMembers(master(3), change, twice).map(({ id }) => id),
@@ -418,7 +435,7 @@ describe("when the etcd leader leaves", () => {
   it("refuses, like Preflight, if a remaining member is unhealthy", () =>
     assert.throws(() => planMembership(withEtcd(world, { healthy: false }, master(0)), change), {
       name: "Refusal",
-      message: `refusing to remove a member while survivor ${master(0)} (${memberIdOf(0)}) is not healthy: repair it first`,
+      message: `It is not safe to remove the etcd member.\n- The remaining etcd member ${master(0)} (${memberIdOf(0)}) is not healthy. An etcd member can only be removed while all remaining members are healthy and can vote. Repair this etcd member first.`,
     }));
   it("reports an alarm and unacknowledged risks in the same refusal", () => {
     const { world: three, change } = removalPlanOf(3, [2]);
@@ -426,7 +443,7 @@ describe("when the etcd leader leaves", () => {
     assert.throws(() => planMembership(state, change), {
       name: "Refusal",
       message:
-        /master-1\.example\.com \(91bc3c398fb3c146\) has an alarm \(NOSPACE\).*; `below-three-masters` .*; `even-members` /,
+        /master-1\.example\.com \(91bc3c398fb3c146\) has an active alarm: NOSPACE.*\n- .*`below-three-masters`\.\n- .*`even-members`\.$/,
     });
   });
 });

@@ -190,7 +190,7 @@ describe("a test restore", { skip }, () => {
       seconds: number;
     };
     assert.deepEqual(rest, { rehearsed: true, where: "this machine", etcd: version, keys: 6, revision: good.revision });
-    assert.deepEqual(lines, [`restoring the snapshot into a scratch etcd ${version} on this machine`]);
+    assert.deepEqual(lines, [`restoring the snapshot into a temporary etcd ${version} on this machine, as a test`]);
     assert.ok(seconds > 0 && seconds < 30);
     t.diagnostic(`${good.bytes.length} bytes in ${seconds} s`);
   });
@@ -203,7 +203,7 @@ describe("a test restore", { skip }, () => {
     const empty = { bytes, revision: "1", keys: 0, total: 0 };
     await assert.rejects(
       testRestore(testRestoreOptionsFor(empty, { keys: 1 })),
-      failsWith(/has 0 keys at revision 1, the live cluster had 1;/),
+      failsWith(/has 0 keys at revision 1, but the live cluster had 1\./),
     );
   });
 
@@ -251,48 +251,48 @@ describe("a test restore", { skip }, () => {
     [
       "keys that are not the live cluster's",
       (s) => ({ keys: s.keys + 1 }),
-      /^rehearsing the restore of the snapshot on this machine failed: the restored etcd has 6 keys at revision \d+, the live cluster had 7; this snapshot would not bring the cluster back; take it again/,
+      /^Test-restoring the etcd snapshot on this machine failed: the restored etcd has 6 keys at revision \d+, but the live cluster had 7\. This snapshot is not usable for restoring the cluster\. Take the snapshot again/,
     ],
     [
       "a revision before the snapshot's own",
       (s) => ({ revision: String(BigInt(s.revision) - 1n), keys: s.keys + 1 }),
-      /the restored etcd is at revision \d+, the snapshot at \d+;/,
+      /the restored etcd is at revision \d+, but the snapshot was taken at revision \d+\./,
     ],
     [
       "a revision that it does not hold",
       (s) => ({ revision: String(BigInt(s.revision) + 1n) }),
-      /exit 4; [^]*required revision is a future revision[^]*does not hold revision \d+/,
+      /exit code 4\. [^]*required revision is a future revision[^]*does not have revision \d+/,
     ],
     [
       "a snapshot truncated in transit",
       (s) => ({ open: () => Readable.from([s.bytes.subarray(0, 5000)]) }),
-      /5000 bytes of sha256 .* came, expected were \d+ of/,
+      /got 5000 bytes with SHA-256 .*, but expected \d+ bytes/,
     ],
-    ["no data received", () => ({ open: () => Readable.from([]) }), /0 bytes of sha256/],
+    ["no data received", () => ({ open: () => Readable.from([]) }), /got 0 bytes with SHA-256/],
     [
       "more data than announced",
       (s) => ({ open: () => Readable.from(Array.from({ length: 900 }, () => s.bytes)) }),
-      /: exit 1; [^]*bytes of sha256/,
+      /: exit code 1\. [^]*bytes with SHA-256/,
     ],
     [
       "a bit flipped in transit",
       (s) => ({ open: () => Readable.from([flipped(s)]) }),
-      /bytes of sha256 .* came, expected were/,
+      /bytes with SHA-256 .*, but expected/,
     ],
     [
       "a bit flipped before it was hashed",
       (s) => ({ open: () => Readable.from([flipped(s)]), sha256: sha256(flipped(s)) }),
-      /exit 3; etcd \S+ did not restore the snapshot of an etcd \S+: take the snapshot again[^]*sha256[^]*restoring failed with exit/,
+      /exit code 3\. etcd \S+ could not restore a snapshot from etcd \S+\. Take the snapshot again[^]*sha256[^]*restore failed with exit/,
     ],
     [
       "data that is not a snapshot",
       () => ({ open: () => Readable.from([Buffer.alloc(4096)]), bytes: 4096, sha256: sha256(Buffer.alloc(4096)) }),
-      /exit 3; /,
+      /exit code 3\. /,
     ],
     [
       "a source that cannot be read",
       () => ({ open: () => createReadStream(join(folder, "nowhere")) }),
-      /what was to be sent to it could not be read \(ENOENT.*, so it was ended/,
+      /the command was stopped because its input could not be read: ENOENT/,
     ],
   ];
   const flipped = ({ bytes }: Snapshot): Buffer => {
@@ -307,14 +307,14 @@ describe("a test restore", { skip }, () => {
   test("refuses a snapshot of another cluster", async () => {
     const other = await snapshotOf(4);
     const of = testRestoreOptionsFor(other, { keys: good.keys });
-    await assert.rejects(testRestore(of), failsWith(/has 4 keys at revision \d+, the live cluster had 6/));
+    await assert.rejects(testRestore(of), failsWith(/has 4 keys at revision \d+, but the live cluster had 6/));
   });
 
   test("refuses if there is too little disk space, and reports the sizes", () =>
     assert.rejects(
       testRestore(testRestoreOptionsFor(good, { on: withEditedScripts((s) => s.replace('echo "$k"', "echo 7")) })),
       failsWith(
-        /on here failed: exit 1; mend what[^]*scratches has 7 KiB free, and three times the snapshot and 192 MiB are wanted, \d+ KiB/,
+        /on here failed: exit code 1\. Fix the problem in the last line[^]*scratches: 7 KiB is free, but the test restore needs \d+ KiB \(three times the snapshot size plus 192 MiB\)/,
       ),
     ));
 
@@ -330,7 +330,7 @@ describe("a test restore", { skip }, () => {
     await assert.rejects(
       testRestore(testRestoreOptionsFor(good, { clusterVersion: "3.50.2" })),
       failsWith(
-        /exit 3; etcd 3\.99\.1 did not restore the snapshot of an etcd 3\.50\.2: put an etcd 3\.50 there, or set backup\.rehearsal to false; last lines:\n {2}\| unknown storage version/,
+        /exit code 3\. etcd 3\.99\.1 could not restore a snapshot from etcd 3\.50\.2\. Install etcd 3\.50 on that machine, or set `backup\.rehearsal` to `false` to skip the test restore\. Last lines of output:\n {2}\| unknown storage version/,
       ),
     );
   });
@@ -347,13 +347,15 @@ describe("a test restore", { skip }, () => {
     };
 
     test("reports that there is no etcd on PATH or in the folders for manual installs", async () =>
-      assert.deepEqual(await why("/nowhere relative"), { why: "no etcd on this machine: install etcd 3.4 or later" }));
+      assert.deepEqual(await why("/nowhere relative"), {
+        why: "etcd was not found on this machine. Install etcd 3.4 or later on this machine",
+      }));
     test("rejects an older etcd, whose version is queried with a clean environment", async () => {
       const bin = fake("etcd", `[ -z "$ETCD_NAME" ] || exit 1; echo "etcd Version: 3.3.1"; echo "Git SHA: 1.2.3"`);
       process.env["ETCD_NAME"] = "x";
       try {
         assert.deepEqual(await why(bin), {
-          why: "etcd 3.3.1 on this machine is older than the cluster's 3.4.23: install etcd 3.4 or later on this machine",
+          why: "etcd 3.3.1 on this machine is older than the cluster's etcd 3.4.23. Install etcd 3.4 or later on this machine",
         });
       } finally {
         delete process.env["ETCD_NAME"];
@@ -366,12 +368,14 @@ describe("a test restore", { skip }, () => {
     test("skips the test restore and says so if this machine's etcd is too old", async () =>
       assert.deepEqual(await testRestore(testRestoreOptionsFor(good, { clusterVersion: "3.98.0" })), {
         rehearsed: false,
-        why: `etcd ${version} on this machine is older than the cluster's 3.98.0: install etcd 3.98 or later on this machine, or set backup.rehearsal.host to a machine that has it`,
+        why: `etcd ${version} on this machine is older than the cluster's etcd 3.98.0. Install etcd 3.98 or later on this machine, or set backup.rehearsal.host to a machine that has a suitable etcd`,
       }));
     test("fails if the configured host has no etcd", () =>
       assert.rejects(
         testRestore(testRestoreOptionsFor(good, { on: withEditedScripts(only("/nowhere")) })),
-        failsWith(/on here failed: no etcd on here: install etcd \d\.\d or later; or take backup\.rehearsal out/),
+        failsWith(
+          /on here failed: etcd was not found on here\. Install etcd \d\.\d or later on here\. Alternatively, remove `backup\.rehearsal`/,
+        ),
       ));
   });
 
@@ -487,7 +491,7 @@ describe("a test restore", { skip }, () => {
       prependToPath(programs);
       const none = Buffer.alloc(4096);
       const order = testRestoreOptionsFor({ ...snapshot, bytes: none }, { clusterVersion: old });
-      return assert.rejects(testRestore(order), failsWith(/exit 3; /));
+      return assert.rejects(testRestore(order), failsWith(/exit code 3\. /));
     });
   });
 
@@ -497,7 +501,7 @@ describe("a test restore", { skip }, () => {
   ] as const)
     test(`the limit of ${what} is enforced`, async () => {
       const on = withEditedScripts((s) => s.replace(limit, small));
-      await assert.rejects(testRestore(testRestoreOptionsFor(good, { on })), failsWith(/exit [34]; /));
+      await assert.rejects(testRestore(testRestoreOptionsFor(good, { on })), failsWith(/exit code [34]\. /));
     });
 
   test("stops an etcd that hangs in time", async () => {
@@ -508,7 +512,7 @@ describe("a test restore", { skip }, () => {
     const on = withEditedScripts((s) => s.replace("part 60 ", "part 2 "));
     await assert.rejects(
       testRestore(testRestoreOptionsFor(good, { on })),
-      failsWith(/exit 4; [^]*etcd did not answer within/),
+      failsWith(/exit code 4\. [^]*etcd did not respond within/),
     );
     assert.ok(Date.now() - started < 10_000);
   });
@@ -517,7 +521,10 @@ describe("a test restore", { skip }, () => {
     const hangs = `case "$*" in *restore*) trap '' TERM; while :; do sleep 1; done ;; esac; exec /usr/bin/etcdctl "$@"`;
     prependToPath(fake("etcdctl", hangs));
     const on = withEditedScripts((s) => s.replace("part 120 ", "part 1 "));
-    await assert.rejects(testRestore(testRestoreOptionsFor(good, { on })), failsWith(/exit 3; [^]*restoring/));
+    await assert.rejects(
+      testRestore(testRestoreOptionsFor(good, { on })),
+      failsWith(/exit code 3\. [^]*the snapshot restore/),
+    );
     await untilFound(() => processesWith("snapshot restore").length === 0);
   });
 
@@ -531,7 +538,7 @@ describe("a test restore", { skip }, () => {
     };
     await assert.rejects(
       testRestore(testRestoreOptionsFor(good, { on })),
-      failsWith(/not finished within 2 s, so it was ended/),
+      failsWith(/timed out \(limit: 2 s\) and was stopped/),
     );
   });
 

@@ -103,7 +103,7 @@ describe("a snapshot", { skip }, () => {
     assert.notEqual(record.keys, record.liveKeys, "status counts something else");
     assert.match(
       lines.join("\n"),
-      /master-1\.example\.com: restored on this machine by etcd \S+ in \S+ s: 8 keys at revision \d+, as in the live cluster/,
+      /master-1\.example\.com: test restore passed on this machine with etcd \S+ in \S+ s: 8 keys at revision \d+, the same as in the live cluster/,
     );
     const manifest = JSON.parse(readFileSync(manifestPath(record.archive), "utf8")) as Record<string, unknown>;
     const [id = "", , name, peer] = live.ctl(3, "member", "list").trim().split(", ");
@@ -119,7 +119,7 @@ describe("a snapshot", { skip }, () => {
     const record = await takeSnapshot(host, order("quiet", { rehearsal: "nowhere", log: (text) => lines.push(text) }));
     assert.deepEqual(record.rehearsal, { rehearsed: false, why: "backup.rehearsal is false" });
     assert.match(readFileSync(manifestPath(record.archive), "utf8"), /"why":"backup\.rehearsal is false"/);
-    assert.match(lines.join("\n"), /the restore is NOT rehearsed: backup\.rehearsal is false/);
+    assert.match(lines.join("\n"), /SKIPPED the test restore of the snapshot: backup\.rehearsal is false/);
   });
 
   test("whose revision was compacted before it was counted is taken again, once", async () => {
@@ -127,11 +127,11 @@ describe("a snapshot", { skip }, () => {
     const lines: string[] = [];
     const record = await takeSnapshot(host, order("again", { log: (text) => lines.push(text) }));
     assert.equal(record.liveKeys, 8);
-    assert.match(lines.join("\n"), /has compacted the snapshot's revision .*taking it again/);
+    assert.match(lines.join("\n"), /taking the snapshot again, because etcd compacted its revision/);
     compact(2);
     await assert.rejects(
       takeSnapshot(host, order("never")),
-      /counting etcd's keys on master-1\.example\.com failed: .*compacted before it could be done, twice/,
+      /Counting etcd's keys on master-1\.example\.com failed: .*compacted the snapshot's revision before the keys could be counted, in both attempts/,
     );
     assert.deepEqual(named("never"), []);
     assert.ok(!existsSync(compactions) || readFileSync(compactions, "utf8") === "");
@@ -146,7 +146,7 @@ describe("a snapshot", { skip }, () => {
     };
     await assert.rejects(
       takeSnapshot(host, order("wrong", { rehearsal: lying })),
-      /has 7 keys at revision \d+, the live cluster had 8/,
+      /has 7 keys at revision \d+, but the live cluster had 8/,
     );
     assert.deepEqual(named("wrong"), []);
     assert.deepEqual(readdirSync(live.data), ["member"]);

@@ -27,7 +27,7 @@ describe("retiring one of four masters", () => {
       endpoint: "https://192.168.55.13:2379",
       via: "host",
     });
-    assert.match(title, /revision 9007199254741002 or later, and of the v2 store/);
+    assert.match(title, /revision 9007199254741002 or later, back up the v2 store/);
     assert.match(commands?.join("") ?? "", /^etcdctl --endpoints https:\/\/192\.168\.55\.13:2379 snapshot save/);
   });
 });
@@ -43,14 +43,14 @@ describe("the source and the description of the snapshot", () => {
   it("refuses if no remaining member is healthy", () =>
     assert.throws(() => planSnapshot(withEtcd(world, { healthy: false }), change), {
       name: "Refusal",
-      message: /no healthy surviving etcd member/,
+      message: /No remaining host has a healthy etcd member/,
     }));
   const last = (state: World, over: Change = change) => planSnapshot(state, over).at(-1) ?? assert.fail();
   const manifest = (endpoint: string) => withFile(world, master(2), "manifest", () => etcdManifestText(endpoint));
   it("uses the endpoint from the etcd manifest", () => {
     const step = last(manifest("https://master-2.example.com:4001"));
     assert.ok(step.do === "snapshot" && step.endpoint === "https://master-2.example.com:4001");
-    assert.doesNotMatch(step.title, /names no endpoint/);
+    assert.doesNotMatch(step.title, /lists no endpoint/);
   });
   it("falls back to the declared address, and mentions that in the title", () => {
     for (const state of [
@@ -60,32 +60,36 @@ describe("the source and the description of the snapshot", () => {
     ]) {
       const step = last(state);
       assert.ok(step.do === "snapshot" && step.endpoint === "https://192.168.55.13:2379");
-      assert.match(step.title, /etcd\.yaml names no endpoint, so the declared address is asked$/);
+      assert.match(step.title, /use the configured address, because \S+etcd\.yaml lists no endpoint$/);
     }
   });
   it("refuses if the manifest's endpoint belongs to another host", () =>
     assert.throws(() => last(manifest("https://192.168.55.12:2379")), {
       name: "Refusal",
-      message: /^master-2\.example\.com: .*etcd\.yaml: .*asks https:\/\/192\.168\.55\.12:2379, which is not/,
+      message:
+        /^master-2\.example\.com: .*etcd\.yaml: .*does not point to master-2.* connects to https:\/\/192\.168\.55\.12:2379, but/,
     }));
   it("shows whether etcdctl runs on the host or in the pod", () => {
     const by = (via: "host" | "master-exec" | "oc-exec") => last(withEtcd(world, { via }));
-    assert.match(by("host").commands?.join("") ?? "", /\(etcdctl of the host\)$/);
-    assert.match(by("master-exec").commands?.join("") ?? "", /\(in the etcd pod, by master-exec\)$/);
+    assert.match(by("host").commands?.join("") ?? "", /# runs directly on the host$/);
+    assert.match(by("master-exec").commands?.join("") ?? "", /# runs in the etcd pod, through master-exec$/);
     const step = by("oc-exec");
-    assert.match(step.commands?.join("") ?? "", /\(in the pod master-etcd-master-2\.example\.com, by oc exec\)$/);
+    assert.match(
+      step.commands?.join("") ?? "",
+      /# runs in the pod master-etcd-master-2\.example\.com, through oc exec$/,
+    );
     assert.ok(step.do === "snapshot" && step.pod === "master-etcd-master-2.example.com");
   });
   it("shows where the test restore runs", () => {
     const { settings } = change;
     const title = (rehearsal: Settings["backup"]["rehearsal"]) =>
       last(world, { ...change, settings: { ...settings, backup: { ...settings.backup, rehearsal } } }).title;
+    assert.match(title(true), /then test-restore it on this machine \(if it has a suitable etcd\) and count its keys$/);
     assert.match(
-      title(true),
-      /then restored on trial on this machine, if it has a fitting etcd, and its keys counted$/,
+      title({ host: "etcd.example.com", address: "10.0.0.5" }),
+      /test-restore it on etcd\.example\.com and count/,
     );
-    assert.match(title({ host: "etcd.example.com", address: "10.0.0.5" }), /on trial on etcd\.example\.com and its/);
-    assert.match(title(false), /; not restored on trial \(backup\.rehearsal is false\)$/);
+    assert.match(title(false), /; skip the test restore \(backup\.rehearsal is false\)$/);
   });
   it("includes the v2 store if it has keys or flannel is installed", () => {
     const v2 = (state: World) =>

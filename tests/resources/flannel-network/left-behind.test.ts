@@ -13,6 +13,7 @@ import { type SharedFacts, noSharedFacts } from "../../../providers/engine/model
 import type { Change, World } from "../../../providers/engine/model/world.ts";
 import { checkSettings } from "../../../providers/formats/check-settings.ts";
 import { asMasters } from "../../../providers/formats/roles.ts";
+import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import { changeBasis, retirementChain } from "../../../providers/resources/chain.ts";
 import { planFlannel } from "../../../providers/resources/flannel-network/plan.ts";
 import { flannelNetwork } from "../../../providers/resources/flannel-network/resource.ts";
@@ -111,7 +112,8 @@ class FlannelHosts {
       this.mixed ||= this.busy.size > 1 && [...this.busy].some((name) => name in four);
       await new Promise((resolve) => setImmediate(resolve));
       this.busy.delete(name);
-      if (this.silent.has(name)) throw new Error(`${what} on ${name} failed: no SSH connection; last lines:\n  | x`);
+      if (this.silent.has(name))
+        throw new RemoteError({ host: name, what, outcome: "failed", seen: "no SSH connection", output: "x" });
       if (stdin !== undefined) this.#write(name);
       if (script.includes("e3 member list")) return this.#said(probeOutput(masterParts(0, 4)));
       if (!script.includes("restart")) return this.#said(script.includes("is-active") ? "active\n" : `${path}\0`);
@@ -189,12 +191,12 @@ describe("flannel on many nodes", () => {
     assert.deepEqual([outs["pending"], outs["left"]], [[], {}]);
     const messages = linesOfFlannel.filter((line) => / hosts/.test(line));
     assert.deepEqual(messages.slice(0, 4), [
-      "25 hosts, at most 3 at the same time …",
-      "10 of 25 hosts",
-      "20 of 25 hosts",
-      "25 of 25 hosts",
+      "working on 25 hosts, at most 3 at a time …",
+      "processed 10 of 25 hosts",
+      "processed 20 of 25 hosts",
+      "processed 25 of 25 hosts",
     ]);
-    assert.match(messages[4] ?? "", /^proved; commands: \d+ on 28 hosts; /);
+    assert.match(messages[4] ?? "", /^verified; commands sent: \d+ on 28 hosts; /);
     const { steps } = (outs["record"] as Record<string, { steps: { host: string }[] }>)[m3] ?? assert.fail();
     assert.equal(steps.length, 2 * 28);
   });
@@ -208,17 +210,17 @@ describe("flannel on many nodes", () => {
     assert.deepEqual(outs["masters"], three);
     assert.deepEqual(outs["left"], {
       [node(1)]: `restarting flanneld on ${node(1)} failed: exit 1`,
-      [node(5)]: `looking for ${path} on ${node(5)} failed: no SSH connection`,
+      [node(5)]: `Resolving the path ${path} on ${node(5)} failed: no SSH connection.`,
     });
     assert.deepEqual((outs["pending"] as string[]).toSorted(), [
-      `${node(1)}: restart flanneld, proved active`,
-      `${node(5)}: ${path}: take ${m3} out of the etcd endpoints`,
-      `${node(5)}: restart flanneld, proved active`,
+      `${node(1)}: restart flanneld and verify that it is active`,
+      `${node(5)}: ${path}: remove ${m3} from flannel's etcd endpoints`,
+      `${node(5)}: restart flanneld and verify that it is active`,
     ]);
-    assert.ok(linesOfFlannel.includes("8 of 8 hosts, 2 left behind"), linesOfFlannel.join("\n"));
+    assert.ok(linesOfFlannel.includes("processed 8 of 8 hosts, 2 postponed"), linesOfFlannel.join("\n"));
     assert.deepEqual(linesOfFlannel.slice(-2), [
-      `left behind, to be done by the next \`pulumi up\`: ${node(1)}: restarting flanneld on ${node(1)} failed: exit 1`,
-      `left behind, to be done by the next \`pulumi up\`: ${node(5)}: looking for ${path} on ${node(5)} failed: no SSH connection`,
+      `postponed ${node(1)} to the next run: restarting flanneld on ${node(1)} failed: exit 1`,
+      `postponed ${node(5)} to the next run: Resolving the path ${path} on ${node(5)} failed: no SSH connection.`,
     ]);
   });
 
@@ -266,14 +268,14 @@ describe("flannel on many nodes", () => {
     for (const again of [1, 2]) {
       assert.deepEqual(
         [state["left"], state["pending"]],
-        [left, [`${node(2)}: ask what is left to do`]],
+        [left, [`${node(2)}: check which steps remain`]],
         String(again),
       );
       state = await upOnHosts(hosts, state, newsOf(hosts));
     }
     const read = (await flannelProvider(hosts).read?.("id", state))?.props as Inputs;
-    assert.deepEqual([read["left"], read["pending"]], [left, [`${node(2)}: ask what is left to do`]]);
-    assert.ok(linesOfFlannel.some((line) => line.startsWith(`left behind by an earlier run: ${node(2)}: `)));
+    assert.deepEqual([read["left"], read["pending"]], [left, [`${node(2)}: check which steps remain`]]);
+    assert.ok(linesOfFlannel.some((line) => line.startsWith(`An earlier run postponed the steps on ${node(2)}: `)));
     hosts.world = { ...hosts.world, nodes: { ...hosts.world.nodes, [node(2)]: whole.nodes[node(2)] ?? assert.fail() } };
     hosts.restarted.length = 0;
     const outs = await upOnHosts(hosts, read, newsOf(hosts));
@@ -305,20 +307,20 @@ describe("flannel on many nodes", () => {
     const outs = (await flannelProvider(hosts).update?.("id", adopted(hosts), { ...inputs, files }))?.outs as Inputs;
     assert.deepEqual(hosts.restarted, [...Object.keys(three), node(2)]);
     const left = outs["left"] as Record<string, string>;
-    assert.match(left[node(0)] ?? "", /was changed after the plan was shown: nothing was written/);
-    assert.match(left[node(1)] ?? "", /is not in the plan that was shown: nothing was written/);
+    assert.match(left[node(0)] ?? "", /has changed since the plan was shown\. The file was not written/);
+    assert.match(left[node(1)] ?? "", /needs an edit that was not in the plan\. The file was not written/);
     assert.equal((outs["pending"] as string[]).length, 4);
   });
 
   it("a node that stops answering after its restart is queried again by the next `up`", async () => {
     const hosts = new FlannelHosts(2);
     hosts.sent = (host, what) => {
-      if (host === node(1) && what === "asking for flanneld")
+      if (host === node(1) && what === "checking the status of flanneld")
         setImmediate(() => (hosts.world = unreachable(hosts.world, node(1))));
     };
     const outs = await upOnHosts(hosts, adopted(hosts), newsOf(hosts));
     assert.deepEqual(Object.keys(outs["left"] as object), [node(1)]);
-    assert.deepEqual(outs["pending"], [`${node(1)}: ask what is left to do`]);
+    assert.deepEqual(outs["pending"], [`${node(1)}: check which steps remain`]);
   });
 
   it("a node that is reachable again still shows its pending steps", async () => {
@@ -333,7 +335,7 @@ describe("flannel on many nodes", () => {
         };
     };
     const outs = await upOnHosts(hosts, adopted(hosts), newsOf(hosts));
-    assert.match((outs["left"] as Record<string, string>)[node(1)] ?? "", /^it still shows undone: /);
+    assert.match((outs["left"] as Record<string, string>)[node(1)] ?? "", /^This step is still needed: /);
     assert.equal((outs["pending"] as string[]).length, 2);
   });
 });
@@ -345,7 +347,7 @@ describe("failures that stop the run", () => {
     const { message, properties } = await failure(upOnHosts(hosts, adopted(hosts), newsOf(hosts)));
     assert.match(
       message,
-      /^restarting flanneld on master-2\.example\.com failed: exit 1\nin this step: master-2\.example\.com: restart flanneld, proved active, \d+\.\d s after it began$/,
+      /^The run stopped\.\n\nError: restarting flanneld on master-2\.example\.com failed: exit 1\.\n\nThe step that was running \(for \d+\.\d s\): master-2\.example\.com: restart flanneld and verify that it is active\.$/,
     );
     assert.deepEqual(hosts.restarted, [m0, master(1)]);
     assert.deepEqual(properties?.["masters"], four);
@@ -357,7 +359,10 @@ describe("failures that stop the run", () => {
     for (const name of Object.keys(hosts.nodes)) hosts.tie(name);
     hosts.hurt.add(node(4));
     const { message, properties } = await failure(upOnHosts(hosts, adopted(hosts), newsOf(hosts)));
-    assert.match(message, /^node-4\.example\.com: docker\.service did not run on while flanneld was restarted alone/);
+    assert.match(
+      message,
+      /^Error: Restarting flanneld on node-4\.example\.com .*\n\n {2}docker\.service stopped unexpectedly while flanneld was restarted/m,
+    );
     assert.ok(hosts.restarted.length < 15, hosts.restarted.join());
     assert.ok((properties?.["pending"] as string[]).length > 30);
     hosts.hurt.clear();
@@ -371,7 +376,7 @@ describe("failures that stop the run", () => {
       if (host === node(0)) hosts.world = unreachable(hosts.world, m2);
     };
     const { message } = await failure(upOnHosts(hosts, adopted(hosts), newsOf(hosts)));
-    assert.match(message, /^master-2\.example\.com could not be asked: /);
+    assert.match(message, /^Error: Could not query master-2\.example\.com\.\n\n {2}Reason: /m);
   });
 
   it("if the lock is lost, no node is blamed and no further node is started", async () => {
@@ -380,7 +385,7 @@ describe("failures that stop the run", () => {
       if (host === node(4) && what.startsWith("restarting")) hosts.locked = true;
     };
     const { message, properties } = await failure(upOnHosts(hosts, adopted(hosts), newsOf(hosts)));
-    assert.match(message, /^held by another run/);
+    assert.match(message, /^Error: held by another run/m);
     assert.deepEqual([hosts.busy.size, hosts.restarted.length < 15], [0, true]);
     assert.deepEqual(properties?.["masters"], four);
     assert.ok((properties["pending"] as string[]).length > 30);
@@ -398,7 +403,7 @@ it("reports the progress after 10 s without output", async () => {
       mock.timers.tick(10_000);
     };
     await upOnHosts(hosts, adopted(hosts), newsOf(hosts));
-    assert.ok(linesOfFlannel.includes("1 of 2 hosts"), linesOfFlannel.join("\n"));
+    assert.ok(linesOfFlannel.includes("processed 1 of 2 hosts"), linesOfFlannel.join("\n"));
   } finally {
     mock.timers.reset();
   }
@@ -412,5 +417,5 @@ it("a node is never edited twice, because the next run sees an edit that was mad
   const commands: string[] = [];
   hosts.sent = (_host, what) => commands.push(what);
   await upOnHosts(hosts, state, newsOf(hosts));
-  assert.deepEqual(commands, ["restarting flanneld", "asking for flanneld"]);
+  assert.deepEqual(commands, ["restarting flanneld", "checking the status of flanneld"]);
 });

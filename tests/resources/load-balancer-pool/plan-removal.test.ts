@@ -12,7 +12,7 @@ import { changedText, onlyStep } from "../plan-helpers.ts";
 const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
 
 const waitComment =
-  "# wait for the open connections to 192.168.55.21:8443, 60 s at most; what is left ends with the API";
+  "# wait up to 60 s for the connections to 192.168.55.21:8443 to close (any others close when the API server stops)";
 
 describe("retiring one of four masters", () => {
   const { world, change } = removalPlanOf(4, [3]);
@@ -88,7 +88,7 @@ describe("when an earlier run did some or all of the work", () => {
     );
     assert.ok(step.do === "balance");
     assert.equal("edit" in step, false);
-    assert.match(step.title, /^reload haproxy: it still runs without the last edit$/);
+    assert.match(step.title, /^reload haproxy, which has not loaded the last edit of its configuration$/);
     assert.deepEqual(step.drain, []);
     assert.equal(step.up.length, 3);
   });
@@ -127,7 +127,10 @@ describe("the stats socket", () => {
         waitComment,
       ]);
       const restart = planMasterConfig(state, change).find((step) => step.do === "restart-master");
-      assert.equal(restart?.commands?.[1], `${lb1}: \`disabled\` on its server lines, reload`);
+      assert.equal(
+        restart?.commands?.[1],
+        `${lb1}:  # add \`disabled\` to the master's server lines, then reload haproxy`,
+      );
     }
   });
   it("canSetServerState needs a working admin-level socket and a single process, in any haproxy version", () => {

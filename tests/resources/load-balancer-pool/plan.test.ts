@@ -123,7 +123,7 @@ describe("a configuration in several files", () => {
     assert.throws(() => stepOf(withFiles(world, pools, alone), change), {
       name: "Refusal",
       message:
-        /^lb-0\.example\.com: \/etc\/haproxy\/conf\.d\/30-console\.cfg line 2 \(backend console\) is master-3\.example\.com, and without it/,
+        /^lb-0\.example\.com: master-3\.example\.com is the last active server .* \/etc\/haproxy\/conf\.d\/30-console\.cfg line 2 \(backend console\) would leave no server/,
     });
   });
 });
@@ -142,7 +142,7 @@ describe("a lost server line of a remaining master", () => {
     );
     assert.equal(
       step.title,
-      `put the lost lines of ${master(2)} back where they were, reload haproxy, prove the others UP`,
+      `restore the missing server lines of ${master(2)}, reload haproxy, verify that the other servers are UP`,
     );
     assert.deepEqual([step.gone, step.drain, step.peers, step.up], [[], [], [], [api(0), api(1), api(2), api(3)]]);
     assert.deepEqual(step.commands, [configCheckCommand(factsOf(lost)), "systemctl reload haproxy"]);
@@ -180,7 +180,7 @@ describe("a lost server line of a remaining master", () => {
     );
     assert.equal(
       step.title,
-      `take ${master(3)} out of the pools, put the lost lines of ${master(2)} back where they were, reload haproxy, prove the others UP`,
+      `remove ${master(3)} from the pools, restore the missing server lines of ${master(2)}, reload haproxy, verify that the other servers are UP`,
     );
     assert.deepEqual([step.gone, step.up], [[api(3)], [api(0), api(1), api(2)]]);
     assert.equal(step.commands?.filter((command) => command.startsWith("systemctl")).length, 1);
@@ -188,7 +188,7 @@ describe("a lost server line of a remaining master", () => {
   it("does not count as the section's other server, so removing the last listed server is refused", () => {
     // The removal is checked before lost lines are restored.
     const two = withText(world, haproxyText(4, false).replace(/ {4}server {6}master[0-2] .*\n/g, ""));
-    assert.throws(() => stepOf(two, leaves, lb0, knownLines), /no server that takes traffic/);
+    assert.throws(() => stepOf(two, leaves, lb0, knownLines), /no server there to receive traffic/);
   });
   it("is not restored for a leaving master", () => {
     const gone = withText(world, haproxyText(3, false));
@@ -210,7 +210,7 @@ describe("a lost server line of a remaining master", () => {
     });
     it("is reported, except for hosts that have lines in other sections", () =>
       assert.deepEqual(describeLostServerLines(renamed, change, lb0, knownLines), [
-        `${lb0}: backend atomic-openshift-api is no longer in /etc/haproxy/haproxy.cfg, so "server      master2 ${masterAddress(2)}:8443 check" of ${master(2)} has no place; put it back by hand`,
+        `${lb0}: Cannot restore the haproxy server line of ${master(2)}. The line was in the section \`backend atomic-openshift-api\`, which is no longer in /etc/haproxy/haproxy.cfg. Add this line to the right backend manually:\n  server      master2 ${masterAddress(2)}:8443 check`,
       ]));
     it("is not reported if the load balancer is unreachable", () =>
       assert.deepEqual(
@@ -297,7 +297,7 @@ describe("the runtime commands for haproxy", () => {
     assert.equal(planned(old, change, lb1).commands?.[0], "disable server atomic-openshift-api/master3");
   });
   it("the wait for open sessions uses the configured number of seconds", () =>
-    assert.match(planned(world, declared(change, { drain: 7 }), lb1).commands?.[1] ?? "", /, 7 s at most;/));
+    assert.match(planned(world, declared(change, { drain: 7 }), lb1).commands?.[1] ?? "", /wait up to 7 s for/));
   it("without runtime commands, the wait for open sessions comes after the reload", () => {
     const kinds = (step: Balance): string[] => (step.commands ?? []).map((command) => command.replace(/ .*/, ""));
     assert.deepEqual(kinds(planned(world, change, lb1)), ["set", "#", "/usr/sbin/haproxy", "systemctl"]);
@@ -312,7 +312,10 @@ describe("the runtime commands for haproxy", () => {
     );
     const peers = ["192.168.55.21:8443", "192.168.55.21:2379"];
     assert.deepEqual(planned(more, change).peers, peers);
-    assert.match(planned(more, change).commands?.at(-1) ?? "", new RegExp(`connections to ${peers.join(", ")}, 60 s`));
+    assert.match(
+      planned(more, change).commands?.at(-1) ?? "",
+      new RegExp(`60 s for the connections to ${peers.join(", ")} to close`),
+    );
     assert.deepEqual(
       serverAddressesOf([{ port: undefined }], { name: "m", addresses: ["m.example.com", "fd00::1", "10.0.0.1"] }),
       ["[fd00::1]:8443", "10.0.0.1:8443"],
@@ -330,7 +333,7 @@ describe("the runtime commands for haproxy", () => {
   it("`restart: true` restarts haproxy, and the plan shows that", () => {
     const step = planned(world, declared(change, { restart: true, service: "rh-haproxy18" }));
     assert.equal(step.commands?.[1], "systemctl restart rh-haproxy18");
-    assert.match(step.title, /, restart rh-haproxy18, prove the others UP$/);
+    assert.match(step.title, /, restart rh-haproxy18, verify that the other servers are UP$/);
   });
 });
 
@@ -340,14 +343,14 @@ describe("an earlier edit that haproxy has not loaded", () => {
   it("is loaded and verified, even without statistics", () => {
     const step = planned(withBalancer(edited, lb0, { needsReload: true }), change);
     assert.deepEqual([step.edits, step.drain, step.gone], [[], [], []]);
-    assert.equal(step.title, "reload haproxy: it still runs without the last edit");
+    assert.equal(step.title, "reload haproxy, which has not loaded the last edit of its configuration");
     assert.deepEqual(step.up, [api(0), api(1), api(2)]);
   });
   it("needs no step once it is loaded", () => assert.equal(stepOf(edited, change), undefined));
   it("is loaded even if no host leaves, as after restoring a lost line", () => {
     const step = planned(withBalancer(world, lb0, { needsReload: true }), changeWithout(4, []));
     assert.deepEqual([step.edits, step.gone, step.peers], [[], [], []]);
-    assert.match(step.title, /it still runs without the last edit$/);
+    assert.match(step.title, /has not loaded the last edit of its configuration$/);
     assert.equal(stepOf(world, changeWithout(4, [])), undefined);
   });
   it("needs no step if the load balancer is unreachable and no host leaves", () =>
@@ -355,7 +358,7 @@ describe("an earlier edit that haproxy has not loaded", () => {
   it("is loaded by a restart if that is configured", () =>
     assert.match(
       planned(withBalancer(edited, lb0, { needsReload: true }), declared(change, { restart: true })).title,
-      /^restart haproxy: /,
+      /^restart haproxy, which has not loaded/,
     ));
 });
 
@@ -382,7 +385,7 @@ describe("host names on server lines", () => {
     for (const aliases of [{}, { "c.example.com": [] }])
       assert.throws(
         () => stepOf(named("c.example.com", aliases), change),
-        /haproxy\.cfg line 26 \(backend atomic-openshift-api\) goes to c\.example\.com:8443, which does not resolve there, so it cannot be told whether it is master-3/,
+        /c\.example\.com:8443 does not resolve on the load balancer\. \S+haproxy\.cfg line 26 \(backend atomic-openshift-api\) uses this address\. It may refer to master-3/,
       );
   });
   it("accepts an unresolved name if the leaving host's line is known, or it belongs to another master or service", () => {
@@ -398,8 +401,10 @@ describe("host names on server lines", () => {
       {
         name: "Refusal",
         message:
-          "lb-0.example.com: /etc/haproxy/haproxy.cfg line 26 (backend atomic-openshift-api) goes to all.example.com:8443, " +
-          "which resolves there to 192.168.55.8 and 192.168.55.21, master-3.example.com among them; write the addresses out, or take master-3.example.com out of that name first",
+          "lb-0.example.com: The haproxy server address all.example.com:8443 refers to master-3.example.com and to other hosts. " +
+          "/etc/haproxy/haproxy.cfg line 26 (backend atomic-openshift-api) uses this address, which the load balancer resolves to 192.168.55.8 and 192.168.55.21. " +
+          "Removing the line would also remove the other hosts, and keeping it would still send traffic to master-3.example.com. " +
+          "Replace the line with one server line for each IP address. Or remove the address of master-3.example.com from that DNS name.",
       },
     ));
   it("ignores a name that resolves to several remaining hosts", () => {
@@ -481,7 +486,7 @@ describe("a restart disables only the API lines, but a retirement removes all of
         master(0),
         change,
       ),
-      "`disabled` on its server lines, reload",
+      " # add `disabled` to the master's server lines, then reload haproxy",
     );
     const refused = `backend other\n    server e0 ${masterAddress(0)}:8443 check\n`;
     assert.throws(
@@ -492,7 +497,7 @@ describe("a restart disables only the API lines, but a retirement removes all of
           master(0),
           change,
         ),
-      /^Refusal: lb-0\.example\.com: \/etc\/haproxy\/haproxy\.cfg line \d+ \(backend other\) is master-0\.example\.com, the last enabled server/,
+      /^Refusal: lb-0\.example\.com: master-0\.example\.com is the last enabled server .* \/etc\/haproxy\/haproxy\.cfg line \d+ \(backend other\)/,
     );
   });
 });
@@ -567,7 +572,7 @@ describe("detecting that a master is out of service", () => {
     );
     assert.deepEqual(
       planMasterConfig(settled, change).map((step) => `${step.do} ${step.host} ${step.title}`),
-      [`put-back ${lb0} put ${master(1)} back into the pools`],
+      [`put-back ${lb0} put ${master(1)} back into the load balancer pools`],
     );
   });
 });

@@ -49,7 +49,7 @@ class RestartedApi {
   restart(step: Step<"restart-master"> = plannedRestarts[0] ?? assert.fail()): Promise<void> {
     const run = (_script: string, { what }: { what: string }): Promise<object> => {
       const isReplacement = what.startsWith("replacing");
-      if (isReplacement || what === "restarting api") {
+      if (isReplacement || what === "restarting the API server") {
         this.requests.push(what.split(" ")[0] ?? "");
         this.#restartedAt = Date.now();
       }
@@ -80,11 +80,11 @@ class RestartedApi {
     const [pid, answer] = this.#states[at] ?? oldApi;
     const now = new Date().toISOString().replace(/\.\d+Z/, "Z");
     if (what === `reading ${apiManifestPath}`) return `${apiManifestPath}\0${sha256Hex(manifest)}\0${manifest}`;
-    if (what.startsWith("looking for")) return apiManifestPath;
+    if (what.startsWith("resolving the path")) return apiManifestPath;
     if (what === "reading the kubelet's back-offs") return this.backOffs;
-    if (what === "asking what its API said last") return this.log;
-    if (what === "asking for readiness") return `/healthz/ready ${answer}\n`;
-    if (what.startsWith("asking who listens")) {
+    if (what === "reading the API server log") return this.log;
+    if (what === "checking whether the API server is ready") return `/healthz/ready ${answer}\n`;
+    if (what.startsWith("finding the process that listens")) {
       this.listenerAskedAt.push(this.seconds);
       return `${pid}\n`;
     }
@@ -102,7 +102,7 @@ afterEach(() => mock.timers.reset());
 it("the old process is never mistaken for the new one, even if it is ready", async () =>
   assert.match(
     await failureWithFakeClock(() => new RestartedApi(oldApi).restart()),
-    /replaces the API's pod: not so after 12\d s; last seen: the old process still listens on port 8443; check/,
+    /after 12\d s waiting until the kubelet on \S+ has stopped the old API server pod\. Last status: the old process still listens on port 8443 \(check/,
   ));
 
 it("finishes when a new process is ready, and stops querying the listener once that process answers", async () => {
@@ -130,7 +130,7 @@ it("an API that crashes is reported with its last log lines and the kubelet's ba
   const api = Object.assign(slowApi(), { log: "Error: no such file", backOffs: "10s\n20s\n" });
   await withFakeClock(() => api.restart());
   assert.equal(api.shown.length, 1);
-  assert.match(api.shown.join(), /it said last: Error: no such file\n.* starts it again within 20 s/);
+  assert.match(api.shown.join(), /Its log ends with: Error: no such file\n.* starts the API server again within 20 s/);
 });
 
 it("master-restart is used if the manifest cannot be replaced, and its back-off is not an error", async () => {
@@ -139,12 +139,12 @@ it("master-restart is used if the manifest cannot be replaced, and its back-off 
   assert.deepEqual(api.requests, ["replacing", "restarting"]);
   assert.match(
     api.shown.join("\n"),
-    /^.*could not be edited.*\n.*waits 80 s before it starts the API. No action is needed.$/,
+    /^.*could not be edited.*\n.*waits 80 s before it starts the API server\. No action is needed\.$/,
   );
 });
 
 it("master-restart is not used if the manifest may have been replaced", async () => {
   const api = Object.assign(slowApi(), { replacement: "lost" as const });
-  assert.match(await failureWithFakeClock(() => api.restart()), /how much of it was done is unknown/);
+  assert.match(await failureWithFakeClock(() => api.restart()), /may have run completely, partly or not at all/);
   assert.deepEqual(api.requests, ["replacing"]);
 });

@@ -53,7 +53,11 @@ describe("the order of the API restarts", () => {
     );
     assert.deepEqual(
       restarts(withLeaseHolders({ "kube-scheduler": "master-1" })).map(({ notes = [] }) => notes.join()),
-      ["", "", "after the others, since its controllers lead: kube-scheduler"],
+      [
+        "",
+        "",
+        "This master is restarted after the others, because its controllers hold the leader lease: kube-scheduler",
+      ],
     );
   });
   it("the declared order is used if the leader is unknown or is leaving, and the plan says so", () => {
@@ -65,10 +69,13 @@ describe("the order of the API restarts", () => {
     ])
       assert.deepEqual(order(state), declared);
     const on = (state: World) => masterConfig.summarize(planMasterConfig(state, change), state, change).on;
-    assert.match(on(withLeaseHolders({ "kube-scheduler": master(3) })), /one by one, their leader last, out of/);
+    assert.match(
+      on(withLeaseHolders({ "kube-scheduler": master(3) })),
+      /one at a time \(leader last\), each taken out of/,
+    );
     assert.match(
       on(withLeaseHolders({ "kube-scheduler": master(0) })),
-      /^master-1, master-2, master-0, one by one, out of/,
+      /^master-1, master-2, master-0, one at a time, each taken out of/,
     );
   });
 });
@@ -80,7 +87,7 @@ describe("after a failure", () => {
   it("a master that is out of its pools is reported, with the next step", () => {
     assert.deepEqual(outOfPoolMessages(world, change), []);
     assert.deepEqual(outOfPoolMessages(out, change), [
-      "master-1.example.com is out of the pools of lb-1.example.com: `pulumi up` puts it back once its API is ready",
+      "master-1.example.com is still disabled on the load balancer lb-1.example.com. When its API server is ready, run `pulumi up` to enable it again.",
     ]);
   });
   it("an unreachable load balancer does not hide the state of the others", () =>
@@ -88,7 +95,7 @@ describe("after a failure", () => {
 });
 
 const restartCommand =
-  "set the annotation openshift-masters/restarted in /etc/origin/node/pods/apiserver.yaml   # if that file cannot be edited: master-restart api";
+  "# set the annotation openshift-masters/restarted in /etc/origin/node/pods/apiserver.yaml, so that the kubelet replaces the pod; if that file cannot be edited, run: master-restart api";
 
 describe("retiring one of four masters", () => {
   it("with `restart: later`, edits the files and reports the pending restarts until the setting is `now` again", () => {
@@ -99,7 +106,7 @@ describe("retiring one of four masters", () => {
     assert.deepEqual(planMasterConfig(done, later), []);
     const next = withRetired(withLeaving(later, {}), addressesOf(leavingHosts(later)));
     assert.deepEqual(mastersAwaitingRestart(done, next), [1, 2, 0].map(master));
-    assert.match((judge(done, next, mastersOf(3)).left ?? []).join(), /start no etcd on master-/);
+    assert.match((judge(done, next, mastersOf(3)).left ?? []).join(), /Do not start etcd on master-/);
     assert.deepEqual(
       planMasterConfig(done, change).map((step) => step.do),
       ["restart-master", "restart-master", "restart-master"],
@@ -125,12 +132,12 @@ describe("retiring one of four masters", () => {
       assert.deepEqual(restart.balancers, [lb0, lb1]);
       assert.deepEqual(restart.node, { name: master(n), addresses: [masterAddress(n)] });
       assert.deepEqual(restart.commands, [
-        `${lb0}: \`disabled\` on its server lines, reload`,
+        `${lb0}:  # add \`disabled\` to the master's server lines, then reload haproxy`,
         `${lb1}: set server atomic-openshift-api/master${n} state drain`,
         endpointRemovalCommands(masterAddress(n)),
         restartCommand,
-        `${lb0}: put back, proved UP`,
-        `${lb1}: put back, proved UP`,
+        `# ${lb0}: enable the server lines again and verify that they are UP`,
+        `# ${lb1}: enable the server lines again and verify that they are UP`,
       ]);
     }
   });

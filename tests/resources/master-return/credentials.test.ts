@@ -70,13 +70,13 @@ test("reports the reason if the archive is missing or altered", async () => {
   const name = master(4);
   assert.match(
     JSON.stringify(await missingOn(name)),
-    /it lacks \S+master-config\.yaml.* no archive of this machine in/,
+    /is missing \S+master-config\.yaml.* No backup archive of this machine in/,
   );
   appendFileSync(await archived(name, 2025), "altered");
-  assert.match(JSON.stringify(await missingOn(name)), /2025\.tar is not what was backed up/);
+  assert.match(JSON.stringify(await missingOn(name)), /2025\.tar is damaged or was modified/);
 });
 
 test("a file that cannot be restored in its place is refused in the preview", async () => {
   await archived(master(5), 2025);
-  assert.match(JSON.stringify(await missingOn(master(5), true)), /"unknown":.* reached through a link/);
+  assert.match(JSON.stringify(await missingOn(master(5), true)), /"unknown":.* has a symbolic link in its parent path/);
 });

@@ -55,5 +55,8 @@ it("adds a note if no master lists its images", async () => {
     [hostWithOutput({})],
     archived,
   );
-  assert.deepEqual([lacks.images, notes], [[], ["the pod and node images of new could not be checked: no answer"]]);
+  assert.deepEqual(
+    [lacks.images, notes],
+    [[], ["Could not check whether new has the pod and node images: no response"]],
+  );
 });

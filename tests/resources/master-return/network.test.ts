@@ -79,9 +79,9 @@ describe("the wait for the network", () => {
   });
 
   const cases: [string, string, string, RegExp][] = [
-    ["the file alone", pods(pod(3, "False")), "yes\n", /the pod sdn-3 is not ready$/],
+    ["the file alone", pods(pod(3, "False")), "yes\n", /the pod sdn-3 is not ready\.$/],
     ["the pod alone", pods(pod(3)), "", /the pod sdn-3 has not written \/etc\/cni/],
-    ["another Node's pod", pods(pod(0)), "yes\n", /its Node has no sdn pod$/],
+    ["another Node's pod", pods(pod(0)), "yes\n", /the Node has no sdn pod\.$/],
   ];
   for (const [title, listed, file, message] of cases)
     it(`does not accept ${title}`, async () => {
@@ -119,14 +119,17 @@ describe("the first start", () => {
 
   it("stops if the machine does not come back", async () => {
     const { context, sent } = fakeContextWith({ "checking NetworkManager": [unit("active", 1), failure("not-done")] });
-    assert.match(await failureWithFakeClock(() => prepareFirstStart(context, master(3), first)), /on its console/);
+    assert.match(
+      await failureWithFakeClock(() => prepareFirstStart(context, master(3), first)),
+      /on that host's console/,
+    );
     assert.match(sent.at(-1) ?? "", /restart NetworkManager/);
   });
 });
 
 describe("ports and DNS", () => {
   const notesAfter = async (ports: string | Error, names: string[]): Promise<string> => {
-    const { context, notes } = fakeContextWith({ ports: [ports], resolving: names });
+    const { context, notes } = fakeContextWith({ ports: [ports], DNS: names });
     await checkPortsAndDns(context, master(3), master(0));
     return notes.join("\n");
   };
@@ -138,10 +141,13 @@ describe("ports and DNS", () => {
     ));
 
   it("a check that fails causes a note", async () =>
-    assert.match(await notesAfter(failure("unknown"), ["resolved"]), /could not be checked/));
+    assert.match(await notesAfter(failure("unknown"), ["resolved"]), /^Could not check ports /));
 
   it("a DNS failure is reported only if the name resolves on the other master", async () => {
-    assert.match(await notesAfter("", ["resolved", "unresolved"]), /resolves on master-0\S+, but not on master-3/);
+    assert.match(
+      await notesAfter("", ["resolved", "unresolved"]),
+      /^master-3\S+ cannot resolve \S+ \(master-0\S+ can\)/,
+    );
     assert.equal(await notesAfter("", ["unresolved"]), "");
   });
 });

@@ -110,7 +110,7 @@ describe("the archive", () => {
     await archived("a", 2026, "rm etc/origin/node/pods/apiserver.yaml");
     const { archive, passedOver, lacks } = await archiveFor("a");
     assert.equal(archive, newest);
-    assert.match(passedOver.join(), /^\S+a-2025\S+\.tar\.gz is not what was backed up/);
+    assert.match(passedOver.join(), /^The archive \S+a-2025\S+\.tar\.gz is damaged or was modified/);
     assert.deepEqual(
       [lacks.packages, lacks.images],
       ["yum install origin-node-3.11.0-1.el7.x86_64", ["docker pull r/cp:v3.11"]],
@@ -128,7 +128,7 @@ describe("the archive", () => {
     assert.equal(archive, whole);
     assert.match(
       passedOver.join(),
-      /^the manifest of \S+d-2025\S+ is missing or damaged,\S+d-2999\S+ is dated in the future$/,
+      /^The manifest of \S+d-2025\S+ is missing or damaged\.,\S+d-2999\S+ is dated in the future\.$/,
     );
   });
 
@@ -136,7 +136,7 @@ describe("the archive", () => {
     await archived("e", 2024);
     assert.match(
       String((await archiveFor("e")).notes),
-      /lacks \/etc\/firewalld, \/etc\/multipath\.conf, \/etc\/tuned: /,
+      /does not contain \/etc\/firewalld, \/etc\/multipath\.conf, \/etc\/tuned\. /,
     );
   });
 
@@ -149,21 +149,21 @@ describe("the archive", () => {
   });
 
   const cases: [string, string | undefined, RegExp][] = [
-    ["none", undefined, /has no whole archive of it/],
+    ["none", undefined, /no intact backup archive of none/],
     [
       "older",
       "rm -r etc/systemd usr",
-      /lacks the node's unit or \/usr\/local\/bin\/master-restart, as all do that a release before 0\.8\.0/,
+      /does not contain the node service's systemd unit or \/usr\/local\/bin\/master-restart \(releases before 0\.8\.0/,
     ],
     [
       "atomic",
       "echo WorkingDirectory=/var/lib/containers/atomic/node.0 >etc/systemd/system/origin-node.service",
-      /is of an Atomic Host/,
+      /is from an Atomic Host/,
     ],
     [
       "linked",
       "ln etc/pki/entitlement/a.pem srv/audit/x",
-      /srv\/audit\/x\S* is a hard link to a file that is not put back/,
+      /hard link \S*srv\/audit\/x\S* The file that it links to is not among the files to restore/,
     ],
   ];
   for (const [name, more, message] of cases)
@@ -223,7 +223,7 @@ describe("restoring the archive", () => {
 
   it("writes nothing to a machine with a different id", async () => {
     const { root, unpack } = await emptyMachine("c");
-    await assert.rejects(unpack("f".repeat(32)), /gets no files: its machine id is 0123/);
+    await assert.rejects(unpack("f".repeat(32)), /Its machine id is 0123.* No files were written/);
     assert.equal(shell("ls etc", root), "machine-id\nsysconfig\n");
   });
 });
@@ -248,7 +248,7 @@ describe("credentials", () => {
   it("do not follow a link that a user may have made", () =>
     assert.rejects(
       place("mkdir -p home/u etc; ln -s ../../etc home/u/.kube", "home/u/.kube/config"),
-      /through a link/,
+      /has a symbolic link in its parent path/,
     ));
 });
 
@@ -283,7 +283,8 @@ docker() { [ "$3" = r/a:1 ]; }; systemctl() { false; }`;
     assert.deepEqual([packages, tool, images], ["apt-get install cri-o", "crictl", ["r/a:1", "r/pause:1"]]);
   });
 
-  it("rejects truncated output", () => assert.throws(() => parseMissingSoftware("", "", []), /did not list/));
+  it("rejects truncated output", () =>
+    assert.throws(() => parseMissingSoftware("", "", []), /incomplete list of its packages and images/));
 });
 
 it("distinguishes a port that accepts connections from a free port", async () => {

@@ -125,7 +125,7 @@ for (const [what, make] of Object.entries(changes))
       planned.filter((path) => path !== ops),
     );
     await restore(planned);
-    assert.match(said.join(), /not put back, .*: \/home\/ops\/\.kube\/config$/);
+    assert.match(said.join(), /not restored, .*: \/home\/ops\/\.kube\/config$/);
     assert.deepEqual([existsSync(tree.path(ops)), existsSync(tree.path("/etc/config"))], [false, false]);
     assert.equal(await collectFacts(), undefined);
   });

@@ -31,7 +31,7 @@ class FakeNodes {
 
   async answer(script: string, { what }: CommandOptions): Promise<{ code: number; stdout: string }> {
     const ok = (stdout = ""): { code: number; stdout: string } => ({ code: 0, stdout });
-    if (what === "asking what pods want")
+    if (what === "listing the pods and their resource requests")
       return ok(
         probeOutput({
           pods: [
@@ -42,11 +42,11 @@ class FakeNodes {
           ],
         }),
       );
-    if (what.startsWith("asking")) return ok(this.#cluster());
+    if (what === "querying the cluster" || what === "listing PodDisruptionBudgets") return ok(this.#cluster());
     this.told.push(what.startsWith("scaling") ? script.replace(/.* oc /, "") : what);
     const [node = ""] = /(?:node|infra)-\d/.exec(what) ?? [];
-    if (what.endsWith("unschedulable")) this.cordoned.add(node);
-    if (what.endsWith("schedulable again")) this.cordoned.delete(node);
+    if (what.startsWith("cordoning")) this.cordoned.add(node);
+    if (what.startsWith("uncordoning")) this.cordoned.delete(node);
     if (!what.startsWith("draining")) return ok();
     const isBlocked = this.blocked.includes(node);
     await new Promise((resolve) => setTimeout(resolve, isBlocked ? 301_000 : 5000));
@@ -118,7 +118,7 @@ describe("the drains of several nodes", () => {
     assert.deepEqual([...played.drained], ["infra-1", "node-3"]);
     assert.match(
       message,
-      /^2 of 3 nodes drained: infra-1, node-3; not drained: node-1\.\ndraining node-1 is blocked after 30\d s/,
+      /^Could not drain node-1\. Drained 2 of 3 nodes: infra-1, node-3\.\sThe drain of node-1 is still blocked after 30\d s/,
     );
     assert.ok(played.cordoned.has("node-1") && !played.told.some((what) => what.startsWith("scale")));
   });
@@ -129,13 +129,13 @@ describe("the drains of several nodes", () => {
       await failureWithFakeClock(() => played.retire(["node-1", "node-3"], { blocked: "put-back" })),
       /node-1 is schedulable again/,
     );
-    assert.deepEqual(played.told.slice(-2), ["drained node-3", "making node-1 schedulable again"]);
+    assert.deepEqual(played.told.slice(-2), ["drained node-3", "uncordoning node-1"]);
   });
 
   it("do not evict an application's last pod until its previously evicted pod is ready", async () => {
     played.rows = () => ["demo&owner=ReplicationController+web&is=Ready+True+", "demo&owner=ReplicationController+web"];
     const message = await failureWithFakeClock(() => played.retire(["node-1", "node-2"]));
-    assert.match(message, /not drained: node-2\.\n.*\n.*demo\/web has 1 of 2 ready/);
+    assert.match(message, /^Could not drain node-2\. .*demo\/web has 1 of 2 pods ready/s);
     assert.deepEqual(drainCommands(), ["draining node-1", "drained node-1"]);
   });
 });

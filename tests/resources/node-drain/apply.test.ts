@@ -120,24 +120,24 @@ class FakeDrainCluster {
     options: CommandOptions,
   ): Promise<{ code: number; stdout: string; bytes?: Buffer }> {
     const { what } = options;
-    if (what === "asking the cluster") return { code: 0, stdout: this.#cluster() };
-    if (what === "asking for the disruption budgets") return { code: 0, stdout: this.#budgetsNow() };
-    if (what.startsWith("looking at")) return { code: 0, stdout: this.#balancer(name) };
-    if (what.startsWith("looking for")) return { code: 0, stdout: "/etc/haproxy/haproxy.cfg" };
+    if (what === "querying the cluster") return { code: 0, stdout: this.#cluster() };
+    if (what === "listing PodDisruptionBudgets") return { code: 0, stdout: this.#budgetsNow() };
+    if (what.startsWith("reading the haproxy configuration")) return { code: 0, stdout: this.#balancer(name) };
+    if (what.startsWith("resolving the path")) return { code: 0, stdout: "/etc/haproxy/haproxy.cfg" };
     if (what.startsWith("reading")) return { code: 0, stdout: "", bytes: this.#read(name) };
-    if (what === "asking for port 8444") return { code: 0, stdout: this.controllers.run ? "LISTEN\n" : "" };
+    if (what === "checking port 8444") return { code: 0, stdout: this.controllers.run ? "LISTEN\n" : "" };
     this.told.push(`${name}: ${what}`);
-    if (what === "moving controller.yaml back") this.controllers.run = this.controllers.start;
+    if (what === "moving controller.yaml back to /etc/origin/node/pods") this.controllers.run = this.controllers.start;
     if (what.startsWith("draining")) {
       assert.ok(typeof options.stdin === "function", "its input must stay open");
       const alive = options.stdin();
       const ended = new Promise<void>((resolve) => alive.resume().once("end", resolve));
       return this.drains(ended);
     }
-    if (/^making .* unschedulable$/.test(what)) this.cordoned = true;
-    if (/^making .* schedulable again$/.test(what)) this.cordoned = false;
+    if (what.startsWith("cordoning")) this.cordoned = true;
+    if (what.startsWith("uncordoning")) this.cordoned = false;
     if (what.startsWith("deleting")) this.left = this.deletes(script);
-    if (what.startsWith("loading")) return this.reload(name);
+    if (what.startsWith("reloading")) return this.reload(name);
     if (what.startsWith("replacing")) return this.#replace(name, script, options);
     return { code: 0, stdout: "" };
   }
@@ -211,10 +211,7 @@ describe("a successful drain", () => {
       return Promise.resolve({ code: 0, stdout: "pod/web-1 evicted\n" });
     };
     assert.equal(await withFakeClock(() => applyDrainPlan(fakeCluster, change)), undefined);
-    assert.deepEqual(fakeCluster.told, [
-      `${master(0)}: making ${node} unschedulable`,
-      `${master(0)}: draining ${node}`,
-    ]);
+    assert.deepEqual(fakeCluster.told, [`${master(0)}: cordoning ${node}`, `${master(0)}: draining ${node}`]);
     assert.deepEqual(planDrain(fakeCluster.world, change), []);
   });
   it("waits for pods that are still terminating after oc has exited", async () => {
@@ -225,7 +222,7 @@ describe("a successful drain", () => {
     assert.equal(await withFakeClock(() => applyDrainPlan(fakeCluster, change)), undefined);
     assert.match(
       fakeCluster.said.join("\n"),
-      /nothing left to move on master-3\.example\.com: 1\d s so far, at most 60; seen: demo\/web-1/,
+      /waiting until all pods are evicted from master-3\.example\.com \(1\d s of at most 60 s\); status: demo\/web-1/,
     );
   });
   it("reports the remaining pods and the reasons every 15 s, and continues when the PDB allows it", async () => {
@@ -238,7 +235,7 @@ describe("a successful drain", () => {
     assert.equal(fakeCluster.said.length, 2);
     assert.match(
       fakeCluster.said[0] ?? "",
-      /^draining master-3\.example\.com: 1[5-7] s so far, at most 300; still there: demo\/web-1 \(the budget demo\/web \(minAvailable 2\) allows 0 disruptions: 2 of 2 pods are healthy, 2 have to be\)$/,
+      /^draining master-3\.example\.com \(1[5-7] s of at most 300 s\); pods still on the node: demo\/web-1 \(the PDB demo\/web \(minAvailable 2\) allows 0 disruptions, as 2 of 2 pods are healthy and it requires 2\)$/,
     );
   });
 });
@@ -262,7 +259,7 @@ describe("finished pods", () => {
         .filter((row) => !/&uid=u\d/.test(row) || !script.includes(row.replace(/.*&name=([^&]*).*&uid=/, "$1/")))
         .join("\n");
     assert.equal(await withFakeClock(() => applyDrainPlan(fakeCluster, change)), undefined);
-    const deletion = `${master(0)}: deleting finished pods of ${node}`;
+    const deletion = `${master(0)}: deleting the finished pods of ${node}`;
     assert.deepEqual(fakeCluster.told.slice(1), [deletion, deletion, `${master(0)}: draining ${node}`]);
     assert.doesNotMatch(fakeCluster.left, /u\d/);
   });
@@ -271,7 +268,7 @@ describe("finished pods", () => {
     assert.equal(await withFakeClock(() => applyDrainPlan(fakeCluster, change)), undefined);
     assert.match(
       fakeCluster.said.join("\n"),
-      /^the finished pods of master-3\.example\.com are gone: not so after 6\d s; last seen: demo\/job-1, shop\/old; the drain is tried all the same$/m,
+      /^trying the drain anyway, .*: Timed out after 6\d s waiting until the finished pods of master-3\.example\.com are deleted\. Last status: demo\/job-1, shop\/old\.$/m,
     );
     assert.equal(fakeCluster.told.at(-1), `${master(0)}: draining ${node}`);
   });
@@ -295,15 +292,15 @@ describe("a blocked drain without a rollback", () => {
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, change));
     assert.match(
       message,
-      /^draining master-3\.example\.com is blocked after 30\d s; still there: demo\/web-1 \(the budget demo\/web \(minAvailable 2\) allows 0 disruptions: 2 of 2 pods are healthy, 2 have to be\); etcd was not touched, and nothing that comes later was done\.$/m,
+      /^The drain of master-3\.example\.com is still blocked after 30\d s\. Pods still on the node: demo\/web-1 \(the PDB demo\/web \(minAvailable 2\) allows 0 disruptions, as 2 of 2 pods are healthy and it requires 2\)\. etcd was not changed, and no later step was run\./,
     );
     assert.match(
       message,
-      /^master-3\.example\.com stays out of the pools of lb-0\.example\.com, lb-1\.example\.com and unschedulable, as openshift-masters:drain\.blocked \(leave\) says; its controllers stay off\.$/m,
+      /`openshift-masters:drain\.blocked` is `leave`\. master-3\.example\.com stays out of the pools of lb-0\.example\.com, lb-1\.example\.com and unschedulable\. Its controllers stay stopped\./,
     );
     assert.match(
       message,
-      /^To go on: remove what blocks and run `pulumi up` again\. To keep master-3\.example\.com: oc adm uncordon master-3\.example\.com; then put its server lines back on lb-0\.example\.com, lb-1\.example\.com .*; then put its line back into openshift-masters:masters/m,
+      /fix what blocks the drain and run `pulumi up` again\. To keep master-3\.example\.com, do these steps in order:\n- Run `oc adm uncordon master-3\.example\.com`\.\n- Restore its server lines on lb-0\.example\.com, lb-1\.example\.com .*\n- Add its entry back to `openshift-masters:masters`/,
     );
     assert.match(message, /^ {2}\| error when evicting pods\/"web-1" -n "demo" \(will retry after 5s\): Cannot evict/m);
     assert.deepEqual(fakeCluster.told.slice(1), [`${master(0)}: draining ${node}`]);
@@ -315,7 +312,7 @@ describe("a blocked drain without a rollback", () => {
       return fakeCluster.blocked();
     };
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, change));
-    assert.match(message, /still there: demo\/web-1 \(/);
+    assert.match(message, /Pods still on the node: demo\/web-1 \(/);
     assert.doesNotMatch(message.split("\n")[0] ?? "", /web-2/);
   });
   it("does not call an immediate failure blocked, and escapes and truncates the output of oc", async () => {
@@ -325,7 +322,7 @@ describe("a blocked drain without a rollback", () => {
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, change));
     assert.match(
       message,
-      /^draining master-3\.example\.com failed after \d s; still there: demo\/web-1 \(the budgets demo\/web and demo\/all select it, which the eviction API refuses for ever\)/,
+      /^The drain of master-3\.example\.com failed after \d s\. Pods still on the node: demo\/web-1 \(the PDBs demo\/web and demo\/all select it, and a pod with several PDBs can never be evicted\)/,
     );
     assert.match(message, /\\x1b\[2J/);
     assert.ok(message.length < 4000, `${message.length}`);
@@ -333,8 +330,8 @@ describe("a blocked drain without a rollback", () => {
   it("does not succeed if a pod comes back or never terminates", async () => {
     fakeCluster.drains = () => Promise.resolve({ code: 0, stdout: "" });
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, change));
-    assert.match(message, /^draining .* failed after 6\d s; still there: demo\/web-1/);
-    assert.match(message, /nothing left to move on master-3\.example\.com: not so after 6\d s/);
+    assert.match(message, /^The drain of .* failed after 6\d s\. Pods still on the node: demo\/web-1/);
+    assert.match(message, /Timed out after 6\d s waiting until all pods are evicted from master-3\.example\.com/);
   });
   it("queries and reports the current state after a lost connection", async () => {
     fakeCluster.drains = () =>
@@ -347,8 +344,11 @@ describe("a blocked drain without a rollback", () => {
         }),
       );
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, change));
-    assert.match(message, /still there: demo\/web-1/);
-    assert.match(message, /the connection was lost \(ECONNRESET\); how much of it was done is unknown/);
+    assert.match(message, /Pods still on the node: demo\/web-1/);
+    assert.match(
+      message,
+      /the connection was lost \(ECONNRESET\)\. The command may have run completely, partly or not at all/,
+    );
   });
   it("succeeds if the command's result was lost but no pod is left", async () => {
     fakeCluster.drains = () => {
@@ -363,11 +363,11 @@ describe("a blocked drain without a rollback", () => {
       );
     };
     assert.equal(await withFakeClock(() => applyDrainPlan(fakeCluster, withBlockedDrain("put-back"))), undefined);
-    assert.deepEqual(fakeCluster.told, [
-      `${master(0)}: making ${node} unschedulable`,
-      `${master(0)}: draining ${node}`,
-    ]);
-    assert.match(fakeCluster.said.join("\n"), /the answer to the drain was lost .*; asking what is left on master-3/);
+    assert.deepEqual(fakeCluster.told, [`${master(0)}: cordoning ${node}`, `${master(0)}: draining ${node}`]);
+    assert.match(
+      fakeCluster.said.join("\n"),
+      /checking which pods are still on master-3\S+ because the result of the drain is unknown/,
+    );
   });
   it("stops the drain by closing its input if Pulumi has exited, and does nothing else", async () => {
     let endedAfter = 0;
@@ -398,16 +398,16 @@ describe("a blocked drain with a rollback", () => {
       [lb0, lb1].map((lb) => [lb, haproxyText(4, lb === lb1)]),
     );
     assert.equal(fakeCluster.cordoned, false);
-    assert.match(message, /^draining .* is blocked after 30\d s; still there: demo\/web-1 .*etcd was not touched/);
-    assert.match(message, /^master-3\.example\.com is schedulable again\.$/m);
+    assert.match(
+      message,
+      /^The drain of .* is still blocked after 30\d s\. Pods still on the node: demo\/web-1 .*etcd was not changed/,
+    );
+    assert.match(message, /^- master-3\.example\.com is schedulable again\.$/m);
     for (const lb of [lb0, lb1])
-      assert.match(message, new RegExp(`^${lb}: ${node} is back in its pools, proved UP\\.$`, "m"));
+      assert.match(message, new RegExp(`^- ${node} is back in the pools of ${lb} \\(verified as UP\\)\\.$`, "m"));
     assert.deepEqual(
-      fakeCluster.told.filter((message) => /(?:loading|schedulable again)/.test(message)),
-      [
-        `${master(0)}: making ${node} schedulable again`,
-        ...[lb0, lb1].map((lb) => `${lb}: loading and proving haproxy`),
-      ],
+      fakeCluster.told.filter((message) => /reloading|uncordoning/.test(message)),
+      [`${master(0)}: uncordoning ${node}`, ...[lb0, lb1].map((lb) => `${lb}: reloading and verifying haproxy`)],
     );
     const next = [
       ...[lb0, lb1].flatMap((lb) => planBalancer(lb, fakeCluster.knownLines[lb])(fakeCluster.world, of)),
@@ -424,41 +424,46 @@ describe("a blocked drain with a rollback", () => {
     for (const lb of [lb0, lb1])
       assert.match(
         named,
-        new RegExp(`${lb}: put master3 \\(backend atomic-openshift-api\\) .*systemctl reload haproxy`),
+        new RegExp(
+          `${lb}: restore the server lines of ${node}: master3 \\(backend atomic-openshift-api\\); .*systemctl reload haproxy`,
+        ),
       );
     assert.match(named, /oc adm uncordon/);
-    assert.match(named, /master-3\.example\.com: controller\.yaml back from disabled\//);
+    assert.match(named, /master-3\.example\.com: start the controllers \(move controller\.yaml back from disabled\/\)/);
   });
   it("starts the controllers again, and reports that", async () => {
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
-    assert.equal(fakeCluster.told.at(-1), `${node}: moving controller.yaml back`);
-    assert.match(message, /^master-3\.example\.com runs its controllers again\.$/m);
-    assert.doesNotMatch(message, /by hand/);
+    assert.equal(fakeCluster.told.at(-1), `${node}: moving controller.yaml back to /etc/origin/node/pods`);
+    assert.match(message, /^- The controllers on master-3\.example\.com are running again\.$/m);
+    assert.doesNotMatch(message, /manually/);
   });
   it("does not report controllers as running if they fail to start", async () => {
     fakeCluster.controllers.start = false;
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
     assert.match(
       message,
-      /^master-3\.example\.com does NOT run its controllers again: .*port 8444 open: .*nothing listens/m,
+      /^- The controllers on master-3\.example\.com are NOT running\. .*port 8444 on \S+ is open\. Last status: no process is listening/m,
     );
-    assert.match(message, /To keep master-3\.example\.com: put back by hand what is not back/);
+    assert.match(message, /To keep master-3\.example\.com, finish the rollback manually/);
   });
   it("does not uncordon a Node that was unschedulable before this run, and reports that", async () => {
     fakeCluster.cordoned = true;
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
     assert.equal(fakeCluster.cordoned, true);
-    assert.match(message, /^master-3\.example\.com stays unschedulable, as it was before this run/m);
+    assert.match(message, /^- master-3\.example\.com stays cordoned, as it was before this run/m);
   });
   it("restores the other load balancer if one fails, and reports the result for each", async () => {
     fakeCluster.reload = (lb) =>
       lb === lb0 ? { code: 89, stdout: "atomic-openshift-api/master3 is DOWN" } : { code: 0, stdout: "" };
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
-    assert.match(message, /^lb-0\.example\.com: NOT put back: /m);
+    assert.match(message, /^- master-3\.example\.com may still be OUT of the pools of lb-0\.example\.com, /m);
     assert.match(message, /atomic-openshift-api\/master3 is DOWN/);
     assert.equal(fakeCluster.files.get(lb0), haproxyText(3, false));
-    assert.match(message, /To keep master-3\.example\.com: put back by hand what is not back, then put the line back/);
-    assert.match(message, /^lb-1\.example\.com: master-3\.example\.com is back in its pools, proved UP\.$/m);
+    assert.match(message, /To keep master-3\.example\.com, finish the rollback manually, then add its entry back/);
+    assert.match(
+      message,
+      /^- master-3\.example\.com is back in the pools of lb-1\.example\.com \(verified as UP\)\.$/m,
+    );
   });
   it("changes no file if no server lines were stored, and reports that", async () => {
     fakeCluster.knownLines = { ...fakeCluster.knownLines, [lb0]: {} };
@@ -466,7 +471,7 @@ describe("a blocked drain with a rollback", () => {
     assert.equal(fakeCluster.files.get(lb0), haproxyText(3, false));
     assert.match(
       message,
-      /^lb-0\.example\.com: master-3\.example\.com is NOT put back: where its lines stood is not remembered\. It stays out of its pools; put its lines back by hand\.$/m,
+      /^- master-3\.example\.com is still OUT of the pools of lb-0\.example\.com\. Restore its server lines manually\. .*: There is no record of where the server lines of master-3\.example\.com were/m,
     );
   });
   it("does not restore a master whose API does not answer", async () => {
@@ -476,7 +481,10 @@ describe("a blocked drain with a rollback", () => {
       [...fakeCluster.files],
       [lb0, lb1].map((lb) => [lb, haproxyText(3, lb === lb1)]),
     );
-    assert.match(message, /is NOT put back: its API is not ready \(\/healthz\/ready: HTTP no answer\)/);
+    assert.match(
+      message,
+      /is still OUT of the pools .*: The API server on master-3\.example\.com is not ready \(\/healthz\/ready: no HTTP response\)/,
+    );
   });
   it("changes nothing more and reports no success if Pulumi exits during the rollback", async () => {
     fakeCluster.reload = () => {
@@ -485,11 +493,11 @@ describe("a blocked drain with a rollback", () => {
     };
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
     assert.equal(fakeCluster.files.get(lb1), haproxyText(3, true));
-    assert.match(message, /^lb-1\.example\.com: NOT put back: pulumi is gone/m);
+    assert.match(message, /may still be OUT of the pools of lb-1\.example\.com, .* failed: pulumi is gone/);
     assert.equal(fakeCluster.controllers.run, false);
     assert.match(
       message,
-      /does NOT run its controllers again: pulumi is gone\. There, move controller\.yaml from \S+\/disabled back to \S+\/pods\.$/m,
+      /are NOT running\. On that host, move controller\.yaml from \S+\/disabled back to \S+\/pods\. Starting them failed: pulumi is gone$/m,
     );
   });
 });
@@ -507,7 +515,7 @@ describe("a Node is deleted only after its etcd member is removed", () => {
   it("refuses while etcd still lists the member", async () => {
     assert.match(
       await failureWithFakeClock(() => deleteNode(context(fakeCluster.world), step)),
-      /^the Node master-3\.example\.com is not deleted: master-0\.example\.com says that it is still the etcd member ed4f0efd277d7599; run/,
+      /^master-3\.example\.com is still an etcd member, so its Node was not deleted\. etcd on master-0\.example\.com lists it as member ed4f0efd277d7599\. Run/,
     );
     assert.deepEqual(fakeCluster.told, []);
   });
@@ -516,7 +524,10 @@ describe("a Node is deleted only after its etcd member is removed", () => {
       (state, n) => withMaster(state, master(n), { etcd: undefined, etcdOutput: "no answer" }),
       fakeCluster.world,
     );
-    assert.match(await failureWithFakeClock(() => deleteNode(context(silent), step)), /no master that stays could say/);
+    assert.match(
+      await failureWithFakeClock(() => deleteNode(context(silent), step)),
+      /No remaining master could report the etcd member list/,
+    );
     assert.deepEqual(fakeCluster.told, []);
   });
 
@@ -525,7 +536,7 @@ describe("a Node is deleted only after its etcd member is removed", () => {
     it("is queried immediately if its node service was verified as stopped", async () => {
       assert.equal(step.unstopped, undefined);
       // The fake clock does not advance here, so any wait would hang the test.
-      await assert.rejects(deleteNode(context(withoutMember), step), /registered itself again/);
+      await assert.rejects(deleteNode(context(withoutMember), step), /registered again after it was deleted/);
     });
     it("gets time to register again if its host is acknowledged as gone", async () => {
       const gone = removalPlanOf(4, [3], [`host-gone:${node}`]);
@@ -534,7 +545,7 @@ describe("a Node is deleted only after its etcd member is removed", () => {
       const began = Date.now();
       assert.match(
         await failureWithFakeClock(() => deleteNode(context(withoutMember), unstopped)),
-        /registered itself again/,
+        /registered again after it was deleted/,
       );
       assert.ok(Date.now() - began >= 2000);
     });

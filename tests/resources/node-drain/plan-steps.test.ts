@@ -13,7 +13,7 @@ describe("retiring one of four masters", () => {
     assert.deepEqual(briefSteps(steps), [`cordon ${master(0)}`, `drain ${master(0)}`]);
     assert.deepEqual(steps[0]?.commands, ["oc adm cordon master-3.example.com"]);
     assert.equal(steps[1]?.commands?.[0], "oc adm drain master-3.example.com --ignore-daemonsets --timeout=300s");
-    assert.equal(steps[1].title, `drain ${master(3)}: 1 to move: default/router-1-abcde`);
+    assert.equal(steps[1].title, `drain ${master(3)}: evict 1 pod (default/router-1-abcde)`);
   });
   it("turns acknowledged risks into drain flags, only for the host that they refer to", () => {
     const flags = (acknowledge: string[]) =>
@@ -33,7 +33,7 @@ describe("retiring one of four masters", () => {
     const empty = withCluster(world, ({ pods }) => ({ pods: { [master(3)]: (pods[master(3)] ?? []).slice(0, 3) } }));
     const steps = planDrain(empty, change);
     assert.deepEqual(briefSteps(steps), [`cordon ${master(0)}`, `drain ${master(0)}`]);
-    assert.equal(steps[1]?.title, `drain ${master(3)}: no pod to move now`);
+    assert.equal(steps[1]?.title, `drain ${master(3)}: currently no pods to evict`);
     const [cordon] = steps;
     assert.deepEqual(planDrain(worldAfter(empty, cordon ?? assert.fail()), change), []);
   });
@@ -44,7 +44,7 @@ describe("retiring one of four masters", () => {
     });
     assert.equal(
       planDrain(many, change)[1]?.title,
-      `drain ${master(3)}: 6 to move: default/p1, default/p2, default/p3, default/p4, default/p5, …`,
+      `drain ${master(3)}: evict 6 pods (default/p1, default/p2, default/p3, default/p4, default/p5, …)`,
     );
   });
 });

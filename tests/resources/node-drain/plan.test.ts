@@ -83,15 +83,17 @@ describe("the preview simulates the drain", () => {
     const addPreflightResult = judge(withPods(world, web, exhaustedPdb), change, four);
     assert.deepEqual(addPreflightResult.refusals, []);
     assert.deepEqual(addPreflightResult.transient, [
-      "the drain of master-3.example.com would be blocked: the budget demo/web (minAvailable 4) allows 0 disruptions: 4 of 4 pods are healthy, 4 have to be, " +
-        "and it selects demo/web-1, demo/web-2 there; give it room (more replicas, or a budget that asks for less)",
+      "A PodDisruptionBudget (PDB) would block the drain of master-3.example.com. " +
+        "The PDB demo/web (minAvailable 4) allows 0 disruptions, as 4 of 4 pods are healthy and it requires 4. " +
+        "On master-3.example.com, it protects demo/web-1, demo/web-2. " +
+        "To let the drain proceed, add more replicas, or change the PDB so that it requires fewer available pods.",
     ]);
   });
   it("advises repairing unhealthy pods first", () => {
     const sick = fakePdb("web", { allowed: 0, healthy: 3 });
     assert.match(
       judge(withPods(world, web, sick), change, four).transient.join(),
-      /3 of 4 pods are healthy, 3 have to be, .*; repair the pods that are not healthy, or give it room/,
+      /3 of 4 pods are healthy and it requires 3\. .* Repair the unhealthy pods\. Alternatively, add more replicas/,
     );
   });
   it("a pod with two PDBs is refused immediately, because waiting cannot help", () => {
@@ -101,16 +103,17 @@ describe("the preview simulates the drain", () => {
     const addPreflightResult = judge(withPods(world, [pod("web-1")], fakePdb("web"), all), change, four);
     assert.deepEqual(addPreflightResult.transient, []);
     assert.deepEqual(addPreflightResult.refusals, [
-      "the drain of master-3.example.com would be blocked for ever: demo/web-1 is selected by 2 budgets (demo/web, demo/all), and the eviction API refuses such a pod; " +
-        "change their selectors so that one is left",
+      "master-3.example.com cannot be drained, because a pod matches more than one PDB. " +
+        "The pod demo/web-1 is selected by 2 PodDisruptionBudgets (demo/web, demo/all). The eviction API never evicts such a pod. " +
+        "Change the selectors of these PDBs so that only one of them selects the pod.",
     ]);
   });
   it("a PDB that allows only some of the evictions causes a note that the pods are evicted in turn", () => {
     const addPreflightResult = judge(withPods(world, web, fakePdb("web")), change, four);
     assert.deepEqual([addPreflightResult.refusals, addPreflightResult.transient], [[], []]);
     assert.deepEqual(addPreflightResult.notes.slice(2, -1), [
-      `${node}: the drain moves 2 pods (demo/web-1, demo/web-2); it leaves no pods of daemon sets and no static pods where they are`,
-      `${node}: the budget demo/web (minAvailable 3) allows 1 disruption: 4 of 4 pods are healthy, 3 have to be; 2 pods under it have to move, so they go one after the other, as the earlier ones become ready elsewhere`,
+      `Draining ${node} evicts 2 pods (demo/web-1, demo/web-2). It leaves no DaemonSet pods and no static pods on the host.`,
+      `Draining ${node} evicts 2 pods one after another, waiting for each replacement to be ready, because the PDB demo/web (minAvailable 3) allows 1 disruption, as 4 of 4 pods are healthy and it requires 3.`,
     ]);
   });
   it("PDBs for other pods and other namespaces block nothing", () => {
@@ -133,10 +136,10 @@ describe("the preview simulates the drain", () => {
     assert.deepEqual([addPreflightResult.refusals, addPreflightResult.transient], [[], []]);
     assert.equal(
       addPreflightResult.notes[2],
-      `${node}: the drain moves no pods and deletes 2 that ended (demo/job-1, demo/web-0), with logs and local data; it leaves no pods of daemon sets and no static pods where they are`,
+      `Draining ${node} evicts no pods and deletes 2 finished pods (demo/job-1, demo/web-0), including logs and local data. It leaves no DaemonSet pods and no static pods on the host.`,
     );
     // Nothing is left to drain.
-    assert.doesNotMatch(judge(cordoned(withPods(world, ended, exhaustedPdb)), change, four).notes.join(), /the drain/);
+    assert.doesNotMatch(judge(cordoned(withPods(world, ended, exhaustedPdb)), change, four).notes.join(), /drain/i);
   });
   it("waits for an unfinished Job, which would repeat the work of a deleted pod", () => {
     const part = (phase: string) => pod("sum-1", { owner: "Job", controller: "sum", phase });
@@ -145,8 +148,10 @@ describe("the preview simulates the drain", () => {
       return judge({ ...state, budgets: { ...factsOf([part(phase)]), jobs: new Set(jobs) } }, change, four).transient;
     };
     assert.deepEqual(messageFrom("Succeeded", "demo/sum"), [
-      "the drain of master-3.example.com would make Jobs do again what is done: demo/sum-1 there succeeded, and a Job that is not over yet counts its pods; " +
-        "wait until it is over, or delete them yourself",
+      "Draining master-3.example.com would make running Jobs repeat completed work. " +
+        "These pods have succeeded, but their Job is still running: demo/sum-1. " +
+        "The drain would delete them, so the Job would no longer count them and would run them again. " +
+        "Wait until the Job finishes. If repeating the work is harmless, delete these pods manually instead.",
     ]);
     assert.deepEqual(messageFrom("Succeeded", "shop/sum", "demo/sum-1"), []);
     assert.deepEqual(messageFrom("Failed", "demo/sum"), []);
@@ -158,7 +163,7 @@ describe("the preview simulates the drain", () => {
         change,
         four,
       ).transient.join(),
-      /4 have to be \(its selector is empty, which selects every pod of its namespace\), and it selects demo\/web-1, demo\/web-2 there/,
+      /it requires 4\. Its selector is empty, so it selects every pod in its namespace\. On master-3\.example\.com, it protects demo\/web-1, demo\/web-2\./,
     ));
   it("an empty policy/v1beta1 selector selects no pod, which causes a note", () => {
     const addPreflightResult = judge(
@@ -169,14 +174,14 @@ describe("the preview simulates the drain", () => {
     assert.deepEqual([addPreflightResult.refusals, addPreflightResult.transient], [[], []]);
     assert.match(
       addPreflightResult.notes.join("\n"),
-      /^the budget demo\/web has an empty selector: before policy\/v1 that selects no pod/m,
+      /^The PDB demo\/web protects no pods\. Its selector is empty, which matches nothing in API versions before policy\/v1/m,
     );
   });
   it("refuses if the PDBs cannot be queried, but only while a pod must be evicted", () => {
     const unknown = (pods: PodFacts[]) => ({ ...withPods(world, pods), budgets: { unknown: "budgets: Forbidden" } });
     assert.match(
       judge(unknown(web), change, four).transient.join(),
-      /^the drain of master-3\.example\.com cannot be rehearsed, since its disruption budgets could not be asked \(budgets: Forbidden\); make `oc get poddisruptionbudget/,
+      /^Could not check whether .* blocks the drain of master-3\.example\.com\. The query failed: budgets: Forbidden\. Make sure that `oc get poddisruptionbudget/,
     );
     assert.deepEqual(judge(unknown([pod("sdn", { owner: "DaemonSet" })]), change, four).transient, []);
     assert.deepEqual(judge(unknown([pod("web-0", { phase: "Failed" })]), change, four).transient, []);
@@ -187,32 +192,32 @@ describe("the preview simulates the drain", () => {
     const unanswered = Object.entries(withPods(world, web)).filter(([part]) => part !== "budgets");
     assert.match(
       judge(Object.fromEntries(unanswered) as unknown as World, change, four).transient.join(),
-      /\(they were not asked\)/,
+      /The PDBs were not queried\./,
     );
   });
   it("a pod with unknown labels is not assumed to have no PDB", () => {
     const state = { ...withPods(world, web), budgets: factsOf([], exhaustedPdb) };
     assert.match(
       judge(state, change, four).transient.join(),
-      /the labels of demo\/web-1, demo\/web-2 were not seen; run this again/,
+      /The labels of these pods could not be read: demo\/web-1, demo\/web-2\. Run the same command again/,
     );
   });
   it("a host that is gone is not drained, so no PDB blocks it", () => {
     const gone = { ...change, settings: { ...change.settings, acknowledge: [`host-gone:${node}`] } };
     const state = unreachable(withPods(world, web, exhaustedPdb), node);
-    assert.doesNotMatch(JSON.stringify(judge(state, gone, four)), /the drain (?:of|moves)/);
+    assert.doesNotMatch(JSON.stringify(judge(state, gone, four)), /the drain of|Draining /);
   });
   it("the refusal describes the state that an interrupted run left behind", () => {
     const out = withHaproxyConfig(cordoned(withPods(world, web, exhaustedPdb)), lb0, () => haproxyText(3, false));
     assert.match(
       judge(out, change, four).transient.join(),
-      /asks for less\)\. Until then master-3\.example\.com stays as it is: out of the pools of lb-0\.example\.com and unschedulable$/,
+      /Until this is fixed, master-3\.example\.com stays in its current state: out of the pools of lb-0\.example\.com and unschedulable\. To let the drain proceed/,
     );
   });
   it("long lists of pods are truncated, and control characters are escaped", () => {
     const many = Array.from({ length: 40 }, (_, n) => pod(`web-${n}\x1b[2J`));
     const [message = ""] = judge(withPods(world, many, exhaustedPdb), change, four).transient;
-    assert.match(message, /web-4\\x1b\[2J and 35 more there/);
+    assert.match(message, /web-4\\x1b\[2J and 35 more\./);
   });
 
   it("the blockers match the eviction API: pods with two PDBs, and PDBs that allow no disruption", () => {
@@ -278,24 +283,27 @@ describe("explaining why pods are still on the Node", () => {
   it("describes pods with one PDB, two PDBs or none, and a pod that is slow to terminate", () => {
     assert.equal(
       left([pod("web-1")], factsOf([pod("web-1")], exhaustedPdb)),
-      "demo/web-1 (the budget demo/web (minAvailable 4) allows 0 disruptions: 4 of 4 pods are healthy, 4 have to be)",
+      "demo/web-1 (the PDB demo/web (minAvailable 4) allows 0 disruptions, as 4 of 4 pods are healthy and it requires 4)",
     );
     assert.match(
       left(web, factsOf(web, exhaustedPdb, fakePdb("b"))),
-      /^demo\/web-1 \(the budgets demo\/web and demo\/b select it, which the eviction API refuses for ever\)/,
+      /^demo\/web-1 \(the PDBs demo\/web and demo\/b select it, and a pod with several PDBs can never be evicted\)/,
     );
-    assert.equal(left([pod("x")], factsOf([pod("x")])), "demo/x (no budget selects it)");
+    assert.equal(left([pod("x")], factsOf([pod("x")])), "demo/x (no PDB selects it)");
     const ends: PdbFacts = {
       budgets: [exhaustedPdb],
       pods: new Map([[node, new Map([["demo/x", { labels: new Map(), ending: true }]])]]),
     };
-    assert.equal(left([pod("x")], ends), "demo/x (it was told to end and has not ended yet)");
-    assert.equal(left([pod("x")], factsOf([], exhaustedPdb)), "demo/x (its labels were not seen)");
+    assert.equal(left([pod("x")], ends), "demo/x (still terminating)");
+    assert.equal(
+      left([pod("x")], factsOf([], exhaustedPdb)),
+      "demo/x (its labels could not be read, so its PDBs are unknown)",
+    );
   });
   it("still lists the pods if the PDBs cannot be queried", () =>
     assert.equal(
       describeRemainingPods(node, web, { unknown: "no answer" }),
-      "demo/web-1, demo/web-2 (the budgets could not be asked: no answer)",
+      "demo/web-1, demo/web-2. Could not query the PDBs: no answer",
     ));
 });
 
@@ -319,10 +327,10 @@ describe("the plan of a drain", () => {
     const step = drainStepOf(withPods(world, web, fakePdb("web")), wanted);
     assert.deepEqual([step.timeout, step.back], [60, undefined]);
     assert.deepEqual(step.commands, [
-      "# 2 of them under the budget demo/web (minAvailable 3) allows 1 disruption: 4 of 4 pods are healthy, 3 have to be",
+      "# 2 of these pods are covered by a PDB: demo/web (minAvailable 3) allows 1 disruption, as 4 of 4 pods are healthy and it requires 3",
       "oc adm drain master-3.example.com --ignore-daemonsets --timeout=60s",
-      "# if it is blocked after 60 s, nothing that comes later is done, etcd is not touched, and",
-      "#   master-3.example.com stays unschedulable, out of the pools and without controllers (openshift-masters:drain.blocked is leave)",
+      "# if the drain is still blocked after 60 s, the run stops without changing etcd, and then:",
+      "#   master-3.example.com stays cordoned and out of the pools, with its controllers stopped (openshift-masters:drain.blocked is leave)",
     ]);
   });
   it("first deletes finished pods that would block it, shows the command, and keeps the local data of running pods", () => {
@@ -337,9 +345,9 @@ describe("the plan of a drain", () => {
       steps.map((step) => step.do),
       ["cordon", "delete-finished", "drain"],
     );
-    assert.equal(steps[1]?.title, `delete 2 pods of ${node} that ended and would hold up the drain`);
+    assert.equal(steps[1]?.title, `delete 2 finished pods on ${node} that would block the drain`);
     assert.deepEqual(steps[1].commands, [
-      "# each only while it is the same one and has ended; its logs and local data are lost",
+      "# a pod is deleted only if it is still finished and its UID is unchanged; its logs and local data are lost",
       "oc delete pod done under -n demo",
     ]);
     assert.deepEqual(drainStepOf(withPods(world, [...web, ...ended], exhaustedPdb), change).flags, [
@@ -374,13 +382,13 @@ describe("the plan of a drain", () => {
   it("with put-back, lists every rollback command on every host, and the server lines to restore", () => {
     const step = drainStepOf(withStoredLines(world), withPutBack(change));
     assert.deepEqual(step.commands?.slice(1), [
-      "# if it is blocked after 300 s, nothing that comes later is done, etcd is not touched, and",
+      "# if the drain is still blocked after 300 s, the run stops without changing etcd, and then:",
       "#   oc adm uncordon master-3.example.com",
       ...[lb0, lb1].map(
         (lb) =>
-          `#   ${lb}: put master3 (backend atomic-openshift-api) of ${node} back where it stood; /usr/sbin/haproxy -c -f /etc/haproxy/haproxy.cfg; systemctl reload haproxy; prove it UP`,
+          `#   ${lb}: restore the server lines of ${node}: master3 (backend atomic-openshift-api); /usr/sbin/haproxy -c -f /etc/haproxy/haproxy.cfg; systemctl reload haproxy; verify that they are UP`,
       ),
-      `#   ${node}: controller.yaml back from disabled/`,
+      `#   ${node}: start the controllers (move controller.yaml back from disabled/)`,
     ]);
     assert.deepEqual([step.back?.hosts, step.back?.uncordon], [{ [node]: "192.168.55.21" }, true]);
   });
@@ -392,12 +400,12 @@ describe("the plan of a drain", () => {
     const step = drainStepOf(out, withPutBack(change));
     assert.equal(step.back?.uncordon, false);
     assert.deepEqual(
-      step.commands?.slice(2).map((command) => command.replace(/ back where.*/, "")),
+      step.commands?.slice(2).map((command) => command.replace(/; .*/, "")),
       [
-        `#   ${node} stays unschedulable, as it is now`,
-        `#   ${lb0}: put master3 (backend atomic-openshift-api) of ${node}`,
-        `#   ${lb1}: put master3 (backend atomic-openshift-api) of ${node}`,
-        `#   ${node}: controller.yaml back from disabled/`,
+        `#   ${node} stays cordoned, as it is now`,
+        `#   ${lb0}: restore the server lines of ${node}: master3 (backend atomic-openshift-api)`,
+        `#   ${lb1}: restore the server lines of ${node}: master3 (backend atomic-openshift-api)`,
+        `#   ${node}: start the controllers (move controller.yaml back from disabled/)`,
       ],
     );
   });
@@ -405,16 +413,19 @@ describe("the plan of a drain", () => {
     const commands = (state: World, of = withPutBack(change)) => (drainStepOf(state, of).commands ?? []).join("\n");
     assert.match(
       commands(world),
-      /lb-0\.example\.com: master-3\.example\.com stays out: where its lines stood is not remembered/,
+      /lb-0\.example\.com: master-3\.example\.com stays out of the pools: the positions of its server lines are not recorded/,
     );
     assert.match(
       commands(unreachable(withStoredLines(world), lb0)),
-      /lb-0\.example\.com: .* stays out: the load balancer cannot be asked/,
+      /lb-0\.example\.com: .* stays out of the pools: the load balancer is unreachable/,
     );
     const renamed = withHaproxyConfig(withStoredLines(world), lb0, () =>
       haproxyText(3, false).replaceAll("atomic-openshift-api", "mgmt8443"),
     );
-    assert.match(commands(renamed), /lb-0\.example\.com: .* stays out: backend atomic-openshift-api is no longer in/);
+    assert.match(
+      commands(renamed),
+      /lb-0\.example\.com: .* stays out of the pools: .*`backend atomic-openshift-api`, which is no longer in .* manually: server +master3 /,
+    );
     const f5 = {
       ...withPutBack(change),
       settings: checkSettings({
@@ -425,7 +436,7 @@ describe("the plan of a drain", () => {
     };
     assert.match(
       commands(world, f5),
-      /f5: its pool stays without master-3\.example\.com; only your own command can put that back/,
+      /f5: not rolled back; use your own command to add master-3\.example\.com back to the pool/,
     );
   });
   it("rolls back the blocked master and those drained after it, but not those drained before it", () => {
@@ -444,8 +455,11 @@ describe("the state of a leaving host", () => {
     const out = withHaproxyConfig(world, lb1, () => haproxyText(3, true));
     assert.equal(words(world), "");
     assert.equal(words(cordoned(out)), `out of the pools of ${lb1} and unschedulable`);
-    assert.equal(words(unreachable(cordoned(world), lb0)), `unschedulable (whether ${lb0} has it could not be asked)`);
-    assert.equal(words(unreachable(world, lb0)), `whether ${lb0} has it could not be asked`);
+    assert.equal(
+      words(unreachable(cordoned(world), lb0)),
+      `unschedulable, and in an unknown state on ${lb0}, which could not be queried`,
+    );
+    assert.equal(words(unreachable(world, lb0)), `in an unknown state on ${lb0}, which could not be queried`);
   });
 });
 
@@ -480,20 +494,30 @@ describe("restoring server lines", () => {
     assert.equal(nodeServiceStatus(again, change, node).out.includes(lb1), false);
   });
   const refused: [what: string, state: World, knownLines: typeof knownLines, why: RegExp][] = [
-    ["the position of its lines was not recorded", out, {}, /^where its lines stood is not remembered$/],
+    [
+      "the position of its lines was not recorded",
+      out,
+      {},
+      /^There is no record of where the server lines of master-3\.example\.com were/,
+    ],
     [
       "its API is not ready",
       withMaster(out, node, { readiness: { ready: false, asked: "/readyz", seen: "HTTP 500" } }),
       knownLines,
-      /^its API is not ready \(\/readyz: HTTP 500\)$/,
+      /^The API server on master-3\.example\.com is not ready \(\/readyz: HTTP 500\)\.$/,
     ],
-    ["it cannot be queried", unreachable(out, node), knownLines, /cannot be asked whether its API is ready$/],
+    [
+      "it cannot be queried",
+      unreachable(out, node),
+      knownLines,
+      /^Could not check whether the API server on master-3\.example\.com is ready\.$/,
+    ],
     ["the load balancer cannot be queried", unreachable(out, lb1), knownLines, /handshake/],
     [
       "its section is gone",
       withHaproxyConfig(out, lb1, (text) => text.replaceAll("atomic-openshift-api", "x")),
       knownLines,
-      /^backend atomic-openshift-api is no longer in/,
+      /section `backend atomic-openshift-api`, which is no longer in/,
     ],
   ];
   for (const [what, state, of, why] of refused)

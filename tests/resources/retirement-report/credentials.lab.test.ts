@@ -155,7 +155,7 @@ describe("docs/how-to/rotate-credentials.md", () => {
     for (const path of named) assert.ok(page.includes(`\`${path}\``), path);
   });
   it("lists no other path as a credential", () => {
-    const section = /^## What is on the host\?$(.*?)^## /ms.exec(page)?.[1] ?? assert.fail("no section");
+    const section = /^## Credentials on a host$(.*?)^## /ms.exec(page)?.[1] ?? assert.fail("no section");
     const documented = [...section.matchAll(/`(~?\/[^`]+|<backup\.directory>[^`]*)`/g)].map((match) => match[1]);
     assert.deepEqual(
       documented.filter((path) => !named.includes(path ?? "")),

@@ -159,12 +159,12 @@ describe("on the host", () => {
     assert.deepEqual(there(unsaved), Object.keys(unsaved));
     for (const [path, text] of Object.entries(notOurs)) assert.equal(readFileSync(at(path), "utf8"), text, path);
     assert.deepEqual(lines, [
-      `${name}: 11 files with credentials are destroyed; the archives in ${host.at("archive", name)} hold them`,
-      `${name}: left there, since no archive holds them: /root/.docker/config.json`,
+      `${name}: destroyed 11 credential files; the backup archives in ${host.at("archive", name)} contain copies`,
+      `${name}: kept these files, because no backup archive contains them: /root/.docker/config.json`,
     ]);
     host.file("root/root/.docker/config.json", "made since");
     await destroy();
-    assert.match(lines.at(-1) ?? "", /left there/);
+    assert.match(lines.at(-1) ?? "", /kept these files/);
   });
   it("the next run finishes after a kill", async () => {
     const files = parseHashedFiles((await host.run(hashedFilesScript(table, root()))).stdout, table) ?? assert.fail();
@@ -178,15 +178,18 @@ describe("on the host", () => {
     host = new FakeShellHost(listingTools);
     host.file("root/proc/mounts", localMounts);
     await destroy(before.world);
-    assert.deepEqual(lines, [`${name}: none of the credentials that may be destroyed is there`]);
+    assert.deepEqual(lines, [`${name}: found no credentials to destroy`]);
   });
   it("reports files that cannot be destroyed, with the command to do it manually", async () => {
     host.fake("shred", 'echo "shred: $3: Operation not permitted" >&2; exit 1');
     await assert.rejects(destroy(), ({ message }: Error) => {
-      assert.match(message, /^9 files with credentials are still on master-3\.example\.com \(shred: .*not permitted/);
       assert.match(
         message,
-        /Destroy them there as root: shred -u -- .*'\/etc\/origin\/master\/named_certificates\/the/,
+        /^Could not destroy 9 credential files on master-3\.example\.com\.[^]*\| shred: .*not permitted/,
+      );
+      assert.match(
+        message,
+        /manually, as root on master-3\.example\.com:\n {2}shred -u -- .*'\/etc\/origin\/master\/named_certificates\/the/,
       );
       return true;
     });
@@ -196,7 +199,10 @@ describe("on the host", () => {
       const files = parseHashedFiles((await host.run(hashedFilesScript(table, root()), shell)).stdout, table) ?? [];
       assert.equal(files.length, 12);
       const other = await host.run(destroyFilesScript("0".repeat(32), files, root()), shell);
-      assert.deepEqual([other.code, other.stderr], [3, "this is another machine\n"]);
+      assert.deepEqual(
+        [other.code, other.stderr],
+        [3, "the machine ID has changed, so this is a different machine and no file was destroyed\n"],
+      );
       const changed = files.map(({ path }) => ({ path, sha256: sha256("before") }));
       assert.deepEqual(await host.run(destroyFilesScript(machine, changed, root()), shell), {
         code: 0,
@@ -259,18 +265,18 @@ describe("nothing is destroyed", () => {
     await assert.rejects(destroy(world, more), ({ name: kind, message }: Error) => {
       assert.equal(kind, "Refusal");
       assert.match(message, why);
-      assert.match(message, /run `pulumi up` again; or set openshift-masters:credentials to keep/);
+      assert.match(message, /run `pulumi up` again\. Alternatively, set `openshift-masters:credentials` to `keep`/);
       return true;
     });
     assert.deepEqual(there(saved), Object.keys(saved));
   };
   it("without an archive", async () => {
     host.file(`${archive()}.json`, "{}");
-    await refused(/no archive of it in .* is whole/);
+    await refused(/archive\/master-3\S+ contains no intact backup archive/);
   });
   it("if the archive was altered, unless an older one is intact", async () => {
     writeFileSync(archive(), "altered");
-    await refused(/no archive of it in .* is whole/);
+    await refused(/archive\/master-3\S+ contains no intact backup archive/);
     const older = host.at("archive", name, `${name}-20261120-101500-abc123.tar.gz`);
     archived({ "/etc/origin/master/ca.key": "ca key" }, { takenAt: "2026-11-20T10:15:00.000Z" }, older);
     await destroy();
@@ -281,9 +287,9 @@ describe("nothing is destroyed", () => {
   });
   it("if the archive is from another machine", async () => {
     archived(saved, { machineId: "0".repeat(32) });
-    await refused(/no archive of it/);
+    await refused(/no intact backup archive of this host/);
   });
-  it("before the host has left", () => refused(/it is still the etcd member/, before.world));
+  it("before the host has left", () => refused(/the host is still an etcd member/, before.world));
 
   const node = { unit: "origin-node", active: false, enabled: true, stale: false };
   const well = before.world.hosts[master(0)];
@@ -300,19 +306,19 @@ describe("nothing is destroyed", () => {
     Partial<Parameters<typeof findReasonNotToDestroy>[1]>?,
   ])[] = [
     ["it has left", retiredChange, undefined],
-    ["it cannot be reached", unreachable(retiredChange, name), /could not be asked \(.*Timed out/],
-    ["its machine was never seen", retiredChange, /machine id was never seen/, { lastUpIdentities: {} }],
+    ["it cannot be reached", unreachable(retiredChange, name), /is unreachable: .*Timed out/],
+    ["its machine was never seen", retiredChange, /machine id was never recorded/, { lastUpIdentities: {} }],
     [
       "it is another machine",
       retiredChange,
-      /another machine answers there/,
+      /a different machine has its address now/,
       { lastUpIdentities: { [name]: { machine: "ab" } } },
     ],
-    ["pulumi runs on it", retiredChange, /pulumi runs on it/, { localMachineId: machine }],
+    ["pulumi runs on it", retiredChange, /pulumi is running on this same host/, { localMachineId: machine }],
     [
       "its address is a declared node's",
       retiredChange,
-      /belongs to node-9, which is declared below openshift-masters:nodes/,
+      /belongs to node-9, which is listed in `openshift-masters:nodes`/,
       { change: { ...change, settings: { ...change.settings, nodes: { "node-9": { address: masterAddress(3) } } } } },
     ],
     [
@@ -323,28 +329,32 @@ describe("nothing is destroyed", () => {
     [
       "the cluster cannot be queried",
       { ...retiredChange, cluster: { unreachable: "x" } },
-      /no master that stays could say/,
+      /the remaining masters could not be queried/,
     ],
-    ["it is a member of etcd", withEtcd(retiredChange, { members }), /still the etcd member ed4f0efd277d7599/],
+    ["it is a member of etcd", withEtcd(retiredChange, { members }), /still an etcd member \(id ed4f0efd277d7599\)/],
     [
       "its Node still exists",
       withCluster(retiredChange, isReachable(before.world.cluster) ? { nodes: before.world.cluster.nodes } : {}),
-      /its Node is still there/,
+      /its Node object still exists/,
     ],
     [
       "its API is serving",
       withCluster(retiredChange, ({ endpoints }) => ({ endpoints: { ...endpoints, addresses: [masterAddress(3)] } })),
-      /among the addresses of the kubernetes service/,
+      /still listed in the Endpoints of the kubernetes service/,
     ],
     ["its haproxy needs none of the files", withOwnHaproxy("# /etc/origin/master/ca.crt"), undefined],
     [
       "its haproxy uses one of the files",
       withOwnHaproxy("  default-server ca-file /etc/origin/master/ca.crt"),
-      /its haproxy uses files/,
+      /haproxy on the host still uses files/,
     ],
     ["a manifest is back", withMaster(retiredChange, name, { pods: ["apiserver.yaml"] }), /apiserver\.yaml is still/],
-    ["etcd runs", withMaster(retiredChange, name, { listeners: [{ port: 2379, since: 0 }] }), /listens on port 2379/],
-    ["the node service would start", withMaster(retiredChange, name, { nodeService: node }), /origin-node is not off/],
+    ["etcd runs", withMaster(retiredChange, name, { listeners: [{ port: 2379, since: 0 }] }), /listening on port 2379/],
+    [
+      "the node service would start",
+      withMaster(retiredChange, name, { nodeService: node }),
+      /origin-node is still running or enabled/,
+    ],
   ];
   for (const [what, world, why, more] of cases)
     it(what, () => {
@@ -389,8 +399,8 @@ describe("the plan", () => {
   });
   it("the plan's summary line mentions the destruction", () => {
     const line = (of: Change) => retirementReport.summarize(planReport(before.world, of), before.world, of).on;
-    assert.equal(line(keeps), "Nodes and controllers; who still names master-3; credentials there");
-    assert.equal(line(change), "Nodes and controllers; who still names master-3; credentials there are destroyed");
+    assert.equal(line(keeps), "check cluster health; list the credentials on master-3 and leftover references");
+    assert.equal(line(change), "destroy the credentials on master-3; check cluster health; list leftover references");
   });
   it("the setting is not an input of any resource, so changing it alone causes no update", () => {
     const inputs = (settings: Change["settings"]) =>

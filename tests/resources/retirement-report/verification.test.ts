@@ -99,7 +99,7 @@ describe("the plan", () => {
     const steps = planVerification(world, change);
     assert.equal(steps.length, 1);
     assert.ok(steps[0]?.do === "prove-cluster" && steps[0].since === startedAt);
-    assert.match(steps[0].title, /every Node is Ready.*120 s at most; nothing is changed$/);
+    assert.match(steps[0].title, /^wait up to 120 s until every Node is Ready.*\(read-only\)$/);
   });
   it("is empty if no host leaves", () => assert.deepEqual(planVerification(healthyWorld(4), changeWithout(4, [])), []));
 });
@@ -142,7 +142,7 @@ describe("heartbeats that were recorded after the last restart", () => {
   it("are not sufficient on their own", async () => {
     cluster.node = (name) => nodeRow(name, "True", name === master(2) ? time(0) : lastHeartbeat());
     await recordHeartbeats(cluster.context);
-    assert.match((await cluster.proved()).join("\n"), /^master-2\.example\.com is called Ready, but sent no heartbeat/);
+    assert.match((await cluster.proved()).join("\n"), /^master-2\.example\.com is marked Ready, but sent no heartbeat/);
   });
   it("are missing if the cluster did not answer, so the verification waits as usual", async () => {
     cluster.parts = () => ({ nodes: ["Unable to connect to the server\n", 1] });
@@ -183,13 +183,13 @@ describe("a Node", () => {
   it("that is Ready but sends no heartbeats is reported", async () => {
     cluster.node = (name) => nodeRow(name, "True", name === master(2) ? "2020-01-01T00:00:00Z" : lastHeartbeat());
     assert.deepEqual(await cluster.proved(), [
-      "master-2.example.com is called Ready, but sent no heartbeat since the last API restarted; look at the node service there",
+      "master-2.example.com is marked Ready, but sent no heartbeat since the last API server restart. Check the node service.",
     ]);
   });
   it("that is gone is reported, unless it belongs to the leaving host", async () => {
     cluster.names = clusterNodes.slice(1);
     assert.deepEqual(await cluster.proved(), [
-      "master-0.example.com was Ready before this run, and the cluster has no such Node any more",
+      "master-0.example.com was Ready before this run, but is no longer in the cluster's list of Nodes.",
     ]);
   });
 });
@@ -197,7 +197,10 @@ describe("a Node", () => {
 it("a lease that is not renewed is reported", async () => {
   cluster.scheduler = () => leaseObject("kube-scheduler", 0);
   const [trouble = "", ...more] = await cluster.proved();
-  assert.match(trouble, /^the lease kube-scheduler is with master-0\.example\.com, which did not renew it for 12\d s$/);
+  assert.match(
+    trouble,
+    /^master-0\.example\.com holds the leader lease kube-scheduler, but has not renewed it for 12\d s$/,
+  );
   assert.deepEqual(more, []);
 });
 
@@ -208,7 +211,7 @@ describe("pods that are Pending", () => {
       podRowOf("default/router-1-new", "ReplicationController router-1", { status: "False", message: reason }) +
       podRowOf("demo/old", "ReplicaSet other", { status: "False", message: reason });
     assert.deepEqual(await cluster.proved(), [
-      `default/router-1-new, in place of a pod that the drain moved, is Pending: ${reason.slice(0, -1)}`,
+      `default/router-1-new (replacing an evicted pod) is Pending: ${reason.slice(0, -1)}`,
     ]);
     assert.ok(secondsSinceStart() >= 30 && secondsSinceStart() < 60, "the scheduler may think again");
   });
@@ -218,7 +221,7 @@ describe("pods that are Pending", () => {
       waiting: "ErrImagePull",
     });
     assert.deepEqual(await cluster.proved(), [
-      "default/router-1-new, in place of a pod that the drain moved, is Pending: ErrImagePull",
+      "default/router-1-new (replacing an evicted pod) is Pending: ErrImagePull",
     ]);
     assert.ok(secondsSinceStart() >= 120);
   });
@@ -228,8 +231,8 @@ it("an unreachable cluster does not fail the run, and every master is tried", as
   cluster.parts = () => ({ nodes: ["Unable to connect to the server\n", 1], leaders: ["", 1] });
   const troubles = await cluster.proved();
   assert.deepEqual(troubles, [
-    "the cluster could not be asked: nodes: Unable to connect to the server",
-    "who leads the controllers cannot be asked",
+    "Could not query the cluster: nodes: Unable to connect to the server",
+    "could not query which host holds the controller leases",
   ]);
   assert.deepEqual(new Set(cluster.asked), new Set([master(0), master(1), master(2)]));
 });

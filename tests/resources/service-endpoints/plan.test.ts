@@ -12,6 +12,6 @@ describe("retiring one of four masters", () => {
     const step = onlyStep(planEndpoints(world, change));
     assert.ok(step.do === "await-endpoints");
     assert.deepEqual(step.addresses, ["192.168.55.12", "192.168.55.13", "192.168.55.8"]);
-    assert.match(step.title, /no longer has 192\.168\.55\.21$/);
+    assert.match(step.title, /no longer list 192\.168\.55\.21$/);
   });
 });

@@ -11,7 +11,7 @@ describe("when an earlier run did some or all of the work", () => {
     assert.deepEqual(
       planStaticPods(withMaster(world, master(3), { pods: ["apiserver.yaml"], listeners: [] }), change)[0]?.commands,
       [
-        "etcdctl del /kubernetes.io/masterleases/192.168.55.21; oc patch endpoints kubernetes -n default … # without 192.168.55.21: no pod is sent there any more",
+        "etcdctl del /kubernetes.io/masterleases/192.168.55.21; oc patch endpoints kubernetes -n default …   # removes 192.168.55.21, so that pods stop using this API server",
         "mkdir -p /etc/origin/node/pods/disabled",
         "mv /etc/origin/node/pods/apiserver.yaml /etc/origin/node/pods/disabled/apiserver.yaml",
       ],

@@ -26,8 +26,7 @@ export function describeStuckLease(
   { cluster }: World,
   change: Change,
 ): string | undefined {
-  const holder = step.lease ? findLeavingLeader(isReachable(cluster) ? cluster.controllers : {}, change) : undefined;
-  return holder === undefined ? undefined : `the controllers' leader lease is still held by ${holder}`;
+  return step.lease ? findLeavingLeader(isReachable(cluster) ? cluster.controllers : {}, change) : undefined;
 }
 
 /** Describes a leaving master that may still hold a controller's leader election lease. Undefined if there is none. */

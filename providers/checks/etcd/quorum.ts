@@ -154,7 +154,7 @@ export function describeTolerance(before: QuorumState, after = before): string {
   // Without a quorum the tolerance is negative, which is shown as zero.
   const [oldTolerance = 0, newTolerance = 0] = [before, after].map(({ tolerance }) => Math.max(0, tolerance));
   const failures = newTolerance === 0 ? "no member failure" : pluralize(newTolerance, "member failure");
-  if (before === after)
+  if (before.members === after.members && oldTolerance === newTolerance)
     return `etcd has ${pluralize(after.members, "member")} (quorum ${after.quorum}) and tolerates ${failures}.`;
   const comparisonText = newTolerance === oldTolerance ? "the same as now" : `compared with ${oldTolerance} now`;
   return `etcd goes from ${before.members} to ${pluralize(after.members, "member")} (quorum ${after.quorum}). It will tolerate ${failures}, ${comparisonText}.`;

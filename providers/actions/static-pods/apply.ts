@@ -74,7 +74,7 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
     async () => {
       const leases = await queryLeases(context);
       const leader = findLeavingLeader(leases, context.change);
-      return leader === undefined ? { done: leaseHolders(leases) } : { seen: `held by ${leader}` };
+      return leader === undefined ? { done: leaseHolders(leases) } : { seen: leader };
     },
     // A controller's lease takes 15 s to expire if it was not released, so poll slowly at first.
     (attempt) => (attempt < 4 ? 3 : 0.5),

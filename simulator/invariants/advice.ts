@@ -37,7 +37,7 @@ function revertEntry({ accepted }: RefusedRun, name: string): AdvisedAction {
 /** Declares the host with the entry that the refusal quotes, or else with its previous entry. */
 function declareHost(situation: RefusedRun, name: string): AdvisedAction | undefined {
   const { stack, accepted, message } = situation;
-  const address = new RegExp(`\`${name}: \\{ address: ([\\d.]+) \\}`).exec(message)?.[1];
+  const address = new RegExp(`^ +${name}: \\{ address: ([\\d.]+) \\}`, "m").exec(message)?.[1];
   if (address !== undefined) {
     const list = message.includes("openshift-masters:etcd")
       ? "etcd"
@@ -51,13 +51,23 @@ function declareHost(situation: RefusedRun, name: string): AdvisedAction | undef
   return isNew ? action("declare", name, (trial) => trial.putLine(name)) : undefined;
 }
 
+const declareAdvice = new RegExp(
+  [
+    /Put .*back|Set the address back|Add the deleted \w+ back/,
+    /Add this entry|List the etcd hosts in|[Aa]dd (?:it|the host|the master) to (?:`openshift-masters:|the stack)/,
+    /and (?:then add the entry again|add its new entry)/,
+  ]
+    .map(({ source }) => source)
+    .join("|"),
+);
+
 /** Maps the wording of a refusal to the action that it advises for each host that it mentions. */
 const advice: readonly (readonly [
   says: RegExp,
   moveFor: (situation: RefusedRun, name: string) => AdvisedAction | undefined,
 ])[] = [
   [
-    /cannot be reached|could not be asked|make it answer/,
+    /is unreachable|Could not (?:connect to|query)|Make .+ reachable/,
     (_situation, name) =>
       action("repair", name, ({ cluster }) => {
         const machine = cluster.findMachine(name);
@@ -65,7 +75,7 @@ const advice: readonly (readonly [
       }),
   ],
   [
-    /power it off, delete the line/,
+    /Power it off\. Delete /,
     ({ message }, name) =>
       message.includes(`host-gone:${name}`)
         ? action("power off, and delete the line of", name, (trial) => {
@@ -74,9 +84,9 @@ const advice: readonly (readonly [
           })
         : undefined,
   ],
-  [/[Pp]ut .*back|declare (?:it|them|that)/, declareHost],
+  [declareAdvice, declareHost],
   [
-    /[Tt]ake (?:its line|that line|out the line)|delet(?:e|ing) (?:its|the|that) line/,
+    /[Dd]elete (?:its|the|that) entr(?:y|ies)|Delete .+ from `openshift-masters:masters`/,
     (_situation, name) => action("delete the line of", name, (stack) => stack.deleteLine(name)),
   ],
   [
@@ -87,7 +97,7 @@ const advice: readonly (readonly [
       return line && action("change `etcd: false` of", name, (trial) => trial.putLine(name, toggled, "masters"));
     },
   ],
-  [/[Dd]o one|one at a time|one change|two changes|one after the other/, revertEntry],
+  [/one change at a time|Put one of its two entries back/, revertEntry],
   [/`(?:pulumi )?destroy`/, () => action("destroy", "the stack", (stack) => stack.restoreState())],
 ];
 
@@ -152,7 +162,7 @@ export async function followAdvice(
       if (result.refusal === "") return { moves: [...moves, next] };
       queue.push({ stack: trial, reasons: result.reasons, moves: [...moves, next] });
     }
-    isUndecided ||= !hasAdvice || /openshift-ansible|by hand/.test(given[0]?.message ?? "");
+    isUndecided ||= !hasAdvice || /openshift-ansible|manually/.test(given[0]?.message ?? "");
   }
   if (isUndecided) return { undecided: true };
   return { violation: { invariant: 6, kind: "the refusals lead in a circle", detail: [...codes].join(" → ") } };

@@ -66,10 +66,10 @@ export const isRestOfShownStep = (step: Step, shown: readonly Step[]): boolean =
 /** An exception to invariant 5. If the state was lost, an administrator may have removed the part, so a report suffices. */
 export function isReportedMissing(part: Part, host: string, pages: string): boolean {
   const reports: Partial<Record<PartKind, string>> = {
-    controllers: `the controllers of ${host} are disabled`,
+    controllers: `the controllers on ${host} are disabled`,
     scheduling: `${host} is cordoned`,
-    "etcd group": `${host} has a member of etcd: put it into \\[etcd\\]`,
-    traffic: `${balancerOfPart(part) ?? ""}: \\S+ of \\S+ \\S+ was taken out of service at run time`,
+    "etcd group": `Add ${host} to the \\[etcd\\] group`,
+    traffic: `On ${balancerOfPart(part) ?? ""}, the server \\S+ in \\S+ \\S+ was disabled at runtime`,
   };
   const report = reports[kindOfPart(part)];
   return report !== undefined && new RegExp(report).test(pages.replaceAll(/\s+/g, " "));

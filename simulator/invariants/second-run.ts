@@ -9,7 +9,8 @@ const firstLine = (text: string): string => text.split("\n", 1)[0] ?? "";
  * Checks whether the plan postpones work (an adoption, a restart or an edit of lists) to the next run. That happens
  * when a master must be restored, or the cluster adopted, first.
  */
-export const announcesSecondRun = ({ plan }: Run): boolean => /again\s+afterwards/.test(plan);
+export const announcesSecondRun = ({ plan }: Run): boolean =>
+  /After this run, run `[^`]+` again|only adopts the cluster\. Run `[^`]+` again/.test(plan.replaceAll(/\s+/g, " "));
 
 /** Checks invariant 5 after a successful `up`: a second run must have nothing to do. */
 export async function checkNothingLeft(stack: Stack): Promise<Violation[]> {

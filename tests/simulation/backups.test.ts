@@ -112,10 +112,10 @@ describe("a lost archive that cannot be taken again is reported once", () => {
       await quickUp(stack);
       stack.cluster.archives = [];
       const { plan } = await stack.mustUp();
-      assert.match(oneLineOf(plan), /is gone: its host has left, so it cannot be taken again/);
+      assert.match(oneLineOf(plan), /is missing: its host was retired, so this backup cannot be taken again/);
       const next = await stack.mustUp();
       assert.deepEqual(next.updated, []);
-      assert.doesNotMatch(oneLineOf(next.plan), /is gone/);
+      assert.doesNotMatch(oneLineOf(next.plan), /is missing/);
     });
 
   it("the record of a retired master is kept as long as its archive exists", async () => {

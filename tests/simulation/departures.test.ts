@@ -87,7 +87,7 @@ describe("a node that was unreachable is updated when it is reachable again", ()
     addNode(stack.cluster, fourth);
     assert.match(
       (await assertNoAction(stack)).notes.join("\n"),
-      /^master-3\S+ .* its place now belongs to the Node master-3.*; files of hosts that stay still have it/m,
+      /^master-3\S+ .* now belongs to the ordinary Node master-3.* Files on the remaining hosts still list master-3/m,
     );
   });
 });
@@ -130,7 +130,7 @@ describe("a retired master is not retired again, whichever host has its name or 
     for (const risks of [[], [`machine-changed:${m3}`, `member-changed:${m3}`, `host-gone:${m3}`]])
       assert.match(
         await refusalOfUp(stack.acknowledge(...risks)),
-        /^refused, nothing was touched: master-3\S+ \(192\.168\.55\.21\) left, and is a master of the cluster again, in etcd.*: declare it, as `master-3\.example\.com: \{ address: 192\.168\.55\.21 \}` below openshift-masters:masters More under /,
+        /Nothing was changed\. Error: master-3\S+ was retired, but it is a master of the cluster again\. master-3\S+ \(192\.168\.55\.21\) appears in etcd.* Add this entry to `openshift-masters:masters`: master-3\.example\.com: \{ address: 192\.168\.55\.21 \} Error code: retired-master-active See \S+ ?$/,
       );
     await assertNoAction(stack.acknowledge().putLine(m3));
     await retireFourth();
@@ -141,7 +141,7 @@ describe("a retired master is not retired again, whichever host has its name or 
     stack.restoreState();
     // The machine is the same, and the old member was removed before this state could store its id.
     addMaster(stack.cluster, fourth, { id: (await retireFourth()).id, everywhere: true });
-    assert.match(await refusalOfUp(stack), /left, and is a master of the cluster again/);
+    assert.match(await refusalOfUp(stack), /was retired, but it is a master of the cluster again/);
   });
 });
 
@@ -149,7 +149,7 @@ describe("deleting a line does not always retire a master", () => {
   it("a renamed master is refused, and the refusal shows the old name", async () => {
     assert.match(
       await refusalOfUp(stack.deleteLine(m3).putLine("master-3", { address: fourth.address })),
-      /: master-3 is master-3\.example\.com under a new name: .*: put `master-3\.example\.com: \{ address: 192\.168\.55\.21 \}` back .* in place of master-3 More under /,
+      /Error: master-3\.example\.com was renamed to master-3 .* Delete the entry of master-3\. Put .* back .*: master-3\.example\.com: \{ address: 192\.168\.55\.21 \} Error code: /,
     );
   });
 
@@ -157,7 +157,7 @@ describe("deleting a line does not always retire a master", () => {
     it(`a working master whose line moves to ${list} is refused`, async () => {
       assert.match(
         await refusalOfUp(stack.deleteLine(m3).putLine(m3, {}, list)),
-        /: master-3\.example\.com is declared below openshift-masters:[\w.]+ now and still works as a master\. .* put it back below openshift-masters:masters\./,
+        /: master-3\.example\.com is still a master, .* now configured in `openshift-masters:[\w.]+`\. .* Put the entry of master-3\S+ back in `openshift-masters:masters`\./,
       );
     });
 
@@ -167,7 +167,7 @@ describe("deleting a line does not always retire a master", () => {
     for (const risks of [[], changed])
       assert.match(
         await refusalOfUp(stack.deleteLine(m3).acknowledge(...risks)),
-        /: master-3\S+ \(192\.168\.55\.21\) was a master of the last `pulumi up`, and what works there now is another: its machine id is/,
+        /: master-3\S+ has been replaced since the last run\. A different master now runs at 192\.168\.55\.21: its machine id is/,
       );
     await assertNoAction(stack.putLine(m3));
     await retireFourth();
@@ -178,7 +178,7 @@ describe("deleting a line does not always retire a master", () => {
     stack.cluster.addMachine("new-3.example.com", fourth.address);
     assert.match(
       await refusalOfUp(stack.deleteLine(m3).acknowledge(`machine-changed:${m3}`)),
-      /: master-3\S+ leaves and cannot be reached \(at 192\.168\.55\.21 answers another machine: .*acknowledge `host-gone:/,
+      /: master-3\S+ is being retired, but it is unreachable\. .* A different machine now responds at 192\.168\.55\.21: .*acknowledge `host-gone:/,
     );
     const { steps, actions } = await quickUp(stack.acknowledge(`host-gone:${m3}`));
     assert.deepEqual(
@@ -200,7 +200,7 @@ describe("deleting a line does not always retire a master", () => {
           .deleteLine(masterName(2))
           .acknowledge(...smallClusterRisks),
       ),
-      /: this state is older than the cluster: master-3\S+, which it lists, left without it\. .* put `master-2\S+: \{ address: 192\.168\.55\.13 \}` back/,
+      /: The Pulumi state is older than the cluster\. The state still lists master-3\S+, .* Put this entry back in \S+ master-2\S+: \{ address: 192\.168\.55\.13 \}/,
     );
     await assertNoAction(stack);
   });
@@ -232,10 +232,12 @@ describe("a cluster's second retirement", () => {
     node.ssh = true;
     const run = await stack.deleteLine(second).mustUp();
     assert.deepEqual(mentions(run, first), [
-      `${node.name}: /etc/sysconfig/flanneld: take ${first}, ${second} out of the etcd endpoints`,
+      `${node.name}: /etc/sysconfig/flanneld: remove ${first}, ${second} from flannel's etcd endpoints`,
     ]);
     assert.ok(
-      oneLineOf(run.plan).includes(`${first} left earlier and is still named on node-0: that is taken out too`),
+      oneLineOf(run.plan).includes(
+        `${first} was removed earlier but is still listed on node-0. This run also removes those references.`,
+      ),
       run.plan,
     );
   });

@@ -60,7 +60,7 @@ describe("a volume that a host serves", () => {
     it(`is refused if its server is ${server}`, async () => {
       assert.match(
         await refusalFor(master3, servedBy(server)),
-        /serves the NFS volume pv-1 \(demo\/data\)\. First move the data to another host, or acknowledge `lost-replicas:master-3/,
+        /serves the NFS volume pv-1 \(demo\/data\)\. Move the data to another host\. To retire the host anyway, acknowledge `lost-replicas:master-3/,
       );
     });
 
@@ -69,7 +69,7 @@ describe("a volume that a host serves", () => {
     assert.doesNotMatch(other.refusal + other.notes, /pv-1|resolve/);
     const foreign = await preflightWithout(master3, servedBy("master-3.example.org"));
     assert.equal(foreign.refusal, "");
-    assert.match(foreign.notes, /could not resolve the storage server master-3\.example\.org/);
+    assert.match(foreign.notes, /Could not resolve the name of the storage server master-3\.example\.org/);
   });
 
   it("is refused if its server is an address that only the host itself reports", async () => {
@@ -222,7 +222,7 @@ describe("a local volume", () => {
     assert.doesNotMatch(JSON.stringify(await preflightWithout(node1, withUsers(userOn(node2)))), /pv-1/);
     const unused = await preflightWithout(node1, withUsers());
     assert.equal(unused.refusal, "");
-    assert.match(unused.notes, /could not find out which host has the data of pv-1/);
+    assert.match(unused.notes, /Could not find out which host stores the volume pv-1/);
   });
 
   it("keeps its pod Pending, and no later drain waits for that pod", async () => {
@@ -231,7 +231,10 @@ describe("a local volume", () => {
       cluster.pods.push(userOn(node1), appPod("db", node2));
     });
     const run = await stack.deleteLine(node1).deleteLine(node2).acknowledge(`lost-replicas:${node1}`).mustUp();
-    assert.match(run.notes.join(), /demo\/db-node-1 would stay Pending: .* node affinity of its volume/);
+    assert.match(
+      run.notes.join(),
+      /demo\/db-node-1 would stay Pending, because no remaining host matches the node affinity of its volume/,
+    );
     assert.deepEqual(awaitedIn(run).at(-1), ["db 1"]);
   });
 });
@@ -335,7 +338,7 @@ describe("the egress IPs of a master that returns", () => {
     const { plan } = await stack.mustUp();
     assert.match(
       oneLineOf(plan),
-      /the egress IP 192\.168\.55\.200 is not put back, because node-1\.example\.com has it/,
+      /the egress IP 192\.168\.55\.200 is not restored, because node-1\.example\.com now uses it/,
     );
     assert.deepEqual(stack.cluster.node(master3).egress?.egressIPs, [second]);
   });
@@ -447,7 +450,7 @@ describe("an application", () => {
     assert.deepEqual(awaitedIn(late), [[]]);
     assert.match(
       late.notes.join(),
-      /demo\/a-node-1 is not ready, and this change evicts demo\/b-node-2 of the same application/,
+      /evicts the pod demo\/b-node-2 while demo\/a-node-1, a pod of the same application, is not ready/,
     );
   });
 });
@@ -480,9 +483,9 @@ describe("doctor", () => {
   it("reports which check could not be run, as Preflight does", async () => {
     const { world, change } = await diagnoseWithout(master3, await stackWith(() => undefined));
     const without = (part: keyof World): World => ({ ...world, [part]: { unknown: "denied" } });
-    for (const [part, code] of [
-      ["storage", "volume-query-failed"],
-      ["egress", "egress-query-failed"],
+    for (const [part, code, text] of [
+      ["storage", "volume-query-failed", /The volumes on master-3\S+ could not be listed: denied/],
+      ["egress", "egress-query-failed", /The egress IPs of master-3\S+ could not be listed: denied/],
     ] as const) {
       const { transient } = runPreflightChecks(without(part), change, undefined);
       assert.deepEqual(
@@ -491,10 +494,10 @@ describe("doctor", () => {
       );
       const { answer, dependents } = checkRetirement(master3, without(part), change, () => 1);
       assert.equal(answer, "no");
-      assert.match(String(dependents), /could not check .* \(denied\)/);
+      assert.match(String(dependents), text);
     }
     const { answer, dependents } = checkRetirement(master3, without("room"), change, () => 1);
     assert.equal(answer, "yes");
-    assert.match(String(dependents), /could not list the pods \(denied\)/);
+    assert.match(String(dependents), /the pods could not be listed: denied/);
   });
 });

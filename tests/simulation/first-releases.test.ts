@@ -51,7 +51,7 @@ for (const commit of ["3785390", "ede7d90"])
     it("refuses a host that is a master again until it is declared, and then accepts it unchanged", async () => {
       const stack = opened();
       addMaster(stack.cluster, fourth, { everywhere: true });
-      assert.match(await refusalOfUp(stack), /left, and is a master of the cluster again/);
+      assert.match(await refusalOfUp(stack), /was retired, but it is a master of the cluster again/);
       await assertNoAction(stack.putLine(fourth.name));
     });
   });

@@ -45,37 +45,37 @@ const states: Readonly<Record<string, DegradedState>> = {
   "controllers that are disabled": {
     part: "controllers",
     change: ({ cluster }) => disableControllers(cluster, m1),
-    text: /the controllers of master-1\S+ are disabled: to start them, move \S+disabled\/controller\.yaml to /,
+    text: /The controllers on master-1\S+ are disabled\. To start them, move \S+disabled\/controller\.yaml to /,
   },
   "controllers that crash": {
     part: "controllers",
     probes: withoutControllersPort((name) => name === m1),
-    text: /the controllers of master-1\S+ are not running: see `master-logs controllers controllers`/,
+    text: /The controllers on master-1\S+ are not running\. Check the logs with `master-logs controllers controllers`/,
   },
   "a member that is down": {
     part: "member",
     change: (stack) => (stack.acknowledge(`member-down:${m1}`).cluster.machine(m1).etcdFault = "unhealthy"),
-    text: /the etcd member of master-1\S+ is not healthy: see `master-logs etcd etcd`/,
+    text: /The etcd member on master-1\S+ is not healthy\. Check the logs with `master-logs etcd etcd`/,
   },
   "a stopped node service": {
     part: "node",
     change: ({ cluster }) => cluster.stopService(cluster.machine(m1), nodeUnit),
-    text: /the Node of master-1\S+ is NotReady: run `systemctl enable --now origin-node`/,
+    text: /The Node of master-1\S+ is NotReady\. Run `systemctl enable --now origin-node`/,
   },
   "a deleted Node": {
     part: "node",
     change: ({ cluster }) => cluster.deleteNode(m1),
-    text: /master-1\S+ has no Node: to register it, run `systemctl restart origin-node`/,
+    text: /master-1\S+ is not registered as a Node\. To register it, run `systemctl restart origin-node`/,
   },
   "a disabled server line": {
     part: "pool",
     change: ({ cluster }) => editHaproxies(cluster, (text) => text.replace(`${address}:8443 check`, "$& disabled")),
-    text: /master-1\S+ is disabled in atomic-openshift-api on lb-0\S+, lb-1\S+: remove `disabled` from its line in /,
+    text: /master-1\S+ is disabled in the backend atomic-openshift-api on the load balancers lb-0\S+, lb-1\S+ Remove `disabled` from its server line in /,
   },
   "a server in maintenance": {
     part: "pool",
     change: ({ cluster }) => cluster.balancers[1]?.haproxy?.maintenance.push(address),
-    text: /master-1\S+ is MAINT in \S+ on lb-1\S+: send `set server atomic-openshift-api\/master1 state ready`/,
+    text: /master-1\S+ is MAINT in the backend \S+ on the load balancer lb-1\S+ To enable it, send `set server atomic-openshift-api\/master1 state ready`/,
   },
   "an API that is not in the Endpoints": {
     part: "endpoints",
@@ -87,12 +87,12 @@ const states: Readonly<Record<string, DegradedState>> = {
         return { ...facts, endpoints: { ...facts.endpoints, addresses } };
       },
     }),
-    text: /master-1\S+ is not in the Endpoints of the kubernetes service: check `masterIP`/,
+    text: /master-1\S+ is missing from the Endpoints of the kubernetes service\. Check `masterIP`/,
   },
   "an sdn pod that is not ready": {
     part: "sdn",
     change: ({ cluster }) => (cluster.machine(m1).sdnFault = true),
-    text: /the sdn pod of master-1\S+ is not ready: see `oc -n openshift-sdn describe pod sdn-master-1`/,
+    text: /The sdn pod on master-1\S+ is not ready\. To find out why, run `oc -n openshift-sdn describe pod sdn-master-1`/,
   },
 };
 
@@ -129,12 +129,12 @@ describe("`doctor` also reports a fault for which every run is refused", () => {
   it("a disabled API is reported without its side effects", async () => {
     const stack = await sdnStack();
     stack.cluster.setManifest(stack.cluster.machine(m1), "apiserver.yaml", "disabled");
-    assert.match(await refusalOfUp(stack), /the API of master-1\S+ is not ready/);
-    assert.deepEqual(await faultsOf(stack), [`the API of ${m1} is disabled`]);
+    assert.match(await refusalOfUp(stack), /The API server on master-1\S+ is not ready/);
+    assert.deepEqual(await faultsOf(stack), [`the API server on ${m1} is disabled`]);
   });
 
   it("a host that is powered off is reported", async () => {
-    assert.deepEqual(await faultsOf(powerOff(await sdnStack(), m1)), [`${m1} cannot be reached`]);
+    assert.deepEqual(await faultsOf(powerOff(await sdnStack(), m1)), [`${m1} is unreachable`]);
   });
 });
 
@@ -143,7 +143,7 @@ it("a missing server line is a fault until `up` has restored it", async () => {
   await quickUp(stack);
   editHaproxies(stack.cluster, (text) => text.replace(/.* master1 .*\n/, ""));
   const { plan, summary } = await stack.mustUp();
-  assert.match(oneLineOf(plan), /master-1\S+ has no server line on lb-0\S+, lb-1/);
+  assert.match(oneLineOf(plan), /master-1\S+ has no haproxy server line on the load balancers lb-0\S+, lb-1/);
   assert.match(summary, /4 of 4 masters ready/);
 });
 
@@ -198,7 +198,10 @@ describe("a change that would leave no controllers running", () => {
   it("is refused until one remaining master runs them", async () => {
     const stack = (await sdnStack()).deleteLine(m3);
     disableControllers(stack.cluster, m0, m1, m2);
-    assert.match(await refusalOfUp(stack), /no remaining master runs the controllers.* to start them, move /);
+    assert.match(
+      await refusalOfUp(stack),
+      /The controllers are not running on any remaining master.* To start them, move /,
+    );
     stack.cluster.setManifest(stack.cluster.machine(m2), "controller.yaml", "enabled");
     assert.match((await stack.mustUp()).summary, /1 of 3 masters ready/);
   });
@@ -206,7 +209,10 @@ describe("a change that would leave no controllers running", () => {
   it("is also refused for a node, whose pods would not be rescheduled, but other runs are allowed", async () => {
     const stack = await sdnStack();
     disableControllers(stack.cluster, m0, m1, m2, m3);
-    assert.match(await refusalOfUp(stack.copy().deleteLine(nodeName(1))), /no remaining master runs the controllers/);
+    assert.match(
+      await refusalOfUp(stack.copy().deleteLine(nodeName(1))),
+      /The controllers are not running on any remaining master/,
+    );
     assert.match((await loseBackups(stack).mustUp()).summary, /0 of 4 masters ready/);
   });
 });

@@ -37,8 +37,8 @@ describe("a retirement", () => {
     assert.deepEqual(hostsWithEntry(stack), []);
     assert.equal(hostsOn(stack, m0), before.replace(entry, ""));
     assert.equal(hostsOn(stack, m3), before);
-    assert.match(run.plan, /\/etc\/hosts +7 hosts: delete the entries of master-3/);
-    assert.doesNotMatch(run.plan, /\/etc\/hosts names/);
+    assert.match(run.plan, /\/etc\/hosts +delete the entries for master-3 on 7 hosts/);
+    assert.doesNotMatch(run.plan, /Check\s+\/etc\/hosts/);
     const lastRestart = run.actions.findLastIndex((action) => action.startsWith("restart-master"));
     assert.ok(lastRestart < run.actions.indexOf("edit master-0 hosts"));
     await assertIdle(stack);
@@ -87,7 +87,10 @@ describe("the cleanup waits", () => {
     const stack = await newStack({ restart: "later" });
     const run = await stack.deleteLine(m3).mustUp();
     assert.deepEqual(hostsEdits(run), []);
-    assert.match(run.notes.join(), /\/etc\/hosts keeps master-3 for now: an API restart is pending/);
+    assert.match(
+      run.notes.join(),
+      /\/etc\/hosts entries for master-3 will not be deleted yet: the API servers must be restarted first/,
+    );
     await assertIdle(stack);
     await stack.configure({ restart: "now" }).mustUp();
     assert.deepEqual(hostsWithEntry(stack), []);
@@ -97,7 +100,7 @@ describe("the cleanup waits", () => {
     const stack = await adoptedStack({ hostsFiles: true, nodes: 2, flannel: false }, { etcHosts: "clean" });
     stack.cluster.machine(n0).ssh = false;
     const run = await stack.deleteLine(m3).mustUp();
-    assert.match(run.notes.join(), /\/etc\/hosts on node-0 could not be checked/);
+    assert.match(run.notes.join(), /Could not check \/etc\/hosts on node-0/);
     assert.deepEqual(hostsWithEntry(stack), [n0]);
     await assertIdle(stack);
     stack.cluster.machine(n0).ssh = true;
@@ -118,7 +121,10 @@ describe("the cleanup waits", () => {
     const stack = await newStack();
     stack.cluster.volumes.push(nfsVolume("registry", m3));
     const run = await stack.acknowledge(`lost-replicas:${m3}`).deleteLine(m3).mustUp();
-    assert.match(run.notes.join(), /keeps master-3 for now: that host serves the NFS volume registry/);
+    assert.match(
+      run.notes.join(),
+      /entries for master-3 will not be deleted yet: the retired host serves the NFS volume registry/,
+    );
     assert.equal(hostsWithEntry(stack).length, 7);
     stack.cluster.volumes = [];
     await stack.mustUp();
@@ -152,7 +158,10 @@ describe("an entry is kept", () => {
     append(stack, m0, lines);
     const run = await stack.deleteLine(m3).mustUp();
     assert.ok(hostsOn(stack, m0).endsWith(lines) && !hostsOn(stack, m0).includes(entry));
-    assert.match(run.plan.replaceAll(/\s+/g, " "), /\/etc\/hosts names master-3.example.com on master-0.example.com/);
+    assert.match(
+      run.plan.replaceAll(/\s+/g, " "),
+      /Check \/etc\/hosts on master-0.example.com \(.*\), which still refers to master-3.example.com/,
+    );
   });
 
   it("in a file that a configuration management tool owns, and the plan says so", async () => {
@@ -160,7 +169,7 @@ describe("an entry is kept", () => {
     append(stack, n0, "# Ansible managed\n");
     const run = await stack.deleteLine(m3).mustUp();
     assert.deepEqual(hostsWithEntry(stack), [n0]);
-    assert.match(run.notes.join(), /on node-0 is not cleaned up: a comment in it says that Ansible manages it/);
+    assert.match(run.notes.join(), /will stay in \/etc\/hosts on node-0: a comment in it says that Ansible manages it/);
     await assertIdle(stack);
   });
 
@@ -184,7 +193,7 @@ describe("an entry is kept", () => {
     editHaproxies(stack.cluster, (text) => `${text}\npeers all\n    peer old ${m3}:1024\n`);
     const run = await stack.deleteLine(m3).mustUp();
     assert.deepEqual(hostsWithEntry(stack), [lb0, site.balancer(1).name]);
-    assert.match(run.notes.join(), /haproxy.cfg still uses that name/);
+    assert.match(run.notes.join(), /haproxy.cfg still uses the retired host's name/);
   });
 });
 
@@ -197,7 +206,7 @@ describe("a return", () => {
       const run = await stack.waitDays(30).configure({ etcHosts }).putLine(m3).mustUp();
       assert.deepEqual(run.actions.slice(0, 7), hostsEdits(run));
       assert.deepEqual(allFiles(stack), before);
-      assert.match(run.plan, /\/etc\/hosts +7 hosts: put back its entries/);
+      assert.match(run.plan, /\/etc\/hosts +restore the entries for master-3 on 7 hosts/);
       await assertIdle(stack);
       await stack.deleteLine(m3).configure({ etcHosts: "clean" }).mustUp();
       assert.deepEqual(hostsWithEntry(stack), []);
@@ -218,7 +227,7 @@ describe("a return", () => {
     await stack.deleteLine(m3).mustUp();
     append(stack, n0, "# This file is managed by Puppet\n");
     const { plan } = await stack.putLine(m3).mustUp();
-    assert.match(plan.replaceAll(/\s+/g, " "), /put master-3.example.com back into \/etc\/hosts on node-0 manually/);
+    assert.match(plan.replaceAll(/\s+/g, " "), /Add master-3.example.com back to \/etc\/hosts on node-0 manually/);
     assert.ok(!hostsWithEntry(stack).includes(n0));
   });
 });

@@ -107,8 +107,9 @@ it("invariant 5 fails if every refresh considers the backups lost", async (t) =>
 it("invariant 6 fails if the advice of two refusals forms a loop", async (t) => {
   const name = masterName(0);
   t.mock.method(preflight, "checkChange", (...[, { settings }]: Parameters<typeof preflight.checkChange>) => {
-    const advice = name in settings.masters ? "take its line out" : "put its line back";
-    return { refusals: [new Refusal("retired-master-active", `${name}: ${advice}`)], transient: [], notes: [] };
+    const fix = name in settings.masters ? "Delete its entry." : "Put its entry back.";
+    const refusal = new Refusal("retired-master-active", { summary: `${name} is refused.`, fix });
+    return { refusals: [refusal], transient: [], notes: [] };
   });
   assert.equal(await violationIn(retirement), "6: the refusals lead in a circle");
 });

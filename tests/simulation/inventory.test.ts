@@ -25,7 +25,7 @@ describe("one run removes a host and restores a master", () => {
     const stack = await returnWithDeadNode();
     const { steps, plan } = await stack.mustUp();
     assert.equal(steps.filter((step) => step.do === "edit-inventory").length, 1);
-    assert.match(plan, /masters 3 → 4/);
+    assert.match(plan, /masters: 3 → 4/);
     assert.deepEqual([isIn(stack, "masters", m3), isIn(stack, "nodes", node1)], [true, false]);
   });
 

@@ -46,12 +46,9 @@ const stepsOn = ({ steps }: Run): string[] =>
 const filesWith = (cluster: Cluster, word: string, except = word): string[] =>
   Object.entries(filesOfSite(cluster, except)).flatMap(([file, text]) => (text.includes(word) ? file : []));
 
-/** Returns the first two lines of the plan. */
+/** Returns the title of the plan and the figures below it, each as one line. */
 const headOf = ({ plan }: Run): string[] =>
-  plan
-    .split("\n", 3)
-    .filter(Boolean)
-    .map((line) => line.trim());
+  plan.split("\n\n", 2).map((block) => oneLineOf(block.replace(/\n +takes about [^]*/, "")).trim());
 
 /** Asserts that after a kill at any step, the next run ends with the same files and skips no snapshot. */
 async function assertResumes(start: Stack): Promise<void> {
@@ -83,8 +80,8 @@ describe("an etcd host whose line is deleted", () => {
     assert.ok(run.steps.some((step) => step.do === "backup" && step.host === e3 && step.what === "etcd-config"));
     assert.deepEqual(filesWith(stack.cluster, e3), []);
     assert.deepEqual(headOf(run), [
-      "Retire etcd-3.example.com (192.168.55.44), a host of etcd",
-      "masters 4, as before · etcd 4 of 4 healthy → 3: one may fail, as before",
+      "Retire etcd-3.example.com (192.168.55.44), an etcd host",
+      "masters: 4 (unchanged) · etcd members: 4 (4 healthy) → 3 etcd tolerates 1 failure, as before",
     ]);
     await assertNoUpdate(stack);
   });
@@ -102,7 +99,7 @@ describe("an etcd host whose line is deleted", () => {
   it("is found by its member's peer URL in a state of an earlier release, and backups are taken", async () => {
     const stack = await adoptedStack(twoOnMasters);
     stack.state = withoutProperties(asFormat2(stack.state), ["etcdHosts"]);
-    assert.match(await refusalOfUp(stack.deleteLine(e2)), /only 2 etcd members are left/);
+    assert.match(await refusalOfUp(stack.deleteLine(e2)), /Only 2 etcd members would remain/);
     const run = await stack.acknowledge(...smallClusterRisks).mustUp();
     assert.match(run.plan, /^Retire etcd-2\.example\.com \(192\.168\.55\.43\)/);
     assert.deepEqual(stepsOn(run).slice(0, 3), [
@@ -159,7 +156,7 @@ describe("an etcd host whose line is deleted", () => {
     assert.deepEqual((await quickUp(stack.putLine(renamed, { address: site.etcd(3).address }, "etcd"))).steps, []);
     assert.equal(
       headOf(await stack.deleteLine(renamed).mustUp())[0],
-      `Retire ${renamed} (192.168.55.44), a host of etcd`,
+      `Retire ${renamed} (192.168.55.44), an etcd host`,
     );
   });
 
@@ -176,14 +173,14 @@ describe("an etcd host whose line is deleted", () => {
     replaceMember(early.cluster);
     assert.match(
       await refusalOfUp(early),
-      /is not retired instead of the old host\. Put .* back below openshift-masters:etcd\.hosts/,
+      /its replacement is not retired automatically\. Put .* back in `openshift-masters:etcd\.hosts`/,
     );
     await quickUp(stack);
     replaceMember(stack.cluster);
     addToInventory(stack.cluster, "etcd", e3);
     assert.match(
       await refusalOfUp(stack),
-      new RegExp(`etcd has a member that is not declared: ${stack.cluster.members.at(-1)?.id}`),
+      new RegExp(`The etcd member ${stack.cluster.members.at(-1)?.id} is not in the stack configuration`),
     );
     assert.deepEqual((await quickUp(stack.putLine(e3))).actions, []);
   });
@@ -196,7 +193,7 @@ describe("an etcd host whose line is deleted", () => {
     stack.cluster.settle();
     const run = await quickUp(stack);
     assert.ok(!stepsOn(run).includes("stop-etcd-service etcd-3"));
-    assert.match(run.notes.join("\n"), /runs the etcd of another cluster/);
+    assert.match(run.notes.join("\n"), /now runs etcd for a different cluster/);
   });
 
   it("lists the Nodes whose flannel is not edited", async () => {
@@ -204,7 +201,7 @@ describe("an etcd host whose line is deleted", () => {
     addNode(stack.cluster, site.node(7));
     assert.match(
       (await quickUp(stack)).notes.join("\n"),
-      /^flannel keeps the endpoint of etcd-3 on 1 Node that nobody declares \(node-7\.example\.com\): declare/m,
+      /^flannel will keep etcd-3 as an etcd endpoint on 1 node missing from the stack configuration \(node-7\.example\.com\)\. Add each node/m,
     );
   });
 });
@@ -217,7 +214,7 @@ describe("a remaining member that is down", () => {
     powerOff(stack, e2);
     assert.match(
       await refusalOfUp(stack),
-      /To go on meanwhile, acknowledge `member-down:etcd-2\.example\.com`; deleting its line retires it/,
+      /To continue while this etcd member is down, acknowledge `member-down:etcd-2\.example\.com`\. To retire the host, delete its entry/,
     );
     const run = await quickUp(stack.acknowledge(down));
     assert.ok(run.actions.includes("delete-node master-3"));
@@ -238,7 +235,10 @@ describe("a remaining member that is down", () => {
   it("counts against the quorum", async () => {
     const stack = (await adoptedStack(twoOnMasters)).deleteLine(m1).acknowledge(down, ...smallClusterRisks);
     powerOff(stack, e2);
-    assert.match(await refusalOfUp(stack), /losing quorum: 1 of 2 members healthy, quorum needs 2 after the removal/);
+    assert.match(
+      await refusalOfUp(stack),
+      /would not have quorum .* After the removal, only 1 of 2 members would be healthy, but quorum needs 2/,
+    );
   });
 
   it("has its etcd.conf fixed when it is back, even many runs later", async () => {
@@ -253,13 +253,13 @@ describe("a remaining member that is down", () => {
       run.steps.map((step) => `${step.do} ${step.host}`),
       [`edit ${e2}`],
     );
-    assert.ok(run.notes.includes(`\`${down}\` is acknowledged and needed no more: take it out of acknowledge`));
+    assert.ok(run.notes.includes(`\`${down}\` is no longer needed. Remove it from \`openshift-masters:acknowledge\`.`));
   });
 
   it("cannot be acknowledged to bypass an unreachable master", async () => {
     const stack = await adoptedStack();
     powerOff(stack, m2);
-    assert.match(await refusalOfUp(stack.acknowledge(`member-down:${m2}`)), /every master that stays must be/);
+    assert.match(await refusalOfUp(stack.acknowledge(`member-down:${m2}`)), /Every remaining master must be reachable/);
   });
 });
 
@@ -289,7 +289,7 @@ describe("a master with `etcd: false`", () => {
     assert.ok(run.actions.every((action) => !action.endsWith("master.env")));
     assert.deepEqual(filesWith(cluster, `${m0}:2379`, ""), []);
     assert.equal(cluster.inventory.text, installCluster().inventory.text.replace(`[etcd]\n${m0}\n`, "[etcd]\n"));
-    assert.equal(headOf(run)[0], "Take master-0.example.com (192.168.55.8) out of etcd: it stays a master");
+    assert.equal(headOf(run)[0], "Remove master-0.example.com (192.168.55.8) from etcd, but keep it as a master");
     await assertNoUpdate(stack);
     await assertResumes(await withoutMember(m0));
   });
@@ -299,7 +299,7 @@ describe("a master with `etcd: false`", () => {
     stack.cluster.inventory.committed = stack.cluster.inventory.text;
     const killed = stack.copy();
     await quickUp(killed, killAt("commit-inventory"));
-    const message = `openshift-masters: ${m3} out of etcd\n\n- /srv/stack/hosts: take ${m3} out of [etcd]\n`;
+    const message = `openshift-masters: ${m3} removed from etcd\n\n- /srv/stack/hosts: remove ${m3} from [etcd]\n`;
     for (const { steps } of [await quickUp(stack), await quickUp(killed)])
       assert.deepEqual(
         steps.flatMap((step) => (step.do === "commit-inventory" ? [step.commit.message] : [])),
@@ -336,8 +336,8 @@ describe("a master with `etcd: false`", () => {
       [own]: expected[own]?.replace("STATE=new", "STATE=existing"),
     });
     assert.deepEqual(headOf(run), [
-      "Join master-3.example.com (192.168.55.21) to etcd again",
-      "masters 4, as before · etcd 3 of 3 healthy → 4: one may fail, as before",
+      "Rejoin master-3.example.com (192.168.55.21) to etcd",
+      "masters: 4 (unchanged) · etcd members: 3 (3 healthy) → 4 etcd tolerates 1 failure, as before",
     ]);
     await assertNoUpdate(stack);
     await assertResumes(await aboutToJoin());
@@ -373,7 +373,7 @@ describe("a master with `etcd: false`", () => {
     assert.equal(added?.started, false);
     machine.etcdFault = undefined;
     const [first] = (await quickUp(stack)).steps;
-    assert.equal(first?.title, `start its etcd member ${added.id}; then wait until it is as far as the others`);
+    assert.equal(first?.title, `start its etcd member ${added.id} and wait until it has caught up with the others`);
     await assertNoUpdate(stack);
   });
 
@@ -383,13 +383,13 @@ describe("a master with `etcd: false`", () => {
     await quickUp(stack.putLine(m2, { etcd: false }));
     assert.match(
       await refusalOfUp(stack.putLine(m2).putLine(m3)),
-      /rejoin of master-2\S+ cannot share a run with the rejoin of master-3/,
+      /cannot combine the etcd rejoin of master-2\S+ with the etcd rejoin of master-3/,
     );
     stack.putLine(m2, { etcd: false }).putLine(m1, { etcd: false });
-    assert.match(await refusalOfUp(stack), /cannot share a run with the removal of the etcd member of master-1/);
+    assert.match(await refusalOfUp(stack), /cannot combine .* with the removal of the etcd member of master-1/);
     const whileDown = (await aboutToJoin()).acknowledge(`member-down:${m1}`);
     whileDown.cluster.machine(m1).etcdFault = "unhealthy";
-    assert.match(await refusalOfUp(whileDown), /joins etcd only while every member is healthy/);
+    assert.match(await refusalOfUp(whileDown), /A new member is added only if all members are healthy/);
   });
 
   it("becomes the second member only if that is acknowledged", async () => {
@@ -404,14 +404,14 @@ describe("a master with `etcd: false`", () => {
   });
 
   const unfit: Readonly<Record<string, (machine: Machine, cluster: Cluster) => unknown>> = {
-    "etcd.yaml is not in": ({ manifests }) => delete manifests["etcd.yaml"],
-    "are of another authority": (machine) =>
+    "etcd.yaml was not found in": ({ manifests }) => delete manifests["etcd.yaml"],
+    "it uses a different etcd CA": (machine) =>
       (machine.pki = { ...machine.pki, trust: { ...machine.pki.trust, etcd: ["0"] } }),
-    "peer.crt expired on": (machine) =>
+    [`peer.crt on ${m3} expired on`]: (machine) =>
       (machine.pki = { ...machine.pki, certificates: [{ path: "/etc/etcd/peer.crt", ends: 1 }] }),
-    "which is not this host": (machine, cluster) =>
+    "peer URL does not point to this host": (machine, cluster) =>
       cluster.edit(machine, masterPaths.etcdConf, (text) => text.replaceAll(machine.address, "192.0.2.1")),
-    "is no plain name and URL": (_machine, cluster) =>
+    "is not a valid name=URL entry": (_machine, cluster) =>
       (cluster.members = cluster.members.map((member) => ({ ...member, name: "a;b" }))),
   };
   for (const [words, spoil] of Object.entries(unfit))
@@ -430,7 +430,7 @@ describe("a master with `etcd: false`", () => {
   it("is refused if all masters have the setting", async () => {
     const stack = (await adoptedStack()).acknowledge(...smallClusterRisks);
     for (const name of [m0, m1, m2, m3]) stack.putLine(name, { etcd: false });
-    assert.match(await refusalOfUp(stack), /no host would be left with a member of etcd/);
+    assert.match(await refusalOfUp(stack), /would leave no working etcd member/);
   });
 });
 
@@ -448,7 +448,7 @@ describe("a member that was removed manually", () => {
   it("is refused while it is declared, and deleting its line removes the rest", async () => {
     const stack = await adoptedStack(fourEtcdHosts);
     removeMemberOf(stack.cluster, stack.cluster.machine(e3));
-    assert.match(await refusalOfUp(stack), /if its member was removed on purpose, delete its line/);
+    assert.match(await refusalOfUp(stack), /If the member was removed on purpose, delete its entry/);
     assert.ok((await quickUp(stack.deleteLine(e3))).actions.includes("stop-etcd-service etcd-3"));
     assert.deepEqual(filesWith(stack.cluster, e3), []);
   });
@@ -457,7 +457,7 @@ describe("a member that was removed manually", () => {
     const stack = await neverDeclared();
     assert.notDeepEqual(filesWith(stack.cluster, e3), []);
     const { plan, steps } = await stack.mustUp();
-    assert.match(oneLineOf(plan), /etcd-3\.example\.com is no member of etcd, and is still named as one in/);
+    assert.match(oneLineOf(plan), /etcd-3\.example\.com is no longer an etcd member, but is still listed as one in/);
     assert.deepEqual(
       steps.filter(({ host }) => host === e3),
       [],

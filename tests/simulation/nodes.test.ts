@@ -90,7 +90,7 @@ describe("nodes whose lines are deleted", () => {
     ]);
     assert.deepEqual(workerNodes(stack.cluster), ["infra-0", "node-0", "node-2", "node-3"]);
     assert.doesNotMatch(Object.values(filesOfSite(stack.cluster)).join(), /infra-1|node-1\b/);
-    assert.match(run.plan, /^ +room +the 2 evicted pods fit$/m);
+    assert.match(run.plan, /^ +capacity +The 2 evicted pods fit on the remaining nodes\.$/m);
     await assertNoUpdate(stack);
   });
 
@@ -98,7 +98,10 @@ describe("nodes whose lines are deleted", () => {
     const large = { ...appPod("db", node1), asks: { cpu: 0.5, memory: 7 * 2 ** 30 } };
     const stack = await adoptedStack({ nodes: 2 }, { retireNodes: true });
     const { notes } = await without(withApplications(stack, [large], []), node1).preflight();
-    assert.match(notes.join("\n"), /1 pod asks for 0.5 CPU, 7 GiB; .* free; memory asked for: .*; none stays Pending/);
+    assert.match(
+      notes.join("\n"),
+      /1 evicted pod requests 0.5 CPU, 7 GiB\. .* free\. Requested memory goes from .* No pod stays Pending/,
+    );
   });
 
   it("are finished by the next run, whichever step the first was killed at", async () => {
@@ -162,7 +165,10 @@ describe("no node is retired by a line that", () => {
         reasons.filter(({ code }) => code.startsWith("node-") && code !== "node-missing"),
         [],
       );
-      assert.match(notes.join(), /only forgotten: node-1\S*, since .* is declared below/);
+      assert.match(
+        notes.join(),
+        /node-1\S* will no longer be tracked .* but will not be retired, because .* is listed in/,
+      );
     });
 
   it("is added back during the retirement, and the plan lists what to undo", async () => {
@@ -170,7 +176,10 @@ describe("no node is retired by a line that", () => {
     await quickUp(without(stack, node1), killAt("stop-node-service"));
     const run = await quickUp(stack.putLine(node1));
     assert.deepEqual(run.steps, []);
-    assert.match(run.notes.join("\n"), /node-1\S* stays, half retired: `oc adm uncordon node-1\.example\.com`/);
+    assert.match(
+      run.notes.join("\n"),
+      /retirement of node-1\S* is cancelled, but its completed steps are not undone\. Run `oc adm uncordon node-1\.example\.com`/,
+    );
   });
 
   it("was last seen by an earlier release, which is refused", async () => {
@@ -220,12 +229,12 @@ describe("retiring a node is refused if it", () => {
     "has another Node and machine": [
       (cluster) => Object.assign(cluster.node(node1), { created: 5, machine: "ab" }),
       [node1],
-      /is not the node of the last `pulumi up`: its Node was registered anew/,
+      /has changed since the last run\. .* its Node object was recreated/,
     ],
     "has the address of another Node": [
       (cluster) => (cluster.node(node2).address = site.node(1).address),
       [node1],
-      /its address is that of the Node node-2/,
+      /its address now belongs to the Node node-2/,
     ],
     "does not answer": [
       (cluster) => (cluster.machine(node1).ssh = false),
@@ -235,17 +244,17 @@ describe("retiring a node is refused if it", () => {
     "has another machine answering at its address": [
       (cluster) => (cluster.machine(node1).id = "abc"),
       [node1],
-      /answers another machine: its machine id is abc/,
+      /A different machine now responds at \S+ its machine id is abc/,
     ],
     "has a clone with another Node's name answering at its address": [
       (cluster) => (cluster.machine(node1).name = node2),
       [node1],
-      /answers another machine: it calls itself node-2/,
+      /A different machine now responds at \S+ its host name is node-2/,
     ],
     "has the last routers": [
       () => undefined,
       [infra0, infra1],
-      /the router default\/router, of which no pod would run any more.*no-host-left:router/,
+      /the router default\/router, which would have no running pod left.*no-host-left:router/,
     ],
   };
   for (const [what, [change, leaves, message]] of Object.entries(cases))
@@ -259,10 +268,7 @@ describe("retiring a node is refused if it", () => {
     const stack = new Stack(installCluster({ nodes: 4 })).configure({ retireNodes: true }).deleteLine(node3);
     stack.cluster.node(node3).address = "10.0.0.1";
     await quickUp(stack.putLine("mail", { address: site.node(3).address }, "nodes"));
-    assert.match(
-      await refusalOfUp(stack.deleteLine("mail")),
-      /the host there is the Node node-3\S*, by what it calls itself/,
-    );
+    assert.match(await refusalOfUp(stack.deleteLine("mail")), /the host name of that machine matches the Node node-3/);
   });
 
   /** Returns the refusals that Preflight gives only after waiting for a minute. */
@@ -280,7 +286,7 @@ describe("retiring a node is refused if it", () => {
       (cluster.pods = cluster.pods.map((pod) => (pod.node === infra0 ? { ...pod, hostPorts: [] } : pod)));
     assert.match(
       await awaited(stopRouter, infra1),
-      /lb-1.example.com: only hosts that leave are UP in backend router80/,
+      /No remaining server is UP in backend router80 on lb-1.example.com/,
     );
   });
 
@@ -290,7 +296,7 @@ describe("retiring a node is refused if it", () => {
 
   it("is blocked by a PDB, and no other node is left to drain", async () => {
     const block = (cluster: Cluster): unknown => (cluster.budgets = [appPdb("web", 0)]);
-    assert.match(await awaited(block, node1), /the drain of node-1\S* would be blocked/);
+    assert.match(await awaited(block, node1), /\(PDB\) would block the drain of node-1/);
     assert.equal(await awaited(block, node1, node3), "");
   });
 });
@@ -338,14 +344,17 @@ describe("a node with an etcd member", () => {
       ["stop-node-service etcd-0 origin-node"],
     );
     assert.ok(actions.includes("delete-node etcd-0"));
-    assert.match(notes.join("\n"), /keeps its member of etcd/);
+    assert.match(notes.join("\n"), /Keep etcd-0\S+ running, because it is still an etcd member/);
     assert.ok(stack.cluster.inventoryGroup("etcd").includes(host));
     await assertNoUpdate(stack);
   });
 
   it("can give up its two roles in two separate changes, in either order", async () => {
     const start = await withMemberOnNode();
-    assert.match(await refusalOfUp(start.copy().deleteLine(host)), /leaves as a node and as a host of etcd/);
+    assert.match(
+      await refusalOfUp(start.copy().deleteLine(host)),
+      /cannot be retired as a node and as an etcd host in the same run/,
+    );
     for (const lists of [
       ["nodes", "etcd"],
       ["etcd", "nodes"],
@@ -395,16 +404,16 @@ describe("the drains of several nodes", () => {
       oneLineOf((await without(await adoptedWithNodes(), ...names).mustUp()).plan);
     assert.match(
       await planOf(infra1, node1),
-      /^Retire 2 nodes: infra-1, node-1 nodes 6 → 4 · .* 2 drain 2 pods move: infra-1, then node-1 .* 3 scale default\/router 2 → 1/,
+      /^Retire 2 nodes: infra-1, node-1 nodes: 6 → 4 · .* 2 drain infra-1, then node-1: evict 2 pods .* 3 scale down default\/router 2 → 1/,
     );
-    assert.match(await planOf(infra1, node0, node1, node2, node3), /4 pods move: 5 hosts in 5 turns/);
+    assert.match(await planOf(infra1, node0, node1, node2, node3), /5 hosts in 5 batches: evict 4 pods/);
   });
 
   it("leave the node that a PDB blocks until last, and the plan reports it", async () => {
     const stack = withApplications(await adoptedWithNodes(), [appPod("web", node1)], [appPdb("web", 0)]);
     const run = await withoutThree(stack).up();
     assert.deepEqual(wavesIn(run), [[node2], [node3], [node1]]);
-    assert.match(run.notes.join("\n"), /the drain of node-1\S* would be blocked: the budget demo\/web/);
-    assert.match(run.error, /2 of 3 nodes drained: .*; not drained: node-1/);
+    assert.match(run.notes.join("\n"), /would block the drain of node-1\S* The PDB demo\/web/);
+    assert.match(oneLineOf(run.error), /Could not drain node-1\S* Drained 2 of 3 nodes: /);
   });
 });

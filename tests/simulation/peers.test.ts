@@ -52,20 +52,20 @@ const addToBundle =
 
 const encryption = "  apiServerArguments:\n    experimental-encryption-provider-config: [encryption-config.yaml]\n";
 const harmful: Readonly<Record<string, MachineChange>> = {
-  "the service signer": newSecret("service-signer.key"),
+  "the service signer CA": newSecret("service-signer.key"),
   "the service account keys": newSecret("serviceaccounts.public.key"),
   "the session secrets": newSecret("s.yaml", "oauthConfig:\n  sessionConfig: { sessionSecretsFile: s.yaml }\n"),
   "the encryption configuration": newSecret("encryption-config.yaml", encryption),
   "the CA bundle": addToBundle(Date.UTC(2040, 0) / 1000),
 };
 const harmless: Readonly<Record<string, MachineChange>> = {
-  "the files of identity providers": newSecret(
+  "the identity provider files": newSecret(
     "htpasswd",
     "oauthConfig:\n  identityProviders:\n  - provider: { file: /etc/origin/master/htpasswd }\n",
   ),
   "the named certificates": newSecret("n.pem", "servingInfo:\n  namedCertificates: [{ keyFile: n.pem }]\n"),
   "the CA bundle": addToBundle(1),
-  "an image": (machine) => (machine.versions = { imageId: "2".repeat(64) }),
+  "a container image": (machine) => (machine.versions = { imageId: "2".repeat(64) }),
   "the node package": (machine) => (machine.versions = { nodePackage: "origin-node-3.11.9-1.el7" }),
 };
 
@@ -74,8 +74,9 @@ describe("a return", () => {
     const stack = await aboutToReturn();
     redeployCertificates(stack.cluster);
     const refusal = await refusalOfUp(stack);
-    assert.match(refusal, /master-3\S+ cannot come back: it differs from master-0\S+, .* in the front-proxy CA /);
-    const [ca = "", client = "", key] = /To fix it, copy (.*?) from master-0/.exec(refusal)?.[1]?.split(", ") ?? [];
+    assert.match(refusal, /master-3\S+ cannot be restored, .* differs from master-0\S+, .* in the front-proxy CA /);
+    const [ca = "", client = "", key] =
+      /On master-3\S+, copy (.*?) from master-0/.exec(refusal)?.[1]?.split(", ") ?? [];
     assert.equal(key, masterFile("aggregator-front-proxy.key"));
     const copy = (path: string): void =>
       replaceKeyFiles(stack.cluster.machine(m3), {
@@ -103,11 +104,7 @@ describe("a return", () => {
 
   it("leaves no hash of a password file in the state or in the output", async () => {
     const stack = await aboutToReturn();
-    const run = await changed(
-      stack,
-      [m0, m1, m2],
-      harmless["the files of identity providers"] ?? assert.fail(),
-    ).mustUp();
+    const run = await changed(stack, [m0, m1, m2], harmless["the identity provider files"] ?? assert.fail()).mustUp();
     assert.match(run.notes.join("\n"), /htpasswd/);
     assert.ok(!JSON.stringify([stack.state, stack.cluster.journal, run]).includes(newHash.slice(0, 8)));
   });
@@ -127,7 +124,7 @@ describe("a return", () => {
     ).up({ probes: () => ({ profile: () => Promise.resolve({ unknown: "slow" }) }) });
     assert.match(
       oneLineOf(run.refusal),
-      /master-3\S+ could not be compared with the other masters \(master-0\S+: slow/,
+      /Could not compare master-3\S+ with the other masters\. .* - master-0\S+: slow/,
     );
   });
 
@@ -144,7 +141,7 @@ describe("a return", () => {
     replaceKeyFiles(stack.cluster.machine(m3), { certificates });
     assert.match(
       (await stack.preflight()).notes.join("\n"),
-      /serving certificate on master-3\S+ has expired: .*approve/,
+      /approve the certificate signing request of master-3\S+ .* serving certificate has expired/,
     );
   });
 });
@@ -154,7 +151,10 @@ it("a replacement is refused from an archive that is older than redeploy-certifi
   const replaced = (from: Stack): Stack =>
     from.acknowledge(newMachineRisk(reinstall(from.cluster, from.cluster.machine(m2))));
   redeployCertificates(stack.cluster);
-  assert.match(await refusalOfUp(replaced(stack.copy())), /in the front-proxy CA .* Its newest archive is older than /);
+  assert.match(
+    await refusalOfUp(replaced(stack.copy())),
+    /in the front-proxy CA .* Its newest backup archive was made before this changed/,
+  );
   assert.match((await replaced(stack.nightlyBackup()).mustUp()).summary, /4 of 4 masters ready/);
 });
 
@@ -168,7 +168,7 @@ describe("doctor", () => {
 
   it("shows drift between the masters, but still says that each can be retired", async () => {
     const stack = changed(await adoptedStack(), [m2], newSecret("serviceaccounts.private.key"));
-    const diagnosis = await changed(stack, [m0], harmless["an image"] ?? assert.fail()).doctor();
+    const diagnosis = await changed(stack, [m0], harmless["a container image"] ?? assert.fail()).doctor();
     assert.deepEqual(diagnosisSchema.parse(diagnosis), diagnosis);
     assert.deepEqual(
       diagnosis.differences.map(({ item, masters, peers, harmful: isHarmful }) => [item, masters, peers, isHarmful]),
@@ -179,7 +179,7 @@ describe("doctor", () => {
     );
     assert.match(
       oneLineOf(diagnosisText(diagnosis)),
-      /in an image \(\S+:v3\.11\.1 2{12} instead of \S+ 1{12}\): pull /,
+      /in a container image \(\S+:v3\.11\.1 2{12} instead of \S+ 1{12}\)\. Pull /,
     );
     assert.ok(!JSON.stringify(diagnosis).includes(newHash.slice(0, 8)));
     assert.ok(diagnosis.masters.every(({ answer }) => answer === "yes"));
@@ -207,7 +207,7 @@ describe("doctor", () => {
     const text = oneLineOf(diagnosisText(diagnosis));
     assert.match(text, /- CN=-2 has expired \(2026-01-04\): \S+kubelet-server-current\.pem on node-0/);
     assert.match(text, /- CN=89 expires in 89 days \(\S+\): \S+admin\.crt on master-0\S+, master-1\S+ -/);
-    assert.match(text, /Pending certificate requests: - system:node:node-0\S+: csr-1 /);
+    assert.match(text, /Pending certificate signing requests \(CSRs\): - system:node:node-0\S+: csr-1 /);
   });
 
   it("says which host it could not check", async () => {

@@ -38,7 +38,7 @@ describe("a router shard's only host leaves", () => {
 
   it("leaves the pool empty once that is acknowledged, and the other pools keep their servers", async () => {
     const stack = (await withShard()).acknowledge("lone-server:shard");
-    assert.match((await stack.mustUp()).notes.join("\n"), /backend shard is left without a server/);
+    assert.match((await stack.mustUp()).notes.join("\n"), /leaves backend shard on .* without a server/);
     assert.deepEqual(serversIn(stack, "shard"), [[], []]);
     assert.deepEqual(serversIn(stack, "router443")[0], [`infra-0 ${infra0.address}`]);
     await assertNoUpdate(stack);
@@ -53,7 +53,7 @@ describe("a router shard's only host leaves", () => {
   it("does not allow emptying a pool whose remaining server is DOWN", async () => {
     const stack = (await withShard()).acknowledge("lone-server:shard");
     editHaproxies(stack.cluster, (text) => text + serverLine(site.node(0), 443));
-    assert.match(await refusalOfUp(stack), /only hosts that leave are UP in backend shard/);
+    assert.match(await refusalOfUp(stack), /No remaining server is UP in backend shard/);
   });
 });
 
@@ -76,7 +76,7 @@ describe("`lone-server` does not empty the pool of the API", () => {
       stack.deleteLine(leaving.name);
       for (const risks of [[], ["lone-server:api"]]) {
         const refusal = await refusalOfUp(stack.acknowledge(...risks));
-        assert.match(refusal, /backend api would have no server that takes traffic/);
+        assert.match(refusal, /\(backend api\) would leave no server there to receive traffic/);
         assert.doesNotMatch(refusal, /lone-server/);
       }
     });

@@ -55,8 +55,8 @@ describe("a master's machine is lost, and an empty machine has its name and addr
     assert.deepEqual([cluster.members.length, cluster.voters.length], [3, 3]);
     const next = await quickUp(stack);
     assert.deepEqual(next.steps, []);
-    assert.doesNotMatch(next.notes.join("\n"), /is another/);
-    assert.match(next.notes.join("\n"), /machine-changed\S+ is acknowledged and needed no more/);
+    assert.doesNotMatch(next.notes.join("\n"), /different machine|has been replaced/);
+    assert.match(next.notes.join("\n"), /Remove `machine-changed\S+ from \S+ It is no longer needed/);
   }
 
   it("one run takes a snapshot, restores its files, replaces the dead member, and only then sends it clients", async () => {
@@ -120,7 +120,7 @@ describe("a master's machine is lost, and an empty machine has its name and addr
   it("the machine gets nothing unless its own id is acknowledged", async () => {
     const stack = await lost();
     const pattern = new RegExp(
-      `master-2\\S+ \\(192\\.168\\.55\\.13\\) is an empty machine.*console says ${stack.cluster.machine(m2).id}`,
+      `master-2\\S+ is an empty machine.* at 192\\.168\\.55\\.13 .*console\\. If that prints ${stack.cluster.machine(m2).id}`,
     );
     for (const risks of [[], [`machine-changed:${m2}`], [`machine-changed:${m2}:${"f".repeat(12)}`]])
       assert.match(await refusalOfUp(stack.acknowledge(...risks)), pattern);
@@ -140,28 +140,28 @@ describe("a master's machine is lost, and an empty machine has its name and addr
     [
       "it has no archive",
       (_machine, cluster) => (cluster.archives = cluster.archives.filter(({ host }) => host !== m2)),
-      /there is no whole archive of it; mend that, or take its line out, let openshift-ansible/,
+      /There is no intact backup archive of this host\. Fix that problem .* Alternatively, delete the entry of master-2.* with openshift-ansible/,
     ],
     [
       "packages and images are missing",
       (machine) => (machine.lacks = lacks),
-      /`yum install origin-node-3\.11\.0-1\.x86_64`.*`docker pull r\/cp:v3\.11`/,
+      / yum install origin-node-3\.11\.0-1\.x86_64 .* docker pull r\/cp:v3\.11 /,
     ],
     [
       "a kubelet runs there",
       ({ services }, cluster) => (services["origin-node"] = { enabled: true, since: cluster.now }),
-      /origin-node runs there/,
+      /origin-node is running on the machine at 192\.168\.55\.13/,
     ],
     [
       "the archive is older than the cluster's CA",
       (_machine, { voters }) =>
         voters.map((peer) => (peer.pki = { ...peer.pki, trust: { ...peer.pki.trust, etcd: ["0".repeat(64)] } })),
-      /etcd\/ca\.crt lacks/,
+      /etcd\/ca\.crt does not contain the CA/,
     ],
     [
       "its Node is still Ready after a minute, so the old machine may be running",
       (_machine, cluster) => (cluster.node(m2).ready = true),
-      /the Node master-2\S+ is still Ready/,
+      /Node master-2\S+ is still Ready/,
     ],
   ];
   for (const [what, change, pattern] of cases)
@@ -209,7 +209,7 @@ describe("a master was added by a scale-up that skipped the load balancers", () 
   it("replacing a working master, it enters the pools first, and every API and flanneld restarts once", async () => {
     const stack = (await scaledUp()).deleteLine(m0);
     const { steps } = await stack.mustUp();
-    assert.deepEqual(poolEdits(steps), [`put ${m3} into the pools`, `take ${m0} out of the pools`]);
+    assert.deepEqual(poolEdits(steps), [`add ${m3} to the pools`, `remove ${m0} from the pools`]);
     const hostsOf = (kind: Step["do"]): string[] => steps.flatMap((step) => (step.do === kind ? step.host : [])).sort();
     assert.deepEqual(hostsOf("restart-master"), [m1, m2, m3]);
     assert.deepEqual(hostsOf("restart-flannel"), [m1, m2, m3, node0]);
@@ -231,7 +231,7 @@ describe("a master was added by a scale-up that skipped the load balancers", () 
   it("replacing a dead master, the first reload removes the dead one from the pools", async () => {
     const stack = (await scaledUp()).deleteLine(m2).acknowledge(`host-gone:${m2}`);
     powerOff(stack, m2);
-    assert.deepEqual(poolEdits((await quickUp(stack)).steps), [`put ${m3} into the pools, take ${m2} out`]);
+    assert.deepEqual(poolEdits((await quickUp(stack)).steps), [`add ${m3} to the pools and remove ${m2}`]);
     assert.deepEqual(textsWithout(stack.cluster, m2), await textsAfterRetiring(m2));
   });
 
@@ -274,21 +274,21 @@ describe("a master was added by a scale-up that skipped the load balancers", () 
   });
 
   const cases: [string, (cluster: Cluster) => unknown, RegExp][] = [
-    ["it has no Node", (cluster) => cluster.deleteNode(m3), /master-3\S+ is declared and has no Node/],
+    ["it has no Node", (cluster) => cluster.deleteNode(m3), /master-3\S+ has no Node object/],
     [
       "it has no member",
       (cluster) => removeMemberOf(cluster, cluster.machine(m3)),
-      /master-3\S+ is declared and is not a member/,
+      /master-3\S+ is in the stack configuration, but is not an etcd member/,
     ],
     [
       "the inventory lacks it",
       ({ inventory }) => (inventory.text = inventory.text.replaceAll(`${m3}\n`, "")),
-      /master-3\S+ is declared and not in \[masters\]/,
+      /master-3\S+ is missing from \[masters\]/,
     ],
     [
       "its server line would be a guess",
       (cluster) => editHaproxies(cluster, (text) => text.replaceAll(" check", " check cookie a")),
-      /lb-0\S+ .*is no model for master-3\S+ add its server line by hand/,
+      /lb-0\S+ Cannot generate a haproxy server line for master-3.* Add a server line for master-3\S+ manually/,
     ],
   ];
   for (const [what, change, pattern] of cases)

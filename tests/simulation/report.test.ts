@@ -52,16 +52,19 @@ const probesForbiddenAt =
 it("with `credentials: destroy` and `etcHosts: clean`, the summary and the report list only wiping the disk", async () => {
   const stack = await newStack(bothOptions);
   const { summary } = await stack.deleteLine(m3).mustUp();
-  assert.match(summary, /follow-up +nothing but wiping the disk/);
+  assert.match(summary, /follow-up +wipe the disk if the host is no longer in use\n +for details/);
   const report = await stack.report();
   assert.deepEqual([report.done, kindsIn(report)], [true, ["wipe-disk"]]);
-  assert.match(reportText(report), /^Nothing is left but wiping the disk\./);
+  assert.match(reportText(report), /^The only remaining manual step is to wipe the disk\./);
 });
 
 it("a stack without a retired host has no follow-up actions", async () => {
   const stack = await newStack();
-  assert.equal(reportText(await stack.report()), "This stack has no retired host.\n");
-  await assert.rejects(stack.report([m0]), /master-0.example.com is not a retired host of this stack. It has none/);
+  assert.equal(reportText(await stack.report()), "This stack has no retired hosts.\n");
+  await assert.rejects(
+    stack.report([m0]),
+    /master-0.example.com is not a retired host of this stack. The stack has no retired hosts/,
+  );
 });
 
 it("an action disappears once it is done", async () => {
@@ -81,8 +84,8 @@ it("three nodes share the same actions, which take three lines of the summary", 
   for (const name of nodes) stack.deleteLine(name);
   const { summary, notes } = await stack.mustUp();
   assert.ok(followUpLines(summary).length <= 3);
-  assert.match(summary, /edit \/etc\/hosts on 6 hosts\n +details: `npm run report`/);
-  assert.equal(notes.filter((note) => note.includes("left to you: /etc/hosts")).length, 1);
+  assert.match(summary, /edit \/etc\/hosts on 6 hosts\n +for details, run `npm run report`/);
+  assert.equal(notes.filter((note) => note.includes("needs a manual fix in /etc/hosts")).length, 1);
   const { actions } = await stack.report();
   assert.deepEqual(
     actions.map(({ kind, retired, on }) => [kind, retired, on.length]),
@@ -119,7 +122,7 @@ describe("no further command is run at an address", () => {
     const stack = await afterRetirement({ etcHosts: "clean" });
     const machine = () => Promise.resolve({ hasOtherHostKey: true } as const);
     const { hosts } = await stack.report([], (probes) => ({ ...probesForbiddenAt(address)?.(probes), machine }));
-    assert.equal(hosts[0]?.reason, "its host key has changed");
+    assert.equal(hosts[0]?.reason, "its SSH host key has changed");
   });
 
   it("that a new Node has", async () => {
@@ -168,7 +171,7 @@ describe("an unreachable host", () => {
     assert.deepEqual(kindsIn(await stack.report()), ["check-again"]);
     const report = await stack.acknowledge(`host-gone:${m3}`).report();
     assert.equal(report.done, true);
-    assert.match(reportText(report), /rotate its\s+credentials/);
+    assert.match(reportText(report), /rotate\s+the\s+credentials\s+that\s+were\s+on\s+it/);
   });
 
   it("is done if its credentials were destroyed", async () => {
@@ -187,7 +190,7 @@ describe("an unreachable host", () => {
 it("a pending restart is listed first, and the /etc/hosts entries wait for it", async () => {
   const report = await (await afterRetirement({ ...bothOptions, restart: "later" })).report();
   assert.deepEqual(kindsIn(report), ["restart-apis", "remove-references", "wipe-disk"]);
-  assert.match(report.actions[1]?.title ?? "", /later: an API restart is pending/);
+  assert.match(report.actions[1]?.title ?? "", /^Wait before you delete .*: the API servers must be restarted first/);
   assert.deepEqual(report.actions[1]?.commands, []);
 });
 

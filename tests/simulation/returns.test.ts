@@ -123,10 +123,7 @@ describe("a retired master's line is put back", () => {
     cluster.restart(cluster.machine(m0), "apiserver.yaml");
     const { notes } = await quickUp(stack);
     assert.equal(configOf(cluster, m0), configOf(installCluster(), m0) + audit);
-    assert.match(
-      notes.join("\n"),
-      /master-config\.yaml of master-3\S+ differs from that of master-0\S+ in auditConfig:/,
-    );
+    assert.match(notes.join("\n"), /in master-config\.yaml differ between master-3\S+ and master-0\S+: auditConfig\./);
   });
 
   it("the former first master does not become first again if the CA has signed a certificate in the meantime", async () => {
@@ -177,7 +174,7 @@ describe("a retired master's line is put back", () => {
     await quickUp(stack);
     await quickUp(stack.deleteLine(m0));
     const { summary } = await quickUp(stack.putLine(m0));
-    assert.match(summary, /^master-0\.example\.com is back: /);
+    assert.match(summary, /^master-0\.example\.com is restored: /);
     const pools = ({ balancers }: Cluster): unknown => balancers.map(({ haproxy }) => haproxy);
     assert.deepEqual(pools(stack.cluster), pools(installCluster()));
     assert.deepEqual((await assertNoAction(stack)).steps, []);
@@ -199,21 +196,21 @@ describe("a return is refused, and nothing is touched", async () => {
     [
       "it is powered off",
       (machine, cluster) => setPower(cluster, machine, false),
-      /retired on 2026-01-06 and is to come back, and cannot be reached/,
+      /cannot be restored, because it is unreachable\. master-3\S+ was retired on 2026-01-06/,
     ],
-    ["it is another machine", (machine) => (machine.id = "ab"), /is another machine now/],
-    ["a manifest is gone", ({ manifests }) => delete manifests["apiserver.yaml"], /lacks \S+apiserver\.yaml/],
+    ["it is another machine", (machine) => (machine.id = "ab"), /a different machine has its address/],
+    ["a manifest is gone", ({ manifests }) => delete manifests["apiserver.yaml"], /is missing: - \S+apiserver\.yaml/],
     [
       "OpenShift has a new CA",
       (machine) => withTrust(machine, { openshift: ["0".repeat(64)] }),
-      /master\/ca\.crt lacks/,
+      /master\/ca\.crt does not contain the CA/,
     ],
-    ["etcd has a new CA", (machine) => withTrust(machine, { etcd: [] }), /etcd\/ca\.crt lacks/],
+    ["etcd has a new CA", (machine) => withTrust(machine, { etcd: [] }), /etcd\/ca\.crt does not contain the CA/],
     [
       "its API's certificate has expired",
       (machine, { now }) =>
         (machine.pki = { ...machine.pki, certificates: [{ path: apiCertificatePath, ends: now - 60 }] }),
-      /master\.server\.crt expired on/,
+      /master\.server\.crt on master-3\S+ expired on/,
     ],
     [
       "the others were upgraded",
@@ -221,7 +218,7 @@ describe("a return is refused, and nothing is touched", async () => {
         machine.image = "r:5000/cp:v3.11.1";
         cluster.machine(m0).image = "r:5000/cp:v3.11.2";
       },
-      /image r:5000\/cp:v3\.11\.1, and master-0\S+ runs r:5000\/cp:v3\.11\.2/,
+      /image r:5000\/cp:v3\.11\.1, but master-0\S+ runs r:5000\/cp:v3\.11\.2/,
     ],
     [
       "it is a plain node by now",
@@ -229,12 +226,12 @@ describe("a return is refused, and nothing is touched", async () => {
         cluster.startService(machine, "origin-node");
         cluster.node(m3).marks = { labels: [], taints: [] };
       },
-      /was retired on 2026-01-06, and is a Node that is no master now/,
+      /was retired on 2026-01-06\. The cluster now has a Node for this host that is not a master/,
     ],
     [
       "it serves something else by now",
       ({ otherPorts }) => otherPorts.push(8443),
-      /something else listens there on port 8443/,
+      /port 8443 is in use\. Another process on master-3/,
     ],
     [
       "a member is unhealthy",
@@ -247,12 +244,12 @@ describe("a return is refused, and nothing is touched", async () => {
         Reflect.deleteProperty(files, masterPaths.masterConfig);
         cluster.archives = cluster.archives.filter(({ host }) => host !== m3);
       },
-      /cannot come back: it lacks \S+master-config\.yaml, and no archive/,
+      /cannot be restored, .* is missing \S+master-config\.yaml\. No backup archive/,
     ],
     [
       "the kept copies were deleted",
       (_machine, { balancers }) => balancers.map((balancer) => (balancer.keptCopies = [])),
-      /cannot be put back into the pools of lb-0\S+: where its lines stood is not remembered/,
+      /Cannot restore the server lines of master-3\S+ on the load balancer lb-0.* no record of where the server lines/,
     ],
     [
       "its etcd.conf is another host's",
@@ -260,7 +257,7 @@ describe("a return is refused, and nothing is touched", async () => {
         cluster.edit(machine, masterPaths.etcdConf, (text) =>
           text.replace(/(?<=ADVERTISE_PEER_URLS=https:..)[\d.]+/, "10.0.0.1"),
         ),
-      /which is not this host/,
+      /peer URL does not point to this host/,
     ],
   ];
   for (const [what, change, message] of cases)
@@ -275,15 +272,18 @@ describe("a return is refused, and nothing is touched", async () => {
     await quickUp(stack.deleteLine(m3).deleteLine(m4));
     assert.match(
       await refusalOfUp(stack.putLine(m3).putLine(m4)),
-      /return of master-3\S+ cannot share a run with the return of master-4/,
+      /cannot combine the restore of master-3\S+ with the restore of master-4/,
     );
     assert.match(
       await refusalOfUp(stack.deleteLine(m1).deleteLine(m4)),
-      /return of master-3\S+ cannot share a run with the retirement of master-1/,
+      /cannot combine the restore of master-3\S+ with the retirement of master-1/,
     );
   });
 
   it("if the state has no record of the retirement", async () => {
-    assert.match(await refusalOfUp(start.copy().restoreState()), /is declared and is not a member of etcd/);
+    assert.match(
+      await refusalOfUp(start.copy().restoreState()),
+      /is in the stack configuration, but is not an etcd member/,
+    );
   });
 });

@@ -192,7 +192,10 @@ describe("5. following a refusal's advice resolves it", () => {
     await quickUp(stack.putLine(m2, { etcd: false }));
     await quickUp(loseAndAcknowledge(stack.nightlyBackup(), m2));
     if ((await stack.restoreState(state).up()).refusal === "") return;
-    assert.doesNotMatch(oneLineOf((await stack.putLine(m2).up()).refusal), /`etcd: false` into its line/);
+    assert.doesNotMatch(
+      oneLineOf((await stack.putLine(m2).up()).refusal),
+      /(?:add|set) `etcd: false` (?:to|in) its entry/,
+    );
   });
 
   it("the state is lost together with a master's machine", async () => {
@@ -215,7 +218,7 @@ describe("6. the master that took over the CAs loses its machine before the next
   it("it is replaced: etcd's CA is kept, or its loss is reported", async () => {
     const stack = await afterHandOver();
     const { refusal, plan } = await loseAndAcknowledge(stack, m1).up();
-    if (!hasEtcdCa(stack)) assert.match(oneLineOf(refusal + plan), /etcd's CA|authority of etcd|etcd's authority/);
+    if (!hasEtcdCa(stack)) assert.match(oneLineOf(refusal + plan), /etcd's CA|etcd CA/);
   });
 
   it("it is retired as dead: etcd's CA is kept, or the refusal shows which master still has it", async () => {
@@ -310,7 +313,7 @@ describe("12. a master loses its machine during another master's retirement", ()
       await stack.copy().putLine(m3).up(),
     ];
     if (![both, ...ordered].some(({ succeeded }) => succeeded))
-      assert.match(oneLineOf(both.refusal), /host-gone:master-2|retire master-2|delete (?:the|its) line of master-2/);
+      assert.match(oneLineOf(both.refusal), /host-gone:master-2|retire master-2|[Dd]elete (?:the entry of )?master-2/);
   });
 });
 
@@ -340,7 +343,7 @@ describe("14. one `up` is enough, and it does what its plan shows", () => {
     terminate(stack.cluster, stack.cluster.machine(node1));
     const { error, plan } = await stack.deleteLine(node1).putLine(m3).up();
     assert.equal(error, "");
-    assert.doesNotMatch(plan, /masters and etcd as before/);
+    assert.doesNotMatch(oneLineOf(plan), /masters and etcd: unchanged/);
   });
 
   it("one master returns while another is adopted, without haproxy", async () => {
@@ -373,7 +376,10 @@ describe("14. one `up` is enough, and it does what its plan shows", () => {
   }
 
   it("after an abandoned replacement, the retirement's plan has no step of the return", async () => {
-    assert.doesNotMatch(oneLineOf((await abandonedReplacement()).run.plan), /go on .*(?:wait until the Node|master-3)/);
+    assert.doesNotMatch(
+      oneLineOf((await abandonedReplacement()).run.plan),
+      /\d continue .*(?:wait until the Node|master-3)/,
+    );
   });
 
   it("after an abandoned replacement, the master can be brought back in one run", async () => {

@@ -75,7 +75,7 @@ describe("haproxy on a master", () => {
       const before = textOf(stack.cluster.machine(name), haproxyPath);
       const { plan } = await stack.deleteLine(name, "masters").mustUp();
 
-      assert.match(oneLineOf(plan), /dependents \S+ is still a declared load balancer/);
+      assert.match(oneLineOf(plan), /dependents \S+ is still configured as a load balancer/);
       assertOnlyBalancer(stack, name);
       await assertNoAction(stack);
 
@@ -127,7 +127,10 @@ describe("haproxy on a master", () => {
     });
 
   it("a working master that is declared only as a load balancer is not retired", async () =>
-    assert.match(await refusalOfUp(installed().deleteLine(shared, "masters")), /is not declared and is a master/));
+    assert.match(
+      await refusalOfUp(installed().deleteLine(shared, "masters")),
+      /The master master-3\S+ \S+ is not in the stack configuration/,
+    ));
 
   it("deleting both lines needs balancer-forgotten", async () => {
     const stack = (await adopted()).deleteLine(shared);
@@ -145,16 +148,16 @@ describe("haproxy on a master", () => {
 
   it("a line that moves from masters to loadBalancers is still refused", async () => {
     const stack = (await adopted()).deleteLine(other).putLine(other, {}, "loadBalancers");
-    assert.match(await refusalOfUp(stack), /still works as a master.* run `pulumi up` with both lines/);
+    assert.match(await refusalOfUp(stack), /is still a master.* run `pulumi up` with both entries/);
   });
 
   for (const [what, from, to, refusal] of [
-    ["binds the API's port", "*:9443", "192.168.55.7:8443", /binds 192\.168\.55\.7:8443 .* uses the same port/],
+    ["binds the API's port", "*:9443", "192.168.55.7:8443", /use the same port\. haproxy binds 192\.168\.55\.7:8443 /],
     [
       "reaches its own API on loopback",
       "192.168.55.21:",
       "127.0.0.1:",
-      /as 127\.0\.0\.1:8443.* write 192\.168\.55\.21/,
+      /uses 127\.0\.0\.1:8443.* Change the address in that line to 192\.168\.55\.21/,
     ],
   ] as const)
     it(`is refused if it ${what}`, async () => {
@@ -167,7 +170,10 @@ describe("haproxy on a master", () => {
   it("is refused if `api` is the master's own API", async () => {
     const stack = installed();
     Object.assign(stack.config.loadBalancers[shared] ?? {}, { api: "192.168.55.21:8443" });
-    assert.match(await refusalOfUp(stack), /is this master's own API, not haproxy/);
+    assert.match(
+      await refusalOfUp(stack),
+      /does not point to haproxy\. \S+ is the address of the API server on the same host/,
+    );
   });
 
   it("keeps the line of a local service on loopback", async () => {
@@ -185,7 +191,7 @@ describe("haproxy on a node", () => {
   it("keeps running when the node is retired", async () => {
     const stack = await retiring();
     const { plan } = await stack.mustUp();
-    assert.match(oneLineOf(plan), /dependents \S+ is still a declared load balancer/);
+    assert.match(oneLineOf(plan), /dependents \S+ is still configured as a load balancer/);
     assertOnlyBalancer(stack, infra);
     await assertNoAction(stack);
     await stack.deleteLine(other).mustUp();

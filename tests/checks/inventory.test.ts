@@ -31,7 +31,7 @@ describe("an ansible_host that is a template", () => {
       const [note, ...none] = templateNotes(text);
       assert.match(
         note ?? "",
-        /^this machine: the inventory has master-3\.example\.com by no name or address, and the ansible_host of m3 is a template \(\{\{ … \}\}\)/,
+        /^this machine: Could not find master-3\.example\.com in the inventory by name or by address\. The ansible_host of m3 is a template \(\{\{ … \}\}\)/,
       );
       assert.deepEqual(none, []);
       assert.doesNotMatch(note ?? "", /canary/);
@@ -53,7 +53,7 @@ it("a master left in [new_masters] by a scale-up must be moved manually, and is 
   const steady = removalPlanOf(4, []);
   const left = { ...steady.world, inventory: inventoryOfFile("/h", text) };
   const remedy =
-    /move its line from \[new_masters\] \(line 2\) to \[masters\], and from \[new_nodes\] \(line 4\) to \[nodes\]$/;
+    /Move its line from \[new_masters\] \(line 2\) to \[masters\], and from \[new_nodes\] \(line 4\) to \[nodes\]\.$/;
   assert.match(judge(left, steady.change, undefined).refusals.join("\n"), remedy);
   assert.match(inventoryReturnNotes(left, steady.change).join("\n"), remedy);
 });
@@ -64,7 +64,7 @@ it("a duplicate YAML variable is reported with its lines, the last value wins, a
   const twice = { ...world, inventory: inventoryOfFile("/h.yml", text) };
   const { refusals, notes } = judge(twice, change, mastersOf(4));
   assert.deepEqual(refusals, []);
-  assert.match(notes.join("\n"), /\/h\.yml sets a variable a second time in line 4, 5, 10: the last value counts/);
+  assert.match(notes.join("\n"), /\/h\.yml sets a variable more than once \(line 4, 5, 10\)\. The last value is used/);
   const [step] = planInventory(twice, change);
   assert.equal(step?.do === "edit-inventory" && step.edit.after, staying);
 });

@@ -83,8 +83,8 @@ const all = staying.join(", ");
 describe("`oc` on the remaining masters", () => {
   const copied = { [admin]: kubeconfig(m0) };
   const wanted =
-    `\`oc\` of a master that stays asks a master that leaves, and this program would lose the cluster half-way: ${admin}:5 on ${all}: ` +
-    `run \`KUBECONFIG=${admin} oc config set-cluster ${clusterNameOf(m0)} --server=https://lb-0.example.com:8443\` there`;
+    "`oc` on a remaining master connects to a master being retired. This program uses that `oc`, so it would lose access to the cluster in the middle of the run. " +
+    `Fix the reference in ${admin}:5 on ${all}: On that host, run \`KUBECONFIG=${admin} oc config set-cluster ${clusterNameOf(m0)} --server=https://lb-0.example.com:8443\`.`;
   it("is refused, with the command that fixes it, if it points to the leaving master", async () =>
     assert.deepEqual((await resultFor(copied)).refusals, [wanted]));
   it("gets only that refusal if the leaving master is dead and the cluster cannot be queried", async () => {
@@ -98,19 +98,22 @@ describe("`oc` on the remaining masters", () => {
       [node]: kubeconfig("lb-0.example.com", m0),
     });
     assert.deepEqual(refusals, []);
-    assert.equal(notes.filter((note) => /another cluster in that file .*, which does no harm$/.test(note)).length, 2);
+    assert.equal(
+      notes.filter((note) => /No action is needed\. .* current context does not use\.$/.test(note)).length,
+      2,
+    );
   });
   it("is refused if its kubeconfig mentions the leaving master and cannot be parsed", async () =>
     assert.match(
       (await resultFor({ [admin]: `server: https://${m0}:8443\n` })).refusals.join("\n"),
-      /^`oc` of a master .*`KUBECONFIG=\/etc\/origin\/master\/admin\.kubeconfig oc config view --minify` shows it/,
+      /^`oc` on a remaining master .* find the cluster's name with `KUBECONFIG=\/etc\/origin\/master\/admin\.kubeconfig oc config view --minify`/,
     ));
   it("an admin kubeconfig on a host that is not a master is not refused", async () =>
     assert.deepEqual((await resultFor(copied, ["node-0.example.com"])).refusals, []));
   it("a controllers' kubeconfig that points to the leaving master is refused", async () =>
     assert.match(
       (await resultFor({ [loopback]: kubeconfig(m0) })).refusals.join("\n"),
-      /^the API and the controllers of a master that stays ask .*`master-restart controllers`, one master at a time/,
+      /^The control plane of a remaining master connects to .*`master-restart controllers`\. Do this on one master at a time/,
     ));
 });
 
@@ -132,7 +135,7 @@ describe("the advice for a remaining kubelet", () => {
   it("has a name from the masters' certificates, and the systemd unit to restart", async () =>
     assert.match(
       (await resultFor(kubeletFiles, ["node-0.example.com"])).refusals.join("\n"),
-      /^a kubelet that stays asks a master that leaves: .*:5 on node-0.* --server=https:\/\/lb-0\.example\.com:8443` there, then `systemctl restart origin-node`/,
+      /^The kubelet of a remaining host connects to a master being retired\. .*:5 on node-0.* --server=https:\/\/lb-0\.example\.com:8443`\. Then run `systemctl restart origin-node`/,
     ));
   it("has the atomic-openshift-node unit on OCP", async () => {
     const service = { unit: "atomic-openshift-node", active: true, enabled: true, stale: false };
@@ -206,7 +209,7 @@ describe("the advice for a remaining kubelet", () => {
       (await resultFor(kubeletFiles, ["node-0.example.com"], (world) => withCertNames(world, () => []))).refusals.join(
         "\n",
       ),
-      /` there, where <name of the API> is one that .* `openssl x509 -noout -text -in \/etc\/origin\/master\/master\.server\.crt \| grep -A1 "Alternative Name"` on master-1\.example\.com lists those, then `systemctl/,
+      /`, replacing <name of the API> with a DNS name that .* `openssl x509 -noout -text -in \/etc\/origin\/master\/master\.server\.crt \| grep -A1 "Alternative Name"` on master-1\.example\.com\. Then run `systemctl/,
     ));
   it("points a master's kubelet to its own API, whose certificate has that master's name", async () =>
     assert.deepEqual(
@@ -232,5 +235,5 @@ it("clients may keep using a master that only leaves etcd, and references to its
     change: withLeaving({ ...change, settings }, leaves),
   });
   assert.deepEqual(refusals, []);
-  assert.deepEqual(left, [`/etc/calico/calicoctl.cfg names ${m0} on 3 hosts (line 1)`]);
+  assert.deepEqual(left, [`Check /etc/calico/calicoctl.cfg on 3 hosts (line 1), which still refers to ${m0}.`]);
 });

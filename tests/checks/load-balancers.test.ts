@@ -31,37 +31,32 @@ const declared = (more: object): Change => ({
 });
 
 describe("the API through a load balancer", () => {
-  const remedy = "repair it first, or name where it does in openshift-masters:loadBalancers.lb-0.example.com.api";
+  const summary = `The API does not respond through the load balancer ${lb0}.`;
+  const remedy = `Repair the load balancer. If it serves the API at another address, set \`openshift-masters:loadBalancers.${lb0}.api\` to that host:port.`;
   it("gets a temporary refusal with advice if it does not respond", () => {
     const { refusals, transient } = resultFor(
       lb({ through: { ready: false, asked: "/healthz/ready", seen: "HTTP 503" } }),
     );
     assert.deepEqual(
       [refusals, transient],
-      [[], [`${lb0}: the API does not answer through it at 192.168.55.5:8443 (/healthz/ready: HTTP 503): ${remedy}`]],
+      [[], [`${summary} The check of /healthz/ready at 192.168.55.5:8443 failed: HTTP 503. ${remedy}`]],
     );
   });
   it("gets a temporary refusal if nothing listens on the port", () => {
     const { refusals, transient } = resultFor(
       lb({ listening: false, through: { ready: false, asked: "/healthz/ready", seen: "HTTP no answer" } }),
     );
-    assert.deepEqual(
-      [refusals, transient],
-      [
-        [],
-        [`${lb0}: the API does not answer through it at 192.168.55.5:8443 (nothing listens on that port): ${remedy}`],
-      ],
-    );
+    assert.deepEqual([refusals, transient], [[], [`${summary} Nothing is listening on 192.168.55.5:8443. ${remedy}`]]);
   });
   it("does not count as working if it responds but haproxy does not own the port", () =>
-    assert.match(resultFor(lb({ listening: false })).transient.join(), /nothing listens on that port/));
+    assert.match(resultFor(lb({ listening: false })).transient.join(), /Nothing is listening on 192\.168\.55\.5:8443/));
   it("is reported with haproxy's bind address if that differs from the probed address", () => {
     const elsewhere = withHaproxyConfig(lb({ listening: false }), lb0, (text) =>
       replaceOrThrow(text, "bind *:8443", "bind 10.0.0.9:443"),
     );
     assert.match(
       resultFor(elsewhere).transient.join(),
-      /\(nothing listens on that port; it binds 10\.0\.0\.9:443 in \/etc\/haproxy\/haproxy\.cfg line \d+\): repair it first/,
+      /Nothing is listening on \S+ haproxy binds 10\.0\.0\.9:443 in \/etc\/haproxy\/haproxy\.cfg line \d+\. Repair the load balancer/,
     );
   });
   it("is probed at the address in the `api` setting", () =>
@@ -70,7 +65,7 @@ describe("the API through a load balancer", () => {
         lb({ through: { ready: false, asked: "/readyz", seen: "HTTP 500" } }),
         declared({ api: "api.example.com:443" }),
       ).transient.join(),
-      /does not answer through it at api\.example\.com:443 \(\/readyz: HTTP 500; it binds \*:8443 in/,
+      /does not respond through .* The check of \/readyz at api\.example\.com:443 failed: HTTP 500\. haproxy binds \*:8443 in/,
     ));
 });
 
@@ -78,22 +73,23 @@ describe("a systemd unit that does not run haproxy is refused", () => {
   for (const program of ["/usr/bin/docker", "/usr/bin/podman", "/usr/sbin/haproxy-systemd-wrapper", "/opt/nohaproxy"])
     it(program, () =>
       assert.deepEqual(resultFor(lb({ program })).refusals, [
-        `${lb0}: the unit haproxy runs ${program}, not haproxy itself: name the right unit, or declare it as \`kind: command\``,
+        `The service haproxy on the load balancer ${lb0} is not haproxy. The systemd unit runs ${program} instead of running haproxy directly. ` +
+          `In \`openshift-masters:loadBalancers.${lb0}\`, set \`service\` to the unit that runs haproxy, or configure this load balancer with \`kind: command\`.`,
       ]),
     );
   for (const program of ["haproxy", "/usr/sbin/haproxy", "/opt/rh/rh-haproxy18/root/usr/sbin/haproxy"])
     it(`${program} is accepted as haproxy`, () => assert.deepEqual(resultFor(lb({ program })).refusals, []));
   it("control characters in the program's name are escaped", () =>
-    assert.match(resultFor(lb({ program: "/tmp/\x1b[2J" })).refusals.join(), /runs \/tmp\/\\x1b\[2J, not haproxy/));
+    assert.match(resultFor(lb({ program: "/tmp/\x1b[2J" })).refusals.join(), /runs \/tmp\/\\x1b\[2J instead of/));
 });
 
 describe("warnings about reloads", () => {
-  const notes = (state: World, name = lb0): string[] => resultFor(state).notes.filter((note) => note.startsWith(name));
+  const notes = (state: World, name = lb0): string[] => resultFor(state).notes.filter((note) => note.includes(name));
   it("there is no note if the workers keep the sockets", () =>
     assert.deepEqual([notes(world), notes(world, lb1)], [[], []]));
   it("there is a note without workers and without `expose-fd listeners`", () =>
     assert.deepEqual(notes(lb({ isMasterWorker: false })), [
-      `${lb0}: a reload may drop connections, since no stats socket has \`expose-fd listeners\`, and haproxy 2.6.12-1+deb12u1 runs without workers (-W, -Ws)`,
+      `Reloading haproxy on ${lb0} may drop connections. No stats socket has \`expose-fd listeners\`, and haproxy 2.6.12-1+deb12u1 does not run in master-worker mode (-W or -Ws).`,
     ]));
   it("there is no note with `expose-fd listeners`, unless that line is commented out", () => {
     assert.deepEqual(notes(lb({ isMasterWorker: false }, lb1), lb1), []);
@@ -112,7 +108,7 @@ describe("warnings about reloads", () => {
     it(`haproxy ${version} drops connections on reload, with or without workers`, () => {
       for (const isMasterWorker of [true, false])
         assert.deepEqual(notes(lb({ version, isMasterWorker })), [
-          `${lb0}: haproxy ${version} cannot reload without dropping connections; some requests may fail`,
+          `haproxy ${version} on ${lb0} drops connections when it reloads, so some requests may fail.`,
         ]);
     });
   for (const version of ["2.6.0", "2.6.12", "2.10.1", "3.0.1"])
@@ -121,11 +117,11 @@ describe("warnings about reloads", () => {
   for (const version of ["1.8.4", "1.10.1", "2.5.9"])
     it(`haproxy ${version} with workers gets a note unless it has \`expose-fd listeners\``, () => {
       assert.deepEqual(notes(lb({ version }, lb1), lb1), []);
-      assert.match(notes(lb({ version })).join(), /is older than 2\.6, from which on workers are known to hand/);
+      assert.match(notes(lb({ version })).join(), /is older than 2\.6, the first version known to keep its sockets/);
     });
   it("without statistics, a note says that only the API is checked", () =>
     assert.deepEqual(notes(lb({ stats: undefined })), [
-      `${lb0}: haproxy's statistics cannot be read (no stats socket that answers), so UP is proved by the API through it alone`,
+      `No haproxy stats socket responds on ${lb0}, so the run cannot see whether each server is UP. It only verifies that the API responds through this load balancer.`,
     ]));
 });
 
@@ -134,7 +130,7 @@ describe("each remaining master must be removable from its pools for a restart",
     text.replace(/( {4}server {6}master1 .*\n)/, ".if defined(X)\n$1.endif\n");
   const refusal = (name: string) =>
     new RegExp(
-      `^${name.replaceAll(".", "\\.")}: /etc/haproxy/haproxy\\.cfg line \\d+ \\(backend atomic-openshift-api\\) names master-1\\.example\\.com between \\.if and \\.endif; edit that block by hand$`,
+      `^${name.replaceAll(".", "\\.")}: The haproxy server line of master-1\\.example\\.com is in a conditional block\\. Location: /etc/haproxy/haproxy\\.cfg line \\d+ \\(backend atomic-openshift-api\\)\\. .* Edit that block manually\\.$`,
     );
   it("a line between .if and .endif is refused if disabling it needs a reload", () => {
     const { refusals } = resultFor(withHaproxyConfig(world, lb0, conditional));
@@ -161,7 +157,7 @@ describe("each remaining master must be removable from its pools for a restart",
     for (const balancer of [lb0, lb1]) {
       const { refusals } = resultFor(withHaproxyConfig(world, balancer, (text) => text + alone));
       assert.equal(refusals.length, 1, refusals.join("\n"));
-      assert.match(refusals[0] ?? "", /^lb-\d\S+: master-1\S+ would be the only master that serves backend other, /);
+      assert.match(refusals[0] ?? "", /^master-1\S+ would be the only master in backend other on lb-\d/);
     }
   });
 });
@@ -180,7 +176,7 @@ describe("haproxy's configuration check", () => {
       ),
     }));
     assert.deepEqual(resultFor(state).refusals, [
-      `${lb0}: haproxy does not accept its own configuration ${files.join(", ")} as it is now: [ALERT] b.cfg:3; repair it first`,
+      `The current haproxy configuration on ${lb0} is invalid. haproxy rejects ${files.join(", ")}: [ALERT] b.cfg:3. Fix the haproxy configuration, then try again.`,
     ]);
   });
 });
@@ -195,7 +191,7 @@ describe("a server that was taken out of service at run time", () => {
     it(`in state ${status} gets a note that a reload puts it back into service`, () => {
       assert.match(
         notesText(withStatus(status)),
-        /lb-1\.example\.com: master1 of backend atomic-openshift-api was taken out of service at run time; a reload puts it back: mark it `disabled` in \/etc\/haproxy\/haproxy\.cfg/,
+        /On lb-1\.example\.com, the server master1 in backend atomic-openshift-api was disabled at runtime, and a reload of haproxy will enable it again\. .* add `disabled` to its line in \/etc\/haproxy\/haproxy\.cfg/,
       );
       assert.deepEqual(resultFor(withStatus(status)).refusals, []);
     });
@@ -206,8 +202,8 @@ describe("a server that was taken out of service at run time", () => {
           replaceOrThrow(text, "192.168.55.12:8443 check", "192.168.55.12:8443 check disabled"),
         ),
       ),
-      /at run time/,
+      /at runtime/,
     );
-    assert.doesNotMatch(notesText(world), /at run time/);
+    assert.doesNotMatch(notesText(world), /at runtime/);
   });
 });

@@ -22,7 +22,8 @@ const refusals = (world: World, change: Change): readonly string[] =>
 describe("a pool that only one remaining master would serve", () => {
   const { change } = removalPlanOf(4, [3]);
   const sentence = (n: number) =>
-    `lb-1.example.com: master-${n}.example.com would be the only master that serves listen site-a, which answers nobody while its API restarts: add the line of another master there, or acknowledge \`lone-server:site-a\``;
+    `${master(n)} would be the only master in listen site-a on ${lb1}. This change restarts the API server of ${master(n)}. During the restart, that haproxy backend could not serve any requests. ` +
+    "Add a server line for another master to the backend. To accept the outage instead, acknowledge `lone-server:site-a`.";
 
   it("is refused if its other master leaves", () =>
     assert.deepEqual(refusals(withPool("site-a", line(0), line(3)), change), [sentence(0)]));
@@ -40,7 +41,7 @@ describe("a pool that only one remaining master would serve", () => {
     const accepting = changeWithout(4, [3], ["lone-server:site-a"]);
     assert.deepEqual(refusals(world, accepting), []);
     assert.deepEqual(checkLoneServers(world, accepting, mastersOf(4)).notes, [
-      "lb-1.example.com: listen site-a answers nobody while the API of master-0.example.com restarts",
+      "On lb-1.example.com, listen site-a cannot serve requests while the API server of master-0.example.com restarts.",
     ]);
     const restart = planMasterConfig(world, accepting).find(
       (step) => step.do === "restart-master" && step.host === master(0),

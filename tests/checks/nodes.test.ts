@@ -19,5 +19,8 @@ it("Preflight waits while the pods' requests cannot be queried", () => {
   const world = { ...worldWithWorkers(), room: { unknown: "no answer" } };
   const { refusals, transient } = runPreflightChecks(world, change, mastersOf(4));
   assert.deepEqual(refusals, []);
-  assert.match(refusalTexts(transient).join("\n"), /could not be asked/);
+  assert.match(
+    refusalTexts(transient).join("\n"),
+    /^Could not check whether the evicted pods fit .* failed: no answer\./,
+  );
 });

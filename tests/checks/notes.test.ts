@@ -29,11 +29,12 @@ describe("the note about a host that is gone", () => {
 
   it("lists the skipped steps and what to do if the machine comes back", () => {
     assert.deepEqual(notesOf(checkGoneHosts, without(3), acknowledged(3)), [
-      "master-3.example.com is gone (master-3.example.com: Timed out while waiting for handshake), as acknowledged, so this is skipped: its backup, its drain, " +
-        "handing over what it holds of the certificate authorities, moving controller.yaml, apiserver.yaml and etcd.yaml to disabled/, stopping and disabling its node service. " +
-        "Should the machine come back, do not start it on the cluster's network: its member is removed, so its etcd is told to shut down, but its API answers as before, " +
-        "with the etcd endpoints of before, and its controllers want their lease. Off the network, first `systemctl disable --now` origin-node or atomic-openshift-node, " +
-        "then move these manifests out of /etc/origin/node/pods (docs/how-to/finish-a-retirement.md)",
+      "You acknowledged that master-3.example.com is permanently gone, so these steps are skipped: backing it up, draining it, " +
+        "copying its CAs (if any) to a remaining host, moving controller.yaml, apiserver.yaml and etcd.yaml to disabled/, stopping and disabling its node service. " +
+        "Do not start this machine on the cluster's network again. Its etcd would shut down, but its API server would still serve requests " +
+        "with the old etcd endpoints, and its controllers would compete for the leader lease. If you must start it, disconnect it from the network, " +
+        "run `systemctl disable --now` for origin-node or atomic-openshift-node, and move those three manifests out of /etc/origin/node/pods. " +
+        "See docs/how-to/finish-a-retirement.md. It counts as unreachable for this reason: master-3.example.com: Timed out while waiting for handshake",
     ]);
   });
   it("shows the archive from which a CA is taken", () => {
@@ -57,7 +58,7 @@ describe("the note about a host that is gone", () => {
     );
     const world = unreachable(unreachable(healthyWorld(5, leavingHostNames(change)), master(3)), master(4));
     assert.deepEqual(
-      notesOf(checkGoneHosts, world, change).map((note) => note.split(" ")[0]),
+      notesOf(checkGoneHosts, world, change).map((note) => /(\S+) is permanently gone/.exec(note)?.[1]),
       [master(3), master(4)],
     );
   });
@@ -76,7 +77,7 @@ describe("the note about a host that is gone", () => {
   it("is part of Preflight's result, and causes no refusal", () => {
     const { refusals, transient, notes } = judge(without(3), acknowledged(3), mastersOf(4));
     assert.deepEqual([refusals, transient], [[], []]);
-    assert.equal(notes.filter((note) => note.startsWith(`${master(3)} is gone (`)).length, 1);
+    assert.equal(notes.filter((note) => note.includes(`${master(3)} is permanently gone`)).length, 1);
   });
 });
 
@@ -88,32 +89,40 @@ describe("the note about the controllers' lease", () => {
   };
 
   it("shows that the holder stays", () =>
-    assert.deepEqual(heldBy(master(1)), ["the controllers' lease is held by master-1.example.com, which stays"]));
+    assert.deepEqual(heldBy(master(1)), [
+      "The controllers' leader lease is held by master-1.example.com, which is not being retired.",
+    ]));
   it("handles two leases with different holders, whether both stay or one leaves", () => {
-    assert.match(heldBy(master(1), world, master(0))[0] ?? "", /by master-1\S+ and master-0\S+, which stay$/);
-    assert.match(heldBy(master(1), world, master(3))[0] ?? "", /by master-3\S+, which leaves: /);
+    assert.match(
+      heldBy(master(1), world, master(0))[0] ?? "",
+      /by master-1\S+ and master-0\S+, which are not being retired\.$/,
+    );
+    assert.match(
+      heldBy(master(1), world, master(3))[0] ?? "",
+      /^master-3\S+ holds the controllers' leader lease\. After stopping/,
+    );
   });
   for (const called of [master(3), "master-3"])
     it(`shows that the holder leaves if the lease has the name ${called}`, () =>
       assert.deepEqual(heldBy(called), [
-        "the controllers' lease is held by master-3.example.com, which leaves: once its controllers are off, another master must hold it before the next step",
+        "master-3.example.com holds the controllers' leader lease. After stopping its controllers, the run waits until another master takes the lease.",
       ]));
   it("does not match a holder whose name is only a prefix of the leaving master's", () =>
-    assert.match(heldBy("master")[0] ?? "", /by master, which stays$/));
+    assert.match(heldBy("master")[0] ?? "", /by master, which is not being retired\.$/));
   it("shows that the lease must expire if its holder is unreachable", () =>
     assert.match(
       heldBy(master(3), unreachable(world, master(3)))[0] ?? "",
-      /cannot be asked: another takes it when it has run out$/,
+      /is unreachable\. Another master will take the lease when it expires\.$/,
     ));
   it("shows that the holder is unknown if none is recorded or the cluster cannot be queried", () => {
     assert.match(
       heldBy("")[0] ?? "",
-      /^who holds the controllers' lease cannot be told \(no object of the cluster names a holder\): /,
+      /^Could not find out which master holds the controllers' leader lease\. .* Reason: No object in the cluster records a holder\.$/,
     );
     const silent: World = { ...world, cluster: { unreachable: "connection\x1b refused" } };
     assert.match(
       notesOf(checkControllersLease, silent, change)[0] ?? "",
-      /cannot be told \(connection\\x1b refused\): /,
+      /^Could not find out which master holds .* Reason: connection\\x1b refused$/,
     );
   });
   it("does not appear if no host leaves", () =>

@@ -49,27 +49,27 @@ const causes: [what: string, broken: (world: World) => World, reason: RegExp][] 
   [
     "an unhealthy etcd member",
     (world) => surveyed(withEtcd(world, { healthy: false, detail: "refused" }, master(1)), [1]),
-    /^the etcd member on master-1.* must run a healthy member; repair it first, or retire master-1\.example\.com instead/,
+    /^The etcd member on master-1.* must run a healthy etcd member\. Repair etcd on master-1\.example\.com\. Alternatively, retire master-1\.example\.com/,
   ],
   [
     "a stopped etcd member",
     (world) => surveyed(withMaster(world, master(1), noEtcd), [1]),
-    /^etcd on master-1\.example\.com cannot be asked .*; repair it first, or retire master-1\.example\.com instead/,
+    /^Could not query etcd on master-1\.example\.com\. .* Repair etcd on master-1\.example\.com\. Alternatively, retire master-1\.example\.com/,
   ],
   [
     "a master whose containers are all stopped",
     (world) => withoutApi(surveyed(withMaster(world, master(1), { ...noEtcd, readiness: notReady }), [1]), 1),
-    /^etcd on master-1.*; its API is not ready either \(\/healthz\/ready: HTTP 500\): every master/,
+    /^Could not query etcd on master-1.* Its API server is not ready either: \/healthz\/ready: HTTP 500\. Every remaining master/,
   ],
   [
     "a dead master",
     (world) => unreachable(withoutApi(surveyed(world, [1]), 1), master(1)),
-    /^master-1.* cannot be reached, .*lost for good, retire master-1\.example\.com instead, which asks for .*`host-gone:master-1/,
+    /^master-1\S+ is unreachable\. .*permanently lost, retire master-1\.example\.com .* asked to accept .*`host-gone:master-1/,
   ],
   [
     "an API that is not ready",
     (world) => withoutApi(withMaster(world, master(1), { readiness: notReady }), 1),
-    /^the API of master-1\.example\.com is not ready/,
+    /^The API server on master-1\.example\.com is not ready/,
   ],
   [
     "a member that never started",
@@ -80,7 +80,7 @@ const causes: [what: string, broken: (world: World) => World, reason: RegExp][] 
         })),
         [1],
       ),
-    /^the etcd member 91bc3c398fb3c146 of master-1\.example\.com has never started/,
+    /^The etcd member of master-1\.example\.com was added but has never started\. .* member 91bc3c398fb3c146 /,
   ],
   [
     "an outage of the whole etcd cluster",
@@ -93,18 +93,22 @@ const causes: [what: string, broken: (world: World) => World, reason: RegExp][] 
       );
       return { ...stopped, cluster: { unreachable: "no API answers" } };
     },
-    /^no master that stays could say who the etcd members are, .*: repair etcd first/,
+    /^etcd does not respond on any remaining host\. .*\nRepair etcd first/s,
   ],
-  ["a load balancer that cannot be reached", (world) => unreachable(world, lb0), /^the load balancer lb-0/],
+  [
+    "a load balancer that cannot be reached",
+    (world) => unreachable(world, lb0),
+    /^The load balancer lb-0\S+ is unreachable/,
+  ],
   [
     "a haproxy that is stopped",
     (world) => withBalancer(world, lb0, { active: false, listening: false, through: notReady }),
-    /^lb-0\.example\.com: the service is not running/,
+    /^haproxy is not running on the load balancer lb-0\.example\.com/,
   ],
   [
     "a load balancer through which no API answers",
     (world) => withBalancer(world, lb0, { through: notReady }),
-    /^lb-0\.example\.com: the API does not answer through it/,
+    /^The API does not respond through the load balancer lb-0\.example\.com/,
   ],
 ];
 
@@ -134,7 +138,10 @@ describe("one fault gives one refusal", () => {
     const two = [1, 2].reduce((current, n) => withMaster(current, master(n), noEtcd), world);
     const { refusals } = judge(two, change, allWithRole(change, "master"));
     assert.equal(refusals.length, 3, refusals.join("\n"));
-    assert.ok(refusals.every((message) => !message.includes("instead")));
-    assert.match(refusals.join("\n"), /^losing quorum: 2 of 4 members healthy, quorum needs 3, so no member can be/m);
+    assert.doesNotMatch(refusals.join("\n"), /Alternatively, .*retire/);
+    assert.match(
+      refusals.join("\n"),
+      /^etcd has too few healthy members for a quorum\. Only 2 of 4 members are healthy, and the quorum is 3\. .* no member can be removed/m,
+    );
   });
 });

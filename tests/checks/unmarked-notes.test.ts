@@ -66,7 +66,10 @@ it("the preview shows the hosts, file and line, but never the text", () => {
   );
   const { refusals, notes } = preflightTexts(noted, change, mastersOf(4));
   assert.deepEqual(refusals, []);
-  assert.match(notes.join("\n"), /^master-0\S+, master-1\S+: \/etc\/etcd\/etcd\.conf line \d+ is neither .* goes on;/m);
+  assert.match(
+    notes.join("\n"),
+    /^master-0\S+, master-1\S+: Line \d+ of \/etc\/etcd\/etcd\.conf is neither .* and then continues\./m,
+  );
   assert.doesNotMatch(notes.join("\n"), /LABCANARY/);
 });
 

@@ -3,8 +3,8 @@
  * each refusal's code and risks agree with its message.
  */
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import type { PreflightResult } from "../../providers/engine/model/check-result.ts";
+import { manualPath } from "../../providers/formats/text/own-command.ts";
 import { Refusal, missingRisks, refusalTexts } from "../../providers/formats/text/refusal.ts";
 import { runPreflightChecks } from "../../providers/resources/preflight/run-checks.ts";
 
@@ -63,6 +63,9 @@ export function preflightTexts(...args: Parameters<typeof runPreflightChecks>): 
 export const refusalsWithMessages = (...texts: readonly string[]): Refusal[] =>
   texts.map((text) => new Refusal("change-refused", { summary: text }, { about: text }));
 
-/** Returns the end of a refusal's message, which points to this section of the manual. */
-export const manualReference = (section?: string): string =>
-  `\n\nMore ${section === undefined ? "" : `under "${section}" `}in ${join(import.meta.dirname, "../../docs/reference/errors.md")}`;
+/** Returns the end of a rendered refusal: its code, and the section of the manual that explains it. */
+export const manualReference = (code = "change-refused", section = "other-errors"): string =>
+  `\n\n  Error code: ${code}\n  See ${manualPath(`docs/reference/errors.md#${section}`)}`;
+
+/** The first line of the page that is shown instead of the plan. */
+export const refusedHeading = "The change was refused. Nothing was changed.";

@@ -91,8 +91,8 @@ describe("data on a leaving host", () => {
   it("is found however the volume refers to its host", async () => {
     const stack = await stackWith("forms");
     const expected = [
-      /serves the iSCSI volume iscsi; it serves the Ceph volume rbd; it serves the NFS volume by-alias\./,
-      /only copy of 2 local volumes: by-field, by-annotation; it has the only copy of the hostPath volume by-provisioner\./,
+      /serves the iSCSI volume iscsi\. \S+ serves the Ceph volume rbd\. \S+ serves the NFS volume by-alias\./,
+      /only copy of 2 local volumes: by-field, by-annotation\. \S+ has the only copy of the hostPath volume by-provisioner\./,
       /has the hostPath data of shop\/importer-1-aaaaa \(\/srv\/my data\)\. /,
       /serves the NFS volume of the pod shop\/importer-1-aaaaa\./,
     ];
@@ -112,7 +112,7 @@ describe("data on a leaving host", () => {
       .deleteLine(nodeName(1))
       .acknowledge(`lost-replicas:${nodeName(1)}`)
       .mustUp();
-    assert.match(oneLineOf(accepted.plan), /left to you replace the address .* shop\/glusterfs-dynamic-database/);
+    assert.match(oneLineOf(accepted.plan), /manual steps Replace the address .* shop\/glusterfs-dynamic-database/);
 
     stack.cluster.pods = stack.cluster.pods.filter(({ selector }) => !selector.has("glusterfs"));
     stack.cluster.glusterEndpoints = new Map([["shop/glusterfs-dynamic-database", ["192.168.55.60"]]]);
@@ -146,9 +146,12 @@ it("an egress IP that no other node takes over is refused, with the commands tha
 
 it("a pod with nodeName in its template is refused, and does not block the drain once that is acknowledged", async () => {
   const stack = (await stackWith("pinned")).deleteLine(nodeName(1));
-  assert.match(await refusalOfUp(stack), /shop\/licences-1-aaaaa, which cannot move: its template has nodeName/);
+  assert.match(
+    await refusalOfUp(stack),
+    /shop\/licences-1-aaaaa, which cannot be rescheduled because its template sets `nodeName/,
+  );
   const { plan } = await stack.acknowledge("no-host-left:licences-1").mustUp();
-  assert.doesNotMatch(oneLineOf(plan), /none stays Pending|1 pod moves/);
+  assert.doesNotMatch(oneLineOf(plan), /No pod stays Pending|evict 1 pod/);
   assert.equal(stack.cluster.findNode(nodeName(1)), undefined);
 });
 

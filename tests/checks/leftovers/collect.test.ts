@@ -144,7 +144,7 @@ describe("the final report", () => {
     assert.deepEqual(record.credentials, [
       {
         path: "/etc/origin/master/admin.kubeconfig",
-        what: "cluster administrator, may do everything",
+        what: "cluster administrator credentials (full access)",
         rotation: "OpenShift's CA",
         handling: "destroy",
         subject: "CN=system:admin",
@@ -152,10 +152,13 @@ describe("the final report", () => {
       },
     ]);
     assert.deepEqual(record.destroy, ["shred -u -- /etc/origin/master/admin.kubeconfig"]);
-    assert.match(record.stillNamed.join("\n"), /^\/etc\/hosts:5 on master-0\.example\.com: delete the line/);
+    assert.match(record.stillNamed.join("\n"), /^\/etc\/hosts:5 on master-0\.example\.com: Delete the line/);
     const message = printed.join("\n");
-    assert.match(message, /\[RetirementReport\] 1\/1 master-3\.example\.com: report who still names it/);
-    assert.match(message, /\[RetirementReport\] {6}master-3\.example\.com is retired\. It is still named in:/);
+    assert.match(message, /\[RetirementReport\] 1\/1 master-3\.example\.com: report what still refers to this host/);
+    assert.match(
+      message,
+      /\[RetirementReport\] {6}master-3\.example\.com is retired\. These places still refer to it:/,
+    );
     assert.match(message, /\$ shred -u -- \/etc\/origin\/master\/admin\.kubeconfig/);
     assert.deepEqual([outs["pending"], outs["masters"]], [[], three]);
   });
@@ -182,7 +185,7 @@ describe("the final report", () => {
     assert.deepEqual(lines, [`files ${m3}`, `files ${m3}`, `credentials ${m3}`]);
     assert.match(
       printed.join("\n"),
-      /The credentials on it were destroyed; left are .*:\n.*none of those that are known/,
+      /The host's credentials were destroyed, except for .*:\n.*none of the known kinds of credentials/,
     );
   });
   it("does not query a host that was already gone", async () => {
@@ -202,6 +205,9 @@ describe("the final report", () => {
     await provider.check?.({ masters: three, retired: { [m3]: "192.168.55.21" } }, { masters: three });
     assert.deepEqual(printed, []);
     await provider.check?.({ masters: four }, { masters: three });
-    assert.match(printed.join("\n"), /to do, in this order:\n.*1\. master-3\.example\.com: report who still names it/);
+    assert.match(
+      printed.join("\n"),
+      /to do, in this order:\n.*1\. master-3\.example\.com: report what still refers to this host/,
+    );
   });
 });

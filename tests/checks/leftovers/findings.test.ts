@@ -101,12 +101,12 @@ describe("a DNS name of the API that resolves to several masters", () => {
   it("is reported as a manual step if it includes the leaving master", () => {
     const { refusals, left = [] } = resultFor("192.168.55.8", "192.168.55.12", "192.168.55.21");
     assert.deepEqual(refusals, []);
-    assert.deepEqual(left, ["the name api.example.com names master-3.example.com on 2 hosts"]);
+    assert.deepEqual(left, ["Check DNS name api.example.com on 2 hosts, which still refers to master-3.example.com."]);
   });
   it("is refused if it resolves only to the leaving master, because every kubelet would lose the API", () =>
     assert.match(
       resultFor("192.168.55.21").refusals.join(),
-      /a kubelet that stays asks a master that leaves: the name api\.example\.com on .*192\.168\.55\.21 alone/,
+      /The kubelet of a remaining host connects to a master being retired\. .* DNS name api\.example\.com on .* resolves only to 192\.168\.55\.21\./,
     ));
   it("is not reported if it does not include the leaving master", () =>
     assert.deepEqual(resultFor("192.168.55.8").left, []));
@@ -139,7 +139,7 @@ describe("a retired master that remains a load balancer", () => {
   it("other references get the advice that they may still be valid", () =>
     assert.match(
       adviceOf(findingsOf({ named: [{ leaving: m3, path: "/etc/hosts", lines: [7] }] }), "/etc/hosts"),
-      /^keep it if it refers to the load balancer/,
+      /^If this refers to the load balancer on that host, keep it/,
     ));
 });
 
@@ -174,17 +174,17 @@ describe("a healthy cluster that loses master-3", () => {
     assert.equal(refusals.length, 1, refusals.join("\n"));
     assert.match(
       refusals[0] ?? "",
-      /^a kubelet that stays asks a master that leaves: \/etc\/origin\/node\/node\.kubeconfig:5 on master-0.*, node-0.*: .*oc config set-cluster/,
+      /^The kubelet of a remaining host connects to a master being retired\. .* \/etc\/origin\/node\/node\.kubeconfig:5 on master-0.*, node-0.*: .*oc config set-cluster/,
     );
   });
   it("Preflight lists the responsible resources in a single note", () => {
     const { notes, refusals } = judge(withLeftovers(world, change, {}, objects), change, mastersOf(4));
     assert.deepEqual(refusals, []);
-    const lines = notes.filter((note) => /named|looked/.test(note));
+    const lines = notes.filter((note) => /references to/.test(note));
     assert.equal(lines.length, 1, lines.join("\n"));
     assert.match(
       lines[0] ?? "",
-      /^master-3\.example\.com is named by what this change mends: EtcdMembership \(\/etc\/etcd\/etcd\.conf on 3 hosts\); .*; NodeRemoval \(Node master-3/,
+      /^This change removes the references to master-3\.example\.com in these steps: EtcdMembership \(\/etc\/etcd\/etcd\.conf on 3 hosts\); .*; NodeRemoval \(Node master-3/,
     );
   });
   it("nothing is reported if no search was run, or if no host leaves", () => {
@@ -192,7 +192,7 @@ describe("a healthy cluster that loses master-3", () => {
     const adopted = removalPlanOf(4, []);
     const quiet = judge(withLeftovers(adopted.world, adopted.change), adopted.change, mastersOf(4));
     assert.deepEqual(
-      quiet.notes.filter((note) => /named|looked/.test(note)),
+      quiet.notes.filter((note) => /references to/.test(note)),
       [],
     );
   });
@@ -218,7 +218,7 @@ describe("a reference that no edit removes is left to the administrator", () => 
     ]);
     assert.match(
       adviceOf(found, "/etc/origin/master/master-config.yaml"),
-      /^MasterConfig changes etcdClientInfo.urls, .* https:\/\/lb-0\.example\.com:8443\), then `master-restart api`/,
+      /^Edit the line manually, because only etcdClientInfo\.urls, .* https:\/\/lb-0\.example\.com:8443\. Then run `master-restart api`/,
     );
   });
   it("a line is left if the edit removes only one of its references", () => {
@@ -251,13 +251,19 @@ describe("a reference that no edit removes is left to the administrator", () => 
       withLeftovers(world, change, { [lb0]: [{ leaving: m3, path: "/etc/haproxy/old.cfg", lines: [3] }] }),
       change,
     );
-    assert.match(adviceOf(found, "/etc/haproxy/old.cfg"), /^LoadBalancerPool takes out server lines/);
+    assert.match(
+      adviceOf(found, "/etc/haproxy/old.cfg"),
+      /because only server lines in the files that the running haproxy uses are removed/,
+    );
   });
   it("references are left if their resource cannot compute its plan", () => {
     const state = withLeftovers(world, change);
     const found = leftoverFindings({ ...state, hosts: unreachable(world, m1).hosts }, change);
     assert.ok(!found.some(({ outcome }) => !needsManualFix(outcome) && outcome.fixedBy === "MasterConfig"));
-    assert.match(adviceOf(found, "/etc/origin/master/master.env"), /^MasterConfig changes/);
+    assert.match(
+      adviceOf(found, "/etc/origin/master/master.env"),
+      /^Edit the line manually, because only .* NO_PROXY are updated/,
+    );
   });
   it("cluster objects are left if only an administrator can fix them", () => {
     const found = leftoverFindings(
@@ -270,13 +276,16 @@ describe("a reference that no edit removes is left to the administrator", () => 
     );
     assert.match(
       adviceOf(found, "DaemonSet kube-service-catalog/apiserver (args)"),
-      /^`oc edit daemonset apiserver -n kube-service-catalog`: .*--etcd-servers/,
+      /^Run `oc edit daemonset apiserver -n kube-service-catalog` and .*--etcd-servers/,
     );
     assert.match(
       adviceOf(found, "ConfigMap kube-system/calico-config (etcd_endpoints)"),
-      /^`oc edit configmap calico-config -n kube-system`: .* etcd_endpoints/,
+      /^Run `oc edit configmap calico-config -n kube-system` and .* etcd_endpoints/,
     );
-    assert.match(adviceOf(found, "Endpoints kube-system/etcd (addresses)"), /`oc edit endpoints etcd -n kube-system`$/);
+    assert.match(
+      adviceOf(found, "Endpoints kube-system/etcd (addresses)"),
+      /`oc edit endpoints etcd -n kube-system` and remove the host's address\.$/,
+    );
   });
   it("login and etcd monitoring settings are left, with the commands to fix them", () => {
     const found = leftoverFindings(
@@ -292,23 +301,23 @@ describe("a reference that no edit removes is left to the administrator", () => 
     const table: [string, RegExp][] = [
       [
         "ConfigMap openshift-web-console/webconsole-config (webconsole-config.yaml)",
-        /^`oc edit configmap webconsole-config -n openshift-web-console`: .*masterPublicURL.*nobody can log in.*`oc delete pods --all -n openshift-web-console`/,
+        /^Run `oc edit configmap webconsole-config -n openshift-web-console` and .*masterPublicURL.*nobody can log in.*`oc delete pods --all -n openshift-web-console`/,
       ],
       [
         "ConfigMap openshift-console/console-config (console-config.yaml)",
-        /^`oc edit configmap console-config -n openshift-console`: .*`oc delete pods --all -n openshift-console`/,
+        /^Run `oc edit configmap console-config -n openshift-console` and .*`oc delete pods --all -n openshift-console`/,
       ],
       [
         "ConfigMap openshift-monitoring/cluster-monitoring-config (config.yaml)",
-        /^`oc edit configmap cluster-monitoring-config -n openshift-monitoring`: .*etcd\.targets\.ips/,
+        /^Run `oc edit configmap cluster-monitoring-config -n openshift-monitoring` and .*etcd\.targets\.ips/,
       ],
       [
         "OAuthClient openshift-web-console (redirectURIs)",
-        /^`oc edit oauthclient openshift-web-console`: .*redirectURIs/,
+        /^Run `oc edit oauthclient openshift-web-console` and .*redirectURIs/,
       ],
       [
         "DeploymentConfig default/registry-console (OPENSHIFT_OAUTH_PROVIDER_URL)",
-        /^`oc set env deploymentconfig\/registry-console -n default 'OPENSHIFT_OAUTH_PROVIDER_URL=<URL>'`, where <URL> is /,
+        /^Run `oc set env deploymentconfig\/registry-console -n default 'OPENSHIFT_OAUTH_PROVIDER_URL=<URL>'`, where <URL> is /,
       ],
     ];
     for (const [what, advice] of table) assert.match(adviceOf(found, what), advice);
@@ -338,16 +347,19 @@ describe("the advice for each file", () => {
   const api = { url: "https://lb:8443", placeholderHelp: "" };
   const advice = (path: string) => adviceFor({ path, leaving: m3, api, unit: "origin-node" });
   const table: [string, RegExp][] = [
-    ["/etc/hosts", /^delete the line/],
+    ["/etc/hosts", /^Delete the line/],
     [
       "/root/.kube/config",
-      /`KUBECONFIG=\/root\/\.kube\/config oc config set-cluster '<its name>' --server=https:\/\/lb:8443` there$/,
+      /`KUBECONFIG=\/root\/\.kube\/config oc config set-cluster '<cluster name>' --server=https:\/\/lb:8443`\.$/,
     ],
-    ["/etc/origin/master/admin.kubeconfig", /KUBECONFIG=\/etc\/origin\/master\/admin\.kubeconfig .*` there$/],
-    ["/etc/origin/master/openshift-master.kubeconfig", /`master-restart controllers`, one master at a time/],
+    ["/etc/origin/master/admin.kubeconfig", /KUBECONFIG=\/etc\/origin\/master\/admin\.kubeconfig .*:8443`\.$/],
+    [
+      "/etc/origin/master/openshift-master.kubeconfig",
+      /`master-restart controllers`\. Do this on one master at a time/,
+    ],
     ["/etc/origin/node/node.kubeconfig", /restart origin-node`/],
     ["/etc/origin/node/bootstrap.kubeconfig", /restart origin-node`/],
-    ["/etc/origin/node/pods/etcd.yaml", /^edit the manifest/],
+    ["/etc/origin/node/pods/etcd.yaml", /^Edit the manifest/],
     ["/etc/origin/node/node-config.yaml", /-n openshift-node/],
     ["/etc/origin/node/node-dnsmasq.conf", /restart dnsmasq/],
     ["/etc/dnsmasq.d/origin-dns.conf", /restart dnsmasq/],
@@ -364,7 +376,9 @@ describe("the advice for each file", () => {
   ];
   for (const [path, wanted] of table) it(path, () => assert.match(advice(path), wanted));
   it("every searched path has specific advice", () => {
-    for (const glob of knownGlobs) assert.notEqual(advice(glob.replaceAll("*", "x")), "change that line by hand", glob);
+    const fallback = "Edit the line manually.";
+    assert.equal(advice("/srv/unknown"), fallback);
+    for (const glob of knownGlobs) assert.notEqual(advice(glob.replaceAll("*", "x")), fallback, glob);
   });
 });
 
@@ -374,7 +388,7 @@ describe("formatting the findings", () => {
     on,
     what,
     lines,
-    outcome: { left: "mend it" },
+    outcome: { left: "fix it" },
   });
   const words = (items: Finding[]) =>
     describeFindings(items, (outcome) => (needsManualFix(outcome) ? outcome.left : ""));
@@ -386,12 +400,12 @@ describe("formatting the findings", () => {
         left(m2, "/etc/hosts", 8),
         left("the cluster", "Node x"),
       ]),
-      [`/etc/hosts:7 on ${m0}, ${m1}: mend it`, `/etc/hosts:8 on ${m2}: mend it`, "Node x: mend it"],
+      [`/etc/hosts:7 on ${m0}, ${m1}: fix it`, `/etc/hosts:8 on ${m2}: fix it`, "Node x: fix it"],
     ));
   it("long lists of hosts, lines and files are shortened to a count", () => {
     const many = Array.from({ length: 200 }, (_, n) => left(`h${n}`, "/etc/hosts", 1, 2, 3, 4, 5, 6, 7));
     assert.deepEqual(words(many), [
-      "/etc/hosts:1, 2, 3, 4, 5 and 2 more on h0, h1, h2, h3, h4, h5 and 194 more: mend it",
+      "/etc/hosts:1, 2, 3, 4, 5 and 2 more on h0, h1, h2, h3, h4, h5 and 194 more: fix it",
     ]);
     const places = Array.from({ length: 30 }, (_, n) => left(m0, `/etc/cron.d/${n}`, 1));
     assert.deepEqual([words(places).length, words(places).at(-1)], [21, "10 more places"]);
@@ -402,7 +416,7 @@ describe("formatting the findings", () => {
       ...world,
       leftovers: {
         hosts: {
-          [m0]: { ...none, cut: "15 s were over" },
+          [m0]: { ...none, cut: "timed out after 15 s" },
           [lb0]: { ...none, unread: ["/etc/x is larger than 4 MiB"] },
           [node0]: { unreachable: "no route" },
         },
@@ -410,19 +424,19 @@ describe("formatting the findings", () => {
       },
     };
     const expected = [
-      `${m0}, of which only a part was told (15 s were over)`,
+      `${m0}: the search results are incomplete (timed out after 15 s)`,
       `${lb0}: /etc/x is larger than 4 MiB`,
-      `${node0} (no route)`,
+      `${node0}: no route`,
       "the cluster: leases -n kube-system: EOF",
     ];
     assert.deepEqual(unsearchedPlaces(state), expected);
     assert.ok(
       judge(state, change, mastersOf(4)).notes.includes(
-        `not looked at for who names the leaving hosts: ${expected.join("; ")}`,
+        `These places could not be searched for references to the hosts being retired: ${expected.join("; ")}`,
       ),
     );
     assert.deepEqual(unsearchedPlaces({ ...state, leftovers: { hosts: {}, cluster: { unreachable: "no master" } } }), [
-      "the cluster's objects (no master)",
+      "the cluster's objects: no master",
     ]);
   });
 });
@@ -440,13 +454,13 @@ describe("the plan of the report", () => {
       assert.ok(
         step.do === "report" && step.findings.length > 0 && step.findings.every(({ leaving }) => leaving === step.host),
       );
-      assert.match(step.title, /which credentials are on it; nothing is changed$/);
+      assert.match(step.title, /the credentials on it \(read-only\)$/);
       assert.equal("gone" in step && step.gone, undefined);
     }
   });
   it("does not check a host that is gone", () => {
     const [step] = planReport(unreachable(world, m2), change);
-    assert.match(step?.title ?? "", /what must be assumed to be on it/);
+    assert.match(step?.title ?? "", /the credentials that it must be assumed to have/);
     assert.ok(step?.do === "report" && step.gone?.includes("Timed out"));
   });
   it("is empty if no host leaves", () => assert.deepEqual(planReport(world, removalPlanOf(5, []).change), []));

@@ -51,7 +51,7 @@ describe("a master that was retired after the state was written", () => {
     assert.deepEqual([refusals, transient], [[], []]);
     assert.ok(
       notes.includes(
-        `${m3} leaves, cannot be reached (${m3}: Timed out while waiting for handshake), and nothing in the cluster names it any more: it was retired already, after this state was written`,
+        `${m3} was already retired after the Pulumi state was last saved, and nothing in the cluster refers to it any more. It is unreachable: ${m3}: Timed out while waiting for handshake`,
       ),
       notes.join("\n"),
     );
@@ -60,7 +60,7 @@ describe("a master that was retired after the state was written", () => {
     const { refusals } = judge(unreachable(stillListedWorld, m3), change, four);
     assert.match(
       refusals.join(),
-      /^master-3\.example\.com leaves and cannot be reached .*`host-gone:master-3\.example\.com`/,
+      /^master-3\.example\.com is being retired, but it is unreachable\. .*`host-gone:master-3\.example\.com`/,
     );
     assert.equal(refusals.length, 1);
     const acknowledged = changeWithout(4, [3], [`host-gone:${m3}`]);
@@ -70,7 +70,8 @@ describe("a master that was retired after the state was written", () => {
     const { refusals } = judge(retiredWorld, changeWithout(4, []), four);
     assert.ok(
       refusals.includes(
-        `${m3} is declared and is not a member of etcd: scale up with openshift-ansible first, on an inventory without [lb] (docs/how-to/replace-a-master.md), then \`pulumi up\` adopts it; or, as its API's manifest is in disabled/ like that of a retired master, delete its line`,
+        `${m3} is in the stack configuration, but is not an etcd member. To add it to etcd, run openshift-ansible's scale-up with an inventory that has no [lb] group. Then run \`pulumi up\` to adopt the host. See docs/how-to/replace-a-master.md. ` +
+          "This host looks like a retired master, because its API server manifest is in disabled/. If it is retired, delete its entry from the stack configuration instead.",
       ),
       refusals.join("\n"),
     );

@@ -102,7 +102,7 @@ describe("a load balancer that is no longer declared", () => {
     assert.equal(found.length, 1, found.join("\n"));
     assert.match(
       found[0] ?? "",
-      /^the load balancer lb-0\.example\.com is no longer declared, so its pools would keep master-3/,
+      /^The load balancer lb-0\.example\.com was deleted from the stack configuration\. .* its pools would still contain master-3/,
     );
   });
   it("is forgotten once that is acknowledged, and is accepted if no host leaves or it was only renamed", () => {
@@ -122,18 +122,18 @@ describe("a different host at a known address", () => {
   ] as const)
     it(`another machine is refused: ${what}`, () =>
       assert.deepEqual(refusals(reinstalled(1), requested), [
-        `master-1.example.com (192.168.55.12) is another machine than at the last \`pulumi up\`: its machine id is ${other}, and was ${machineOf(world, 1)}. ` +
-          "If that address is wrong, correct it; if the host was installed anew, acknowledge `machine-changed:master-1.example.com` until the next `pulumi up` is through",
+        `master-1.example.com (192.168.55.12) is a different machine now. Its machine id is ${other}, but the last run saw ${machineOf(world, 1)}. ` +
+          "If its address in the stack configuration is wrong, correct it. If you reinstalled the host, acknowledge `machine-changed:master-1.example.com`. You can remove the acknowledgement after the next successful run.",
       ]));
   it("another machine is also refused for the leaving master and for a load balancer", () => {
     assert.match(
       refusals(reinstalled(3), change).join(),
-      /^master-3\.example\.com \(192\.168\.55\.21\) is another machine/,
+      /^master-3\.example\.com \(192\.168\.55\.21\) is a different machine/,
     );
     const state = withBalancer(world, lb0, ({ identity }) => ({ identity: { ...identity, machineId: other } }));
     assert.match(
       refusals(state, noChange).join(),
-      /^lb-0\.example\.com is another machine .*`machine-changed:lb-0\.example\.com`/,
+      /^lb-0\.example\.com is a different machine .*`machine-changed:lb-0\.example\.com`/,
     );
   });
   it("another machine is accepted only by `machine-changed` with that host's name", () => {
@@ -144,13 +144,13 @@ describe("a different host at a known address", () => {
 
   it("another etcd member is refused if a master leaves", () =>
     assert.deepEqual(refusals(replaced(1), change), [
-      `the etcd member of master-1.example.com (192.168.55.12) is another than at the last \`pulumi up\`: its id is 1122334455667788, and was ${memberIdOf(1)}. ` +
-        "If nobody replaced it, find out who did; if it was replaced on purpose, acknowledge `member-changed:master-1.example.com` until the next `pulumi up` is through",
+      `The etcd member on master-1.example.com (192.168.55.12) has been replaced. Its member id is 1122334455667788, but the last run saw ${memberIdOf(1)}. ` +
+        "If you did not expect this, find out who replaced the member. If it was replaced on purpose, acknowledge `member-changed:master-1.example.com`. You can remove the acknowledgement after the next successful run.",
     ]));
   it("another etcd member gets a note in every run in which no host leaves", () => {
     const { refusals: none, notes } = judge(replaced(1), noChange, mastersOf(4), known);
     assert.deepEqual(none, []);
-    assert.ok(notes.some((note) => /^the etcd member of master-1\.example\.com .* is another/.test(note)));
+    assert.match(notes.join("\n"), /^The etcd member on master-1\.example\.com .* has been replaced/m);
     assert.deepEqual(identitiesToKeep(replaced(1), noChange, lastUpWith(known)), known);
   });
   it("another etcd member is stored once it is acknowledged", () => {
@@ -179,7 +179,7 @@ describe("a different host at a known address", () => {
   it("an acknowledgement that is no longer needed is reported", () => {
     const risk = withRisks(noChange, `machine-changed:${master(1)}`);
     assert.deepEqual(checkChangedHosts(world, risk, lastUpWith(known)).notes, [
-      "`machine-changed:master-1.example.com` is acknowledged and needed no more: take it out of acknowledge",
+      "Remove `machine-changed:master-1.example.com` from `openshift-masters:acknowledge`. It is no longer needed.",
     ]);
     assert.deepEqual(checkChangedHosts(reinstalled(1), risk, lastUpWith(known)).notes, []);
   });
@@ -195,7 +195,7 @@ describe("an acknowledgement left from the last `up`", () => {
     assert.deepEqual(more, []);
     assert.ok(
       refusal.endsWith(
-        `if the host was installed anew, \`${risk}\` was acknowledged for the one before: to accept this one, acknowledge \`${risk}:01234567\``,
+        `If you reinstalled the host, acknowledge \`${risk}:01234567\`. The existing \`${risk}\` only covered the previous replacement.`,
       ),
       refusal,
     );
@@ -211,7 +211,7 @@ describe("an acknowledgement left from the last `up`", () => {
     const requested = withRisks(change, `machine-changed:${m3}`, `member-changed:${m3}`);
     assert.match(
       withRefusalMessages(checkChangedHosts(reinstalled(3), requested, lastUpWith(known))).refusals.join(),
-      /^master-3\S+ \(192\.168\.55\.21\) is another machine .* The replacement is not retired instead of the old master\. Put `master-3\S+: \{ address: 192\.168\.55\.21 \}` back .* with `machine-changed:master-3\.example\.com` acknowledged; if it is to go, delete the line again then$/,
+      /^master-3\S+ \(192\.168\.55\.21\) is a different machine .* its replacement is not retired automatically\. Put the entry .* back .*:\n {2}master-3\S+: \{ address: 192\.168\.55\.21 \}\nThen add `machine-changed:master-3\.example\.com` .* To retire the replacement too, delete the entry again afterwards\.$/,
     );
   });
   it("is not needed for a master that is declared again, because the stored identity is the retired one's", () => {
@@ -225,9 +225,9 @@ it("a removal risk that is acknowledged for a remaining master is reported, beca
   const risks = [`host-gone:${master(1)}`, `host-gone:${m3}`, "even-members"];
   const { notes } = judge(world, changeWithout(4, [3], risks), mastersOf(4), known);
   assert.deepEqual(
-    notes.filter((note) => note.includes("acknowledged, and")),
+    notes.filter((note) => note.includes("is not being retired now")),
     [
-      `\`host-gone:${master(1)}\` is acknowledged, and ${master(1)} stays: take it out of acknowledge, or the risk passes unnoticed when it leaves`,
+      `Remove \`host-gone:${master(1)}\` from \`openshift-masters:acknowledge\`. ${master(1)} is not being retired now, and a later retirement would accept this risk without warning you.`,
     ],
   );
 });

@@ -43,21 +43,26 @@ describe("the masters' clocks", () => {
   it("a removal is refused once if a clock is ten minutes ahead of this machine's", () => {
     const found = judge(withClocks(world, { 0: 0, 1: 600, 2: 1, 3: 0 }), change, mastersOf(4));
     assert.deepEqual(found.refusals, [
-      "the clock of master-1.example.com is 10 minutes ahead of this machine's; set it right first (chronyd or ntpd): certificates, leases and the order of backups go by it",
+      "The clock on master-1.example.com is 10 minutes ahead of the local machine's clock. Certificates, leases and the order of backups all depend on correct clocks. Synchronize the clocks with chronyd or ntpd first.",
     ]);
   });
   it("a removal is refused if the leaving master's clock is ten minutes behind", () =>
-    assert.match(refused({ 0: 0, 3: -600 }).join(), /^the clock of master-3\.example\.com is 10 minutes behind this/));
+    assert.match(
+      refused({ 0: 0, 3: -600 }).join(),
+      /^The clock on master-3\.example\.com is 10 minutes behind the local machine's/,
+    ));
   it("every master is reported if all differ, because this machine's clock may be the wrong one", () =>
     assert.equal(refused({ 0: 600, 1: 600, 2: 600, 3: 600 }).length, 4));
   it("a removal is refused if two masters differ from each other, although each is close to this machine", () =>
     assert.match(
       refused({ 0: -40, 1: 40, 2: 0 }).join(),
-      /^the clock of master-1\.example\.com is 80 s ahead of that of master-0\.example\.com;/,
+      /^The clock on master-1\.example\.com is 80 seconds ahead of the clock on master-0\.example\.com\./,
     ));
   it("a wrong clock is only a note if no host leaves", () => {
     const found = checkClocks(withClocks(world, { 1: 600 }), noRemoval, undefined);
-    assert.deepEqual(found, { notes: ["the clock of master-1.example.com is 10 minutes ahead of this machine's"] });
+    assert.deepEqual(found, {
+      notes: ["The clock on master-1.example.com is 10 minutes ahead of the local machine's clock."],
+    });
   });
   for (const offset of [0, 1, maxClockSkewSeconds - 1, 1 - maxClockSkewSeconds])
     it(`a difference of ${offset} s is accepted`, () => assert.deepEqual(refused({ 0: offset }), []));

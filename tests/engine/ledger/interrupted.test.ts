@@ -45,7 +45,7 @@ it("a return reports that it leaves an API restart to the next run", async () =>
   await stack.deleteLine(m3).up({ skipPreview: true, stop: failAt("restart-master") });
   const run = await stack.putLine(m3).mustUp();
   assert.ok(announcesSecondRun(run), run.plan);
-  assert.match(oneLineOf(run.plan), /it restarts the API of master-\d/);
+  assert.match(oneLineOf(run.plan), /again to restart the API server of master-\d/);
   assert.match((await quickUp(stack)).actions.join(), /^restart-master master-\d$/);
   await assertNoAction(stack);
 });
@@ -53,7 +53,7 @@ it("a return reports that it leaves an API restart to the next run", async () =>
 it("a half-retired master cannot return with `etcd: false` while etcd has its member", async () => {
   const stack = await adoptedStack();
   await quickUp(stack.deleteLine(m3), killAt("drain"));
-  assert.match(await refusalOfUp(stack.putLine(m3, { etcd: false })), /restore it without `etcd: false`/);
+  assert.match(await refusalOfUp(stack.putLine(m3, { etcd: false })), /Restore the master without `etcd: false`/);
   await quickUp(stack.putLine(m3));
   assert.match((await quickUp(stack.putLine(m3, { etcd: false }))).actions.join(), /remove-member/);
 });
@@ -63,7 +63,10 @@ it("a replacement that continues with `etcd: false` reports that the next run cl
   stack.acknowledge(newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m3))));
   await quickUp(stack, killAt("join-member"));
   const run = await stack.putLine(m3, { etcd: false }).mustUp();
-  assert.match(oneLineOf(run.plan), /again afterwards: it removes master-3\S* from the lists of etcd members/);
+  assert.match(
+    oneLineOf(run.plan),
+    /again to remove master-3\S* from the configuration files that list the etcd members/,
+  );
   assert.ok((await quickUp(stack)).actions.includes("edit master-0 master-config.yaml"));
   await assertNoAction(stack);
 });
@@ -73,7 +76,7 @@ it("the stack can recover from a lost state, a lost machine and a half-finished 
   await quickUp(stack.deleteLine(m3), killAt("remove-member"));
   const accepted = [...smallClusterRisks, newMachineRisk(reinstall(stack.cluster, stack.cluster.machine(m4)))];
   stack.restoreState();
-  assert.match(await refusalOfUp(stack.acknowledge(...accepted)), /power it off, delete the line of master-4/);
+  assert.match(await refusalOfUp(stack.acknowledge(...accepted)), /Power it off\. Delete master-4/);
   setPower(stack.cluster, stack.cluster.machine(m4), false);
   await quickUp(stack.deleteLine(m4).acknowledge(...accepted, `host-gone:${m4}`));
   setPower(stack.cluster, stack.cluster.machine(m4), true);
@@ -117,7 +120,7 @@ it("a retired and a half-retired master return one after the other, and list eac
   const stack = (await adoptedStack({ masters: 5 })).acknowledge(...smallClusterRisks);
   await quickUp(stack.deleteLine(m2));
   await quickUp(stack.deleteLine(m3), killAt("cordon"));
-  assert.match(await refusalOfUp(stack.putLine(m2).putLine(m3)), /undo the change to the line of master-2/);
+  assert.match(await refusalOfUp(stack.putLine(m2).putLine(m3)), /Undo your change for master-2/);
   await quickUp(stack.deleteLine(m2));
   await quickUp(stack.putLine(m2));
   assert.ok(textOf(stack.cluster.machine(m3), masterPaths.masterConfig).includes(m2));
@@ -143,7 +146,7 @@ it("after a lost state, the plan reports the controllers that a killed retiremen
   const stack = await adoptedStack();
   await quickUp(stack.deleteLine(m3), killAt("disable-manifest", "after"));
   const run = await stack.restoreState().putLine(m3).mustUp();
-  assert.match(oneLineOf(run.plan), /the controllers of master-3\S+ are disabled: to start them, move /);
+  assert.match(oneLineOf(run.plan), /The controllers on master-3\S+ are disabled\. To start them, move /);
   assert.deepEqual(run.actions, []);
 });
 
@@ -152,7 +155,7 @@ it("with an old state, the plan reports the cordon of a killed retirement, unles
   const { state } = stack;
   await quickUp(stack.deleteLine(m3), killAt("cordon", "after"));
   const run = await stack.restoreState(state).putLine(m3).mustUp();
-  assert.match(oneLineOf(run.plan), /master-3\S* is cordoned: to schedule pods on it, run `oc adm uncordon master-3/);
+  assert.match(oneLineOf(run.plan), /master-3\S* is cordoned\. To schedule pods on it, run `oc adm uncordon master-3/);
   assert.equal(stack.cluster.node(m3).unschedulable, true);
 
   for (const node of stack.cluster.nodes) node.unschedulable = true;
@@ -191,7 +194,10 @@ it("a master without a member that died during its return is restored, not adopt
 it("after a lost state, the plan reports a member that an interrupted rejoin has left out of [etcd]", async () => {
   const stack = await beforeArrival("rejoin");
   await quickUp(stack, failAt("edit-inventory"));
-  assert.match(oneLineOf((await stack.restoreState().mustUp()).plan), /has a member of etcd: put it into \[etcd\]/);
+  assert.match(
+    oneLineOf((await stack.restoreState().mustUp()).plan),
+    /to the \[etcd\] group of the inventory, because it runs an etcd member/,
+  );
 });
 
 it("a new machine's flanneld is restarted if its file is edited after the first start", async () => {

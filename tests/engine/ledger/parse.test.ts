@@ -37,7 +37,7 @@ describe("a stored ledger", () => {
   };
   for (const [path, record] of Object.entries(damaged))
     it(`is refused if ${path} is damaged, with that path`, () => {
-      const message = new RegExp(`damaged at ledger\\.hosts\\.${path} \\(`);
+      const message = new RegExp(`is damaged\\. The value at ledger\\.hosts\\.${path} is invalid: `);
       assert.throws(() => parseHosts({ a: {}, c: record }), { code: "state-invalid", message });
     });
 
@@ -134,7 +134,10 @@ describe("the keys of an older state", () => {
   };
   for (const [path, keys] of Object.entries(damaged))
     it(`are refused if ${path} is damaged, with that path`, () => {
-      assert.throws(() => parse(keys), { code: "state-invalid", message: new RegExp(`damaged at ${path} \\(`) });
+      assert.throws(() => parse(keys), {
+        code: "state-invalid",
+        message: new RegExp(`is damaged\\. The value at ${path} is invalid: `),
+      });
     });
 });
 
@@ -147,12 +150,16 @@ describe("a stack", () => {
     return stack.restoreState({ ...stack.state, resources });
   }
 
-  const unreadable = {
-    "state is damaged at ledger.hosts.x.identity": { version: ledgerVersion, hosts: { x: { identity: 1 } } },
-    "state has format 99": { version: 99 },
-  };
-  for (const [words, ledger] of Object.entries(unreadable))
-    it(`whose ${words} is refused, and \`destroy\` followed by \`up\` changes nothing`, async () => {
+  const unreadable = [
+    [
+      "is damaged",
+      "is damaged. The value at ledger.hosts.x.identity",
+      { version: ledgerVersion, hosts: { x: { identity: 1 } } },
+    ],
+    ["has a newer format", "state has format 99", { version: 99 }],
+  ] as const;
+  for (const [what, words, ledger] of unreadable)
+    it(`whose state ${what} is refused, and \`destroy\` followed by \`up\` changes nothing`, async () => {
       const stack = withLedger(await adoptedStack(), ledger);
       assert.match(await refusalOfUp(stack), new RegExp(`${words}.*pulumi destroy`));
       await assertNoAction(stack.restoreState());

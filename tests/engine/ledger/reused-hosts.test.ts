@@ -15,7 +15,7 @@ const [m2, m3] = [masterName(2), masterName(3)];
 it("a retired master's line does not adopt another master at its address", async () => {
   const stack = await beforeArrival("return");
   const { name, address } = addMaster(stack.cluster, { ...site.master(5), address: site.master(3).address });
-  assert.match(await refusalOfUp(stack), /its address now belongs to another master, the Node master-5/);
+  assert.match(await refusalOfUp(stack), /now belongs to a different master\. .* is now Node master-5/);
   await quickUp(stack.deleteLine(m3).putLine(name, { address }));
   await assertNoAction(stack);
 });
@@ -23,7 +23,10 @@ it("a retired master's line does not adopt another master at its address", async
 it("a leftover `host-gone` does not start the retirement of a running master", async () => {
   const stack = (await adoptedStack()).acknowledge(`host-gone:${m3}`).deleteLine(m3);
   stack.cluster.machine(m3).ssh = false;
-  assert.match(await refusalOfUp(stack), /is still running: .* Repair SSH to it, or power the machine off/);
+  assert.match(
+    await refusalOfUp(stack),
+    /is still running\. .* Repair SSH access to master-3\S+, or power the machine off/,
+  );
   setPower(stack.cluster, stack.cluster.machine(m3), false);
   assert.ok((await quickUp(stack)).actions.some((action) => action.startsWith("remove-member")));
 });
@@ -58,7 +61,7 @@ it("a new machine with another host name does not get a master's files", async (
   const other = stack.cluster.addMachine("spare.example.com", address, id);
   assert.match(
     await refusalOfUp(stack),
-    /has the host name spare\.example\.com, .*`hostnamectl set-hostname master-3\./,
+    /Its host name is spare\.example\.com, .*`hostnamectl set-hostname master-3\./,
   );
   assert.equal(textOf(other, masterPaths.masterConfig), "");
 });
@@ -70,7 +73,10 @@ it("an old state does not remove a former node that is a load balancer now from 
   await quickUp(stack.deleteLine(name));
   installHaproxy(cluster, cluster.addMachine(name, address, id), haproxyCfg(cluster.servingMasters, false));
   const { plan } = await stack.restoreState(state).mustUp();
-  assert.match(oneLineOf(plan), /only forgotten: node-1\S+, since .* lists it in \[lb\] instead of \[nodes\]/);
+  assert.match(
+    oneLineOf(plan),
+    /node-1\S+ will no longer be tracked .* will not be retired, .* lists it in \[lb\] instead of \[nodes\]/,
+  );
   assert.ok(cluster.inventoryGroup("lb").includes(name));
 });
 
@@ -86,5 +92,8 @@ it("a master that was removed manually and is declared as a node leaves the list
 it("a return reports that a load balancer without a server line does not get the master back", async () => {
   const stack = await beforeArrival("return");
   const { plan } = await stack.deleteLine(site.balancer(1).name).mustUp();
-  assert.match(oneLineOf(plan), /lb-1\S+ is no longer declared: if it is in use, add master-3\S+ to its pools/);
+  assert.match(
+    oneLineOf(plan),
+    /lb-1\S+ is still in use, add master-3\S+ to its pools manually\. lb-1\S+ is no longer in the stack/,
+  );
 });

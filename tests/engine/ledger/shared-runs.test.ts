@@ -65,22 +65,23 @@ interface Conflict {
 /** Each remedy has a pattern that captures the hosts in the advice, and the edit that postpones a host's operation. */
 const remedies = {
   postpone: {
-    words: /Do one at a time: undo the change to the line of (.*?), run/,
+    words: /Make one change at a time\. Undo your change for (.*?) in the stack configuration and run/,
     apply: (stack: Stack, name: string, { masters, nodes }: Stack["config"]) => {
       const line = masters[name] ?? nodes[name];
       return line === undefined ? stack.deleteLine(name) : stack.putLine(name, line);
     },
   },
   "retire the lost machine": {
-    words: /Retire the lost machine first: delete the line of (.*?) and run/,
+    words: /Retire each lost machine first\. Delete (.*?) from `openshift-masters:masters` and run/,
     apply: (stack: Stack, name: string) => stack.deleteLine(name),
   },
-  "delete the line": {
-    words: /Finish what has begun first: delete the line of (.*?), run/,
+  "delete the entry": {
+    words: /First finish the change that has already started\. .* temporarily delete the entry of (.*?) in `/,
     apply: (stack: Stack, name: string) => stack.deleteLine(name),
   },
   "remove the member": {
-    words: /Finish what has begun first: write `etcd: false` into the line of (.*?), run/,
+    words:
+      /First finish the change that has already started\. .* temporarily add `etcd: false` to the entry of (.*?) in `/,
     apply: (stack: Stack, name: string) => stack.putLine(name, { etcd: false }),
   },
 };
@@ -127,7 +128,7 @@ const conflicts: Readonly<Record<string, Conflict>> = {
     interrupted: [declare(m4), "join-member"],
     edits: [lose(m3)],
     code: returnCode,
-    wayOut: "delete the line",
+    wayOut: "delete the entry",
   },
   "an unfinished rejoin and a dead master's retirement": {
     start: "one without a member",

@@ -27,7 +27,7 @@ it("reports an API that started before a retirement edited its configuration", (
   assert.equal(messages.length, 1, messages.join("\n"));
   assert.match(
     messages[0] ?? "",
-    /^the API of master-1\.example\.com started before its configuration was last written; `pulumi up` will restart api, out of/,
+    /^The API server on master-1\.example\.com was not restarted after its configuration changed\. The next run will repair this .*: restart the API server .* out of the pools/,
   );
 });
 
@@ -39,6 +39,6 @@ it("reports a master that is missing from the inventory", () => {
   assert.equal(messages.length, 1, messages.join("\n"));
   assert.match(
     messages[0] ?? "",
-    /^the inventory on this machine lacks what is declared; `pulumi up` will edit \/srv\/hosts: put master-3\.example\.com back, which works/,
+    /^The inventory on this machine does not match the stack configuration\. The next run will repair this .*: \/srv\/hosts: restore the lines of the configured master master-3\.example\.com/,
   );
 });

@@ -18,7 +18,7 @@ import { RemoteError } from "../../../providers/remote/host/errors.ts";
 import { retirementChain } from "../../../providers/resources/chain.ts";
 import { loadBalancerPool } from "../../../providers/resources/load-balancer-pool/resource.ts";
 import { withFakeClock } from "../../support/fake-clock.ts";
-import { manualReference, refusalsWithMessages } from "../../support/preflight.ts";
+import { manualReference, refusalsWithMessages, refusedHeading } from "../../support/preflight.ts";
 import {
   changeWithout,
   fileFactsOf,
@@ -122,10 +122,16 @@ const leavingIn = (asked: FakeSession["asked"][number] | undefined) => asked && 
 const restart = (host: string): Step => ({ do: "restart-flannel", host, title: "restart flanneld" });
 const label = (host: string): string => `${host}: restart flanneld`;
 const drift = (host: string): string =>
-  `drift: flanneld on ${host} started before its file was last written; \`pulumi up\` will restart flanneld`;
-const inStep = (host: string): string => `in this step: ${label(host)}, so long after it began`;
-const maskDuration = (message: string): string =>
-  message.replace(/\d+\.\d s after it began$/, "so long after it began");
+  `drift: flanneld on ${host} was not restarted after its configuration changed. The next run will repair this with the step: restart flanneld`;
+const stoppedPage = (error: string): string => `The run stopped.\n\nError: ${error}`;
+const inStep = (host: string): string => `\n\nThe step that was running (for some time): ${label(host)}.`;
+const maskDuration = (message: string): string => message.replace(/\(for \d+\.\d s\)/, "(for some time)");
+/** Returns the failure of a `check` with one refusal. */
+const refusedPage = (summary: string, reference = manualReference()): string =>
+  `\n${refusedHeading}\n\nError: ${summary}${reference}`;
+const refusedTwicePage = (first: string, second: string): string =>
+  `\n${refusedHeading}\nFix these 2 errors in this order.\n\nError 1 of 2: ${first}${manualReference()}\n\nError 2 of 2: ${second}${manualReference()}`;
+const unavailableReference = manualReference("facts-unavailable", "reaching-the-hosts");
 const kindOf = (hosts: FakeSession, more: Partial<ResourceKind> = {}): ResourceKind => ({
   type: "FlannelNetwork",
   list: "masters",
@@ -308,9 +314,7 @@ describe("check", () => {
     );
     assert.deepEqual(
       failures?.map(({ reason }) => reason),
-      [
-        `refused, nothing was touched: 2 reasons, to be mended in this order\n  1. one\\x07\n  2. two${manualReference()}`,
-      ],
+      [refusedTwicePage("one\\x07.", "two.")],
     );
     assert.deepEqual(printedMessages, ["[FlannelNetwork] note: a note"]);
   });
@@ -330,7 +334,7 @@ describe("check", () => {
     let attempts = 0;
     const fakeCheck = () => ({
       refusals: [],
-      transient: attempts++ === 0 ? refusalsWithMessages("the API restarts") : [],
+      transient: attempts++ === 0 ? refusalsWithMessages("The API is restarting.") : [],
       notes: [],
     });
     const checked = checkInputs(
@@ -341,12 +345,15 @@ describe("check", () => {
     await withFakeClock(() => checked);
     const { failures } = await checked;
     assert.deepEqual([failures, attempts], [undefined, 2]);
-    assert.match(printedMessages[0] ?? "", /^\[FlannelNetwork\] waiting up to \d+ s: the API restarts$/);
+    assert.match(
+      printedMessages[0] ?? "",
+      /^\[FlannelNetwork\] waiting up to \d+ s for this problem to clear: The API is restarting\.$/,
+    );
   });
   it("does not wait if there is also a permanent refusal, and reports both", async () => {
     const fakeCheck = () => ({
       refusals: refusalsWithMessages("lasting"),
-      transient: refusalsWithMessages("the API restarts"),
+      transient: refusalsWithMessages("The API is restarting."),
       notes: [],
     });
     const { failures } = await checkInputs(
@@ -354,7 +361,7 @@ describe("check", () => {
       { masters: four },
       { masters: three },
     );
-    assert.match(failures?.[0]?.reason ?? "", /: 2 reasons, .*\n {2}1\. lasting\n {2}2\. the API restarts\n\nMore /);
+    assert.equal(failures?.[0]?.reason, refusedTwicePage("lasting.", "The API is restarting."));
   });
   it("returns a refused plan as a failure, and throws any other error", async () => {
     const failing = (error: Error) =>
@@ -367,9 +374,9 @@ describe("check", () => {
         { masters: four },
         { masters: three },
       );
-    assert.match(
-      (await failing(new Refusal("change-refused", "line 3"))).failures?.[0]?.reason ?? "",
-      /^refused, nothing was touched: line 3\n\nMore /,
+    assert.equal(
+      (await failing(new Refusal("change-refused", { summary: "Line 3 is invalid." }))).failures?.[0]?.reason,
+      refusedPage("Line 3 is invalid."),
     );
     assert.equal((await failure(failing(new TypeError("x")))).name, "TypeError");
   });
@@ -379,7 +386,7 @@ describe("check", () => {
       const hosts = new FakeSession(m0);
       const fakeCheck = () => ({
         refusals: [],
-        transient: refusalsWithMessages("the API restarts", "a server is DOWN"),
+        transient: refusalsWithMessages("The API is restarting.", "A server is DOWN."),
         notes: ["a note"],
       });
       const found: Awaited<ReturnType<typeof checkInputs>>[] = [];
@@ -391,13 +398,10 @@ describe("check", () => {
         await new Promise((resolve) => setImmediate(resolve));
         mock.timers.tick(2000);
       }
-      assert.match(
-        found[0]?.failures?.[0]?.reason ?? "",
-        /^refused, nothing was touched: .*\n {2}1\. the API restarts\n {2}2\. a server is DOWN\n\nMore /,
-      );
+      assert.equal(found[0]?.failures?.[0]?.reason, refusedTwicePage("The API is restarting.", "A server is DOWN."));
       assert.deepEqual([hosts.asked.length, hosts.forgot, waited], [31, 30, 31]);
       assert.deepEqual(printedMessages, [
-        "[FlannelNetwork] waiting up to 60 s: the API restarts; a server is DOWN",
+        "[FlannelNetwork] waiting up to 60 s for this problem to clear: The API is restarting. A server is DOWN.",
         "[FlannelNetwork] note: a note",
       ]);
     } finally {
@@ -406,7 +410,7 @@ describe("check", () => {
   });
   it("fails if the plan lacks facts that it needs", async () => {
     const plan = (): never => {
-      throw new FactsUnavailable("lb-0 could not be asked: refused");
+      throw new FactsUnavailable({ summary: "Could not query lb-0." });
     };
     const { failures } = await checkInputs(
       fakeProvider(new FakeSession(), { plan }),
@@ -416,7 +420,7 @@ describe("check", () => {
     assert.deepEqual(failures, [
       {
         property: "",
-        reason: `refused, nothing was touched: lb-0 could not be asked: refused${manualReference("Reaching the hosts")}`,
+        reason: refusedPage("Could not query lb-0.", unavailableReference),
       },
     ]);
   });
@@ -500,7 +504,7 @@ describe("LoadBalancerPool stores the server lines of haproxy's files", () => {
       text.replace(/ {4}server {6}master2 .*\n/, ""),
     );
     assert.deepEqual((await checkInputs(of(hosts), olds, newsOf(4))).inputs["lines"], olds["lines"]);
-    assert.match(printedMessages.join("\n"), /put the lost lines of master-2\.example\.com back/);
+    assert.match(printedMessages.join("\n"), /restore the missing server lines of master-2\.example\.com/);
   });
   it("does not treat different stored lines as a change, unless steps are pending", async () => {
     const olds = (await checkInputs(of(new FakeSession()), {}, newsOf(4))).inputs;
@@ -516,16 +520,16 @@ describe("LoadBalancerPool stores the server lines of haproxy's files", () => {
     const hosts = new FakeSession();
     hosts.world = withHaproxyConfig(hosts.world, lb, lost);
     const title =
-      "put the lost lines of master-2.example.com back where they were, reload haproxy, prove the others UP";
+      "restore the missing server lines of master-2.example.com, reload haproxy, verify that the other servers are UP";
     assert.deepEqual((await read(of(hosts), olds))["pending"], [`${lb}: ${title}`]);
     assert.deepEqual(printedMessages.slice(-1), [
-      `[LoadBalancerPool ${lb}] drift: ${lb} has lost server lines; \`pulumi up\` will ${title}`,
+      `[LoadBalancerPool ${lb}] drift: Server lines are missing from the haproxy configuration on ${lb}. The next run will repair this with the step: ${title}`,
     ]);
     hosts.world = withHaproxyConfig(hosts.world, lb, (text) => text.replaceAll("atomic-openshift-api", "other"));
     assert.deepEqual((await read(of(hosts), olds))["pending"], []);
     assert.match(
-      printedMessages.at(-1) ?? "",
-      /drift: .*backend atomic-openshift-api is no longer in .*put it back by hand$/,
+      printedMessages.slice(-2).join("\n"),
+      /drift: .*`backend atomic-openshift-api`, which is no longer in .* manually:\n.* server {6}master2 192\.168\.55\.13:8443 check$/,
     );
   });
 });
@@ -556,7 +560,7 @@ describe("update", () => {
     assert.deepEqual(order, ["leave", m1, "leave", m0]);
     assert.equal(
       printedMessages.at(-1),
-      `[FlannelNetwork] proved; commands: ${m1} 3, ${m0} 3; ssh so far: 2 connections, 7 commands`,
+      `[FlannelNetwork] verified; commands sent: ${m1} 3, ${m0} 3; SSH total so far: 2 connections, 7 commands`,
     );
     const { record, ...rest } = outs;
     assert.deepEqual(rest, { masters: three, etcd: "known", fact: "new", pending: [], unreachable: [] });
@@ -595,12 +599,16 @@ describe("update", () => {
       );
       assert.match(
         printedMessages.join("\n"),
-        /the answer was lost \(restarting flanneld on master-0\.example\.com failed: .*reading back/,
+        /got no result from a command, so checking whether the step took effect .* Restarting flanneld on master-0\.example\.com failed/,
       );
-      assert.ok(printedMessages.includes("[FlannelNetwork] the answer was lost; the hosts show it done"));
+      assert.ok(
+        printedMessages.includes(
+          "[FlannelNetwork] verified that the step took effect, although its command returned no result",
+        ),
+      );
       const steps = (outs["record"] as Record<string, { steps: Inputs[] }>)[m3]?.steps ?? [];
       assert.deepEqual(
-        steps.map(({ host, took }) => [host, String(took).startsWith("not known")]),
+        steps.map(({ host, took }) => [host, String(took).startsWith("unknown")]),
         [
           [m0, true],
           [m1, false],
@@ -614,11 +622,11 @@ describe("update", () => {
       const { message, properties } = await failure(ended(update(fakeProvider(hosts), olds, { masters: three })));
       assert.match(
         message,
-        /^restarting flanneld on master-0\.example\.com failed: the connection was lost \(ECONNRESET\) after 3\.0 s; how much of it was done is unknown\n/,
+        /Restarting flanneld on master-0\.example\.com failed after 3\.0 s: the connection was lost \(ECONNRESET\)\. The command may have run completely, partly or not at all\./,
       );
       assert.match(
         message,
-        /read back: master-0\.example\.com: restart flanneld: the hosts show it undone; it is not repeated/,
+        /A check of the hosts afterwards found:\n {2}- master-0\.example\.com: restart flanneld: the step has not taken effect\n.* This run does not repeat the step\./s,
       );
       assert.deepEqual(restarts(hosts), [`${m0} systemctl restart flanneld.service`]);
       assert.deepEqual(properties?.["pending"], [label(m0), label(m1)]);
@@ -643,7 +651,10 @@ describe("update", () => {
       const { message, properties } = await failure(
         ended(update(fakeProvider(hosts, { always: true }), olds, { masters: three })),
       );
-      assert.doesNotMatch(message, /read back/);
+      assert.doesNotMatch(
+        [message, ...printedMessages].join("\n"),
+        /A check of the hosts|whether the step took effect/,
+      );
       assert.deepEqual(properties?.["pending"], [label(m0)]);
     });
   });
@@ -675,7 +686,7 @@ describe("update", () => {
     const hosts = new FakeSession(m0);
     hosts.locked = true;
     const { message, properties } = await failure(update(fakeProvider(hosts), olds, { masters: three }));
-    assert.equal(maskDuration(message), `held by another run\n${inStep(m0)}`);
+    assert.equal(maskDuration(message), stoppedPage(`held by another run.${inStep(m0)}`));
     assert.deepEqual([hosts.commands, properties?.["masters"], properties?.["pending"]], [[], four, [label(m0)]]);
   });
 
@@ -698,7 +709,7 @@ describe("update", () => {
     const hosts = new FakeSession(m0, m1, m2);
     hosts.broken = m1;
     const error = await failure(update(fakeProvider(hosts), olds, { masters: three, stamp: "s" }));
-    assert.equal(maskDuration(error.message), `${m1} is gone\\x1b[2J\n${inStep(m1)}`);
+    assert.equal(maskDuration(error.message), stoppedPage(`${m1} is gone\\x1b[2J.${inStep(m1)}`));
     assert.equal(error.id, "flannelnetwork");
     assert.deepEqual(error.reasons, [error.message]);
     const { record, ...rest } = error.properties ?? assert.fail();
@@ -743,7 +754,7 @@ describe("update", () => {
     const { properties, reasons } = await failure(update(fakeProvider(hosts), olds, { masters: three }));
     assert.deepEqual(
       [properties?.["masters"], properties?.["pending"], reasons],
-      [four, ["prove FlannelNetwork"], ["no answer"]],
+      [four, ["verify FlannelNetwork"], [stoppedPage("no answer.")]],
     );
   });
 
@@ -751,8 +762,8 @@ describe("update", () => {
     const hosts = new FakeSession(m0);
     hosts.works = false;
     const { message, properties } = await failure(update(fakeProvider(hosts), olds, { masters: three }));
-    assert.match(message, /still show undone: master-0\.example\.com: restart flanneld$/);
-    assert.deepEqual([properties?.["masters"], properties?.["pending"]], [four, ["prove FlannelNetwork"]]);
+    assert.match(message, /these steps are still needed:\n {2}- master-0\.example\.com: restart flanneld$/);
+    assert.deepEqual([properties?.["masters"], properties?.["pending"]], [four, ["verify FlannelNetwork"]]);
   });
 
   it("does not require an empty plan afterwards for an `always` resource", async () => {
@@ -768,7 +779,7 @@ describe("update", () => {
     const hosts = new FakeSession(m0);
     const fakeCheck = () => ({ refusals: refusalsWithMessages("one", "two"), transient: [], notes: [] });
     const error = await failure(update(fakeProvider(hosts, { checkChange: fakeCheck }), olds, { masters: three }));
-    assert.match(error.message, /one; two/);
+    assert.match(error.message, /no step was started\.\n\n {2}- one\.\n {2}- two\.\n/);
     assert.deepEqual([hosts.permits, hosts.commands], [0, []]);
     assert.deepEqual(error.properties?.["masters"], four);
   });
@@ -776,29 +787,32 @@ describe("update", () => {
   it("waits for a temporary refusal during `up` too, and collects fresh facts", async () => {
     mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
     const hosts = new FakeSession(m0);
-    const transient = [refusalsWithMessages("the API restarts"), []];
+    const transient = [refusalsWithMessages("The API is restarting."), []];
     const fakeCheck = () => ({ refusals: [], transient: transient.shift() ?? [], notes: [] });
     const updated = update(fakeProvider(hosts, { checkChange: fakeCheck }), olds, { masters: three });
     await withFakeClock(() => updated);
     const outs = await updated;
     assert.deepEqual([outs["pending"], hosts.forgot, hosts.left], [[], 1, []]);
-    assert.equal(printedMessages[0], "[FlannelNetwork] waiting up to 60 s: the API restarts");
+    assert.equal(
+      printedMessages[0],
+      "[FlannelNetwork] waiting up to 60 s for this problem to clear: The API is restarting.",
+    );
   });
 
   it("fails and stays pending if the hosts are unreachable during verification", async () => {
     const hosts = new FakeSession(m0);
     const plan = () => {
-      if (hosts.left.length === 0) throw new FactsUnavailable("the cluster could not be asked: refused");
+      if (hosts.left.length === 0) throw new FactsUnavailable({ summary: "Could not query the cluster." });
       return hosts.left.map(restart);
     };
     const { message, properties } = await failure(update(fakeProvider(hosts, { plan }), olds, { masters: three }));
-    assert.equal(message, `the cluster could not be asked: refused${manualReference("Reaching the hosts")}`);
-    assert.deepEqual([properties?.["masters"], properties?.["pending"]], [four, ["prove FlannelNetwork"]]);
+    assert.equal(message, stoppedPage(`Could not query the cluster.${unavailableReference}`));
+    assert.deepEqual([properties?.["masters"], properties?.["pending"]], [four, ["verify FlannelNetwork"]]);
   });
 
   it("does not fail if computing the outputs is refused or hits a bug, but reports the bug", async () => {
     for (const [error, reported] of [
-      [new Refusal("member-ambiguous", "two members fit"), false],
+      [new Refusal("member-ambiguous", { summary: "Two members match." }), false],
       [new TypeError("x is undefined"), true],
     ] as const) {
       const facts = () => {
@@ -809,7 +823,7 @@ describe("update", () => {
         "known",
       );
       assert.equal(
-        printedMessages.some((line) => /fault of this program .*: x is undefined$/.test(line)),
+        printedMessages.some((line) => /This is a bug in openshift-masters\. .*: x is undefined$/.test(line)),
         reported,
       );
     }
@@ -829,13 +843,13 @@ describe("update makes only the edits that the plan showed", () => {
     [
       "no plan was shown",
       undefined,
-      /^master-1\.example\.com: \/etc\/x is not in the plan that was shown: nothing was written; /,
+      /Error: \/etc\/x on master-1\.example\.com needs an edit that was not in the plan\.\s+The file was not written\./,
     ],
-    ["another host's file was shown", { [`${m0}:/etc/x`]: before.sha256 }, /is not in the plan that was shown/],
+    ["another host's file was shown", { [`${m0}:/etc/x`]: before.sha256 }, /an edit that was not in the plan/],
     [
       "the file was changed since",
       { [`${m1}:/etc/x`]: "0".repeat(64) },
-      /^master-1\.example\.com: \/etc\/x was changed after the plan was shown: nothing was written; /,
+      /Error: \/etc\/x on master-1\.example\.com has changed since the plan was shown\.\s+The file was not written\./,
     ],
   ] as const)
     it(what, async () => {
@@ -898,16 +912,14 @@ describe("create", () => {
     it("reports only the decision's refusals if it has any", async () => {
       const provider = first(new FakeSession(), { ...noDecision, refusals: refusalsWithMessages("it has a new name") });
       const { failures } = await checkInputs(provider, { masters: four }, { masters: three });
-      assert.deepEqual(failures, [
-        { property: "", reason: `refused, nothing was touched: it has a new name${manualReference()}` },
-      ]);
+      assert.deepEqual(failures, [{ property: "", reason: refusedPage("it has a new name.") }]);
     });
   });
   it("leaves no resource after a failure: neither an id nor properties", async () => {
     const hosts = new FakeSession(m0);
     hosts.broken = m0;
     const error = await failure(create(fakeProvider(hosts), { masters: four }));
-    assert.equal(maskDuration(error.message), `${m0} is gone\\x1b[2J\n${inStep(m0)}`);
+    assert.equal(maskDuration(error.message), stoppedPage(`${m0} is gone\\x1b[2J.${inStep(m0)}`));
     for (const key of ["id", "properties", "reasons"]) assert.equal(key in error, false, key);
   });
 });

@@ -56,7 +56,7 @@ describe("every step of a removal", () => {
     for (const plan of planners(change))
       for (let step = plan(current, change)[0]; step !== undefined; step = plan(current, change)[0]) {
         kinds.add(step.do);
-        assert.equal(undoneReason(step, replan(plan, current, change)), "the hosts show it undone", step.title);
+        assert.equal(undoneReason(step, replan(plan, current, change)), "the step has not taken effect", step.title);
         current = worldAfter(current, step);
         assert.equal(undoneReason(step, replan(plan, current, change)), undefined, step.title);
       }
@@ -89,7 +89,7 @@ describe("if the controllers' leader has changed since the plan was made", () =>
     assert.deepEqual(restarts(moved), [m0, m2]);
     assert.equal(undoneReason(step, replan(plan, moved, change)), undefined);
     const last = plan(world, change).find((step) => step.do === "restart-master" && step.host === m2);
-    assert.equal(undoneReason(last ?? assert.fail(), replan(plan, moved, change)), "the hosts show it undone");
+    assert.equal(undoneReason(last ?? assert.fail(), replan(plan, moved, change)), "the step has not taken effect");
   });
 });
 
@@ -105,7 +105,7 @@ describe("conditions that the plan does not cover are checked too", () => {
     assert.equal(done("restart-master", same), undefined);
     assert.equal(
       done("restart-master", (world) => withMaster(world, m1, { readiness })),
-      "its API is not ready (/healthz/ready: HTTP 500)",
+      "the API server is not ready (/healthz/ready: HTTP 500)",
     );
   });
   it("flanneld must be active", () => {
@@ -121,18 +121,21 @@ describe("conditions that the plan does not cover are checked too", () => {
     assert.equal(done("restart-flannel", same), undefined);
     assert.equal(
       done("restart-flannel", (world) => withMaster(world, m0, { readiness })),
-      "its API is not ready (HTTP no answer)",
+      "the API server is not ready: HTTP no answer",
     );
     assert.equal(
       done("restart-flannel", (world) => withMaster(world, m0, { etcd: undefined, etcdOutput: "nothing listens" })),
-      "its etcd is not healthy (nothing listens)",
+      "etcd is not healthy: nothing listens",
     );
   });
   it("another master, identified by name, must hold the controllers' lease", () => {
-    for (const controllers of [{ "openshift-master-controllers": m0, "kube-scheduler": m3 }, {}])
-      assert.match(
-        done("disable-manifest", (world) => withCluster(world, { controllers })) ?? "",
-        /^the controllers' lease is with /,
+    for (const [controllers, reason] of [
+      [{ "openshift-master-controllers": m0, "kube-scheduler": m3 }, `${m3} is still the leader for kube-scheduler`],
+      [{}, "could not query which host holds the controller leases"],
+    ] as const)
+      assert.equal(
+        done("disable-manifest", (world) => withCluster(world, { controllers })),
+        reason,
       );
     // The API has no lease.
     assert.equal(
@@ -148,9 +151,12 @@ describe("conditions that the plan does not cover are checked too", () => {
           stats: stats?.map((row) => (row.server === "master1" ? { ...row, status: "DOWN" } : row)),
         })),
       ),
-      "not seen UP: master1",
+      "haproxy does not report these servers as UP: master1",
     );
-    assert.match(done("balance", (world) => withBalancer(world, host, { stats: undefined })) ?? "", /^not seen UP: /);
+    assert.match(
+      done("balance", (world) => withBalancer(world, host, { stats: undefined })) ?? "",
+      /^haproxy does not report these servers as UP: /,
+    );
   });
   it("after a member's removal, every remaining member must be healthy and must no longer list it", () => {
     assert.equal(
@@ -159,14 +165,14 @@ describe("conditions that the plan does not cover are checked too", () => {
     );
     const { step, plan, world, change } = firstStep("remove-member");
     assert.equal(undoneReason(step, replan(plan, worldAfter(world, step), change)), undefined);
-    assert.match(undoneReason(step, { world, change, due: [] }) ?? "", /its etcd still lists ed4f0efd277d7599/);
+    assert.match(undoneReason(step, { world, change, due: [] }) ?? "", /etcd still lists member ed4f0efd277d7599/);
   });
   it("a step on an unreachable host does not count as done", () => {
     const { step, world, change } = firstStep("restart-master");
     const due: Step[] = [];
     assert.equal(
       undoneReason(step, { world: unreachable(worldAfter(world, step), step.host), change, due }),
-      "it cannot be asked",
+      "the host is unreachable",
     );
   });
 });

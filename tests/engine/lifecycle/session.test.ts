@@ -356,17 +356,20 @@ describe("the permit to change a host", () => {
   it("is refused before the lock is requested if the transcript cannot be written", async () => {
     mkdirSync(transcript, { recursive: true });
     const { session, asked, requirePermission } = lockingSession();
-    await assert.rejects(requirePermission(), { name: "Refusal", message: /transcript\.jsonl.*nothing was touched/ });
+    await assert.rejects(requirePermission(), {
+      name: "Refusal",
+      message: /nothing was changed\. .*transcript\.jsonl/,
+    });
     assert.deepEqual(asked, []);
     await session.close();
   });
   it("writes nothing to the transcript if another run holds the lock", async () => {
-    const { session, requirePermission } = lockingSession("held by run x");
+    const { session, requirePermission } = lockingSession("held run x");
     mock.timers.reset();
     mock.timers.enable({ apis: ["Date", "setTimeout"] });
     const refused = assert.rejects(requirePermission(), {
       name: "Refusal",
-      message: /another run works on this cluster/,
+      message: /^Another run is working on this cluster\. .* is held by run x\./,
     });
     for (let n = 0; n < 100; n += 1) {
       mock.timers.tick(2000);

@@ -20,6 +20,6 @@ function answering(stdout: string): StepContext {
 for (const [part, query] of Object.entries(queries))
   it(`the query for ${part} needs only that part, and fails without it`, async () => {
     assert.notEqual((await query(answering(probeOutput({ [part]: parts[part] ?? "" })))).length, 0);
-    await assert.rejects(query(answering("")), /could not be asked through master-0.*no answer/);
+    await assert.rejects(query(answering("")), /Could not query the cluster through master-0.*\n- .*: no response/);
     await assert.rejects(query(answering(probeOutput({ [part]: ["Forbidden", 1] }))), /Forbidden/);
   });

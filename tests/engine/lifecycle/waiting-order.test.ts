@@ -112,11 +112,11 @@ describe("the check for skipped resources", () => {
   it("requires all direct and indirect dependencies", () => {
     assert.throws(
       () => check("CertificateAuthority", ["Preflight", "MasterBackup"]),
-      /leaves out EtcdSnapshot, without/,
+      /Skipped: EtcdSnapshot\. Without/,
     );
     assert.throws(
       () => check("NodeDrain", ["Preflight", "EtcdSnapshot", "CertificateAuthority", poolLabel(0), poolLabel(2)]),
-      /leaves out MasterBackup, Controllers, LoadBalancerPool lb-1, without/,
+      /Skipped: MasterBackup, Controllers, LoadBalancerPool lb-1\. Without/,
     );
   });
 });

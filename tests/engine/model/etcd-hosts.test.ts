@@ -112,7 +112,7 @@ describe("etcd on dedicated hosts", () => {
   it("is reported by host name if its hosts are not declared", () => {
     const { world, change } = buildCluster(threeDedicatedHosts, [], [], false);
     assert.deepEqual(refusalMessages(world, change), [
-      `no master runs a member of etcd, and theirs is at ${clientUrlsOn(threeDedicatedHosts).join(", ")}: declare its hosts in openshift-masters:etcd.hosts, as masters are declared (\`etcd-0.example.com: { address: … }\`)`,
+      `No master runs etcd, and no etcd hosts are configured. The masters use etcd at ${clientUrlsOn(threeDedicatedHosts).join(", ")}. List the etcd hosts in \`openshift-masters:etcd.hosts\`, in the same format as the masters:\n  etcd-0.example.com: { address: … }`,
     ]);
   });
 
@@ -126,14 +126,14 @@ describe("etcd on dedicated hosts", () => {
     const masters = { ...world.hosts, [etcdHost(1)]: unhealthy };
     assert.match(
       refusalMessages({ ...world, hosts: masters }, change, mastersOf(count)).join("\n"),
-      /the etcd member on etcd-1\.example\.com is not healthy \(context deadline exceeded\): .*; repair it first/,
+      /The etcd member on etcd-1\.example\.com is not healthy\. .*: context deadline exceeded\. .* Repair etcd on etcd-1/,
     );
   });
 
   it("does not make two masters enough, however many members it has", () => {
     const { world, change } = buildCluster(threeDedicatedHosts, [2, 3]);
     assert.deepEqual(refusalMessages(world, change, mastersOf(count)), [
-      "2 masters are left: acknowledge `below-three-masters` to accept it",
+      "Only 2 masters would remain. A highly available cluster needs at least three. If you deleted a host's entry from the stack configuration by mistake, put it back. To continue anyway, acknowledge `below-three-masters`.",
     ]);
   });
 });
@@ -166,7 +166,7 @@ describe("etcd on one of four masters", () => {
   it("the master with the only member cannot leave", () => {
     const { world, change } = buildCluster(singleMember, [0]);
     assert.deepEqual(refusalMessages(world, change, mastersOf(count)), [
-      "etcd runs on master-0.example.com alone: let openshift-ansible add members on hosts that stay, run `pulumi up`, and retire then",
+      "This change would retire every host that runs etcd. etcd runs only on master-0.example.com. Put the deleted entries back into the stack configuration. Add etcd members on remaining hosts with openshift-ansible, and run `pulumi up`. Then retire the old hosts.",
     ]);
   });
 });

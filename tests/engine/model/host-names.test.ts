@@ -118,9 +118,9 @@ for (const [shape, names] of Object.entries(namings))
       assert.deepEqual(judge(world, change, undefined).refusals, []);
       const { transient, notes } = judge(world, change, undefined);
       assert.deepEqual(transient, []);
-      assert.doesNotMatch(notes.join(), /is not declared/);
+      assert.doesNotMatch(notes.join(), /not in the stack configuration|is not configured/);
       const isOther = names.declared(1) !== names.node(1);
-      assert.equal(notes.join().includes(`${names.declared(1)} is the Node ${names.node(1)}`), isOther);
+      assert.equal(notes.join().includes(`The Node name of ${names.declared(1)} is ${names.node(1)}`), isOther);
     });
     it("retires one of four masters, and no file that OpenShift reads refers to it afterwards", () => {
       const { world, change, before } = buildCluster([3], names, aliasesByHost(buildCluster([], names).change));
@@ -155,7 +155,8 @@ it("refuses to retire a host that cannot be matched with its name in the cluster
     node: (n) => `cloud-${n}`,
   });
   assert.deepEqual(judge(world, change, before).refusals, [
-    "master-3.example.com leaves, and the cluster has its address, 192.168.55.21, under another name, cloud-3: put its line back and run `pulumi up`, which learns that name; then delete the line again",
+    "master-3.example.com cannot be retired yet, because its Node name is not recorded. The cluster has no Node called master-3.example.com. Its address, 192.168.55.21, belongs to Node cloud-3. " +
+      "Put the entry of master-3.example.com back and run `pulumi up`, which records the Node name. Then delete the entry again.",
   ]);
 });
 
@@ -176,7 +177,8 @@ it("refuses and lists both Nodes if two match a host, unless one of them was rec
     return judge({ ...world, cluster: withDeclaredNames(cluster, known) }, known, called && before).refusals;
   };
   assert.deepEqual(with2(), [
-    `ocp-m3 may be any of 2 Nodes: master-3 (${masterAddress(3)}, Ready), ${stale} (${masterAddress(3)}, NotReady); \`oc delete node\` those that no machine has any more, or declare the master by the name of its Node`,
+    `ocp-m3 matches 2 Nodes, so its own Node cannot be identified. These Nodes match:\n- master-3 (${masterAddress(3)}, Ready)\n- ${stale} (${masterAddress(3)}, NotReady)\n` +
+      "Delete the Nodes whose machines no longer exist, with `oc delete node`. Alternatively, use the name of the correct Node as the master's name in `openshift-masters:masters`.",
   ]);
   assert.deepEqual(with2(aliasesByHost(buildCluster([], names).change)), []);
 });
@@ -229,7 +231,7 @@ describe("APIs and load balancers on port 443, with the controllers on the defau
     assert.deepEqual(messageFrom(443), []);
     assert.match(
       messageFrom(8443).join(),
-      /^f5: its command gets servers with port 8443, .* listen on 443: set `apiPort: 443`/,
+      /^The load balancer f5 .* servers with port 8443, .* listen on port 443\. Set `apiPort: 443`/,
     );
   });
 });

@@ -34,8 +34,8 @@ test("an error has a summary, details and a fix; prose is wrapped, and commands 
 
   Its machine id is 152f9ea9bda8, but the last run
   saw 7c01be3355a2.
-  - It has no master-config.yaml and no static pod
-    manifests
+  - It has no master-config.yaml and no static
+    pod manifests
 
   Check which machine this is:
 

@@ -70,7 +70,7 @@ describe("a declared node whose Node has a different name", () => {
   it("is shown with its Node's name in the headline", () => {
     assert.match(
       outlineOf(retiring(1, 10, [worker(0)])).title,
-      /Retire the node worker-0\.example\.com \(192\.0\.2\.0\), which is the Node ip-10-0-0-0\.ec2\.internal$/,
+      /Retire node worker-0\.example\.com \(192\.0\.2\.0\), registered as Node ip-10-0-0-0\.ec2\.internal$/,
     );
     assert.doesNotMatch(outlineOf(retiring(1, 10)).title, /Node/);
   });

@@ -7,11 +7,14 @@ import { renderPlan } from "../../../providers/engine/pages/plan-page.ts";
 import { renderRunSummary } from "../../../providers/engine/pages/summary-page.ts";
 import { Refusal } from "../../../providers/formats/text/refusal.ts";
 import { runPreflightChecks } from "../../../providers/resources/preflight/run-checks.ts";
-import { checkedRefusals, manualReference, refusalsWithMessages } from "../../support/preflight.ts";
+import { checkedRefusals, manualReference, refusalsWithMessages, refusedHeading } from "../../support/preflight.ts";
 import { changeWithout, healthyWorld, master, mastersOf, removalPlanOf, unreachable } from "../../support/world.ts";
 import { planOf } from "./plan.ts";
 
 const m3 = master(3);
+const footer = "add --diff to see every file edit and command";
+const hostsFileStep = `Check /etc/hosts on 6 hosts, which still refers to ${m3}.`;
+const unwrapped = { columns: Infinity };
 const fits = (page: string): void => {
   const lines = page.split("\n");
   assert.ok(lines.length <= 40, `${lines.length} lines`);
@@ -21,38 +24,37 @@ const fits = (page: string): void => {
 describe("the plan", () => {
   it("of a retirement", () => {
     const { world, change } = removalPlanOf(4, [3]);
-    const page = renderPlan(
-      planOf(world, change, mastersOf(4), { left: ["/etc/hosts names master-3.example.com on 6 hosts"] }),
-      "every file and command: --diff",
-    );
+    const page = renderPlan(planOf(world, change, mastersOf(4), { left: [hostsFileStep] }), footer);
     fits(page);
     assert.equal(
       page,
       `Retire master-3.example.com (192.168.55.21)
 
-    masters 4 → 3 · etcd 4 of 4 healthy → 3: one may fail, as before
-    about 3 min · undone by putting the line back
+    masters: 4 → 3 · etcd members: 4 (4 healthy) → 3
+    etcd tolerates 1 failure, as before
+    takes about 3 min · to undo, put the entry back
 
-  1 back up       4 masters, there and in ./backups                     5 s
-  2 snapshot      etcd, from master-2; /etc/etcd of each member         5 s
-  3 controllers   master-3: off, until others lead                      5 s
-  4 balancers     lb-0, lb-1: master-3 out of the pools, reload        10 s
-  5 drain         master-3: 1 pod moves: default/router-1-abcde        10 s
-  6 switch off    master-3: its API                                     5 s
+  1 back up       4 masters, on each host and to ./backups              5 s
+  2 back up etcd  snapshot on master-2, /etc/etcd of every member       5 s
+  3 controllers   stop them on master-3; another master takes over      5 s
+  4 load balancer lb-0, lb-1: remove master-3 from pools, reload       10 s
+  5 drain         master-3: evict 1 pod (default/router-1-abcde)       10 s
+  6 stop API      stop the API server on master-3                       5 s
   7 etcd          remove member ed4f0efd277d7599 (master-3)            25 s
-  8 restart API   master-1, master-2, master-0, one by one, out of     45 s
-                  lb-0, lb-1 meanwhile
-  9 flannel       4 hosts: its etcd endpoints, restart without         40 s
-                  docker
- 10 endpoints     the kubernetes service names 3 masters                5 s
- 11 node          master-3: node service off, Node deleted             10 s
- 12 inventory     /srv/stack/hosts                                      5 s
- 13 report        Nodes and controllers; who still names master-3;      5 s
-                  credentials there
+  8 restart API   master-1, master-2, master-0, one at a time, each    45 s
+                  taken out of lb-0, lb-1 first
+  9 flannel       4 hosts: update etcd endpoints, restart flanneld     40 s
+                  (docker keeps running)
+ 10 endpoints     wait until the kubernetes service lists 3 masters     5 s
+ 11 node          master-3: stop the node service, delete the Node     10 s
+ 12 inventory     edit /srv/stack/hosts                                 5 s
+ 13 verify        check cluster health; list the credentials on         5 s
+                  master-3 and leftover references
 
-    left to you   /etc/hosts names master-3.example.com on 6 hosts
+    manual steps  Check /etc/hosts on 6 hosts, which still refers to
+                    master-3.example.com.
 
-    every file and command: --diff`,
+    ${footer}`,
     );
   });
   it("adds up the time of the load balancers batch by batch", () => {
@@ -65,35 +67,38 @@ describe("the plan", () => {
       const entry = Object.values(loadBalancers).find((some) => some.kind === "haproxy") ?? assert.fail();
       const settings = { ...change.settings, loadBalancers: { ...loadBalancers, "lb-2": { ...entry, restart } } };
       const { parts } = outlineOf({ ...plan, parts: [...plan.parts, third], change: { ...change, settings } });
-      return parts.find(({ brief }) => brief.what === "balancers")?.seconds;
+      return parts.find(({ brief }) => brief.what === "load balancer")?.seconds;
     };
     assert.deepEqual([secondsWithThird(false), secondsWithThird(true)], [10, 15]);
   });
   it("of an adoption", () => {
-    const page = renderPlan(planOf(healthyWorld(4), changeWithout(4, []), undefined), "every file and command: --diff");
+    const page = renderPlan(planOf(healthyWorld(4), changeWithout(4, []), undefined), footer);
     fits(page);
     assert.equal(
       page,
-      `Adopt 4 masters: nothing is changed but the backups
+      `Adopt 4 masters: only backups are taken
 
-    4 of 4 masters ready, etcd 4 of 4 healthy, 5 of 5 nodes ready
-    about 5 s
+    4 of 4 masters ready, 4 of 4 etcd members healthy, 5 of 5 nodes ready
+    takes about 5 s
 
-  1 back up       4 masters, there and in ./backups                     5 s
-  2 snapshot      etcd, from master-3; /etc/etcd of each member         5 s
+  1 back up       4 masters, on each host and to ./backups              5 s
+  2 back up etcd  snapshot on master-3, /etc/etcd of every member       5 s
 
-    every file and command: --diff`,
+    ${footer}`,
     );
   });
   for (const [count, dead, leaves, line] of [
-    [5, 4, 4, "etcd 4 of 5 healthy → 4: one may fail, as before"],
-    [4, 3, 3, "etcd 3 of 4 healthy → 3: one may fail, none before"],
-    [5, undefined, 4, "etcd 5 of 5 healthy → 4: one may fail, 2 before"],
+    [5, 4, 4, "etcd members: 5 (4 healthy) → 4 · etcd tolerates 1 failure, as before"],
+    [4, 3, 3, "etcd members: 4 (3 healthy) → 3 · etcd will tolerate 1 failure (now: 0)"],
+    [5, undefined, 4, "etcd members: 5 (5 healthy) → 4 · etcd will tolerate 1 failure (now: 2)"],
   ] as const)
     it(`of ${count} masters${dead === undefined ? "" : ", one of them dead"} computes the fault tolerance from the healthy members`, () => {
       const { world, change } = removalPlanOf(count, [leaves], ["even-members", `host-gone:${master(leaves)}`]);
       const seen = dead === undefined ? world : unreachable(world, master(dead));
-      assert.equal(outlineOf(planOf(seen, change, mastersOf(count))).standing.split(" · ")[1], line);
+      assert.equal(
+        outlineOf(planOf(seen, change, mastersOf(count))).standing,
+        `masters: ${count} → ${count - 1} · ${line}`,
+      );
     });
   it("counts the time of parallel resources only once", () => {
     const { world, change } = removalPlanOf(4, [3]);
@@ -112,15 +117,13 @@ describe("the plan", () => {
     assert.equal(secondsFor(part("Controllers", 6), ...pools), 4 + 5);
     assert.equal(secondsFor(part("Controllers", 15), ...pools), 15);
   });
-  it("with nothing to do is one line", () =>
-    assert.equal(
-      renderPlan(planOf(healthyWorld(4), changeWithout(4, []), mastersOf(4))),
-      "Nothing to do: 4 of 4 masters ready, etcd 4 of 4 healthy, 5 of 5 nodes ready.",
-    ));
+  const nothingToDo = "Nothing to do: 4 of 4 masters ready, 4 of 4 etcd members healthy, 5 of 5\n  nodes ready.";
+  it("with nothing to do is one sentence", () =>
+    assert.equal(renderPlan(planOf(healthyWorld(4), changeWithout(4, []), mastersOf(4))), nothingToDo));
   it("with nothing to do still shows the manual follow-up", () =>
     assert.equal(
       renderPlan(planOf(healthyWorld(4), changeWithout(4, []), mastersOf(4), { left: ["restart them"] })),
-      "Nothing to do: 4 of 4 masters ready, etcd 4 of 4 healthy, 5 of 5 nodes ready.\n    left to you   restart them",
+      `${nothingToDo}\n    manual steps  restart them`,
     ));
   it("fits on one screen, however many notes there are", () => {
     const { world, change } = removalPlanOf(6, [3, 4, 5], ["below-three-masters", "even-members"]);
@@ -133,45 +136,55 @@ describe("the plan", () => {
 });
 
 describe("a refusal", () => {
-  it("with one reason is a single sentence", () =>
+  it("with one reason is a single error", () =>
     assert.equal(
-      renderRefusals(refusalsWithMessages("m-1 is down: start it")),
-      `refused, nothing was touched: m-1 is down: start it${manualReference()}`,
+      renderRefusals(refusalsWithMessages("m-1 is down."), unwrapped),
+      `${refusedHeading}\n\nError: m-1 is down.${manualReference()}`,
     ));
   it("with several reasons lists them in order, up to a limit", () => {
-    const page = renderRefusals(refusalsWithMessages(...Array.from({ length: 100 }, (_, n) => `reason ${n}`)));
-    assert.match(page, /^refused, nothing was touched: 100 reasons, to be mended in this order\n {2}1\. reason 0\n/);
-    assert.match(page, /\n {2}12\. reason 11\n {2}… and 88 more reasons\n\nMore in \S+$/);
+    const reasons = Array.from({ length: 100 }, (_, n) => `Reason ${n}.`);
+    const errors = reasons.slice(0, 12).map((reason, n) => `Error ${n + 1} of 100: ${reason}${manualReference()}`);
+    assert.equal(
+      renderRefusals(refusalsWithMessages(...reasons), unwrapped),
+      [`${refusedHeading}\nFix these 100 errors in this order.`, ...errors, "Not shown: 88 more errors."].join("\n\n"),
+    );
   });
   it("shows an `acknowledge` line with the new risks and those already accepted", () => {
     const { world, change } = removalPlanOf(3, [2], ["even-members", "local-data:m-9"]);
     const { refusals } = runPreflightChecks(world, change, mastersOf(3));
     assert.equal(refusals.length, 1);
     assert.match(
-      renderRefusals(checkedRefusals(refusals), change.settings.acknowledge),
-      /this risk, make this the only `acknowledge` line of Pulumi\.<stack>\.yaml \(docs\/risks\.md\):\n\n {2}openshift-masters:acknowledge: \[even-members, local-data:m-9, below-three-masters\]\n\nMore under "etcd" in \S+$/,
+      renderRefusals(checkedRefusals(refusals), { ...unwrapped, acceptedRisks: change.settings.acknowledge }),
+      /errors\.md#etcd\n\nTo accept this risk, .* in Pulumi\.<stack>\.yaml, replacing any existing `acknowledge` line:\n\n {2}openshift-masters:acknowledge: \[even-members, local-data:m-9, below-three-masters\]\n\nSee .*docs\/reference\/risks\.md$/,
     );
   });
   it("for too few masters suggests undoing the change before it offers the risk", () => {
     const { world, change } = removalPlanOf(3, [2]);
-    const page = renderRefusals(checkedRefusals(runPreflightChecks(world, change, mastersOf(3)).refusals));
-    assert.match(page, /\n\nIf you did not mean to go below three, put the line back\.\nTo accept these risks, /);
+    const page = renderRefusals(checkedRefusals(runPreflightChecks(world, change, mastersOf(3)).refusals), unwrapped);
+    assert.match(
+      page,
+      /by mistake, put it back\.\n {2}To continue anyway, acknowledge `below-three-masters`\..*\nTo accept these risks, /s,
+    );
   });
-  it("ends with the manual's sections for its reasons, each listed once", () => {
-    const reasons = (["quorum-lost", "disk-space", "member-unhealthy"] as const).map((code) => new Refusal(code, "so"));
-    assert.equal(
-      renderRefusals(reasons).split("3. so")[1],
-      manualReference("etcd") + manualReference("Backups and room").slice(1),
+  it("ends each error with its code and its section of the manual", () => {
+    const reasons = (["quorum-lost", "disk-space"] as const).map(
+      (code) => new Refusal(code, { summary: "It failed." }),
+    );
+    assert.deepEqual(
+      renderRefusals(reasons, unwrapped)
+        .split(/\n\nError \d of 2: It failed\./)
+        .slice(1),
+      [manualReference("quorum-lost", "etcd"), manualReference("disk-space", "backups")],
     );
   });
   it("explains the risk of `host-gone` for a host that may be running, and offers no unrelated remedy", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const before = mastersOf(4);
     const page = (name: string) =>
-      renderRefusals(checkedRefusals(runPreflightChecks(unreachable(world, name), change, before).refusals));
+      renderRefusals(checkedRefusals(runPreflightChecks(unreachable(world, name), change, before).refusals), unwrapped);
     assert.match(
       page("master-3.example.com"),
-      /is for a machine that is off for good: .* if a master still runs, its API goes on .*\[host-gone:master-3\.example\.com\]\n\nMore /s,
+      /only for a machine that is permanently powered off\. .* a master that still runs, its API server keeps serving .*\[host-gone:master-3\.example\.com\]\n\nSee /s,
     );
     assert.doesNotMatch(page("master-1.example.com"), /openshift-masters:acknowledge/);
   });
@@ -195,10 +208,10 @@ it("the summary at the end of a run", () => {
     page,
     `master-3.example.com is retired: 42 steps in 2 min 44 s
   3 of 3 masters ready, etcd 3 of 3 healthy, 4 of 4 nodes ready
-    not well      node-1.example.com is NotReady: Kubelet stopped posting
+    problems      node-1.example.com is NotReady: Kubelet stopped posting
                     node status
     backups       /srv/backups
-    left behind   node-7: it cannot be reached`,
+    postponed     node-7: it cannot be reached`,
   );
 });
 
@@ -227,13 +240,13 @@ it("the summary's follow-up has at most three lines, and points to the report", 
     page,
     `master-3.example.com is retired: 42 steps in 2 min 44 s
   3 of 3 masters ready, etcd 3 of 3 healthy
-    never         start master-3.example.com on the cluster's network:
-                    its API and its controllers would work again
-                    (docs/how-to/finish-a-retirement.md)
+    warning       Do not start master-3.example.com on the cluster's
+                    network. Its API server and controllers would run
+                    again. See docs/how-to/finish-a-retirement.md
     backups
       /srv/long/long/long/long/long/long/long/long/long/long/long/long/backups
     follow-up     destroy 2 credentials; edit /etc/hosts on 2 hosts and 2
-                    more; search the places that were skipped
-                  details: \`npm run report\``,
+                    more; check the places that could not be searched
+                  for details, run \`npm run report\``,
   );
 });

@@ -63,14 +63,14 @@ describe("the report on a reachable host", () => {
       credentials: [
         {
           path: "/etc/origin/master/admin.kubeconfig",
-          what: "cluster administrator, may do everything",
+          what: "cluster administrator credentials (full access)",
           rotation: "OpenShift's CA",
           handling: "destroy",
           ...admin,
         },
         {
           path: "/root/.kube/config",
-          what: "cluster administrator, may do everything",
+          what: "cluster administrator credentials (full access)",
           rotation: "OpenShift's CA",
           handling: "destroy",
           ...admin,
@@ -78,27 +78,27 @@ describe("the report on a reachable host", () => {
         },
         {
           path: "/etc/origin/node/certificates/it's.pem",
-          what: "the node itself, may register again and read what its pods may",
+          what: "node credentials (can register the Node again, and read what its pods can read)",
           rotation: "OpenShift's CA",
           handling: "destroy",
         },
         {
           path: "/etc/etcd/generated_certs",
-          what: "etcd client or member, reads and writes every Secret",
+          what: "etcd client and member keys (can read and write every Secret)",
           rotation: "etcd's CA",
           handling: "destroy",
           files: 12,
         },
         {
           path: `/backup/${name}`,
-          what: "backups: all of the above, and all of etcd",
+          what: "backups (contain the host's credentials and all etcd data)",
           rotation: "All of it",
           handling: "wipe",
           files: 3,
         },
         {
           path: "/var/lib/etcd",
-          what: "etcd's data as it was, every Secret in it",
+          what: "old etcd data (contains every Secret)",
           rotation: "All of it",
           handling: "wipe",
           files: 9,
@@ -114,22 +114,22 @@ describe("the report on a reachable host", () => {
   it("groups credentials by kind, with the latest expiry, the commands, and one line for each rotation", () =>
     assert.equal(
       messageFrom(),
-      `${name} is retired. Nothing that was looked at names it any more.
-Retiring ended none of the credentials on it; these are there now:
-  cluster administrator, may do everything, valid until 2028-11-22 (CN=system:admin,O=system:masters): /etc/origin/master/admin.kubeconfig, /root/.kube/config
-  the node itself, may register again and read what its pods may: /etc/origin/node/certificates/it's.pem
-  etcd client or member, reads and writes every Secret: /etc/etcd/generated_certs (12 files)
-  backups: all of the above, and all of etcd: /backup/${name} (3 files)
-  etcd's data as it was, every Secret in it: /var/lib/etcd (9 files)
-They cannot be revoked, only destroyed, on ${name} as root (backups and etcd's data last, and only when nobody needs the way back):
+      `${name} is retired. None of the searched places refers to it any more.
+Retiring the host did not invalidate its credentials. These are still on it:
+  cluster administrator credentials (full access), valid until 2028-11-22 (CN=system:admin,O=system:masters): /etc/origin/master/admin.kubeconfig, /root/.kube/config
+  node credentials (can register the Node again, and read what its pods can read): /etc/origin/node/certificates/it's.pem
+  etcd client and member keys (can read and write every Secret): /etc/etcd/generated_certs (12 files)
+  backups (contain the host's credentials and all etcd data): /backup/${name} (3 files)
+  old etcd data (contains every Secret): /var/lib/etcd (9 files)
+These credentials cannot be revoked, only destroyed. Run these commands as root on ${name}. Delete the backups and etcd data last, and only when you no longer need to restore the host:
   $ shred -u -- /etc/origin/master/admin.kubeconfig /root/.kube/config '/etc/origin/node/certificates/it'\\''s.pem'
   $ find /etc/etcd/generated_certs -xdev -type f -exec shred -u -- {} +
   $ find /backup/${name} -xdev -type f -exec shred -u -- {} +
   $ find /var/lib/etcd -xdev -type f -exec shred -u -- {} +
-If anybody may have copied them, or the disk leaves your hands unwiped (docs/how-to/rotate-credentials.md):
-  OpenShift's CA: ansible-playbook playbooks/openshift-master/redeploy-openshift-ca.yml, then ansible-playbook -e openshift_redeploy_openshift_ca=true playbooks/redeploy-certificates.yml: until the second has run, the old CA is still believed
-  etcd's CA: ansible-playbook playbooks/openshift-etcd/redeploy-ca.yml, then ansible-playbook playbooks/openshift-etcd/redeploy-certificates.yml
-  All of it: each of the others, and every Secret of the cluster's applications`,
+If someone may have copied them, or the disk leaves your control without being wiped, rotate them. See docs/how-to/rotate-credentials.md:
+  OpenShift's CA: Run \`ansible-playbook playbooks/openshift-master/redeploy-openshift-ca.yml\`, then \`ansible-playbook -e openshift_redeploy_openshift_ca=true playbooks/redeploy-certificates.yml\`. The cluster trusts the old CA until the second playbook has run.
+  etcd's CA: Run \`ansible-playbook playbooks/openshift-etcd/redeploy-ca.yml\`, then \`ansible-playbook playbooks/openshift-etcd/redeploy-certificates.yml\`.
+  All of it: Rotate every kind of credential above, and every Secret of the applications in the cluster.`,
     ));
   it("highlights references that a resource missed, and lists the other references and the unsearched places", () => {
     const findings = [
@@ -138,18 +138,18 @@ If anybody may have copied them, or the disk leaves your hands unwiped (docs/how
     ];
     assert.match(
       messageFrom({ findings, notSwept: ["node-0 (no route)"] }),
-      /^master-3\.example\.com is retired\. It is still named in:\n {2}STILL THERE: \/etc\/haproxy\/haproxy\.cfg:7 on master-0: LoadBalancerPool had to take it out\n {2}\/etc\/hosts:7 on master-0: delete the line\nNot looked at:\n {2}node-0 \(no route\)\n/,
+      /^master-3\.example\.com is retired\. These places still refer to it:\n {2}NOT REMOVED: \/etc\/haproxy\/haproxy\.cfg:7 on master-0: the LoadBalancerPool resource should have removed this\n {2}\/etc\/hosts:7 on master-0: delete the line\nThese places were not searched:\n {2}node-0 \(no route\)\n/,
     );
   });
   it("mentions an incomplete response or a missing openssl", () =>
     assert.match(
       messageFrom({ credentialFacts: { ...seen, whole: false, openssl: false } }),
-      /there now \(its answer or the search was cut short, .*; it has no openssl: .*\):/,
+      /still on it \(the search or its output was incomplete, .*; the host has no openssl, .*\):/,
     ));
   it("lists nothing to destroy or rotate if the host has no credentials", () =>
     assert.equal(
       messageFrom({ credentialFacts: { found: [], openssl: true, whole: true } }),
-      `${name} is retired. Nothing that was looked at names it any more.\nRetiring ended none of the credentials on it; these are there now:\n  none of those that are known`,
+      `${name} is retired. None of the searched places refers to it any more.\nRetiring the host did not invalidate its credentials. These are still on it:\n  none of the known kinds of credentials`,
     ));
   it("reports that credentials were destroyed, and lists the rest", () => {
     const { destroyed, ...record } = retirementRecord(retiredHost({ destroyed: true }));
@@ -157,7 +157,7 @@ If anybody may have copied them, or the disk leaves your hands unwiped (docs/how
     assert.deepEqual(record, retirementRecord(retiredHost()));
     assert.match(
       messageFrom({ destroyed: true }),
-      /^The credentials on it were destroyed; left are backups .* holds:\n {2}cluster/m,
+      /^The host's credentials were destroyed, except for backups, .* in no backup archive:\n {2}cluster/m,
     );
   });
   it("puts at most 40 files on one command line", () => {
@@ -174,7 +174,7 @@ If anybody may have copied them, or the disk leaves your hands unwiped (docs/how
     const item = found(`/backup/${name}`, { handling: "review", reason: "it is on NFS" });
     const record = retirementRecord(retiredHost({ credentialFacts: { ...seen, found: [item] } }));
     assert.deepEqual([record.credentials[0]?.reason, record.destroy], ["it is on NFS", []]);
-    assert.match(renderReport(name, record).join("\n"), /all of etcd \(review: it is on NFS\): \/backup/);
+    assert.match(renderReport(name, record).join("\n"), /all etcd data\) \(review: it is on NFS\): \/backup/);
   });
 });
 
@@ -197,8 +197,11 @@ describe("the report on a host that is gone", () => {
   });
   it("states that assumption, and lists every rotation", () => {
     const text = renderReport(name, gone).join("\n");
-    assert.match(text, /^It could not be looked at \(Timed out\): assume that whoever has its disks/m);
-    assert.match(text, /only destroyed, once it is under your hands again, on master-3/);
+    assert.match(text, /^Could not inspect the host: Timed out\nAssume that anyone who has its disks/m);
+    assert.match(
+      text,
+      /only destroyed\. When you have access to the host again, run these commands as root on master-3/,
+    );
     assert.equal(
       text.match(
         /^ {2}(OpenShift's CA|The masters' certificates|etcd's CA|The service accounts' key|The bootstrap token|Passwords and other logins|All of it): /gm,
@@ -211,6 +214,6 @@ describe("the report on a host that is gone", () => {
 it("the report lists what depends on the host", () => {
   const textOf = (dependents?: string[]): string =>
     renderReport(name, retirementRecord(retiredHost({ dependents }))).join("\n");
-  assert.match(textOf(["it serves pv-1"]), /Before you turn it off or wipe it:\n {2}it serves pv-1/);
-  assert.doesNotMatch(textOf(), /Before you turn it off/);
+  assert.match(textOf(["it serves pv-1"]), /before you power off or wipe the host:\n {2}it serves pv-1/);
+  assert.doesNotMatch(textOf(), /before you power off/);
 });

@@ -290,7 +290,7 @@ describe("render", () => {
     ]);
     assert.match(
       text,
-      /^ {2}3\. master-0\.example\.com: \/etc\/etcd\/etcd\.conf: take master-3\.example\.com out of ETCD_INITIAL_CLUSTER/m,
+      /^ {2}3\. master-0\.example\.com: \/etc\/etcd\/etcd\.conf: remove master-3\.example\.com from ETCD_INITIAL_CLUSTER/m,
     );
     assert.match(text, /^ {7}--- \/etc\/etcd\/etcd\.conf$/m);
     assert.match(text, /^ {7}-ETCD_INITIAL_CLUSTER=.*,master-3\.example\.com=https:\/\/192\.168\.55\.21:2380$/m);

@@ -18,7 +18,7 @@ import { nodeDrain } from "../../../providers/resources/node-drain/resource.ts";
 import { preflight } from "../../../providers/resources/preflight/resource.ts";
 import { decisionToRetire, retirementsIn } from "../../engine/ledger/ledgers.ts";
 import { plainProvider } from "../../engine/lifecycle/plain-provider.ts";
-import { manualReference } from "../../support/preflight.ts";
+import { manualReference, refusedHeading } from "../../support/preflight.ts";
 import {
   type FakePart,
   balancerParts,
@@ -157,15 +157,19 @@ describe("the first preview", () => {
     assert.deepEqual(retirementsIn(inputs), leaves);
     assert.deepEqual(retirementsIn(cluster.session.sharedFacts.decision), leaves);
     assert.ok(
-      printedLines.some((line) => line.includes(`${m3} (192.168.55.21) is not declared and is half retired`)),
+      printedLines.some((line) =>
+        line.includes(`${m3} (192.168.55.21) is not in the stack configuration and is partly retired`),
+      ),
       printedLines.join("\n"),
     );
   });
-  it("refuses an undeclared master that is fully in service, in one sentence, and plans nothing", async () => {
+  it("refuses an undeclared master that is fully in service, with one error, and plans nothing", async () => {
     const { inputs, failures } = await checkedBy({});
     assert.deepEqual(
-      failures?.map(({ reason }) => reason.replace(/declared.*/, "declared")),
-      [`refused, nothing was touched: ${m3} (192.168.55.21) is not declared${manualReference("The list of masters")}`],
+      failures?.map(({ reason }) => reason.replace(/\n\n {2}It appears in .*again afterwards\./s, "")),
+      [
+        `\n${refusedHeading}\n\nError: The master ${m3} (192.168.55.21) is not in the stack configuration.${manualReference("master-undeclared", "the-list-of-masters")}`,
+      ],
     );
     assert.deepEqual([inputs["ledger"], retirementsIn(cluster.session.sharedFacts.decision)], [undefined, {}]);
   });
@@ -200,7 +204,10 @@ describe("the first preview", () => {
     cluster.silent = m3;
     const { failures } = await checkedBy({});
     assert.equal(failures?.length, 1);
-    assert.match(failures[0]?.reason ?? "", /cannot be reached \(master-3\.example\.com is silent\).*`host-gone:/);
+    assert.match(
+      failures[0]?.reason ?? "",
+      /is unreachable .*: master-3\.example\.com is silent\..*acknowledge `host-gone:master-3\.example\.com`/s,
+    );
   });
   it("does not query an undeclared host if the state already knows the cluster", async () => {
     await checkedBy({ masters: three });

@@ -57,10 +57,11 @@ function assertRefusals(found: readonly string[], sentences: readonly RegExp[]):
     assert.equal(found.filter((message) => sentence.test(message)).length, 1, `${sentence}${message}`);
   assert.equal(found.length, sentences.length, message);
 }
-const leaseOf = (n: number): string => `the controllers' lease is held by ${master(n)}, which stays`;
+const leaseOf = (n: number): string =>
+  `The controllers' leader lease is held by ${master(n)}, which is not being retired.`;
 /** The note about the simulated drain of a healthy master. */
 const drained = (name: string): string =>
-  `${name}: the drain moves 1 pod (default/router-1-abcde) and deletes 1 that ended (default/build-1-build), with logs and local data; it leaves 1 pod of daemon sets and 1 static pod where they are`;
+  `Draining ${name} evicts 1 pod (default/router-1-abcde) and deletes 1 finished pod (default/build-1-build), including logs and local data. It leaves 1 DaemonSet pod and 1 static pod on the host.`;
 const pod = (over: object) => ({
   namespace: "shop",
   name: "till",
@@ -85,14 +86,14 @@ const badSerials = (n: number): RegExp[] =>
   caPatterns.map(
     (what) =>
       new RegExp(
-        `^master-${n}\\.example\\.com leaves and holds ${what} with a serial that is no hexadecimal number \\(/etc/.*: "0x20"\\): .*; mend it, or move that authority away$`,
+        `^The CA serial number on master-${n}\\.example\\.com is not a hexadecimal number\\. .* is being retired and holds ${what}\\. /etc/.* contains "0x20", .* Correct the serial number in that file, or move this copy of the CA`,
       ),
   );
 const lostCaPatterns = (n: number): RegExp[] =>
   caPatterns.map(
     (what) =>
       new RegExp(
-        `^master-${n}\\.example\\.com cannot be asked and no master that stays holds ${what}, .*; no verified archive of it in \\./backups/master-${n}\\.example\\.com on this machine holds that either: bring`,
+        `^Retiring the unreachable host master-${n}\\.example\\.com could lose ${what}\\. No remaining master has this CA\\. No verified backup archive in \\./backups/master-${n}\\.example\\.com on this machine has it either\\. .* reachable again, or copy a backup archive`,
       ),
   );
 const [serialPath, etcdPath] = ["/etc/origin/master/ca.serial.txt", "/etc/etcd/ca/serial"];
@@ -105,23 +106,23 @@ describe("an address that belongs to another host is the only refusal, because o
     withStaying(change, { ...stayingHosts(change), ...asMasters(over) });
   it("refuses two masters whose addresses are swapped", () =>
     assert.deepEqual(refusals(world, declared({ [master(1)]: masterAddress(2), [master(2)]: masterAddress(1) })), [
-      "the address that is declared for master-1.example.com, 192.168.55.13, is that of master-2.example.com: the cluster has master-1.example.com at 192.168.55.12; correct the address",
-      "the address that is declared for master-2.example.com, 192.168.55.12, is that of master-1.example.com: the cluster has master-2.example.com at 192.168.55.13; correct the address",
+      "The configured address of master-1.example.com belongs to master-2.example.com. The stack configuration has 192.168.55.13 for master-1.example.com, but its Node has the address 192.168.55.12. Correct the address in the entry of master-1.example.com.",
+      "The configured address of master-2.example.com belongs to master-1.example.com. The stack configuration has 192.168.55.12 for master-2.example.com, but its Node has the address 192.168.55.13. Correct the address in the entry of master-2.example.com.",
     ]));
   it("detects swapped SSH addresses from the identity of the host that answers", () => {
     const { [master(1)]: first, [master(2)]: two } = world.hosts;
     const masters = { ...world.hosts, ...(first && two && { [master(1)]: two, [master(2)]: first }) };
     const logIns = { [master(1)]: { sshAddress: "10.0.0.2" } };
     assert.deepEqual(refusals({ ...world, hosts: masters }, withLogIns(change, logIns)), [
-      "the host that answers for master-1.example.com at 10.0.0.2 is master-2.example.com, by what it calls itself: the addresses of both are mixed up; correct `address` or `sshAddress`",
-      "the host that answers for master-2.example.com at 192.168.55.13 is master-1.example.com, by what it calls itself: the addresses of both are mixed up; correct `address` or `sshAddress`",
+      "The address of master-1.example.com leads to a different host. The host at 10.0.0.2 reports the host name of master-2.example.com, so the addresses of the two hosts seem to be mixed up. Correct `address` or `sshAddress` in the stack configuration.",
+      "The address of master-2.example.com leads to a different host. The host at 192.168.55.13 reports the host name of master-1.example.com, so the addresses of the two hosts seem to be mixed up. Correct `address` or `sshAddress` in the stack configuration.",
     ]);
   });
   it("refuses a leaving host and a declared host with mixed-up addresses, so that nothing is removed", () => {
     const [address, old] = [masterAddress(1), "master-9.example.com"];
     const asked = withLeaving(change, asMasters({ [old]: address }));
     assert.deepEqual(refusals(world, asked), [
-      `${old} leaves, and the address ${address} belongs to master-1.example.com, which is declared below openshift-masters:masters: one of the two lines is wrong; correct it`,
+      `${old} is being retired, but its name or address is still configured. The entry of master-1.example.com in \`openshift-masters:masters\` also uses the address ${address}. Either that entry or the deleted entry of ${old} is wrong. Check both entries, and correct the wrong one.`,
     ]);
     assert.deepEqual(
       asked.removals.flatMap(({ plan }) => plan(world, asked)),
@@ -130,14 +131,16 @@ describe("an address that belongs to another host is the only refusal, because o
   });
   it("refuses a node's address for a master", () =>
     assert.deepEqual(refusals(world, declared({ [master(1)]: nodeAddresses[node0] ?? "" })), [
-      "the address that is declared for master-1.example.com, 192.168.55.31, is that of node-0.example.com: the cluster has master-1.example.com at 192.168.55.12; correct the address",
+      "The configured address of master-1.example.com belongs to node-0.example.com. The stack configuration has 192.168.55.31 for master-1.example.com, but its Node has the address 192.168.55.12. Correct the address in the entry of master-1.example.com.",
     ]));
 });
 
 it("a check that crashes is reported by name and stops the run", () => {
   const { world, change } = removalPlanOf(4, [3]);
   const broken = { ...world, balancers: { ...world.balancers, "lb-0.example.com": { config: 7 } } } as unknown as World;
-  assert.throws(() => judge(broken, change, four), /^Error: Preflight's check "\w+" failed, so nothing is done/);
+  assert.throws(() => judge(broken, change, four), {
+    message: /^The Preflight check "\w+" crashed, so nothing was changed\./,
+  });
 });
 
 /** Returns the refusals and the notes. */
@@ -153,8 +156,8 @@ describe("nothing is refused", () => {
       refusals: [],
       transient: [],
       notes: [
-        "etcd 4→3: tolerates 1 failure, as before (quorum 2)",
-        "etcd loses master-3.example.com (ed4f0efd277d7599): 4 of 4 healthy, quorum 3, 1 may fail → 3 of 3 healthy, quorum 2, 1 may fail",
+        "etcd goes from 4 to 3 members (quorum 2). It will tolerate 1 member failure, the same as now.",
+        "The etcd member master-3.example.com (ed4f0efd277d7599) will be removed. Before: 4 of 4 members healthy, quorum 3, 1 may fail. After: 3 of 3 members healthy, quorum 2, 1 may fail.",
         drained(master(3)),
         leaseOf(0),
       ],
@@ -184,7 +187,7 @@ describe("nothing is refused", () => {
     assert.ok(judge(sick, change, four).refusals.length > 0);
     const electing = judge(withMaster(sick, master(3), { disabledPods: ["etcd.yaml"] }), change, four);
     assert.deepEqual(electing.refusals, []);
-    assert.match(electing.transient.join(), /the etcd member on master-1\.example\.com is not healthy/);
+    assert.match(electing.transient.join(), /The etcd member on master-1\.example\.com is not healthy/);
   });
 
   it("if the leaving member is dead and its host is reachable", () => {
@@ -209,76 +212,76 @@ describe("each single problem causes one refusal when one of four masters is ret
     [
       "an API that is not ready",
       withMaster(world, master(1), { readiness: { ready: false, asked: "/readyz", seen: "HTTP 500" } }),
-      /^the API of master-1\.example\.com is not ready \(\/readyz: HTTP 500\): repair it first$/,
+      /^The API server on master-1\.example\.com is not ready\. .*: \/readyz: HTTP 500\. Repair the API server on master-1\.example\.com first\.$/,
     ],
     [
       "a file that is too large",
       withMaster(world, master(0), { unreadable: ["master.env is larger than 4 MiB"] }),
-      /^master-0\.example\.com: master\.env is larger than 4 MiB, so it cannot be edited$/,
+      /^A file on master-0\.example\.com cannot be read, so it cannot be edited\. master\.env is larger than 4 MiB\./,
     ],
     [
       "no etcd.conf",
       withMaster(world, master(0), ({ files: { masterConfig } }) => ({
         files: { ...(masterConfig && { masterConfig }) },
       })),
-      /^master-0\.example\.com: \/etc\/etcd\/etcd\.conf is not there: is this a master/,
+      /^\/etc\/etcd\/etcd\.conf does not exist on master-0\.example\.com\. Check that .* is an OpenShift 3\.11 master/,
     ],
     [
       "no master-config",
       withMaster(world, master(2), ({ files: { etcdConf } }) => ({ files: { ...(etcdConf && { etcdConf }) } })),
-      /^master-2\.example\.com: \/etc\/origin\/master\/master-config\.yaml is not there/,
+      /^master-2\.example\.com has no master-config\.yaml\. \/etc\/origin\/master\/master-config\.yaml does not exist/,
     ],
     [
       "etcd members that differ",
       withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) }), master(2)),
-      /^master-2\.example\.com sees other etcd members than master-0\.example\.com does/,
+      /^master-2\.example\.com and master-0\.example\.com report different lists of etcd members/,
     ],
     [
       "a haproxy that does not accept its file",
       lb({ valid: false, checkOutput: "[ALERT] parsing" }),
-      /^lb-0\.example\.com: haproxy does not accept its own configuration \/etc\/haproxy\/haproxy\.cfg as it is now: \[ALERT\] parsing; repair it first$/,
+      /^The current haproxy configuration on lb-0\.example\.com is invalid\. haproxy rejects \/etc\/haproxy\/haproxy\.cfg: \[ALERT\] parsing\. Fix the haproxy configuration/,
     ],
     [
       "a haproxy that does not run",
       lb({ active: false }),
-      /^lb-0\.example\.com: the service is not running; start it first$/,
+      /^haproxy is not running on the load balancer lb-0\.example\.com\. Start the service haproxy /,
     ],
     [
       "no haproxy.cfg",
       lb({ config: new HaproxyConfig([]), filesOutput: "absent" }),
-      /^lb-0\.example\.com: \/etc\/haproxy\/haproxy\.cfg cannot be read \(absent\): correct the path in openshift-masters:loadBalancers$/,
+      /^Could not read \/etc\/haproxy\/haproxy\.cfg on the load balancer lb-0\.example\.com\. Reason: absent\. Set `config` in `openshift-masters:loadBalancers\.lb-0\.example\.com`/,
     ],
     [
       "a load balancer that cannot be reached",
       unreachable(world, lb1),
-      /^the load balancer lb-1\.example\.com cannot be reached: lb-1/,
+      /^The load balancer lb-1\.example\.com is unreachable\. Reason: lb-1/,
     ],
     [
       "a remaining master that is DOWN",
       lb(({ stats }) => ({
         stats: (stats ?? []).map((row) => (row.server === "master1" ? { ...row, status: "DOWN 1/2" } : row)),
       })),
-      /^lb-0\.example\.com: the server atomic-openshift-api\/master1 of a master that stays is DOWN 1\/2; repair it first$/,
+      /^The load balancer lb-0\.example\.com reports a remaining master as DOWN\. .* atomic-openshift-api\/master1 has the status DOWN 1\/2\. .* Try again when the server is UP\.$/,
     ],
     [
       "a pool with only the leaving master",
       withHaproxyConfig(world, lb0, (text) => text.replace(/ {4}server {6}master[0-2].*\n/g, "")),
-      /^lb-0\.example\.com: \/etc\/haproxy\/haproxy\.cfg line \d+ \(backend atomic-openshift-api\) is master-3\.example\.com, and without it .*no server that takes traffic/,
+      /^lb-0\.example\.com: master-3\.example\.com is the last active server .* Removing \/etc\/haproxy\/haproxy\.cfg line \d+ \(backend atomic-openshift-api\) would leave no server there to receive traffic/,
     ],
     [
       "a leaving host that cannot be reached",
       unreachable(world, master(3)),
-      /^master-3\.example\.com leaves and cannot be reached \(.*handshake\): bring it back, or acknowledge `host-gone:master-3\.example\.com`/,
+      /^master-3\.example\.com is being retired, but it is unreachable\. .*handshake\. Make master-3\.example\.com reachable .* acknowledge `host-gone:master-3\.example\.com`/,
     ],
     [
       "bare pods",
       withPods(world, { owner: "" }),
-      /^master-3\.example\.com runs pods that nothing will start again elsewhere \(shop\/till\): .*`evict-bare-pods:master-3\.example\.com`$/,
+      /^master-3\.example\.com runs pods that have no controller\. .* nothing recreates them on another node: shop\/till\. .*`evict-bare-pods:master-3\.example\.com`\.$/,
     ],
     [
       "local data",
       withPods(world, { localData: true }),
-      /^master-3\.example\.com runs pods with local data that a drain deletes \(shop\/till\): .*`local-data:master-3\.example\.com`$/,
+      /^master-3\.example\.com runs pods with local data that would be lost\. .*: shop\/till\. .*`local-data:master-3\.example\.com`\.$/,
     ],
     [
       "a CA that cannot be transferred",
@@ -288,12 +291,12 @@ describe("each single problem causes one refusal when one of four masters is ret
     [
       "an inventory that cannot be read",
       { ...world, inventory: { unreachable: "ENOENT" } },
-      /^the inventory cannot be read \(this machine: \.\/hosts\): ENOENT$/,
+      /^Could not read the inventory \.\/hosts on this machine\. Reason: ENOENT\./,
     ],
     [
       "an inventory that cannot be parsed",
       { ...world, inventory: inventoryOfFile("/h", "[masters\n") },
-      /^the inventory is not understood \(this machine: \.\/hosts\): /,
+      /^Could not parse the inventory \.\/hosts on this machine: /,
       /^this machine: \/h: /,
     ],
     [
@@ -305,43 +308,43 @@ describe("each single problem causes one refusal when one of four masters is ret
           `${inventoryText(4)}[x:children]\nmaster-3.example.com\n[master-3.example.com]\n[y]\nmaster-3.example.com x=1\nnode-9\n[master-3.example.com:children]\ny\n`,
         ),
       },
-      /^this machine: \/h: taking out master-3\.example\.com would change the inventory otherwise: node-9 would have another value of x; edit it by hand$/,
+      /^this machine: \/h: Cannot safely remove master-3\.example\.com from the inventory\. .*: node-9 would get a different value for x\. Edit the inventory manually\.$/,
     ],
     [
       "too little disk space",
       withMaster(world, master(1), { freeForBackup: 50 * 2 ** 20, backupBytes: 3 * 2 ** 20 }),
-      /^master-1\.example\.com: 50 MiB are free for backups below \/backup and 54 MiB are needed: make room first$/,
+      /^There is not enough disk space for the backup on master-1\.example\.com\. \/backup has 50 MiB free, but the backup needs 54 MiB\. Free up disk space/,
     ],
     [
       "too little disk space on the leaving host",
       withMaster(world, master(3), { freeForBackup: 1 }),
-      /^master-3\.example\.com: 1 MiB are free/,
+      /^There is not enough disk space for the backup on master-3\.example\.com\. \/backup has 1 MiB free/,
     ],
     [
       "an etcd manifest that points to another host",
       withFile(world, master(1), "manifest", () => etcdManifestText("https://192.168.55.120:2379")),
-      /^master-1\.example\.com: \/etc\/origin\/node\/pods\/etcd\.yaml: the liveness probe of etcd asks https:\/\/192\.168\.55\.120:2379, which is not master-1\.example\.com \(192\.168\.55\.12\); put this host's own endpoint there, or correct its address/,
+      /^master-1\.example\.com: \/etc\/origin\/node\/pods\/etcd\.yaml: The liveness probe of etcd does not point to master-1\.example\.com\. .* https:\/\/192\.168\.55\.120:2379, but .* 192\.168\.55\.12\. Set .* to this host's own etcd endpoint, or correct the host's address/,
     ],
     [
       "an etcd manifest that is not valid YAML",
       withFile(world, master(0), "manifest", () => "a: [\n"),
-      /^master-0\.example\.com: \/etc\/origin\/node\/pods\/etcd\.yaml: it is no YAML/,
+      /^master-0\.example\.com: \/etc\/origin\/node\/pods\/etcd\.yaml: .* is not valid YAML/,
     ],
     [
       "a cluster that cannot be queried",
       { ...world, cluster: { unreachable: "refused" } },
-      /^the cluster could not be asked: refused$/,
+      /^Could not query the cluster\. .* failed: refused\./,
     ],
     [
       "a query that the cluster does not answer",
       withCluster(world, { unknown: ["pods:x: forbidden", "nodes: timeout"] }),
-      /^the cluster could not be asked: pods:x: forbidden$/,
-      /^the cluster could not be asked: nodes: timeout$/,
+      /^Could not query the cluster\. .* failed: pods:x: forbidden\./,
+      /^Could not query the cluster\. .* failed: nodes: timeout\./,
     ],
     [
       "an alarm",
       withEtcd(world, { alarms: [{ memberId: memberIdOf(1), alarm: "NOSPACE" }] }),
-      /^refusing to change membership while master-1\.example\.com \(91bc3c398fb3c146\) has an alarm \(NOSPACE\)/,
+      /^etcd member master-1\.example\.com \(91bc3c398fb3c146\) has an active alarm: NOSPACE\. etcd members cannot be added or removed/,
     ],
     [
       "an etcd.conf that needs shell expansion",
@@ -370,17 +373,17 @@ describe("each single problem causes one refusal when one of four masters is ret
     [
       "a member that is not healthy",
       withEtcd(world, { healthy: false, detail: "refused" }, master(1)),
-      /^the etcd member on master-1\.example\.com is not healthy \(refused\): .*; repair it first, or retire master-1\.example\.com instead\. To go on meanwhile, acknowledge `member-down:master-1\.example\.com`; `etcd: false` in its line takes the member alone out$/,
+      /^The etcd member on master-1\.example\.com is not healthy\. .* failed: refused\. .* Repair etcd on master-1\.example\.com\. Alternatively, retire master-1\.example\.com .* acknowledge `member-down:master-1\.example\.com`\. To remove only the etcd member .* add `etcd: false`/,
     ],
     [
       "an etcd that cannot be queried",
       withMaster(world, master(1), { etcd: undefined, etcdOutput: "nothing listens on port 2379" }),
-      /^etcd on master-1\.example\.com cannot be asked \(nothing listens on port 2379\): /,
+      /^Could not query etcd on master-1\.example\.com\. .* failed: nothing listens on port 2379\./,
     ],
     [
       "a remaining master that cannot be reached",
       unreachable(world, master(2)),
-      /^master-2\.example\.com cannot be reached, and every master that stays must be: .*handshake; make it answer, or, if the machine is lost for good, retire master-2\.example\.com instead, which asks for `host-gone:master-2\.example\.com`$/,
+      /^master-2\.example\.com is unreachable\. Every remaining master must be reachable .*handshake\. Make .* if the machine is permanently lost, retire master-2\.example\.com .* accept the risk `host-gone:master-2\.example\.com`\.$/,
     ],
     [
       "a remaining member that never started",
@@ -389,7 +392,7 @@ describe("each single problem causes one refusal when one of four masters is ret
           member.id === memberIdOf(2) ? { ...member, name: "", started: false } : member,
         ),
       })),
-      /^the etcd member fd422379fda50e48 of master-2\.example\.com has never started: start or remove it first$/,
+      /^The etcd member of master-2\.example\.com was added but has never started\. Start etcd on that host, or remove the member fd422379fda50e48 /,
     ],
     [
       "an undeclared member",
@@ -399,13 +402,13 @@ describe("each single problem causes one refusal when one of four masters is ret
           { id: "abc", name: "", peerURLs: ["https://10.9.9.9:2380"], clientURLs: [], started: false, learner: false },
         ],
       })),
-      /^etcd has a member that is not declared: abc \(unstarted, https:\/\/10\.9\.9\.9:2380\): declare its master, or its host in openshift-masters:etcd.hosts if it is none, or remove it by hand$/,
-      /`even-members` is not acknowledged/,
+      /^The etcd member abc is not in the stack configuration\. This member has never started, .* https:\/\/10\.9\.9\.9:2380\. .*`openshift-masters:masters`\. Otherwise .*`openshift-masters:etcd\.hosts`\. .* remove it from etcd manually\.$/,
+      /^etcd would have an even number of members \(4\)\. .* acknowledge `even-members`/,
     ],
     [
       "no host that can list the etcd members",
       withEtcd(world, { healthy: false }),
-      /^no master that stays could say who the etcd members are, since no member answers there \(master-0.*master-2.*\): repair/,
+      /^etcd does not respond on any remaining host\. The list of etcd members could not be read:\n- master-0.*\n- master-2.*\nRepair etcd first/s,
     ],
   ];
   for (const [what, state, ...sentences] of cases) it(what, () => assertRefusals(refusals(state, change), sentences));
@@ -414,13 +417,15 @@ describe("each single problem causes one refusal when one of four masters is ret
     const identity = { hostname: "x", machineId: "feed", time: 0 };
     const state = withMaster(withMaster(world, master(1), { identity }), master(2), { identity });
     assertRefusals(refusals(state, change), [
-      /^master-1\.example\.com and master-2\.example\.com are one machine \(machine id feed\): one of the addresses is wrong$/,
+      /^master-1\.example\.com and master-2\.example\.com are the same machine\. Both report the machine id feed, so one of the two addresses is wrong/,
     ]);
   });
   it("refuses if a remaining host and the leaving host are the same machine", () => {
     const identity = { hostname: "x", machineId: "feed", time: 0 };
     const state = withMaster(withMaster(world, master(1), { identity }), master(3), { identity });
-    assertRefusals(refusals(state, change), [/^master-1\.example\.com and master-3\.example\.com are one machine/]);
+    assertRefusals(refusals(state, change), [
+      /^master-1\.example\.com and master-3\.example\.com are the same machine/,
+    ]);
   });
   it("refuses if two etcd members match one host", () => {
     const state = withEtcd(world, ({ members }) => ({
@@ -429,7 +434,7 @@ describe("each single problem causes one refusal when one of four masters is ret
       ),
     }));
     assertRefusals(refusals(state, change), [
-      /^refusing to choose: 2 etcd members fit master-1\.example\.com: 91bc3c398fb3c146, fd422379fda50e48; remove/,
+      /^2 etcd members match master-1\.example\.com, .* 91bc3c398fb3c146, fd422379fda50e48\. .* remove it/,
     ]);
   });
   it("does not advise scaling up if two etcd members match one host", () => {
@@ -447,7 +452,7 @@ describe("each single problem causes one refusal when one of four masters is ret
       ],
     }));
     assertRefusals(refusals(state, change), [
-      /^refusing to choose: 2 etcd members fit master-1\.example\.com: 91bc3c398fb3c146, abc; remove the wrong one by hand first$/,
+      /^2 etcd members match master-1\.example\.com, .* 91bc3c398fb3c146, abc\. Find out which member is the wrong one, and remove it manually with `etcdctl member remove`\.$/,
     ]);
   });
 
@@ -455,7 +460,7 @@ describe("each single problem causes one refusal when one of four masters is ret
     assert.deepEqual(refusals(withMaster(world, master(1), { freeForBackup: undefined }), change), []));
   it("refuses a full disk", () =>
     assertRefusals(refusals(withMaster(world, master(1), { freeForBackup: 0 }), change), [
-      /^master-1\.example\.com: 0 MiB are free/,
+      /^There is not enough disk space for the backup on master-1\.example\.com\. \/backup has 0 MiB free/,
     ]));
   it("refuses a remaining master that is DOWN, and reports its server name from the file", () => {
     const named = withHaproxyConfig(world, lb0, (text) =>
@@ -464,7 +469,7 @@ describe("each single problem causes one refusal when one of four masters is ret
     const down = withBalancer(named, lb0, ({ stats }) => ({
       stats: (stats ?? []).map((row) => (row.server === "master1" ? { ...row, status: "DOWN" } : row)),
     }));
-    assertRefusals(refusals(down, change), [/master1 of a master that stays is DOWN/]);
+    assertRefusals(refusals(down, change), [/a remaining master as DOWN\. .*\/master1 has the status DOWN\./]);
   });
 });
 
@@ -493,8 +498,8 @@ describe("risks", () => {
   it("going from three masters to two reports both risks at once", () => {
     const { world, change } = removalPlanOf(3, [2]);
     assertRefusals(refusals(world, change, three), [
-      /^`below-three-masters` is not acknowledged: only 2 masters are left/,
-      /^`even-members` is not acknowledged: 2 etcd members tolerate no more failures than 1/,
+      /^Only 2 masters would remain\. .* acknowledge `below-three-masters`/,
+      / 2 etcd members tolerates no more failures than a cluster of 1\. .* acknowledge `even-members`/,
     ]);
   });
   for (const missing of both)
@@ -504,7 +509,7 @@ describe("risks", () => {
         [2],
         both.filter((risk) => risk !== missing),
       );
-      assertRefusals(refusals(world, change, three), [new RegExp(`^\`${missing}\` is not acknowledged`)]);
+      assertRefusals(refusals(world, change, three), [new RegExp(`To continue anyway, acknowledge \`${missing}\``)]);
     });
   it("going from three masters to two is allowed with both risks acknowledged", () => {
     const { world, change } = removalPlanOf(3, [2], both);
@@ -512,8 +517,8 @@ describe("risks", () => {
       refusals: [],
       transient: [],
       notes: [
-        "etcd 3→2: tolerates no failure, 1 before (quorum 2)",
-        "etcd loses master-2.example.com (fd422379fda50e48): 3 of 3 healthy, quorum 2, 1 may fail → 2 of 2 healthy, quorum 2, none may fail",
+        "etcd goes from 3 to 2 members (quorum 2). It will tolerate no member failure, compared with 1 now.",
+        "The etcd member master-2.example.com (fd422379fda50e48) will be removed. Before: 3 of 3 members healthy, quorum 2, 1 may fail. After: 2 of 2 members healthy, quorum 2, none may fail.",
         drained(master(2)),
         leaseOf(0),
       ],
@@ -528,18 +533,25 @@ describe("risks", () => {
   it("losing the quorum cannot be acknowledged", () => {
     const { world, change } = removalPlanOf(4, [3], [...both, `host-gone:${master(2)}`]);
     const state = [1, 2, 3].reduce((now, n) => withEtcd(now, { healthy: false }, master(n)), world);
-    assert.ok(refusals(state, change).some((message) => /losing quorum: 1 of 4 members healthy/.test(message)));
+    assert.match(
+      refusals(state, change).join("\n"),
+      /too few healthy members for a quorum\. Only 1 of 4 members are healthy/,
+    );
   });
   it("the refusals explain each risk", () => {
     const of = (members: number, healthy = members): QuorumState => {
       const needed = quorum(members);
       return { members, healthy, quorum: needed, tolerance: healthy - needed };
     };
-    assert.equal(describeTolerance(of(4), of(3)), "etcd 4→3: tolerates 1 failure, as before (quorum 2)");
-    assert.equal(describeTolerance(of(5), of(3)), "etcd 5→3: tolerates 1 failure, 2 before (quorum 2)");
-    assert.equal(describeTolerance(of(5)), "etcd 5 members: tolerates 2 failures (quorum 3)");
-    assert.equal(describeTolerance(of(2), of(1)), "etcd 2→1: tolerates no failure, as before (quorum 1)");
-    assert.equal(describeTolerance(of(4, 3), of(3)), "etcd 4→3: tolerates 1 failure, none before (quorum 2)");
+    const cases: [before: QuorumState, after: QuorumState | undefined, text: string][] = [
+      [of(4), of(3), "goes from 4 to 3 members (quorum 2). It will tolerate 1 member failure, the same as now."],
+      [of(5), of(3), "goes from 5 to 3 members (quorum 2). It will tolerate 1 member failure, compared with 2 now."],
+      [of(5), undefined, "has 5 members (quorum 3) and tolerates 2 member failures."],
+      [of(3), of(3), "has 3 members (quorum 2) and tolerates 1 member failure."],
+      [of(2), of(1), "goes from 2 to 1 member (quorum 1). It will tolerate no member failure, the same as now."],
+      [of(4, 3), of(3), "goes from 4 to 3 members (quorum 2). It will tolerate 1 member failure, compared with 0 now."],
+    ];
+    for (const [before, after, text] of cases) assert.equal(describeTolerance(before, after), `etcd ${text}`);
   });
 });
 
@@ -554,20 +566,20 @@ describe("all reasons are reported together", () => {
     state = withCluster(withEtcd(state, { alarms: [{ memberId: memberIdOf(0), alarm: "NOSPACE" }] }), {
       unknown: ["nodes: x"],
     });
-    state = withMaster(state, master(1), { unreadable: ["flanneld is no readable file"] });
+    state = withMaster(state, master(1), { unreadable: ["flanneld is not a readable file"] });
     state = withMaster(state, master(2), { authority: holdsInvalidCas });
     state = withMaster({ ...state, inventory: { unreachable: "ENOENT" } }, master(0), { authority: [] });
     const found = refusals(state, change, mastersOf(3));
     assertRefusals(found, [
-      /API of master-0/,
-      /master-0.*make room/,
-      /lb-0.*cannot be reached/,
-      /lb-1.*not running/,
-      /has an alarm/,
-      /could not be asked: nodes/,
-      /flanneld is no readable file/,
+      /API server on master-0\S+ is not ready/,
+      /master-0.*Free up disk space/,
+      /lb-0\S+ is unreachable/,
+      /not running on the load balancer lb-1/,
+      /has an active alarm/,
+      /Could not query the cluster.*: nodes/,
+      /flanneld is not a readable file/,
       ...badSerials(2),
-      /inventory cannot be read/,
+      /Could not read the inventory/,
       /below-three/,
       /even-members/,
     ]);
@@ -582,15 +594,15 @@ describe("changes to the list of masters", () => {
   it("refuses to change the address of a master", () => {
     const { world, change } = removalPlanOf(4, []);
     assertRefusals(refusals(world, change, { ...four, [master(1)]: "192.168.55.99" }), [
-      /^the address of master-1\.example\.com changes from 192\.168\.55\.99 to 192\.168\.55\.12: /,
+      /^The address of master-1\.example\.com was changed .* It was 192\.168\.55\.99 at the last run, and is now 192\.168\.55\.12\./,
     ]);
   });
   it("for an address that the cluster does not know, only the list of masters is checked", () => {
     const { world, change } = removalPlanOf(4, []);
     const moved = withStaying(change, { ...stayingHosts(change), ...asMasters({ [master(1)]: "192.168.55.99" }) });
     assertRefusals(refusals(world, moved, { ...mastersOf(3), "gone.example.com": "192.168.55.98" }), [
-      /^the address of master-1\.example\.com changes from 192\.168\.55\.12 to 192\.168\.55\.99: /,
-      /if only SSH uses that one, write `master-1\.example\.com: \{ address: 192\.168\.55\.12, sshAddress: 192\.168\.55\.99 \}`$/,
+      /^The address of master-1\.example\.com was changed .* It was 192\.168\.55\.12 at the last run, and is now 192\.168\.55\.99\./,
+      /If 192\.168\.55\.99 is only used for SSH, .*:\n {2}master-1\.example\.com: \{ address: 192\.168\.55\.12, sshAddress: 192\.168\.55\.99 \}\n/,
     ]);
   });
 });
@@ -614,7 +626,9 @@ describe("adoption", () => {
   it("a master has no Node object", () =>
     assertRefusals(
       adopt(withCluster(world, ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== master(1)) }))),
-      [/^master-1\.example\.com is declared and has no Node object: register its node first$/],
+      [
+        /^master-1\.example\.com has no Node object in the cluster\. .* Register master-1\.example\.com as a Node first\.$/,
+      ],
     ));
   it("a master is not among the addresses of the kubernetes service", () =>
     assertRefusals(
@@ -624,7 +638,7 @@ describe("adoption", () => {
         })),
       ),
       [
-        /^master-0\.example\.com is declared and 192\.168\.55\.8 is not among the addresses of the kubernetes service \(192\.168\.55\.12, /,
+        /^master-0\.example\.com is not an endpoint of the kubernetes service\. .* 192\.168\.55\.8, but the service has these endpoints: 192\.168\.55\.12, /,
       ],
     ));
   it("a master is not in a pool", () =>
@@ -635,17 +649,17 @@ describe("adoption", () => {
         ),
       ),
       [
-        /^master-2\.example\.com is declared and lb-1\.example\.com has no server line for 192\.168\.55\.13: add it to the pool first$/,
+        /^master-2\.example\.com is missing from the load balancer lb-1\.example\.com\. .* no server line for 192\.168\.55\.13\. Add a server line /,
       ],
     ));
   it("a master is not in the inventory", () => {
     const state = { ...world, inventory: inventoryOfFile("/h", inventoryText(3)) };
     assertRefusals(adopt(state), [
-      /^master-3\.example\.com is declared and not in \[masters\] of the inventory \(this machine: \.\/hosts\)$/,
+      /^master-3\.example\.com is missing from \[masters\] in the Ansible inventory\. .* inventory \.\/hosts on this machine\./,
     ]);
     const later = judge(state, change, four);
     assert.deepEqual(later.refusals, []);
-    assert.match(later.notes.join("\n"), /^master-3\.example\.com is declared and not in \[masters\]/m);
+    assert.match(later.notes.join("\n"), /^master-3\.example\.com is missing from \[masters\]/m);
   });
   it("a master is in the inventory under another name", () => {
     const aliases = inventoryText(4)
@@ -668,8 +682,13 @@ describe("adoption", () => {
     );
     const { refusals: none, notes } = judge(state, change, undefined);
     assert.deepEqual(none, []);
-    assert.ok(notes.includes("master-0.example.com: masterCount is 3, 4 masters are declared"), notes.join("\n"));
-    assert.ok(notes.includes("master-0.example.com: etcdClientInfo.urls has 3 entries, 4 masters are declared"));
+    for (const finding of ["masterCount is 3", "etcdClientInfo.urls has 3 URLs"])
+      assert.ok(
+        notes.includes(
+          `${finding} in master-config.yaml on master-0.example.com, but the stack configuration has 4 masters.`,
+        ),
+        notes.join("\n"),
+      );
   });
   it("an undeclared etcd member does not belong to any master", () =>
     assertRefusals(
@@ -684,11 +703,13 @@ describe("adoption", () => {
         })),
         changeWithout(3, []),
       ),
-      [/^etcd has a member that is not declared: ed4f0efd277d7599 \(etcd-3, https:\/\/192\.168\.55\.21:2380\)/],
+      [
+        /^The etcd member ed4f0efd277d7599 is not in the stack configuration\. This member is named etcd-3, .* https:\/\/192\.168\.55\.21:2380\./,
+      ],
     ));
   it("etcd has an alarm, although no host leaves", () =>
     assertRefusals(adopt(withEtcd(world, { alarms: [{ memberId: memberIdOf(1), alarm: "NOSPACE" }] })), [
-      /^etcd has an alarm: NOSPACE on member 91bc3c398fb3c146: clear its cause first$/,
+      /^etcd has an active NOSPACE alarm on member 91bc3c398fb3c146\. Fix the cause of the alarm/,
     ]));
   it("an added master has no etcd member, no Node, no server line and no service address", () => {
     const bare = healthyWorld(4);
@@ -698,10 +719,10 @@ describe("adoption", () => {
       fifth,
     );
     assertRefusals(found, [
-      /^master-4\.example\.com is declared and is not a member of etcd: scale up with openshift-ansible first, on an inventory without \[lb\] \(docs\/replace\.md\), then `pulumi up` adopts it; or, if its member was removed on purpose, write `etcd: false` into its line/,
-      /^etcd on master-4\.example\.com cannot be asked/,
+      /^master-4\.example\.com is in the stack configuration, but is not an etcd member\. .* openshift-ansible's scale-up with an inventory that has no \[lb\] group\. Then run `pulumi up` .* docs\/how-to\/replace-a-master\.md\. If the member was removed on purpose, add `etcd: false`/,
+      /^Could not query etcd on master-4\.example\.com/,
       /master-4.*has no Node object/,
-      /192\.168\.55\.22 is not among the addresses/,
+      /is not an endpoint of the kubernetes service\. Its configured address is 192\.168\.55\.22,/,
       /lb-0.*no server line for 192\.168\.55\.22/,
       /lb-1.*no server line for 192\.168\.55\.22/,
     ]);
@@ -773,28 +794,28 @@ describe("the certificate authorities", () => {
     it("two different CAs on two hosts", () =>
       assertRefusals(refusals(held(holdsAll, [etcd({ certificate: [foreign] })]), change), [
         new RegExp(
-          `^etcd's CA .* is not one but several: master-0\\.example\\.com: /etc/etcd/ca, ca\\.crt ${short(ca.etcd)}; master-2\\.example\\.com: /etc/etcd/ca, ca\\.crt ${short(foreign)}; move away`,
+          `^The copies of etcd's CA .* have different certificates\\.\n- /etc/etcd/ca on master-0\\.example\\.com \\(ca\\.crt hash ${short(ca.etcd)}\\)\n- /etc/etcd/ca on master-2\\.example\\.com \\(ca\\.crt hash ${short(foreign)}\\)\n.* move the other copies`,
         ),
         new RegExp(
-          `^etcd's CA .* is not the cluster's: found master-2\\.example\\.com: .*${short(foreign)}; .* on master-1\\.example\\.com \\(${short(ca.etcd)}\\), master-2`,
+          `^The cluster does not trust the copy of etcd's CA .* from master-2\\.example\\.com\\. .*${short(foreign)}\\)\\. .* on master-1\\.example\\.com \\(${short(ca.etcd)}\\), master-2`,
         ),
       ]));
     it("two different CAs in the two locations on one host", () => {
       const slip = caFactsAt("/etc/origin/master/etc/etcd/ca/serial", "01", { certificate: [foreign] });
       assertRefusals(refusals(held([...holdsAll, slip], []), change), [
         new RegExp(
-          `is not one but several: master-0.*: /etc/etcd/ca, .*; master-0\\.example\\.com: /etc/origin/master/etc/etcd/ca, ca\\.crt ${short(foreign)};`,
+          `have different certificates\\.\n- /etc/etcd/ca on master-0.*\n- /etc/origin/master/etc/etcd/ca on master-0\\.example\\.com \\(ca\\.crt hash ${short(foreign)}\\)\n`,
         ),
-        /is not the cluster's: found master-0\.example\.com: \/etc\/origin\/master\/etc\/etcd\/ca/,
+        /does not trust .* Found \/etc\/origin\/master\/etc\/etcd\/ca on master-0\.example\.com/,
       ]);
     });
     it("a CA that a remaining master does not trust", () => {
       const state = withMaster(world, master(3), { trust: { openshift: [foreign], etcd: [] } });
       assertRefusals(refusals(state, change), [
         new RegExp(
-          `^OpenShift's CA .* is not the cluster's: found master-0.*ca\\.serial\\.txt, ca\\.crt ${short(ca.openshift)}; /etc/origin/master/ca\\.crt is another on master-3\\.example\\.com \\(${short(foreign)}\\); move`,
+          `does not trust the copy of OpenShift's CA .*ca\\.serial\\.txt on master-0\\S+ \\(ca\\.crt hash ${short(ca.openshift)}\\)\\. .* does not match /etc/origin/master/ca\\.crt on master-3\\.example\\.com \\(${short(foreign)}\\), .* Move the CA`,
         ),
-        /^etcd's CA .* is another on master-3\.example\.com \(not there\); move/,
+        /does not trust the copy of etcd's CA .* does not match \S+ on master-3\.example\.com \(file missing\), .* Move the CA/,
       ]);
     });
     it("a CA that is trusted as part of a bundle is accepted", () =>
@@ -807,15 +828,17 @@ describe("the certificate authorities", () => {
       ));
     it("a CA that lacks its key or certificate, and has no copy on another host", () => {
       assertRefusals(refusals(held([holdsAll[0] ?? assert.fail(), etcd({ key: false })], []), change), [
-        /^master-0\.example\.com leaves and holds etcd's CA .* without its ca\.key \(.*\), and no other master holds it: put it back/,
+        /^The CA on master-0\.example\.com is missing its ca\.key\. .* is being retired, and no other host has a complete copy of etcd's CA .* Restore the missing file/,
       ]);
-      assertRefusals(refusals(held([etcd({ certificate: [] })], []), change), [/without its ca\.crt \(.*no ca\.crt\)/]);
+      assertRefusals(refusals(held([etcd({ certificate: [] })], []), change), [
+        /is missing its ca\.crt\. .*\(no ca\.crt\)/,
+      ]);
       assert.deepEqual(refusals(held([etcd({ key: false })], [etcd({})]), change), []);
     });
     for (const [digest, why] of [
-      ["links", /: there are links or special files in it; copy \/etc\/etcd\/ca and .* by hand/],
-      ["large", /: it is larger than 64 MiB or has more than 5000 files; copy/],
-      ["", /: what it holds could not be read whole; copy/],
+      ["links", / contains links or special files\. Copy \/etc\/etcd\/ca and .* manually/],
+      ["large", / is larger than 64 MiB or has more than 5000 files\. Copy/],
+      ["", / could not be read completely\. Copy/],
     ] as const) {
       it(`a CA folder that cannot be handed over: ${digest}`, () =>
         assertRefusals(refusals(held([etcd({ digest })], []), change), [why]));
@@ -828,9 +851,12 @@ describe("the certificate authorities", () => {
     it("openssl is required only on a master that takes over a CA", () => {
       const without = (n: number) => withMaster(world, master(n), { openssl: false });
       assertRefusals(refusals(without(2), change), [
-        /^master-2\.example\.com: openssl is not there to prove OpenShift's CA/,
+        /^openssl is not installed on master-2\.example\.com\. .* OpenShift's CA .* needs openssl to verify the copy/,
       ]);
-      assertRefusals(refusals(without(1), change), [/^master-1.* OpenShift's CA/, /^master-1.* etcd's CA/]);
+      assertRefusals(refusals(without(1), change), [
+        /^openssl .* on master-1.* OpenShift's CA/,
+        /^openssl .* on master-1.* etcd's CA/,
+      ]);
       assert.deepEqual(refusals(without(0), change), []);
     });
     it("a problem only causes a note if no host leaves", () => {
@@ -838,7 +864,7 @@ describe("the certificate authorities", () => {
       const state = withMaster(world, master(2), { authority: [etcd({ certificate: [foreign] })] });
       const { refusals: no, notes } = judge(state, none, four);
       assert.deepEqual(no, []);
-      assertRefusals(notes, [/^etcd 4 members/, /is not one but several/, /is not the cluster's/]);
+      assertRefusals(notes, [/^etcd has 4 members/, /have different certificates/, /does not trust the copy/]);
     });
     it("a holder that is not first in the inventory causes a note", () => {
       const { world: state, change: last } = removalPlanOf(4, [3]);
@@ -849,11 +875,11 @@ describe("the certificate authorities", () => {
       );
       assert.deepEqual(no, []);
       assertRefusals(notes, [
-        /^etcd 4→3/,
-        /^etcd loses master-3/,
-        /: the drain moves 1 pod /,
-        /^master-2\.example\.com holds etcd's CA .* is not the first of \[etcd\] in the inventory, which is master-0\.example\.com$/,
-        /^the controllers' lease is held by master-0/,
+        /^etcd goes from 4 to 3 members/,
+        /^The etcd member master-3.* will be removed/,
+        /^Draining master-3\S+ evicts 1 pod /,
+        /^master-2\.example\.com has etcd's CA .* uses the first host of \[etcd\] in the inventory, which is master-0\.example\.com\.$/,
+        /^The controllers' leader lease is held by master-0/,
       ]);
     });
   });
@@ -867,15 +893,13 @@ describe("the certificate authorities", () => {
       const lossy = removalPlanOf(4, [0], [`host-gone:${master(0)}`, "authority-lost"]).change;
       const { refusals: no, transient, notes, left } = judge(gone, lossy, four);
       assert.deepEqual([...no, ...transient], []);
-      assert.ok(
-        notes.some((message) => /^etcd has no certificate authority any more: .* no member can be added/.test(message)),
-      );
-      assert.match(left?.join("\n") ?? "", /a new authority for etcd: .*redeploy-ca\.yml/);
+      assert.ok(notes.some((message) => /^The etcd CA is lost\. .* you cannot add etcd members/.test(message)));
+      assert.match(left?.join("\n") ?? "", /Create a new etcd CA .*redeploy-ca\.yml/);
     });
     it("without an acknowledgement, both the lost CAs and the unreachable host are reported", () =>
       assertRefusals(refusals(gone, change), [
         ...lostCaPatterns(0),
-        /^master-0\.example\.com leaves and cannot be reached/,
+        /^master-0\.example\.com is being retired, but it is unreachable/,
       ]));
     it("only the other CA is refused if a remaining master holds one of the two", () =>
       assertRefusals(
@@ -888,7 +912,9 @@ describe("the certificate authorities", () => {
       const { notes } = judge(withMaster(gone, master(2), { authority: holdsAll }), acknowledged, four);
       assert.equal(
         notes.filter((message) =>
-          /^master-0.* cannot be asked: it may have had a newer serial of .* than master-2.*$/.test(message),
+          /^master-0\S+ is unreachable\. Its copy of .* may have a higher serial number than the copy on master-2/.test(
+            message,
+          ),
         ).length,
         2,
       );
@@ -929,7 +955,7 @@ describe("the certificate authorities", () => {
           ),
           [
             lostCaPatterns(0)[0] ?? assert.fail(),
-            /^etcd's CA .* is not the cluster's: found \/srv\/backups\/.* \(of master-0\.example\.com\): \/etc\/etcd\/ca, ca\.crt/,
+            /does not trust the copy of etcd's CA .* Found \/etc\/etcd\/ca in the backup \/srv\/backups\/\S+ of master-0\.example\.com \(ca\.crt/,
           ],
         ));
       it("ignores an archive from another cluster if a remaining master holds the CA", () => {
@@ -939,8 +965,8 @@ describe("the certificate authorities", () => {
       it("uses an encrypted archive only if an identity is configured", () => {
         const state = withArchives({ ...archivedCaOf(holdsAll), stored });
         assertRefusals(refusals(state, acknowledged), [
-          /holds OpenShift's CA .*; archives in \.\/backups\/master-0\.example\.com are encrypted: name .*backup\.identity$/,
-          /holds etcd's CA .*backup\.identity$/,
+          /could lose OpenShift's CA .* archives in \.\/backups\/master-0\.example\.com may have it, but they are encrypted\. .* Set `openshift-masters:backup\.identity`/,
+          /could lose etcd's CA .* Set `openshift-masters:backup\.identity`/,
         ]);
         assert.deepEqual(refusals(state, opened), []);
       });
@@ -967,25 +993,29 @@ describe("only problems that may clear by themselves are temporary refusals", ()
   const silent: World = { ...world, cluster: { unreachable: "connection refused" } };
   const unknown = withCluster(world, { nodes: [], pods: {}, unknown: ["nodes: timeout", "endpoints: timeout"] });
   const sentences = {
-    slow: /^the API of master-1\.example\.com is not ready \(\/readyz: HTTP 500\): repair it first$/,
-    down: /^lb-0\.example\.com: the server atomic-openshift-api\/master1 of a master that stays is DOWN; repair it first$/,
-    silent: /^the cluster could not be asked: connection refused$/,
+    slow: /^The API server on master-1\.example\.com is not ready\. .*: \/readyz: HTTP 500\. Repair the API server /,
+    down: /^The load balancer lb-0\.example\.com reports a remaining master as DOWN\. .* atomic-openshift-api\/master1 has the status DOWN\. .* Try again when the server is UP\.$/,
+    silent: /^Could not query the cluster\. .* failed: connection refused\./,
   };
   const cases: [what: string, world: World, ...sentences: RegExp[]][] = [
     ["an API that is not ready", slow, sentences.slow],
     ["a server that is DOWN", down, sentences.down],
-    ["a server on its way up", status(world, lb1, "master2", "DOWN 1/2"), /^lb-1.*\/master2 .* is DOWN 1\/2;/],
+    [
+      "a server on its way up",
+      status(world, lb1, "master2", "DOWN 1/2"),
+      /^The load balancer lb-1.*\/master2 has the status DOWN 1\/2\./,
+    ],
     ["a cluster that cannot be queried", silent, sentences.silent],
     [
       "a cluster that does not answer every query",
       unknown,
-      /^the cluster could not be asked: nodes: timeout$/,
-      /^the cluster could not be asked: endpoints: timeout$/,
+      /^Could not query the cluster\. .* failed: nodes: timeout\./,
+      /^Could not query the cluster\. .* failed: endpoints: timeout\./,
     ],
     [
       "all of these at once",
       { ...status(slow, lb0, "master2", "DOWN"), cluster: silent.cluster },
-      /API of master-1/,
+      /API server on master-1/,
       /master2/,
       /cluster/,
     ],
@@ -1010,7 +1040,7 @@ describe("only problems that may clear by themselves are temporary refusals", ()
       assert.deepEqual(judge(status(world, lb0, "master1", now), change, four).transient, []));
   it("temporary and permanent refusals are listed separately", () => {
     const { refusals: permanent, transient } = judge(unreachable(slow, lb0), change, four);
-    assertRefusals(permanent, [/^the load balancer lb-0\.example\.com cannot be reached/]);
+    assertRefusals(permanent, [/^The load balancer lb-0\.example\.com is unreachable/]);
     assertRefusals(transient, [sentences.slow]);
   });
   it("a permanent problem is never a temporary refusal", () => {
@@ -1045,7 +1075,8 @@ describe("the leaving host is gone", () => {
       { ...forgotten, cluster: whole.cluster },
     ])
       assert.equal(
-        earlier(state, mastersOf(3)).filter((message) => message.includes("leaves and cannot be reached")).length,
+        earlier(state, mastersOf(3)).filter((message) => message.includes("is being retired, but it is unreachable"))
+          .length,
         1,
       );
   });
@@ -1057,7 +1088,7 @@ describe("the leaving host is gone", () => {
     ]));
   it("a remaining master cannot be acknowledged as gone", () => {
     const found = refusals(unreachable(whole, master(2)), changeWithout(4, [3], [`host-gone:${master(2)}`]));
-    assert.ok(found.some((message) => /^master-2\.example\.com cannot be reached/.test(message)));
+    assert.ok(found.some((message) => /^master-2\.example\.com is unreachable\. Every remaining master/.test(message)));
   });
 });
 
@@ -1084,7 +1115,7 @@ describe("an interrupted retirement passes the checks, at whichever step it stop
     const half = withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) }));
     assert.deepEqual(refusals(half, change, mastersOf(3)), []);
   });
-  it("two alarms and each unacknowledged risk are reported in separate sentences", () => {
+  it("two alarms and each unacknowledged risk are reported as separate errors", () => {
     const { world, change } = removalPlanOf(3, [2]);
     const half = withEtcd(world, ({ members }) => ({
       members: members.slice(0, 2),
@@ -1094,10 +1125,10 @@ describe("an interrupted retirement passes the checks, at whichever step it stop
       ],
     }));
     assertRefusals(refusals(half, change, mastersOf(3)), [
-      /^etcd has an alarm: NOSPACE on member 91bc3c398fb3c146: /,
-      /^etcd has an alarm: CORRUPT on member fd422379fda50e48: /,
-      /^2 masters are left: acknowledge `below-three-masters` to accept it$/,
-      /^2 masters are left: acknowledge `even-members` to accept it$/,
+      /^etcd has an active NOSPACE alarm on member 91bc3c398fb3c146\./,
+      /^etcd has an active CORRUPT alarm on member fd422379fda50e48\./,
+      /^Only 2 etcd members would remain\. .* acknowledge `below-three-masters`\.$/,
+      /^etcd would have an even number of members \(2\)\. .* acknowledge `even-members`\.$/,
     ]);
   });
   it("a member whose alarms cannot be queried counts as unhealthy", () => {
@@ -1105,7 +1136,7 @@ describe("an interrupted retirement passes the checks, at whichever step it stop
     const half = withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) }));
     const state = withEtcd(half, { healthy: false, detail: "Error: context deadline exceeded" }, master(1));
     assertRefusals(refusals(state, change), [
-      /^the etcd member on master-1\.example\.com is not healthy \(Error: context deadline exceeded\): .*; repair it first, or retire/,
+      /^The etcd member on master-1\.example\.com is not healthy\. .*: Error: context deadline exceeded\. .* Repair etcd on master-1\.example\.com\. Alternatively, retire/,
     ]);
   });
   it("an alarm is still refused", () => {
@@ -1119,7 +1150,7 @@ describe("an interrupted retirement passes the checks, at whichever step it stop
       withMaster(half, master(3), { etcd: undefined, etcdOutput: "nothing listens on port 2379" }),
     ])
       assertRefusals(refusals(state, change), [
-        /^etcd has an alarm: NOSPACE on member 91bc3c398fb3c146: clear its cause first$/,
+        /^etcd has an active NOSPACE alarm on member 91bc3c398fb3c146\. Fix the cause of the alarm/,
       ]);
   });
 });
@@ -1132,9 +1163,9 @@ describe("notes", () => {
       refusals: [],
       transient: [],
       notes: [
-        "etcd 2→1: tolerates no failure, as before (quorum 1)",
-        "etcd loses master-1.example.com (91bc3c398fb3c146): 2 of 2 healthy, quorum 2, none may fail → 1 of 1 healthy, quorum 1, none may fail",
-        "one master is left: its API is away while it restarts",
+        "etcd goes from 2 to 1 member (quorum 1). It will tolerate no member failure, the same as now.",
+        "The etcd member master-1.example.com (91bc3c398fb3c146) will be removed. Before: 2 of 2 members healthy, quorum 2, none may fail. After: 1 of 1 members healthy, quorum 1, none may fail.",
+        "Only one master remains, so the API is unavailable while its API server restarts.",
         drained(master(1)),
         leaseOf(0),
       ],
@@ -1144,14 +1175,14 @@ describe("notes", () => {
   it("reports a node that cannot be reached", () => {
     assert.match(
       notes(unreachable(world, node0)),
-      /^the node node-0\.example\.com cannot be reached \(.*\): its flannel endpoints stay/m,
+      /^The node node-0\.example\.com is unreachable, so the etcd endpoints in its flannel configuration are not updated .*handshake/m,
     );
     assert.deepEqual(refusals(unreachable(world, node0), change), []);
   });
   it("reports a load balancer without statistics", () =>
     assert.match(
       notes(withBalancer(world, lb0, { stats: undefined })),
-      /^lb-0\.example\.com: haproxy's statistics cannot be read/m,
+      /^No haproxy stats socket responds on lb-0\.example\.com/m,
     ));
   it("reports a load balancer of `kind: command` if an API will be restarted", () => {
     const f5 = { kind: "command" as const, set: "s", verify: "v", apiPort: 8443, environment: {} };
@@ -1159,7 +1190,7 @@ describe("notes", () => {
       ...wanted,
       settings: { ...wanted.settings, loadBalancers: { ...wanted.settings.loadBalancers, f5 } },
     });
-    const expected = /^f5: its own health check must notice when a staying master's API restarts/m;
+    const expected = /^The load balancer f5 must use its own health check to detect when an API server restarts/m;
     const refusalsAndNotes = judge(world, withF5(change), four);
     assert.match(refusalsAndNotes.notes.join("\n"), expected);
     assert.deepEqual([refusalsAndNotes.refusals, refusalsAndNotes.transient], [[], []]);
@@ -1170,8 +1201,8 @@ describe("notes", () => {
   it("reports a haproxy only if it will drop connections", () => {
     assert.match(
       notes(withBalancer(world, lb0, { version: "1.5.18" })),
-      /^lb-0\.example\.com: haproxy 1\.5\.18 cannot reload without dropping/m,
+      /^haproxy 1\.5\.18 on lb-0\.example\.com drops connections when it reloads/m,
     );
-    assert.doesNotMatch(notes(withBalancer(world, lb0, { version: "1.8.4" })), /dropping/);
+    assert.doesNotMatch(notes(withBalancer(world, lb0, { version: "1.8.4" })), /drops connections/);
   });
 });

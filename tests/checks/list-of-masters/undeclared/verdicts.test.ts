@@ -158,7 +158,7 @@ describe("every combination of completed retirement steps", () => {
         const hasOrphanedPods =
           done.includes("NodeRemoval") && !(done.includes("StaticPods") && done.includes("EtcdMembership"));
         if (verdict?.outcome === "leaves" && hasOrphanedPods) {
-          assert.match(result.refusals.join("\n"), /^the node service of .* is not running.*$/, context);
+          assert.match(result.refusals.join("\n"), /^The node service is not running on master-3.*$/, context);
           assert.equal(result.world, world, context);
         } else if (verdict?.outcome === "leaves") {
           assert.deepEqual(result.refusals, [], context);
@@ -206,10 +206,10 @@ describe("the preview", () => {
     );
     assert.equal(
       notes.find((note) => note.startsWith(m3)),
-      `${m3} (192.168.55.21) is not declared and is half retired: gone from etcd, the pool of ${lb0} (${config}.before-211501-ab12cd still has its line), ` +
-        `the pool of ${lb1} (${config}.before-211501-ab12cd still has its line), the kubernetes service, its own static pods (apiserver.yaml is in disabled/); ` +
-        "still in the Nodes, the inventory's [masters], [etcd], etcdClientInfo.urls of master-0.example.com, master-1.example.com, master-2.example.com. " +
-        "It leaves by this change, which does what is left",
+      `${m3} (192.168.55.21) is not in the stack configuration and is partly retired. It was already removed from etcd, the haproxy backend on ${lb0} (the backup ${config}.before-211501-ab12cd still has its server line), ` +
+        `the haproxy backend on ${lb1} (the backup ${config}.before-211501-ab12cd still has its server line), the endpoints of the kubernetes service. Its apiserver.yaml was moved to /etc/origin/node/pods/disabled. ` +
+        "It still appears in the Node list, the inventory under [masters], [etcd], etcdClientInfo.urls on master-0.example.com, master-1.example.com, master-2.example.com. " +
+        "This run will finish retiring it.",
     );
   });
   it("shows how to declare a working master, and says that it is not retired", () => {
@@ -217,7 +217,7 @@ describe("the preview", () => {
     assert.equal(verdict.outcome, "refused");
     assert.match(
       verdict.text,
-      /^master-3\.example\.com \(192\.168\.55\.21\) is not declared and is a master: in etcd \(member ed4f0efd277d7599\), the Nodes, the kubernetes service, the pool of lb-0\.example\.com \(master3, line 26\), lb-1.*\. declare it, as `master-3\.example\.com: \{ address: 192\.168\.55\.21 \}` below openshift-masters:masters, run `pulumi up`, and delete that line again if it is to go\. A master is never retired only because nobody declared it$/,
+      /^The master master-3\.example\.com \(192\.168\.55\.21\) is not in the stack configuration\. It appears in etcd \(member ed4f0efd277d7599\), the Node list, the endpoints of the kubernetes service, the haproxy backend on lb-0\.example\.com \(server master3, line 26\), lb-1.* A master that was never configured is not retired automatically\. Add this entry to `openshift-masters:masters`:\n {2}master-3\.example\.com: \{ address: 192\.168\.55\.21 \}\nThen run `pulumi up`\. To retire the master, delete the entry again afterwards\.$/,
     );
     assert.deepEqual(runUp(adopted([]), adoption()).refusals, [verdict.text], "said once, not by etcd's members too");
   });
@@ -227,9 +227,9 @@ describe("the preview", () => {
     assert.equal(verdict.outcome, "refused");
     assert.match(
       verdict.text,
-      /etcd has no member of it, so it cannot be declared as it is: if it is to stay, add its member again, and declare it; if it is to go, move apiserver\.yaml there from \/etc\/origin\/node\/pods to \/etc\/origin\/node\/pods\/disabled, and `pulumi up`/,
+      /This master has lost its etcd member\. To keep it, add its member to etcd again first, .* To retire it, move apiserver\.yaml from \/etc\/origin\/node\/pods to \/etc\/origin\/node\/pods\/disabled on that host\. Then run `pulumi up`/,
     );
-    assert.doesNotMatch(verdict.text, /declare it, as/);
+    assert.doesNotMatch(verdict.text, /Add this entry/);
     const moved = withMaster(partlyRetired(["EtcdMembership"]).world, m3, {
       pods: ["controller.yaml"],
       disabledPods: ["apiserver.yaml", "etcd.yaml"],
@@ -256,23 +256,27 @@ describe("a master that is undeclared by mistake is never retired", () => {
       replaceOrThrow(text, `    server      master3 ${masterAddress(3)}:8443 check\n`, ""),
     );
 
-  it("if it is cordoned", () => refused(cordoned, /but its Node is unschedulable, as after maintenance\./));
+  it("if it is cordoned", () => refused(cordoned, /due to maintenance: its Node is cordoned\./));
   it("if it is disabled on every load balancer", () => {
     const disable = (text: string) =>
       replaceOrThrow(text, `${masterAddress(3)}:8443 check`, `${masterAddress(3)}:8443 check disabled`);
     refused(withHaproxyConfig(withHaproxyConfig(intact, lb0, disable), lb1, disable), /master3, line 26, disabled/);
   });
   it("if it was never added to a pool", () =>
-    refused(withoutServerLine(intact, lb1), /the pool of lb-1\.example\.com does not have it/));
+    refused(withoutServerLine(intact, lb1), /missing from the haproxy backend on lb-1\.example\.com\./));
   it("if it was removed from all pools manually", () =>
-    refused(withoutServerLine(withoutServerLine(intact, lb0), lb1), /pool of lb-0\.example\.com, lb-1/));
-  it("if its API is disabled", () => refused(withApiOff(intact), /but its API's manifest is in disabled\/, as after/));
+    refused(
+      withoutServerLine(withoutServerLine(intact, lb0), lb1),
+      /missing from the haproxy backend on lb-0\.example\.com, lb-1/,
+    ));
+  it("if its API is disabled", () =>
+    refused(withApiOff(intact), /due to maintenance: its apiserver\.yaml is in \S+\/disabled\./));
   it("if it is cordoned and its API is disabled", () =>
-    refused(withApiOff(cordoned), /its Node is unschedulable, its API's/));
+    refused(withApiOff(cordoned), /its Node is cordoned, its apiserver\.yaml is in/));
   it("if it has no etcd member", () =>
     refused(
       withEtcd(intact, ({ members }) => ({ members: members.filter(({ id }) => id !== memberIdOf(3)) })),
-      /but etcd does not have it, as after maintenance/,
+      /due to maintenance: it is not an etcd member\./,
     ));
   it("if it never ran etcd and its API is disabled", () =>
     refused(
@@ -284,12 +288,12 @@ describe("a master that is undeclared by mistake is never retired", () => {
           pods: [],
         },
       ),
-      /but etcd does not have it, its API's manifest is in disabled\/, as after/,
+      /due to maintenance: it is not an etcd member, its apiserver\.yaml is in \S+\/disabled\./,
     ));
   it("if it has no Node", () =>
     refused(
       withCluster(intact, ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== m3) })),
-      /is not declared and is a master: in etcd/,
+      /is not in the stack configuration\. It appears in etcd \(member \w+\), the endpoints/,
     ));
   describe("if it is missing from a pool, but listed in a backup copy of the configuration", () => {
     const section = "backend b\n server master3 192.168.55.21:8443\n";
@@ -303,7 +307,7 @@ describe("a master that is undeclared by mistake is never retired", () => {
     for (const [what, text, at, left] of copies)
       it(what, () => {
         const kept = { [lb0]: [{ ...fileFactsOf("/k", text), at, ...(left && { left }) }] };
-        refused(withoutServerLine(intact, lb0), /the pool of lb-0\.example\.com does not have it/, kept);
+        refused(withoutServerLine(intact, lb0), /missing from the haproxy backend on lb-0\.example\.com\./, kept);
       });
     it("but the retirement counts as begun if the copy is from the run that retired it", () => {
       const kept = { [lb0]: [{ ...fileFactsOf("/k", section), at: probedAt, left: ["master-2.example.com", m3] }] };
@@ -347,7 +351,7 @@ describe("an undeclared master that is unreachable", () => {
       assert.equal(verdict.outcome, "refused");
       assert.match(
         verdict.text,
-        /cannot be reached \(.*handshake\).*: declare it, as .*; or, .* acknowledge `host-gone:master-3\.example\.com`/,
+        /is unreachable .*handshake\. Add this entry .* acknowledge `host-gone:master-3\.example\.com` instead/s,
       );
       const result = runUp(dead(done), gone);
       assert.deepEqual([result.refusals, addressesOf(leavingHosts(result.change))], [[], { [m3]: masterAddress(3) }]);
@@ -359,14 +363,17 @@ describe("an undeclared master that is unreachable", () => {
     assert.equal(verdict.outcome, "refused");
     assert.match(
       verdict.text,
-      /cannot be reached \(.*handshake\), and works: its Node is Ready\. declare it, as .*make SSH to it work/,
+      /is running, .* Its Node is Ready, but the host is unreachable .*handshake\. Add this entry .* repair SSH access to it/s,
     );
     assert.doesNotMatch(verdict.text, /host-gone/);
   });
   it("only gets a note if nothing but the inventory lists it", () => {
     const verdict = onlyVerdict(dead(chainParts.slice(0, -1)));
     assert.equal(verdict.outcome, "told");
-    assert.match(verdict.text, /is named in the inventory's \[masters\], \[etcd\].*; it stays as it is$/);
+    assert.match(
+      verdict.text,
+      /It appears in the inventory under \[masters\], \[etcd\]\. .* This run will not change that host\.$/,
+    );
   });
   it("is not retired by host-gone if it turns out to be reachable", () =>
     assert.equal(onlyVerdict(adopted([]), gone).outcome, "refused"));
@@ -389,7 +396,10 @@ describe("hosts that are not half-retired masters", () => {
   it("a dedicated etcd host is refused as an undeclared member", () => {
     const world = members("etcd-9.example.com", "192.168.55.99");
     assert.deepEqual(classifyUndeclared(world, adoption()), []);
-    assert.match(runUp(world, adoption()).refusals.join(), /^etcd has a member that is not declared: abc \(etcd-9/);
+    assert.match(
+      runUp(world, adoption()).refusals.join(),
+      /^The etcd member abc is not in the stack configuration\. This member is named etcd-9/,
+    );
   });
   it("a host that only appears in a file gets a note, and is not removed", () => {
     const world = withFile(three, master(0), "etcdConf", (text) =>
@@ -397,7 +407,7 @@ describe("hosts that are not half-retired masters", () => {
     );
     assert.match(
       onlyVerdict(world).text,
-      /^old \(192\.168\.55\.99\) .*ETCD_INITIAL_CLUSTER of master-0\.example\.com, and neither etcd/,
+      /^old \(192\.168\.55\.99\) .*ETCD_INITIAL_CLUSTER on master-0\.example\.com, .* It is not an etcd member/,
     );
     assert.deepEqual(runUp(world, adoption()).refusals, []);
   });
@@ -413,7 +423,7 @@ describe("hosts that are not half-retired masters", () => {
       undeclared: { hosts: { [m3]: healthyWorld(4).hosts[m3] ?? assert.fail() }, kept: {} },
     });
     assert.equal(verdict.outcome, "refused");
-    assert.match(verdict.text, /is being added, as the inventory's \[new_masters\] says/);
+    assert.match(verdict.text, /in the inventory under \[new_masters\], so it is being added/);
   });
   it("an application node that was once a master only gets a note", () => {
     const world = withCluster(
@@ -455,7 +465,7 @@ describe("identifying an undeclared master", () => {
   it("one name with two addresses is refused", () =>
     refused(
       withText((text) => replaceOrThrow(text, `${m3}\n`, `${m3} ansible_host=10.9.9.9\n`)),
-      /one name has several addresses \(192\.168\.55\.21 in the Nodes; 10\.9\.9\.9 in the inventory's \[masters\], \[etcd\]\)/,
+      /The same name has several addresses: 192\.168\.55\.21 in the Node list; 10\.9\.9\.9 in the inventory under \[masters\], \[etcd\]\./,
     ));
   it("openshift_ip takes precedence over ansible_host", () =>
     assert.deepEqual(
@@ -478,16 +488,16 @@ describe("identifying an undeclared master", () => {
           { name: "evil.example.com", unschedulable: false, ready: true, master: true, address: masterAddress(3) },
         ],
       })),
-      /one address has several names \(master-3\.example\.com in the Nodes, .*; evil\.example\.com in the Nodes\)/,
+      /The same address has several names: master-3\.example\.com in the Node list, .*; evil\.example\.com in the Node list\./,
     ));
   it("the address of a declared node or load balancer is refused", () => {
     refused(
       nodes(() => ({ address: "192.168.55.31" })),
-      /node-0\.example\.com is declared, as no master, with its name or address/,
+      /Its name or address belongs to node-0\.example\.com, which is configured, but not as a master/,
     );
     refused(
       nodes(() => ({ address: "192.168.55.5" })),
-      /lb-0\.example\.com is declared/,
+      /belongs to lb-0\.example\.com, which is configured/,
     );
   });
   it("a Node with a declared master's address is attributed to that master", () =>
@@ -508,19 +518,22 @@ describe("identifying an undeclared master", () => {
     it(`${address} is refused, because it does not identify another machine`, () =>
       refused(
         nodes(() => ({ address })),
-        /is no address of another machine|several addresses|no host name as of RFC 1123/,
+        /is a reserved address, which does not identify a remote machine/,
       ));
   it("the bastion is not treated as a master", () => {
     const change = adoption();
     const bastion = { host: masterAddress(3), user: "ops" };
     const settings = { ...change.settings, ssh: { ...change.settings.ssh, bastion } };
     const [verdict] = classifyUndeclared(asFirstRun(begun), { ...change, settings });
-    assert.match(verdict?.text ?? "", /192\.168\.55\.21 is declared, as no master, with its name or address/);
+    assert.match(
+      verdict?.text ?? "",
+      /Its name or address belongs to 192\.168\.55\.21, which is configured, but not as a master/,
+    );
   });
   it("an invalid host name is refused", () =>
     refused(
       nodes(() => ({ name: "-rm;evil" })),
-      /that is no host name as of RFC 1123/,
+      /Its name is not a valid host name \(RFC 1123\)/,
     ));
   it("control characters in a name are escaped", () => {
     const verdict = classifyUndeclared(
@@ -538,17 +551,17 @@ describe("a later run with an undeclared master", () => {
     const { notes, refusals } = judge(asFirstRun({ world, kept: {} }), adoption(), before);
     assert.ok(
       notes.some((note) =>
-        /^master-3\.example\.com \(192\.168\.55\.21\) is a master, in etcd .*neither the configuration nor this state knows it.*`pulumi destroy` forgets/.test(
+        /^master-3\.example\.com \(192\.168\.55\.21\) is a master, but neither the stack configuration nor the Pulumi state lists it\. It appears in etcd .*`pulumi destroy`, which only clears this state/.test(
           note,
         ),
       ),
       notes.join("\n"),
     );
-    assert.match(refusals.join(), /^etcd has a member that is not declared: ed4f0efd277d7599/);
+    assert.match(refusals.join(), /^The etcd member ed4f0efd277d7599 is not in the stack configuration/);
   });
   it("adds no such note for a master that the state knows", () => {
     const { world } = partlyRetired([pool0]);
     const { notes } = judge(world, { ...retirement }, { ...before, [m3]: masterAddress(3) });
-    assert.ok(!notes.some((note) => note.includes("neither the configuration")));
+    assert.ok(!notes.some((note) => note.includes("neither the stack configuration")));
   });
 });

@@ -6,7 +6,7 @@ import { parseArgs, promisify } from "node:util";
 import { programRoot } from "../providers/formats/text/own-command.ts";
 import { Failed } from "../tools/command.ts";
 import { main, withProgress } from "../tools/progress.ts";
-import { generatedFiles } from "./manual/generated-files.ts";
+import { generatedManualFiles } from "./manual/generated-files.ts";
 import { renderTerminal } from "./manual/terminal-picture.ts";
 
 /** Runs the simulated demo, and returns its parts 4 and 5: a retirement that is killed, and the run that finishes it. */
@@ -20,7 +20,7 @@ async function recordDemo(): Promise<string> {
 
 await main(async () => {
   const { values } = parseArgs({ options: { picture: { type: "boolean" } } });
-  for (const [path, text] of Object.entries(generatedFiles())) writeFileSync(join(programRoot, path), text);
+  for (const [path, text] of Object.entries(generatedManualFiles())) writeFileSync(join(programRoot, path), text);
   if (values.picture === true) {
     const title = "The demo kills a retirement half-way, and the next run finishes it";
     writeFileSync(

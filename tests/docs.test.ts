@@ -1,4 +1,4 @@
-/** Checks that the links, scripts, configuration keys, risks and quoted refusals in the manual exist. */
+/** Checks that the links, scripts, configuration keys, risks and error codes in the manual match the code. */
 import assert from "node:assert/strict";
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -8,12 +8,14 @@ import { helpByName } from "../commands/help-texts.ts";
 import { loginFields, settingsSchema } from "../providers/formats/settings.ts";
 import type { ManualLocation } from "../providers/formats/text/own-command.ts";
 import { manualLocationByCode } from "../providers/formats/text/refusal-codes.ts";
+import { commandReferencePath } from "../scripts/manual/command-reference.ts";
+import { generatedManualFiles } from "../scripts/manual/generated-files.ts";
 import { faultSummary, readFaultRecord } from "./grid/fault-record.ts";
 
 const documentsRoot = join(import.meta.dirname, "..");
 const read = (path: string): string => readFileSync(join(documentsRoot, path), "utf8");
 /** The pages for administrators. */
-const manualPages = ["README.md", ...globSync("docs/*.md", { cwd: documentsRoot }).sort()];
+const manualPages = ["README.md", ...globSync("docs/**/*.md", { cwd: documentsRoot }).sort()];
 const pages = [
   ...manualPages,
   "SECURITY.md",
@@ -64,17 +66,29 @@ test("anchors are generated as on GitHub", () => {
   assert.deepEqual([...anchorsOnPage(page)], ["etcds-ca", "the-first-up-53", "etcds-ca-1"]);
 });
 
-test("README is short", () => {
-  assert.ok(read("README.md").trimEnd().split("\n").length <= 150);
+test("the generated files are current; `npm run docs` updates them", () => {
+  for (const [path, text] of Object.entries(generatedManualFiles())) assert.equal(read(path), text, path);
+});
+
+test("the guide of each main task has prerequisites, numbered steps, expected output, a check and an undo", () => {
+  const tasks = [
+    ...["retire-a-master", "retire-a-dead-master", "retire-nodes", "remove-an-etcd-member", "restore-a-master"],
+    ...["replace-a-master", "back-up-and-test-backups", "recover-from-an-interrupted-run", "restore-a-cluster"],
+  ];
+  for (const task of tasks)
+    for (const part of [/Prerequisites/, /^(?:#+ )?1\. /m, /^ *```(?:see|text)?\n *\S/m, /Verify/, /Undo/])
+      assert.match(read(`docs/how-to/${task}.md`), part, `${task} lacks ${part.source}`);
 });
 
 test("the package's lab test runs every command in the manual", () => {
-  // The code blocks of these two pages are run verbatim by other tests.
-  const texts = manualPages.map((page) =>
-    ["docs/how-to/restore-a-cluster.md", "docs/how-to/work-in-a-team.md"].includes(page)
-      ? read(page).replace(/^```(?:yaml|sh on=)[^]*?^```$/gm, "")
-      : read(page),
-  );
+  // The code blocks of these two pages are run verbatim by other tests. The command reference has only synopses and examples.
+  const texts = manualPages
+    .filter((page) => page !== commandReferencePath)
+    .map((page) =>
+      ["docs/how-to/restore-a-cluster.md", "docs/how-to/work-in-a-team.md"].includes(page)
+        ? read(page).replace(/^```(?:yaml|sh on=)[^]*?^```$/gm, "")
+        : read(page),
+    );
   const commands = new Set(texts.flatMap((text) => text.match(/npx openshift-masters [a-z][^`#\n]*[^`#\s]/g) ?? []));
   assert.ok(commands.size > 20, "commands are not found");
   const story = read("tests/lab/package.test.ts");
@@ -87,7 +101,7 @@ test("the package's lab test runs every command in the manual", () => {
 test("the manual has one way to type a command", () => {
   const scripts = manualPages.flatMap((page) => read(page).match(/npm run (?:-s )?[a-z][\w:]*/g) ?? []);
   assert.deepEqual(
-    scripts.filter((script) => !/ (?:demo|test:all|test:lab|bench(?::\w+)?)$/.test(script)),
+    scripts.filter((script) => !/ (?:demo|docs|test:all|test:lab|bench(?::\w+)?)$/.test(script)),
     // One sentence explains what to type instead in a checkout.
     ["npm run pulumi"],
   );
@@ -98,10 +112,9 @@ test("every page that a refusal or a help text links to exists, and ships with t
   const helps = Object.values(helpByName).map(({ manual }) => manual);
   const places: ManualLocation[] = [...Object.values(manualLocationByCode), ...helps];
   assert.ok(places.length > 200, "places are not found");
-  for (const { page, section } of places) {
-    assert.ok([...files, "README.md"].includes(page.split("/")[0] ?? ""), page);
-    if (section !== undefined) assert.ok(read(page).includes(`\n## ${section}\n`), `${page}: ${section}`);
-    else assert.ok(pages.includes(page), page);
+  for (const place of places) {
+    assert.ok([...files, "README.md"].includes(place.split(/[/#]/)[0] ?? ""), place);
+    assert.ok(linkResolves(place, "README.md"), place);
   }
 });
 
@@ -142,7 +155,7 @@ test("every page that the program mentions exists", () => {
     cwd: documentsRoot,
   });
   const named = sources.flatMap((source) =>
-    [...read(source).matchAll(/\b(?:docs\/[\w-]+|README|SECURITY|CONTRIBUTING)\.md(?:#[\w-]+)?/g)].map(([link]) => ({
+    [...read(source).matchAll(/\b(?:docs\/[\w/-]+|README|SECURITY|CONTRIBUTING)\.md(?:#[\w-]+)?/g)].map(([link]) => ({
       source,
       link,
     })),
@@ -187,7 +200,7 @@ const ofAnyHost = (key: string): string =>
   key.replace(/^(?:\w+\.)+<name>\.(\w+).*$/, (whole, name: string) => (name in loginFields ? `<host>.${name}` : whole));
 
 test("the configuration page has every key, and no other", () => {
-  const messages = firstCells(sectionOf(read("docs/reference/configuration.md"), "Every key")).flatMap(codeIn);
+  const messages = firstCells(sectionOf(read("docs/reference/configuration.md"), "All keys")).flatMap(codeIn);
   assert.deepEqual(
     messages.map((key) => key.replace("<variable>", "<name>")).toSorted(),
     [...new Set(keysOf(settings).map(ofAnyHost))].toSorted(),
@@ -202,23 +215,17 @@ test("the risks page lists every accepted risk name, and no other", () => {
   assert.deepEqual(messages.map((name) => name.replace(/:<\w+>/, "")).toSorted(), accepted.toSorted());
 });
 
-test("the refusals that the manual quotes occur in the program's messages", () => {
-  // A message may continue in the next string literal.
-  const output = globSync("providers/**/*.ts", { cwd: documentsRoot })
-    .map((path) => read(path).replaceAll("\\`", "`"))
-    .join("\n")
-    .replace(/["`] \+\s*["`]/g, "");
-  // A quotation counts as a message if it has at least three plain words.
-  const words = codeIn(proseOf(read("docs/reference/errors.md")))
-    .filter((code) => /^(?!etcdctl|oc )\w+ \S+ \S/.test(code))
-    .flatMap((code) => code.split("…"))
-    .map((part) => part.trim())
-    .filter((part) => part !== "");
-  assert.ok(words.length > 10, "words are not found");
-  assert.deepEqual(
-    words.filter((part) => !output.includes(part)),
-    [],
+test("the errors page lists every error code once, in the section to which the error links", () => {
+  const page = read("docs/reference/errors.md");
+  const listed = [...page.matchAll(/^## (.+)$/gm)].flatMap(([, title = ""]) =>
+    firstCells(sectionOf(page, title))
+      .flatMap(codeIn)
+      .map((code) => `${code} ${title.toLowerCase().replaceAll(" ", "-")}`),
   );
+  const expected = Object.entries(manualLocationByCode).map(
+    ([code, place]) => `${code} ${/errors\.md#(.*)/.exec(place)?.[1] ?? "other-errors"}`,
+  );
+  assert.deepEqual(listed.toSorted(), expected.toSorted());
 });
 
 test("the documented figures match the last run of the fault grid", () => {

@@ -4,6 +4,7 @@ import { globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import ts from "typescript";
+import { manualLocationByCode } from "../providers/formats/text/refusal-codes.ts";
 
 const root = join(import.meta.dirname, "..");
 const folders = ["providers", "components", "commands", "scripts", "tools", "lab", "simulator", "bench", "tests"];
@@ -149,9 +150,11 @@ test("every source file that a comment mentions exists", () => {
   );
 });
 
-test("each section of docs/reference/errors.md has a file or folder of the same name in providers/checks", () => {
-  const headings = [...readFileSync(join(root, "docs/reference/errors.md"), "utf8").matchAll(/^## (?:The )?(.+)$/gm)];
-  const names = headings.map(([, title = ""]) => title.toLowerCase().replaceAll(" ", "-"));
+test("each section of the error reference has a file or folder of the same name in providers/checks", () => {
+  const anchors = Object.values(manualLocationByCode).flatMap(
+    (place) => /errors\.md#(?:the-)?(.+)/.exec(place)?.[1] ?? [],
+  );
+  const names = [...new Set(anchors)].filter((name) => name !== "other-errors");
   assert.ok(names.length > 5, "sections are not found");
   assert.deepEqual(
     names.filter((name) => globSync(`providers/checks/${name}{.ts,/*.ts}`, { cwd: root }).length === 0),
@@ -170,6 +173,20 @@ test("the layers above cluster/ use its names for OpenShift's paths, manifests a
       ts.forEachChild(node, visit);
     };
     if (/^providers\/(?:engine|backup|actions|checks|resources)\//.test(file)) visit(source);
+  }
+  assert.deepEqual(found, []);
+});
+
+test("no message spells out a pulumi command, which most users type differently; `pulumiCli` knows how", () => {
+  const found: string[] = [];
+  for (const [file, source] of sources) {
+    const visit = (node: ts.Node): void => {
+      const isLiteral = ts.isLiteralExpression(node) || ts.isTemplateLiteralToken(node);
+      if (isLiteral && /\bpulumi (?:up|preview|refresh|cancel|destroy|stack|config|login|plugin)\b/.test(node.text))
+        found.push(`${file}: ${node.text}`);
+      ts.forEachChild(node, visit);
+    };
+    if (/^(?:providers|commands|components)\//.test(file)) visit(source);
   }
   assert.deepEqual(found, []);
 });

@@ -3,17 +3,17 @@ import type { DrillSummary } from "../../providers/backup/drill/report.ts";
 import { isInFuture } from "../../providers/backup/sets.ts";
 import { formatFault } from "../../providers/engine/model/check-result.ts";
 import {
-  pluralize,
-  wrapBullets,
   daysBetween,
   formatUtcMinute,
   pageColumns,
+  pluralize,
   shortNames,
+  wrapBullets,
   wrapText,
 } from "../../providers/engine/pages/layout.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
 import { cliCommand } from "../../providers/formats/text/own-command.ts";
-import { escapeControls } from "../../providers/formats/text/quote.ts";
+import { escapeAsOneLine, escapeControls } from "../../providers/formats/text/quote.ts";
 import type { Diagnosis, HostState, RetirementAnswer } from "./diagnosis.ts";
 import { findingSections } from "./findings.ts";
 import { html, htmlList, htmlPage, htmlTable } from "./html.ts";
@@ -158,7 +158,7 @@ export function diagnosisHtml(diagnosis: Diagnosis): string {
       </tr> `,
   );
   const sections = sectionsOf(diagnosis).map(({ title, lines, verbatim }) => {
-    const items = lines.map((line) => escapeControls(line));
+    const items = lines.map(escapeAsOneLine);
     return verbatim
       ? html`<h2>${title}</h2>
           <pre>${escapeControls(lines.join("\n"), true)}</pre>`
@@ -167,7 +167,7 @@ export function diagnosisHtml(diagnosis: Diagnosis): string {
   const names = diagnosis.hosts.flatMap(({ name, called }) =>
     called.length > 0 ? `${name}: ${called.join(", ")}` : [],
   );
-  const title = "Can a master be retired now?";
+  const title = "Cluster health and readiness for a retirement";
   return htmlPage(
     title,
     html`<h1>${title}</h1>

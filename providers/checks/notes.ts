@@ -53,8 +53,8 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
 
 const goneHostWarning =
   "Do not start this machine on the cluster's network again. Its etcd would shut down, but its API server would still serve requests " +
-  "with the old etcd endpoints, and its controllers would compete for the leader lease. If you must start it, disconnect it from the network, run " +
-  `\`systemctl disable --now\` for ${nodeServiceUnits.join(" or ")}, and move those three manifests out of ${masterPaths.pods}. See docs/how-to/finish-a-retirement.md.`;
+  "with the old etcd endpoints, and its controllers would compete for the leader lease. If you must start it, disconnect it from the network first, " +
+  `move the static pod manifests out of ${masterPaths.pods}, and run \`systemctl disable --now\` for ${nodeServiceUnits.join(" or ")}. See docs/how-to/finish-a-retirement.md#start-a-retired-host.`;
 
 function describeSkippedCaHandOver(world: World, change: Change, name: string): string {
   const archivedCas = (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((ca) => {

@@ -267,7 +267,7 @@ export const settingsSchema = z.strictObject({
         .enum(["leave", "put-back"])
         .default("leave")
         .describe(
-          "What happens if a drain is blocked. `leave` keeps the host cordoned and out of the load balancers, and `put-back` undoes both.",
+          "What happens if a drain is blocked. `leave` keeps the host cordoned and out of the load balancers, and `put-back` undoes both, and starts a master's controllers again.",
         ),
     })
     .prefault({})

@@ -3,7 +3,7 @@ import { stackSchemaPath } from "../../providers/formats/text/own-command.ts";
 import { commandReference, commandReferencePath } from "./command-reference.ts";
 import { stackSchema } from "./stack-schema.ts";
 
-export const generatedFiles = (): Readonly<Record<string, string>> => ({
+export const generatedManualFiles = (): Readonly<Record<string, string>> => ({
   [commandReferencePath]: commandReference(),
   [stackSchemaPath]: `${JSON.stringify(stackSchema(), null, 2)}\n`,
 });

@@ -66,7 +66,7 @@ export const isRestOfShownStep = (step: Step, shown: readonly Step[]): boolean =
 /** An exception to invariant 5. If the state was lost, an administrator may have removed the part, so a report suffices. */
 export function isReportedMissing(part: Part, host: string, pages: string): boolean {
   const reports: Partial<Record<PartKind, string>> = {
-    controllers: `the controllers on ${host} are disabled`,
+    controllers: `controllers on ${host} are disabled`,
     scheduling: `${host} is cordoned`,
     "etcd group": `Add ${host} to the \\[etcd\\] group`,
     traffic: `On ${balancerOfPart(part) ?? ""}, the server \\S+ in \\S+ \\S+ was disabled at runtime`,

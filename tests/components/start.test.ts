@@ -16,6 +16,6 @@ test("reports a Node.js version that is too old, with the fix and without a stac
   });
   assert.match(
     stdout,
-    /^RunError Node 20\.19\.2 is first on PATH, and the program needs 22\.18 or newer: run `npm run /,
+    /^RunError Node 20\.19\.2 is first on PATH, but this program needs 22\.18 or newer\. Nothing was changed\.\nRun `npm run /,
   );
 });

@@ -119,7 +119,7 @@ test("an unreachable master, a wrong host key and a missing inventory are report
       () =>
         refused(
           /master-2\.example\.com is unreachable\.\s+Every remaining master must be reachable.*\s+Could not connect to .*192\.168\.55\.13/,
-          /Could not connect to master-1\.example\.com: .*host key/,
+          /Could not connect to it: .*master-1\.example\.com.*host key/,
           /Could not read the inventory \/nowhere/,
         ),
     );

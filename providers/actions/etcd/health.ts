@@ -177,7 +177,7 @@ function refuseDifferingData(survey: MemberSurvey, change: Change): Refusal[] {
         `Their data hashes at revision ${survey.revision} still differed after ${survey.looks} checks:`,
         ...hashes,
       ],
-      fix: "Find out which member is corrupt, and remove that member first. For a master, set `etcd: false` in its entry in `openshift-masters:masters`. For a dedicated etcd host, delete its entry from `openshift-masters:etcd`.",
+      fix: "Find out which member is corrupt, and remove that member first. For a master, set `etcd: false` in its entry in `openshift-masters:masters`. For a dedicated etcd host, delete its entry from `openshift-masters:etcd.hosts`.",
     }),
   ];
 }

@@ -6,7 +6,7 @@ import { shortNames } from "../../engine/pages/layout.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { linesOfParagraphs } from "../../formats/text/explained-error.ts";
-import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
+import { escapeAsOneLine, truncatedList } from "../../formats/text/quote.ts";
 import { classifyHostsEntries, findRestorations } from "./verdicts.ts";
 
 type HostReasons = readonly (readonly [name: string, reason: string])[];
@@ -14,7 +14,7 @@ type HostReasons = readonly (readonly [name: string, reason: string])[];
 const sentencesByReason = (reasons: HostReasons, formatSentence: (names: string, reason: string) => string): string[] =>
   [...groupBy(reasons, ([, reason]) => reason)].flatMap(([reason, group]) =>
     linesOfParagraphs(
-      formatSentence(truncatedList(shortNames([...new Set(group.map(([name]) => name))]), 3), escapeControls(reason)),
+      formatSentence(truncatedList(shortNames([...new Set(group.map(([name]) => name))]), 3), escapeAsOneLine(reason)),
     ),
   );
 

@@ -11,7 +11,7 @@ import type { Change, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
 import { verbatim } from "../../formats/text/explained-error.ts";
-import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
+import { escapeAsOneLine, escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { findBrokenHosts } from "../broken-hosts.ts";
 import { identityRiskOf } from "../host-identities.ts";
@@ -157,9 +157,9 @@ export function checkNewMachine(name: string, world: World, change: Change): Par
       notes: [
         `The files of ${name}${holdsCa ? ", including the serial numbers of its CAs," : ""} will be restored from the backup of ${archive.takenAt.slice(0, 10)}. Later changes are not included.`,
         ...archive.passedOver.map(
-          (reason) => `A newer backup archive of ${name} was skipped: ${escapeControls(reason)}`,
+          (reason) => `A newer backup archive of ${name} was skipped: ${escapeAsOneLine(reason)}`,
         ),
-        ...(archive.notes ?? []).map((note) => escapeControls(note)),
+        ...(archive.notes ?? []).map((note) => escapeAsOneLine(note)),
         ...(optionalMissing.length === 0
           ? []
           : [

@@ -58,7 +58,7 @@ function* refuseBrokenHost(name: string, world: World, change: Change, before?: 
         summary: `${name} is unreachable.`,
         details: [
           `Every remaining ${isMaster ? "master" : "etcd host"} must be reachable over SSH.`,
-          `Could not connect to ${name}: ${facts?.unreachable ?? "the host was not checked"}`,
+          `Could not connect to it: ${facts?.unreachable ?? "the host was not checked"}`,
         ],
         fix: [`Make ${name} reachable and try again.`, retireInsteadAdvice(world, change, before), text],
       },

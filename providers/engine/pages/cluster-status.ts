@@ -64,11 +64,11 @@ function describeControlPlane(world: World, change: Change, leavingNames: readon
   return [
     masters,
     `etcd members: ${etcd.length} (${countHealthy(etcd)} healthy) → ${membersAfter.length}`,
-    describeTolerance(toleranceOf(etcd), toleranceOf(membersAfter)),
+    describeToleranceChange(toleranceOf(etcd), toleranceOf(membersAfter)),
   ].join(" · ");
 }
 
-function describeTolerance(before: number, after: number): string {
+function describeToleranceChange(before: number, after: number): string {
   const failures = after === 0 ? "no failure" : pluralize(after, "failure");
   return before === after ? `etcd tolerates ${failures}, as before` : `etcd will tolerate ${failures} (now: ${before})`;
 }

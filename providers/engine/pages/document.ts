@@ -1,7 +1,7 @@
 /** The plan as a JSON document with every detail, for programs and for the person who approves it. */
 import { z } from "zod";
 import { withRole } from "../../formats/roles.ts";
-import { escapeControls } from "../../formats/text/quote.ts";
+import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import { onlyLeavingAs } from "../model/change-edits.ts";
 import {
@@ -15,7 +15,7 @@ import {
 } from "../model/change-hosts.ts";
 import { leavingNodeNames } from "../model/nodes.ts";
 import { currentEtcdMembers } from "./cluster-status.ts";
-import { type Plan, dependentsInChange, newlyLeavingHosts, goneMasterWarnings, outlineOf } from "./outline.ts";
+import { type Plan, dependentsInChange, goneMasterWarnings, newlyLeavingHosts, outlineOf } from "./outline.ts";
 import { planHash } from "./plan-hash.ts";
 import { diffInStep, editsOfStep } from "./steps.ts";
 
@@ -92,13 +92,13 @@ export const formatUndoHint = ({ goingBack }: PlanDocument): string =>
 export function planDocument(plan: Plan, createdAt: Date): PlanDocument {
   const outline = outlineOf(plan);
   const { title, warnings, standing, parts, seconds, restoreFrom, goingBack, accepted } = outline;
-  const escapeAll = (lines: readonly string[]): string[] => lines.map((line) => escapeControls(line));
+  const escapeMessages = (messages: readonly string[]): string[] => messages.map(escapeAsOneLine);
   return {
     format: 1,
     plan: planHash(outline, plan.change),
     made: createdAt.toISOString(),
     title,
-    ...(warnings.length > 0 && { warnings: escapeAll(warnings) }),
+    ...(warnings.length > 0 && { warnings: escapeMessages(warnings) }),
     standing,
     seconds: Math.round(seconds),
     ...(restoreFrom === undefined ? {} : { restoreFrom }),
@@ -108,12 +108,12 @@ export function planDocument(plan: Plan, createdAt: Date): PlanDocument {
       what: escapeControls(brief.what),
       on: escapeControls(brief.on),
       seconds: Math.round(seconds),
-      open: escapeAll(open),
+      open: escapeMessages(open),
       steps: steps.map((step) => ({
         host: step.host,
         title: escapeControls(step.title),
-        commands: escapeAll(step.commands ?? []),
-        notes: escapeAll(step.notes ?? []),
+        commands: (step.commands ?? []).map((command) => escapeControls(command)),
+        notes: escapeMessages(step.notes ?? []),
         files: editsOfStep(step).map((edit) => ({
           path: edit.before.path,
           before: edit.before.sha256,
@@ -123,8 +123,8 @@ export function planDocument(plan: Plan, createdAt: Date): PlanDocument {
       })),
     })),
     accepted: [...accepted],
-    leftToYou: escapeAll([...goneMasterWarnings(plan), ...(plan.degraded ?? []), ...plan.left]),
-    toKnow: escapeAll([...dependentsInChange(plan.change), ...(plan.room ?? []), ...plan.notes]),
+    leftToYou: escapeMessages([...goneMasterWarnings(plan), ...(plan.degraded ?? []), ...plan.left]),
+    toKnow: escapeMessages([...dependentsInChange(plan.change), ...(plan.room ?? []), ...plan.notes]),
   };
 }
 

@@ -123,7 +123,7 @@ function describeUndo({ world, change }: Plan, leavingNames: readonly string[]):
   if (Object.values(returningHosts(change)).some(({ anew }) => anew)) return "to cancel, delete the master's entry";
   if (hasOperation(change, "return"))
     return `to undo, delete ${entries(Object.keys(returningHosts(change)).length)} again`;
-  if (hasOperation(change, "nodeRemoval")) return "to add a deleted Node back, you need a scale-up";
+  if (hasOperation(change, "nodeRemoval")) return "to undo, you must add the nodes back manually";
   if (leavingNames.length === 0) return "";
   const masters = leavingNames.filter((name) => leavesAs(name, change, "master"));
   if (masters.some((name) => isAcknowledgedGone(name, world, change)))

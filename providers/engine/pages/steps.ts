@@ -3,7 +3,7 @@ import { createTwoFilesPatch } from "diff";
 import type { FileReplacement } from "../../formats/facts.ts";
 import { formatInventoryDiff } from "../../formats/inventory/masked-diff.ts";
 import { maskLine } from "../../formats/text/mask.ts";
-import { escapeControls } from "../../formats/text/quote.ts";
+import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
 import type { Step } from "../model/step.ts";
 
 /** Masks secrets in a diff. A PEM key is masked completely, even if a hunk shows only its BEGIN or END line. */
@@ -54,7 +54,7 @@ export function renderSteps(steps: readonly Step[]): string {
     .map((step, index) => {
       const details = [
         ...(step.commands ?? []).map((command) => `${command.startsWith("# ") ? "" : "$ "}${escapeControls(command)}`),
-        ...(step.notes ?? []).map((note) => `(${escapeControls(note)})`),
+        ...(step.notes ?? []).map((note) => `(${escapeAsOneLine(note)})`),
         ...editsOfStep(step).flatMap((edit) => diffInStep(step, edit).split("\n")),
       ];
       return [`  ${index + 1}. ${escapeControls(stepLabel(step))}`, ...details].join("\n       ");

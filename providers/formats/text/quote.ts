@@ -44,6 +44,15 @@ export function escapeControls(text: string, keepLayout = false): string {
   });
 }
 
+/** Like `escapeControls`, for a message that may have several lines, but is shown where only one fits. */
+export const escapeAsOneLine = (text: string): string =>
+  escapeControls(
+    text
+      .split("\n")
+      .map((line) => line.trim())
+      .join(" "),
+  );
+
 /** Lists the first items and counts the rest, e.g. `a, b and 3 more`. */
 export const truncatedList = (items: readonly string[], maxItems: number): string =>
   items.length <= maxItems

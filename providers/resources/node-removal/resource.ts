@@ -14,10 +14,9 @@ export const nodeRemoval = {
     const nodes = steps.map((step) => (step.do === "delete-node" ? step.node : step.host));
     const hasFlannelStop = steps.some((step) => step.do === "stop-node-service" && step.unit === "flanneld");
     const hostList = new Set(nodes).size > 3 ? `${new Set(nodes).size} hosts` : formatHosts(nodes, change);
-    return {
-      what: "node",
-      on: `${hostList}: stop the node service${hasFlannelStop ? " and flanneld" : ""}, delete the Node`,
-    };
+    const stopText = `stop the node service${hasFlannelStop ? " and flanneld" : ""}, `;
+    const hasStop = steps.some((step) => step.do === "stop-node-service");
+    return { what: "node", on: `${hostList}: ${hasStop ? stopText : ""}delete the Node` };
   },
   removals: () => [{ from: "the cluster", plan: planNodeRemoval }],
   actions: {

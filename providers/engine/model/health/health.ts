@@ -6,10 +6,10 @@ import { type MasterFacts, hasRunningControllers, isManifestDisabled } from "../
 import { apiPod, controllersPod, masterPaths } from "../../../cluster/paths.ts";
 import { addressMatcher } from "../../../formats/addresses.ts";
 import { ifReachable, isReachable } from "../../../formats/facts.ts";
-import { escapeControls, sh } from "../../../formats/text/quote.ts";
+import { escapeAsOneLine, escapeControls, sh } from "../../../formats/text/quote.ts";
 import { stayingMasters } from "../change-hosts.ts";
-import type { HealthComponent, MasterFault, ComponentFault } from "../check-result.ts";
-import { stayingEtcdHosts, identityOf, nodeNameOf } from "../identity.ts";
+import type { ComponentFault, HealthComponent, MasterFault } from "../check-result.ts";
+import { identityOf, nodeNameOf, stayingEtcdHosts } from "../identity.ts";
 import { hasMember } from "../members.ts";
 import type { Change, World } from "../world.ts";
 import { findPoolFaults } from "./pools.ts";
@@ -26,7 +26,7 @@ export const findMasterFaults = (world: World, change: Change): MasterFault[] =>
 
 function faultsOfMaster(master: string, world: World, change: Change): MasterFault[] {
   const asMasterFaults = (part: HealthComponent, faults: readonly ComponentFault[]): MasterFault[] =>
-    faults.map(({ problem, fix }) => ({ master, part, problem: escapeControls(problem), fix: escapeControls(fix) }));
+    faults.map(({ problem, fix }) => ({ master, part, problem: escapeAsOneLine(problem), fix: escapeControls(fix) }));
   const facts = world.hosts[master];
   if (!isReachable(facts))
     return asMasterFaults("host", [{ problem: `${master} is unreachable`, fix: "restore SSH access to it" }]);

@@ -32,9 +32,9 @@ describe("the note about a host that is gone", () => {
       "You acknowledged that master-3.example.com is permanently gone, so these steps are skipped: backing it up, draining it, " +
         "copying its CAs (if any) to a remaining host, moving controller.yaml, apiserver.yaml and etcd.yaml to disabled/, stopping and disabling its node service. " +
         "Do not start this machine on the cluster's network again. Its etcd would shut down, but its API server would still serve requests " +
-        "with the old etcd endpoints, and its controllers would compete for the leader lease. If you must start it, disconnect it from the network, " +
-        "run `systemctl disable --now` for origin-node or atomic-openshift-node, and move those three manifests out of /etc/origin/node/pods. " +
-        "See docs/how-to/finish-a-retirement.md. It counts as unreachable for this reason: master-3.example.com: Timed out while waiting for handshake",
+        "with the old etcd endpoints, and its controllers would compete for the leader lease. If you must start it, disconnect it from the network first, " +
+        "move the static pod manifests out of /etc/origin/node/pods, and run `systemctl disable --now` for origin-node or atomic-openshift-node. " +
+        "See docs/how-to/finish-a-retirement.md#start-a-retired-host. It counts as unreachable for this reason: master-3.example.com: Timed out while waiting for handshake",
     ]);
   });
   it("shows the archive from which a CA is taken", () => {

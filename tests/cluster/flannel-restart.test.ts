@@ -20,7 +20,7 @@ import { nodeParts, probeOutput, removalPlanOf } from "../support/world.ts";
 
 const docker = "docker.service";
 
-const textOf = (problem: RestartVerdict["failed"]): string => explanationText({ summary: "", ...problem });
+const verdictText = (problem: RestartVerdict["failed"]): string => explanationText({ summary: "", ...problem });
 
 describe("the script", () => {
   let host: FakeShellHost;
@@ -78,7 +78,7 @@ esac`,
     const { failed, harm } = await runRestart();
     assert.equal(harm, undefined);
     assert.match(
-      textOf(failed),
+      verdictText(failed),
       /^The state of flanneld is failed\. docker\.service and all containers are still running\./,
     );
     assert.deepEqual(failed?.output, ["Job for flanneld.service failed."]);
@@ -88,7 +88,7 @@ esac`,
   it("does not restart flanneld if Restart=no cannot be set", async () => {
     host.file("deaf", "");
     assert.match(
-      textOf((await runRestart()).failed),
+      verdictText((await runRestart()).failed),
       /^flanneld was not restarted, because Restart=no could not be set/,
     );
     assert.equal(host.read("flanneld.service"), "100");
@@ -97,7 +97,7 @@ esac`,
   it("reports a disruption if docker was restarted anyway", async () => {
     host.file("old", "");
     assert.match(
-      textOf((await runRestart()).harm),
+      verdictText((await runRestart()).harm),
       /^docker\.service stopped unexpectedly .*journalctl -u flanneld -u docker/,
     );
   });
@@ -105,7 +105,7 @@ esac`,
   it("reports a disruption if the subnet changed, and does not restart docker", async () => {
     host.file("renumbers", "");
     assert.match(
-      textOf((await runRestart()).harm),
+      verdictText((await runRestart()).harm),
       /subnet from 10\.1\.3\.1\/24 to 10\.1\.9\.1\/24\. .*restart docker manually/,
     );
     assert.equal(host.read(docker), "200");
@@ -117,7 +117,7 @@ it("does not report success if the output lacks docker's state", () => {
   const silent = probeOutput({ before: flanneld(1), restart: ["", 0], after: flanneld(2) });
   for (const answer of ["", silent])
     assert.match(
-      textOf(evaluateFlannelRestart(answer, [docker]).harm),
+      verdictText(evaluateFlannelRestart(answer, [docker]).harm),
       /did not report whether docker\.service kept running/,
     );
 });

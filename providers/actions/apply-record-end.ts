@@ -40,11 +40,16 @@ export async function recordOnMasters(
   if (errors.length === masters.length)
     throw new ExplainedError({
       summary: "Could not record on any master that the change is finished.",
-      details: [`Writing ${masterPaths.finished} failed on every master.`, ...errors],
+      details: [
+        `The next run reads ${masterPaths.finished} to find out what is finished, but writing this file failed on every master.`,
+        ...errors,
+      ],
       fix: `Fix the cause, then run \`${pulumiCli("up")}\` again.`,
     });
   for (const error of errors)
-    log(`could not record the finished change on one master, but another master has recorded it: ${error}`);
+    log(
+      `one master could not record that the change is finished. No action is needed, because another master has recorded it. ${error}`,
+    );
 }
 
 export function recordEndWithWriter(

@@ -28,7 +28,7 @@ export async function withdrawEndpoint(context: StepContext, masterName: string)
     await run(apiHost, etcdMaster === undefined ? endpointScript : `${leaseScript}\n${endpointScript}`);
   } catch (error) {
     context.log(
-      `pods may still be sent to the API server on ${masterName} for up to 25 s after it stops: ${messageOf(error)}`,
+      `continuing, although requests from pods may fail for up to 25 s after the API server on ${masterName} stops. No action is needed. ${messageOf(error)}`,
     );
   }
 }

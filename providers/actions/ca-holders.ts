@@ -228,8 +228,13 @@ export function describeCaCopy({ host, path, archive, certificate: [hash] }: CaC
 /** If the hosts have different certificates for this CA, returns one message that lists every copy of the CA. */
 export function describeCaConflicts(holders: CaHolders): string[] {
   const conflict = findCaConflict(holders);
-  return conflict === undefined ? [] : [`${conflict.summary} Found: ${conflict.copies.join(", ")}.`];
+  return conflict === undefined
+    ? []
+    : [`${conflict.summary} ${caConflictFix} The copies are: ${conflict.copies.join("; ")}.`];
 }
+
+export const caConflictFix =
+  "Find out which copy this cluster uses, and move the copies that differ from it to another folder.";
 
 export function findCaConflict({ name, liveCopies }: CaHolders): { summary: string; copies: string[] } | undefined {
   const copies = liveCopies.filter(hasCertificateAndKey);
@@ -249,7 +254,9 @@ export function caDriftNotes(world: World, change: Change, storedHolders: unknow
     const wasQueried = host in eligibleCaHosts(change, name) && isReachable(world.hosts[host]);
     const isLost = wasQueried && !holders.liveCopies.some((copy) => copy.host === host && hasCertificateAndKey(copy));
     const location =
-      holders.holder === undefined ? "No configured host has this CA." : `This CA is now on ${holders.holder.host}.`;
+      holders.holder === undefined
+        ? "No other configured host has this CA, so restore it from a backup."
+        : `The newest copy of this CA is now on ${holders.holder.host}.`;
     return [
       ...(isLost ? [`${host} no longer has ${caDetails[name].what}. ${location}`] : []),
       ...describeCaConflicts(holders),

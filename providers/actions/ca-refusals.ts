@@ -34,7 +34,7 @@ function* handoverRefusals(world: World, change: Change, holders: CaHolders): Ge
       {
         summary: conflict.summary,
         details: conflict.copies.map((copy) => `- ${copy}`),
-        fix: "Find out which CA this cluster uses, and move the other copies to another folder.",
+        fix: caConflictFix,
       },
       { about: holders.name },
     );
@@ -73,15 +73,20 @@ export function refuseUntrustedCa(
     const hostsWithOtherCa = Object.keys(eligibleCaHosts(change, name)).flatMap((host) => {
       const facts = world.hosts[host];
       if (!isReachable(facts) || hasSameCertificate(copy.certificate, facts.trust[name])) return [];
-      return [`${host} (${facts.trust[name][0]?.slice(0, 12) ?? "file missing"})`];
+      return [
+        `- ${host}: ${facts.trust[name][0] === undefined ? "the file is missing" : `hash ${facts.trust[name][0].slice(0, 12)}`}`,
+      ];
     });
     if (hostsWithOtherCa.length === 0) return [];
     return new Refusal(
       "ca-untrusted",
       {
         summary: `The cluster does not trust the copy of ${text} from ${copy.host}.`,
-        details: `Found ${describeCaCopy(copy)}. Its certificate does not match ${trust} on ${hostsWithOtherCa.join(", ")}, so it probably belongs to another cluster.`,
-        fix: "Move the CA that does not belong to this cluster to another folder.",
+        details: [
+          `The copy is ${describeCaCopy(copy)}. It probably belongs to another cluster, because its certificate does not match ${trust} on these hosts:`,
+          ...hostsWithOtherCa,
+        ],
+        fix: "Check which CA belongs to this cluster, and move the wrong CA to another folder.",
       },
       { about: describeCaCopy(copy) },
     );
@@ -93,8 +98,8 @@ const refuseInvalidSerial = ({ name }: CaHolders, { host, path, serial }: CaCopy
     "ca-serial",
     {
       summary: `The CA serial number on ${host} is not a hexadecimal number.`,
-      details: `${host} is being retired and holds ${caDetails[name].what}. ${path} contains "${serial}", so it is not possible to tell which host has the newest copy of the CA.`,
-      fix: "Correct the serial number in that file, or move this copy of the CA to another folder.",
+      details: `${path} on ${host} contains "${serial}". ${host} is being retired, so the newest copy of ${caDetails[name].what} must be kept on a remaining host. The serial number shows which copy is the newest.`,
+      fix: `Correct the serial number in ${path}. If this copy of the CA is obsolete, move it to another folder instead.`,
     },
     { about: `${host} ${path}` },
   );
@@ -105,7 +110,7 @@ const refuseIncompleteCa = ({ name }: CaHolders, copy: CaCopy): Refusal =>
     {
       summary: `The CA on ${copy.host} is missing its ${copy.key ? "ca.crt" : "ca.key"}.`,
       details: `${copy.host} is being retired, and no other host has a complete copy of ${caDetails[name].what}. The incomplete copy is ${describeCaCopy(copy)}.`,
-      fix: "Restore the missing file from a backup.",
+      fix: `Restore the missing file on ${copy.host} from a backup.`,
     },
     { about: describeCaCopy(copy) },
   );
@@ -113,16 +118,16 @@ const refuseIncompleteCa = ({ name }: CaHolders, copy: CaCopy): Refusal =>
 function refuseUncopyableCa({ name }: CaHolders, copy: CaCopy): Refusal {
   const reason =
     copy.digest === "links"
-      ? "contains links or special files"
+      ? "contains links or special files, and only regular files and folders are copied"
       : copy.digest === "large"
-        ? "is larger than 64 MiB or has more than 5000 files"
+        ? "exceeds the limit of 64 MiB or 5000 files"
         : "could not be read completely";
   return new Refusal(
     "ca-not-copyable",
     {
       summary: `Cannot copy ${caDetails[name].what} from ${copy.host} automatically.`,
-      details: `${describeCaCopy(copy)} ${reason}.`,
-      fix: `Copy ${caDetails[name].copiedPaths} manually to the first remaining ${name === "etcd" ? "etcd host" : "master"}, then run \`${pulumiCli("up")}\` again.`,
+      details: `The CA must be copied to a remaining host, but ${describeCaCopy(copy)} ${reason}.`,
+      fix: `Copy ${caDetails[name].copiedPaths} manually to the first remaining host in the [${caDetails[name].group}] group of the Ansible inventory, then run \`${pulumiCli("up")}\` again.`,
     },
     { about: describeCaCopy(copy) },
   );

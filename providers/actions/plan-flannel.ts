@@ -13,7 +13,7 @@ export function flannelSteps(host: string, edit: Step | undefined, service: Serv
   const step = { do: "restart-flannel", host, title: "restart flanneld and verify that it is active" } as const;
   if (dependentUnits.length === 0) return [...edits, { ...step, commands: [unitCommand("restart", "flanneld")] }];
   const notes = [
-    `systemd would normally also restart ${dependentUnits.join(", ")}. This step restarts only flanneld, and verifies that the rest keeps running.`,
+    `This step restarts only flanneld. systemd would normally restart ${dependentUnits.join(", ")} too, but the step prevents that and verifies that nothing else was restarted.`,
   ];
   return [...edits, { ...step, spares: dependentUnits, commands: [flannelRestartCommand], notes }];
 }

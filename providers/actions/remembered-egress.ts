@@ -51,4 +51,4 @@ export function planEgressRestore(node: string, savedEgress: HostEgress, { subne
 }
 
 export const formatTakenIp = ({ ip, node }: EgressRestore["taken"][number]): string =>
-  escapeControls(`the egress IP ${ip} is not restored, because ${node} now uses it`);
+  escapeControls(`the former egress IP ${ip} is not assigned back, because the node ${node} now uses it`);

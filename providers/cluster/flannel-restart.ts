@@ -49,8 +49,8 @@ export function evaluateFlannelRestart(stdout: string, units: readonly string[])
   if (missingUnits.length > 0)
     return {
       harm: {
-        details: `flanneld was restarted, but the host did not report whether ${missingUnits.join(", ")} kept running.`,
-        fix: `Check this on the host. ${continueAdvice}`,
+        details: `flanneld was restarted, but systemd did not report whether ${missingUnits.join(", ")} kept running.`,
+        fix: `Run \`systemctl status ${missingUnits.join(" ")}\` on this host, and check that its containers are running. ${continueAdvice}`,
       },
     };
   const hasChanged = (unit: string) => !hasSameProperties(unitsBefore.get(unit), unitsAfter.get(unit));
@@ -66,8 +66,8 @@ export function evaluateFlannelRestart(stdout: string, units: readonly string[])
   if (oldSubnet !== "" && newSubnet !== "" && oldSubnet !== newSubnet)
     return {
       harm: {
-        details: `flannel changed the host's subnet from ${escapeControls(oldSubnet)} to ${escapeControls(newSubnet)}. Other hosts cannot reach this host's containers until you restart docker manually, which stops all of those containers.`,
-        fix: `Find out why the subnet changed. ${continueAdvice}`,
+        details: `flannel changed this host's subnet from ${escapeControls(oldSubnet)} to ${escapeControls(newSubnet)}. Other hosts cannot reach the containers on this host until docker is restarted.`,
+        fix: `Find out why the subnet changed. Restart docker on this host manually, which stops all of its containers. ${continueAdvice}`,
       },
     };
   const restartResult = sections.get("restart");
@@ -75,17 +75,23 @@ export function evaluateFlannelRestart(stdout: string, units: readonly string[])
   if (restartResult === undefined)
     return {
       failed: {
-        details: "flanneld was not restarted, because Restart=no could not be set temporarily on its systemd unit.",
+        details:
+          "To keep docker running, the restart needs the temporary setting Restart=no on flanneld's systemd unit. That setting could not be applied, so flanneld was left as it was.",
         output: outputOf("once"),
+        fix: `Check that /run/systemd/system on this host is writable and that \`systemctl daemon-reload\` works. Then run \`${pulumiCli("up")}\` again.`,
       },
     };
   const flannelState = unitsAfter.get("flanneld.service")?.get("ActiveState") ?? "unknown";
   if (restartResult.state === 0 && hasChanged("flanneld.service") && flannelState === "active") return {};
+  const stateText =
+    flannelState === "active"
+      ? "flanneld is active, but systemd did not confirm that it was restarted."
+      : `The state of flanneld is now "${escapeControls(flannelState)}".`;
   return {
     failed: {
-      details: `The state of flanneld is ${escapeControls(flannelState)}. ${units.join(", ")} and all containers are still running.`,
+      details: `${stateText} ${units.join(", ")} and all containers are still running.`,
       output: outputOf("restart"),
-      fix: "Check `journalctl -u flanneld`. Repair flanneld before docker is restarted, because docker cannot start without it.",
+      fix: `Do not restart docker on this host yet, because docker cannot start without flanneld. Find the cause with \`journalctl -u flanneld\`, repair flanneld, then run \`${pulumiCli("up")}\` again.`,
     },
   };
 }

@@ -102,27 +102,29 @@ export const namespacedName = ({ namespace, name }: { readonly namespace: string
 
 export const listFirstFive = (items: readonly string[]): string => truncatedList(items, 5);
 
-/** Formats a PDB as `demo/web (minAvailable 2) allows 0 disruptions, as 2 of 2 pods are healthy and it requires 2`. */
+/** Formats a PDB as `demo/web (minAvailable 2) allows 0 disruptions, with 2 of 2 pods healthy and 2 required`. */
 export function describePdb(pdb: Pdb): string {
   const { allowed, healthy, desired, expected, rule } = pdb;
   const disruptions = allowed === 1 ? "1 disruption" : `${allowed} disruptions`;
-  return `${namespacedName(pdb)}${rule === "" ? "" : ` (${rule})`} allows ${disruptions}, as ${healthy} of ${expected} pods are healthy and it requires ${desired}`;
+  return `${namespacedName(pdb)}${rule === "" ? "" : ` (${rule})`} allows ${disruptions}, with ${healthy} of ${expected} ${expected === 1 ? "pod" : "pods"} healthy and ${desired} required`;
 }
 
 export function describeRemainingPods(node: string, pods: readonly PodFacts[], facts: PdbFacts | Unknown): string {
   if ("unknown" in facts) {
     const names = pods.filter(isEvictable).map(namespacedName);
-    return `${listFirstFive(names)}. Could not query the PDBs: ${facts.unknown}`;
+    return `${listFirstFive(names)}. Could not check whether a PDB blocks the eviction: ${facts.unknown}`;
   }
   const { moves } = dryRunDrain(node, pods, facts);
-  return listFirstFive(moves.map((move) => `${namespacedName(move.pod)} (${reasonPodRemains(move)})`));
+  const shownPods = moves.slice(0, 5).map((move) => `${namespacedName(move.pod)}, ${reasonPodRemains(move)}`);
+  const omittedCount = moves.length - shownPods.length;
+  return [...shownPods, ...(omittedCount > 0 ? [`and ${omittedCount} more`] : [])].join("; ");
 }
 
 function reasonPodRemains({ budgets, ending }: MovingPod): string {
-  if (ending) return "still terminating";
-  if (budgets === undefined) return "its labels could not be read, so its PDBs are unknown";
+  if (ending) return "which is still terminating";
+  if (budgets === undefined) return "whose labels could not be read to find its PDBs";
   if (budgets.length > 1)
-    return `the PDBs ${budgets.map(namespacedName).join(" and ")} select it, and a pod with several PDBs can never be evicted`;
+    return `which can never be evicted, because more than one PDB selects it (${budgets.map(namespacedName).join(" and ")})`;
   const [pdb] = budgets;
-  return pdb === undefined ? "no PDB selects it" : `the PDB ${describePdb(pdb)}`;
+  return pdb === undefined ? "which no PDB protects" : `whose PDB ${describePdb(pdb)}`;
 }

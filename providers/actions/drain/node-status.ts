@@ -40,13 +40,13 @@ function countServerLines(world: World, change: Change, balancer: string, node: 
   return undefinedIfRefused(() => hostServerEntries(facts.config, identityAtBalancer(facts, node, change)).length);
 }
 
-/** Returns text such as `out of the pools of lb-0, lb-1 and unschedulable`, or "" for a host in full service. */
+/** Returns text such as `unschedulable and out of the pools of lb-0, lb-1`, or "" for a host in full service. */
 export function describeNodeStatus({ out, unanswered, unschedulable }: NodeServiceStatus): string {
   const text = [
-    ...(out.length > 0 ? [`out of the pools of ${out.join(", ")}`] : []),
     ...(unschedulable ? ["unschedulable"] : []),
+    ...(out.length > 0 ? [`out of the pools of ${out.join(", ")}`] : []),
   ].join(" and ");
   if (unanswered.length === 0) return text;
-  const unknownText = `in an unknown state on ${unanswered.join(", ")}, which could not be queried`;
+  const unknownText = `possibly out of the pools of ${unanswered.join(", ")}, which could not be queried`;
   return text === "" ? unknownText : `${text}, and ${unknownText}`;
 }

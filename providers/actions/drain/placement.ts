@@ -69,7 +69,7 @@ export function placePods(
   const unplacedPods = sortedPods.flatMap((pod): UnplacedPod[] => {
     const volumeTerms = pod.volumes.claims.map(({ name }) => affinityByClaim.get(name) ?? []);
     const host = pod.pinned
-      ? "its pod template pins it to its current host with nodeName"
+      ? "nodeName in the pod template allows only the current node"
       : chooseHost(pod, volumeTerms, hosts, placedPods);
     if (typeof host === "string") return [{ pod, why: host }];
     assignPod(host, pod);
@@ -113,22 +113,28 @@ function chooseHost(
     takenDomains.every(({ by, values }) => !node.labels.has(by) || !values.has(node.labels.get(by) ?? ""));
   const wantedLabels = [...pod.selector].map((label) => label.join("=")).join(", ");
   const rules: readonly (readonly [why: string, fits: (host: CandidateHost) => boolean])[] = [
-    ["no remaining host is Ready and schedulable", () => true],
-    [`no remaining host matches its node selector ${wantedLabels}`, ({ node }) => hasLabels(node, pod.selector)],
-    ["no remaining host matches its node affinity", ({ node }) => matchesNodeLabels(pod, node)],
+    ["no remaining node is Ready and schedulable", () => true],
+    [`no remaining node matches the node selector ${wantedLabels}`, ({ node }) => hasLabels(node, pod.selector)],
+    ["no remaining node matches the pod's node affinity", ({ node }) => matchesNodeLabels(pod, node)],
     [
-      "no remaining host matches the node affinity of its volume",
+      "no remaining node matches the node affinity of the pod's volume",
       ({ node }) => volumeTerms.every((terms) => matchesNodeAffinity(terms, node)),
     ],
-    ["every matching host has a taint that it does not tolerate", ({ node }) => toleratesTaints(pod, node)],
+    ["every eligible node has a taint that the pod does not tolerate", ({ node }) => toleratesTaints(pod, node)],
     [
-      `its host ports (${pod.hostPorts.join(", ")}) are in use on every matching host`,
+      `a required host port (${pod.hostPorts.join(", ")}) is already in use on every eligible node`,
       ({ ports }) => !pod.hostPorts.some((port) => ports.has(port)),
     ],
-    ["its pod anti-affinity excludes every matching host", meetsAntiAffinity],
-    ["every matching host has reached its maximum number of pods", (host) => host.pods >= 1],
-    [`no matching host has ${formatCpu(cpu)} free`, (host) => cpu === 0 || host.cpu + cpuTolerance >= cpu],
-    [`no matching host has ${formatMemory(memory)} of memory free`, (host) => memory === 0 || host.memory >= memory],
+    ["pod anti-affinity excludes every eligible node", meetsAntiAffinity],
+    ["every eligible node has reached its maximum number of pods", (host) => host.pods >= 1],
+    [
+      `no eligible node has the requested ${formatCpu(cpu)} free`,
+      (host) => cpu === 0 || host.cpu + cpuTolerance >= cpu,
+    ],
+    [
+      `no eligible node has the requested ${formatMemory(memory)} of memory free`,
+      (host) => memory === 0 || host.memory >= memory,
+    ],
   ];
   let candidates = hosts;
   for (const [reason, fits] of rules) {

@@ -60,7 +60,7 @@ export async function drainServers(
     });
   if (openCount !== "0")
     context.log(
-      `${name}: stopped waiting with ${describeOpenCount(openCount)} to ${what} still open, which the API server will close itself`,
+      `${name}: continuing with ${describeOpenCount(openCount)} to ${what} still open. No action is needed: open connections close when the API server stops`,
     );
 }
 const describeOpenCount = (count: string): string =>
@@ -81,6 +81,6 @@ export async function undrainServers(
     .catch((error: unknown) => error);
   if (result instanceof Error)
     context.log(
-      `${name}: could not re-enable the drained haproxy servers, so run \`${pulumiCli("up")}\` again. Cause: ${result.message}`,
+      `${name}: the drained haproxy servers could not be re-enabled and may get no traffic. Run \`${pulumiCli("up")}\` again. ${result.message}`,
     );
 }

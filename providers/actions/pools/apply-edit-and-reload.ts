@@ -36,6 +36,13 @@ interface DroppedServers {
   readonly loaded?: () => void;
 }
 
+/** haproxy did not reload, rejected a command, or failed its verification. */
+class HaproxyError extends ExplainedError {}
+
+/** Quotes a failure without its generic fix, because the error about the rollback has its own. */
+const reasonOf = (error: unknown): string =>
+  error instanceof HaproxyError ? explanationText({ ...error.explanation, fix: undefined }) : messageOf(error);
+
 /** Edits haproxy's files and reloads it. On failure, restores the old files and throws an error that says so. */
 export async function editAndReload(
   context: StepContext,
@@ -64,15 +71,11 @@ export async function editAndReload(
     }
     // If Pulumi has exited or the lock is lost, do not roll back. The next run continues from the files as they are.
     await requireChangeAllowed(context);
-    const reason = messageOf(error);
-    context.log(`${name}: the haproxy change failed, restoring the old configuration: ${reason}`);
+    const reason = reasonOf(error);
+    context.log(`${name}: restoring the old haproxy configuration, because the change failed. ${reason}`);
     const rollback = await restoreOldFiles(context, name, facts, appliedEdits, removal);
     const savedPaths = appliedEdits.map(({ before }) => savedCopyPath(context, before.path)).join(", ");
-    const details = [
-      `The change failed with this error: ${reason}`,
-      ...rollback.details,
-      `The old configuration is saved in ${savedPaths}.`,
-    ];
+    const details = [reason, ...rollback.details, `A copy of the old configuration is in ${savedPaths} on ${name}.`];
     throw new ExplainedError({ ...rollback, details }, { cause: error });
   }
 }
@@ -119,15 +122,19 @@ export async function loadAndVerify(
     ok: [0, ...Object.values(balancerExitCodes)],
   });
   if (code === 0) return;
-  throw new ExplainedError({ summary: describeFailure(name, code), details: formatHaproxyOutput(stdout) });
+  throw new HaproxyError({
+    summary: describeFailure(name, code),
+    details: formatHaproxyOutput(stdout),
+    fix: `Check haproxy on ${name} and fix the cause, then run \`${pulumiCli("up")}\` again.`,
+  });
 }
 
 function describeFailure(name: string, exitCode: number | null): string {
   if (exitCode === balancerExitCodes.unproved)
-    return `haproxy on ${name} did not reach the expected state within ${verifySeconds} s.`;
+    return `haproxy on ${name} still failed its verification after ${verifySeconds} s.`;
   return exitCode === balancerExitCodes.reload
     ? `Could not reload haproxy on ${name}.`
-    : `haproxy on ${name} rejected a runtime command.`;
+    : `haproxy on ${name} rejected a command on its admin socket.`;
 }
 
 /** Rolls back the edits of haproxy's files, and returns a description of the state in which haproxy is left. */
@@ -146,7 +153,7 @@ async function restoreOldFiles(
       await undrainServers(context, name, facts, drained);
       return {
         summary: `The haproxy change on ${name} failed, and was not rolled back.`,
-        details: [`Someone else has changed ${path} since this run edited it, so the file was left as it is.`],
+        details: [`${path} was not restored, because someone else has changed it since this run edited it.`],
         fix: `Review ${path} on ${name}, then run \`${pulumiCli("up")}\` again.`,
       };
     }
@@ -165,15 +172,15 @@ async function restoreOldFiles(
       fix: `Fix the cause, then run \`${pulumiCli("up")}\` again.`,
     };
   } catch (error) {
-    const reason = messageOf(error);
+    const reason = reasonOf(error);
     await undrainServers(context, name, facts, drained);
     const liveState = await loadAndVerify(context, name, facts, wanted, "look").then(
-      () => "haproxy is still running as before. This was verified.",
-      (cause: unknown) => `The running haproxy could not be verified either: ${messageOf(cause)}`,
+      () => "A final check shows that haproxy is still running as it did before the change.",
+      (cause: unknown) => `A final check of the running haproxy also failed. ${reasonOf(cause)}`,
     );
     return {
-      summary: `The haproxy change on ${name} failed, and so did the reload after the rollback.`,
-      details: [`The old files were restored, but loading them failed: ${reason}`, liveState],
+      summary: `The haproxy change on ${name} failed, and reloading the old configuration failed too.`,
+      details: [`The old files were then restored, but could not be loaded. ${reason}`, liveState],
       fix: `Check haproxy on ${name}, then run \`${pulumiCli("up")}\` again.`,
     };
   }

@@ -35,7 +35,7 @@ export async function queryBalancer(context: StepContext, name: string): Promise
   if (facts.config.files.length === 0)
     throw new ExplainedError({
       summary: `Could not read the haproxy configuration on ${name}.`,
-      details: facts.filesOutput,
+      details: `Reason: ${facts.filesOutput}`,
       fix: `Check the haproxy configuration files on ${name}, then run \`${pulumiCli("up")}\` again.`,
     });
   return facts;
@@ -59,7 +59,10 @@ export async function waitForOthersUp(
   let statRows = facts.stats;
   await pollUntilDone(
     context,
-    `each affected backend on ${name} has another server that is UP`,
+    {
+      what: `another server is UP on ${name} to take over the traffic`,
+      fix: `Find out why haproxy on ${name} does not report the other servers of the backend as UP. Fix that, then run \`${pulumiCli("up")}\` again.`,
+    },
     verifySeconds,
     async () => {
       const isDown = (server: PoolServer) =>

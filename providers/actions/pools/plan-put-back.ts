@@ -66,9 +66,10 @@ function reasonLinesMissing(
     if (error instanceof Refusal) return error.message;
     throw error;
   }
-  if (!isReachable(facts)) return `Could not check whether the API server on ${host.name} is ready.`;
+  if (!isReachable(facts))
+    return `${host.name} could not be queried, so it is not known whether its API server is ready.`;
   const { ready, asked, seen } = facts.readiness;
   return ready
     ? `There is no record of where the server lines of ${host.name} were in the haproxy configuration.`
-    : `The API server on ${host.name} is not ready (${asked}: ${seen}).`;
+    : `The API server on ${host.name} is not ready: a request to ${asked} got ${seen}.`;
 }

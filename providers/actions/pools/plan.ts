@@ -95,7 +95,7 @@ function refuseUnresolvedNames(facts: BalancerFacts, change: Change): void {
         "server-name-unresolved",
         {
           summary: `The haproxy server address ${entry.address} does not resolve on the load balancer.`,
-          details: `${entry.file} line ${entry.line} (${entry.section}) uses this address. It may refer to ${name}, which is being retired, so it is unclear whether the line must be removed.`,
+          details: `Line ${entry.line} of ${entry.file} uses this address in ${entry.section}. If the address belongs to ${name}, which is being retired, the line must be removed. That cannot be checked until the address resolves.`,
           fix: "Make the host name resolve on the load balancer, or replace it with an IP address in that line.",
         },
         { about: `${entry.file} line ${entry.line}` },
@@ -116,8 +116,8 @@ function refuseSharedNames(facts: BalancerFacts, change: Change): void {
         "server-name-shared",
         {
           summary: `The haproxy server address ${written} refers to ${name} and to other hosts.`,
-          details: `${file} line ${line} (${section}) uses this address, which the load balancer resolves to ${ips.join(" and ")}. Removing the line would also remove the other hosts, and keeping it would still send traffic to ${name}.`,
-          fix: `Replace the line with one server line for each IP address. Or remove the address of ${name} from that DNS name.`,
+          details: `Line ${line} of ${file} uses this address in ${section}. The load balancer resolves it to ${ips.join(" and ")}. Removing the line would also remove the other hosts, and keeping the line would still send traffic to ${name}, which is being retired.`,
+          fix: `Replace the line with one server line for each IP address. Or remove the IP address of ${name} from the DNS record of ${addressPart(written)}.`,
         },
         { about: `${file} line ${line}` },
       );
@@ -176,7 +176,7 @@ function balanceSteps(
   const newConfig = back.reduce((current, name) => restoreLostLines(current, facts, knownLines, name, change), config);
   const edits = configFileEdits(facts, newConfig);
   if (edits.length === 0 && !hasStaleServers(facts)) return [];
-  const waitComment = `# wait up to ${drainLimits(settings).seconds} s for the connections to ${peers.join(", ")} to close (any others close when the API server stops)`;
+  const waitComment = `# wait up to ${drainLimits(settings).seconds} s for the connections to ${peers.join(", ")} to close; connections that stay open are closed when the API server stops`;
   const waitComments = peers.length === 0 ? [] : [waitComment];
   return [
     {
@@ -213,10 +213,10 @@ function balanceTitle(
   { added, takesOut, back }: Readonly<Record<"added" | "takesOut" | "back", readonly string[]>>,
 ): string {
   const reloadText = `${restart ? "restart" : "reload"} ${service}`;
-  if (!edits) return `${reloadText}, which has not loaded the last edit of its configuration`;
+  if (!edits) return `${reloadText}, because it is still running with an older version of its configuration`;
   const lines = describeListEdit({ added, dropped: takesOut }, "the pools");
   const restoreText = back.length > 0 ? `restore the missing server lines of ${back.join(", ")}` : "";
-  const verification = `verify that ${added.length > 0 ? "all new and remaining" : "the other"} servers are UP`;
+  const verification = `verify that ${added.length > 0 ? "all new and remaining" : "the remaining"} servers are UP`;
   return [lines, restoreText, reloadText, verification].filter((part) => part !== "").join(", ");
 }
 

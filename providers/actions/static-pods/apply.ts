@@ -57,7 +57,11 @@ export async function waitForPort(
       ? { done: true }
       : { seen: isOpen ? "a process is still listening" : "no process is listening" };
   };
-  await pollUntilDone(context, `port ${port} on ${name} is ${state}`, 120, check, fastPollSeconds);
+  const fix =
+    state === "closed"
+      ? `Run \`ss -ltnp\` on ${name} to see which process listens on port ${port}, and check that the node service is running. Then run \`${pulumiCli("up")}\` again.`
+      : `Check the node service and the logs of the static pods on ${name}, then run \`${pulumiCli("up")}\` again.`;
+  await pollUntilDone(context, { what: `port ${port} on ${name} is ${state}`, fix }, 120, check, fastPollSeconds);
 }
 
 /** Stops a static pod. If `step.lease` is set, also waits until other masters hold the controllers' leases. */
@@ -69,7 +73,10 @@ export async function stopStaticPod(context: StepContext, step: Step<"disable-ma
   if (!step.lease) return;
   const holderNames = await pollUntilDone(
     context,
-    "the remaining masters hold the controllers' leader leases",
+    {
+      what: "the remaining masters hold the controllers' leader leases",
+      fix: `Check the controllers on the remaining masters with \`${masterLogsCommand("controllers")}\`, then run \`${pulumiCli("up")}\` again.`,
+    },
     120,
     async () => {
       const leases = await queryLeases(context);

@@ -101,19 +101,17 @@ const pdbSchema = z.object({
 export function parsePdbFacts(stdout: string, nodes: readonly string[]): PdbFacts | Unknown {
   const sections = parseFramedOutput(stdout);
   const pdbList = parseJsonPart(sections.get("budgets"), z.object({ items: z.array(pdbSchema) }));
-  if ("unknown" in pdbList) return { unknown: `listing PodDisruptionBudgets failed: ${pdbList.unknown}` };
+  if ("unknown" in pdbList) return pdbList;
   const pods = new Map<string, ReadonlyMap<string, PodLabels>>();
   for (const node of nodes) {
     const rows = parseRowsPart(sections.get(`pods:${node}`), parsePodLabels);
-    if ("unknown" in rows) return { unknown: `listing the pods on ${node} failed: ${rows.unknown}` };
+    if ("unknown" in rows) return { unknown: `\`oc get pods\` for ${node}: ${rows.unknown}` };
     pods.set(node, new Map(rows));
   }
   const facts = { budgets: pdbList.items.map(toPdb), pods };
   if (!sections.has("jobs")) return facts;
   const jobs = parseRowsPart(sections.get("jobs"), (row) => (isFinishedJob(row) ? [] : [objectKey(row)]));
-  return "unknown" in jobs
-    ? { unknown: `listing Jobs failed: ${jobs.unknown}` }
-    : { ...facts, jobs: new Set(jobs.flat()) };
+  return "unknown" in jobs ? { unknown: `\`oc get jobs\`: ${jobs.unknown}` } : { ...facts, jobs: new Set(jobs.flat()) };
 }
 
 function toPdb({ apiVersion, metadata, spec, status }: z.infer<typeof pdbSchema>): Pdb {

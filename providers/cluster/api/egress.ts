@@ -50,7 +50,7 @@ export function parseEgress(stdout: string): EgressFacts | Unknown {
   const section = parseFramedOutput(stdout).get("egress");
   if (section === undefined) return { unknown: "no response" };
   const list = parseJsonPart(section, z.object({ items: z.array(egressObjectSchema) }));
-  if ("unknown" in list) return { unknown: `listing HostSubnets and NetNamespaces failed: ${list.unknown}` };
+  if ("unknown" in list) return { unknown: `\`oc get hostsubnets,netnamespaces\`: ${list.unknown}` };
   return {
     subnets: list.items.flatMap(({ kind, metadata, ...rest }) =>
       kind === "HostSubnet" ? { ...metadata, ...rest } : [],

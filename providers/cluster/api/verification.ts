@@ -80,7 +80,7 @@ export function parseVerificationFacts(stdout: string): VerificationFacts {
     nodes: "unknown" in nodes ? [] : nodes,
     leases: parseRenewals(sections),
     pending: "unknown" in pendingPods ? [] : pendingPods,
-    unknown: Object.entries({ nodes, pending: pendingPods }).flatMap(([name, list]) =>
+    unknown: Object.entries({ nodes, "pending pods": pendingPods }).flatMap(([name, list]) =>
       "unknown" in list ? [`${name}: ${list.unknown}`] : [],
     ),
   };

@@ -96,7 +96,7 @@ const configFileNumbers = (sections: ReadonlyMap<string, OutputPart>): number[] 
 
 function describeUnreadableFile(state: OutputPart["state"] | undefined): string {
   if (state === "absent") return "does not exist";
-  return state === "large" ? "is over the limit of 4 MiB per file or 64 files" : "is not a readable file";
+  return state === "large" ? "is larger than the supported 4 MiB" : "is not a readable file";
 }
 
 /** Returns haproxy's configuration files. Returns none if haproxy does not load `path`, as edits would do nothing. */
@@ -116,12 +116,15 @@ function parseConfigFiles(
   if (unreadableFile !== undefined)
     return {
       files: [],
-      filesOutput: `${unreadableFile.written} ${describeUnreadableFile(unreadableFile.part?.state)}`,
+      filesOutput:
+        loadedFiles.length > maxConfigFiles
+          ? `haproxy loads more than the supported ${maxConfigFiles} configuration files`
+          : `${unreadableFile.written} ${describeUnreadableFile(unreadableFile.part?.state)}`,
     };
   if (!isConfiguredPathLoaded && path !== loadedFiles[0]?.written)
     return {
       files: [],
-      filesOutput: `the running haproxy uses ${loadedFiles.map(({ written }) => written).join(" and ")} instead`,
+      filesOutput: `the running haproxy loads ${loadedFiles.map(({ written }) => written).join(" and ")}, not ${path}`,
     };
   return { files: loadedFiles.flatMap(({ part, written }) => fileFromPart(part, written) ?? []), filesOutput: "" };
 }

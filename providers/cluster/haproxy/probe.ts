@@ -73,13 +73,15 @@ END
 options=$(printf '%s\\n' "$@")
 `;
 
+export const maxConfigFiles = 64;
+
 /** Prints each configuration file with its real path, modification time, and the time of its last `.before-*` copy. */
 const configFilesShell = `
 at=0
 while IFS= read -r f; do
   [ -n "$f" ] || continue
   at=$((at + 1))
-  if [ $at -gt 64 ]; then value "path:$at" "the 65th file"; frame "config:$at" large; break; fi
+  if [ $at -gt ${maxConfigFiles} ]; then value "path:$at" "the ${maxConfigFiles + 1}th file"; frame "config:$at" large; break; fi
    set -- "$@" -f "$f"
   value "path:$at" "$f"
   part "real:$at" readlink -f -- "$f"

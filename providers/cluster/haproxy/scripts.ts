@@ -145,7 +145,7 @@ ${
   }${standbyCheckShell(options)}  answer=$(through)
   case $answer in *"
 ok
-200") ;; *) printf '%s\\n' "the API is not ready through ${options.api}: /$(printf '%s' "$answer" | head -n 1) returned HTTP $(printf '%s' "$answer" | tail -n 1)" ;; esac
+200") ;; *) printf '%s\\n' "the API is not ready through the load balancer at ${options.api}: /$(printf '%s' "$answer" | head -n 1) returned HTTP $(printf '%s' "$answer" | tail -n 1)" ;; esac
 }
 end=$(( $(date +%s) + ${options.seconds} ))
 while :; do

@@ -9,7 +9,7 @@ import { parseFramedOutput, withFramedOutput } from "./framed-output.ts";
 export interface HostsFileFacts {
   /** The host's /etc/hosts. Its text is empty if the host has no such file. */
   readonly file: FileFacts;
-  /** The reason why the file must not be edited, such as `cloud-init manages it`. */
+  /** The reason why the file must not be edited, such as `cloud-init manages /etc/hosts`. */
   readonly readOnly?: string;
   /** Set if this program is running on that host, and so needs its /etc/hosts to resolve names. */
   readonly isThisMachine?: true;
@@ -35,10 +35,10 @@ export interface RestorableHostsFile extends HostsFileFacts {
 }
 
 const readOnlyReasons: Readonly<Record<string, string>> = {
-  "cloud-init": "cloud-init manages it",
-  puppet: "Puppet manages it",
-  mount: "it is a mount point",
-  immutable: "it has the immutable attribute (chattr +i)",
+  "cloud-init": "cloud-init manages /etc/hosts",
+  puppet: "Puppet manages /etc/hosts",
+  mount: "/etc/hosts is a mount point",
+  immutable: "/etc/hosts has the immutable attribute (chattr +i)",
 };
 
 /**
@@ -74,7 +74,7 @@ const managerCommentPatterns: readonly (readonly [comment: RegExp, manager: stri
 export function findManagerComment(text: string): string | undefined {
   const comments = text.split("\n").filter((line) => line.trimStart().startsWith("#"));
   const [, manager] = managerCommentPatterns.find(([pattern]) => comments.some((line) => pattern.test(line))) ?? [];
-  return manager && `a comment in it says that ${manager} manages it`;
+  return manager && `a comment in /etc/hosts says that ${manager} manages the file`;
 }
 
 export function parseHostsFileFacts(stdout: string, localMachineId = ""): HostsFileFacts | Unreachable {
@@ -83,7 +83,7 @@ export function parseHostsFileFacts(stdout: string, localMachineId = ""): HostsF
   if (hostsSection === undefined || !sections.has("owner")) return { unreachable: "the command output was truncated" };
   const path = /^\/[\x21-\x7e]{1,400}$/.test(resolvedPath) ? resolvedPath : hostsFilePath;
   const file = fileFromPart(hostsSection, path) ?? { path, text: "", sha256: "" };
-  const readError = hostsSection.state === "large" ? "it is larger than 4 MiB" : "it cannot be read";
+  const readError = hostsSection.state === "large" ? "/etc/hosts is larger than 4 MiB" : "/etc/hosts cannot be read";
   const reasonCode = trimmedText(sections.get("owner"));
   const readOnly =
     hostsSection.state !== 0 && hostsSection.state !== "absent"

@@ -48,7 +48,7 @@ export function installEtcdCaShell(options: IncomingCaArchive & { folder: string
     digestShell,
     unpackShell(options),
     sh`new=$scratch/unpacked/${options.root}
-[ "$(tree "$new")" = ${options.digest} ] || die "the copied CA files do not have the expected checksum. The CA may have changed since the plan was made."`,
+[ "$(tree "$new")" = ${options.digest} ] || die "the copied CA files do not have the expected checksum. The CA may have changed since the plan was made, so run the command again."`,
     signingRequestShell,
     etcdSigningTestShell,
     sh`flush_unpacked
@@ -69,7 +69,7 @@ export function installSerialShell(options: IncomingCaArchive & { folder: string
     digestShell,
     unpackShell(options),
     sh`new=$scratch/unpacked/${options.root}/ca.serial.txt
-[ -f "$new" ] && [ "$(sum "$new")" = ${options.digest} ] || die "the copied ca.serial.txt does not have the expected checksum. The serial number may have changed since the plan was made."`,
+[ -f "$new" ] && [ "$(sum "$new")" = ${options.digest} ] || die "the copied ca.serial.txt does not have the expected checksum. The serial number may have changed since the plan was made, so run the command again."`,
     signingRequestShell,
     serialSigningTestShell,
     sh`flush_unpacked

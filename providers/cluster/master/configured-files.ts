@@ -108,7 +108,7 @@ interface ComparedItem {
 export const comparedItems = {
   "front-proxy-ca": { title: "the front-proxy CA", harm: "aggregated APIs, such as metrics, reject requests" },
   "service-signer": { title: "the service signer CA", harm: "the serving certificates of Services are not trusted" },
-  "ca-bundle": { title: "the CA bundle", harm: "pods get a CA bundle in which a current CA is missing" },
+  "ca-bundle": { title: "the CA bundle", harm: "pods get a CA bundle that lacks a CA that is in use" },
   "service-account-keys": { title: "the service account keys", harm: "service account tokens are rejected" },
   "session-secrets": { title: "the session secrets", harm: "logins through a load balancer fail" },
   "encryption-config": { title: "the encryption configuration", harm: "Secrets cannot be decrypted" },

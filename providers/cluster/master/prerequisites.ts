@@ -66,7 +66,8 @@ export function parseMissingSoftware(stdout: string, packageList: string, images
   const parts = parseFramedOutput(stdout);
   if (!parts.has("images"))
     throw new Refusal("output-unparsable", {
-      summary: "The host returned an incomplete list of its packages and images.",
+      summary: "The new machine returned an incomplete list of its packages and images.",
+      fix: "Run the command again.",
     });
   const installedNames = new Set(
     parsePackages(partLines(parts.get("packages"))).flatMap(({ name, versionedName }) => [name, versionedName]),

@@ -65,8 +65,8 @@ export function planDifferences(approved: PlanDocument, current: PlanDocument): 
   const [before, after] = [planLines(approved), planLines(current)];
   const all = [
     ...(approved.title === current.title ? [] : [`approved: ${approved.title}`, `current:  ${current.title}`]),
-    ...[...before].filter((line) => !after.has(line)).map((line) => `removed: ${line}`),
-    ...[...after].filter((line) => !before.has(line)).map((line) => `added: ${line}`),
+    ...[...before].filter((line) => !after.has(line)).map((line) => `no longer in the plan: ${line}`),
+    ...[...after].filter((line) => !before.has(line)).map((line) => `new in the plan: ${line}`),
   ];
   return all.length <= maxDifferences
     ? all

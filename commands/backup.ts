@@ -38,12 +38,15 @@ export async function backupCommand(args: readonly string[]): Promise<number> {
     if (troubles.length > 0)
       throw new ExplainedError({
         summary: "The backup finished with errors.",
-        details: [...troubles, `Backup set ${set} in ${session.archive} contains ${describeBackups(done)}.`],
+        details: [
+          ...troubles,
+          `Despite these errors, backup set ${set} in ${session.archive} contains ${describeBackups(done)}.`,
+        ],
         fix: `Fix these errors, then run \`${cliCommand("backup")}\` again.`,
       });
     if (!options.quiet)
       console.log(
-        `Backup set ${set} is verified, on the hosts and in ${session.archive}.\nIt contains ${describeBackups(done)}.`,
+        `Created and verified backup set ${set}. It is stored on the hosts and in ${session.archive}.\nThe set contains ${describeBackups(done)}.`,
       );
     return 0;
   } finally {

@@ -91,7 +91,7 @@ export const pulumiCommandHelp = {
   "stack history": {
     what: "List the stack's updates: who changed what, and when",
     description: [
-      'Each update has a message that describes the change, such as "adopt …", "retire …" or "bring back …" (restore). If no host was added or removed, the message is "keep the masters as they are".',
+      'Each update has a message that describes the change, such as "adopt …" (start managing existing hosts), "retire …" or "bring back …" (restore a retired master). If no host was added or removed, the message is "keep the masters as they are".',
       "If you run Pulumi directly instead of through this program, the message is the subject of the last git commit.",
     ],
     usage: "[--json] [--stack <name>]",
@@ -138,9 +138,9 @@ const ownCommandHelp = {
   init: {
     what: "Create a project from an Ansible inventory",
     description: [
-      "Writes Pulumi.<stack>.yaml, Pulumi.yaml, index.js and .gitignore, but never overwrites a file. It also writes known_hosts if SSH does not know all host keys, and creates state/ unless you are logged in to a Pulumi backend.",
+      "Writes Pulumi.<stack>.yaml, Pulumi.yaml, index.js and .gitignore, but never overwrites a file. If SSH does not know all host keys yet, they are saved in ./known_hosts. Unless you are logged in to a Pulumi backend, the folder state/ is created for the Pulumi state.",
       "The SSH settings are imported from the inventory, host_vars and group_vars, or else from the ANSIBLE_* environment variables and ansible.cfg. A single bastion is imported from ProxyJump, -J or `ProxyCommand ssh -W` in Ansible's SSH arguments. `ssh.config` is set if the connection needs ~/.ssh/config or a file given with `ssh -F`.",
-      "A host's address is the first of these that is available: its address in the `kubernetes` Service, its openshift_ip, the address of its Node, or its address that is closest to the masters' network.",
+      "Each host is configured with the first of these addresses that is available: its address in the `kubernetes` Service, its openshift_ip, the address of its Node, or its address that is closest to the masters' network.",
     ],
     usage: "[--inventory <path>] [--stack <name>]\n    [--user <name>] [--key <file>] [--yes] [--cwd <folder>]",
     options: {
@@ -172,7 +172,7 @@ const ownCommandHelp = {
     usage: `[--html | --json] [--output <file>]\n    ${stackUsage}`,
     options: { ...formatHelp, ...stackHelp() },
     exitStatus: {
-      0: "Any one of the masters can be retired, possibly after you accept a risk.",
+      0: "You can retire any one master, possibly after you accept a risk.",
       1: "A problem must be fixed first, or the cluster could not be checked.",
     },
     example: "--html --output doctor.html",
@@ -189,7 +189,7 @@ const ownCommandHelp = {
       "--html": "Print a self-contained HTML page. On paper, all its sections are expanded.",
       "--markdown": "Print Markdown, for example for a ticket. This is the default.",
       "--json":
-        "Print JSON. `goingBack` explains how to undo the change, `restoreFrom` identifies the part that removes an etcd member, and `cluster.mastersReturn` lists the masters to restore.",
+        "Print JSON. The field `goingBack` explains how to undo the change, `restoreFrom` is the number of the plan's row that removes an etcd member, and `cluster.mastersReturn` lists the masters to restore.",
       "--schema": "Print the JSON Schema of the --json output, without running a preview.",
       ...outputHelp,
       ...pulumiStackHelp,
@@ -203,7 +203,7 @@ const ownCommandHelp = {
     what: "List the manual steps that remain for retired hosts",
     description: [
       "Checks the hosts again each time, so a step disappears from the list once you have done it. Nothing is changed on the hosts.",
-      "If the SSH host key or the machine id at a retired host's address has changed, no further command is run there.",
+      "If the SSH host key or the machine id at a retired host's address has changed, the address may now belong to a different machine, so that host is not checked further.",
     ],
     usage: `[<host>…] [--html | --json] [--output <file>]\n    ${stackUsage}`,
     options: {
@@ -231,7 +231,8 @@ const ownCommandHelp = {
         "Compare the audit record with the copies in the hosts' journals or rsyslog files. If the local record is lost, read the runs from those copies.",
       "--commands": "Also show the commands that each step ran.",
       "--all": "Show everything, instead of only the newest 50 runs or the first 2,000 lines of a run.",
-      "--html": "Print one run as an HTML page for auditors. Defaults to the newest run that was not only a backup.",
+      "--html":
+        "Print one run as an HTML page for auditors. Defaults to the newest run, not counting runs that only took a backup.",
       "--output <file>": "Write the HTML page to this file instead of stdout.",
       "--archive <folder>": "Read the audit record from this folder instead of `backup.archive`.",
       ...stackHelp("Do not print the stack's name on stderr."),
@@ -252,7 +253,7 @@ const ownCommandHelp = {
     options: stackHelp("Print only errors."),
     exitStatus: {
       0: "All configured masters and etcd were backed up.",
-      1: "Something failed or is missing. Everything else was still backed up.",
+      1: "A step failed, or a host was not backed up. Everything that could be backed up is in the new set.",
     },
     example: "--stack prod --quiet",
     manual: "docs/how-to/back-up-and-test-backups.md",
@@ -270,7 +271,7 @@ const ownCommandHelp = {
         "Start the API server of this master. Defaults to the host on which the snapshot was taken, or else to the first master.",
       "--identity <file>": "The private key that decrypts an encrypted set. Defaults to `backup.identity`.",
       "--programs <folder>":
-        "A folder that contains oc, openshift, etcd and etcdctl. Defaults to `backup.programs`. Put any programs that these start in its subfolder libexec/, which is /programs/libexec during the drill.",
+        "A folder that contains oc, openshift, etcd and etcdctl. Defaults to `backup.programs`. If these programs start helper programs, put the helpers in the subfolder libexec/. During the drill, that subfolder has the path /programs/libexec.",
       ...formatHelp,
       ...stackHelp("Print only failures, and a warning if newer sets were skipped."),
     },
@@ -305,9 +306,9 @@ const ownCommandHelp = {
     description: ["A run locks the masters, so that no other run can change them at the same time."],
     usage: `show | clear\n    ${stackUsage}`,
     options: {
-      show: "For each master, show that the lock is free, or the run, user, machine, process and connection that hold it.",
+      show: "For each master, show whether the lock is free. If it is held, show the run, user, machine, process and SSH connection that hold it.",
       clear:
-        "Release the lock, but only if its owner is certainly gone. That is the case if the owner's side has closed the connection. If you run this on the owner's machine, it is also the case if the owner's process no longer exists, or the machine has rebooted.",
+        "Release the lock, but only if the run that holds it has certainly exited. A run has exited if its machine has closed the SSH connection. On the machine where the run was started, this command also detects that the run's process no longer exists, or that the machine has rebooted.",
       ...stackHelp("Do not print the stack's name on stderr."),
     },
     exitStatus: {

@@ -56,8 +56,8 @@ async function clearLockOf(host: RemoteHost): Promise<LockReport> {
   if (cleared.outcome === "kept")
     return { good: false, lines: [...before.slice(0, -1), `  The lock was not cleared: ${cleared.why}`] };
   const lines = [
-    `  The lock was cleared, because its owner is gone: ${cleared.proof}`,
-    `  The process that held the lock was stopped. The file ${lockPath} was not deleted.`,
+    `  The lock was cleared, because the run that held it has exited: ${cleared.proof}`,
+    `  That run's leftover process on this master was stopped. The file ${lockPath} remains, which is normal.`,
   ];
   return { good: true, lines: [...before.slice(0, -1), ...lines] };
 }

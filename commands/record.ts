@@ -102,7 +102,9 @@ export async function showRecordCommand(args: readonly string[]): Promise<number
     throw new Refusal("usage", {
       summary: "The audit record was ALTERED or damaged: it has no valid line.",
       details: `${path} has ${pluralize(invalidLineCount, "line")} that cannot be parsed.`,
-      fix: "Add --journals to read the copies in the hosts' journals.",
+      fix: options.journals
+        ? "No run was found in the hosts' journals either. If you have a copy of the audit record, pass its folder with --archive."
+        : "Add --journals to read the copies of the audit record in the hosts' journals.",
     });
   const sources = { lines: concatLines(others.lines, lines), runs: all, unread: invalidLineCount, archive, journals };
   const chosen = options.run === undefined ? undefined : (findRun(all, options.run) ?? refuseUnknownRun(options.run));
@@ -131,7 +133,10 @@ const concatLines = (first: Iterable<string>, second: Iterable<string>): Iterabl
 
 function writeRunPage(sources: RecordSources, run: RunSummary | undefined, output: string | undefined): number {
   if (run === undefined)
-    throw new Refusal("usage", { summary: "The audit record has no runs, so no HTML page was written." });
+    throw new Refusal("usage", {
+      summary: "The audit record has no runs, so no HTML page was written.",
+      fix: "If you expected a run, check that you selected the right stack, or add --journals to search the hosts' journals.",
+    });
   const evidence = evidenceOf(sources, run, isRunAlive);
   printOrWrite(recordHtml(evidence), output);
   if (evidence.proof.good) return 0;

@@ -106,14 +106,14 @@ export function verifyRecord(lines: Iterable<string>, journals?: JournalLines): 
       ...(journals === undefined ? [] : [describeMatches(same, journals)]),
       ...Object.entries(journals?.silent ?? {}).map(
         ([host, reason]) =>
-          `Could not read the journal of ${host}: ${escapeControls(withoutQuotedOutput(reason).split("\n")[0] ?? "")}`,
+          `The journal of ${host} was not compared with the audit record: ${escapeAsOneLine(withoutQuotedOutput(reason))}`,
       ),
     ],
   };
 }
 
 const describeUnsealed = (runs: readonly string[]): string =>
-  `Tampering cannot be detected in ${runs.length === 1 ? "run" : "runs"} ${truncatedList(runs, 3)}. Runs before version 0.2.0 have no seals (checksums).`;
+  `Tampering cannot be detected in ${runs.length === 1 ? "run" : "runs"} ${truncatedList(runs, 3)}, because this program wrote no checksums before version 0.2.0.`;
 
 export const describeUnreadLines = (unread: number): string[] =>
   unread === 0
@@ -122,10 +122,11 @@ export const describeUnreadLines = (unread: number): string[] =>
 
 function describeMatches(same: number, { lines }: JournalLines): string {
   const hostCount = Object.values(lines).filter((journal) => journal.length > 0).length;
-  if (hostCount === 0) return "No host's journal still has lines of this audit record to compare with.";
+  if (hostCount === 0)
+    return "Nothing was compared, because no lines of this audit record were found in the hosts' journals.";
   const journals = hostCount === 1 ? "the journal of 1 host" : `the journals of ${hostCount} hosts`;
   return same === 0
-    ? `The lines in ${journals} are not in the local audit record.`
+    ? `Audit lines were found in ${journals}, but none of them is in the audit record on this machine.`
     : `${pluralize(same, "line")} in ${journals} ${same === 1 ? "matches" : "match"} the audit record.`;
 }
 

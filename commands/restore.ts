@@ -178,6 +178,7 @@ function reportRestored(host: RemoteHost, changes: readonly FileDifference[], ru
       seen.is === "file" ? ` (previous version: /${escapeControls(restoreFileNames(entry.path, run).kept)})` : "";
     console.log(`  /${escapeControls(entry.path)}${kept}`);
   }
-  console.log("No service was restarted. To make the restored files take effect:");
-  for (const advice of restartAdvice(changes.map(({ entry }) => entry.path))) console.log(`  ${advice}`);
+  const advice = restartAdvice(changes.map(({ entry }) => entry.path));
+  console.log(`No service was restarted.${advice.length === 0 ? "" : " To make the restored files take effect:"}`);
+  for (const line of advice) console.log(`  ${line}`);
 }

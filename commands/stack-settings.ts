@@ -94,8 +94,8 @@ export async function openStack(options: StackOptions, environment = process.env
   const settings = settingsInState(state);
   if (settings === undefined)
     throw refusal(
-      "The Pulumi state does not contain the settings either.",
-      `${addMasters} ${ifSetInCode} run \`${pulumiCli("up")}\` once to store them in the state.`,
+      "The masters are not stored in the Pulumi state either.",
+      `${addMasters} ${ifSetInCode} run \`${pulumiCli("up")}\` once instead, which stores the masters in the Pulumi state.`,
     );
   return settings;
 }

@@ -43,20 +43,22 @@ export function readYamlMapping(file: string): Record<string, unknown> {
 
 /** Like pulumi, it accepts UTF-16 with a byte order mark, and a carriage return alone as a line break. */
 function readText(file: string): string {
-  let reason = `not a regular file, or larger than ${maxConfigBytes / 2 ** 20} MiB`;
+  let reason: string;
   try {
     const stats = statSync(file);
     // A pipe is accepted, for `--config-file <(…)`.
-    if ((stats.isFile() || stats.isFIFO()) && stats.size <= maxConfigBytes) {
+    const isFileOrPipe = stats.isFile() || stats.isFIFO();
+    if (isFileOrPipe && stats.size <= maxConfigBytes) {
       const bytes = readFileSync(file);
       const encoding = { fffe: "utf-16le", feff: "utf-16be" }[bytes.toString("hex", 0, 2)] ?? "utf-8";
       return new TextDecoder(encoding).decode(bytes).replaceAll(/\r\n?/g, "\n");
     }
+    reason = isFileOrPipe ? `larger than the limit of ${maxConfigBytes / 2 ** 20} MiB` : "not a regular file";
   } catch (error) {
     reason = errorCode(error);
   }
   throw new Refusal("settings", {
     summary: `Could not read the configuration file ${file} (${reason}).`,
-    fix: "Check the path and the permissions of the file.",
+    fix: "Check that the path is correct and that the file is readable.",
   });
 }

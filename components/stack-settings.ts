@@ -54,7 +54,8 @@ export function stackSettings(given: ControlPlaneSettings): {
     void pulumi.log.warn(
       explanationText({
         summary: missing.message,
-        details: "Pulumi will now try to download the plugin. If that fails, nothing is changed.",
+        details:
+          "Pulumi will now try to download the plugin, so install it yourself only if that download fails. A failed download changes nothing on the hosts.",
       }),
     );
   return { settings, read };

@@ -43,7 +43,10 @@ function factsOf({ made, cause, passedOver, files, booted }: DrillReport): Label
     ["verified", [`all ${files.length} files of the set are unchanged since the backup`]],
     ["programs", [`${versions.join(", ")} (from ${programsFrom})`]],
     newer,
-    ["not compared", todayUnknown === undefined ? [] : [`could not query the live cluster: ${todayUnknown}`]],
+    [
+      "not compared",
+      todayUnknown === undefined ? [] : [`the live cluster's object counts are unknown: ${todayUnknown}`],
+    ],
   ];
 }
 
@@ -68,7 +71,7 @@ function prerequisiteLines(
   const listed = (what: string, all: readonly string[]): string[] =>
     all.length === 0 ? [] : [`${what}: ${truncatedList(all, maxNames)}`];
   return [
-    `${pluralize(packages.length, "package")} (listed in packages.txt in the archive)${critical.length === 0 ? "" : `, including ${truncatedList(critical, maxNames)}`}`,
+    `the master's ${pluralize(packages.length, "package")} (listed in packages.txt in the archive)${critical.length === 0 ? "" : `, including ${truncatedList(critical, maxNames)}`}`,
     ...listed("container images", images),
     ...listed("paths that did not exist on the master", absent),
     ...listed("paths that were not backed up", leftOut),
@@ -101,7 +104,7 @@ export function drillText(report: DrillReport): string {
     "",
     ...labelledItems("certificates", certificateLines(booted, made)),
     "",
-    "    not in the backup, but a real restore may need:",
+    "    a real restore may also need the following, which is not in the backup:",
     ...wrapBullets(prerequisiteLines(booted, 3), 6),
   ];
   const facts = factsOf(report).flatMap(([label, lines]) => labelledItems(label, lines));
@@ -111,9 +114,9 @@ export function drillText(report: DrillReport): string {
 /** Returns the problems to print on stderr, so that cron mails them even if the report is never opened. */
 export function drillProblems(report: DrillReport): string {
   if (report.result === "failed") return drillText(report);
-  return report.passedOver.length === 0
-    ? ""
-    : `Warning: The drill skipped newer backup sets: ${truncatedList(report.passedOver, 3)}\n`;
+  if (report.passedOver.length === 0) return "";
+  const reasons = truncateItems(report.passedOver, 3, "add --json to list all").map((reason) => `  - ${reason}\n`);
+  return `Warning: The drill skipped newer backup sets, because they are not usable:\n${reasons.join("")}`;
 }
 
 export function drillHtml(report: DrillReport): string {
@@ -123,7 +126,7 @@ export function drillHtml(report: DrillReport): string {
       (line) =>
         html`<tr>
           <th scope="row">${label}</th>
-          <td>${escapeControls(line)}</td>
+          <td>${escapeAsOneLine(line)}</td>
         </tr>`,
     ),
   );
@@ -141,7 +144,7 @@ export function drillHtml(report: DrillReport): string {
       : html`<h2>Objects</h2>
           ${htmlTable(["Kind", "In the backup", "In the live cluster"], objects)}
           ${htmlList("Certificates", certificateLines(booted, made))}
-          ${htmlList("Not in the backup, but a real restore may need", prerequisiteLines(booted, 100))}`;
+          ${htmlList("Not in the backup, but possibly needed for a real restore", prerequisiteLines(booted, 100))}`;
   return htmlPage(
     titleOf(report),
     html`<h1>${titleOf(report)}</h1>

@@ -50,7 +50,7 @@ export function driftAndCertificates(
   made: Date,
 ): DriftAndCertificates {
   const uncompared = Object.entries(profiles).flatMap(([name, profile]) =>
-    "unknown" in profile ? `Could not compare ${name} with the other masters: ${escapeControls(profile.unknown)}` : [],
+    "unknown" in profile ? `Could not compare ${name} with the other masters: ${escapeAsOneLine(profile.unknown)}` : [],
   );
   return {
     differences: findDifferences(mapValues(profiles, ifKnown), made.getTime() / 1000).map((difference) => ({
@@ -83,22 +83,23 @@ function expiryLines({ expiringCertificates }: DriftAndCertificates, made: strin
     const when = days < 0 ? "has expired" : `expires in ${pluralize(days, "day")}`;
     const hosts = [...new Set(same.flatMap(({ host }) => host ?? []))];
     const paths = [...new Set(same.map(({ host, path }) => (host === undefined ? `the Secret ${path}` : path)))];
-    const onHosts = hosts.length === 0 ? "" : ` on ${truncatedList(hosts, 3)}`;
-    return `${subject} ${when} (${expires.slice(0, 10)}): ${truncatedList(paths, 2)}${onHosts}`;
+    const onHosts = hosts.length === 0 ? "" : ` (on ${truncatedList(hosts, 3)})`;
+    return `The certificate ${subject} ${when} (${expires.slice(0, 10)}). It is in ${truncatedList(paths, 2)}${onHosts}.`;
   });
   const kubeletPaths: readonly string[] = Object.values(kubeletCertificatePaths);
   const hasKubelet = expiringCertificates.some(({ path }) => kubeletPaths.includes(path));
   const renewal =
-    "A kubelet requests a new certificate before the old one expires. Make sure that its request (CSR) is approved.";
+    "A kubelet requests a new certificate before the old one expires. Make sure that each kubelet's certificate signing request (CSR) is approved.";
   return [...limitLines(lines), ...(hasKubelet ? [renewal] : [])];
 }
 
 function requestLines({ pendingCertificateRequests: requests }: DriftAndCertificates): string[] {
   const lines = [...groupBy(requests, ({ requestor }) => requestor)].map(([requestor, group]) => {
     const names = group.map(({ name }) => name);
-    return `${requestor}: ${truncatedList(names, 2)}`;
+    return `${requestor} requested ${truncatedList(names, 2)}`;
   });
-  const advice = "Check each request with `oc describe csr <name>`, then run `oc adm certificate approve <name>`.";
+  const advice =
+    "Check each request with `oc describe csr <name>`. If it is legitimate, run `oc adm certificate approve <name>`.";
   return lines.length === 0 ? [] : [...limitLines(lines), advice];
 }
 

@@ -24,7 +24,8 @@ export function planHtml(plan: PlanDocument, command: string): string {
         : html`<h2>Apply this plan</h2>
             <pre>${command}</pre>
             <p>
-              If a planned file, command or host has changed by then, this command stops without changing anything.
+              This command first checks that the plan is still the same. If a file, command or host differs from this
+              document, nothing is changed.
             </p>`
     }`;
   return htmlPage(title, body);

@@ -61,7 +61,7 @@ export function recordHtml({ runs, isAlive, backups, digest, proof, unread }: Ru
       This page was generated from ${digest.lines} lines of the audit record, whose SHA-256 is
       <code>${digest.sha256}</code>. To detect later changes to these lines, generate the page again and compare the
       hashes.
-      ${proof.good && proof.sealed ? "Each line has a seal (a checksum that covers the previous line of its run), and all seals are valid." : emptyMarkup}
+      ${proof.good && proof.sealed ? "Each line has a checksum that also covers the previous line of the same run. All checksums are valid." : emptyMarkup}
     </p>
     ${proof.good && proofLines.length > 0 ? html`<p>${proofLines}</p>` : emptyMarkup}
     ${describeUnreadLines(unread).map((text) => html`<p>${text}</p>`)}`;
@@ -90,7 +90,7 @@ function runSection(run: RecordedRun, isAlive: boolean): Markup {
       <td>${step.at.slice(11, 19)}</td>
       <th scope="row">${escapeControls(hosts[at] ?? step.host)}</th>
       <td>
-        ${escapeControls(step.title)}${done?.reason === undefined ? emptyMarkup : html`<br />${escapeControls(done.reason)}`}
+        ${escapeControls(step.title)}${done?.reason === undefined ? emptyMarkup : html`<br />${escapeAsOneLine(done.reason)}`}
       </td>
       <td>${result}</td>
       <td class="time">${formatSeconds(done?.seconds)}</td>
@@ -103,7 +103,7 @@ function runSection(run: RecordedRun, isAlive: boolean): Markup {
           ([what, value]) =>
             html`<tr>
               <th scope="row">${what}</th>
-              <td>${escapeControls(value)}</td>
+              <td>${escapeAsOneLine(value)}</td>
             </tr>`,
         )}
       </tbody>

@@ -31,7 +31,7 @@ function headlineOf({ hosts, actions, done, forgotten }: FollowUpReport): string
   if (hosts.length === 0) return `This stack has no retired hosts${forgotten ? " that can be checked" : ""}.`;
   if (actions.length === 0) return "No manual steps remain.";
   return done
-    ? "The only remaining manual step is to wipe the disk."
+    ? "The only remaining manual step is the disk wipe described below."
     : `${pluralize(actions.length, "manual step remains", "manual steps remain")}.`;
 }
 
@@ -39,7 +39,7 @@ const forgottenNotes = ({ forgotten }: FollowUpReport): string[] =>
   forgotten === undefined
     ? []
     : [
-        `The stack no longer tracks ${truncatedList(forgotten, 10)}. To see the report from the time of the retirement, run \`${cliCommand("pulumi", "stack", "output", "report")}\`.`,
+        `This report leaves out ${truncatedList(forgotten, 10)}, which the stack no longer tracks. To see the report that was saved at the time of the retirement, run \`${cliCommand("pulumi", "stack", "output", "report")}\`.`,
       ];
 
 /** Lists the retired hosts that an action concerns, and the hosts on which it must be performed. */

@@ -39,5 +39,8 @@ export function clusterAddress(
   const [address = ssh, ...others] = candidates.toSorted((a, b) => closeness(b) - closeness(a));
   return others.length === 0 || closeness(address) === 24
     ? { address }
-    : { address, guess: `Verify this address, which is a guess. The host also has ${others.join(", ")}.` };
+    : {
+        address,
+        guess: `The host's address in the stack configuration is a guess, because the host also has ${others.join(", ")}. Verify which address the cluster uses.`,
+      };
 }

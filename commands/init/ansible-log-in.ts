@@ -53,7 +53,7 @@ export function ansibleAccess(name: string, valueOf: (variable: string) => strin
     const value = valueOf(variable);
     const problem = valueProblem(value, pattern);
     if (problem === undefined) return value;
-    skip(variable, `it ${problem}`, remedy);
+    skip(variable, `its value ${problem}`, remedy);
     return undefined;
   };
   const kinds = ["sshArgs", "commonArgs", "extraArgs"] as const;
@@ -61,31 +61,45 @@ export function ansibleAccess(name: string, valueOf: (variable: string) => strin
   const bastion = ssh && bastionOfArguments(ssh);
   const isWayUnknown =
     bastion === undefined && kinds.some((kind) => mayConfigureProxy(valueOf(connectionVariables[kind][0])));
-  const user = read("user", "Set ssh.user.") ?? ssh?.options.get("user");
-  const port = read("port", "Set ssh.port.", { test: isPortNumber }) ?? ssh?.options.get("port");
+  const user = read("user", adviceToSet("user")) ?? ssh?.options.get("user");
+  const port = read("port", adviceToSet("port"), { test: isPortNumber }) ?? ssh?.options.get("port");
   const hasPort = port !== undefined && isPortNumber(port);
-  if (port !== undefined && !hasPort) skip("the port in the SSH arguments", "it is invalid", "Set ssh.port.");
-  const key = read("key", "Set ssh.privateKeyPath.") ?? ssh?.options.get("identityfile");
+  if (port !== undefined && !hasPort)
+    skip("the port in the SSH arguments", "it is not a valid port number", adviceToSet("port"));
+  const key = read("key", adviceToSet("privateKeyPath")) ?? ssh?.options.get("identityfile");
   const hasKey = key !== undefined && !isUnexpandedPath(expandAnsiblePath(key));
   if (key !== undefined && !hasKey)
-    skip("the path of the SSH key", "it refers to an unset variable or another user's home", "Set ssh.privateKeyPath.");
-  const become = /^(?:true|t|yes|y|on|1)$/i.test(read("become", "Set ssh.become.") ?? "") && user !== "root";
-  if (become) read("becomeMethod", "Only `sudo -n` is supported.", /^(?:ansible\.builtin\.)?sudo$/);
+    skip(
+      "the path of the SSH key",
+      "the path refers to an unset variable or to another user's home folder",
+      adviceToSet("privateKeyPath"),
+    );
+  const become = /^(?:true|t|yes|y|on|1)$/i.test(read("become", adviceToSet("become")) ?? "") && user !== "root";
+  if (become)
+    read(
+      "becomeMethod",
+      "Only sudo is supported, so allow the SSH user to run sudo without a password.",
+      /^(?:ansible\.builtin\.)?sudo$/,
+    );
   read("connection", "Only SSH connections are supported.", /^(?:ansible\.builtin\.)?(?:ssh|smart|paramiko(?:_ssh)?)$/);
   const others = ssh === undefined ? [] : unhandledSshOptions(ssh, importedOptions);
   if (ssh === undefined) skip("the SSH arguments", "they have an unclosed quote", "Correct the quoting.");
   if (others.length > 0)
-    skip(`${others.join(", ")} in the SSH arguments`, "there is no equivalent setting", sshConfigAdvice);
+    skip(`${others.join(", ")} in the SSH arguments`, "this program has no equivalent setting", sshConfigAdvice);
   if (isWayUnknown)
     skip(
       "ProxyJump or ProxyCommand",
       "it could not be parsed as a single bastion",
-      "Set ssh.bastion, or configure the proxy in ~/.ssh/config and set ssh.config to true.",
+      `${adviceToSet("bastion")} Alternatively, configure the proxy in ~/.ssh/config and set \`ssh.config\` to true.`,
     );
   for (const variable of passwordVariables.filter((candidate) => valueOf(candidate) !== ""))
     skip(variable, "passwords are not supported", "Use an SSH key and passwordless sudo.");
   return {
-    reached: read("host", "Correct the host's address in the stack configuration, or set its sshAddress.") ?? name,
+    reached:
+      read(
+        "host",
+        "In the host's entry in the stack configuration, correct `address`, or set `sshAddress` if SSH needs a different address.",
+      ) ?? name,
     own: read("clusterAddress", "Verify the host's address in the stack configuration."),
     logIn: {
       ...(user !== undefined && { user }),
@@ -100,7 +114,9 @@ export function ansibleAccess(name: string, valueOf: (variable: string) => strin
   };
 }
 
-const sshConfigAdvice = "Put the SSH options in ~/.ssh/config, and set ssh.config to true.";
+const adviceToSet = (key: string): string => `Set \`ssh.${key}\` in the stack configuration.`;
+const sshConfigAdvice =
+  "Put the SSH options in ~/.ssh/config, and set `ssh.config` to true in the stack configuration.";
 const importedOptions = ["-F", "user", "port", "identityfile", "proxyjump", "proxycommand"];
 
 /** An encrypted value may also configure a proxy, and so may a template that expands to whole options. */
@@ -110,7 +126,7 @@ const mayConfigureProxy = (args: string | undefined): boolean =>
 function valueProblem(value: string | undefined, pattern: ValuePattern): string | undefined {
   if (value === undefined) return "is encrypted";
   if (/\{[{%]/.test(value)) return "is a Jinja template";
-  return pattern.test(value) ? undefined : "has an unsupported value";
+  return pattern.test(value) ? undefined : "is not supported";
 }
 
 function bastionOfArguments({ options }: SshArguments): Bastion | false | undefined {

@@ -50,7 +50,7 @@ async function resolveHost(address: string, name: string): Promise<string> {
   } catch {
     throw new Refusal("usage", {
       summary: `The host name ${escapeControls(address)} does not resolve on this machine.`,
-      fix: `Set ansible_host for ${escapeControls(name)} in the inventory. Alternatively, add a HostName for it to ~/.ssh/config, or an entry to /etc/hosts.`,
+      fix: `Set ansible_host for ${escapeControls(name)} in the inventory to the host's IP address. Alternatively, add the host to /etc/hosts, or set its HostName in ~/.ssh/config.`,
     });
   }
 }
@@ -80,7 +80,10 @@ export async function collectHostAddresses(routed: readonly RoutedHost[], settin
           address: address.toLowerCase(),
           logIn: { ...(!isSameRoute && { sshAddress: reached }), ...logIn },
         },
-        guess: unreachable === undefined ? guess : `Verify this address. The host could not be queried: ${unreachable}`,
+        guess:
+          unreachable === undefined
+            ? guess
+            : `Verify the host's address in the stack configuration, because the host could not be queried: ${unreachable}`,
       }));
     });
     return lines.flat();

@@ -42,7 +42,7 @@ export interface ProjectSetup {
 }
 
 const retireNodesHint =
-  "  # To retire a node when you delete its entry, uncomment the next line. Otherwise the node is only no longer tracked.\n  # openshift-masters:retireNodes: true\n";
+  "  # To retire a node when you delete its entry, uncomment the next line. Otherwise, deleting the entry leaves the node in the cluster.\n  # openshift-masters:retireNodes: true\n";
 
 /** Renders Pulumi.<stack>.yaml. */
 export function configText({ inventory, ssh, comments, hosts, notes }: ProjectSetup): string {

@@ -76,7 +76,7 @@ async function scanHostKey(connections: ConnectionPool, route: SshRoute, check: 
     if (!/^[\w@.-]+$/.test(keyType(key) ?? "")) throw new Error("The host sent an invalid key.");
     return [{ route, key, verdict: check.accepts(key) ? "match" : (check.refused()?.verdict ?? "mismatch") }];
   } catch (error) {
-    console.log(`Could not get the SSH host key of ${describeHop(route)}: ${escapeControls(messageOf(error))}`);
+    console.log(`Could not get the SSH host key of ${describeHop(route)}: ${escapeAsOneLine(messageOf(error))}`);
     return check.knownKeys.filter((key) => check.accepts(key)).map((key) => ({ route, key, verdict: "match" }));
   }
 }
@@ -85,9 +85,12 @@ async function confirm(scanned: readonly ScannedKey[], yes: boolean): Promise<vo
   const wrong = scanned.filter(({ verdict }) => verdict === "mismatch" || verdict === "revoked");
   if (wrong.length > 0)
     throw new Refusal("known-hosts", {
-      summary: "An SSH host key does not match known_hosts, or is revoked.",
-      details: ["These hosts are affected:", ...wrong.map(({ route }) => `- ${describeHop(route)}`)],
-      fix: "Find out why before you continue. The host may have been reinstalled, or another machine may be using its address.",
+      summary: "An SSH host key was rejected.",
+      details: wrong.map(
+        ({ route, verdict }) =>
+          `- The key of ${describeHop(route)} ${verdict === "revoked" ? "is marked as revoked" : "differs from the key"} in known_hosts.`,
+      ),
+      fix: "Find out why before you continue: the host may have been reinstalled, or another machine may be using its address. If a changed key is genuine, remove the old key from known_hosts, then run this command again.",
     });
   const unknownKeys = scanned.filter(({ verdict }) => verdict === "unknown");
   if (unknownKeys.length === 0) return;

@@ -36,7 +36,7 @@ export function requireDeclarableNames(machines: readonly InventoryHost[]): void
     if (sameName.length > 1)
       throw new Refusal("usage", {
         summary: `Different machines would get the same name, ${name}.`,
-        details: `${listed} are different machines, but their names become identical in the stack configuration.`,
+        details: `${listed} are different machines. In the stack configuration, names are converted to lower case and special characters become hyphens, which makes these names identical.`,
         fix: "Rename one of them in the Ansible inventory.",
       });
   }
@@ -65,8 +65,8 @@ export function renamingNotes(listed: readonly RoutedHost[], lines: readonly Hos
           : "both names refer to the same machine";
         const note = `${listedAs} is called ${line.name} in the stack configuration, because ${reason}.`;
         if (!canLeave || [listedAs, ansibleHost].some((word) => isAddressOf(identity, word))) return note;
-        const problem = `A retirement may not find ${listedAs} in the Ansible inventory.`;
-        const fix = `In the inventory, set its ansible_host to ${line.address}, or rename it to ${line.name}.`;
+        const problem = `Because its name differs, ${listedAs} might not be found in the Ansible inventory when you retire it.`;
+        const fix = `In the inventory, set ansible_host of ${listedAs} to ${line.address}, or rename the host to ${line.name}.`;
         if (!isMain) return `${note} ${problem} ${fix}`;
         throw new Refusal("usage", {
           summary: escapeControls(problem),

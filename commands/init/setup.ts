@@ -24,7 +24,7 @@ import { type LogInChoice, chooseSsh } from "./ssh-settings.ts";
 export async function findProjectSetup(options: LogInChoice & { readonly yes: boolean }): Promise<ProjectSetup> {
   const notes: string[] = [];
   const report = (more: readonly string[]): void => {
-    for (const note of more) console.log(escapeControls(note));
+    for (const note of more) console.log(escapeAsOneLine(note));
     notes.push(...more);
   };
   const { settings, comments, hosts: listed } = await chooseSsh(await listHosts(options.inventory, report), options);
@@ -72,7 +72,7 @@ async function listHosts(path: string, report: (notes: readonly string[]) => voi
     throw new Refusal("inventory-unreadable", {
       summary: "Could not read the Ansible inventory.",
       details: facts.unreachable,
-      fix: "Check that the inventory exists and is readable, or pass another one with --inventory.",
+      fix: "Fix that error, or pass another inventory with --inventory.",
     });
   const all = facts.texts.read();
   report([...repeatedVariableNotes(all), ...unreadVariableNotes(all.varsFiles), ...scaleUpNotes(all)]);
@@ -80,7 +80,9 @@ async function listHosts(path: string, report: (notes: readonly string[]) => voi
   try {
     defaults = defaultLoginSettings(path);
   } catch (error) {
-    report([`Could not import the SSH settings from ansible.cfg: ${messageOf(error)}`]);
+    report([
+      `Review \`openshift-masters:ssh\` in the stack configuration, because the SSH settings in ansible.cfg could not be imported: ${messageOf(error)}`,
+    ]);
   }
   const hosts = hostsOfInventory(all, defaults);
   if (hosts.some(({ kinds }) => kinds.includes("masters"))) return hosts;
@@ -104,7 +106,11 @@ function notesOnHosts<Host extends { readonly name: string }>(
 
 function ignoredOnRoute(route: SshRoute): string[] {
   const options = [...new Set(hopsOf(route).flatMap(({ ignoredOptions }) => ignoredOptions))];
-  return options.length === 0 ? [] : [`These options in your SSH configuration are ignored: ${options.join(", ")}.`];
+  return options.length === 0
+    ? []
+    : [
+        `This program does not support ${options.join(", ")} in your SSH configuration, and will connect without ${options.length === 1 ? "that option" : "those options"}.`,
+      ];
 }
 
 const ownKnownHosts = "./known_hosts";

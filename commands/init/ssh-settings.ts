@@ -41,7 +41,7 @@ export async function chooseSsh(listed: readonly InventoryHost[], choice: LogInC
       ...((host.sshConfig ?? file) === file
         ? []
         : [
-            `Ansible uses a different \`ssh -F\` file for this host, but only one file is supported. Add an Include line for it to ${file ?? ""}.`,
+            `Ansible connects with \`ssh -F ${host.sshConfig ?? ""}\`, but this program uses only one SSH configuration file, ${file ?? ""}. In that file, add an Include line for ${host.sshConfig ?? ""}.`,
           ]),
     ],
   }));

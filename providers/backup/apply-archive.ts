@@ -76,7 +76,7 @@ export async function takeArchive(host: RemoteHost, options: ArchiveOptions): Pr
   const started = Date.now();
   const initialPlace = backupLocation(options.kind, host.name, options);
   options.log(`${host.name}: counting the files in ${options.content.paths.join(", ")}`);
-  const what = `preparing ${initialPlace.path}`;
+  const what = `preparing the backup ${initialPlace.path}`;
   const { stdout } = await host.run(prepareArchiveScript(initialPlace, options.content), {
     what,
     deadline: prepareTimeoutSeconds,
@@ -168,7 +168,7 @@ function listWhileStreaming(isCompressed: boolean) {
       what: `downloading ${place.path}`,
       outcome: "failed",
       seen: `the downloaded archive is incomplete or damaged (${parseError instanceof Error ? parseError.message : "unreadable"})`,
-      remedy: "Try again. If the error repeats, check that host.",
+      remedy: `Run the same command again. If the error repeats, check ${host.name} for disk or network problems.`,
       cause: parseError,
     });
   };
@@ -221,10 +221,10 @@ function manualRestoreCommands(place: BackupLocation, received: HashedCopy): str
     received.stored === undefined ? "" : `age -d -i <identity file> ${place.file}.age >${place.file} && `;
   return [
     `${decryptCommand}sha256sum ${place.file}   # must be ${received.sha256}`,
-    `tar -t${gzipFlag}vf ${place.file}   # look first: paths are relative to /`,
+    `tar -t${gzipFlag}vf ${place.file}   # list the contents first; the paths are relative to /`,
     `mkdir -m 700 /root/restore && tar -x${gzipFlag}pf ${place.file} -C /root/restore --numeric-owner --xattrs --xattrs-include='*' --acls --selinux`,
-    "cp -a /root/restore/etc/<what is wanted> /etc/<where it was>   # as root, on the host it came from",
-    "restorecon -R /etc   # where SELinux is on; then restart what reads those files, and remove /root/restore",
+    "cp -a /root/restore/etc/<path> /etc/<path>   # for each file that you need; run as root on the host that was backed up",
+    "restorecon -R /etc   # only if SELinux is enabled; then restart the services that read the restored files, and delete /root/restore",
   ];
 }
 

@@ -20,11 +20,11 @@ export async function pruneBackups(request: PruneRequest): Promise<void> {
       request.log("keeping all old backups, because this run's backup set has not passed a drill (test boot) yet");
     else if (readProblem !== undefined)
       request.warn(
-        `Old backups were not deleted, because it is unknown which backup set last passed a drill: ${readProblem}`,
+        `Old backups were not deleted. The last backup that passed a drill (test boot) must be kept, but it is not known which backup that is. ${readProblem}`,
       );
     else await removeExpiredBackups({ ...request, keptSets: passedDrill === undefined ? [] : [passedDrill.set] });
   } catch (error) {
-    request.warn(`Old backups were not deleted: ${messageOf(error)}`);
+    request.warn(`Could not delete the old backups. The next backup run tries again. ${messageOf(error)}`);
   }
 }
 

@@ -56,9 +56,8 @@ export async function collectCredentials(
   );
   const stdin = Buffer.from(candidates.map((path) => `${path}\n`).join(""));
   const missingPaths = await selectOnHost(host, missingFilesScript(root), candidates, stdin).catch(messageOf);
-  if (typeof missingPaths === "string")
-    return { unknown: `Could not check which credential files ${name} has: ${missingPaths}` };
-  let problem = `No backup archive of this machine in ${folder} contains these files.`;
+  if (typeof missingPaths === "string") return { unknown: missingPaths };
+  let problem = `No backup archive in ${folder} contains what is missing. Only archives with the current machine ID of ${name} were searched.`;
   for (const { archive, listed } of archives) {
     const paths = listed.filter((path) => missingPaths.includes(path));
     if (paths.length === 0) break;

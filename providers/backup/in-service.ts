@@ -56,8 +56,9 @@ export function hostsInService(world: World, change: Change): { change: Change; 
   if (foreignMember !== undefined)
     throw new Refusal("backup-other-cluster", {
       summary: `${clusterIds[0]?.[0] ?? ""} and ${foreignMember[0]} belong to different etcd clusters.`,
-      details: "Nothing was backed up.",
-      fix: "List the hosts of only one cluster in the stack configuration.",
+      details:
+        "Both hosts are in the stack configuration, but a backup must come from a single cluster. Nothing was backed up.",
+      fix: "Correct the stack configuration, so that it lists the hosts of only one cluster.",
     });
   return { change: withStaying(change, liveHosts), missed: skipMessages };
 }

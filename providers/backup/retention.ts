@@ -20,11 +20,11 @@ export const pruneStep = (
 ): Step<"prune"> => ({
   do: "prune",
   host: "this machine",
-  title: `delete all but the newest ${keep} backups on this machine and on the hosts, if this run's backup set is complete${drill ? " and has passed the drill" : ""}`,
+  title: `delete all but the newest ${keep} backups on this machine and on the hosts, if this run's backup set is complete${drill ? " and has passed the drill (test boot)" : ""}`,
   ...(outOfService.length > 0 && {
     outOfService,
     notes: [
-      `All old archives of ${outOfService.join(", ")} are kept, because a new archive of a host that is out of service may lack keys.`,
+      `No old backup of ${outOfService.join(", ")} will be deleted. A host that is out of service may have lost private keys, which only its old backups contain.`,
     ],
   }),
 });

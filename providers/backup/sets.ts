@@ -73,7 +73,7 @@ const requiredFiles = {
 const describeMissingFiles = ({ files }: Pick<BackupSet, "files">): string =>
   Object.entries(requiredFiles)
     .flatMap(([kind, label]) => (files.some((file) => file.kind === kind) ? [] : `no ${label}`))
-    .join(", ");
+    .join(" and ");
 
 /** A backup set is complete if a cluster can be started from it. It can still lack a host that was down. */
 export const isCompleteSet = (set: Pick<BackupSet, "files">): boolean => describeMissingFiles(set) === "";

@@ -106,12 +106,13 @@ async function runOrFail(sandbox: Sandbox, script: string, command: SandboxComma
   throw new Refusal("drill-failed", {
     summary: `The drill failed while ${command.what}.`,
     details: describeFailure({ code, output }),
+    fix: "Fix the cause of this error, then run the drill again.",
   });
 }
 
 const describeFailure = ({ code, output }: SandboxResult): string => {
   const lastError = lastErrorIn(output);
-  return lastError === "" ? `The command exited with status ${code}.` : `Its last error was: ${lastError}`;
+  return lastError === "" ? `The command exited with status ${code}.` : `The last error message was: ${lastError}`;
 };
 
 async function checkPrograms(sandbox: Sandbox, { origin }: FoundPrograms): Promise<string[]> {
@@ -125,7 +126,7 @@ async function checkPrograms(sandbox: Sandbox, { origin }: FoundPrograms): Promi
       throw new Refusal("drill-impossible", {
         summary: `The drill cannot run the ${name} binary on this machine.`,
         details: [describeFailure({ code, output }), `The binaries are from ${origin}.`],
-        fix: "Install any libraries that the error lists. Or set `--programs` or `backup.programs` to a folder with other binaries.",
+        fix: "If the error is about missing libraries, install them. Otherwise, set `--programs` or `backup.programs` to a folder with binaries that run on this machine.",
       });
     if (name === "openshift" || name === "etcd")
       versions.push(`${name} ${escapeControls(/v?\d+\.\d+\S{0,40}/.exec(output)?.[0] ?? "of unknown version")}`);
@@ -167,8 +168,8 @@ async function restoreEtcd(sandbox: Sandbox, input: BootInput): Promise<string> 
   if (count === 0)
     throw new Refusal("backup-other-cluster", {
       summary: "The etcd snapshot is empty, or belongs to another cluster.",
-      details: `${master.backup.host} stores its objects under ${escapeControls(master.prefix)}, but ${snapshot.archive} has no key with that prefix.`,
-      fix: `Check which etcd cluster runs on ${snapshot.host}.`,
+      details: `${master.backup.host} stores its objects in etcd under ${escapeControls(master.prefix)}, but ${snapshot.archive} has no key with that prefix.`,
+      fix: `The snapshot was taken on ${snapshot.host}. Check that this host is in the etcd cluster that ${master.backup.host} uses, then take a new backup.`,
     });
   const command = { what: "reading the CA certificates in the snapshot", deadline };
   requireSameCluster(
@@ -193,8 +194,9 @@ async function startProgram(
   const failure = code === startExitCodes.late ? `was not ready after ${seconds} s` : "did not start";
   const lastError = lastErrorIn(output);
   throw new Refusal("drill-failed", {
-    summary: `In the drill, ${program} from the backup of ${host} ${failure}.`,
-    details: lastError === "" ? "It logged nothing." : `Its last error was: ${lastError}`,
+    summary: `In the test boot, ${program} from the backup of ${host} ${failure}.`,
+    details: lastError === "" ? "Its log is empty." : `The last error in its log was: ${lastError}`,
+    fix: "Find and fix the cause, then take a new backup and run the drill again.",
   });
 }
 
@@ -211,11 +213,12 @@ async function readObjects(sandbox: Sandbox, { master, liveCounts }: BootInput):
     if (unreadKinds.length === 0 && "counts" in objects) return objects;
     if (attempt === maxReadAttempts)
       throw new Refusal("drill-failed", {
-        summary: `The API server from the backup of ${master.backup.host} started, but cannot read its objects.`,
+        summary: `In the test boot, the API server from the backup of ${master.backup.host} started, but could not list its objects.`,
         details:
           "unreachable" in objects
-            ? `No object could be read: ${objects.unreachable}`
-            : `It cannot read these kinds of object: ${truncatedList(unreadKinds, 3)}.`,
+            ? `The first query failed: ${objects.unreachable}`
+            : `These kinds of object could not be listed: ${truncatedList(unreadKinds, 3)}.`,
+        fix: "Find and fix the cause, then take a new backup and run the drill again.",
       });
     await waitSeconds(5);
   }

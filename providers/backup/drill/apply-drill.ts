@@ -65,7 +65,7 @@ export async function drillBackups(drill: DrillRequest): Promise<DrillOutcome> {
   if (!isMistyped && existsSync(drill.archive))
     await saveDrillResult(drill.archive, drillSummaryOf(outcome.report)).catch((error: unknown) =>
       drill.warn(
-        `Could not save the result of this drill, which \`${cliCommand("doctor")}\` and the deletion of old backups use: ${messageOf(error)}`,
+        `Could not save the result of this drill (test boot), so \`${cliCommand("doctor")}\` and the cleanup of old backups will not know about it: ${messageOf(error)}`,
       ),
     );
   return outcome;
@@ -124,8 +124,8 @@ async function bootBackupSet(
   const liveObjects = await liveQuery;
   if (isReachable(liveObjects) && liveObjects.cluster !== objects.cluster)
     throw new Refusal("backup-other-cluster", {
-      summary: "The etcd snapshot boots, but belongs to another cluster.",
-      details: `In ${snapshot.archive}, the namespace kube-system has the UID ${objects.cluster}. On the configured masters, it has the UID ${liveObjects.cluster}.`,
+      summary: "The etcd snapshot works, but belongs to another cluster.",
+      details: `The UID of the kube-system namespace identifies a cluster. It is ${objects.cluster} in ${snapshot.archive}, but ${liveObjects.cluster} in the live cluster.`,
       fix: "Give each cluster its own `backup.archive` folder, then take a new backup.",
     });
   const serialPaths = verifiedFiles.flatMap((file) => Object.keys(file.serials));
@@ -182,8 +182,8 @@ async function chooseHosts(
     if (memberUrl !== undefined) return { master, member, memberUrl, snapshot };
   }
   throw new Refusal("backup-other-cluster", {
-    summary: `${backup.host} does not use any etcd host in this backup set.`,
-    details: `Its etcdClientInfo.urls are ${master.etcd.urls.join(", ")}. None of these URLs belongs to the etcd hosts that were backed up (${members.map(({ host }) => host).join(", ")}), so they are part of another cluster.`,
+    summary: `Backup set ${set.name} has no backup of an etcd host that ${backup.host} uses.`,
+    details: `According to etcdClientInfo.urls in its master-config.yaml, ${backup.host} connects to ${master.etcd.urls.join(", ")}. The etcd backups come from ${members.map(({ host }) => host).join(", ")} instead, so they belong to another cluster.`,
     fix: `Add the etcd hosts that ${backup.host} uses to the stack configuration, then take a new backup.`,
   });
 }

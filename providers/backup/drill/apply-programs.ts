@@ -38,7 +38,7 @@ export async function programsInFolder(folderPath: string): Promise<FoundProgram
     if (file === undefined)
       throw new Refusal("drill-impossible", {
         summary: `${join(folder, name)} is missing or is not executable.`,
-        fix: `Make sure that ${folder} contains these executable binaries for the drill: ${drillProgramNames.join(", ")}.`,
+        fix: `Make sure that ${folder} contains these executable binaries, which the drill (test boot) runs: ${drillProgramNames.join(", ")}.`,
       });
     files[name] = file;
   }
@@ -98,9 +98,9 @@ async function fetchProgram(name: DrillProgram, { archive, hosts, log }: Program
     }
   if (cachedPrograms[0] !== undefined) return cachedPrograms[0];
   throw new Refusal("drill-impossible", {
-    summary: `Could not copy the ${name} binary from any host for the drill.`,
+    summary: `Could not copy the ${name} binary from any host for the drill (test boot).`,
     details: [`There is no cached copy in ${folder} either.`, ...failures],
-    fix: "Set `--programs` or `backup.programs` to a local folder that contains the binaries.",
+    fix: `If the hosts cannot provide the binary, set \`--programs\` or \`backup.programs\` to a local folder that contains these binaries: ${drillProgramNames.join(", ")}.`,
   });
 }
 
@@ -149,7 +149,8 @@ async function copyProgram(
     if ((await download.sha256()) === sha256) return { format: 1, ...metadata, bytes };
     throw new Refusal("backup-altered", {
       summary: `The ${name} binary downloaded from ${host.name} differs from the original.`,
-      details: `The file on the host has the SHA-256 hash ${sha256}, but the local copy does not.`,
+      details: `The file on ${host.name} has the SHA-256 hash ${sha256}, but the local copy has a different hash.`,
+      fix: "Run the drill again.",
     });
   });
   await chmod(path, 0o700);

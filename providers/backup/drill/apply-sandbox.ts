@@ -69,11 +69,11 @@ async function requireTools(): Promise<void> {
 
 const isolationRefusal = (details: string): Refusal =>
   new Refusal("drill-impossible", {
-    summary: "Could not create an isolated sandbox for the drill on this machine.",
-    details: `A drill boots the backup in its own Linux namespaces. Setting them up as this user failed: ${escapeControls(lastLines(details, 2).join(" / "))}`,
+    summary: "Could not create an isolated sandbox for the drill (test boot) on this machine.",
+    details: `The sandbox uses Linux user namespaces. Setting it up as the current user failed: ${escapeControls(lastLines(details, 2).join(" / "))}`,
     fix: [
       "Allow user namespaces, or run the drill on another machine.",
-      "Check the sysctl settings user.max_user_namespaces, kernel.unprivileged_userns_clone and kernel.apparmor_restrict_unprivileged_userns. In a container, also check its seccomp profile.",
+      "User namespaces can be blocked by the sysctl settings user.max_user_namespaces, kernel.unprivileged_userns_clone and kernel.apparmor_restrict_unprivileged_userns, or by a container's seccomp profile.",
     ],
   });
 
@@ -121,8 +121,8 @@ class SandboxProcess {
     if (answer !== undefined) return answer;
     const hasTimedOut = Date.now() - startTime >= deadline * 1000;
     const reason = hasTimedOut
-      ? `It timed out after ${deadline} s.`
-      : "The drill's processes were killed. This machine may be out of memory.";
+      ? `That step timed out after ${deadline} s. Check whether this machine is overloaded, then run the drill again.`
+      : "The drill's processes were killed. Check whether this machine ran out of memory, then run the drill again.";
     throw new Refusal("drill-failed", {
       summary: `The drill failed while ${what}.`,
       details: readError === undefined ? reason : messageOf(readError),

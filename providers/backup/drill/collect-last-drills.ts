@@ -24,7 +24,7 @@ export async function lastDrillsIn(archive: string): Promise<LastDrills> {
   const { data } = lastDrillsSchema.safeParse(await readManifest(drillsPath(archive)));
   return (
     data ?? {
-      damaged: `The drill history in ${path} was damaged or unreadable. Run \`${cliCommand("drill")}\` successfully once, or delete that file.`,
+      damaged: `The file with the results of earlier drills, ${path}, was damaged or unreadable. Run \`${cliCommand("drill")}\` until a drill passes, or delete that file.`,
     }
   );
 }

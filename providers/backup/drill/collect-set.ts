@@ -28,7 +28,7 @@ const damagedBackup = (archive: string, details: string): Refusal =>
   new Refusal("backup-altered", {
     summary: `The backup file ${archive} is damaged.`,
     details,
-    fix: "Take a new backup, and check this machine's disk for errors.",
+    fix: "Check this machine's disk for errors, then take a new backup.",
   });
 
 /** Checks a backup file's size and hash. @throws Refusal if they do not match the file's manifest */

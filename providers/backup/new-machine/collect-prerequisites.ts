@@ -40,7 +40,9 @@ export async function collectPrerequisites(
     },
     notes:
       "unknown" in nodeImages
-        ? [`Could not check whether ${host.name} has the pod and node images: ${nodeImages.unknown}`]
+        ? [
+            `Could not check whether ${host.name} has the pod and node images, because the list of these images must come from another master. ${nodeImages.unknown}`,
+          ]
         : [],
   };
 }

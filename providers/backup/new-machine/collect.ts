@@ -56,10 +56,12 @@ export async function collectNewMachine(
     const missingSettings = settingsNotBackedUp(entries, texts);
     if (missingSettings.length > 0)
       notes.push(
-        `The backup archive of ${host.name} was made by an earlier release, and does not contain ${missingSettings.join(", ")}. If another master has these files, copy them to ${host.name} before you run \`${pulumiCli("up")}\`.`,
+        `Before you run \`${pulumiCli("up")}\`, copy ${missingSettings.join(", ")} from another master to ${host.name}, if present there. The older openshift-masters release that backed up ${host.name} did not save these settings.`,
       );
     if (keepsMultipath)
-      notes.push(`${host.name} keeps its own ${multipathConf}, which differs from the one in the backup archive.`);
+      notes.push(
+        `${multipathConf} will not be restored on ${host.name}. The new machine has a different version, which it may need to boot.`,
+      );
     return {
       archive: { archive, takenAt, paths, passedOver: skipReasons, lacks, notes },
       facts: predictRestoredFacts(facts, entries, texts),
@@ -84,13 +86,19 @@ async function newestIntactArchive({ archive: all, settings }: ProbeContext, nam
       return { ...contents, passedOver: [...(await skippedArchives(archive)), ...skipReasons] };
     } catch (error) {
       if (error instanceof Refusal && error.code === "backup-identity") throw error;
-      skipReasons.push(error instanceof Refusal ? error.message : `${archive}: ${messageOf(error)}`);
+      // A refusal's fix is left out, because it says to use another archive, which this loop already does.
+      skipReasons.push(
+        error instanceof Refusal
+          ? explanationText({ ...error.explanation, fix: undefined })
+          : `${archive}: ${messageOf(error)}`,
+      );
     }
   }
   const [firstReason] = skipReasons;
   throw new Refusal("return-no-archive", {
     summary: `There is no intact backup archive of ${name} in ${folder}.`,
     details: firstReason,
+    fix: "If you have an intact archive elsewhere, copy it and its .json manifest into that folder.",
   });
 }
 

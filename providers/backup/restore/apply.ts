@@ -96,7 +96,7 @@ export async function readBackup(
   if (problems.length > 0)
     throw new Refusal("backup-altered", {
       summary: `The archive ${archive} is not safe to restore.`,
-      details: ["Nothing was restored from it, because of these entries:", ...bulletList(problems)],
+      details: ["Nothing was restored, because these entries in the archive have problems:", ...bulletList(problems)],
       fix: "Use another archive.",
     });
   const metadata =
@@ -122,7 +122,7 @@ export async function probeFiles(
   entries: readonly ArchiveEntry[],
   root = "",
 ): Promise<{ machineId: string; seen: FileOnHost[] }> {
-  const what = `comparing ${entries.length} files and folders`;
+  const what = "comparing files with the backup archive";
   const limit = 65_536 + entries.length * 160;
   const { stdout } = await host.ask(statFilesScript(root), { what, deadline: 900, stdin: statInput(entries), limit });
   return parseHostOutput(host, what, () => parseFileStats(stdout, entries.length));
@@ -167,7 +167,7 @@ export async function restoreFiles(host: RemoteHost, options: RestoreRequest): P
   const list = restoreFileList(scriptInput);
   const neededKiB = Math.ceil(sumOf(changes, ({ entry: { size } }) => size + 4096) / 1024);
   const metadata = { bytes: list.length, sha256: sha256Hex(list), kib: neededKiB };
-  const what = `restoring ${changes.length} files and folders`;
+  const what = "restoring files from the backup archive";
   const { stdout } = await host.run(restoreScript(scriptInput, metadata), {
     what,
     deadline: restoreTimeoutSeconds + Math.ceil(backup.bytes / minBytesPerSecond),
@@ -188,7 +188,7 @@ export async function restoreFiles(host: RemoteHost, options: RestoreRequest): P
   const [problem] = problems;
   if (problem !== undefined)
     throw restoreError(
-      `${problems.length} of them still differ from the archive, starting with: ${formatFileDiff(problem)}`,
+      `${problems.length} of the restored paths did not match the archive afterwards, starting with: ${formatFileDiff(problem)}`,
     );
 }
 

@@ -39,7 +39,7 @@ export function chooseEntries(archiveEntries: readonly ArchiveEntry[], choice: R
   const allEntries = [...entriesByPath.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
   const isLink = ({ type }: ArchiveEntry) => type === "symlink" || type === "link";
   const problems = [
-    ...missingPaths.map((name) => `/${escapeControls(name)} is not in the archive.`),
+    ...missingPaths.map((name) => `/${escapeControls(name)} is not in the archive. Check the path.`),
     ...(choice.skipLinks
       ? []
       : allEntries
@@ -49,7 +49,8 @@ export function chooseEntries(archiveEntries: readonly ArchiveEntry[], choice: R
       restoreProblems(entry).map((reason) => `${displayPath(entry)} ${reason}. Extract it manually with tar.`),
     ),
   ];
-  if (problems.length > 0) throw unsafeRestore("Some of the selected files cannot be restored, so none was.", problems);
+  if (problems.length > 0)
+    throw unsafeRestore("Nothing was restored, because some of the selected files cannot be restored.", problems);
   const isSdnState = ({ path }: ArchiveEntry) => sdnStateFiles.includes(`/${path}`) && !targets.includes(path);
   const isRestorable = (entry: ArchiveEntry) =>
     !isLink(entry) && !isNonUtf8Name(entry.path) && !isSdnState(entry) && !isInUserHome(entry);
@@ -107,7 +108,7 @@ function restoreProblems(entry: ArchiveEntry): string[] {
   return [
     ...(entry.sha256 === undefined ? ["has no hash, so it cannot be verified"] : []),
     ...(new TextEncoder().encode(name).length > maxNameBytes
-      ? ["has a name that is too long to save a copy of the old file next to it"]
+      ? ["has a name that is too long: the restore adds a suffix to it when it saves the old version"]
       : []),
   ];
 }
@@ -137,9 +138,13 @@ export function compareFiles(chosen: readonly ArchiveEntry[], seen: readonly Fil
 
 function typeConflict(entry: ArchiveEntry, seen: FileOnHost): string[] {
   if (seen.is === "other")
-    return [`${displayPath(entry)} ${seen.what} on the host. Check what it is, and move it away.`];
+    return [
+      `On the host, ${displayPath(entry)} ${seen.what}. Find out why. If that link or special file is not needed, move it away and try again.`,
+    ];
   if (seen.is === "absent" || seen.is === entry.type) return [];
-  return [`${displayPath(entry)} is a ${entry.type} in the archive, but a ${seen.is} on the host.`];
+  return [
+    `${displayPath(entry)} is a ${entry.type} in the archive, but a ${seen.is} on the host. Move that ${seen.is} away, and try again.`,
+  ];
 }
 
 function compareEntry(entry: ArchiveEntry, seen: FileDifference["seen"]): FileDifference {
@@ -215,7 +220,7 @@ export function entriesToRestore(entries: readonly ArchiveEntry[], paths: readon
   if (danglingLink !== undefined)
     throw new Refusal("restore-unsafe", {
       summary: `Cannot restore the hard link ${JSON.stringify(`/${danglingLink.path}`)}.`,
-      details: "The file that it links to is not among the files to restore.",
+      details: "In the archive, this link points to a file that is not among the files to restore.",
     });
   const parentFolders = [...paths, "/var/lib/origin/", `${masterPaths.disabled}/`].flatMap((path) => {
     const parts = path.split("/").slice(1, -1);

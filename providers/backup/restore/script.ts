@@ -70,7 +70,10 @@ function parseFileOnHost(answer: string): FileOnHost {
   if (answer === "special") return { is: "other", what: "is neither a regular file nor a folder" };
   if (fileType === "folder" && sha256 === "") return { is: fileType, ...modeAndOwner };
   if (fileType === "file" && sha256 !== "") return { is: fileType, ...modeAndOwner, sha256 };
-  throw new Refusal("output-unparsable", { summary: "The host did not report the state of every file." });
+  throw new Refusal("output-unparsable", {
+    summary: "The host did not report the state of every file.",
+    fix: "Run the same command again.",
+  });
 }
 
 export interface RestoreLocation {
@@ -124,7 +127,7 @@ const fileNamesLoop = `while [ $# -gt 0 ]; do [ "$1" != file ] || printf "%s\\0"
 const checkLoop =
   entryLoop(`  ! through "$above" || no "The path $above contains a symbolic link, so it is not safe to restore files there."
   is_as_seen || no "$at changed after it was compared with the archive. Run the same command again."
-  [ "$kind" = folder ] || { [ -f "$new" ] && [ ! -L "$new" ] && [ "$(sum "$new")" = "$hash" ]; } || no "The uploaded copy of $at does not match the manifest."`);
+  [ "$kind" = folder ] || { [ -f "$new" ] && [ ! -L "$new" ] && [ "$(sum "$new")" = "$hash" ]; } || no "The uploaded copy of $at does not have the checksum that the backup lists. Run the same command again."`);
 
 /** Stages each new file next to its target. No existing file is changed yet. */
 const stageLoop = entryLoop(`  if [ "$kind" = folder ]; then
@@ -156,8 +159,8 @@ die() { printf '%s\\n' "$*" >&2; exit 1; }
 root=${options.root}; folder=${options.folder}; run=${options.run}; work=$folder/.restore-$run.work; renaming=; ended=
 export root work run renaming
 names=${fileNamesLoop}; check=${checkLoop}; stage=${stageLoop}; rename=${renameLoop}; drop=${cleanupLoop}
-mkdir -p -- "$folder" && [ -d "$folder" ] && [ ! -L "$folder" ] && [ "$(stat -c %u -- "$folder")" = "$(id -u)" ] || die "$folder is not a real folder owned by the current user. Check who created it, and move it away."
-chmod 700 -- "$folder" && exec 9>>"$folder/.restore.lock" && flock -w 30 9 || die "Another restore is running on this host, and holds $folder/.restore.lock."`,
+mkdir -p -- "$folder" && [ -d "$folder" ] && [ ! -L "$folder" ] && [ "$(stat -c %u -- "$folder")" = "$(id -u)" ] || die "The backup folder $folder is a symbolic link, is not a folder, or belongs to another user. Find out who created it, and move it away."
+chmod 700 -- "$folder" && exec 9>>"$folder/.restore.lock" && flock -w 30 9 || die "Another restore is running on this host, and has locked $folder/.restore.lock. Wait until that restore has finished, then try again."`,
     String.raw`${shellHelpers}
 find "$folder" -xdev -mindepth 1 -maxdepth 1 -name '.restore-*.work' | while IFS= read -r old; do
   [ ! -f "$old/list" ] || ( run=${"${old##*/.restore-}"}; run=${"${run%.work}"}; renaming=yes; ${xargsLoop(fieldsPerEntry, "drop")} <"$old/list" )
@@ -184,8 +187,8 @@ export function restoreScript(options: RestoreInput, list: { bytes: number; sha2
 }
 mkdir -- "$work" "$work/tree" || die "Could not create $work."
 ${cleanupOnExit("clean")}`,
-    sh`head -c ${list.bytes} >"$work/arriving" && [ "$(sum "$work/arriving")" = ${list.sha256} ] || die "The list of files to restore was not uploaded completely."
-has=$(df -Pk -- "$folder" | tail -n 1 | awk '{ print $4 }'); [ "$has" -ge ${list.kib * 2} ] || die "Not enough disk space in $folder: $has KiB are free, but the restore needs twice ${list.kib} KiB."`,
+    sh`head -c ${list.bytes} >"$work/arriving" && [ "$(sum "$work/arriving")" = ${list.sha256} ] || die "The list of files to restore was not uploaded completely. Run the same command again."
+has=$(df -Pk -- "$folder" | tail -n 1 | awk '{ print $4 }'); [ "$has" -ge ${list.kib * 2} ] || die "Not enough disk space in $folder: $has KiB is free, but the restore needs ${list.kib * 2} KiB (twice the size of the files). Free some space, then try again."`,
     extractShell(options.compressed),
     String.raw`[ -z "$(find "$work/tree" ! -type f ! -type d | head -n 1)" ] || die "The archive contained an entry that is neither a regular file nor a folder."
 ${xargsLoop(fieldsPerEntry, "check")} <"$work/arriving" || die "No file was changed."

@@ -22,7 +22,7 @@ export async function fetchBackup(
   expected: { bytes: number; sha256: string },
   verify: (localCopy: ReceivedFile) => Promise<object>,
 ): Promise<LocalBackup & { path: string }> {
-  const what = `downloading ${location.path} (into the local folder ${join(options.archive, host.name)})`;
+  const what = `downloading ${location.path}`;
   const transfer = {
     script: sh`cat -- ${location.part}`,
     what,
@@ -39,7 +39,7 @@ export async function fetchBackup(
         what,
         outcome: "failed",
         seen: `received ${bytes} bytes with SHA-256 ${sha256}, but expected ${expected.bytes} bytes with SHA-256 ${expected.sha256}`,
-        remedy: "Try again. If the error repeats, check that host's disk.",
+        remedy: `Run the same command again. If the error repeats, check the disk of ${host.name} and the local disk that holds ${options.archive}.`,
       });
     const extraFields = await verify(download);
     await finalizeOnHost(host, download, location);

@@ -47,7 +47,7 @@ export async function describeLostBackups(
   return states
     .filter(({ state }) => state !== "there")
     .map(
-      ({ record, state }) => `${record.archive} is ${state === "gone" ? "missing" : "damaged or modified"}: ${remedy}`,
+      ({ record, state }) => `${record.archive} is ${state === "gone" ? "missing" : "damaged or modified"}. ${remedy}`,
     );
 }
 

@@ -31,7 +31,7 @@ export async function findLostArchives(
 }
 
 const retiredHostMessage =
-  "its host was retired, so this backup cannot be taken again, and the next run removes it from the Pulumi state.";
+  "This backup cannot be taken again, because its host was retired. The next run removes the backup from the Pulumi state.";
 
 /** Reports the permanently lost archives in the resource output `notes`, which the next printed plan shows. */
 export const lostArchiveNotes = ({ permanentLosses }: LostArchives): { notes?: string[] } =>

@@ -39,8 +39,8 @@ export async function openArchive(path: string, options: DecryptionOptions = {})
       "backup-identity",
       {
         summary: `Could not decrypt ${path}.`,
-        details: `age reported: ${messageOf(cause)}`,
-        fix: "Check that the age identity (private key) matches the public key in `backup.encrypt`.",
+        details: `The encryption tool, age, reported: ${messageOf(cause)}`,
+        fix: "Check that your age identity file (`backup.identity`) has the private key for the public key in `backup.encrypt`.",
       },
       { cause },
     );
@@ -57,7 +57,7 @@ function createDecrypter(path: string, identity: string, fileStream: Readable): 
     throw new Refusal("backup-identity", {
       summary: `Could not decrypt ${path}.`,
       details: "The age identity (private key) is malformed.",
-      fix: "Check that the key in the identity file is complete and has no typos.",
+      fix: "Check that the key in your identity file (`backup.identity`) is complete and has no typos.",
     });
   }
   return decrypter;

@@ -130,8 +130,8 @@ async function downloadToFile(
       reportProgress(plainCounter.bytes());
       if (plainCounter.bytes() > maxAcceptedBytes(transfer.announced))
         throw transferError(
-          `the host sent more than 1.2 times the expected ${transfer.announced} bytes`,
-          "Check on that host why the backup is larger than expected.",
+          `${host.name} sent over 20% more data than the expected ${transfer.announced} bytes, so the download was stopped`,
+          `Check on ${host.name} whether the files are growing, then run the same command again.`,
         );
       if (plainCounter.bytes() - bytesAtDiskCheck > bytesPerDiskCheck) {
         bytesAtDiskCheck = plainCounter.bytes();

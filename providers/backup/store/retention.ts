@@ -74,8 +74,8 @@ async function ownClusterBackups(
   }
   if (foreignSets.length > 0)
     warn(
-      `${archive} also contains backup sets of another cluster: ${truncatedList(foreignSets, 3)}. They are not deleted, but a drill may ` +
-        "choose one of them by mistake. Give each stack its own `backup.archive` folder.",
+      `${archive} also contains backup sets of another cluster: ${truncatedList(foreignSets, 3)}. They are not deleted, but a drill (test boot) may ` +
+        "test one of them by mistake. Give each stack its own `backup.archive` folder.",
     );
   return ownFiles;
 }
@@ -91,13 +91,13 @@ function warnAboutIgnored(copies: readonly CheckedBackup[], { current, now, arch
   const futureSets = backupSetsOf(copies, now).flatMap(({ name, isFutureDated }) => (isFutureDated ? name : []));
   if (futureSets.length > 0)
     warn(
-      `${archive} contains backup sets that are dated in the future: ${truncatedList(futureSets, 3)}. They do not count toward \`backup.keep\`, and are not deleted. ` +
-        "Check this machine's clock. If it is correct, delete their files on this machine and on the hosts.",
+      `${archive} contains backup sets that are dated in the future: ${truncatedList(futureSets, 3)}. They do not count toward \`backup.keep\`, and are not deleted automatically. ` +
+        "Check this machine's clock. If the clock is correct, delete these backup sets manually, on this machine and on the hosts.",
     );
   const damagedFiles = copies.flatMap((file) => (file.verified || file.set === current ? [] : file.archive));
   if (damagedFiles.length > 0)
     warn(
-      `These files do not match their manifests, and do not count as backups: ${truncatedList(damagedFiles, 3)}. ` +
+      `These backup files are damaged (they do not match their .json manifests), so they do not count toward \`backup.keep\`: ${truncatedList(damagedFiles, 3)}. ` +
         "Check this machine's disk for errors, then delete these files.",
     );
 }
@@ -115,7 +115,7 @@ async function listHostCopies(
   const options = { what: `listing ${folder}`, deadline: 60 };
   const sizes = await queryHost(host, listBackupsScript(folder), options, parseSizes);
   if ("unreachable" in sizes) {
-    warn(`Old backups on ${host.name} were not deleted: ${sizes.unreachable}`);
+    warn(`Old backups on ${host.name} were not deleted. The next backup run tries again. ${sizes.unreachable}`);
     return [];
   }
   const localCopies = new Map(copies.map((file) => [posix.basename(file.archive, ".age"), file]));
@@ -146,6 +146,6 @@ async function removeHostCopies(
       for (const path of batch) options.log(`${host.name}: deleted the old backup ${path}`);
     }
   } catch (error) {
-    options.warn(`Old backups on ${host.name} were not deleted: ${messageOf(error)}`);
+    options.warn(`Old backups on ${host.name} were not deleted. The next backup run tries again. ${messageOf(error)}`);
   }
 }

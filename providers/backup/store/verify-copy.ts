@@ -24,7 +24,7 @@ export async function finalizeOnHost(host: RemoteHost, download: ReceivedFile, p
       what,
       outcome: "failed",
       seen: `the local copy (${download.bytes} bytes, SHA-256 ${local}) differs from the file on the host (${remote.bytes} bytes, SHA-256 ${remote.sha256})`,
-      remedy: "Try again. If the error repeats, check that host's disk.",
+      remedy: `Run the same command again. If the error repeats, check the disk of ${host.name}.`,
     });
   await host.run(finalizeBackupScript(place), { what: `renaming the finished backup to ${place.path}`, deadline: 60 });
   return local;
@@ -55,8 +55,8 @@ export function checkCounts(
     host: host.name,
     what: `verifying ${place.path}`,
     outcome: "failed",
-    seen: `the local copy has ${local.entries} entries (${local.files} files), but the host counted ${remote.entries} entries (${remote.files} files)`,
-    remedy: "Try again. If the error repeats, check that host.",
+    seen: `the downloaded archive has ${local.entries} entries (${local.files} files), but the original has ${remote.entries} entries (${remote.files} files)`,
+    remedy: `Run the same command again. If the error repeats, check ${host.name} for disk or network problems.`,
   });
 }
 

@@ -72,9 +72,9 @@ export function settingsNotBackedUp(entries: readonly ArchiveEntry[], texts: Arc
 export function findArchiveProblem(entries: readonly ArchiveEntry[], texts: ArchivedTexts): string | undefined {
   const [unit] = nodeServiceUnits.flatMap((name) => texts.get(systemdUnitPath(name)) ?? []);
   if (unit === undefined || !entries.some(({ path }) => path === "usr/local/bin/master-restart"))
-    return "does not contain the node service's systemd unit or /usr/local/bin/master-restart (releases before 0.8.0 did not back them up)";
+    return "lacks the node service's systemd unit or /usr/local/bin/master-restart. A new master needs both, but openshift-masters did not back them up before release 0.8.0";
   return unit.text.includes("/var/lib/containers/atomic")
-    ? "is from an Atomic Host, where the node service runs in a container that is not backed up"
+    ? "is from an Atomic Host. There, the node service runs in a container that is not backed up, so the archive is not enough to set up a new machine"
     : undefined;
 }
 

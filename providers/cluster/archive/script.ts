@@ -202,6 +202,7 @@ export function parseSizeAndHash(stdout: string): { bytes: number; sha256: strin
   if (!/^[0-9a-f]{64}$/.test(sha256))
     throw new Refusal("output-unparsable", {
       summary: "The host did not report the SHA-256 checksum of the new backup.",
+      fix: "Run the same command again.",
     });
   return { bytes: requireNumber(fields, "bytes"), sha256 };
 }
@@ -221,6 +222,7 @@ function requireNumber(fields: ReadonlyMap<string, readonly string[]>, key: stri
     throw new Refusal("output-unparsable", {
       summary: "Could not parse the host's report about the new backup.",
       details: `The value of \`${key}\` should be a number, but it is "${text}".`,
+      fix: "Run the same command again.",
     });
   return Number(text);
 }

@@ -23,8 +23,6 @@ const readCertificateFile = (files: ArchivedFiles, path = ""): CertificateFile =
 
 const commonName = (name: string | undefined): string => escapeControls(/^CN=(.{1,100})/m.exec(name ?? "")?.[1] ?? "?");
 
-const fixAdvice = "Fix the file on that host, then take a new backup.";
-
 /** Throws a Refusal if an archived certificate has expired or does not match its CA. `now` is in milliseconds. */
 export function requireMatchingCas(master: ApiSettings, { files, settings }: MemberSettings, now: number): void {
   const apiFiles = master.files;
@@ -53,7 +51,7 @@ function requireSigned(file: CertificateFile, caFile: CertificateFile, now: numb
   if (leafCert === undefined || emptyFile !== undefined)
     throw new Refusal("backup-wrong-ca", {
       summary: `${(emptyFile ?? file).location} contains no certificate.`,
-      fix: fixAdvice,
+      fix: "Put the right certificate into this file on the host that was backed up, then take a new backup.",
     });
   // The certificates after the first may be intermediate CAs.
   const chain = file.certs.slice(0, 10);
@@ -64,8 +62,8 @@ function requireSigned(file: CertificateFile, caFile: CertificateFile, now: numb
   if (signingCas.length === 0)
     throw new Refusal("backup-wrong-ca", {
       summary: `${file.location} is signed by the wrong CA.`,
-      details: `Its issuer is "${commonName(leafCert.issuer)}". That CA is not in ${caFile.location}, which contains "${commonName(caFile.certs[0]?.subject)}". Different CAs can have the same name.`,
-      fix: "Fix the certificate or the CA file on its host, then take a new backup.",
+      details: `The CA that signed it, "${commonName(leafCert.issuer)}", is not in the CA file ${caFile.location}. The first CA in that file is "${commonName(caFile.certs[0]?.subject)}". Note that two different CAs can have the same name.`,
+      fix: "Find out whether the certificate or the CA file is wrong. Replace the wrong file on its host, then take a new backup.",
     });
   requireUnexpired(file, [leafCert], now);
   requireUnexpired(caFile, signingCas, now);
@@ -87,7 +85,7 @@ function requireMatchingKey(files: ArchivedFiles, certificatePath: string, keyPa
   throw new Refusal("backup-wrong-ca", {
     summary: `The CA key ${keyPath} does not match its certificate.`,
     details: `The certificate is ${location}.`,
-    fix: fixAdvice,
+    fix: `Put the matching key and certificate on ${files.host}, then take a new backup.`,
   });
 }
 
@@ -116,7 +114,7 @@ export function requireSameCluster(master: ApiSettings, caConfigMap: string, sna
     return;
   throw new Refusal("backup-other-cluster", {
     summary: `The etcd snapshot is from a different cluster than the archive of ${master.files.host}.`,
-    details: `According to the snapshot ${snapshot}, its API servers trusted the CA "${commonName(snapshotCas[0]?.subject)}". The archive does not contain that CA.`,
+    details: `The cluster in the snapshot ${snapshot} trusts the CA "${commonName(snapshotCas[0]?.subject)}", but the archive of ${master.files.host} does not contain that CA.`,
     fix: "Give each cluster its own `backup.archive` folder, then take a new backup.",
   });
 }

@@ -45,7 +45,7 @@ export const programCopyScript = (name: DrillProgram): string => `${findProgramS
 export function requireProgramSize(name: DrillProgram, bytes: number): void {
   if (bytes > maxProgramBytes)
     throw new Refusal("output-unparsable", {
-      summary: `The host's ${name} binary is too large to copy for the drill.`,
-      details: `Its size is ${bytes} bytes, and the limit is 1 GiB.`,
+      summary: `The ${name} binary is too large to copy for the drill (test boot).`,
+      details: `The binary has ${bytes} bytes, and the limit is 1 GiB.`,
     });
 }

@@ -53,7 +53,8 @@ export function chooseEtcd(
   if (wanted === undefined)
     throw new Refusal("output-unparsable", {
       summary: "Could not parse the cluster's etcd version.",
-      details: `Expected a version such as 3.4.23, but got "${clusterVersion.slice(0, 40)}".`,
+      details: `Expected a version such as 3.4.23, but got "${clusterVersion.slice(0, 40)}". The version is needed to choose an etcd binary for the test restore of the snapshot.`,
+      fix: "To skip the test restore, set `backup.rehearsal` to `false`.",
     });
   const etcdBinaries = binaries.filter(({ program, version }) => program === "etcd" && version !== "");
   const installAdvice = `Install etcd ${wanted.text} or later on ${machineName}`;
@@ -73,7 +74,7 @@ export function chooseEtcd(
   const tools = minorVersion(closestEtcd.version) >= 6 ? "etcdctl and etcdutl" : "etcdctl";
   return (
     programSets[0] ?? {
-      why: `etcd ${closestEtcd.version} on ${machineName} needs ${tools} of the same minor version. Install ${tools} on ${machineName}`,
+      why: `${machineName} has etcd ${closestEtcd.version}, but no matching ${tools}. Install ${tools} ${closestEtcd.version} on ${machineName}`,
     }
   );
 }

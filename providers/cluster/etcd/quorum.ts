@@ -154,7 +154,7 @@ function duplicateNameRefusals(leavingMembers: readonly ObservedMember[]): Refus
         {
           summary: `More than one etcd member is named ${name}.`,
           details: "It is not clear which of these members should be removed.",
-          fix: "Find their IDs with `etcdctl member list`, and remove one of them manually with `etcdctl member remove`.",
+          fix: "Find their IDs with `etcdctl member list`. Remove the duplicate that is not in use with `etcdctl member remove <ID>`, then try again.",
         },
         { about: name },
       ),
@@ -166,8 +166,9 @@ function healthRefusals(member: ObservedMember): Refusal[] {
     new Refusal(
       code,
       {
-        summary: `The remaining etcd member ${memberLabel(member)} ${state}.`,
-        details: "An etcd member can only be removed while all remaining members are healthy and can vote.",
+        summary: `etcd member ${memberLabel(member)} ${state}.`,
+        details:
+          "This member stays in the cluster. Another member can only be removed while all remaining members are healthy and can vote.",
         fix,
       },
       { about: member.id },
@@ -190,8 +191,8 @@ function lagRefusals(members: readonly ObservedMember[], staying: readonly Obser
     return new Refusal(
       "survivor-behind",
       {
-        summary: `The remaining etcd member ${memberLabel(member)} is ${lag} revisions behind.`,
-        details: `It is at revision ${member.revision}, but another member is at ${newestRevision}. An etcd member can only be removed while all remaining members are up to date.`,
+        summary: `etcd member ${memberLabel(member)} is ${lag} revisions behind.`,
+        details: `It is at revision ${member.revision}, but the newest revision is ${newestRevision}. This member stays in the cluster, so it must be up to date before another member is removed.`,
         fix: "Wait until this member has caught up, or repair it.",
       },
       { about: member.id },
@@ -267,8 +268,8 @@ function unsafeOrderRefusals(
         "removal-order",
         {
           summary: `It is not safe to remove ${member.name} from etcd before ${first.name}.`,
-          details: `In the planned order, ${after.healthy} of ${after.members} members would be healthy, so one more failure would break quorum. If ${first.name} is removed first, ${safestQuorum.tolerance} more can fail.`,
-          fix: `Run \`${pulumiCli("up")}\` again. It will plan the safer order.`,
+          details: `After the removal of ${member.name}, ${after.healthy} of ${after.members} members would be healthy, so one more failure would break quorum. If ${first.name} is removed first, etcd can still lose ${safestQuorum.tolerance} of its healthy members.`,
+          fix: `Run \`${pulumiCli("up")}\` again. The new plan will use the safer order.`,
         },
         { about: member.name },
       ),
@@ -290,12 +291,12 @@ function memberCountRefusals(count: number, hostNoun: string, acknowledge: reado
   const tooFewRefusals = refuseUnlessAccepted(
     "below-three-masters",
     `Only ${count} ${hostNoun}${count === 1 ? "" : "s"} would remain.`,
-    "A highly available cluster needs at least three.",
+    `A highly available cluster needs at least three ${hostNoun}s.`,
   );
   const evenCountRefusals = refuseUnlessAccepted(
     "even-members",
     `etcd would have an even number of members (${count}).`,
-    `A cluster of ${count} etcd members tolerates no more failures than a cluster of ${count - 1}.`,
+    `A cluster of ${count} etcd members tolerates no more failures than a cluster of ${count - 1}, so an odd number is recommended.`,
   );
   return [
     ...(count > 0 && count < 3 ? tooFewRefusals : []),

@@ -35,5 +35,5 @@ export const renameEtcdDataScript = ({ from, to, manifest }: { from: string; to:
 if [ -e ${manifest} ]; then echo 'etcd may still be running: etcd.yaml is still in the static pod folder' >&2; exit 1; fi
 out=$(ss -ltn 'sport = :2379') || exit 1
 if printf '%s' "$out" | grep -q LISTEN; then echo 'etcd may still be running: port 2379 is still open' >&2; exit 1; fi
-if [ -e ${to} ]; then echo ${to} already exists >&2; exit 1; fi
+if [ -e ${to} ]; then echo cannot rename the etcd data folder, because ${to} already exists >&2; exit 1; fi
 mv -T ${from} ${to} && [ ! -e ${from} ] && [ -e ${to} ]`;

@@ -38,6 +38,7 @@ export function testRestoreLimits(bytes: number): TestRestoreLimits {
     throw new Refusal("snapshot-unsafe", {
       summary: `Cannot run a test restore of a snapshot of ${bytes} bytes.`,
       details: "This is not a valid size for an etcd snapshot. etcd stores at most 8 GiB.",
+      fix: "Check the size of etcd's database with `etcdctl endpoint status`, then take the snapshot again.",
     });
   const timeoutFor = (minimum: number, bytesPerSecond: number) => Math.max(minimum, Math.ceil(bytes / bytesPerSecond));
   const [receive, restore, serve] = [timeoutFor(120, 6 * MiB), timeoutFor(120, 10 * MiB), timeoutFor(60, 20 * MiB)];
@@ -145,6 +146,7 @@ export function testRestoreScript(options: TestRestoreScriptOptions): string {
     throw new Refusal("snapshot-unsafe", {
       summary: "Cannot run a test restore, because the snapshot's checksum or revision is invalid.",
       details: `The SHA-256 checksum is "${options.sha256}", and the revision is "${options.revision}".`,
+      fix: "This is a bug in openshift-masters. Please report it.",
     });
   const limits = testRestoreLimits(options.bytes);
   return [

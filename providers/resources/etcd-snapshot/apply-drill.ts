@@ -28,10 +28,13 @@ export async function applyBackupDrill(context: StepContext, step: Step<"drill">
   });
   const drillSummary = drillSummaryOf(report);
   if (drillSummary.result === "not tried")
-    throw new Refusal(code, { summary: "Could not run the test boot of the backups.", details: drillSummary.says });
+    throw new Refusal(code, {
+      summary: "Could not run the drill (test boot) of the new backups.",
+      details: drillSummary.says,
+    });
   if (drillSummary.result === "failed")
     throw new Refusal("drill-failed", {
-      summary: `The test boot of backup set ${drillSummary.set} failed.`,
+      summary: `Backup set ${drillSummary.set} did not pass its drill (test boot).`,
       details: drillSummary.says,
     });
   session.record.recordBackupDrill(step.host, `backup set ${drillSummary.set}: ${drillSummary.says}`);

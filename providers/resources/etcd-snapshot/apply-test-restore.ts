@@ -55,7 +55,7 @@ function handleMissingEtcd(runner: ScriptRunner, reason: string): TestRestore {
   if (runner === localRunner)
     return { rehearsed: false, why: `${reason}, or set backup.rehearsal.host to a machine that has a suitable etcd` };
   const remedy =
-    "Alternatively, remove `backup.rehearsal` to run the test restore on the local machine, or set it to `false` to skip the test.";
+    "Alternatively, remove `backup.rehearsal` from the stack configuration to run the test restore on the local machine, or set `backup.rehearsal` to `false` to skip the test.";
   throw testRestoreError(runner, reason, remedy);
 }
 
@@ -87,17 +87,17 @@ async function runTestRestore(
   const deadline = testRestoreLimits(bytes).whole;
   const result = await runner.run(script, { what: taskDescription, deadline, stdin: options.open, ok: "any" });
   if (result.code === 0) return result;
-  const remedy = testRestoreRemedy(result.code, etcd.version, options.clusterVersion);
+  const remedy = testRestoreRemedy(runner, result.code, etcd.version, options.clusterVersion);
   throw testRestoreError(runner, `exit code ${result.code}`, remedy, { output: result.stderr, exit: result.code });
 }
 
-function testRestoreRemedy(code: number, version: string, liveVersion: string): string {
+function testRestoreRemedy(runner: ScriptRunner, code: number, version: string, liveVersion: string): string {
   if (code !== testRestoreExitCodes.restore && code !== testRestoreExitCodes.serve)
     return "Fix the problem in the last line of the output, or set `backup.rehearsal` to `false` to skip the test restore.";
   const isOtherVersion = version.split(".")[1] !== liveVersion.split(".")[1];
   return isOtherVersion
-    ? `etcd ${version} could not restore a snapshot from etcd ${liveVersion}. Install etcd ${liveVersion.split(".").slice(0, 2).join(".")} on that machine, or set \`backup.rehearsal\` to \`false\` to skip the test restore.`
-    : `etcd ${version} could not restore a snapshot from etcd ${liveVersion}. Take the snapshot again. If the error repeats, check the disk of the etcd member.`;
+    ? `etcd ${version} could not restore a snapshot from etcd ${liveVersion}. Install etcd ${liveVersion.split(".").slice(0, 2).join(".")} on ${runner.name}, or set \`backup.rehearsal\` to \`false\` to skip the test restore.`
+    : `etcd ${version} could not restore a snapshot from etcd ${liveVersion}, so the snapshot may be damaged. Run the same command again to take a new snapshot. If the error repeats, check the disk of the etcd host on which the snapshot was taken.`;
 }
 
 function readRestoreResult(runner: ScriptRunner, { stdout }: CommandResult): ReturnType<typeof parseTestRestoreOutput> {
@@ -105,7 +105,7 @@ function readRestoreResult(runner: ScriptRunner, { stdout }: CommandResult): Ret
     return parseTestRestoreOutput(stdout);
   } catch (cause) {
     if (!(cause instanceof Refusal)) throw cause;
-    throw testRestoreError(runner, cause.message, "Check that etcd and etcdctl work on that machine.");
+    throw testRestoreError(runner, cause.message, `Check that etcd and etcdctl work on ${runner.name}.`);
   }
 }
 
@@ -115,7 +115,7 @@ function requireMatchesCluster(
   restoredEtcd: { revision: string; keys: number },
 ): void {
   const remedy =
-    "This snapshot is not usable for restoring the cluster. Take the snapshot again. If the error repeats, take it from another etcd member.";
+    "This snapshot is not usable for restoring the cluster. Run the same command again to take a new snapshot. If the error repeats, check the etcd member on which the snapshot was taken.";
   const mismatchError = (text: string): RemoteError => testRestoreError(runner, text, remedy);
   if (restoredEtcd.revision !== options.revision)
     throw mismatchError(

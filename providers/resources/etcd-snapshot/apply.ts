@@ -51,20 +51,26 @@ const saveTimeoutSeconds = 1800;
  * nothing in /var/lib/etcd. @throws RemoteError on failure; Refusal for invalid options
  */
 export async function takeSnapshot(host: RemoteHost, options: SnapshotOptions): Promise<SnapshotRecord> {
-  const snapshotRefusal = (details: string): Refusal =>
-    new Refusal("snapshot-unsafe", { summary: `Cannot take an etcd snapshot on ${host.name}.`, details });
+  const snapshotRefusal = (details: string, fix: string): Refusal =>
+    new Refusal("snapshot-unsafe", { summary: `Cannot take an etcd snapshot on ${host.name}.`, details, fix });
   if (!/^https?:\/\/[^\s,/]+$/.test(options.endpoint))
-    throw snapshotRefusal(`The endpoint "${options.endpoint}" must be a single URL, such as https://192.0.2.1:2379.`);
+    throw snapshotRefusal(
+      `The etcd endpoint "${options.endpoint}" must be a single URL, such as https://192.0.2.1:2379.`,
+      `Check the client URL of etcd on ${host.name}.`,
+    );
   if (!/^\d+$/.test(options.liveRevision))
     throw snapshotRefusal(
-      `The cluster's revision "${options.liveRevision}" is not a number, so the snapshot could not be compared with it.`,
+      `etcd reported "${options.liveRevision}" as its revision, which is not a number. The revision is needed to verify that the snapshot is up to date.`,
+      "Run the same command again.",
     );
   const location = backupLocation("etcd-snapshot", host.name, options);
   const memberStatus = await queryEndpointStatus(host, options);
   const v2 = options.v2 ? await takeV2Backup(host, options, saveTimeoutSeconds) : null;
   const takenAt = new Date().toISOString();
   const record = await discardOnFailure(host, location, async (): Promise<SnapshotRecord> => {
-    options.log(`${host.name}: saving an etcd snapshot from ${options.endpoint} (etcdctl via ${options.via})`);
+    options.log(
+      `${host.name}: saving an etcd snapshot from ${options.endpoint}${options.via === "host" ? "" : ` (etcdctl runs in the etcd pod, through ${options.via})`}`,
+    );
     const snapshot =
       (await saveSnapshot(host, options, location)) ?? (await saveSnapshotAgain(host, options, location));
     const { revision, keys, liveKeys } = snapshot;
@@ -140,14 +146,20 @@ async function saveSnapshotAgain(
   location: BackupLocation,
 ): Promise<SavedSnapshot> {
   options.log(
-    `${host.name}: taking the snapshot again, because etcd compacted its revision before the keys were counted`,
+    `${host.name}: taking the snapshot again, because etcd compacted its history before the first snapshot could be verified`,
   );
   const secondSnapshot = await saveSnapshot(host, options, location);
   if (secondSnapshot !== undefined) return secondSnapshot;
-  const seen = "etcd compacted the snapshot's revision before the keys could be counted, in both attempts";
+  const seen = "etcd has already compacted (discarded) the revision of the snapshot, in both attempts";
   const remedy =
-    "Check whether something compacts etcd constantly, or whether nothing was written since the last compaction. Then take the snapshot again later.";
-  throw new RemoteError({ host: host.name, what: "counting etcd's keys", outcome: "failed", seen, remedy });
+    "Wait a few minutes, then run the same command again. If the error repeats, check whether something compacts etcd constantly, or whether etcd has had no writes since its last compaction.";
+  throw new RemoteError({
+    host: host.name,
+    what: "counting etcd's keys to verify the snapshot",
+    outcome: "failed",
+    seen,
+    remedy,
+  });
 }
 
 /** Counts the keys that the running etcd had at `revision`. Returns undefined if etcd has compacted that revision. */
@@ -202,7 +214,7 @@ async function queryEndpointStatus(host: RemoteHost, options: SnapshotOptions): 
   const { stdout } = await host.ask(command, { what, deadline: 30 });
   const [status] = parseHostOutput(host, what, () => parseEndpointStatus(stdout));
   if (status !== undefined) return status;
-  const remedy = "Check that etcd is running on that host, and take the snapshot from a healthy member.";
+  const remedy = `Check that etcd is running on ${host.name}, then run the same command again.`;
   throw new RemoteError({ host: host.name, what, outcome: "failed", seen: "etcdctl returned no status", remedy });
 }
 
@@ -213,12 +225,12 @@ function requireNoLag(host: RemoteHost, options: SnapshotOptions, revision: stri
   if (BigInt(revision) < BigInt(options.liveRevision))
     throw lagError(
       `the snapshot is at revision ${revision}, but the cluster was already at revision ${options.liveRevision}`,
-      "This etcd member is behind the others. Take the snapshot from the member with the highest revision.",
+      `The etcd member on ${host.name} is behind the other members. Run the same command again. The next run takes the snapshot from the member with the highest revision.`,
     );
   if (BigInt(liveStatus.revision) - BigInt(revision) > maxRevisionLag)
     throw lagError(
-      `the snapshot is at revision ${revision}, but the member has already reached revision ${liveStatus.revision}`,
-      "Find out what writes so much to etcd, then run the command again.",
+      `the new snapshot (revision ${revision}) is already more than ${maxRevisionLag} revisions behind the live etcd (revision ${liveStatus.revision})`,
+      "Find out what causes so many writes to etcd, then run the same command again.",
     );
 }
 
@@ -264,7 +276,7 @@ export async function findSnapshotProblem(bytes: AsyncIterable<Buffer>): Promise
 async function verifySnapshotCopy(host: RemoteHost, path: string, receivedFile: ReceivedFile): Promise<void> {
   const problem = await findSnapshotProblem((await receivedFile.open()) as AsyncIterable<Buffer>);
   if (problem === undefined) return;
-  const remedy = "Take the snapshot again. If the error repeats, check the disk of that host.";
+  const remedy = `Run the same command again to take a new snapshot. If the error repeats, check the disk of ${host.name}.`;
   const what = `verifying the local copy of ${path}`;
   throw new RemoteError({ host: host.name, what, outcome: "failed", seen: problem, remedy });
 }

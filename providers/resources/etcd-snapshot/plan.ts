@@ -46,7 +46,7 @@ export const planSnapshot: Planner = (world, change) => {
   const [newestMember] = candidates.toSorted((a, b) => Number(BigInt(b.status.revision) - BigInt(a.status.revision)));
   if (newestMember === undefined)
     throw new FactsUnavailable({
-      summary: "No remaining host has a healthy etcd member to take a snapshot from.",
+      summary: "Cannot take an etcd snapshot, because no remaining host has a healthy etcd member.",
       fix: "Check that the remaining etcd hosts are reachable and that etcd is healthy on them.",
     });
   const { endpoint, named: isInManifest } = snapshotEndpoint(newestMember.host, world, change);
@@ -74,7 +74,7 @@ export const planSnapshot: Planner = (world, change) => {
       endpoint,
       via,
       ...(via === "oc-exec" ? { pod } : {}),
-      title: `${description}; ${describePlannedTestRestore(change)}${usesConfiguredAddress ? `; use the configured address, because ${etcdManifest} lists no endpoint` : ""}`,
+      title: `${description}; ${describePlannedTestRestore(change)}${usesConfiguredAddress ? `; connect to etcd at the address in the stack configuration, because ${etcdManifest} lists no endpoint` : ""}`,
       commands: [
         `etcdctl --endpoints ${endpoint} snapshot save ${masterPaths.etcdHome}/…   # ${describeWhereEtcdctlRuns(via, pod)}`,
       ],
@@ -94,7 +94,7 @@ function describePlannedTestRestore({ settings }: Change): string {
   const { rehearsal } = settings.backup;
   if (rehearsal === false) return "skip the test restore (backup.rehearsal is false)";
   const locationText = rehearsal === true ? "this machine (if it has a suitable etcd)" : rehearsal.host;
-  return `then test-restore it on ${locationText} and count its keys`;
+  return `then test-restore the snapshot on ${locationText} and count its keys`;
 }
 
 /** Plans the test that boots the backups. It uses a remaining master's backup, as a leaving master may be broken. */
@@ -112,9 +112,9 @@ function planBackupDrill(world: World, change: Change): Step[] {
       host: "this machine",
       master,
       after: planBackups(world, change),
-      title: `test-boot etcd and the API server of ${master} from the backups, in an isolated sandbox; back up the masters first if this run has not done so`,
+      title: `test the backups by starting etcd and the API server of ${master} from them, in an isolated sandbox; back up the masters first, unless this run already has`,
       commands: [
-        `# ${drillProgramNames.join(", ")}: ${programSource}`,
+        `# the binaries ${drillProgramNames.join(", ")} are ${programSource}`,
         "etcdctl snapshot restore …; etcd; openshift start master api; oc get …",
       ],
     },

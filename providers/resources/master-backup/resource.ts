@@ -50,7 +50,7 @@ export const masterBackup = {
   ],
   summarize: (steps, _world, change) => ({
     what: "back up",
-    on: `${pluralize(steps.filter((step) => step.do === "backup").length, "master")}, on each host and to ${change.settings.backup.archive}`,
+    on: `${pluralize(steps.filter((step) => step.do === "backup").length, "master")}, saved on each host and in ${change.settings.backup.archive}`,
   }),
   always: true,
   actions: {

@@ -21,6 +21,11 @@ import {
 
 const electionTimeoutSeconds = 60;
 
+const anotherLeaderCondition = (member: string) => ({
+  what: `etcd has a leader other than member ${member}`,
+  fix: `Check that the remaining etcd members are healthy and can reach each other, then run \`${pulumiCli("up")}\` again.`,
+});
+
 /** Transfers leadership to a healthy remaining member. If etcdctl lacks `move-leader`, stops the leader gracefully. */
 export const moveLeader = (context: StepContext, step: Step<"move-leader">): Promise<void> =>
   transferLeadership(context, step.host, step.member, step.to);
@@ -29,7 +34,7 @@ export const moveLeader = (context: StepContext, step: Step<"move-leader">): Pro
 export async function transferLeadership(context: StepContext, host: string, member: string, to = ""): Promise<void> {
   await pollUntilDone(
     context,
-    `etcd has a leader other than member ${member}`,
+    anotherLeaderCondition(member),
     electionTimeoutSeconds,
     async () => {
       const views = await queryStayingMembers(context);
@@ -43,7 +48,7 @@ export async function transferLeadership(context: StepContext, host: string, mem
       // Do not stop the leader if etcd would lose its quorum. Removing the member forces an election anyway.
       if (healthyViews(views).length < quorum(views[0]?.etcd?.members.length ?? 0)) return { done: true };
       context.log(
-        `etcdctl on ${host} has no move-leader command, so stopping etcd there gracefully to trigger an election`,
+        `stopping etcd on ${host} gracefully, so that another member becomes the leader (this etcdctl has no move-leader command)`,
       );
       await disableEtcd(context, host);
       return { seen: `etcd on ${host} was stopped` };
@@ -64,7 +69,7 @@ export const waitForStepDown = (context: StepContext, member: string): Promise<v
 
 /** Waits for a new etcd leader. Throws if the election times out, unless the time `giveUpAt` is reached first. */
 async function waitForOtherLeader(context: StepContext, member: string, giveUpAt = Infinity): Promise<void> {
-  await pollUntilDone(context, `etcd has a leader other than member ${member}`, electionTimeoutSeconds, async () => {
+  await pollUntilDone(context, anotherLeaderCondition(member), electionTimeoutSeconds, async () => {
     const { leader, seen } = await queryLeader(context);
     return (leader !== noLeader && leader !== member) || Date.now() >= giveUpAt ? { done: true } : { seen };
   });
@@ -83,7 +88,9 @@ async function requestLeaderMove(context: StepContext, host: string, to: string)
     return await runEtcdctl(context, host, ["move-leader", to], "transferring etcd leadership");
   } catch (error) {
     if (!(error instanceof RemoteError)) throw error;
-    context.log(`got no response to etcdctl move-leader, checking which member is the leader: ${error.message}`);
+    context.log(
+      `checking which member is the etcd leader, because the result of the transfer is unknown. ${error.message}`,
+    );
     return "no answer";
   }
 }
@@ -102,7 +109,7 @@ export async function stopLeader(context: StepContext, step: Step<"stop-leader">
       const { members: memberCount, quorum: needed } = quorumState(members);
       const quorumLoss = {
         summary: `Stopping etcd on ${host} would cause a loss of quorum.`,
-        details: `Only ${healthyOthers} of ${memberCount} members would be healthy, and quorum needs ${needed}.`,
+        details: `Only ${healthyOthers} of ${memberCount} members would be healthy, but quorum needs ${needed}.`,
         fix: `Repair the unhealthy members, then run \`${pulumiCli("up")}\` again.`,
       };
       const allRefusals =
@@ -117,7 +124,7 @@ export async function stopLeader(context: StepContext, step: Step<"stop-leader">
     throw Refusal.ofAll(
       "member-not-removed",
       refusals,
-      `The etcd leader on ${host} (member ${member}) was not stopped or removed, because that is no longer safe.`,
+      `The etcd leader on ${host} (member ${member}) was not stopped, because the last safety check failed.`,
     );
   await requireChangeAllowed(context);
   await disableEtcd(context, host);

@@ -38,7 +38,10 @@ export async function removeMember(context: StepContext, step: Step<"remove-memb
   let hasAwaitedStepDown = false;
   const refusals = await pollUntilDone(
     context,
-    `etcd member ${step.member} is removed`,
+    {
+      what: `etcd member ${step.member} is removed`,
+      fix: `Check that etcd is healthy on the remaining hosts, then run \`${pulumiCli("up")}\` again.`,
+    },
     etcdRetrySeconds,
     async () => {
       const idsBefore = await listMemberIds(context, step.host);
@@ -54,7 +57,7 @@ export async function removeMember(context: StepContext, step: Step<"remove-memb
       if (member?.leader === true && !member.healthy && !hasAwaitedStepDown) {
         hasAwaitedStepDown = true;
         await waitForStepDown(context, step.member);
-        return { seen: "the member was still the leader, but no longer served clients" };
+        return { seen: "the member was shutting down, but was still the leader" };
       }
       // The member may have been elected leader since the plan was made.
       if (member?.leader === true && member.healthy && check.isHostReachable && !hasTriedTransfer) {
@@ -73,9 +76,9 @@ export async function removeMember(context: StepContext, step: Step<"remove-memb
       if (idsAfter?.includes(step.member) === false) return { done: [] };
       if (!retryableEtcdErrors.test(output))
         throw new ExplainedError({
-          summary: `etcd on ${step.host} did not remove member ${step.member}.`,
-          details: `etcdctl reported: ${output}`,
-          fix: `Fix the cause, then run \`${pulumiCli("up")}\` again.`,
+          summary: `Could not remove the etcd member of ${step.of} (${step.member}).`,
+          details: `\`etcdctl member remove\` on ${step.host} reported: ${output}`,
+          fix: `Fix the problem that etcdctl reported, then run \`${pulumiCli("up")}\` again.`,
         });
       return { seen: output };
     },
@@ -93,7 +96,7 @@ export const unsafeRemovalRefusal = (
   Refusal.ofAll(
     "member-not-removed",
     reasons,
-    `The etcd member of ${of} (${member}) was not removed, because that is no longer safe.`,
+    `The etcd member of ${of} (${member}) was not removed, because the last safety check failed.`,
   );
 
 /** Runs `etcdctl member` with these arguments. Returns its output, or "no answer" if the response was lost. */
@@ -109,7 +112,7 @@ export async function requestMemberChange(
   } catch (error) {
     if (!(error instanceof RemoteError) || error.outcome === "failed") throw error;
     context.log(
-      `got no response to etcdctl member ${args[0] ?? ""}, reading the member list to see if it worked: ${error.message}`,
+      `reading the member list, because the result of \`etcdctl member ${args[0] ?? ""}\` is unknown. ${error.message}`,
     );
     return "no answer";
   }
@@ -120,18 +123,25 @@ export async function waitForStableEtcd(context: StepContext, memberIds: readonl
   let healthyChecks = 0;
   await pollUntilDone(
     context,
-    `all remaining etcd members are healthy and list ${memberIds.length} members, in two checks in a row`,
+    {
+      what: `etcd is stable, with a member count of ${memberIds.length} and every member healthy`,
+      fix: `Check etcd on the hosts that the last status names, then run \`${pulumiCli("up")}\` again.`,
+    },
     etcdRetrySeconds,
     async () => {
       const views = await queryStayingMembers(context);
       const problems = views.flatMap((view) => memberProblems(view, memberIds, context.change));
       const leader = agreedLeader(views);
       if (problems.length === 0 && (leader === undefined || !memberIds.includes(leader)))
-        problems.push(`the members do not agree on a leader among the remaining members (leader: ${leader ?? "none"})`);
+        problems.push(
+          leader === undefined
+            ? `${describeLeaders(views)}; all members must report the same leader`
+            : `the removed member ${leader} is still reported as the leader`,
+        );
       healthyChecks = problems.length === 0 ? healthyChecks + 1 : 0;
       return healthyChecks >= 2
         ? { done: true }
-        : { seen: problems.join("; ") || "the first of the two checks passed" };
+        : { seen: problems.join("; ") || "etcd is healthy, and a second check must confirm this" };
     },
     2,
   );
@@ -144,7 +154,7 @@ function memberProblems({ host, etcd, seen }: MemberView, memberIds: readonly st
   // A member that has not started is acceptable if this change removes it too.
   const leaving = new Set(leavingHostNames(change).flatMap((name) => matchingMembers(name, change, etcd.members)));
   return [
-    ...(hasSameIds ? [] : [`${host} lists ${ids.length} members (${ids.join(", ")})`]),
+    ...(hasSameIds ? [] : [`${host} lists the members ${ids.join(", ")} instead of ${memberIds.join(", ")}`]),
     ...etcd.members
       .filter((member) => !member.started && !leaving.has(member))
       .map(({ id }) => `${host} lists member ${id}, which has not started`),
@@ -161,7 +171,10 @@ export async function setAsideData(context: StepContext, step: Step<"set-aside-d
     if (etcd === undefined)
       throw new ExplainedError({
         summary: `The etcd data folder on ${host} was not renamed.`,
-        details: `It is renamed only if ${host} is no longer an etcd member. Could not read the member list from ${peer}: ${seen}`,
+        details: [
+          `The folder is renamed only if ${host} is no longer an etcd member. That could not be verified, because ${peer} did not return the member list.`,
+          seen,
+        ],
         fix: `Check etcd on ${peer}, then run \`${pulumiCli("up")}\` again.`,
       });
     const member = memberOfHost(host, change, etcd.members);
@@ -169,6 +182,7 @@ export async function setAsideData(context: StepContext, step: Step<"set-aside-d
       throw new Refusal("member-not-removed", {
         summary: `The etcd data folder on ${host} was not renamed.`,
         details: `${peer} still lists ${host} as etcd member ${member.id}, so the data may still be needed.`,
+        fix: `Run \`${pulumiCli("up")}\` again. The new plan will be based on the current member list.`,
       });
   }
   await requireChangeAllowed(context);

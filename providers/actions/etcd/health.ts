@@ -30,9 +30,9 @@ export const checkEtcdHealth: PreflightCheck = (world, change) => {
     findExpiringCerts(name, world.hosts[name], staysAs(name, change, "etcd")),
   );
   const urgentCerts = expiries.filter(({ days }) => days !== undefined && days < minCertDays);
-  const warnings = expiries.filter(({ days }) => days === undefined || days >= minCertDays).map(({ text }) => text);
+  const warnings = expiries.filter(({ days }) => days === undefined || days >= minCertDays).map(certificateNote);
   if (members?.some(({ name }) => isLeaving(name, change)) !== true)
-    return { notes: [...urgentCerts.map(({ text }) => text), ...warnings] };
+    return { notes: [...urgentCerts.map(certificateNote), ...warnings] };
   const { survey } = world;
   const refusals = urgentCerts.map(certificateRefusal);
   const notes = [...warnings, ...notePatchVersions(members)];
@@ -40,7 +40,10 @@ export const checkEtcdHealth: PreflightCheck = (world, change) => {
   if (!hasSurveyResult(survey)) {
     const refusal = new Refusal("member-query-failed", {
       summary: "Could not check whether the etcd members are in sync.",
-      details: `Their revisions and data must be compared before a member is removed. The query failed: ${escapeControls(survey.unknown)}`,
+      details: [
+        "A member is removed only after the members' revisions and data have been compared.",
+        escapeAsOneLine(survey.unknown),
+      ],
       fix: "Run the same command again.",
     });
     return { refusals, transient: [refusal], notes, routine: [] };
@@ -83,6 +86,9 @@ interface CertificateExpiry {
   readonly days?: number;
 }
 
+const certificateNote = ({ text, days }: CertificateExpiry): string =>
+  `${text} ${days === undefined ? "Check this manually." : "Renew the certificate with openshift-ansible."}`;
+
 const certificateRefusal = ({ text, host, path }: CertificateExpiry): Refusal => {
   const about = `${host} ${path}`;
   return path.startsWith(`${masterPaths.etcdFolder}/`)
@@ -90,6 +96,7 @@ const certificateRefusal = ({ text, host, path }: CertificateExpiry): Refusal =>
         "etcd-certificate-expiry",
         {
           summary: text,
+          details: `With an expired certificate, etcd on ${host} stops working.`,
           fix: "Renew the etcd certificates first, with the openshift-ansible playbook playbooks/openshift-etcd/redeploy-certificates.yml.",
         },
         { about },
@@ -131,7 +138,7 @@ function findExpiringCerts(
   if (identity.time === 0)
     return [
       unknownExpiry(
-        `Could not check whether the etcd certificates on ${name} have expired, because the host's clock could not be read.`,
+        `Could not check whether the etcd certificates on ${name} have expired, because the clock of that host could not be read.`,
       ),
     ];
   const unknownExpiryPaths = (hasMember ? etcdCertificatePaths : []).filter(
@@ -172,12 +179,16 @@ function refuseDifferingData(survey: MemberSurvey, change: Change): Refusal[] {
   const hashes = groups.map(({ hash, names: group }) => `- ${group.join(" and ")}: ${hash}`);
   return [
     new Refusal("data-differs", {
-      summary: "The etcd members hold different data, so one of them is corrupt.",
+      summary: "The etcd members hold different data, so at least one member is corrupt.",
       details: [
         `Their data hashes at revision ${survey.revision} still differed after ${survey.looks} checks:`,
         ...hashes,
       ],
-      fix: "Find out which member is corrupt, and remove that member first. For a master, set `etcd: false` in its entry in `openshift-masters:masters`. For a dedicated etcd host, delete its entry from `openshift-masters:etcd.hosts`.",
+      fix: [
+        "Find out which member is corrupt, and remove that member before any other:",
+        "- If it runs on a master, set `etcd: false` in that master's entry in `openshift-masters:masters`.",
+        "- If it runs on a dedicated etcd host, delete its entry from `openshift-masters:etcd.hosts`.",
+      ],
     }),
   ];
 }
@@ -213,21 +224,23 @@ function noteMissingHashes(survey: MemberSurvey): string[] {
   const subject =
     unhashedHosts.length === all.length ? "this etcd version" : `etcd on ${truncatedList(unhashedHosts, 4)}`;
   return [
-    `Could not verify that all etcd members hold the same data, because ${subject} cannot hash its data. That needs etcd 3.3 or later.`,
+    `Could not verify that all etcd members hold the same data: ${subject} cannot compute a data hash, which needs etcd 3.3 or later. No action is needed.`,
   ];
 }
 
 function noteUncomparedData(survey: MemberSurvey): string[] {
   const hashFailures = respondingMembers(survey)
     .filter(([, { hash }]) => hash === undefined)
-    .map(([name, { seen }]) => `${name}: ${seen}`);
+    .map(([name, { seen }]) => `${name} (${seen})`);
   return [
     ...(hashFailures.length === 0
       ? []
-      : [`Could not get the data hash of these etcd members: ${truncatedList(hashFailures, 4)}`]),
+      : [
+          `Could not verify that all etcd members hold the same data, because no data hash was returned by ${truncatedList(hashFailures, 4)}.`,
+        ]),
     ...(compactRevisionsOf(survey.members).length > 1
       ? [
-          `The etcd members' data was not compared, because they were compacted at different revisions in all ${survey.looks} checks.`,
+          `Could not verify that all etcd members hold the same data. Their data hashes are not comparable, because the members had compacted their history at different revisions in all ${survey.looks} checks.`,
         ]
       : []),
   ];
@@ -238,6 +251,6 @@ function notePatchVersions(members: readonly ObservedMember[]): string[] {
   const versionedMembers = members.filter(({ version }) => version !== "");
   if (hasMixedVersions(members) || new Set(versionedMembers.map(({ version }) => version)).size <= 1) return [];
   return [
-    `The etcd members run different versions: ${versionedMembers.map(({ name, version }) => `${version} on ${name}`).join(", ")}.`,
+    `The etcd members run different patch versions, which does not block this run: ${versionedMembers.map(({ name, version }) => `${version} on ${name}`).join(", ")}.`,
   ];
 }

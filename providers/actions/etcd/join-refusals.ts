@@ -11,6 +11,11 @@ import { etcdDownRefusal, refuseExpiringCerts } from "./health.ts";
 
 const secondMemberRisk = "second-member";
 
+function describeMemberFault({ started, healthy }: ObservedMember): string {
+  if (!started) return "has not started";
+  return healthy ? "has an active alarm" : "is unhealthy";
+}
+
 /** Refuses to add a member to etcd unless every existing member is healthy and has no alarms. */
 export function memberJoinRefusals(host: string, world: World, change: Change): Refusal[] {
   const view = stayingEtcd(world, change);
@@ -18,23 +23,20 @@ export function memberJoinRefusals(host: string, world: World, change: Change): 
   if (members === undefined) return [etcdDownRefusal()];
   const healthRefusals = members
     .filter(({ started, healthy, alarms }) => !started || !healthy || alarms.length > 0)
-    .map(
-      ({ name, id }) =>
-        new Refusal(
-          "join-unsafe",
-          {
-            summary: `${host} cannot join etcd while ${name} is unhealthy.`,
-            details: `A new member is added only if all members are healthy. The member ${name} (${id}) has not started, is unhealthy or has an alarm.`,
-            fix: `Repair etcd on ${name} first. Or, to keep ${host} out of etcd, set \`etcd: false\` in its entry in \`openshift-masters:masters\`.`,
-          },
-          { about: name },
-        ),
-    );
+    .map((member) => {
+      const { name, id } = member;
+      const explanation = {
+        summary: `${host} cannot join etcd while the member ${name} ${describeMemberFault(member)}.`,
+        details: "A new member is added only if all current members are running, are healthy and have no alarms.",
+        fix: `Repair the etcd member ${name} (id ${id}) first. Or, to keep ${host} out of etcd, set \`etcd: false\` for ${host} in \`openshift-masters:masters\`.`,
+      };
+      return new Refusal("join-unsafe", explanation, { about: name });
+    });
   if (members.length > 1 || change.settings.acknowledge.includes(secondMemberRisk)) return healthRefusals;
   const explanation = {
     summary: `Adding ${host} as the second etcd member interrupts all writes.`,
     details:
-      "Two members need each other for quorum. etcd accepts no writes from the moment the new member is added until it is running. If it never starts, you must restore etcd from a backup.",
+      "With two members, quorum needs both. So etcd accepts no writes from the moment the new member is added until that member is running. If the new member never starts, you must restore etcd from a backup.",
     fix: `To continue anyway, acknowledge \`${secondMemberRisk}\`.`,
   };
   return [...healthRefusals, new Refusal(secondMemberRisk, explanation, { risks: [secondMemberRisk] })];
@@ -46,7 +48,7 @@ export function* hostJoinRefusals(host: string, world: World, change: Change): G
   if (facts === undefined) return;
   const refusal = (code: RefusalCode, explanation: Explanation): Refusal =>
     new Refusal(code, explanation, { about: host });
-  const fix = `To keep ${host} out of etcd, set \`etcd: false\` in its entry in \`openshift-masters:masters\`. Or add its etcd member with the openshift-ansible playbook playbooks/openshift-etcd/scaleup.yml.`;
+  const fix = `Add ${host} to etcd with the openshift-ansible playbook playbooks/openshift-etcd/scaleup.yml. Or, to keep ${host} out of etcd, set \`etcd: false\` in its entry in \`openshift-masters:masters\`.`;
   if (!hasEtcdManifest(facts))
     yield refusal("join-no-manifest", {
       summary: `${host} cannot join etcd, because it has no etcd pod manifest.`,
@@ -63,7 +65,7 @@ export function* hostJoinRefusals(host: string, world: World, change: Change): G
   if (clusterCas.length > 0 && !facts.trust.etcd.some((hash) => clusterCas.includes(hash)))
     yield refusal("join-wrong-ca", {
       summary: `${host} cannot join etcd, because it uses a different etcd CA.`,
-      details: `Its ${masterPaths.etcdCa} differs from the one on the current members, so they would not accept its certificates.`,
+      details: `${masterPaths.etcdCa} on ${host} differs from the same file on the current etcd members, so those members would reject the certificates of ${host}.`,
       fix,
     });
   yield* refuseExpiringCerts(host, facts);

@@ -24,7 +24,11 @@ export const planJoiningHosts: Planner = (world, change) => {
   if (rejoiningMasters(change).length === 0) return [];
   const view = stayingEtcd(world, change);
   if (view === undefined)
-    throw new FactsUnavailable({ summary: "Could not query a healthy etcd member on any remaining host." });
+    throw new FactsUnavailable({
+      summary: "Could not query a healthy etcd member on any remaining host.",
+      details: "The member list is needed to plan how a master rejoins etcd.",
+      fix: "Check that the remaining etcd hosts are reachable and that etcd is healthy on them.",
+    });
   return rejoiningMasters(change).flatMap((host): Step[] => {
     const facts = requireMasterFacts(world, host);
     const member = memberOfHost(host, change, view.etcd.members);
@@ -53,8 +57,8 @@ function joinStep(host: string, joining: EtcdPeer, through: string, member: List
   const addCommands = member === undefined ? [sh`etcdctl member add ${joining.name} ${`--peer-urls=${peerUrls}`}`] : [];
   const description =
     member === undefined
-      ? `check again that it is safe, add its etcd member (${joining.name}, ${peerUrls}) through ${through}, start the member`
-      : `start its etcd member ${member.id}`;
-  const title = `${description} and wait until it has caught up with the others`;
+      ? `repeat the safety checks, add ${host} to etcd as member ${joining.name} (${peerUrls}) by running etcdctl on ${through}, start the member,`
+      : `start etcd member ${member.id}`;
+  const title = `${description} and wait until it is in sync with the other members`;
   return { do: "join-member", host, joining, through, title, commands: [startCommand, ...addCommands] };
 }

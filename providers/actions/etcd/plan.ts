@@ -35,7 +35,13 @@ export function etcdConfOf(world: World, host: string): { file: FileFacts; reade
   const facts = requireMasterFacts(world, host);
   const file = facts.files.etcdConf;
   if (file === undefined)
-    throw new FactsUnavailable({ summary: `Could not read ${masterPaths.etcdConf} on ${host}.` }, { about: host });
+    throw new FactsUnavailable(
+      {
+        summary: `Could not read ${masterPaths.etcdConf} on ${host}.`,
+        fix: "Check that the file exists and is readable.",
+      },
+      { about: host },
+    );
   return { file, reader: etcdConfReader(facts) };
 }
 

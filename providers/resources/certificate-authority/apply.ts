@@ -61,10 +61,12 @@ export async function handOverCa(
       host: step.host,
       what,
       outcome: "failed",
-      seen: "the installed files differ from the files that were copied",
-      remedy: `Find out what else changes these files on the host, then run \`${pulumiCli("up")}\` again.`,
+      seen: "the installed CA files differ from the original files",
+      remedy: `Find out what else changes the CA files on ${step.host}, then run \`${pulumiCli("up")}\` again.`,
     });
-  context.log(`${step.host}: installed the CA, and verified a test certificate from it against the cluster's ca.crt`);
+  context.log(
+    `${step.host}: installed the CA, signed a test certificate, and verified that certificate against the cluster's ca.crt`,
+  );
 }
 
 function streamFromSource(context: StepContext, step: HandOverStep): Promise<CaStream> {
@@ -132,10 +134,10 @@ async function streamFromArchive(
   if (tarPaths === undefined || !(await isUnaltered(from, false)))
     throw new ExplainedError({
       summary: `The backup archive ${archive} no longer matches its manifest.`,
-      details: `The CA was not copied from it to ${target}.`,
-      fix: `Run \`${pulumiCli("up")}\` again. It will look for the CA in an older archive.`,
+      details: `The archive may be damaged, so the CA in it was not copied to ${target}.`,
+      fix: `Run \`${pulumiCli("up")}\` again. The next run looks for the CA in an older archive.`,
     });
-  context.log(`verified ${archive} against its manifest; sending it to ${target}, which extracts only the CA files`);
+  context.log(`sending the verified backup archive ${archive} to ${target}, where only the CA files are extracted`);
   const { identity } = context.change.settings.backup;
   const decryptedStream = await openArchive(archive, decryptionOptionsFor(identity));
   // Errors reach whatever reads the stream later. Until then, this handler keeps an error from crashing the process.

@@ -61,7 +61,7 @@ function planAdditionalCa(world: World, change: Change, folder: string): Step[] 
       host: target,
       folder,
       from: archive === undefined || host !== undefined ? { host: host ?? "" } : { archive },
-      title: `copy the additional CA in ${folder} to this host from ${source}`,
+      title: `copy the additional CA in ${folder} from ${source} to ${target}`,
       commands: [`${host === undefined ? source : `tar on ${host}`} | tar -x ${folder.slice(1)}`],
     },
   ];
@@ -70,7 +70,11 @@ function planAdditionalCa(world: World, change: Change, folder: string): Step[] 
 function planHandOvers(world: World, change: Change, caHolders: CaHolders): Step[] {
   const refusals = refuseCaHandover(world, change, caHolders);
   if (refusals.length > 0)
-    throw Refusal.ofAll("ca-not-handed-over", refusals, "The CA cannot be copied to a remaining host.");
+    throw Refusal.ofAll(
+      "ca-not-handed-over",
+      refusals,
+      `${caDetails[caHolders.name].what} cannot be copied to a remaining host.`,
+    );
   return caHolders.handOvers.map((transfer) => handOverStep(caHolders.name, transfer));
 }
 
@@ -81,19 +85,20 @@ function handOverStep(authority: CaName, { source, target, replaces }: CaHandove
     archive === undefined
       ? `from ${host} (${path.replace(/\/serial$/, "")})`
       : `from the archive ${archive.archive} of ${host} (taken ${archive.takenAt}, sha256 ${archive.sha256.slice(0, 12)})`;
-  const oldSerialText = replaces === undefined ? "" : `, keep a copy of the existing one (serial ${replaces.serial})`;
+  const oldSerialText =
+    replaces === undefined ? "" : `, keep a copy of the CA files that are replaced (serial ${replaces.serial})`;
   const commonFields = { do: "hand-over", host: target, authority, place: path, serial, digest } as const;
   if (made)
     return {
       ...commonFields,
       from: { made: serial },
-      title: `restart the numbering of ${what} at serial ${serial}, above every certificate that it has signed, and sign a test certificate`,
+      title: `set the serial of ${what} to ${serial}, which is higher than in any certificate that this CA has signed, and sign a test certificate`,
       commands: [`echo ${serial} >${path}`],
     };
   return {
     ...commonFields,
     from: archive === undefined ? { host } : { archive },
-    title: `copy ${what} with serial ${serial} to this host ${sourceText}${oldSerialText}, and sign a test certificate`,
+    title: `copy ${what} with serial ${serial} ${sourceText} to ${target}${oldSerialText}, and sign a test certificate`,
     commands: caTransferCommands(authority, source.archive?.archive ?? `tar on ${host}`),
   };
 }

@@ -32,7 +32,10 @@ export async function joinMember(context: StepContext, step: JoinStep): Promise<
   // Polling ends with the etcd revision that the new member must reach, or with the reasons not to add it.
   const revisionOrRefusals = await pollUntilDone<string | Refusal[]>(
     context,
-    `${step.host} is an etcd member`,
+    {
+      what: `${step.host} is an etcd member`,
+      fix: `Check that etcd is healthy on the current members, then run \`${pulumiCli("up")}\` again.`,
+    },
     etcdRetrySeconds,
     async () => {
       context.session.forget();
@@ -53,7 +56,7 @@ export async function joinMember(context: StepContext, step: JoinStep): Promise<
     throw Refusal.ofAll(
       "join-unsafe",
       revisionOrRefusals,
-      `${step.host} was not added to etcd, because that is not safe right now.`,
+      `${step.host} was not added to etcd, because the last safety check failed.`,
     );
   await enableEtcdPod(context, step.host);
   await waitForStableEtcd(context, await waitUntilCaughtUp(context, step.host, revisionOrRefusals));
@@ -68,8 +71,8 @@ async function enablePodAndAddMember(context: StepContext, { host, joining, thro
     return output;
   throw new ExplainedError({
     summary: `Could not add ${host} to etcd.`,
-    details: `\`etcdctl member add\` on ${through} answered: ${output}`,
-    fix: `Fix the cause, then run \`${pulumiCli("up")}\` again.`,
+    details: `\`etcdctl member add\` on ${through} reported: ${output}`,
+    fix: `Fix the problem that etcdctl reported, then run \`${pulumiCli("up")}\` again.`,
   });
 }
 
@@ -83,7 +86,7 @@ async function enableEtcdPod(context: StepContext, host: string): Promise<void> 
 /** Waits until the host's etcd member is healthy and has reached `revision`. Returns the ids of all members. */
 function waitUntilCaughtUp(context: StepContext, host: string, revision: string): Promise<string[]> {
   const what = `the etcd member on ${host} is healthy and has reached revision ${revision}`;
-  const fix = `To find the cause, run \`${masterLogsCommand("etcd")}\` on that host. To remove the member again, set \`etcd: false\` in the master's entry.`;
+  const fix = `To find the cause, run \`${masterLogsCommand("etcd")}\` on ${host}. If you want to remove the new member instead, set \`etcd: false\` for ${host} in \`openshift-masters:masters\` and run \`${pulumiCli("up")}\`.`;
   return pollUntilDone(context, { what, fix }, memberSyncSeconds, async () => {
     const { etcd, seen } = await queryMember(context, host);
     if (etcd?.healthy !== true) return { seen: etcd?.detail ?? seen };

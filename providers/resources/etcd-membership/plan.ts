@@ -111,7 +111,7 @@ function removalStep(
     host: viaHost,
     member: id,
     of,
-    title: `check again that it is safe, remove etcd member ${id} (${memberName}, ${member?.peerURLs.join(" ") ?? ""})${titleNote}, and verify ${pluralize(remainingCount, "healthy member")}`,
+    title: `repeat the safety checks, remove etcd member ${id} (${memberName}, ${member?.peerURLs.join(" ") ?? ""})${titleNote}, and verify that etcd has ${pluralize(remainingCount, "healthy member")}`,
     commands: [removeMemberCommand(id)],
   };
 }
@@ -170,7 +170,7 @@ function stopLeaderStep(host: string, facts: MasterFacts, member: string, oldVer
     : ["stop the etcd pod (move etcd.yaml to disabled/)", disableManifestCommands(etcdPod.manifest)];
   const title = `${action} and wait until port 2379 is closed and another member is the leader`;
   const notes = [
-    `This member is the leader and ${oldVersion} does not support move-leader, so it is stopped before it is removed. API requests may be delayed by up to 10 s.`,
+    `API requests may be delayed by up to 10 s. This member is the etcd leader, and ${oldVersion} cannot transfer leadership, so the member is stopped before it is removed.`,
   ];
   return { do: "stop-leader", host, member, title, commands, notes };
 }

@@ -23,7 +23,7 @@ export async function restartFlannel(context: StepContext, step: Step<"restart-f
     const { harm, failed } = evaluateFlannelRestart(stdout, unitsToKeepUp);
     if (harm !== undefined)
       throw new FatalHostError({
-        summary: `Restarting flanneld on ${name} may have disrupted its containers.`,
+        summary: `Restarting flanneld on ${name} may have disrupted the containers on that host.`,
         ...harm,
       });
     if (failed !== undefined)
@@ -35,10 +35,13 @@ export async function restartFlannel(context: StepContext, step: Step<"restart-f
 async function restartWithSystemctl(context: StepContext, name: string): Promise<void> {
   const host = remoteHostOf(context, name);
   await host.run(unitCommand("restart", "flanneld"), { what: "restarting flanneld", deadline: 90 });
-  await pollUntilDone(context, `flanneld is active on ${name}`, 30, async () => {
+  const fix = `To find the cause, run \`journalctl -u flanneld\` on ${name}.`;
+  await pollUntilDone(context, { what: `flanneld is active on ${name}`, fix }, 30, async () => {
     const options = { what: "checking the status of flanneld", deadline: 20, ok: "any" } as const;
     const { stdout } = await host.ask(unitCommand("is-active", "flanneld"), options);
-    return stdout.trim() === "active" ? { done: undefined } : { seen: stdout.trim() };
+    return stdout.trim() === "active"
+      ? { done: undefined }
+      : { seen: `flanneld is ${stdout.trim() || "in an unknown state"}` };
   });
 }
 
@@ -52,12 +55,13 @@ ${etcdShell(host.address)}
 value via $via
 ${etcdQueries}`);
   const what = `${hasEtcdMember ? "etcd and the API server are" : "the API server is"} healthy on ${name} after the flanneld restart`;
-  await pollUntilDone(context, what, 120, async () => {
+  const fix = `Repair ${name}, then run \`${pulumiCli("up")}\` again to continue with the other hosts.`;
+  await pollUntilDone(context, { what, fix }, 120, async () => {
     const options = { what: "checking etcd and the API server", deadline: 90 };
     const facts = await queryHost(host, script, options, parseMasterFacts);
     if (!isReachable(facts)) return { seen: facts.unreachable };
     const { etcd, etcdOutput, readiness: api } = facts;
-    if (hasEtcdMember && etcd?.healthy !== true) return { seen: `etcd: ${etcd?.detail ?? etcdOutput}` };
-    return api.ready ? { done: undefined } : { seen: `${api.asked}: ${api.seen}` };
+    if (hasEtcdMember && etcd?.healthy !== true) return { seen: `etcd is not healthy: ${etcd?.detail ?? etcdOutput}` };
+    return api.ready ? { done: undefined } : { seen: `the API server is not ready (${api.asked}: ${api.seen})` };
   });
 }

@@ -106,8 +106,9 @@ export function refuseUnrecordedNodes(storedNodes: HostAddresses, settings: Sett
   return [
     new Refusal("node-not-recorded", {
       summary: `${truncatedList(deletedNodes, 5)} cannot be retired yet.`,
-      details: "The Pulumi state has not yet recorded which Node object and machine each node name refers to.",
-      fix: `Add the deleted ${entries} back to \`openshift-masters:nodes\` and run \`${pulumiCli("up")}\`, which records this. Then delete the ${entries} again.`,
+      details:
+        "A node is retired only if the Pulumi state records which Node object and machine belong to its name. No run has recorded that yet.",
+      fix: `Add the deleted ${entries} back to \`openshift-masters:nodes\` and run \`${pulumiCli("up")}\` to create that record. Then delete the ${entries} again.`,
     }),
   ];
 }

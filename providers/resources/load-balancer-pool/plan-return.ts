@@ -40,8 +40,8 @@ export const planPoolsReturn: Planner = (world, change) => {
           "server-line-missing",
           {
             summary: `Cannot restore the server lines of ${name} on the load balancer ${balancer}.`,
-            details: `Reason: ${reason}`,
-            fix: `Add the server lines of ${name} to the haproxy configuration on ${balancer} first. Give them the \`check\` option, so that they stay DOWN until the API server runs.`,
+            details: reason,
+            fix: `Fix that problem, or add the server lines of ${name} to the haproxy configuration on ${balancer} yourself. If you add them, use the \`check\` option, so that haproxy sends no requests to ${name} until its API server runs.`,
           },
           { about: `${name} ${balancer}` },
         );

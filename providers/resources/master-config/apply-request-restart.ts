@@ -45,7 +45,7 @@ export async function requestRestart(
     manifest === undefined ? "the file is missing" : await annotateManifest(context, host, manifest, hostTime);
   if (editFailure === undefined) return { method: "new pod", time: hostTime, restartOutput: "" };
   context.session.pages.addFinding(
-    `The API server on ${name} was restarted with master-restart, because ${apiManifestPath} could not be edited: ${editFailure}`,
+    `The API server on ${name} was restarted with master-restart. The usual method is to edit ${apiManifestPath}, but that failed: ${editFailure}`,
   );
   const { code, stderr } = await host.run(restartApiCommand, {
     what: "restarting the API server",
@@ -53,7 +53,7 @@ export async function requestRestart(
     // A timeout only means that master-restart gave up waiting. The API's container may still stop later.
     ok: [0, timeoutExitCode],
   });
-  const timeoutAdvice = `master-restart timed out waiting for the API container to stop (stop it with crictl or docker, then run \`${pulumiCli("up")}\` again)`;
+  const timeoutAdvice = `master-restart timed out waiting for the API container to stop (stop the container with crictl or docker, then run \`${pulumiCli("up")}\` again)`;
   return {
     method: "master-restart",
     time: hostTime,

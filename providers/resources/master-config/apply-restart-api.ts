@@ -53,7 +53,11 @@ export async function restartMaster(stepContext: StepContext, step: Step<"restar
 async function awaitOtherMasters(context: StepContext, node: HostIdentity): Promise<void> {
   const otherMasters = stayingMasters(context.change).filter((name) => name !== node.name);
   if (otherMasters.length === 0) return;
-  await pollUntilDone(context, "the API servers of all other masters are ready", apiRestartSeconds, async () => {
+  const condition = {
+    what: `the API servers of all masters other than ${node.name} are ready`,
+    fix: `Repair each API server that is not ready, then run \`${pulumiCli("up")}\` again. The API server on ${node.name} is restarted only while all others are ready.`,
+  };
+  await pollUntilDone(context, condition, apiRestartSeconds, async () => {
     const answers = await Promise.all(otherMasters.map((name) => queryReadiness(context, name, "api")));
     return answers.every((answer) => answer.ready)
       ? { done: true }
@@ -74,7 +78,7 @@ async function restartApi(
   const request = await requestRestart(context, name, restartData);
   const { restartOutput: restartNote } = request;
   if (request.method === "new pod" && oldPid !== "") {
-    const seen = `the old process still listens on port ${port} (check that the node service is running on that host)`;
+    const seen = `the old API server still listens on port ${port}. Check that the node service is running on ${name}.`;
     const isStopped = async () =>
       (await findListeningPid(context, name, port)) === oldPid ? { seen } : { done: true };
     await pollUntilDone(
@@ -91,12 +95,15 @@ async function restartApi(
   let [pid, isAnswering] = ["", false];
   const readiness = await pollUntilDone(
     context,
-    `the API server on ${name} is ready again`,
+    {
+      what: `the API server on ${name} is ready again`,
+      fix: `To find the cause, run \`${masterLogsCommand("api")}\` on ${name}. Fix the problem, then run \`${pulumiCli("up")}\` again.`,
+    },
     apiRestartSeconds,
     async () => {
       if (!isAnswering) pid = await findListeningPid(context, name, port);
       if (pid === oldPid && pid !== "")
-        return { seen: joinClauses(`the old process still listens on port ${port}`, restartNote) };
+        return { seen: joinClauses(`the old API server still listens on port ${port}`, restartNote) };
       if (pid === "") {
         const logLines = await readLastLog();
         const logText = logLines === "" ? "" : `last API server log: ${logLines}`;
@@ -124,7 +131,8 @@ export async function awaitControllerLeaders(context: StepContext, name: string)
   const [viaMaster = ""] = stayingMasters(context.change);
   let leases: LeaseHistories = {};
   const what = `the controllers have a leader, so that the API server on ${name} can be restarted`;
-  await pollUntilDone(context, what, leaderElectionSeconds, async () => {
+  const fix = `To find the cause, run \`${masterLogsCommand("controllers")}\` on each master. Fix the problem, then run \`${pulumiCli("up")}\` again.`;
+  await pollUntilDone(context, { what, fix }, leaderElectionSeconds, async () => {
     const stdout = await queryOutput(context, viaMaster, leasesProbe(), "querying the controller leases", 60);
     const now = Date.now() / 1000;
     leases = updateLeaseHistory(leases, parseRenewals(parseFramedOutput(stdout)), now);
@@ -163,7 +171,7 @@ function watchSlowStart(context: StepContext, name: string, port: number, reques
     if (!isCrashing && backOff !== undefined && !isBackOffReported) {
       isBackOffReported = true;
       await log.print(
-        `${name}: the kubelet treats master-restart as a crash, and waits ${backOff} s before it starts the API server. No action is needed.`,
+        `${name}: the kubelet waits ${backOff} s before it starts the API server, because it counts a restart with master-restart as a crash. No action is needed.`,
       );
     }
     if (isCrashing && reportedLogs.length < maxCrashReports && isNewLogMessage(lastLog, reportedLogs.at(-1) ?? "")) {
@@ -171,7 +179,7 @@ function watchSlowStart(context: StepContext, name: string, port: number, reques
       const elapsedSeconds = Math.round((now - startedAt) / 1000);
       const retryText = backOff === undefined ? "" : ` The kubelet starts the API server again within ${backOff} s.`;
       await log.print(
-        `${name}: the API server was restarted ${elapsedSeconds} s ago, but is not listening on port ${port}. Its log ends with: ${lastLog}\n  Fix this problem on the host.${retryText} This run waits up to ${apiRestartSeconds} s in total, and continues automatically once the API server is ready.`,
+        `${name}: the API server was restarted ${elapsedSeconds} s ago, but is not listening on port ${port}. Its log ends with: ${lastLog}\n  Fix this problem on ${name} now.${retryText} This run waits up to ${apiRestartSeconds} s in total, and continues automatically once the API server is ready.`,
       );
     }
     return lastLog;

@@ -144,7 +144,7 @@ export function restartStep(host: string, world: World, change: Change): Step<"r
     node: identityOf(host, change),
     port: requireMasterFacts(world, host).apiPort,
     balancers: balancerNames,
-    title: `restart the API server and wait until it is ready${balancerNames.length === 0 ? "" : `; keep it out of the pools of ${balancerNames.join(", ")} during the restart`}`,
+    title: `restart the API server and wait until it is ready${balancerNames.length === 0 ? "" : `; keep this master out of the pools of ${balancerNames.join(", ")} during the restart`}`,
     commands: [
       ...balancerNames.map((name) => `${name}: ${describePoolRemoval(pools, name, host, change)}`),
       ...(hasOtherMasters ? [endpointRemovalCommands(stayingHosts(change)[host]?.address ?? host)] : []),
@@ -154,7 +154,7 @@ export function restartStep(host: string, world: World, change: Change): Step<"r
     ...(heldLeases.length > 0 &&
       hasOtherMasters && {
         notes: [
-          `This master is restarted after the others, because its controllers hold the leader lease: ${heldLeases.join(", ")}`,
+          `The API server on this master is restarted after the others, so that the controllers change their leader only once. This master is now the leader for ${heldLeases.join(", ")}.`,
         ],
       }),
   };

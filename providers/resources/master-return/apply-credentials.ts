@@ -27,7 +27,7 @@ export async function restoreCredentials(
   if (machineId !== backup.machineId)
     throw new Refusal("return-other-machine", {
       summary: `The backup of ${step.host} was taken on a different machine.`,
-      details: `The machine id in ${step.archive} does not match the machine that now answers as ${step.host}. No credentials were restored.`,
+      details: `The machine id recorded in ${step.archive} differs from the id of the machine that now answers as ${step.host}. No credentials were restored.`,
       fix: `Check that the address of ${step.host} leads to the right machine.`,
     });
   await restoreFiles(host, {

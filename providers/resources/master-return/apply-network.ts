@@ -36,10 +36,10 @@ export async function removeStaleCniFile(context: StepContext, { name, through }
 
 /** Waits until the host's `sdn` pod is ready. That pod has no readiness probe, so the CNI file must exist too. */
 export async function awaitNetwork(context: StepContext, sdn: SdnHost): Promise<void> {
-  const hint = `check its sdn and ovs pods with \`oc -n ${sdnNamespace} get pods -o wide\``;
-  await pollCluster(context, `the pod network works on ${sdn.name} (${hint})`, networkTimeoutSeconds, async () => {
+  const hint = `If this does not change, check the sdn and ovs pods on ${sdn.name} with \`oc -n ${sdnNamespace} get pods -o wide\`.`;
+  await pollCluster(context, `the pod network works on ${sdn.name}`, networkTimeoutSeconds, async () => {
     const problem = await findNetworkFault(context, sdn);
-    return problem === undefined ? { done: true } : { seen: problem };
+    return problem === undefined ? { done: true } : { seen: explanationText({ summary: problem, fix: hint }) };
   });
 }
 
@@ -66,7 +66,7 @@ export async function awaitNetworkBeforeApi(context: StepContext, sdn: SdnHost):
     await awaitNetwork(context, sdn);
   else
     context.log(
-      `the kubelet on ${sdn.name} cannot reach an API server yet, so the pod network is checked after its own API server starts`,
+      `postponing the pod network check on ${sdn.name} until the API server there has started, because the kubelet cannot reach any API server yet`,
     );
 }
 

@@ -38,7 +38,7 @@ export async function enableManifest(context: StepContext, step: Step<"enable-ma
   }
   await moveManifestBack(context, host, manifest);
   const isApi = manifest === apiPod.manifest;
-  const fix = `To find the cause, run \`${masterLogsCommand(isApi ? "api" : "controllers")}\` on that host.`;
+  const fix = `To find the cause, run \`${masterLogsCommand(isApi ? "api" : "controllers")}\` on ${host}. Fix the problem, then run \`${pulumiCli("up")}\` again.`;
   await pollUntilDone(
     context,
     { what: `${isApi ? "the API server is ready" : "the controllers are running"} on ${host}`, fix },
@@ -58,10 +58,10 @@ export async function restoreNode(context: StepContext, step: Step<"restore-node
     const options = { what: `restoring the Node ${step.node}`, deadline: 60 };
     await remoteHostOf(context, step.host).run(ocAsAdmin(args), options);
   };
-  await awaitNode(context, step, "is registered (check `oc get csr` for a request that needs approval)", () => true);
+  await awaitNode(context, step, "is registered", () => true);
   for (const args of step.first) await runOc(args);
   if (step.sdn !== undefined) await awaitNetwork(context, step.sdn);
-  await awaitNode(context, step, "is Ready (check `oc describe node`)", ({ ready }) => ready);
+  await awaitNode(context, step, "is Ready", ({ ready }) => ready);
   if (step.egress !== undefined) {
     const nodeName = nodeNameOf(step.node, context.change);
     const { patch, taken } = planEgressRestore(nodeName, step.egress, await awaitSubnet(context, step.host, nodeName));
@@ -82,7 +82,9 @@ const awaitNode = (
     const nodes = await queryNodes(context, step.host).catch(messageOf);
     if (typeof nodes === "string") return { seen: nodes };
     const node = nodes.find(({ name }) => name === step.node);
-    return node && condition(node) ? { done: true } : { seen: `the Node ${node ? "is NotReady" : "does not exist"}` };
+    if (node === undefined)
+      return { seen: "the Node does not exist. Check `oc get csr` for a certificate request that needs approval." };
+    return condition(node) ? { done: true } : { seen: "the Node is NotReady. `oc describe node` shows the reason." };
   });
 
 /** Waits until the Node has a HostSubnet, unless the cluster has none at all and so no longer uses the SDN. */

@@ -146,7 +146,7 @@ function planFileUpdates(name: string, world: World, change: Change, needsFirstS
 }
 
 export const formatSkippedKubeconfigs = (paths: readonly string[]): string =>
-  `These kubeconfigs are not restored, because their user or home folder is missing or has changed: ${escapeControls(truncatedList(paths, 12))}`;
+  `${paths.length === 1 ? "This kubeconfig is" : "These kubeconfigs are"} not restored, because the owner's account or home folder is missing or has changed: ${escapeControls(truncatedList(paths, 12))}`;
 
 function credentialSteps(host: string, world: World): Step[] {
   const lostCredentials = missingCredentials(host, world);
@@ -175,7 +175,7 @@ function startServiceSteps(
     unitCommand("start", unit),
   ];
   const titlePrefix = first
-    ? `apply the restored settings, verify that ${first.from} can reach ports ${first.ports.join(", ")}, then `
+    ? `apply the restored settings, verify that ${first.from} can reach ${host} on ${first.ports.length === 1 ? "port" : "ports"} ${first.ports.join(", ")}, then `
     : "";
   const title = `${titlePrefix}enable and start ${unit}`;
   return [{ do: "start-node-service", host, unit, title, commands, ...(first && { first }), ...(sdn && { sdn }) }];
@@ -231,7 +231,7 @@ function restoreNodeStep(node: string, master: ReturningMaster, world: World, ch
     ...(anew && {
       isNewMachine: true,
       notes: [
-        `This step also reports if a firewall blocks ports ${optionalPorts.map(({ port }) => port).join(", ")} of the new machine, or if the machine cannot resolve ${clusterDnsName}.`,
+        `This step also checks that ports ${optionalPorts.map(({ port }) => port).join(", ")} of the new machine are reachable, and that the machine can resolve ${clusterDnsName}. A failed check does not stop the run.`,
       ],
     }),
     title: `wait until the Node ${nodeName} is Ready${sdn ? " and its pod network works" : ""}${marks ? ", restore its labels and taints" : ""}${egress ? ", restore its egress IPs" : ""}, and uncordon it`,

@@ -29,12 +29,14 @@ export async function scaleWorkload(context: StepContext, step: Step<"scale">): 
     pods.filter((pod) => workloadKey(infraWorkloadOf(pod)) === workloadKey(workload));
   const pods = await awaitPods(
     context,
-    { ...waitOptions, what: `the scheduler has tried to place all ${from} pods of ${name}` },
+    { ...waitOptions, what: `the scheduler has tried to place every pod of ${name}` },
     (all) => {
       const triedPodCount = podsOfWorkload(all).filter(
         ({ node, isUnschedulable }) => node !== "" || isUnschedulable,
       ).length;
-      return triedPodCount === from ? undefined : `it has tried to place ${pluralize(triedPodCount, "pod")}`;
+      return triedPodCount === from
+        ? undefined
+        : `the scheduler has tried to place ${triedPodCount} of ${pluralize(from, "pod")}`;
     },
   );
   const leavingNodes = Object.keys(leavingHosts(mergeLeavingNodes(context.change))).map((node) =>
@@ -50,7 +52,7 @@ export async function scaleWorkload(context: StepContext, step: Step<"scale">): 
   const command = ocAsAdmin(scaleArgs({ workload, from, to }));
   await remoteHostOf(context, host).run(command, { what: `scaling ${name}`, deadline: 60 });
   await awaitPods(context, { ...waitOptions, what: `${name} has ${pluralize(to, "pod")}` }, (all) =>
-    podsOfWorkload(all).length <= to ? undefined : `it still has ${pluralize(podsOfWorkload(all).length, "pod")}`,
+    podsOfWorkload(all).length <= to ? undefined : `${name} still has ${pluralize(podsOfWorkload(all).length, "pod")}`,
   );
 }
 
@@ -65,20 +67,27 @@ export async function endBlockedDrains(
   const all = leavingNodeNames(context.change);
   const drainedNodes = all.filter((name) => !errorByNode.has(name));
   const blockedNodes = [...errorByNode.keys()];
+  const nodesToUncordon = steps.flatMap((step) =>
+    step.do === "drain-node" && step.uncordon && errorByNode.has(step.node) ? [step.node] : [],
+  );
+  const cordonedNodes = all.filter((name) => !nodesToUncordon.includes(name));
   const uncordonMessages: string[] = [];
-  for (const step of steps)
-    if (step.do === "drain-node" && step.uncordon && errorByNode.has(step.node))
-      uncordonMessages.push(`- ${(await makeSchedulable(context, step.node, true)).message}`);
+  for (const node of nodesToUncordon)
+    uncordonMessages.push(`- ${(await makeSchedulable(context, node, true)).message}`);
   const formatNames = (items: readonly string[]): string => truncatedList(items, 8);
   const up = `\`${pulumiCli("up")}\``;
   const details = [
     `Drained ${drainedNodes.length} of ${pluralize(all.length, "node")}${drainedNodes.length === 0 ? "" : `: ${formatNames(drainedNodes)}`}.`,
     ...[...errorByNode.values()].slice(0, maxFailuresShown),
+    "No node service was stopped and no Node was deleted. The current state is:",
     ...uncordonMessages,
-    `No node service was stopped and no Node was deleted. All nodes being retired stay out of the load balancer pools, and ${uncordonMessages.length === 0 ? "they" : "the other ones"} stay cordoned.`,
+    ...(cordonedNodes.length === 0
+      ? []
+      : [`- ${formatNames(cordonedNodes)} ${cordonedNodes.length === 1 ? "stays" : "stay"} cordoned.`]),
+    "- Every node being retired stays out of the load balancer pools.",
   ];
   const fix = [
-    `To retire all of them, fix what blocks the drain and run ${up} again.`,
+    `To finish the retirement, fix what blocks the drain and run ${up} again.`,
     ...(drainedNodes.length === 0
       ? []
       : [

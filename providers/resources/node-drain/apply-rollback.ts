@@ -43,12 +43,12 @@ export async function returnToService(
     );
   for (const name of names) outcomes.push(await startControllers(context, name));
   const hostList = names.join(", ");
-  const manualStepText = outcomes.every(({ done }) => done) ? "" : "finish the rollback manually, then ";
+  const manualStepText = outcomes.every(({ done }) => done) ? "" : "do the manual steps listed above, then ";
   const up = `\`${pulumiCli("up")}\``;
   return {
-    details: ["Result of the rollback:", ...outcomes.map(({ message }) => `- ${message}`)],
+    details: ["Result of rolling back the earlier steps:", ...outcomes.map(({ message }) => `- ${message}`)],
     fix: [
-      `To retire ${hostList}, fix what blocks the drain and run ${up} again. That repeats the steps that were rolled back.`,
+      `To retire ${hostList}, fix what blocks the drain and run ${up} again. The next run repeats the steps that were rolled back.`,
       `To keep ${hostList}, ${manualStepText}add ${names.length === 1 ? "its entry" : "their entries"} back to \`openshift-masters:masters\` and run ${up}.`,
     ],
   };
@@ -87,7 +87,7 @@ async function returnToBalancer(
       if (reason !== undefined)
         return {
           done: false,
-          message: `${name} is still OUT of the pools of ${balancer}. Restore its server lines manually. The automatic restore failed: ${reason}`,
+          message: `${name} is still OUT of the pools of ${balancer}, because its server lines could not be restored. Restore them manually. ${reason}`,
         };
       const state =
         step === undefined
@@ -96,7 +96,7 @@ async function returnToBalancer(
       return { done: true, message: `${name} ${state}.` };
     });
   } catch (error) {
-    const message = `${names.join(", ")} may still be OUT of the pools of ${balancer}, so check that load balancer. Restoring the server lines failed: ${messageOf(error)}`;
+    const message = `${names.join(", ")} may still be OUT of the pools of ${balancer}. Check the server lines on ${balancer}, and restore any that are missing. ${messageOf(error)}`;
     return [{ done: false, message }];
   }
 }
@@ -109,7 +109,7 @@ async function startControllers(context: StepContext, host: string): Promise<Rol
     return { done: true, message: `The controllers on ${host} are running again.` };
   } catch (error) {
     const manualFix = `move ${controllersPod.manifest} from ${masterPaths.disabled} back to ${masterPaths.pods}`;
-    const message = `The controllers on ${host} are NOT running. On that host, ${manualFix}. Starting them failed: ${messageOf(error)}`;
+    const message = `The controllers on ${host} could NOT be started again. On that host, ${manualFix}. ${messageOf(error)}`;
     return { done: false, message };
   }
 }
@@ -136,7 +136,7 @@ export async function makeSchedulable(
   } catch (error) {
     return {
       done: false,
-      message: `${node} is still cordoned, so run ${manualFix}. Uncordoning it failed: ${messageOf(error)}`,
+      message: `${node} could NOT be uncordoned. Run ${manualFix}. ${messageOf(error)}`,
     };
   }
 }

@@ -70,5 +70,8 @@ export async function uncordonNode(context: StepContext, viaMaster: string, node
   const command = ocAsAdmin(["adm", "uncordon", nodeNameOf(node, context.change)]);
   await remoteHostOf(context, viaMaster).run(command, { what: `uncordoning ${node}`, deadline: 60 });
   if (!(await queryNodes(context, viaMaster)).some((candidate) => candidate.name === node && !candidate.unschedulable))
-    throw new ExplainedError({ summary: `${node} is still unschedulable after \`oc adm uncordon\`.` });
+    throw new ExplainedError({
+      summary: `${node} is still unschedulable after \`oc adm uncordon\`.`,
+      details: "Something else may be cordoning this Node.",
+    });
 }

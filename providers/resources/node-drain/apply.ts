@@ -59,17 +59,19 @@ export async function deleteFinishedPods(
       );
       if (code !== 0)
         context.log(
-          `deleting the finished pods failed with exit code ${code}: ${escapeControls(lastLines(stdout, 2).join(" / "))}`,
+          `could not delete the finished pods of ${node}, continuing anyway (exit code ${code}): ${escapeControls(lastLines(stdout, 2).join(" / "))}`,
         );
     }
   }
   const uids = new Set(pods.map(({ uid }) => uid));
   await pollUntilDone(context, `the finished pods of ${node} are deleted`, podExitSeconds, async () => {
     const podsLeft = (await queryPods(context, host, node)).filter((pod) => isFinished(pod) && uids.has(pod.uid));
-    return podsLeft.length === 0 ? { done: true } : { seen: listFirstFive(podsLeft.map(namespacedName)) };
+    return podsLeft.length === 0
+      ? { done: true }
+      : { seen: `not yet deleted: ${listFirstFive(podsLeft.map(namespacedName))}` };
   }).catch(async (error: unknown) => {
     await requireChangeAllowed(context);
-    context.log(`trying the drain anyway, although the finished pods may not be deleted: ${messageOf(error)}`);
+    context.log(`draining ${node} anyway, although some finished pods may still exist. ${messageOf(error)}`);
   });
 }
 
@@ -109,7 +111,7 @@ async function attemptDrain(context: StepContext, step: DrainStep): Promise<Remo
     if (lostReplyError === undefined) throw error;
     await requireChangeAllowed(context);
     context.log(
-      `checking which pods are still on ${step.node}, because the result of the drain is unknown: ${lostReplyError.message}`,
+      `checking which pods are still on ${step.node}, because the result of the drain is unknown. ${lostReplyError.message}`,
     );
     return lostReplyError;
   }
@@ -161,7 +163,7 @@ async function runDrain(context: StepContext, step: DrainStep): Promise<CommandR
 const describePodsLeft = (context: StepContext, step: DrainStep): Promise<string> =>
   queryPodsLeft(context, step).then(
     ({ pods, budgets }) => describeRemainingPods(step.node, pods, budgets) || "none that must be evicted",
-    (error: unknown) => `unknown, because they could not be listed: ${withoutQuotedOutput(messageOf(error))}`,
+    (error: unknown) => `unknown. ${withoutQuotedOutput(messageOf(error))}`,
   );
 
 async function queryPodsLeft(
@@ -211,12 +213,12 @@ async function describeManualRollback({ session, change }: StepContext, node: st
     ...(haproxies.length === 0
       ? []
       : [
-          `Restore its server lines on ${haproxies.join(", ")} and reload haproxy. The old version of each file is saved as <file>.before-<run>.`,
+          `Restore the server lines of ${node} on ${haproxies.join(", ")} and reload haproxy. The old version of each edited file is saved next to it, as <file>.before-<run>.`,
         ]),
     ...status.out
       .filter((balancer) => !haproxies.includes(balancer))
-      .map((balancer) => `Add it back to the pool of ${balancer}.`),
-    `Add its entry back to \`openshift-masters:masters\` and run ${up}.`,
+      .map((balancer) => `Add ${node} back to the pool of ${balancer}.`),
+    `Add the entry of ${node} back to \`openshift-masters:masters\` and run ${up}.`,
   ];
   return {
     details: [

@@ -50,7 +50,11 @@ export function planNodeDrains(world: World, change: Change): Step[] {
   if (facts !== undefined && "unknown" in facts)
     throw new FactsUnavailable({
       summary: "Could not query the resource requests and scheduling rules of the pods.",
-      details: ["They are needed to check whether the evicted pods fit on the remaining nodes.", facts.unknown],
+      details: [
+        "This information is needed to check whether the evicted pods fit on the remaining nodes.",
+        facts.unknown,
+      ],
+      fix: "Check that the API server is healthy, then run the same command again.",
     });
   const capacity = facts && predictRescheduling(facts, change);
   const { pods } = requireClusterFacts(world);
@@ -93,7 +97,7 @@ function nodeDrainStep(
     uncordon: shouldUncordon,
     commands: [
       ...commands,
-      `# if the drain is still blocked after ${eviction.timeout} s, the other nodes are drained and the run stops; for this node:`,
+      `# if this drain is still blocked after ${eviction.timeout} s, the run stops after draining the other nodes, and then:`,
       shouldUncordon ? `#   ${uncordonCommand(nodeNameOf(node, change))}` : `#   ${node} stays cordoned`,
     ],
   };

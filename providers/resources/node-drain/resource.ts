@@ -37,32 +37,40 @@ export const nodeDrain = {
 
 const maxWavesListed = 4;
 
-function summarizeDrain(steps: readonly Step[], { cluster }: World, change: Change): RowSummary {
+function summarizeDrain(steps: readonly Step[], world: World, change: Change): RowSummary {
   const scalings = steps.flatMap((step) =>
     step.do === "scale" ? [`${namespacedName(step.workload)} ${step.from} → ${step.to}`] : [],
   );
   if (scalings.length > 0)
     return { what: "scale down", on: `${scalings.join(", ")}: the remaining nodes cannot run more replicas` };
-  const nodes = [
-    ...new Set(steps.flatMap((step) => ("node" in step && typeof step.node === "string" ? [step.node] : []))),
+  const drains = steps.filter((step) => step.do === "drain" || step.do === "drain-node");
+  // A host is cordoned without being drained only if it is acknowledged as gone.
+  const goneHosts = steps.flatMap((step) =>
+    step.do === "cordon" && !drains.some(({ node }) => node === step.node) ? [step.node] : [],
+  );
+  const clauses = [
+    ...(drains.length === 0 ? [] : [describeDrains(drains, world, change)]),
+    ...(goneHosts.length === 0 ? [] : [`${formatHosts(goneHosts, change)}: cordon only, no drain (host-gone)`]),
   ];
-  const pods = steps.flatMap((step) =>
-    step.do === "drain" || step.do === "drain-node"
-      ? (ifReachable(cluster)?.pods[step.node] ?? []).filter((pod) => mustMove(pod, step.pinned))
-      : [],
+  return { what: "drain", on: clauses.join("; ") };
+}
+
+function describeDrains(drains: readonly Step<"drain" | "drain-node">[], { cluster }: World, change: Change): string {
+  const nodes = drains.map(({ node }) => node);
+  const pods = drains.flatMap(({ node, pinned }) =>
+    (ifReachable(cluster)?.pods[node] ?? []).filter((pod) => mustMove(pod, pinned)),
   );
   const countText = pods.length === 0 ? "no pods to evict" : `evict ${pluralize(pods.length, "pod")}`;
-  const nodesInWaves = steps.flatMap(({ wave }) => wave ?? []);
+  const nodesInWaves = drains.flatMap(({ wave }) => wave ?? []);
   const waves = groupBy(nodesInWaves, ({ number }) => number);
   if (waves.size === 0) {
     const examples = pods.length === 0 ? "" : ` (${truncatedList(pods.map(namespacedName), 2)})`;
-    return { what: "drain", on: `${formatHosts(nodes, change)}: ${countText}${examples}` };
+    return `${formatHosts(nodes, change)}: ${countText}${examples}`;
   }
   const batches = [
     nodes.filter((node) => !isLeavingNode(node, change)),
     ...[...waves.values()].map((wave) => wave.map(({ node }) => node)),
   ].filter((batch) => batch.length > 0);
-  if (batches.length > maxWavesListed)
-    return { what: "drain", on: `${nodes.length} hosts in ${batches.length} batches: ${countText}` };
-  return { what: "drain", on: `${batches.map((batch) => formatHosts(batch, change)).join(", then ")}: ${countText}` };
+  if (batches.length > maxWavesListed) return `${nodes.length} hosts in ${batches.length} batches: ${countText}`;
+  return `${batches.map((batch) => formatHosts(batch, change)).join(", then ")}: ${countText}`;
 }

@@ -18,8 +18,9 @@ async function requireMemberGone({ session, change }: StepContext, node: string)
   const etcdView = stayingEtcd(world, change);
   if (etcdView === undefined)
     throw new ExplainedError({
-      summary: `Could not check whether ${node} is still an etcd member.`,
-      details: "No remaining master could report the etcd member list, so the Node was not deleted.",
+      summary: `The Node ${node} was not deleted, because the etcd member list could not be read.`,
+      details:
+        "A master's Node is deleted only after its etcd member is removed. No remaining host could confirm that removal.",
       fix: `Check that etcd is healthy on the remaining hosts, then run \`${pulumiCli("up")}\` again.`,
     });
   const member = memberOfHost(node, change, etcdView.etcd.members);
@@ -27,7 +28,7 @@ async function requireMemberGone({ session, change }: StepContext, node: string)
     throw new ExplainedError({
       summary: `${node} is still an etcd member, so its Node was not deleted.`,
       details: `etcd on ${etcdView.host} lists it as member ${member.id}.`,
-      fix: `Run \`${pulumiCli("up")}\` again. It removes the etcd member first.`,
+      fix: `Run \`${pulumiCli("up")}\` again. The next run removes the etcd member, and then deletes the Node.`,
     });
 }
 

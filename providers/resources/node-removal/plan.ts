@@ -41,6 +41,8 @@ export const planNodeRemoval: Planner = (world, change) =>
 function stopSteps(host: string, { unit, active, enabled, requiredBy = [] }: ServiceFacts): Step[] {
   if (!active && !enabled) return [];
   const commands = [unitCommand("disable --now", unit)];
-  const notes = requiredBy.length > 0 && { notes: [`systemd also stops ${requiredBy.join(", ")}.`] };
+  const notes = requiredBy.length > 0 && {
+    notes: [`When ${unit} stops, systemd also stops ${requiredBy.join(", ")}.`],
+  };
   return [{ do: "stop-node-service", host, unit, title: `stop and disable ${unit}`, commands, ...notes }];
 }

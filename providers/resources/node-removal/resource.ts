@@ -14,9 +14,13 @@ export const nodeRemoval = {
     const nodes = steps.map((step) => (step.do === "delete-node" ? step.node : step.host));
     const hasFlannelStop = steps.some((step) => step.do === "stop-node-service" && step.unit === "flanneld");
     const hostList = new Set(nodes).size > 3 ? `${new Set(nodes).size} hosts` : formatHosts(nodes, change);
-    const stopText = `stop the node service${hasFlannelStop ? " and flanneld" : ""}, `;
-    const hasStop = steps.some((step) => step.do === "stop-node-service");
-    return { what: "node", on: `${hostList}: ${hasStop ? stopText : ""}delete the Node` };
+    const actions = [
+      ...(steps.some((step) => step.do === "stop-node-service")
+        ? [`stop the node service${hasFlannelStop ? " and flanneld" : ""}`]
+        : []),
+      ...(steps.some((step) => step.do === "delete-node") ? ["delete the Node"] : []),
+    ];
+    return { what: "node", on: `${hostList}: ${actions.join(", ")}` };
   },
   removals: () => [{ from: "the cluster", plan: planNodeRemoval }],
   actions: {

@@ -65,7 +65,7 @@ async function restartNetworkManager(context: StepContext, name: string): Promis
     context,
     {
       what: `${name} is reachable again and NetworkManager has restarted`,
-      fix: "To find the cause, run `journalctl -u NetworkManager` on that host's console.",
+      fix: `To find the cause, run \`journalctl -u NetworkManager\` on the console of ${name}.`,
     },
     180,
     () => checkRestarted().catch((error: unknown) => ({ seen: messageOf(error) })),
@@ -109,8 +109,8 @@ async function requireFreePorts(
   if (openPorts.length > 0)
     throw new Refusal("return-occupied", {
       summary: `Another machine seems to be using the address of ${name}.`,
-      details: `${sourceHost} can connect to ${address} on ${formatPorts(openPorts)}, although the new machine does not listen there yet.`,
-      fix: `Power off the old machine, then run \`${pulumiCli("up")}\` again.`,
+      details: `Something at ${address} accepts connections from ${sourceHost} on ${formatPorts(openPorts)}. The new machine does not listen there yet, so the old machine is probably still running.`,
+      fix: `Power off the old machine of ${name}, then run \`${pulumiCli("up")}\` again.`,
     });
   const blockedPorts = ports.filter((port) => !portStates.includes(`${port} free`));
   if (blockedPorts.length > 0)
@@ -132,11 +132,13 @@ export async function checkPortsAndDns(context: StepContext, name: string, sourc
   const ports = optionalPorts.map(({ port }) => port);
   const portStates = await checkPorts(context, name, sourceHost, ports).catch(messageOf);
   if (typeof portStates === "string")
-    context.session.pages.addFinding(`Could not check ports ${ports.join(", ")} of ${name}: ${portStates}`);
+    context.session.pages.addFinding(
+      `Check manually that the firewall of ${name} allows ports ${ports.join(", ")}. ${portStates}`,
+    );
   else
     for (const { port, use } of optionalPorts.filter((each) => portStates.includes(`${each.port} shut`)))
       context.session.pages.addFinding(
-        `${sourceHost} cannot reach port ${port} of ${name}. Open it in the firewall. It is needed for ${use}.`,
+        `${sourceHost} cannot reach port ${port} of ${name}, which is needed for ${use}. Open that port in the firewall of ${name}.`,
       );
   const tryDnsLookup = (host: string, tries: number) =>
     queryHost(
@@ -148,6 +150,6 @@ export async function checkPortsAndDns(context: StepContext, name: string, sourc
   // Compare with a remaining master, since a cluster may use another domain, or its hosts may not use the cluster DNS.
   if ((await tryDnsLookup(sourceHost, 1)) === "resolved" && (await tryDnsLookup(name, 5)) === "unresolved")
     context.session.pages.addFinding(
-      `${name} cannot resolve ${clusterDnsName} (${sourceHost} can), so it cannot pull images from the cluster's registry. Check /etc/resolv.conf and dnsmasq on it.`,
+      `${name} cannot resolve ${clusterDnsName}, although ${sourceHost} can. Without the cluster DNS, image pulls from the cluster's registry fail. Check /etc/resolv.conf and dnsmasq on ${name}.`,
     );
 }

@@ -52,7 +52,7 @@ export async function unpackMaster(
   if (machineId !== machine)
     throw new Refusal("return-other-machine", {
       summary: `${host.name} is not the machine that this restore was planned for.`,
-      details: `Its machine id is ${machineId}, but ${machine} was expected. No files were written to it.`,
+      details: `Its machine id is ${machineId}, but ${machine} was expected. No files were restored.`,
       fix: `Check that the address of ${host.name} leads to the right machine.`,
     });
   const commonOptions = { backup, folder: posix.join(settings.backup.directory, host.name), run, root };
@@ -63,7 +63,11 @@ export async function unpackMaster(
   });
   const folders = [...entries.files, ...differences.map(({ entry }) => entry)].filter(({ type }) => type === "folder");
   const stdin = linksInput([...new Set(folders), ...entries.links], run);
-  await host.run(linksScript(root), { what: `creating ${entries.links.length} links`, deadline: 300, stdin });
+  await host.run(linksScript(root), {
+    what: `restoring ${pluralize(entries.links.length, "link")} from the backup`,
+    deadline: 300,
+    stdin,
+  });
   // If the archive has both an enabled and a disabled copy of a manifest, use the enabled copy.
   const filesByName = new Map(files.toReversed().map((file) => [posix.basename(file.entry.path), file]));
   const manifests = [...filesByName]

@@ -36,10 +36,10 @@ export function restoreSteps(host: string, world: World): Step[] {
       host,
       archive,
       paths,
-      title: `restore the master's files on the new machine from ${archive} (taken ${takenAt}) and verify them`,
+      title: `restore the master's files from ${archive} (taken ${takenAt}) to the new machine, and verify the files`,
       commands: [`tar -xpf - ${excludeFlags} -C / ${sh`${paths.map((path) => path.slice(1))}`}`],
       notes: [
-        `Owners, modes, links and SELinux labels are restored too. If a file already exists, a copy of it is kept in the same folder. The static pod manifests go to ${masterPaths.disabled}.`,
+        `Owners, modes, links and SELinux labels are restored too. Before a file is overwritten, a copy is saved in the same folder. The static pod manifests go to ${masterPaths.disabled}, so no pod starts yet.`,
       ],
     },
   ];
@@ -56,7 +56,7 @@ export function disableInPoolsSteps(host: string, world: World, change: Change):
 export function removeLostMemberSteps(masterName: string, world: World, change: Change): Step[] {
   const [member, host = ""] = [lostMemberOf(masterName, world, change), stayingEtcd(world, change)?.host];
   if (member === undefined) return [];
-  const title = `check again that it is safe, and remove etcd member ${member}, whose data was lost with the old machine of ${masterName}`;
+  const title = `repeat the safety checks, and remove etcd member ${member}, whose data was lost with the old machine of ${masterName}`;
   return [{ do: "remove-lost-member", host, member, of: masterName, title, commands: [removeMemberCommand(member)] }];
 }
 

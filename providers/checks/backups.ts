@@ -44,7 +44,10 @@ export const checkBackupSpace: PreflightCheck = (world, change) => {
     refusals.push(
       new Refusal("drill-impossible", {
         summary: "The test boot of the backup cannot run on this machine.",
-        details: drillProblem,
+        details: [
+          "`openshift-masters:backup.drill` is true, so each new backup is tested by booting it in a sandbox.",
+          drillProblem,
+        ],
         fix: "Fix this problem, or set `openshift-masters:backup.drill` to false to skip the test boot.",
       }),
     );

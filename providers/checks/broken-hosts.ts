@@ -60,7 +60,10 @@ export function retireInsteadAdvice(world: World, change: Change, previousMaster
     risks.length === 0
       ? ""
       : ` You will then be asked to accept the ${risks.length === 1 ? "risk" : "risks"} ${risks.join(" and ")}.`;
-  const condition = hostGoneRisks.length === 0 ? "" : "if the machine is permanently lost, ";
+  const condition =
+    hostGoneRisks.length === 0
+      ? ""
+      : `if the ${brokenNames.length === 1 ? "machine is" : "machines are"} permanently lost, `;
   return `Alternatively, ${condition}retire ${brokenNames.join(" and ")} by deleting ${brokenNames.length === 1 ? "its entry" : "their entries"} from \`openshift-masters:masters\`.${riskHint}`;
 }
 
@@ -71,8 +74,11 @@ export function memberDownAdvice(name: string, world: World, change: Change): { 
     ? ""
     : ` You will then be asked to accept the risk \`host-gone:${name}\`.`;
   const removalHint = staysAs(name, change, "master")
-    ? "To remove only the etcd member and keep the master, add `etcd: false` to its entry in `openshift-masters:masters`."
-    : `To retire the host, delete its entry from \`openshift-masters:etcd.hosts\`.${hostGoneHint}`;
+    ? `To remove the etcd member instead and keep the master, add \`etcd: false\` to the entry of ${name} in \`openshift-masters:masters\`.`
+    : `To retire ${name} instead, delete its entry from \`openshift-masters:etcd.hosts\`.${hostGoneHint}`;
   const risk = memberDownRisk(name);
-  return { text: `To continue while this etcd member is down, acknowledge \`${risk}\`. ${removalHint}`, risks: [risk] };
+  return {
+    text: `To continue while the etcd member on ${name} is down, acknowledge \`${risk}\`. ${removalHint}`,
+    risks: [risk],
+  };
 }

@@ -16,7 +16,7 @@ export const checkCapacity: PreflightCheck = (world, change) => {
   if (facts === undefined) return {};
   if ("unknown" in facts) {
     const summary = "Could not check whether the evicted pods fit on the remaining nodes.";
-    const details = `The query failed: ${facts.unknown}`;
+    const details = capitalizeReason(facts.unknown);
     if (leavingNodeNames(change).length === 0) return { notes: [`${summary} ${details}`] };
     const fix = "Make sure that `oc get pods --all-namespaces` works on the masters, then try again.";
     return { transient: [new Refusal("capacity-query-failed", { summary, details, fix })] };
@@ -29,7 +29,7 @@ export const checkCapacity: PreflightCheck = (world, change) => {
   );
   const degradedNotes = findDegradedApplications(prediction.movingPods, world).map(
     ({ down, evicted }) =>
-      `This change evicts the pod ${namespacedName(evicted)} while ${namespacedName(down)}, a pod of the same application, is not ready.`,
+      `This change evicts the pod ${namespacedName(evicted)}, but another pod of the same application is not ready. To avoid a possible outage, repair ${namespacedName(down)} first.`,
   );
   return {
     room: [describeCapacity(prediction), ...describePending(prediction.pendingPods)],
@@ -77,7 +77,7 @@ function describePending(pendingPods: readonly UnplacedPod[]): string[] {
     ...(omittedPodCount === 0
       ? []
       : [
-          `${pluralize(omittedPodCount, "more pod")} would stay Pending for other reasons. Add \`--diff\` to list all.`,
+          `${pluralize(omittedPodCount, "more pod")} would stay Pending for other reasons. Run the command with \`--diff\` to list all.`,
         ]),
   ];
 }

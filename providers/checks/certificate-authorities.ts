@@ -51,12 +51,12 @@ function refuseLostCa(
       const isEncrypted = (world.archives?.[host] ?? []).some((archive) => archive.stored !== undefined);
       const isKeyMissing = isEncrypted && change.settings.backup.identity === undefined;
       const archiveProblem = isKeyMissing
-        ? `The backup archives in ${archiveDirOf(host)} may have it, but they are encrypted.`
-        : `No verified backup archive in ${archiveDirOf(host)} on this machine has it either.`;
+        ? `The backup archives in ${archiveDirOf(host)} may contain the CA, but they are encrypted.`
+        : `The local folder ${archiveDirOf(host)} has no verified backup archive with the CA either.`;
       const fix = isKeyMissing
         ? "Set `openshift-masters:backup.identity` to the identity file (private key) that decrypts these archives."
         : [
-            `Make ${host} reachable again, or copy a backup archive of it and the archive's manifest into that folder.`,
+            `Make ${host} reachable again, or copy a backup archive of ${host}, with its manifest file, into that folder.`,
             `To continue and lose the CA, acknowledge \`${caLostRisk}\`.`,
           ];
       return new Refusal(
@@ -98,12 +98,12 @@ function caHolderNotes(world: World, change: Change, holders: CaHolders): string
   if (holder === undefined) return notes;
   if (holder.host in eligibleHosts && !isLeaving(firstHost, change) && holder.host !== firstStayingHost)
     notes.push(
-      `${holder.host} has ${what} with the highest serial number, but openshift-ansible uses the first host of [${group}] in the inventory, which is ${firstStayingHost ?? "missing"}.`,
+      `The newest copy of ${what} (the one with the highest serial number) is on ${holder.host}. However, openshift-ansible issues certificates on the first host of [${group}], which is ${firstStayingHost ?? "missing"}. Check the order of that group before you run a playbook.`,
     );
   const isCaOnHost = holder.made === undefined && holder.archive === undefined;
   if (deadFirstHost !== undefined && isCaOnHost && isStillInCluster(deadFirstHost, world, change, undefined))
     notes.push(
-      `${deadFirstHost} is unreachable. Its copy of ${what} may have a higher serial number than the copy on ${holder.host} (${holder.serial}).`,
+      `${deadFirstHost} is unreachable, so the copy of ${what} on ${holder.host} is used (serial number ${holder.serial}). If the copy on ${deadFirstHost} was newer, new certificates may reuse serial numbers.`,
     );
   return notes;
 }

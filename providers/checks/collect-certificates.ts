@@ -64,7 +64,7 @@ export async function collectCertificateReport(session: FactSource, world: World
       .toSorted((a, b) => a.expires - b.expires),
     requests: "unknown" in pending ? [] : pending.requests,
     failedChecks: [...sources, { what: "certificate requests", list: pending }].flatMap(({ what, list }) =>
-      "unknown" in list ? `${what}: ${escapeControls(list.unknown)}` : [],
+      "unknown" in list ? `${what}: ${escapeAsOneLine(list.unknown)}` : [],
     ),
   };
 }

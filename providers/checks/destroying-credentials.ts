@@ -49,7 +49,7 @@ function machineProblem(
   if (identity.machineId !== storedId)
     return `a different machine has its address now (machine id ${escapeControls(identity.machineId)} instead of ${storedId})`;
   if (storedId === localMachineId)
-    return "pulumi is running on this same host, so the backup archive is not stored on another machine";
+    return "pulumi is running on the retired host itself, so no other machine has the backup archive with its credentials";
   const successor = successorOf(name, change);
   if (successor !== undefined)
     return `${successor.sharedText} now belongs to ${successor.name}, which is listed in \`openshift-masters:${successor.role}\``;
@@ -64,7 +64,7 @@ function machineProblem(
   );
   return hostWithSameId === undefined
     ? undefined
-    : `${hostWithSameId[0]} has the same machine id, so the two hosts cannot be told apart`;
+    : `${hostWithSameId[0]} has the same machine id as ${name}, so the two hosts cannot be told apart`;
 }
 
 function clusterProblem(name: string, { world, change }: DestructionFacts): string | undefined {

@@ -96,7 +96,7 @@ function checkDrainDryRun(name: string, pods: readonly PodFacts[], world: World,
   if ("unknown" in facts) {
     const explanation = {
       summary: `Could not check whether a PodDisruptionBudget (PDB) blocks the drain of ${name}.`,
-      details: [`The query failed: ${facts.unknown}`, ...cordonNote],
+      details: [capitalizeReason(facts.unknown), ...cordonNote],
       fix: "Make sure that `oc get poddisruptionbudget --all-namespaces` works on the masters, then try again.",
     };
     if (pods.some((pod) => isEvictable(pod) || (isFinished(pod) && pod.owner === "Job")))
@@ -121,7 +121,7 @@ function checkDrainDryRun(name: string, pods: readonly PodFacts[], world: World,
     const explanation = {
       summary: `A PodDisruptionBudget (PDB) would block the drain of ${name}.`,
       details: [
-        `The PDB ${describePdb(budget)}.${emptySelectorNote(budget)} On ${name}, it protects ${listFirstFive(held.map(namespacedName))}.`,
+        `The PDB ${describePdb(budget)}.${emptySelectorNote(budget)} The pods that it protects on ${name} are: ${listFirstFive(held.map(namespacedName))}.`,
         ...cordonNote,
       ],
       fix: pdbRemedy(budget),
@@ -132,7 +132,7 @@ function checkDrainDryRun(name: string, pods: readonly PodFacts[], world: World,
     const explanation = {
       summary: `Draining ${name} would make running Jobs repeat completed work.`,
       details: [
-        `These pods have succeeded, but their Job is still running: ${listFirstFive(jobPods.map(namespacedName))}. The drain would delete them, so the Job would no longer count them and would run them again.`,
+        `These pods have succeeded, but their Job is still running: ${listFirstFive(jobPods.map(namespacedName))}. The drain would delete these pods, and the Job would then run their work again.`,
         ...cordonNote,
       ],
       fix: "Wait until the Job finishes. If repeating the work is harmless, delete these pods manually instead.",
@@ -149,12 +149,12 @@ function checkDrainDryRun(name: string, pods: readonly PodFacts[], world: World,
   }
   for (const { budget, pods: held } of slowPdbs)
     notes.push(
-      `Draining ${name} evicts ${held.length} pods one after another, waiting for each replacement to be ready, because the PDB ${describePdb(budget)}.`,
+      `Draining ${name} may be slow: it evicts ${held.length} pods one after another, and waits for each replacement to be ready. The PDB ${describePdb(budget)}.`,
     );
   for (const budget of facts.budgets)
     if (budget.empty && budget.selector === undefined && hasEvictablePod(budget.namespace, pods))
       notes.push(
-        `The PDB ${namespacedName(budget)} protects no pods. Its selector is empty, which matches nothing in API versions before policy/v1.`,
+        `The PDB ${namespacedName(budget)} does not protect any pod during the drain. Its selector is empty, and in API versions before policy/v1 an empty selector matches nothing.`,
       );
   return result;
 }
@@ -169,7 +169,7 @@ function describeDrain(pods: readonly PodFacts[], movingPods: readonly PodFacts[
       : ` and deletes ${formatPodCount(finishedPods.length, "finished pod")}${formatPodList(finishedPods)}, including logs and local data`;
   const daemonPodCount = pods.filter((pod) => pod.owner === "DaemonSet").length;
   const staticPodCount = pods.filter((pod) => pod.mirror || pod.owner === "Node").length;
-  return `evicts ${formatPodCount(movingPods.length)}${formatPodList(movingPods)}${deletesPods}. It leaves ${formatPodCount(daemonPodCount, "DaemonSet pod")} and ${formatPodCount(staticPodCount, "static pod")} on the host`;
+  return `evicts ${formatPodCount(movingPods.length)}${formatPodList(movingPods)}${deletesPods}. The drain leaves ${formatPodCount(daemonPodCount, "DaemonSet pod")} and ${formatPodCount(staticPodCount, "static pod")} on the host`;
 }
 
 const hasEvictablePod = (namespace: string, pods: readonly PodFacts[]): boolean =>

@@ -32,8 +32,8 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
       refusals: [
         new Refusal("inventory-unreadable", {
           summary: `Could not read ${inventoryName}.`,
-          details: `Reason: ${world.inventory.unreachable}`,
-          fix: "Make the inventory readable, or correct `openshift-masters:inventory` in the stack configuration.",
+          details: capitalizeReason(world.inventory.unreachable),
+          fix: "When this is fixed, try again. To use another inventory, set `openshift-masters:inventory.path`.",
         }),
       ],
     };
@@ -42,7 +42,14 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
   let listedMasters: readonly string[] = [];
   const parseRefusals = catchRefusals(() => {
     listedMasters = hostsInGroupOrder(texts.read(), "masters", identities);
-  }).map((reason) => reason.at(`Could not parse ${inventoryName}`));
+  }).map(({ code, explanation, about }) => {
+    const details = linesOfParagraphs([
+      capitalizeReason(explanation.summary),
+      ...linesOfParagraphs(explanation.details),
+    ]);
+    const summary = `Could not parse ${inventoryName}.`;
+    return new Refusal(code, { ...explanation, summary, details }, { about: `${inventoryName}: ${about}` });
+  });
   if (parseRefusals.length > 0) return { refusals: parseRefusals };
   const unreadFileNotes = unreadVariableNotes(texts.varsFiles);
   const unlistedRefusals = stayingMasters(change)
@@ -62,7 +69,7 @@ export const checkInventory: PreflightCheck = (world, change, before) => {
       };
       return new Refusal("master-not-listed", explanation, { about: name });
     });
-  const withHostPrefix = (text: string) => `${host ?? "this machine"}: ${escapeControls(text)}`;
+  const withHostPrefix = (text: string) => (host === undefined ? "" : `On ${host}: `) + escapeAsOneLine(text);
   const ansibleMessages = ansibleNotes(world).map(withHostPrefix);
   const unlistedHosts = undefinedIfRefused(() => hiddenHostNotes(texts.read(), world, change, before ?? {})) ?? [];
   // Unread inventory files are a low-priority note, because any message about a missing host lists them again.
@@ -96,14 +103,14 @@ function* inventoryFileNotes(inventory: InventoryFacts, world: World, change: Ch
   yield* undefinedIfRefused(() => strayFileNotes(inventory)) ?? [];
   if (notRead.length > 0) yield `Ansible ignores these files in the inventory folder: ${truncatedList(notRead, 10)}.`;
   if (unreadableFiles.length > 0)
-    yield `These files in the inventory folder are too large or unreadable and were not checked, but openshift-ansible may read them: ${truncatedList(unreadableFiles, 10)}.`;
+    yield `Could not check these files in the inventory folder, because they are too large or unreadable: ${truncatedList(unreadableFiles, 10)}. openshift-ansible may read them, so make sure that they list no retired host.`;
   for (const path of inventory.scripts ?? [])
-    yield `${path} is a dynamic inventory script, which is not edited. If it lists a host that you retire, remove the host from the script's data source.`;
+    yield `${path} is a dynamic inventory script, which this program cannot edit. When you retire a host, also remove the host from the script's data source.`;
   if (!noHostLeaves(change)) yield* undefinedIfRefused(() => notesAfterEdit(inventory, world, change)) ?? [];
   yield* limitNotes(
     (change.settings.inventory.moveHostVars ? [] : varsPaths).map(
       (path) =>
-        `${path} has variables of a host being retired, and is left in place. To move it aside, set \`openshift-masters:inventory.moveHostVars\` to true.`,
+        `${path} has variables of a host being retired, and is left in place. To have it moved to a retired-* folder, set \`openshift-masters:inventory.moveHostVars\` to true.`,
     ),
     "files or folders in host_vars belong to hosts being retired, and are left in place.",
   );
@@ -112,7 +119,7 @@ function* inventoryFileNotes(inventory: InventoryFacts, world: World, change: Ch
       .filter(({ path }) => !isLeavingHostVars(path))
       .map(
         ({ path, lines }) =>
-          `${path} refers to a host being retired (line ${truncatedList(lines.map(String), 10)}). Check whether that is still correct.`,
+          `${path} refers to a host being retired (line ${truncatedList(lines.map(String), 10)}). This file is not edited, so update it manually if needed.`,
       ),
     "variable files refer to a host being retired.",
   );
@@ -132,8 +139,11 @@ function strayFileNotes(inventory: InventoryFacts): string[] {
   if (strayFiles.length === 0) return [];
   const strayOnlyHosts = [...new Set(strayFiles.flatMap((file) => file.alone))];
   const paths = strayFiles.map(({ path }) => path);
+  const [files, pronoun] = paths.length === 1 ? ["this file", "it"] : ["these files", "them"];
+  const extraHostsText =
+    strayOnlyHosts.length === 0 ? "" : ` As a result, the playbooks also run on ${truncatedList(strayOnlyHosts, 4)}.`;
   return [
-    `openshift-ansible's playbooks also read ${truncatedList(paths, 4)} as inventory, although plain \`ansible\` does not.${strayOnlyHosts.length === 0 ? "" : ` This adds ${truncatedList(strayOnlyHosts, 4)}, which no other file lists.`} If that is not intended, run \`${renameCommand(paths.slice(0, 4))}\`.`,
+    `Plain \`ansible\` ignores ${truncatedList(paths, 4)}, but openshift-ansible's playbooks read ${pronoun} as inventory.${extraHostsText} To make the playbooks ignore ${files} too, run \`${renameCommand(paths.slice(0, 4))}\`.`,
   ];
 }
 
@@ -153,7 +163,7 @@ function notesAfterEdit(inventory: InventoryFacts, world: World, change: Change)
       if (![name, ...addresses].some(mayMention)) return [];
       const lines = findMatchingLines(text, whole);
       if (lines.length === 0) return [];
-      return `After this change, ${path} still refers to ${name} (line ${truncatedList(lines.map(String), 10)}). Check whether that is still correct.`;
+      return `After this change, ${path} still refers to the retired host ${name} (line ${truncatedList(lines.map(String), 10)}). Update the file manually if needed.`;
     });
   });
   return [
@@ -179,7 +189,7 @@ function hiddenHostNotes(inventories: Inventories, world: World, change: Change,
   const formatNote = (names: readonly string[], reason: string): string =>
     `Could not find ${truncatedList(names, 10)} in the inventory by name or by address. ${reason}`;
   const templateHosts = hostsWithTemplatedAddress(inventories.resolved);
-  const templateReason = `The ansible_host of ${truncatedList(templateHosts, 10)} is a template ({{ … }}) or is encrypted, so it was not compared. If that is a host being retired, remove it from the inventory manually.`;
+  const templateReason = `The inventory may use another name: the ansible_host of ${truncatedList(templateHosts, 10)} is a template ({{ … }}) or is encrypted, so it could not be compared. If such an entry is a host being retired, remove the entry manually.`;
   const reasons = [
     ...(templateHosts.length === 0 ? [] : [templateReason]),
     ...unreadVariableNotes(inventories.varsFiles),
@@ -188,7 +198,7 @@ function hiddenHostNotes(inventories: Inventories, world: World, change: Change,
   // A retirement deletes the Node before it edits the inventory, so a host without a Node may rightly be missing.
   const nodeNames = new Set(ifReachable(world.cluster)?.nodes.map(({ name }) => name));
   const nodes = unlistedHosts.filter((name) => leavesAsNode(name, change) && nodeNames.has(name));
-  const remedy = "If the inventory lists such a host under another name, remove that line manually.";
+  const remedy = "If the inventory uses another name for a node being retired, remove that line manually.";
   return nodes.length === 0 ? [] : [formatNote(nodes, remedy)];
 }
 
@@ -201,6 +211,6 @@ function ansibleNotes({ ansible }: World): string[] {
   return "agrees" in ansible
     ? [`\`ansible-inventory\` verified on a copy of the inventory that the planned edit only ${editSummary}.`]
     : [
-        `The planned inventory edit was verified only by this program's own parser, because \`ansible-inventory\` could not be used: ${ansible.unanswered}`,
+        `The planned inventory edit passed this program's own check. A second check with \`ansible-inventory\` was skipped: ${ansible.unanswered}`,
       ];
 }

@@ -19,12 +19,13 @@ const refusalByClient: Readonly<
   oc: {
     code: "oc-uses-leaving-master",
     summary: "`oc` on a remaining master connects to a master being retired.",
-    effect: "This program uses that `oc`, so it would lose access to the cluster in the middle of the run.",
+    effect:
+      "This program runs `oc` on the remaining masters, so it would lose access to the cluster in the middle of the run.",
   },
   controllers: {
     code: "controllers-use-leaving-master",
     summary: "The control plane of a remaining master connects to a master being retired.",
-    effect: "Its API server and controllers would lose that connection after the retirement.",
+    effect: "After the retirement, the remaining master's API server and controllers would lose that connection.",
   },
   kubelet: {
     code: "kubelet-uses-leaving-master",
@@ -40,7 +41,11 @@ const refuseClients = (allFindings: readonly Finding[]): Refusal[] =>
   Object.entries(refusalByClient).flatMap(([client, { code, summary, effect }]) =>
     describeWithAdvice(allFindings.filter(({ asks }) => asks === client)).map(
       (places) =>
-        new Refusal(code, { summary, details: effect, fix: `Fix the reference in ${places}` }, { about: places }),
+        new Refusal(
+          code,
+          { summary, details: effect, fix: `Fix the reference to the master being retired in ${places}` },
+          { about: places },
+        ),
     ),
   );
 
@@ -64,7 +69,9 @@ export const checkLeftovers: PreflightCheck = (world, change) => {
       ...routineNotes,
       ...(searchGaps.length === 0
         ? []
-        : [`These places could not be searched for references to the hosts being retired: ${searchGaps.join("; ")}`]),
+        : [
+            `References to the hosts being retired may remain in these places, which could not be searched: ${searchGaps.join("; ")}`,
+          ]),
     ],
     routine: routineNotes,
     left: describeManualFixes(allFindings),
@@ -78,7 +85,7 @@ function describeManualFixes(allFindings: readonly Finding[]): string[] {
     const lines = [...new Set(group.flatMap((finding) => finding.lines))].map(String);
     const hostsText = hosts.length === 1 ? (hosts[0] ?? "") : `${hosts.length} hosts`;
     const hostNames = [...new Set(group.map(({ leaving }) => leaving))];
-    return `Check ${what} on ${hostsText}${lines.length === 0 ? "" : ` (line ${truncatedList(lines, 3)})`}, which still refers to ${truncatedList(hostNames, 2)}.`;
+    return `Check ${what} on ${hostsText}${lines.length === 0 ? "" : ` (line ${truncatedList(lines, 3)})`}. Its reference to ${truncatedList(hostNames, 2)} is not removed automatically.`;
   });
 }
 

@@ -33,7 +33,7 @@ export const checkLoadBalancers: PreflightCheck = (world, change) => {
     if (isReachable(facts)) return checkLoadBalancer(name, facts, change, withApiDown);
     const explanation = {
       summary: `The load balancer ${name} is unreachable.`,
-      details: `Reason: ${facts.unreachable}`,
+      details: capitalizeReason(facts.unreachable),
       fix: `Make ${name} reachable, or correct its entry in \`openshift-masters:loadBalancers\`.`,
     };
     return { refusals: [new Refusal("balancer-unreachable", explanation, { about: name })] };
@@ -52,7 +52,7 @@ export const checkCommandPorts: PreflightCheck = ({ hosts }, change) => {
       "api-port-wrong",
       {
         summary: `The load balancer ${name} is configured with the wrong API port.`,
-        details: `Its command would be given servers with port ${entry.apiPort}, but the masters' API servers listen on port ${[...ports].join(" and ")}.`,
+        details: `The load balancer's command would be told to use port ${entry.apiPort}, but the masters' API servers listen on port ${[...ports].join(" and ")}.`,
         fix: `Set \`apiPort: ${port}\` in \`openshift-masters:loadBalancers.${name}\`.`,
       },
       { about: name },
@@ -69,7 +69,7 @@ const commandPoolNotes = (change: Change): string[] =>
         .filter(([, entry]) => entry.kind === "command")
         .map(
           ([name]) =>
-            `The load balancer ${name} must use its own health check to detect when an API server restarts. This program cannot take a master out of it during the restart.`,
+            `This program cannot take a master out of the load balancer ${name} (\`kind: command\`) while the master's API server restarts. Make sure that ${name} has its own health check for the API servers.`,
         );
 
 /** Checks one haproxy. DOWN servers of `brokenMasters` are not reported, since their API is known to be down. */
@@ -99,8 +99,8 @@ function checkLoadBalancer(
   if (facts.config.files.length === 0)
     return refusal("haproxy-config-unreadable", {
       summary: `Could not read ${config} on the load balancer ${name}.`,
-      details: `Reason: ${facts.filesOutput}`,
-      fix: `Set \`config\` in \`openshift-masters:loadBalancers.${name}\` to the path of the haproxy configuration.`,
+      details: capitalizeReason(facts.filesOutput),
+      fix: `Make sure that \`config\` in \`openshift-masters:loadBalancers.${name}\` is the file that haproxy uses, and that the file is readable.`,
     });
   const identities = stayingMasters(change).map((host) => identityAtBalancer(facts, host, change));
   const serverLinesOf = (hosts: readonly HostIdentity[]) =>
@@ -169,7 +169,7 @@ function explainNoResponse(
   const setting = `\`openshift-masters:loadBalancers.${name}.api\``;
   const fix =
     hasOtherBind && facts.listening
-      ? `Set ${setting} to the host:port at which haproxy serves the API. If the API responds at none of these addresses, repair the load balancer.`
+      ? `Set ${setting} to the host:port at which haproxy serves the API. If the API responds at none of the addresses that haproxy binds, repair the load balancer.`
       : `Repair the load balancer. If it serves the API at another address, set ${setting} to that host:port.`;
   return { summary, details, fix };
 }
@@ -178,10 +178,10 @@ function standbyNotes(name: string, { standbyFor, stats }: BalancerFacts): strin
   if (standbyFor === undefined) return [];
   const verificationText =
     stats === undefined
-      ? "No stats socket responds, so the run only verifies that haproxy is running and listening."
-      : "The run verifies it with haproxy's statistics instead.";
+      ? "haproxy's stats socket does not respond, so the run only verifies that haproxy is running and listening."
+      : "The run checks haproxy's statistics instead.";
   return [
-    `${name} is the standby load balancer for ${standbyFor}, so the API cannot be tested through it. ${verificationText}`,
+    `${name} is a standby load balancer that does not hold the virtual IP ${standbyFor}, so the API cannot be tested through ${name}. ${verificationText}`,
   ];
 }
 
@@ -195,7 +195,7 @@ const disabledServerNotes = (
     .filter((entry) => !entry.disabled && isInMaintenance(stats, entry))
     .map(
       (entry) =>
-        `On ${name}, the server ${entry.server} in ${entry.section} was disabled at runtime, and a reload of haproxy will enable it again. To keep it disabled, add \`disabled\` to its line in ${entry.file}.`,
+        `On ${name}, the server ${entry.server} in ${entry.section} was disabled at runtime only, so the next reload of haproxy enables it again. To keep the server disabled, add \`disabled\` to its line in ${entry.file}.`,
     );
 
 function* reloadNotes(name: string, facts: BalancerFacts): Generator<string> {
@@ -205,11 +205,11 @@ function* reloadNotes(name: string, facts: BalancerFacts): Generator<string> {
   const canWorkersKeepSockets = hasWorkers && /^(?:2\.(?:[6-9]|\d\d)|[3-9]|\d\d)\b/.test(facts.version);
   const keepsSockets = canWorkersKeepSockets || hasLine(/^\s*stats\s+socket\s.*\bexpose-fd\s+listeners\b/m);
   if (facts.stats === undefined && facts.standbyFor === undefined)
-    yield `No haproxy stats socket responds on ${name}, so the run cannot see whether each server is UP. It only verifies that the API responds through this load balancer.`;
+    yield `No haproxy stats socket responds on ${name}, so the run cannot see whether each server is UP. The run only verifies that the API responds through this load balancer.`;
   if (/^1\.[0-7]\b/.test(facts.version))
     yield `haproxy ${facts.version} on ${name} drops connections when it reloads, so some requests may fail.`;
   else if (!keepsSockets)
-    yield `Reloading haproxy on ${name} may drop connections. No stats socket has \`expose-fd listeners\`, and haproxy ${facts.version} ${hasWorkers ? "is older than 2.6, the first version known to keep its sockets without that option" : "does not run in master-worker mode (-W or -Ws)"}.`;
+    yield `Reloading haproxy on ${name} may drop connections. To prevent that, add \`expose-fd listeners\` to its \`stats socket\` line. haproxy ${facts.version} may need this option because it ${hasWorkers ? "is older than 2.6" : "does not run in master-worker mode (-W or -Ws)"}.`;
 }
 
 interface PoolAtRisk {
@@ -289,7 +289,7 @@ export const checkLoneServers: PreflightCheck = (world, change) => {
       .filter(isAccepted)
       .map(
         ({ balancer, name, section }) =>
-          `On ${balancer}, ${section} cannot serve requests while the API server of ${name} restarts.`,
+          `As you acknowledged, ${section} on ${balancer} cannot serve requests while the API server of ${name}, its only server, restarts.`,
       ),
   };
 };

@@ -27,9 +27,9 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
     .filter((name) => isAcknowledgedGone(name, world, change))
     .map((name) => {
       const facts = world.hosts[name];
-      const reason = isReachable(facts) ? "" : escapeControls(facts?.unreachable ?? "The host was not checked.");
+      const reason = isReachable(facts) ? "" : escapeAsOneLine(facts?.unreachable ?? "The host was not checked.");
       const formatNote = (steps: readonly string[], warning: string): string =>
-        `You acknowledged that ${name} is permanently gone, so these steps are skipped: ${steps.join(", ")}. ${warning} It counts as unreachable for this reason: ${reason}`;
+        `You acknowledged that ${name} is permanently gone, so these steps are skipped: ${steps.join("; ")}. ${warning} The last attempt to reach ${name} gave this result: ${reason}`;
       if (!leavesAs(name, change, "master"))
         return formatNote(
           [
@@ -37,13 +37,13 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
             describeSkippedCaHandOver(world, change, name),
             "stopping its etcd",
           ],
-          `If the machine starts again, the other members will reject its etcd, so run \`systemctl disable --now ${etcdUnit}\` on it.`,
+          `If the machine ever starts again, the other members will reject its etcd. In that case, run \`systemctl disable --now ${etcdUnit}\` on ${name}.`,
         );
       const skippedSteps = [
         "backing it up",
         "draining it",
         describeSkippedCaHandOver(world, change, name),
-        "moving controller.yaml, apiserver.yaml and etcd.yaml to disabled/",
+        "disabling its static pods (controller.yaml, apiserver.yaml and etcd.yaml)",
         ...(change.settings.etcd.purge ? [`renaming ${masterPaths.etcdData}`] : []),
         "stopping and disabling its node service",
       ];
@@ -52,9 +52,9 @@ export const checkGoneHosts: PreflightCheck = (world, change) => ({
 });
 
 const goneHostWarning =
-  "Do not start this machine on the cluster's network again. Its etcd would shut down, but its API server would still serve requests " +
-  "with the old etcd endpoints, and its controllers would compete for the leader lease. If you must start it, disconnect it from the network first, " +
-  `move the static pod manifests out of ${masterPaths.pods}, and run \`systemctl disable --now\` for ${nodeServiceUnits.join(" or ")}. See docs/how-to/finish-a-retirement.md#start-a-retired-host.`;
+  "Do not start that machine on the cluster's network again. Its API server would serve requests with the old etcd endpoints, " +
+  "and its controllers would compete for the leader lease. If you must start the machine, first disconnect it from the network. " +
+  `Then move the static pod manifests out of ${masterPaths.pods}, and run \`systemctl disable --now\` for ${nodeServiceUnits.join(" or ")}. See docs/how-to/finish-a-retirement.md#start-a-retired-host.`;
 
 function describeSkippedCaHandOver(world: World, change: Change, name: string): string {
   const archivedCas = (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((ca) => {
@@ -62,10 +62,10 @@ function describeSkippedCaHandOver(world: World, change: Change, name: string): 
     const archives = handOvers.flatMap(({ source }) => (source.host === name ? (source.archive ?? []) : []));
     return archives
       .slice(0, 1)
-      .map((copy) => ({ what: caDetails[ca].what, from: `${copy.archive} of ${copy.takenAt}` }));
+      .map((copy) => ({ what: caDetails[ca].what, from: `${copy.archive}, taken ${copy.takenAt}` }));
   });
   if (archivedCas.length === 0) return "copying its CAs (if any) to a remaining host";
-  return `copying its CAs from the host itself (${archivedCas.map(({ what, from }) => `${what} comes from the archive ${from}`).join("; ")})`;
+  return `copying its CAs from the host itself (instead, ${archivedCas.map(({ what, from }) => `${what} comes from the backup archive ${from}`).join(", and ")})`;
 }
 
 /** Reports which master holds the controllers' lease. If that master leaves, the run waits for another to take it. */
@@ -76,11 +76,11 @@ export const checkControllersLease: PreflightCheck = (world, change) => {
   const holders = leaseHolders(leases);
   if (holders.length === 0) {
     const reason = isReachable(cluster)
-      ? "No object in the cluster records a holder."
-      : escapeControls(cluster.unreachable);
+      ? "No object in the cluster names a leader."
+      : escapeAsOneLine(cluster.unreachable);
     return {
       notes: [
-        `Could not find out which master holds the controllers' leader lease. After stopping the controllers of a master being retired, the run continues only if it sees another master hold the lease. Reason: ${reason}`,
+        `Could not find out which master holds the controllers' leader lease. ${linesOfParagraphs(capitalizeReason(reason)).join(" ")} After the run stops the controllers of a master being retired, it continues only when another master holds the lease.`,
       ],
     };
   }
@@ -100,7 +100,7 @@ export const checkWaitingRestarts: PreflightCheck = (world, change) => {
   if (mastersToRestart.length > 0)
     return {
       left: [
-        `After this run, run \`${pulumiCli("up")}\` again to restart the API server of ${formatHosts(mastersToRestart, change)}. An interrupted run edited its configuration.`,
+        `After this run, run \`${pulumiCli("up")}\` again to restart the API server on ${formatHosts(mastersToRestart, change)}. An earlier run edited the API server's configuration, but was interrupted before the restart.`,
       ],
     };
   const hosts = undefinedIfRefused(() => mastersAwaitingRestart(world, change)) ?? [];
@@ -110,7 +110,7 @@ export const checkWaitingRestarts: PreflightCheck = (world, change) => {
   const apiCountText = pluralize(hosts.length, "API server");
   return {
     left: [
-      `Do not start etcd on ${formatHosts(formerHosts, change)}, because ${apiCountText} would still connect to it until restarted. To restart the API servers, set \`openshift-masters:restart\` to \`now\`.`,
+      `Do not start etcd on ${formatHosts(formerHosts, change)}: ${apiCountText} ${hosts.length === 1 ? "has" : "have"} not been restarted yet, and would still connect to that etcd. To restart the API servers, set \`openshift-masters:restart\` to \`now\`.`,
     ],
   };
 };

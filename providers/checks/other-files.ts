@@ -20,7 +20,7 @@ export const checkUnreachableNodes: PreflightCheck = (world) => ({
     isReachable(facts)
       ? []
       : [
-          `The node ${name} is unreachable, so the etcd endpoints in its flannel configuration are not updated until the next run. Reason: ${facts.unreachable}`,
+          `The node ${name} is unreachable, so this run does not update the etcd endpoints in its flannel configuration. The next run tries again. ${capitalizeReason(facts.unreachable)}`,
         ],
   ),
 });
@@ -39,10 +39,10 @@ export const checkUndeclaredNodes: PreflightCheck = (world, change) => {
     )
     .map(({ name }) => escapeControls(name));
   if (undeclaredNodes.length === 0) return {};
-  const nodes = `${pluralize(undeclaredNodes.length, "node")} missing from the stack configuration (${truncatedList(undeclaredNodes, 3)})`;
+  const nodes = `${pluralize(undeclaredNodes.length, "node")} (${truncatedList(undeclaredNodes, 3)})`;
   return {
     left: [
-      `flannel will keep ${formatHosts(removedHosts, change)} as an etcd endpoint on ${nodes}. Add each node to \`openshift-masters:nodes\` before you apply this change, or edit its ${masterPaths.flanneld} manually.`,
+      `flannel on ${nodes} will keep ${formatHosts(removedHosts, change)} as an etcd endpoint, because only nodes in \`openshift-masters:nodes\` are edited. Add each node to that list before you apply this change, or edit ${masterPaths.flanneld} on each node manually.`,
     ],
   };
 };
@@ -56,9 +56,10 @@ export const checkUnmarkedComments: PreflightCheck = ({ hosts }, change) => {
     return [...groupBy(notes, (note) => note.isHarmless)].map(([isHarmless, group]) => {
       const lines = group.map(({ line }) => String(line));
       const effect = isHarmless
-        ? "The shell that reads the file tries to run it as a command, and then continues."
+        ? "When etcd starts, a shell tries to run the text as a command, but etcd still starts."
         : "etcd may fail the next time it starts.";
-      const text = `Line ${truncatedList(lines, 5)} of ${masterPaths.etcdConf} is neither a setting nor a comment. ${effect} If it is meant as a comment, start it with #.`;
+      const subject = `${lines.length === 1 ? "Line" : "Each of the lines"} ${truncatedList(lines, 5)}`;
+      const text = `${subject} of ${masterPaths.etcdConf} is neither a setting nor a comment. ${effect} If the line is meant as a comment, start it with #.`;
       return { host, text };
     });
   });

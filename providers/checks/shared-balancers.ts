@@ -25,7 +25,7 @@ export function checkSharedBalancer(name: string, world: World, change: Change):
     ...(isMaster ? apiPortProblems(name, entry, facts, change) : []),
     ...loopbackServers(facts, apiPort).map(({ line, address }): Explanation => ({
       summary: `haproxy on ${name} refers to its own host by a loopback address.`,
-      details: `The server line at ${lineLocation(line)} uses ${escapeControls(address)}, so it would not be recognized and removed when ${name} is retired.`,
+      details: `The server line at ${lineLocation(line)} uses ${escapeControls(address)}. When ${name} is retired, this program would not recognize that line, and would leave it in place.`,
       fix: `Change the address in that line to ${entry.address}, and reload haproxy.`,
     })),
   ];
@@ -54,7 +54,7 @@ function apiPortProblems(name: string, { api }: HaproxySettings, facts: Balancer
     ? [
         {
           summary: `The \`api\` setting of the load balancer ${name} does not point to haproxy.`,
-          details: `${api} is the address of the API server on the same host.`,
+          details: `The setting is ${api}, which is the address of the API server on the same host.`,
           fix: `Set \`openshift-masters:loadBalancers.${name}.api\` to the address of haproxy, or delete that setting.`,
         },
       ]

@@ -97,7 +97,7 @@ export function combineOperations(
     else if (isReturn(operation) && !hasKind(...returnKinds)) updates.set(operation.id, { listsOnly: true });
     if (hasWork && mustWait)
       left.push(
-        `After this run, run \`${pulumiCli("up")}\` again to add ${name} to the configuration files and load balancers that do not list it yet.`,
+        `After this run, run \`${pulumiCli("up")}\` again to add ${name} to the configuration files and load balancers that do not list this master yet.`,
       );
   }
   for (const { name } of operations.filter((item) => hasStaleEtcdEntry(item, input)))
@@ -203,11 +203,11 @@ function conflictAdvice(
   const warnings = isFirstRun ? lostMasters.map(({ name }) => balancerWarning(name, change)) : [];
   if (lostMasters.length > 0)
     return [
-      `Retire each lost machine first.${powerOffAdvice} Delete ${namesOf(lostMasters)} from \`openshift-masters:masters\` and run ${up}. You may be asked to accept the risk \`host-gone:${lostMasters[0]?.name ?? ""}\`. Then add the deleted entries back, one per run.`,
+      `Retire each lost master first.${powerOffAdvice} Delete ${namesOf(lostMasters)} from \`openshift-masters:masters\` and run ${up}. You may be asked to accept the risk \`host-gone:${lostMasters[0]?.name ?? ""}\`. Then add the deleted ${lostMasters.length === 1 ? "entry back" : "entries back, one per run"}.`,
       ...warnings,
     ];
   const undo = arrivals.some(({ role }) => role === "etcd") ? "add `etcd: false` to the entry" : "delete the entry";
-  return `First finish the change that has already started. To do that, temporarily ${undo} of ${namesOf(arrivals)} in \`openshift-masters:masters\` and run ${up}. Then undo this temporary edit and run it again.`;
+  return `First finish the change that has already started. To do that, temporarily ${undo} of ${namesOf(arrivals)} in \`openshift-masters:masters\` and run ${up}. Then undo this temporary edit and run ${up} again.`;
 }
 
 function refuseSameHostConflict(operations: readonly RunOperation[], { change }: DecisionInput): Refusal[] {
@@ -216,7 +216,7 @@ function refuseSameHostConflict(operations: readonly RunOperation[], { change }:
     if (kind === "node retirement" && members.has(name)) {
       const explanation = {
         summary: `${name} cannot be retired as a node and as an etcd host in the same run.`,
-        fix: `Put one of its two entries back into the stack configuration and run \`${pulumiCli("up")}\`. Then delete that entry and run it again.`,
+        fix: `Put one of its two entries back into the stack configuration and run \`${pulumiCli("up")}\`. Then delete that entry and run \`${pulumiCli("up")}\` again.`,
       };
       return new Refusal("node-not-alone", explanation, { about: name });
     }

@@ -48,7 +48,7 @@ export function withRecordedDependents(
 
 const formatDependents = (name: string, { found, unchecked }: Dependents): string[] =>
   [...found.map(({ relation }) => `${name} ${relation}`), ...unchecked.map(({ text }) => text)].map((line) =>
-    escapeControls(line),
+    escapeAsOneLine(line),
   );
 
 function checkHost(name: string, world: World, change: Change, isResumed: boolean): Partial<PreflightResult> {
@@ -67,7 +67,7 @@ function checkHost(name: string, world: World, change: Change, isResumed: boolea
       const relations = group.map(({ relation }) => relation);
       const remedy = [...new Set(group.map(({ loss }) => loss.remedy))].join(" ");
       const problem = {
-        summary: `Retiring ${name} would lose data or a service that depends on it.`,
+        summary: `Retiring ${name} would lose data or stop a service.`,
         details: relations.map((relation) => `${name} ${relation}`),
       };
       return refuseLoss(problem, relations.join(), { ...group[0].loss, remedy });
@@ -90,7 +90,7 @@ function refuseLoss(
 ): Refusal {
   const explanation = {
     summary,
-    details: details.map((paragraph) => escapeControls(paragraph)),
+    details: details.map(escapeAsOneLine),
     fix: [remedy, `To retire the host anyway, acknowledge \`${risk}\`.`].map((paragraph) => escapeControls(paragraph)),
   };
   return new Refusal(code, explanation, { about: `${risk} ${subject}`, risks: [risk] });
@@ -115,7 +115,7 @@ export const checkReturningEgress: PreflightCheck = (world, change) =>
       if ("unknown" in world.egress) {
         const explanation = {
           summary: `Could not check whether the former egress IPs of ${name} are still free.`,
-          details: `The query failed: ${world.egress.unknown}`,
+          details: capitalizeReason(world.egress.unknown),
           fix: "Make sure that `oc get hostsubnets,netnamespaces` works on the masters, then try again.",
         };
         return { transient: [new Refusal("egress-query-failed", explanation, { about: name })] };

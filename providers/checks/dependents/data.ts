@@ -23,14 +23,14 @@ export function findStoredData(name: string, world: World, change: Change): Depe
   const podDependents = [findStorageServers(name, world, change), findHostPaths(name, world, change)];
   const nonVolumeResults = [...podDependents, findStorageGroups(name, world, change)].map((found) => ({ found }));
   const podListErrors = (room !== undefined && "unknown" in room ? [room.unknown] : []).map((reason) => ({
-    text: `hostPath mounts, routers and registries were not checked, because the pods could not be listed: ${reason}`,
+    text: `Could not check whether ${name} has hostPath data or runs the last router or registry pod: ${reason}`,
   }));
   if ("unknown" in storage) {
     const loss = {
       ...dataLoss(name, "Make sure that `oc get persistentvolumes` works on the masters, then try again."),
       code: "volume-query-failed",
     } as const;
-    const text = `The volumes on ${name} could not be listed: ${storage.unknown}`;
+    const text = `Could not check whether ${name} stores the data of a persistent volume: ${storage.unknown}`;
     return joinDependents([...nonVolumeResults, { unchecked: [{ text, loss }, ...podListErrors] }]);
   }
   const volumes = [findServedVolumes, findLocalVolumes].map((find) => find(name, storage, world, change));
@@ -78,7 +78,9 @@ export function findServedVolumes(
   const found = [...serversByProtocol].map(([protocol, group]): Dependent => {
     const names = [...new Set(group.map(({ shown }) => shown))];
     const remedy =
-      protocol === "Ceph" ? "Replace this Ceph monitor with another one in the volume definitions." : undefined;
+      protocol === "Ceph"
+        ? `In the definitions of these volumes, replace the Ceph monitor ${name} with another monitor.`
+        : undefined;
     return { relation: `serves ${describeVolumes(protocol, names)}`, loss: dataLoss(name, remedy) };
   });
   const hasHostAddress = (endpoints: string): boolean =>
@@ -86,7 +88,7 @@ export function findServedVolumes(
   const gluster = volumes.filter(({ glusterEndpoints }) => glusterEndpoints.some(hasHostAddress));
   if (gluster.length > 0) {
     const endpoints = [...new Set(gluster.flatMap(({ glusterEndpoints }) => glusterEndpoints.filter(hasHostAddress)))];
-    const endpointsAdvice = `Replace the address of ${name} in the Endpoints ${listFirstFive(endpoints)} with \`oc edit endpoints\`, because heketi does not update them.`;
+    const endpointsAdvice = `Use \`oc edit endpoints\` to replace the address of ${name} in the Endpoints ${listFirstFive(endpoints)}. heketi does not update Endpoints.`;
     const names = gluster.map(({ shown }) => shown);
     found.push({
       relation: `serves ${describeVolumes("GlusterFS", names)}`,
@@ -95,7 +97,7 @@ export function findServedVolumes(
     });
   }
   const unknownHosts = [...new Set(servers.map(({ host }) => host))].filter((host) => isThisHost(host) === undefined);
-  const text = `Could not resolve the name of the storage server ${listFirstFive(unknownHosts)}. Verify that it is not an alias of a host being retired.`;
+  const text = `Could not resolve the name of the storage server ${listFirstFive(unknownHosts)}. Verify that this is not another name for ${name}, or its volumes will stop working.`;
   return { found, unchecked: unknownHosts.length === 0 ? [] : [{ text }] };
 }
 
@@ -109,7 +111,7 @@ function findLocalVolumes(name: string, { volumes }: StorageFacts, world: World,
     relation: `has the only copy of ${describeVolumes(kind, group.map(volumeName))}`,
     loss: dataLoss(name, "Move the data to another host, and delete the volume."),
   }));
-  const text = `Could not find out which host stores the volume ${listFirstFive(possible.map(volumeName))}, because no running pod uses it. Check this before you wipe a disk.`;
+  const text = `${name} may store the data of ${possible.length === 1 ? "the volume" : "the volumes"} ${listFirstFive(possible.map(volumeName))}. No running pod uses that data, so its location is unknown. Check before you wipe the disks of ${name}.`;
   return { found, unchecked: possible.length === 0 ? [] : [{ text }] };
 }
 
@@ -170,7 +172,9 @@ function findStorageGroups(name: string, { inventory }: World, change: Change): 
   const isInGroup = (group: string): boolean =>
     inventories?.resolved.groups.has(group) === true &&
     undefinedIfRefused(() => hostsInGroupOrder(inventories, group, [identityOf(name, change)]).length) === 1;
-  return storageGroups.filter(isInGroup).map((group) => ({ relation: `is in the inventory's group [${group}]` }));
+  return storageGroups
+    .filter(isInGroup)
+    .map((group) => ({ relation: `is in the inventory group [${group}], so it may be a storage server` }));
 }
 
 function aliasesOf(name: string, { cluster, hosts }: World, change: Change): string[] {

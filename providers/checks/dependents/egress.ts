@@ -25,7 +25,11 @@ export function findEgressProjects(name: string, world: World, change: Change): 
       risk,
       remedy: "Make sure that `oc get hostsubnets,netnamespaces` works on the masters, then try again.",
     };
-    return { unchecked: [{ text: `The egress IPs of ${name} could not be listed: ${egress.unknown}`, loss }] };
+    return {
+      unchecked: [
+        { text: `Could not check whether ${name} hosts egress IPs, which would stop working: ${egress.unknown}`, loss },
+      ],
+    };
   }
   const ownSubnet = egress.subnets.find((subnet) => subnet.name === nodeNameOf(name, change));
   if (ownSubnet === undefined) return {};
@@ -42,15 +46,18 @@ export function findEgressProjects(name: string, world: World, change: Change): 
     const sources = egress.subnets.filter((subnet) => leavingNodes.has(subnet.name) && subnet.egressIPs.length > 0);
     const target = chooseTargets(sources, remaining).get(ownSubnet);
     const { release, take } = egressMoveCommands(ownSubnet, [...new Set(lostProjects.flatMap(ipsOf))], target);
-    const targetText = `another node in the same subnet${target ? "" : " (also list any egress IPs that this node already has)"}`;
+    const targetText = "another node in the same subnet";
+    const placeholderHint = target
+      ? ""
+      : " Replace OTHER-NODE with that node's name, and add any egress IPs that it already has to the list in the command.";
     dependents.push({
       relation: `hosts the egress IP ${describeIps(lostProjects)}. Without that IP, the project's outgoing traffic is dropped`,
       loss: {
         code: "egress-lost",
         risk,
-        remedy: `Move the egress IP to ${targetText}. Run \`${release}\`, then \`${take}\`.`,
+        remedy: `Move the egress IP to ${targetText}. Run \`${release}\`, then \`${take}\`.${placeholderHint}`,
       },
-      followUp: `After the Node ${name} is deleted, assign its egress IPs to ${targetText} with \`${take}\`.`,
+      followUp: `After the Node ${name} is deleted, assign its egress IPs to ${targetText} with \`${take}\`.${placeholderHint}`,
     });
   }
   if (keptProjects.length > 0)

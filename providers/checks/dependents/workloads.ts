@@ -59,7 +59,7 @@ function findLostRouterOrRegistry(pod: CapacityPod, facts: CapacityFacts, change
   const remedy = `Make sure that ${workloadOf(pod)} can run on a remaining node.`;
   return [
     {
-      relation: `runs the ${isRouterPod(pod) ? "router" : "registry"} ${workloadOf(pod)}, which would have no running pod left, because ${reason}`,
+      relation: `runs the ${isRouterPod(pod) ? "router" : "registry"} ${workloadOf(pod)}. After the retirement, none of its pods would be running, because ${reason}`,
       loss: { code: "no-host-left", risk: `no-host-left:${workloadNameOf(pod)}`, remedy },
     },
   ];

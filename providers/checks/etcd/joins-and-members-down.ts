@@ -35,7 +35,7 @@ function refuseUnhealthyRejoin(host: string, { hosts }: World): Refusal[] {
   const explanation = {
     summary: `${host} has rejoined etcd, but its member is not healthy.`,
     details: `The health check failed: ${facts.etcd?.detail ?? facts.etcdOutput}`,
-    fix: `Repair etcd on ${host}. To remove the member again instead, add \`etcd: false\` to its entry in \`openshift-masters:masters\`.`,
+    fix: `Repair etcd on ${host}. To remove the member again instead, add \`etcd: false\` to the entry of ${host} in \`openshift-masters:masters\`.`,
   };
   return [new Refusal("join-unfinished", explanation, { about: host })];
 }
@@ -45,12 +45,15 @@ export const checkMembersDown: PreflightCheck = ({ hosts }, change) => {
     const facts = hosts[name];
     const reason = isReachable(facts)
       ? (facts.etcd?.detail ?? facts.etcdOutput)
-      : escapeControls(facts?.unreachable ?? "");
-    return `The etcd member on ${name} is down, as you acknowledged. It counts as a failed member for the quorum, and its ${masterPaths.etcdFolder} is not backed up or edited until it recovers. Its health check failed: ${reason}`;
+      : escapeAsOneLine(facts?.unreachable ?? "");
+    return `The etcd member on ${name} is down, as you acknowledged, and counts as failed for the quorum. Until the member recovers, ${masterPaths.etcdFolder} on that host is not backed up or edited. The health check failed: ${reason}`;
   });
   const neededRisks = membersDown(change).map((name) => memberDownRisk(name));
   const unneededRiskNotes = change.settings.acknowledge
     .filter((risk) => risk.startsWith(memberDownRisk("")) && !neededRisks.includes(risk))
-    .map((risk) => `\`${risk}\` is no longer needed. Remove it from \`openshift-masters:acknowledge\`.`);
+    .map(
+      (risk) =>
+        `The acknowledgement \`${risk}\` is no longer needed. Remove it from \`openshift-masters:acknowledge\`.`,
+    );
   return { notes: [...memberDownNotes, ...unneededRiskNotes] };
 };

@@ -72,7 +72,7 @@ export function* refuseUnhealthyMember(
   const isReported = members === undefined || matchingMembers(name, change, members).some(({ started }) => !started);
   const isMaster = staysAs(name, change, "master");
   const apiNotes =
-    isMaster && !readiness.ready ? [`Its API server is not ready either: ${describeReadiness(facts)}`] : [];
+    isMaster && !readiness.ready ? [`The API server on ${name} is not ready either: ${describeReadiness(facts)}`] : [];
   const requirementText = `Every remaining ${isMaster ? "master" : "etcd host"} must run a healthy etcd member.`;
   const etcdHostsHints =
     !hasSeparateEtcd(stayingHosts(change)) && etcd === undefined && files.etcdConf === undefined
@@ -135,7 +135,12 @@ function* refuseMembers(world: World, change: Change, previousMasters: HostAddre
         {
           summary: `The etcd member ${member.id} is not in the stack configuration.`,
           details: `This member ${member.name ? `is named ${member.name}` : "has never started"}, and its peer URL is ${member.peerURLs.join(" ")}.`,
-          fix: "If its host is a master, add it to `openshift-masters:masters`. Otherwise add it to `openshift-masters:etcd.hosts`. If the member is no longer needed, remove it from etcd manually.",
+          fix: [
+            "Do one of the following:",
+            "- If the member runs on a master, add the master to `openshift-masters:masters`.",
+            "- If the member runs on another host, add the host to `openshift-masters:etcd.hosts`.",
+            "- If the member is no longer needed, remove it with `etcdctl member remove`.",
+          ],
         },
         { about: member.id },
       );
@@ -182,7 +187,7 @@ function refuseEtcdDown(world: World, change: Change): Refusal[] {
   if (stayingNames.length === 0) {
     const explanation = {
       summary: "This change would leave no working etcd member.",
-      fix: "Keep at least one host in `openshift-masters:etcd.hosts`, or one master without `etcd: false`. If its etcd member is down, repair it.",
+      fix: "Keep at least one etcd member: a host in `openshift-masters:etcd.hosts`, or a master without `etcd: false`. If that member is down, repair it first.",
     };
     return [new Refusal("no-etcd-host-left", explanation)];
   }
@@ -205,10 +210,10 @@ function refuseEtcdDown(world: World, change: Change): Refusal[] {
 function noMemberAdvice(name: string, { hosts }: World, change: Change): string {
   const facts = hosts[name];
   if (isReachable(facts) && isApiDisabled(facts))
-    return "This host looks like a retired master, because its API server manifest is in disabled/. If it is retired, delete its entry from the stack configuration instead.";
+    return `${name} looks like a retired master, because its API server manifest is in ${masterPaths.disabled}. If the master was retired on purpose, delete its entry from the stack configuration instead.`;
   const removalAdvice = staysAs(name, change, "master")
-    ? "add `etcd: false` to its entry in `openshift-masters:masters`"
-    : "delete its entry from `openshift-masters:etcd.hosts`";
+    ? `add \`etcd: false\` to the entry of ${name} in \`openshift-masters:masters\``
+    : `delete the entry of ${name} from \`openshift-masters:etcd.hosts\``;
   return `If the member was removed on purpose, ${removalAdvice} instead. The next run then removes the remaining references to the member.`;
 }
 

@@ -98,7 +98,7 @@ function refuseCountIfGone(
   const left = allMembers.filter(({ id, name }) => !goneMemberIds.includes(id) && !isLeaving(name, change));
   return refuseRiskyCount(left.length, change.settings.acknowledge).map(({ code, explanation, risks }) => {
     const details = [
-      "This count assumes that you retire the unreachable hosts with `host-gone`.",
+      "This count assumes that the unreachable hosts are permanently gone (`host-gone`) and are retired too.",
       ...linesOfParagraphs(explanation.details),
     ];
     return new Refusal(code, { ...explanation, details }, { risks });
@@ -146,7 +146,7 @@ function requireAcknowledged(
 
 function describeMemberRemoval({ name, id, before, after }: MemberRemoval): string {
   const formatQuorum = ({ members, healthy, quorum: needed, tolerance }: QuorumState) =>
-    `${healthy} of ${members} members healthy, quorum ${needed}, ${tolerance <= 0 ? "none" : tolerance} may fail`;
+    `${healthy} of ${members} members healthy, quorum ${needed}, ${tolerance <= 0 ? "no member" : `${tolerance} more`} can fail`;
   return `The etcd member ${name} (${id}) will be removed. Before: ${formatQuorum(before)}. After: ${formatQuorum(after)}.`;
 }
 
@@ -156,6 +156,6 @@ export function describeTolerance(before: QuorumState, after = before): string {
   const failures = newTolerance === 0 ? "no member failure" : pluralize(newTolerance, "member failure");
   if (before.members === after.members && oldTolerance === newTolerance)
     return `etcd has ${pluralize(after.members, "member")} (quorum ${after.quorum}) and tolerates ${failures}.`;
-  const comparisonText = newTolerance === oldTolerance ? "the same as now" : `compared with ${oldTolerance} now`;
-  return `etcd goes from ${before.members} to ${pluralize(after.members, "member")} (quorum ${after.quorum}). It will tolerate ${failures}, ${comparisonText}.`;
+  const comparisonText = newTolerance === oldTolerance ? ", the same as now" : `. Now it tolerates ${oldTolerance}`;
+  return `etcd goes from ${before.members} to ${pluralize(after.members, "member")} (quorum ${after.quorum}). It will tolerate ${failures}${comparisonText}.`;
 }

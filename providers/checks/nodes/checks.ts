@@ -40,7 +40,7 @@ export const checkLeavingNodes: PreflightCheck = (world, change) => {
   });
   const needsCredentialsNote = change.settings.credentials === "destroy" && results.length > 0;
   const credentialsNote =
-    "`credentials: destroy` does not apply to nodes, because their credentials are not backed up. The retirement report lists the commands to destroy them manually.";
+    "`credentials: destroy` does not apply to nodes, because their credentials are not backed up. The retirement report lists the commands to destroy a node's credentials manually.";
   return mergeCheckResults([...results, { notes: needsCredentialsNote ? [credentialsNote] : [] }]);
 };
 
@@ -68,15 +68,15 @@ function checkUnreachableNode(name: string, reason: string, world: World, change
   if (isAcknowledgedGone(name, world, change))
     return {
       notes: [
-        `You acknowledged that ${name} is permanently gone, so ${cannotBeDrained(name, world, change) ? "it is not drained and " : ""}its node service is not disabled. If the machine starts again, it registers its Node again. It counts as unreachable for this reason: ${escapeControls(reason)}`,
+        `You acknowledged that ${name} is permanently gone, so ${cannotBeDrained(name, world, change) ? "it is not drained and " : ""}its node service is not disabled. If the machine ever starts again, it rejoins the cluster as a Node. The last attempt to reach ${name} gave this result: ${escapeAsOneLine(reason)}`,
       ],
     };
   const explanation = {
     summary: `The node ${name} is being retired, but is unreachable.`,
-    details: `Reason: ${reason}`,
+    details: capitalizeReason(reason),
     fix: [
       `Make ${name} reachable, then try again.`,
-      `If the machine is permanently gone, acknowledge \`${risk}\`. Its services are then not stopped, and it is drained only if its Node is still Ready.`,
+      `If the machine is permanently gone, acknowledge \`${risk}\`. The run then skips every step that needs SSH access to ${name}. It also skips the drain, unless the cluster still reports the Node as Ready.`,
     ],
   };
   return { refusals: [new Refusal("leaving-unreachable", explanation, { about: name, risks: [risk] })] };
@@ -102,7 +102,7 @@ function checkEtcdOnNode(name: string, facts: MasterFacts, change: Change): Part
     const explanation = {
       summary: `The node ${name} cannot be retired while it runs etcd as a static pod.`,
       details: "Retiring a node disables its node service. After that, nothing would restart the etcd pod.",
-      fix: "Put its entry back into `openshift-masters:nodes`. Remove the etcd member first, by deleting the host from `openshift-masters:etcd.hosts`. Retire the node in a later run.",
+      fix: `Put the entry of ${name} back into \`openshift-masters:nodes\`. Then delete the host from \`openshift-masters:etcd.hosts\`, and run \`${pulumiCli("up")}\` to remove its etcd member. Retire the node in a later run.`,
     };
     return { refusals: [new Refusal("node-runs-etcd", explanation, { about: name })] };
   }
@@ -152,7 +152,7 @@ export const checkUnmanagedRouters: PreflightCheck = ({ room, balancers }, chang
   if (hosts.length === 0) return {};
   return {
     left: [
-      `A router runs on ${formatHosts(hosts, change)}, but no haproxy in the stack configuration lists it. Remove it from DNS or from your own load balancer before you apply this change.`,
+      `A router runs on ${formatHosts(hosts, change)}, but no haproxy in the stack configuration sends traffic there. If DNS or another load balancer does, remove ${hosts.length === 1 ? "that node" : "those nodes"} from it before you apply this change.`,
     ],
   };
 };

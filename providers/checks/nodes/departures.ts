@@ -67,8 +67,11 @@ export function decideNodes(input: DecisionInput): NodeDecision {
       .flatMap((word) => hostsByAlias.get(canonicalAddress(word)) ?? [])
       .find((host) => !(host.name === name && wasDeclaredIn(host.role)));
     if (successor === undefined) return decideNode(name, node, input, index);
-    const subject = successor.name === name ? "it" : `${successor.name} has the same name or address and`;
-    const reason = `${subject} is listed in \`openshift-masters:${successor.role}\``;
+    const listedText = `listed in \`openshift-masters:${successor.role}\``;
+    const reason =
+      successor.name === name
+        ? `the host is now ${listedText}`
+        : `its name or address now belongs to ${successor.name}, which is ${listedText}`;
     return { is: index?.byName.has(node.node ?? name) === false ? "superseded" : "forgotten", why: reason };
   });
   const operations = mapValues(undeclaredNodes, ({ address }, name): Operation<"node"> | undefined => {
@@ -122,7 +125,7 @@ function forgottenNodeNotes(verdicts: Readonly<Record<string, NodeVerdict>>): st
   );
   return [...groupBy(forgottenNodes, ({ why: reason }) => reason)].map(([reason, group]) => {
     const names = group.map(({ name }) => name);
-    return `${truncatedList(names, 5)} will no longer be tracked in \`openshift-masters:nodes\`, but will not be retired, because ${reason}.`;
+    return `${truncatedList(names, 5)} ${names.length === 1 ? "was" : "were"} deleted from \`openshift-masters:nodes\`, but will not be retired, because ${reason}.`;
   });
 }
 
@@ -154,7 +157,7 @@ function decideNode(
     if (!wasDeclared) return { is: "forgotten", why: reason };
     const explanation = {
       summary: `The node ${name} has changed since the last run.`,
-      details: `Its entry (${storedNode.address}) was deleted, but ${reason}. Retiring it could affect the wrong machine.`,
+      details: `You deleted the entry of ${name} (${storedNode.address}) to retire the node, but ${reason}. The retirement could therefore affect the wrong machine.`,
       fix: `Put the entry back into \`openshift-masters:nodes\` with the correct address, and run \`${pulumiCli("up")}\`. If you still want to retire the node, delete the entry again afterwards.`,
     };
     return { is: "refused", why: new Refusal("node-replaced", explanation, { about: name }) };
@@ -170,7 +173,7 @@ function decideNode(
     if (!wasDeclared || (machine ?? group) === undefined) return { is: "out", node: storedNode, isPresent: false };
     const reason =
       machine === undefined
-        ? `its Node no longer exists, and the inventory lists it in [${group ?? ""}] instead of [nodes]`
+        ? `its Node no longer exists, and the inventory now lists the host in [${group ?? ""}] instead of [nodes]`
         : `its Node no longer exists, and a different machine now has the address ${storedNode.address}. Remove the old node from the load balancers and the inventory manually`;
     return { is: "superseded", why: reason };
   }
@@ -201,11 +204,11 @@ function manualUndoSteps(name: string, storedNode: NodeBinding, isDeclared: bool
       : [];
   if ((node.created ?? 0) !== storedNode.created) return [];
   const undoSteps = [
-    ...(node.ready ? [] : ["Start its node service, and flanneld if the node uses flannel."]),
+    ...(node.ready ? [] : [`Start the node service on ${name}, and also flanneld if the node uses flannel.`]),
     ...(node.unschedulable ? [`Run \`${uncordonCommand(realNodeName(node))}\`.`] : []),
-    "If it ran a router, restore its haproxy server lines and the router's replica count.",
+    "If the node ran a router, restore the node's haproxy server lines and the router's replica count.",
   ];
   return [
-    `The retirement of ${name} is cancelled, but its completed steps are not undone. ${undoSteps.join(" ")} See docs/how-to/retire-nodes.md.`,
+    `The retirement of ${name} is cancelled, but you must undo its completed steps manually. ${undoSteps.join(" ")} See docs/how-to/retire-nodes.md.`,
   ];
 }

@@ -71,11 +71,11 @@ for n in before after; do frame "$n" "$(cat "$n.exit")"; cat "$n.out"; done`);
 
 export function parseAnsibleVerdict(stdout: string, expected: ExpectedHosts): AnsibleVerdict {
   const sections = parseFramedOutput(stdout);
-  if (sections.has("absent")) return { unanswered: "it is not installed on the machine that has the inventory" };
+  if (sections.has("absent")) return { unanswered: "Ansible is not installed on the machine that has the inventory" };
   const before = parseInventoryList(sections.get("before"));
-  if (typeof before === "string") return { unanswered: `it cannot read the current inventory (${before})` };
+  if (typeof before === "string") return { unanswered: `Ansible could not read the current inventory (${before})` };
   const after = parseInventoryList(sections.get("after"));
-  if (typeof after === "string") return { difference: `it cannot read the edited inventory (${after})` };
+  if (typeof after === "string") return { difference: `Ansible could not read the edited inventory (${after})` };
   const difference = unexpectedDifference(before, after, expected);
   return difference === undefined ? { agrees: true } : { difference };
 }

@@ -151,8 +151,9 @@ export function parseInventoryFacts(
   const isFolder = parts.has("folder");
   const count = Number(partUtf8(parts.get("count")));
   if (!(count >= 0) || !parts.has("count"))
-    return { unreachable: `could not parse the output of the command that reads ${path}` };
-  if (count > maxFiles) return { unreachable: `the folder ${path} has more than ${maxFiles} files. ${useFileAdvice}` };
+    return { unreachable: `Could not parse the output of the command that reads ${path}` };
+  if (count > maxFiles)
+    return { unreachable: `The folder ${path} has more than ${maxFiles} files, which is the limit. ${useFileAdvice}` };
   const valuesOf = (name: string): string[] => sections.filter(([of]) => of === name).map(([, part]) => partUtf8(part));
   const skippedPaths = valuesOf("ignored");
   const files: InventoryFileFacts[] = [];
@@ -170,14 +171,14 @@ export function parseInventoryFacts(
   const duplicateFile = files.find((file, at) => files.findIndex(({ real }) => real === file.real) < at);
   if (duplicateFile !== undefined)
     return {
-      unreachable: `${duplicateFile.path} is in the inventory twice, because two paths lead to ${duplicateFile.real ?? ""}. Remove one of the two links`,
+      unreachable: `The inventory folder contains the same file twice: ${duplicateFile.path} and another path both lead to ${duplicateFile.real ?? ""}. Remove the extra symbolic link`,
     };
   const extraFiles = parseIgnoredFiles(parts);
   if (files.length === 0 && scripts[0] !== undefined)
     return { unreachable: findFileProblem(scripts[0], { state: "script", bytes: new Uint8Array() }) ?? "" };
   if (files.length === 0)
     return {
-      unreachable: `the folder ${path} has no file that Ansible would read${describeSkipped([...skippedPaths, ...extraFiles.ignoredFiles.map((file) => file.path)])}. ${useFileAdvice}`,
+      unreachable: `The folder ${path} has no file that Ansible would read${describeSkipped([...skippedPaths, ...extraFiles.ignoredFiles.map((file) => file.path)])}. ${useFileAdvice}`,
     };
   const hashes = files.map(({ sha256 }) => sha256);
   return {
@@ -240,9 +241,9 @@ export const originalHostVarsPath = (movedPath: string): string => movedPath.rep
 const describeSkipped = (skippedPaths: readonly string[]): string =>
   skippedPaths.length === 0 ? "" : ` (Ansible ignores ${skippedPaths.map((name) => escapeControls(name)).join(", ")})`;
 
-const useFileAdvice = "Configure a single inventory file instead";
+const useFileAdvice = "Use a single inventory file instead";
 const dynamicInventoryAdvice =
-  "Remove the host from the source of the dynamic inventory, and configure a static inventory file instead";
+  "Use a static inventory file instead. When you retire a host, also remove it from the dynamic inventory's data source manually";
 
 function findFileProblem(path: string, part: OutputPart | undefined): string | undefined {
   if (part === undefined || part.state === "absent") return `${path} does not exist`;
@@ -252,7 +253,7 @@ function findFileProblem(path: string, part: OutputPart | undefined): string | u
     return `${path} is a dynamic inventory script, which this program does not run and cannot edit. ${dynamicInventoryAdvice}`;
   if (part.state !== 0) return `${path} is not a readable file`;
   if (part.bytes.includes(0))
-    return `${path} contains NUL bytes, so Ansible cannot read it. It may have been saved as UTF-16 on Windows. Save it as UTF-8`;
+    return `${path} contains NUL bytes, so Ansible cannot read it. The file may have been saved as UTF-16 on Windows. Save the file as UTF-8`;
   const text = partUtf8(part);
   return detectInventoryFormat({ path, text }) === "yaml" && /^["']?plugin["']?\s*:\s*\S/m.test(text)
     ? `${path} configures a dynamic inventory plugin, so the hosts are not listed in this file. ${dynamicInventoryAdvice}`

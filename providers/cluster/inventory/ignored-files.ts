@@ -39,7 +39,11 @@ export function editInventoryFolder(
       .planEdits(leaving, firstHosts).edits;
   } catch (error) {
     if (error instanceof Refusal)
-      throw ignoredFilesRefusal(ignoredFiles, leaving, `The automatic edit is not possible: ${messageOf(error)}`);
+      throw ignoredFilesRefusal(
+        ignoredFiles,
+        leaving,
+        `This program cannot remove those inventory lines for you. ${messageOf(error)}`,
+      );
     throw error;
   }
   const hasSameEdits = files.every(({ path }) => editedTextOf(regularResult.edits, path) === editedTextOf(edits, path));
@@ -47,7 +51,7 @@ export function editInventoryFolder(
     throw ignoredFilesRefusal(
       ignoredFiles,
       leaving,
-      "The automatic edit is not possible, because the order of the hosts in the groups depends on which files are read.",
+      "This program cannot remove those inventory lines for you, because Ansible and openshift-ansible would then disagree about the order of the hosts in a group.",
     );
   return { edits, after: regularResult.after };
 }
@@ -73,7 +77,7 @@ const ignoredFilesRefusal = (
       ...reasons,
     ],
     fix: [
-      `Rename ${pronoun}, so that both Ansible and openshift-ansible ignore ${pronoun}:`,
+      `Rename the ${paths.length === 1 ? "file" : "files"}, so that both Ansible and openshift-ansible ignore ${pronoun}:`,
       verbatim(renameCommand(paths)),
     ],
   });

@@ -62,9 +62,10 @@ export interface MasterFault {
 
 export type ComponentFault = Pick<MasterFault, "problem" | "fix">;
 
-/** Formats a fault as two sentences. A problem that starts with a name, such as a host's, keeps its case. */
-export function formatFault({ problem, fix }: ComponentFault): string {
-  const capitalize = (letter: string): string => letter.toUpperCase();
-  const sentences = [problem.replace(/^(?=(?:the|an?|its|no) )./, capitalize), fix.replace(/^./, capitalize)];
-  return linesOfParagraphs(sentences).join(" ");
-}
+/** Starts a reason with a capital letter. A reason that starts with a name, such as a host's, keeps its case. */
+export const capitalizeReason = (reason: string): string =>
+  reason.replace(/^(?=(?:the|an?|its|no|line|listing|could) )./, (letter) => letter.toUpperCase());
+
+/** Formats a fault as two sentences. */
+export const formatFault = ({ problem, fix }: ComponentFault): string =>
+  linesOfParagraphs([capitalizeReason(problem), fix.replace(/^./, (letter) => letter.toUpperCase())]).join(" ");

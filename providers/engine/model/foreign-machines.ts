@@ -38,7 +38,7 @@ function whyForeignMachine(name: string, world: World, change: Change, knownIds:
   }
   // An equal machine id does not prove that this is the same machine, because clones of one image share their id.
   if (isFreshInstall(facts) && facts.listeners.length > 0)
-    return `The machine at ${address} is not a master. It has no master configuration, and other services use the control plane ports.`;
+    return `The machine at ${address} is no longer the master ${name}. It has no master configuration, and other services use the control plane ports.`;
   return areServicesStopped(facts) || isKnownToCluster(name, world, change)
     ? undefined
     : `The machine at ${address} runs OpenShift or etcd services, but is not part of this cluster.`;

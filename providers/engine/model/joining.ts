@@ -33,14 +33,14 @@ export function joiningMember(name: string, world: World, change: Change): EtcdP
     if (etcdConf === undefined)
       throw new Refusal("etcd-conf-missing", {
         summary: "The file does not exist.",
-        details: "The host needs this file to rejoin etcd.",
+        details: `${name} needs this file to rejoin etcd.`,
         fix: "Restore the file from a backup.",
       });
     const member = parseOwnMember(etcdConf.text);
     const other = member.peerURLs.find((url) => !isAddressOf(identityOf(name, change), hostAndPort(url)?.host ?? ""));
     if (other === undefined) return member;
     throw new Refusal("initial-member-elsewhere", {
-      summary: "The etcd peer URL does not point to this host.",
+      summary: "The etcd peer URL in this file points to another host.",
       details: `ETCD_INITIAL_ADVERTISE_PEER_URLS contains ${escapeControls(other)}.`,
       fix: `Change that URL to use the name or address of ${name}.`,
     });
@@ -148,7 +148,14 @@ export function savedCopiesOf(host: string, path: string, { returnFacts }: World
   const copies = returnFacts?.kept[host];
   if (copies === undefined || "texts" in copies) return copies?.texts[path] ?? [];
   throw new FactsUnavailable(
-    { summary: `Could not read the saved copies of ${path} on ${host}.`, details: `Reason: ${copies.unknown}` },
+    {
+      summary: `Could not read the saved copies of ${path} on ${host}.`,
+      details: [
+        "Earlier runs saved these copies, and restoring a master uses them to undo the edits of its retirement.",
+        capitalizeReason(copies.unknown),
+      ],
+      fix: `Make sure that ${host} is reachable over SSH, then try again.`,
+    },
     { about: host },
   );
 }

@@ -52,9 +52,9 @@ export function memberOfHost(
     throw new Refusal(
       "member-ambiguous",
       {
-        summary: `${candidates.length} etcd members match ${name}, but a host can have only one.`,
+        summary: `${candidates.length} etcd members belong to ${name}, but a host can have only one.`,
         details: `Their ids are ${candidates.map((member) => member.id).join(", ")}.`,
-        fix: "Find out which member is the wrong one, and remove it manually with `etcdctl member remove`.",
+        fix: "Compare them with `etcdctl member list`. Then remove the member that is no longer in use with `etcdctl member remove`.",
       },
       { about: name },
     );

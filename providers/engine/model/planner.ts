@@ -92,7 +92,11 @@ export const describeListEdit = ({ added, dropped }: Omit<EditedList, "edit">, l
 function requireFacts<T extends object>(name: string, facts: T | Unreachable | undefined): T {
   if (isReachable(facts)) return facts;
   throw new FactsUnavailable(
-    { summary: `Could not query ${name}.`, details: facts && `Reason: ${facts.unreachable}` },
+    {
+      summary: `Could not query ${name}.`,
+      details: facts && capitalizeReason(facts.unreachable),
+      fix: `Make sure that ${name} is reachable over SSH, then try again.`,
+    },
     { about: name },
   );
 }
@@ -112,11 +116,14 @@ export function leavingMasterFacts(world: World, change: Change, name: string): 
 
 export function requireClusterFacts({ cluster }: World): ClusterFacts {
   const summary = "Could not query the cluster.";
-  if (!isReachable(cluster)) throw new FactsUnavailable({ summary, details: `Reason: ${cluster.unreachable}` });
+  const fix = "Make sure that `oc get nodes` works on the masters, then try again.";
+  if (!isReachable(cluster))
+    throw new FactsUnavailable({ summary, details: capitalizeReason(cluster.unreachable), fix });
   if (cluster.unknown.length > 0)
     throw new FactsUnavailable({
       summary,
       details: ["These queries failed:", ...cluster.unknown.map((reason) => `- ${reason}`)],
+      fix,
     });
   return cluster;
 }
@@ -127,7 +134,11 @@ export function requireBalancerFacts(world: World, change: Change, balancer: str
   const path = settings?.kind === "haproxy" ? settings.config : "the configuration";
   if (facts.config.files.length === 0)
     throw new FactsUnavailable(
-      { summary: `Could not read ${path} on the load balancer ${balancer}.`, details: `Reason: ${facts.filesOutput}` },
+      {
+        summary: `Could not read ${path} on the load balancer ${balancer}.`,
+        details: capitalizeReason(facts.filesOutput),
+        fix: `Make sure that \`config\` in \`openshift-masters:loadBalancers.${balancer}\` is the file that haproxy uses, and that the file is readable.`,
+      },
       { about: balancer },
     );
   return facts;

@@ -111,7 +111,7 @@ export const outOfPoolMessages = (world: World, change: Change): string[] =>
     return balancers.length === 0
       ? []
       : [
-          `${host} is still disabled on the load balancer ${balancers.join(", ")}. When its API server is ready, run \`${pulumiCli("up")}\` to enable it again.`,
+          `${host} is still disabled on the ${balancers.length === 1 ? "load balancer" : "load balancers"} ${balancers.join(", ")}. When the API server of ${host} is ready, run \`${pulumiCli("up")}\` to put the master back into service.`,
         ];
   });
 

@@ -86,7 +86,9 @@ function readEntryVariables({ part }: VariableEntry): EntryVariables {
     if (!(error instanceof Refusal)) throw error;
     if (error.code === "inventory-encrypted") return { problem: "encrypted by ansible-vault" };
     // The parser's error message is not shown, because it may quote a secret.
-    return { problem: `line ${error instanceof LineRefusal ? error.line : 1} is not \`name: value\` in YAML` };
+    return {
+      problem: `line ${error instanceof LineRefusal ? error.line : 1} is not a valid YAML \`name: value\` pair`,
+    };
   }
 }
 
@@ -116,5 +118,5 @@ export const unreadVariableNotes = ({ unread }: VarsFiles): string[] =>
   unread.length === 0
     ? []
     : [
-        `Could not read the Ansible variables in ${truncatedList(unread, 4)}. If they include host addresses or SSH login settings, make sure that \`ansible-inventory --list\` runs in the project folder without a prompt. For a vault, set ANSIBLE_CONFIG or ANSIBLE_VAULT_PASSWORD_FILE.`,
+        `Could not read the Ansible variables in ${truncatedList(unread, 4)}. This matters only if the variables include host addresses or SSH login settings. In that case, make sure that \`ansible-inventory --list\` runs in the project folder without a prompt. To supply a vault password, set ANSIBLE_VAULT_PASSWORD_FILE, or set ANSIBLE_CONFIG to an ansible.cfg that names the password file.`,
       ];

@@ -29,7 +29,7 @@ function faultsOfMaster(master: string, world: World, change: Change): MasterFau
     faults.map(({ problem, fix }) => ({ master, part, problem: escapeAsOneLine(problem), fix: escapeControls(fix) }));
   const facts = world.hosts[master];
   if (!isReachable(facts))
-    return asMasterFaults("host", [{ problem: `${master} is unreachable`, fix: "restore SSH access to it" }]);
+    return asMasterFaults("host", [{ problem: `${master} is unreachable`, fix: "restore SSH access to that host" }]);
   const checkedMaster = { master, facts, world, change };
   const node = nodeFaults(checkedMaster);
   // The pool and endpoint checks are skipped unless the API is ready, and the sdn check unless the Node is healthy.
@@ -52,7 +52,7 @@ const apiFault = ({ master, facts }: CheckedMaster): ComponentFault =>
   isManifestDisabled(facts, apiPod.manifest)
     ? { problem: `the API server on ${master} is disabled`, fix: `to start it, ${enableHint(apiPod.manifest)}` }
     : {
-        problem: `the API server on ${master} is not ready (${facts.readiness.seen})`,
+        problem: `the API server on ${master} is not ready: ${facts.readiness.seen}`,
         fix: logsHint("api"),
       };
 
@@ -72,7 +72,7 @@ function memberFaults({ master, facts, world, change }: CheckedMaster): Componen
     return [
       {
         problem: `${master} is not an etcd member`,
-        fix: "make it rejoin etcd. See docs/how-to/remove-an-etcd-member.md",
+        fix: "add it to etcd again. See docs/how-to/remove-an-etcd-member.md",
       },
     ];
   if (facts.etcd?.healthy === true) return [];
@@ -103,7 +103,7 @@ function nodeFaults({ master, facts, world, change }: CheckedMaster): ComponentF
     return [{ problem: `${master} is not registered as a Node`, fix: `to register it, ${systemctlHint("restart")}` }];
   const fix = active
     ? `to find out why, run \`${sh`oc describe node ${nodeNameOf(master, change)}`}\``
-    : systemctlHint("enable --now");
+    : `to start its node service, ${systemctlHint("enable --now")}`;
   return [{ problem: `the Node of ${master} is NotReady`, fix }];
 }
 

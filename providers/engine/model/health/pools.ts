@@ -39,7 +39,8 @@ export function findPoolFaults(master: string, world: World, change: Change): Co
 }
 
 function faultsOnBalancer(master: string, facts: BalancerFacts, change: Change): PoolFault[] {
-  if (!facts.active) return [{ state: "gets no traffic, because haproxy is not running", fix: "start haproxy" }];
+  if (!facts.active)
+    return [{ state: "gets no traffic, because haproxy is not running", fix: "start haproxy on the load balancer" }];
   const serverLinesOf = (name: string): ServerFileEntry[] | undefined =>
     undefinedIfRefused(() => apiLines(facts.config, identityAtBalancer(facts, name, change)));
   const lines = serverLinesOf(master);
@@ -51,7 +52,7 @@ function faultsOnBalancer(master: string, facts: BalancerFacts, change: Change):
     ? [
         {
           state: "has no haproxy server line",
-          fix: `add the line manually, unless \`${pulumiCli("preview")}\` shows that the next run adds it`,
+          fix: `run \`${pulumiCli("preview")}\`. If its plan does not add the server line, add the line manually`,
         },
       ]
     : [];
@@ -63,7 +64,7 @@ function faultOfLine(line: ServerFileEntry, facts: BalancerFacts): PoolFault | u
   if (stats === undefined ? !line.disabled : isServerUp(stats, line)) return undefined;
   if (line.disabled) {
     const fix = line.marked
-      ? `run \`${pulumiCli("up")}\` to enable it again`
+      ? `run \`${pulumiCli("up")}\` to enable the server again`
       : `remove \`disabled\` from its server line in ${line.file}, and reload haproxy`;
     return { state: `is disabled in the backend ${pool}`, fix };
   }
@@ -74,7 +75,7 @@ function faultOfLine(line: ServerFileEntry, facts: BalancerFacts): PoolFault | u
       fix: "reload haproxy",
     };
   const fix = isInMaintenance([row], line)
-    ? `to enable it, send \`${runtimeCommand(facts, line, "ready")}\` to haproxy's stats socket`
+    ? `to enable the server, send \`${runtimeCommand(facts, line, "ready")}\` to haproxy's stats socket`
     : "check that the load balancer can reach this master's API server";
   return {
     state: `is ${row.status.startsWith("UP") ? "not reliably UP (health checks are failing or pending)" : row.status} in the backend ${pool}`,

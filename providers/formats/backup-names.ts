@@ -38,10 +38,10 @@ export function backupLocation(
   run: BackupRun,
   extension = defaultExtension(kind),
 ): BackupLocation {
-  requireMatch("host name", hostName, /^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$/);
-  requireMatch("run id", run.run, /^[a-z0-9][a-z0-9-]{0,99}$/);
-  requireMatch("date", run.date, /^\d{8}$/);
-  requireMatch("backup directory", run.directory, /^(\/(?!\.{1,2}(\/|$))[^/\0-\x1f]+)+\/?$/);
+  requireMatch("host name", hostName);
+  requireMatch("run id", run.run);
+  requireMatch("date", run.date);
+  requireMatch("backup directory", run.directory);
   const folder = `${run.directory.replace(/\/$/, "")}/${hostName}`;
   const dateAndRunId = `${run.date}-${run.run}`;
   const baseName = `${filePrefixOf(kind)}${hostName}-${dateAndRunId}`;
@@ -64,11 +64,35 @@ export function backupNamePattern(kind: BackupKind, hostName: string): string {
   return `${filePrefixOf(kind)}${hostName.replaceAll(".", "\\.")}-[0-9]{8}-[0-9]{6}-[0-9a-f]{6}\\.${extension}`;
 }
 
-function requireMatch(fieldName: string, value: string, pattern: RegExp): void {
+const reportBug = "This is a bug in openshift-masters. Please report it.";
+
+const pathFields = {
+  "host name": {
+    pattern: /^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$/,
+    details:
+      "A host name must start with a letter or a digit. It may have up to 253 letters, digits, dots, hyphens and underscores.",
+    fix: "Correct the host name in the stack configuration.",
+  },
+  "run id": {
+    pattern: /^[a-z0-9][a-z0-9-]{0,99}$/,
+    details: "A run id may have up to 100 lower-case letters, digits and hyphens, and must not start with a hyphen.",
+    fix: reportBug,
+  },
+  date: { pattern: /^\d{8}$/, details: "The date must have the form YYYYMMDD.", fix: reportBug },
+  "backup directory": {
+    pattern: /^(\/(?!\.{1,2}(\/|$))[^/\0-\x1f]+)+\/?$/,
+    details:
+      "The directory must be an absolute path other than `/`. It must not contain `//`, control characters, or a folder named `.` or `..`.",
+    fix: "Correct `openshift-masters:backup.directory` in the stack configuration.",
+  },
+};
+
+function requireMatch(fieldName: keyof typeof pathFields, value: string): void {
+  const { pattern, ...explanation } = pathFields[fieldName];
   if (!pattern.test(value))
     throw new Refusal("backup-name-invalid", {
       summary: `The ${fieldName} ${JSON.stringify(value)} cannot be used in the path of a backup.`,
-      details: ["It must match this regular expression:", verbatim(pattern.source)],
+      ...explanation,
     });
 }
 

@@ -42,13 +42,13 @@ export function refuseUnknownKeys(keys: readonly string[]): void {
   if (misspelledKeys.length > 0)
     throw new Refusal("settings", {
       summary: `The stack configuration has a misspelled prefix in ${misspelledKeys.join(", ")}.`,
-      details: "A key with this prefix would be ignored.",
+      details: "The key would be ignored, because only keys that start with `openshift-masters:` are read.",
       fix: "Change the prefix to `openshift-masters:`.",
     });
   const unknownKeyNames = unknownKeys(keys).map((key) => `openshift-masters:${maskedKey(key)}`);
   if (unknownKeyNames.length > 0)
     throw new Refusal("settings", {
-      summary: `Unknown key in the stack configuration: ${unknownKeyNames.join(", ")}.`,
+      summary: `Unknown ${unknownKeyNames.length === 1 ? "key" : "keys"} in the stack configuration: ${unknownKeyNames.join(", ")}.`,
       details: `The valid keys after \`openshift-masters:\` are ${settingKeys.join(", ")}.`,
       fix: "Correct the name, or remove the key.",
     });
@@ -86,7 +86,7 @@ export function checkSettings(rawValues: Readonly<Record<string, unknown>>): Set
     throw new Refusal("settings", {
       summary: "The stack configuration is not valid.",
       details: problems.map((problem) => `- ${problem}`),
-      fix: "Correct these keys in `Pulumi.<stack>.yaml`.",
+      fix: `Correct ${problems.length === 1 ? "this key" : "these keys"} in \`Pulumi.<stack>.yaml\`.`,
     });
   return result.data;
 }
@@ -198,7 +198,7 @@ const conflictingLogins = (settings: Settings): string[] =>
         .filter((key) => JSON.stringify(balancer[key]) !== JSON.stringify(other?.[key]))
         .map(
           (key) =>
-            `openshift-masters:loadBalancers.${name}.${key}: differs from openshift-masters:${group}.${name}.${key}. Both entries of a host must have the same SSH settings.`,
+            `openshift-masters:loadBalancers.${name}.${key}: differs from openshift-masters:${group}.${name}.${key}. Both entries are for the same host, so give them the same SSH settings.`,
         );
     }),
   );
@@ -222,7 +222,7 @@ const inventoryErrors = ({ inventory: { host: remoteHost, ...inventory } }: Sett
     .map((key) => `openshift-masters:inventory.${key}: this key is required when inventory.host is set`),
   ...(remoteHost !== undefined && inventory.commit
     ? [
-        "openshift-masters:inventory.commit: cannot be used with inventory.host, because git commits are made only on this machine",
+        "openshift-masters:inventory.commit: cannot be used with inventory.host, because only an inventory on this machine can be committed to git",
       ]
     : []),
 ];

@@ -64,7 +64,8 @@ export function dropMasterFromConfig(
   if (!Number.isInteger(masterCount) || masterCount < 1)
     throw new Refusal("master-count-impossible", {
       summary: `Cannot set ${COUNT_KEY} to ${masterCount}.`,
-      details: "The value must be a whole number, and at least 1.",
+      details: "The value is the number of remaining masters, which must be at least 1.",
+      fix: "Keep at least one master in `openshift-masters:masters`.",
     });
   const urls = dropUrls(yaml, host, otherHostNames);
   const text = withMasterCount(urls.text, masterCount);
@@ -163,13 +164,13 @@ function dropUrls(yaml: string, host: HostIdentity, otherHostNames: readonly str
   if (urls.length === 1)
     throw new Refusal("last-url", {
       summary: `Removing ${url} would leave ${URLS_KEY} empty.`,
-      details: "It is the only etcd URL that this master's API server has.",
+      details: "The API server on this master has no other etcd URL, so it could no longer connect to etcd.",
       fix: `Add the client URLs of the remaining etcd members to ${URLS_KEY}.`,
     }).at(location);
   if (node.anchor !== undefined || node.tag !== undefined) {
     throw new Refusal("url-anchored", {
       summary: `${url} in ${URLS_KEY} has a YAML anchor or tag.`,
-      details: "Other lines may depend on it, so the URL cannot be removed safely.",
+      details: "Other lines may depend on the anchor or tag, so the URL cannot be removed safely.",
       fix: "Write the URL without the anchor or tag.",
     }).at(location);
   }
@@ -241,7 +242,7 @@ function urlsOf(yaml: string, sequence: YAMLSeq | undefined): ClientUrl[] {
       return { url: node.value, node };
     throw refusalAt(yaml, node.range[0], "url-not-plain", {
       summary: `An item of ${URLS_KEY} is not a plain URL.`,
-      details: "It is a YAML alias, or it is not a simple string.",
+      details: isAlias(node) ? "The item is a YAML alias." : "The item is not a simple one-line string.",
       fix: oneUrlPerLine,
     });
   });

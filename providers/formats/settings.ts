@@ -59,7 +59,7 @@ export const loginFields = {
   become: z.boolean().optional().describe("Whether to use `sudo -n` on this host. Overrides `ssh.become`."),
   privateKeyPath: oneLineText.optional().describe("The SSH private key for this host. Overrides `ssh.privateKeyPath`."),
   bastion: z
-    .union([z.literal(false), bastion], { error: "expected false, or a host: { host, user, … }" })
+    .union([z.literal(false), bastion], { error: "expected false, or a mapping with the keys host and user" })
     .optional()
     .describe("The bastion for this host, or false to connect directly. Overrides `ssh.bastion`."),
 };
@@ -75,7 +75,7 @@ const masterEntry = host.extend({
     .boolean()
     .optional()
     .describe(
-      "If false, the host leaves etcd but remains a master. Delete this setting to make it rejoin etcd as a new member.",
+      "If false, the host's etcd member is removed, but the host remains a master. Delete this setting to make the host rejoin etcd as a new member.",
     ),
 });
 
@@ -121,12 +121,14 @@ const commandBalancer = z.strictObject({
   kind: z.literal("command").describe("`command` selects a load balancer that is managed by your own commands."),
   set: oneLineText.describe("The command that sets the servers of the load balancer's pool."),
   verify: oneLineText.describe("The command that verifies that the pool has the expected servers."),
-  apiPort: port.default(8443).describe("The masters' API port. It is passed to both commands in the list of servers."),
+  apiPort: port
+    .default(8443)
+    .describe("The masters' API port. The `set` and `verify` commands receive it as part of the list of servers."),
   environment: z
     .record(envVariableName, z.string().regex(/^[^\0]*$/, { error: "expected a string without NUL characters" }))
     .default({})
     .describe(
-      "Environment variables for both commands. The values are treated as secrets and must be strings, so put numbers in quotes.",
+      "Environment variables for the `set` and `verify` commands. The values are treated as secrets. They must be strings, so put numbers in quotes.",
     ),
 });
 
@@ -138,7 +140,7 @@ const testRestoreHost = z.strictObject(
   },
   {
     error: (issue) =>
-      issue.code === "invalid_type" ? "expected true, false, or a host: { host, address }" : undefined,
+      issue.code === "invalid_type" ? "expected true, false, or a mapping with the keys host and address" : undefined,
   },
 );
 
@@ -149,7 +151,9 @@ export const settingsSchema = z.strictObject({
       config: z
         .union([z.boolean(), oneLineText])
         .optional()
-        .describe("Set to true to use your OpenSSH client configuration, or to the path of such a file."),
+        .describe(
+          "Set to true to use your own OpenSSH client configuration, or set to the path of another OpenSSH configuration file.",
+        ),
       // user, port and knownHosts get their defaults in remote/ssh/route.ts, after the SSH configuration is read.
       user: oneLineText.optional().describe("The SSH user on every host. The default is root."),
       become: z.boolean().default(false).describe("If true, every command on the hosts runs through `sudo -n`."),
@@ -203,13 +207,13 @@ export const settingsSchema = z.strictObject({
         .boolean()
         .default(false)
         .describe(
-          "If true, a retired host's host_vars are moved to the folder `retired-<run>`. Otherwise they are only reported.",
+          "If true, a retired host's files in host_vars are moved to the subfolder `retired-<run>`. Otherwise they stay in place, and a note lists them.",
         ),
       commit: z
         .boolean()
         .default(false)
         .describe(
-          "If true and the inventory is in a local git work tree, the edit is committed. No other change is committed.",
+          "If true and the inventory is in a local git work tree, this program commits its own edits of the inventory. It commits no other changes.",
         ),
     })
     .describe("The Ansible inventory of the cluster. This key is required, but may be `{}`."),
@@ -223,7 +227,9 @@ export const settingsSchema = z.strictObject({
         .int()
         .min(1)
         .default(7)
-        .describe("How many backup sets are kept for each host, both on the host and on this machine."),
+        .describe(
+          "How many backup sets (the backups from one run) to keep for each host, both on that host and on this machine.",
+        ),
       stamp: z
         .string()
         .max(200)
@@ -243,12 +249,12 @@ export const settingsSchema = z.strictObject({
         .boolean()
         .default(false)
         .describe(
-          "If true, each run boots a test control plane from its new backups on this machine, and stops if that fails.",
+          "If true, each run tests its new backups by starting a temporary control plane from them on this machine. If the test fails, the run stops.",
         ),
       programs: oneLineText
         .optional()
         .describe(
-          "A folder with openshift, oc, etcd and etcdctl for test boots. By default, these programs come from the hosts.",
+          "A folder with the programs openshift, oc, etcd and etcdctl, which are used to start a temporary control plane from a backup. By default, they come from the hosts.",
         ),
     })
     .describe("Where backups and etcd snapshots are stored, and how they are encrypted and tested."),
@@ -267,7 +273,7 @@ export const settingsSchema = z.strictObject({
         .enum(["leave", "put-back"])
         .default("leave")
         .describe(
-          "What happens if a drain is blocked. `leave` keeps the host cordoned and out of the load balancers, and `put-back` undoes both, and starts a master's controllers again.",
+          "What happens if a drain is blocked. With `leave`, the host stays cordoned and out of the load balancers. With `put-back`, the host is uncordoned and returned to the load balancers, and a master's controllers are started again.",
         ),
     })
     .prefault({})
@@ -302,13 +308,13 @@ export const settingsSchema = z.strictObject({
     .enum(["now", "later"])
     .default("now")
     .describe(
-      "When to restart the API servers after master-config.yaml is edited. With `later`, they are not restarted yet.",
+      "When to restart the API servers after master-config.yaml is edited. With `now`, the same run restarts them. With `later`, the run only edits the file.",
     ),
   credentials: z
     .enum(["keep", "destroy"])
     .default("keep")
     .describe(
-      "With `destroy`, a retired host's keys and credentials are destroyed, provided that a backup elsewhere has them.",
+      "With `destroy`, the keys and credentials on a retired host are destroyed, but only if a backup on another machine has a copy of them.",
     ),
   etcHosts: z
     .enum(["keep", "clean"])
@@ -327,7 +333,9 @@ export const settingsSchema = z.strictObject({
         ),
     )
     .default([])
-    .describe("The risks that you accept. An error that can be overridden shows the name of its risk."),
+    .describe(
+      "The names of the risks that you accept. If you can override an error, its message shows the name to add here.",
+    ),
   lab: z
     .boolean()
     .default(false)

@@ -79,7 +79,7 @@ export function effectiveAssignment(text: string, key: string): Assignment | und
     throw new Refusal("assignment-not-plain", {
       summary: `Could not determine the value of ${key}.`,
       details: reason,
-      fix: `Write it as one plain \`${key}=value\` line.`,
+      fix: `Write the setting as one plain \`${key}=value\` line.`,
     }).at(`line ${lastLine.number}`);
   }
   return parseAssignment(lastLine, key);
@@ -199,7 +199,7 @@ function canSetKey(line: ScannedLine, key: string): boolean {
 function uneditableReason(line: ScannedLine, key: string): string | undefined {
   const { raw = "" } = assignmentWord(line) ?? {};
   const shellText = line.code.replace(QUOTED_STRING, (quoted) => (quoted.startsWith("'") ? "" : quoted));
-  if (line.isContinuation) return "It is part of a value or command that starts on an earlier line.";
+  if (line.isContinuation) return "The line continues a value or command that starts on an earlier line.";
   const bareCommand = line.code.trimStart().replace(/^export[ \t]+/, "");
   if (bareCommand.startsWith(`${key}+=`)) return `\`${key}+=\` appends to an earlier value.`;
   if (line.open === "\\") return "The line ends with a backslash, so it continues on the next line.";

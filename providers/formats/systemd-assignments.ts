@@ -59,8 +59,10 @@ export function systemdAssignment(text: string, key: string): Assignment | undef
   if (valueMatch === null)
     throw new Refusal("assignment-not-plain", {
       summary: `Could not determine the value that systemd reads for ${key}.`,
-      details: "The value contains a backslash, or quotes other than one pair around the whole value.",
-      fix: `Write it as one plain \`${key}=value\` line.`,
+      details: written.includes("\\")
+        ? "The value contains a backslash."
+        : "The value must be on one line, with no quotes or with one pair of quotes around all of it.",
+      fix: `Write the setting as one plain \`${key}=value\` line.`,
     }).at(`line ${line}`);
   const value = valueMatch[1] ?? valueMatch[2] ?? valueMatch[3] ?? "";
   const quote = valueMatch[3] === undefined ? valueMatch[0].charAt(0) : "";

@@ -60,7 +60,7 @@ export function dropMember(
     throw new Refusal("last-initial-member", {
       summary: `Removing ${member.name} would leave ${CLUSTER_KEY} empty.`,
       details: `${member.name} is the only etcd member that this variable lists.`,
-      fix: "Add the remaining etcd members to that line.",
+      fix: "Add the remaining etcd members to that line, each as `<name>=<peer URL>`.",
     }).at(`line ${line}`);
   }
   return { text, dropped: dropped.map((item) => parseInitialMember(item, line)) };
@@ -117,11 +117,14 @@ export function addInitialMember(conf: string, member: EtcdPeer, reader: ConfRea
 /** Formats a member as `name=url` entries. The values come from hosts and a shell reads them, so they are checked. */
 const formatEntries = ({ name, peerURLs }: EtcdPeer): string[] =>
   peerURLs.map((url) => {
-    if (/^[\w.-]+$/.test(name) && /^https?:\/\/[\w.:[\]-]+\/?$/.test(url)) return `${name}=${url}`;
+    const isNameValid = /^[\w.-]+$/.test(name);
+    if (isNameValid && /^https?:\/\/[\w.:[\]-]+\/?$/.test(url)) return `${name}=${url}`;
     const entry = escapeControls(`${name}=${url}`);
     throw new Refusal("initial-member-invalid", {
       summary: `"${entry}" is not a valid name=URL entry for ${CLUSTER_KEY}.`,
-      details: "The member's name or peer URL has an unexpected form, so it is not safe to write it to etcd.conf.",
+      details: isNameValid
+        ? "The peer URL of this etcd member must have the form `https://<host>:<port>`, or it cannot be written to etcd.conf safely."
+        : "The name of this etcd member may contain only letters, digits, dots, hyphens and underscores, or it cannot be written to etcd.conf safely.",
       fix: "Add the member to the etcd cluster manually.",
     });
   });
@@ -139,8 +142,8 @@ function memberMatcher(
   if (conflictingEntry === undefined) return belongsToMember;
   throw new Refusal("initial-member-elsewhere", {
     summary: `${CLUSTER_KEY} has an unexpected peer URL for ${member.name}.`,
-    details: `The file has ${conflictingEntry.url}, but the running etcd cluster reports ${member.peerURLs.join(", ")}. It is not clear which entry to remove.`,
-    fix: "Correct that line manually.",
+    details: `The file has ${conflictingEntry.url}, but the running etcd cluster reports ${member.peerURLs.join(", ")}. The entry may belong to another member, so it cannot be removed automatically.`,
+    fix: `Correct the entry for ${member.name} on that line manually.`,
   }).at(`line ${line}`);
 }
 
@@ -159,6 +162,6 @@ function parseInitialMember(item: string, line: number): InitialMember {
   if (name !== undefined && url !== undefined) return { name, url };
   throw new Refusal("initial-member-invalid", {
     summary: `"${item}" in ${CLUSTER_KEY} is not a valid name=URL entry.`,
-    fix: "Correct that line manually.",
+    fix: "Write each entry on that line as `<name>=<peer URL>`, with commas between the entries.",
   }).at(`line ${line}`);
 }

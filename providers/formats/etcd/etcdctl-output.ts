@@ -68,6 +68,7 @@ export function formatMemberId(decimalId: string | bigint): string {
   if (!/^\d{1,20}$/.test(text) || BigInt(text) >= 1n << 64n)
     throw new Refusal("output-unparsable", {
       summary: `etcdctl printed "${text}", which is not a valid 64-bit member id.`,
+      fix: unparsableFix,
     });
   return BigInt(text).toString(16);
 }
@@ -90,6 +91,7 @@ export function parseMembers(stdout: string): ListedMember[] {
   if (duplicateMember !== undefined)
     throw new Refusal("output-unparsable", {
       summary: `\`etcdctl member list\` printed member ${duplicateMember.id} twice.`,
+      fix: unparsableFix,
     });
   return members;
 }
@@ -125,7 +127,7 @@ function member(id: string, name = "", peers = "", clients = "", started: boolea
 export function parseEndpointStatus(json: string): EndpointStatus[] {
   const outputText = trimmedLines(json).find((line) => line.startsWith("[") || line === "null") ?? json;
   const list = parseExactJson(outputText, "endpoint status") ?? [];
-  if (!Array.isArray(list)) throw unparsableOutput("endpoint status", "It is not a list of endpoints.");
+  if (!Array.isArray(list)) throw unparsableOutput("endpoint status", "The output is not a list of endpoints.");
   return list.map((element: unknown) => {
     const entry = fieldsOf(element);
     const status = fieldsOf(entry["Status"]);
@@ -151,7 +153,7 @@ export function parseEndpointStatus(json: string): EndpointStatus[] {
  */
 export function parseHashKv(json: string): EndpointHash[] {
   const list = parseExactJson(json, "endpoint hashkv") ?? [];
-  if (!Array.isArray(list)) throw unparsableOutput("endpoint hashkv", "It is not a list of endpoints.");
+  if (!Array.isArray(list)) throw unparsableOutput("endpoint hashkv", "The output is not a list of endpoints.");
   return list.map((element: unknown) => {
     const entry = fieldsOf(element);
     const hashFields = fieldsOf(entry["HashKV"]);
@@ -216,7 +218,7 @@ export function parseKeyCount(stdout: string): { revision: string; count: number
   const revision = textOrEmpty(fieldsOf(response["header"])["revision"]);
   const count = textOrEmpty(response["count"]) || "0";
   if (revision === "" || !/^\d{1,15}$/.test(count))
-    throw unparsableOutput("get", "It has no revision or no key count.");
+    throw unparsableOutput("get", `The output has no ${revision === "" ? "revision" : "valid key count"}.`);
   return { revision, count: Number(count) };
 }
 
@@ -269,8 +271,14 @@ const logLinePatterns = [
 const withoutLogLines = (output: string): string[] =>
   trimmedLines(output).filter((line) => !logLinePatterns.some((pattern) => pattern.test(line)));
 
+const unparsableFix = "If this happens again, report it as a bug in openshift-masters.";
+
 const unparsableOutput = (command: string, details: string): Refusal =>
-  new Refusal("output-unparsable", { summary: `Could not parse the output of \`etcdctl ${command}\`.`, details });
+  new Refusal("output-unparsable", {
+    summary: `Could not parse the output of \`etcdctl ${command}\`.`,
+    details,
+    fix: unparsableFix,
+  });
 
 function refuseOutput(command: string, line: string): never {
   throw unparsableOutput(command, `The unexpected output is "${line.slice(0, 200)}".`);

@@ -55,7 +55,7 @@ export function findOwnEndpoint(yaml: string, host: HostIdentity): string | unde
   throw new Refusal("manifest-wrong-endpoint", {
     summary: `The liveness probe of etcd does not point to ${host.name}.`,
     details: `The probe connects to ${escapeControls(endpoints.join(", "))}, but ${host.name} has the address ${host.addresses.join(", ")}.`,
-    fix: "Set `--endpoints` in the probe to this host's own etcd endpoint, or correct the host's address in `openshift-masters:masters`.",
+    fix: `If the probe is wrong, set its \`--endpoints\` option to the etcd URL of ${host.name}. If the address is wrong, correct it in the stack configuration.`,
   });
 }
 

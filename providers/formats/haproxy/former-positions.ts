@@ -142,6 +142,6 @@ function refuseInsideIfBlock(
   throw new Refusal("lines-not-restorable", {
     summary: `Cannot restore the haproxy server line of ${host.name}.`,
     details: `The line belongs after ${lineLocation(lineAbove)}, which is between \`.if\` and \`.endif\`. Conditional blocks are not edited automatically.`,
-    fix: ["Add this line manually:", verbatim(maskLine(line.body.trim()))],
+    fix: ["Add this line at that position manually:", verbatim(maskLine(line.body.trim()))],
   });
 }

@@ -35,7 +35,8 @@ export function addHostServers(
   if (newLines.size === 0)
     throw new Refusal("server-line-missing", {
       summary: `Could not find the haproxy backend to add ${host.name} to.`,
-      details: "A new master is added to the API backends that list all other masters, and there is no such backend.",
+      details:
+        "The new server line belongs in a backend that sends API traffic to all the other masters, but haproxy has no such backend.",
       fix: manualFix(host),
     });
   return config.withTexts((file) => {
@@ -70,7 +71,7 @@ function requireUsableModel(poolModels: readonly ModelLine[], { server, of }: Mo
   const refusal = (reason: string): Refusal =>
     lineRefusal("server-line-missing", server.line, {
       summary: `Cannot generate a haproxy server line for ${host.name}.`,
-      details: `The new line would be a copy of this server line of ${of.name}, but this line ${reason}.`,
+      details: `The line at this location is for ${of.name}, and is the template for the new line. It cannot be copied, because it ${reason}.`,
       fix: manualFix(host),
     });
   const options = serverOptions(server);
@@ -81,10 +82,10 @@ function requireUsableModel(poolModels: readonly ModelLine[], { server, of }: Mo
       (word) => serverSpecificOption.test(word) || [of.name, ...of.addresses].some((name) => word.includes(name)),
     )
   )
-    throw refusal("has an option that is specific to one server");
+    throw refusal("has an option that is specific to one server, such as `id`, `cookie` or the host's own name");
   if (server.line.isConditional) throw refusal("is between `.if` and `.endif`");
   if (hostApiPort(host) !== hostApiPort(of))
-    throw refusal(`is for an API server that does not use port ${hostApiPort(host)}`);
+    throw refusal(`is for API port ${hostApiPort(of)}, and ${host.name} uses port ${hostApiPort(host)}`);
   if (isIpLiteral(server.bareHost) && canonicalAddress(server.bareHost) !== canonicalAddress(of.addresses[0] ?? ""))
     throw refusal(`does not use the address that ${of.name} has in the stack configuration`);
 }

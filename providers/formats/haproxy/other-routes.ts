@@ -16,7 +16,7 @@ export function refuseRoutesToHost(
     const route = removedLines.has(line) ? undefined : routeOf(line);
     if (!route || !isHost(addressPart(route.to))) continue;
     throw lineRefusal("other-route", line, {
-      summary: `haproxy would still connect to ${host.name} without its server lines.`,
+      summary: `haproxy would still connect to ${host.name} after that host's server lines are removed.`,
       details: [`This line ${route.describe(host.name)}:`, quotedLine(line)],
       fix: `Change or remove that line, so that it no longer uses ${host.name}.`,
     });

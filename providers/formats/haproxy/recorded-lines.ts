@@ -149,7 +149,7 @@ function refuseSharedOptions(
     if (other === undefined) continue;
     throw new Refusal("lines-not-restorable", {
       summary: `Cannot restore the haproxy server line of ${host.name}.`,
-      details: `Its \`${option}\` value is now used by server ${other.name} (${other.address}) in ${lineLocation(other.line)}.`,
+      details: `The old line has an option, \`${option}\`, whose value must be unique. The server ${other.name} (${other.address}) now has the same value, in ${lineLocation(other.line)}.`,
       fix: `Add a server line for ${server.address} manually, with a unique name and a unique \`${option}\` value.`,
     });
   }
@@ -164,7 +164,10 @@ function refuseMissingSection({ path, servers: [firstServer] }: SectionVersions,
   throw new Refusal("lines-not-restorable", {
     summary: `Cannot restore the haproxy server line of ${host.name}.`,
     details: `The line was in the section \`${firstServer?.section.title ?? ""}\`, which is no longer in ${path}.`,
-    fix: ["Add this line to the right backend manually:", verbatim(maskLine(firstServer?.line.body.trim() ?? ""))],
+    fix: [
+      `Manually add this line to the backend that should send traffic to ${host.name}:`,
+      verbatim(maskLine(firstServer?.line.body.trim() ?? "")),
+    ],
   });
 }
 

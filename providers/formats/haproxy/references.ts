@@ -23,9 +23,9 @@ export function refuseReferences(
       openQuoteLines.find((line) => line.body.includes(line.section === section ? name : `${section.name}/${name}`));
     if (!referringLine) continue;
     throw lineRefusal("server-referenced", referringLine, {
-      summary: `Another haproxy line refers to the server of ${host.name}.`,
+      summary: `Cannot remove ${host.name} from haproxy, because another line refers to its server.`,
       details: [
-        `Server ${name} of \`${section.title}\` (${relativeLocation(referringLine, server.line)}) must be removed, but this line still refers to it:`,
+        `In \`${section.title}\`, ${host.name} is the server ${name} (${relativeLocation(referringLine, server.line)}). This line refers to that server:`,
         quotedLine(referringLine),
       ],
       fix: `Change or remove that line, so that it no longer refers to ${name}.`,
@@ -70,7 +70,7 @@ function refuseShiftedIds(
         `haproxy renumbers the servers of \`${firstServer.section.title}\` when server ${firstServer.name} (${relativeLocation(referringLine.line, firstServer.line)}) is removed. This line would then match a different server, or none:`,
         quotedLine(referringLine.line),
       ],
-      fix: "Change that line, so that it does not depend on these server ids.",
+      fix: "Change that line, so that it no longer selects servers by `srv_id`.",
     });
   }
 }

@@ -9,7 +9,7 @@ export function refuseUneditableLines(servers: readonly ServerLine[], host: Host
       throw lineRefusal("line-conditional", line, {
         summary: `The haproxy server line of ${host.name} is in a conditional block.`,
         details: "Lines between `.if` and `.endif` are not edited automatically.",
-        fix: "Edit that block manually.",
+        fix: "Move the server line out of the conditional block.",
       });
     if (line.body.trimEnd().endsWith("\\"))
       throw lineRefusal("line-continued", line, {
@@ -39,16 +39,14 @@ export function refuseEmptyPool(
     const canBeEmptied = emptiablePools?.includes(section.title) ?? staying.length === 0;
     const risks = canBeEmptied ? [loneServerRisk(section.name)] : [];
     if (risks.some((risk) => acceptedRisks.includes(risk))) continue;
-    const inactive = staying.map(
-      (server) => `${server.name} (${server.isDisabled ? "disabled" : "backup or weight 0"})`,
-    );
+    const inactive = staying.map((server) => `${server.name} (${inactiveReason(server)})`);
     throw new Refusal(
       "pool-emptied",
       {
         summary: `${host.name} is the last active server of haproxy's \`${section.title}\`.`,
         details: [
-          `Removing ${lineLocation(line)} would leave no server there to receive traffic.`,
-          ...(inactive.length > 0 ? [`The other servers are not active: ${inactive.join(", ")}.`] : []),
+          `Its server line must be removed from ${lineLocation(line)}. That backend would then have no active server to receive traffic.`,
+          ...(inactive.length > 0 ? [`Not active in that backend: ${inactive.join(", ")}.`] : []),
         ],
         fix: [
           `Add or enable another server in \`${section.title}\`.`,
@@ -58,6 +56,11 @@ export function refuseEmptyPool(
       { about: lineLocation(line), risks },
     );
   }
+}
+
+function inactiveReason(server: ServerLine): string {
+  if (server.isDisabled) return "disabled";
+  return hasZeroWeight(server) ? "weight 0" : "backup server";
 }
 
 /** Refuses if disabling the lines would leave a section with no enabled server. Backup servers count as enabled. */
@@ -70,7 +73,7 @@ export function refuseDisablingPool(
     if (staying.some(takesTraffic)) continue;
     throw lineRefusal("pool-disabled", line, {
       summary: `${host.name} is the last enabled server of haproxy's \`${section.title}\`.`,
-      details: "Disabling it would leave no server there to receive traffic.",
+      details: `This run must disable the server of ${host.name}. That backend would then have no server to receive traffic.`,
       fix: `Enable another master in \`${section.title}\`.`,
     });
   }

@@ -156,16 +156,16 @@ function refuseContradictions(
     const otherServer = sections.get(sectionKey(section))?.find((server) => server.name !== host.name);
     const refusal = (code: RefusalCode, contradiction: string): Refusal =>
       lineRefusal(code, line, {
-        summary: `The haproxy server named ${host.name} has a different address.`,
+        summary: `The haproxy server named ${host.name} does not have that host's address.`,
         details: `This server line has the address ${address}, but ${contradiction}.`,
-        fix: "Correct the name or the address that is wrong.",
+        fix: `If this line is for ${host.name}, correct its address. If it is for another host, rename the server.`,
       });
     if (!otherServer && portPart(address) === hostApiPort(host) && !sections.has(sectionKey(section)))
       throw refusal("server-misnamed", `the address of ${host.name} is ${host.addresses.join(", ")}`);
     if (!otherServer) continue;
     throw refusal(
       "server-name-duplicate",
-      `the address of ${host.name} (${otherServer.address}) is on line ${otherServer.line.number}, under the name ${otherServer.name}`,
+      `the address of ${host.name} (${otherServer.address}) belongs to the server ${otherServer.name} on line ${otherServer.line.number}`,
     );
   }
 }

@@ -131,7 +131,7 @@ export function requireOneInventory(value: string, source: string): string {
   if (parts.length > 1)
     throw new Refusal("ansible-cfg", {
       summary: `${source} specifies ${parts.filter((part) => part.trim() !== "").length === 1 ? "a list of hosts" : "several inventories"} instead of one inventory path.`,
-      details: `The value is \`${value}\`. This program can edit only one inventory file or folder.`,
+      details: `The value \`${value}\` contains a comma, so Ansible reads it as a list. This program can edit only one inventory file or folder.`,
       fix: inventoryPathFix,
     });
   if (/["'\n]/.test(value))
@@ -148,7 +148,14 @@ export function requireExpandedInventory(expandedPath: string, source: string): 
   if (/[{}]/.test(expandedPath) || isUnexpandedPath(expandedPath))
     throw new Refusal("ansible-cfg", {
       summary: `Could not resolve the inventory path in ${source}.`,
-      details: `The path ${expandedPath} contains a template, an unset variable or another user's home folder.`,
+      details: `The path ${expandedPath} ${describeUnexpandedPart(expandedPath)}.`,
       fix: inventoryPathFix,
     });
+}
+
+function describeUnexpandedPart(path: string): string {
+  if (/\$[\w{]/.test(path)) return "contains an environment variable that is not set";
+  return /[{}]/.test(path)
+    ? "contains a template in braces, which this program cannot evaluate"
+    : "starts with another user's home folder, which this program cannot look up";
 }

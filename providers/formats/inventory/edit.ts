@@ -108,10 +108,10 @@ export function editInventories(
         {
           summary: `Cannot make ${move.name} the first host of [${firstHost.group}] in the inventory.`,
           details: [
-            firstHostReason,
-            `The group starts in ${file?.path ?? "no file"}, but ${move.name} is listed in another file of the inventory folder.`,
+            firstHostReason(move.name),
+            `The first hosts of the group are in ${file?.path ?? "one file"}, but ${move.name} is listed in another file of the inventory folder.`,
           ],
-          fix: `Move the line of ${move.name} manually to the file in which the group starts.`,
+          fix: `Manually move the line of ${move.name} to the top of [${move.ownerGroup}] in ${file?.path ?? "the first file"}.`,
         },
         { about: firstHost.group },
       );
@@ -133,10 +133,10 @@ export function editInventories(
         {
           summary: `Cannot make ${host.name} the first host of [${group}] in the inventory.`,
           details: [
-            firstHostReason,
-            `After the edit, ${current} would be first, because several groups share the same host lines.`,
+            firstHostReason(host.name),
+            `After the automatic edit, ${current} would be first instead, because [${group}] shares its host lines with another group.`,
           ],
-          fix: "Edit the inventory manually, so that each of these groups has its own host lines.",
+          fix: `Edit the inventory manually, so that [${group}] has its own host lines.`,
         },
         { about: group },
       );
@@ -225,9 +225,9 @@ export function restoreHostNames(
       .inventory.hosts.filter(({ name, group }) => names.has(name) && isWantedGroup(group))
       .map(({ group, line }) => `${group} (line ${line})`);
     throw new Refusal("lines-not-restorable", {
-      summary: `Cannot restore ${[...names].join(", ")} in the inventory.`,
+      summary: "The host's old lines cannot be restored automatically.",
       details: error.message,
-      fix: `Add the host manually to the groups that it has in the earlier version of the file: ${formerPlaces.join(", ")}.`,
+      fix: `Add the host manually to the groups that it has in the inventory's backup copy: ${formerPlaces.join(", ")}.`,
     });
   }
 }

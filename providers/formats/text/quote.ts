@@ -9,10 +9,12 @@ export function quote(word: string): string {
     throw new Refusal("command-unsafe", {
       summary: "A value cannot be used in a shell command, because it contains a NUL character.",
       details: `The value is "${escapeControls(word)}".`,
+      fix: "If the value comes from your configuration, remove the character. Otherwise, report this as a bug in openshift-masters.",
     });
   if (/\p{Surrogate}/u.test(word))
     throw new Refusal("command-unsafe", {
       summary: "A value cannot be used in a shell command, because it is not valid Unicode.",
+      fix: "Look for a damaged character in your configuration. If there is none, report this as a bug in openshift-masters.",
     });
   return safeWord.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }

@@ -29,9 +29,9 @@ export function refuseDirtyFiles(
   );
   if (dirtyFile === undefined) return undefined;
   const explanation = {
-    summary: `${dirtyFile.path} has uncommitted changes.`,
+    summary: "The inventory has uncommitted changes in git.",
     details: "`inventory.commit` is enabled, so this run would commit those changes together with its own edit.",
-    fix: "Commit or stash the changes first.",
+    fix: `Commit or stash the changes to ${dirtyFile.path} first.`,
   };
   return new Refusal("inventory-uncommitted", explanation, { about: dirtyFile.path });
 }

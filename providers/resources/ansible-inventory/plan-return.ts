@@ -56,7 +56,7 @@ export function planRestoreAfterRemovals(
   const { ansible } = world;
   const problem =
     ansible?.back !== undefined && "difference" in ansible
-      ? `Edit the inventory manually, because \`ansible-inventory\` does not show the expected result for the planned edit: ${ansible.difference}`
+      ? `Edit the inventory manually. \`ansible-inventory\` checked the planned edit and found a problem: ${ansible.difference}.`
       : refuseDirtyFiles(inventory, edits, pendingEdits, change)?.message;
   if (problem === undefined || entries[0] === undefined)
     return { stepsBefore: planHostVarsRestore(inventory, absentHosts, change), edits, stepsAfter: [], notes };

@@ -73,7 +73,8 @@ export function planRemoval(
   pendingEdits: UncommittedEdits,
 ): InventoryPlan {
   if (noHostLeaves(change)) return { stepsBefore: [], edits: [], stepsAfter: [] };
-  return withRefusalContext(`${inventoryHost(change)}: ${inventoryPathOf(inventory)}`, () => {
+  const hostPrefix = isInventoryLocal(change) ? "" : `${inventoryHost(change)}: `;
+  return withRefusalContext(hostPrefix + inventoryPathOf(inventory), () => {
     const removedHosts = leavingHostNames(change);
     const edits = editedInventory(inventory, world, change).edits.map((edit): PlannedEdit => ({
       path: edit.path,
@@ -90,9 +91,9 @@ export function planRemoval(
     const { ansible } = world;
     if (edits.length > 0 && ansible !== undefined && ansible.back === undefined && "difference" in ansible) {
       throw new Refusal("ansible-disagrees", {
-        summary: "The planned inventory edit failed its check with Ansible.",
-        details: `\`ansible-inventory\` does not show the expected result for the edited inventory: ${ansible.difference}`,
-        fix: "Remove the host from the inventory manually.",
+        summary: "The inventory cannot be edited safely.",
+        details: `\`ansible-inventory\` checked the planned edit and found a problem: ${ansible.difference}`,
+        fix: `Edit the inventory manually: ${describeGroupRemoval(leavingIdentities(change))}.`,
       });
     }
     const refusal = refuseDirtyFiles(inventory, edits, pendingEdits, change);
@@ -123,7 +124,7 @@ function moveHostVarsSteps(paths: readonly string[], change: Change): Step[] {
   if (paths.length === 0) return [];
   const title = `move ${truncatedList(paths, maxNamesInTitle)} into the subfolder retired-<run>, which Ansible ignores`;
   const extraNotes = paths.length > maxNamesInTitle && {
-    notes: [`The other files are ${paths.slice(maxNamesInTitle).join(", ")}.`],
+    notes: [`This step also moves ${paths.slice(maxNamesInTitle).join(", ")}.`],
   };
   return [
     { do: "move-host-vars", host: inventoryHost(change), local: isInventoryLocal(change), paths, title, ...extraNotes },
@@ -140,7 +141,8 @@ function editSteps(inventory: InventoryFacts, edits: readonly PlannedEdit[], cha
     const pruneOverride = edits.findLastIndex(isSameFile) > index && { kept: [] };
     const step = inventoryEditStep({ ...file, ...oldFile, ...pruneOverride }, edit.text, edit.description, change);
     if (inventory.ignoredFiles?.includes(file) !== true) return [step];
-    const reason = "The openshift-ansible playbooks read this file, although a plain `ansible` command ignores it.";
+    const reason =
+      "A plain `ansible` command ignores this file. It is edited anyway, because the openshift-ansible playbooks read it.";
     return [{ ...step, notes: [reason, ...(step.notes ?? [])] }];
   });
 }
@@ -148,16 +150,16 @@ function editSteps(inventory: InventoryFacts, edits: readonly PlannedEdit[], cha
 const describeEdit = ({ dropped, moved }: FileEdit, change: Change): string =>
   [
     ...(dropped ? [describeGroupRemoval(leavingIdentities(change))] : []),
-    ...moved.map(({ group, host: { name } }) => `move ${name} to the top of [${group}] because it has the CA`),
+    ...moved.map(({ group, host: { name } }) => `move ${name} to the top of [${group}] because that host has the CA`),
   ].join(", ");
 
 function gitNotes({ git }: InventoryFileFacts, change: Change): string[] {
   if (git === undefined) return [];
   if (git.state === "untracked")
-    return [`The edit is not committed, because the git repository ${git.top} does not track this file.`];
+    return [`The edit will not be committed, because the git repository ${git.top} does not track this file.`];
   if (change.settings.inventory.commit) return [];
   return git.state === "changed"
-    ? [`The file already has uncommitted changes in the git repository ${git.top}. This run commits nothing.`]
+    ? [`Commit the edit yourself. The file already has other uncommitted changes in the git repository ${git.top}.`]
     : [`The file is in the git repository ${git.top}. Commit the edit yourself, or enable \`inventory.commit\`.`];
 }
 
@@ -173,7 +175,7 @@ function inventoryEditStep(file: InventoryFileFacts, newText: string, descriptio
     surplus: copiesToDelete,
     title: `${file.path}: ${description}`,
     notes: [
-      `A backup copy of the file is saved in the same folder. Only the newest ${pluralize(keep, "copy is", "copies are")} kept.${copiesToDelete.length === 0 ? "" : ` After the new file is verified, these are deleted: ${copiesToDelete.join(", ")}`}`,
+      `A backup copy of the file is saved in the same folder. Only the newest ${pluralize(keep, "copy is", "copies are")} kept.${copiesToDelete.length === 0 ? "" : ` After the edit is verified, this step deletes the older ${copiesToDelete.length === 1 ? "copy" : "copies"} ${copiesToDelete.join(", ")}.`}`,
       ...gitNotes(file, change),
     ],
   };

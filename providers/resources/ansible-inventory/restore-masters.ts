@@ -68,15 +68,16 @@ function restoreGroups(texts: InventoryFileTexts, host: HostIdentity, change: Ch
   if (isListedIn(candidate, "etcd", host) && !isListedIn(texts, "etcd", host))
     throw new Refusal("group-shared", {
       summary: "The host has no etcd member, but restoring its old inventory lines would also add it to [etcd].",
-      fix: "List the hosts of [etcd] separately from the other groups.",
+      fix: "Give [etcd] its own host lines, instead of sharing them with another group.",
     });
   const fullInventory = undefinedIfRefused(() => withEditedFiles(texts, restoreFromCopies(texts, host)).read());
   const variable = fullInventory && findLostVariable(fullInventory, candidate.read(), host);
   if (variable !== undefined)
     throw new Refusal("lines-not-restorable", {
-      summary: `The host would lose its variable ${variable}.`,
-      details: "Only its old line in [etcd] sets that variable, and the host no longer has an etcd member.",
-      fix: "Add the host to the inventory manually.",
+      summary: `An automatic restore would lose the host's variable ${variable}.`,
+      details:
+        "Only the host's old line in [etcd] sets that variable. That line is not restored, because the host no longer has an etcd member.",
+      fix: `Add the host to the inventory manually, and set ${variable} on its line.`,
     });
   return editedFiles;
 }
@@ -121,7 +122,7 @@ function restoreEntry(texts: InventoryFileTexts, { name, group }: MissingEntry, 
   });
   if (difference !== undefined)
     throw new Refusal("lines-not-restorable", {
-      summary: `Restoring the host's old inventory lines would change more than this host: ${difference}`,
+      summary: `An automatic restore of the host's old lines would have a side effect: ${difference}`,
       fix: "Add the host to the inventory manually.",
     });
   return editedFiles;
@@ -180,7 +181,7 @@ export function restoreMasters(
         currentTexts = withEditedFiles(currentTexts, editedFiles);
       } catch (error) {
         if (!(error instanceof Refusal)) throw error;
-        notes.push(`${problem} ${error.message}`);
+        notes.push(`${problem} ${describeObstacle(error)}`);
         break;
       }
     }
@@ -221,3 +222,8 @@ function sortMastersFileLast(inventories: Inventories, hosts: readonly string[],
 
 export const describeRestore = (hosts: readonly string[]): string =>
   `restore the lines of the configured ${hosts.length === 1 ? "master" : "masters"} ${hosts.join(", ")}`;
+
+/** Puts the advice to add the host manually before the reason, because the plan truncates long notes. */
+function describeObstacle({ code, message, explanation: { summary, details = [], fix = [] } }: Refusal): string {
+  return code === "lines-not-restorable" ? linesOfParagraphs([fix, summary, details].flat()).join(" ") : message;
+}

@@ -67,7 +67,9 @@ export function readIni(text: string): IniLine[] {
       return { number, body, eol, section };
     }
     if (content.startsWith("[") && content.endsWith("]"))
-      refuseLine("inventory-line", number, "is not a valid section header");
+      refuseLine("inventory-line", number, "is not a valid section header", {
+        fix: "Write the header as `[group]`, `[group:children]` or `[group:vars]`, without spaces.",
+      });
     return { number, body, eol, section, ...readDeclaration(body, number, section) };
   });
 }
@@ -146,7 +148,7 @@ function readHostVariables(words: readonly InventoryWord[]): Variables {
   for (let index = 1; index < words.length; index += 1) {
     const word = words[index]?.value ?? "";
     const separator = word.indexOf("=");
-    if (separator < 0) throw new SyntaxError("A word after the host name is not `key=value`.");
+    if (separator < 0) throw new SyntaxError("Every word after the host name must have the form `key=value`.");
     variables.set(word.slice(0, separator), { form: "ini", text: word.slice(separator + 1) });
   }
   return variables;

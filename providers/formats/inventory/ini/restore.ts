@@ -124,8 +124,8 @@ function indexAfterHosts(sectionLines: readonly IniLine[], headerCount: number):
 function refuseMissingGroup({ section, number, body }: IniLine): never {
   const host = body.trim().split(/\s/)[0] ?? "";
   throw new Refusal("lines-not-restorable", {
-    summary: `Cannot restore ${host} in the inventory.`,
-    details: `It was in the group [${section.group}], on line ${number} of the earlier version of the file. That section no longer exists.`,
+    summary: `The old line of ${host} cannot be restored automatically.`,
+    details: `The inventory's backup copy has it in the section [${section.group}] (line ${number}), but the current inventory no longer has that section.`,
     fix: "Add the host to the inventory manually.",
   });
 }

@@ -42,8 +42,13 @@ export function namesOfHost(
       "host-address-shared",
       {
         summary: `Could not determine which inventory host is ${host.name}.`,
-        details: `Both ${first.name} (set in ${locationOf(first)}) and ${conflictingAlias.name} (set in ${locationOf(conflictingAlias)}) have its address. They use different SSH ports, or get the address from the same place, so they may be different machines.`,
-        fix: "Remove the host from the inventory manually.",
+        details: [
+          `Two inventory hosts have the address of ${host.name}: ${first.name} (address set in ${locationOf(first)}) and ${conflictingAlias.name} (address set in ${locationOf(conflictingAlias)}).`,
+          first.port === conflictingAlias.port
+            ? "One setting gives the address to both, so they may be different machines."
+            : "They use different SSH ports, so they may be different machines.",
+        ],
+        fix: `Edit the inventory manually, so that only the entry for ${host.name} has that address.`,
       },
       { about: locationOf(conflictingAlias) },
     );

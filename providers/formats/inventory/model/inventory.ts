@@ -128,5 +128,8 @@ export function refuseLine(
 }
 
 export function refuseEncrypted(line: number): never {
-  refuseLine("inventory-encrypted", line, "is encrypted with ansible-vault", { fix: "Decrypt the file first." });
+  refuseLine("inventory-encrypted", line, "shows that the file is encrypted with ansible-vault", {
+    details: "This program cannot read or edit an encrypted inventory.",
+    fix: "Decrypt the file with `ansible-vault decrypt`.",
+  });
 }

@@ -32,7 +32,7 @@ export const nonEtcdGroups = ({ inventory, resolved }: ParsedInventory, name: st
 export function verifyLeftEtcd(before: ParsedInventory, after: ResolvedInventory, name: string): void {
   const [oldHost, newHost] = [before.resolved.hosts.get(name), after.hosts.get(name)];
   const refuse = (details: string, fix: string): never => {
-    const summary = `Cannot remove ${name} from only the [etcd] group of the inventory.`;
+    const summary = `Cannot remove ${name} from [etcd] and keep it in its other inventory groups.`;
     throw new Refusal("group-shared", { summary, details, fix }, { about: name });
   };
   const otherGroups = nonEtcdGroups(before, name);
@@ -50,8 +50,8 @@ export function verifyLeftEtcd(before: ParsedInventory, after: ResolvedInventory
   const lostGroup = keptGroups.find((group) => newHost?.groups.includes(group) !== true);
   if (lostGroup !== undefined)
     refuse(
-      `The host would also be removed from [${lostGroup}], because both groups share its line.`,
-      "List the host separately in each of these groups.",
+      `The host would also be removed from [${lostGroup}], because one line puts it in both groups.`,
+      `Give the host one line for [etcd], and a separate line for [${lostGroup}].`,
     );
   const key = oldHost && newHost && findDifferingKey(oldHost.ownVariables, newHost.ownVariables);
   if (key !== undefined)
@@ -98,14 +98,14 @@ export function verifyKeptGroups(
   const [oldHost, newHost] = [before.hosts.get(name), after.hosts.get(name)];
   const groupList = formatGroups(keptGroups);
   const refusal = (details: string, fix: string): Refusal => {
-    const summary = `Cannot remove ${name} from all inventory groups except ${groupList}.`;
+    const summary = `Cannot keep ${name} in ${groupList} and remove it from its other inventory groups.`;
     return new Refusal("group-shared", { summary, details, fix }, { about: name });
   };
   const lostGroups = keptGroups.filter((group) => newHost?.groups.includes(group) !== true);
   if (oldHost === undefined || newHost === undefined || lostGroups.length > 0)
     throw refusal(
-      `The host would also be removed from ${formatGroups(lostGroups)}, because another group shares its line.`,
-      "List the host separately in each of these groups.",
+      `The host would also be removed from ${formatGroups(lostGroups)}, because the same line puts it in a group that it must leave.`,
+      `Give the host a separate line in ${formatGroups(lostGroups)}.`,
     );
   const extraRole = [...otherRoleGroups, "etcd"].find(
     (group) => newHost.groups.includes(group) && !keptGroups.some((keptGroup) => keptGroup === group),

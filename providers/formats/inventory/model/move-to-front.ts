@@ -12,7 +12,8 @@ export interface MoveToFront {
 }
 
 /** Tells the user why a host must be the first of its group. */
-export const firstHostReason = "openshift-ansible expects the CA on the first host of the group.";
+export const firstHostReason = (name: string): string =>
+  `${name} must be first, because it has the CA and openshift-ansible looks for the CA on the group's first host.`;
 
 /**
  * Plans the move of a host to the front of a group. Returns undefined if it is already first or not in the group.
@@ -38,10 +39,10 @@ export function findMoveToFront(
     {
       summary: `Cannot make ${name} the first host of [${group}] in the inventory.`,
       details: [
-        firstHostReason,
-        `The first host of [${group}] comes from [${ownerGroup ?? ""}], which does not list ${name} directly.`,
+        firstHostReason(name),
+        `Ansible takes that first host from the hosts listed directly in [${ownerGroup ?? ""}], and ${name} is not one of them.`,
       ],
-      fix: `Manually add ${name} at the top of [${ownerGroup ?? ""}], or make the host's own group the first child of [${group}].`,
+      fix: `Manually add ${name} at the top of [${ownerGroup ?? ""}].${ownerGroup === group ? "" : ` Alternatively, make the group that lists ${name} the first child of [${group}].`}`,
     },
     { about: group },
   );

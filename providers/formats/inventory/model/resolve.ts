@@ -151,7 +151,7 @@ function ancestorsOf(
         "group-cycle",
         {
           summary: `Inventory line ${childLines.get(group) ?? 1} makes the group ${group} a child of itself.`,
-          fix: "Remove the cycle from the groups' children.",
+          fix: `Edit the lists of child groups, so that ${group} no longer contains itself, directly or through another group.`,
         },
         { about: group },
       );

@@ -74,11 +74,11 @@ export function readYamlPairs(text: string): YamlInventory {
     nextReadOrder: 0,
   };
   const { document } = state;
-  for (const { name, value, line } of readMappingEntries(state, document.contents, 1, "the inventory")) {
+  for (const { name, value, line } of readMappingEntries(state, document.contents, 1, "the top-level groups")) {
     if (name === "plugin")
       refuseLine("inventory-plugin", line, "configures an inventory plugin", {
         details: "The hosts are not listed in this file, so this program cannot edit them.",
-        fix: "Edit the hosts in the source that the plugin reads.",
+        fix: "Set `openshift-masters:inventory.path` to a static inventory, which lists the hosts in INI or YAML.",
       });
     readGroup(state, name, value, line, []);
   }
@@ -138,7 +138,7 @@ function declarationsOf({ group, line, readOrder, names, variables, port }: Yaml
 function readGroup(state: YamlParseState, group: string, node: unknown, line: number, path: readonly string[]): void {
   if (path.includes(group))
     refuseLine("inventory-line", line, `makes the group ${group} a child of itself`, {
-      fix: "Remove the cycle from the groups' children.",
+      fix: `Edit the lists of child groups, so that ${group} no longer contains itself, directly or through another group.`,
     });
   if (!state.known.has(group)) state.known.set(group, state.nextReadOrder++);
   for (const part of readMappingEntries(state, node, line, `the group ${group}`)) {
@@ -207,7 +207,9 @@ function readMappingEntries(state: YamlParseState, node: unknown, line: number, 
     const { key, value } = pair;
     const keyLine = lineAt(key.range?.[0] ?? 0);
     if (typeof key.value !== "string" || key.value === "")
-      refuseLine("inventory-line", keyLine, `has an empty or non-string key in ${description}`);
+      refuseLine("inventory-line", keyLine, `has a key that is not a name, in ${description}`, {
+        fix: "Write a name as the key. If YAML would read the name as a number or a boolean, put it in quotes.",
+      });
     return { name: key.value, value, line: keyLine, written: pair };
   });
 }

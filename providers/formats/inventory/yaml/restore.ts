@@ -91,8 +91,8 @@ function planInsertion(hunk: Hunk, texts: InventoryVersions): Insertion {
   if (first !== undefined && rest.every(({ body }, n) => texts.lines[first + n]?.body === body))
     return { index: first, deleteCount: rest.length, lines };
   throw new Refusal("lines-not-restorable", {
-    summary: `The entry on line ${hunk.from + 1} of the earlier version of the file has changed since the host was removed.`,
-    details: `It was "${yamlKeyOfLine(lines[0]?.body)}" with the host, and "${yamlKeyOfLine(rest[0]?.body)}" without it. The inventory now has neither form.`,
+    summary: `The entry on line ${hunk.from + 1} of the backup copy was edited to remove the host, and has been changed again since then.`,
+    details: `That entry started with "${yamlKeyOfLine(lines[0]?.body)}" before the removal, and with "${yamlKeyOfLine(rest[0]?.body)}" after it. The current inventory has neither version.`,
   });
 }
 
@@ -119,14 +119,14 @@ function findInsertIndex({ from, at }: Hunk, { baseLines, lines, alignment, form
   const neighbor = lineAbove ?? lineBelow ?? header;
   if (neighbor === undefined)
     throw new Refusal("lines-not-restorable", {
-      summary: `The YAML mapping that contained line ${from + 1} of the earlier version of the file no longer exists.`,
+      summary: `Line ${from + 1} of the backup copy belongs to a YAML mapping that the current inventory no longer has.`,
     });
   const isIndentUnchanged =
     (neighbor === header ? neighbor.line.indent < first.indent : true) &&
     lines[neighbor.now]?.indent === neighbor.line.indent;
   if (!isIndentUnchanged)
     throw new Refusal("lines-not-restorable", {
-      summary: `The YAML mapping that contained line ${from + 1} of the earlier version of the file is now indented differently.`,
+      summary: `Line ${from + 1} of the backup copy belongs to a YAML mapping that is indented differently in the current inventory.`,
     });
   if (neighbor === lineBelow) return neighbor.now;
   return endOfBlock(lines, neighbor.now, first.indent - (neighbor === header ? 1 : 0));

@@ -19,7 +19,10 @@ export function moveToFrontInYaml(file: YamlInventory, { ownerGroup: listingGrou
       from.line,
       `lists ${name}, which cannot be moved to the top of the group ${listingGroup}`,
       {
-        details: [firstHostReason, `${name} and the group's current first host are in different YAML mappings.`],
+        details: [
+          firstHostReason(name),
+          `It cannot be moved automatically, because ${name} and the current first host are in different YAML mappings.`,
+        ],
         fix: `Make ${name} the first host of the group manually.`,
       },
     );

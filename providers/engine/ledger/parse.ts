@@ -15,7 +15,7 @@ function parseOrRefuse<T>(schema: z.ZodType<T>, value: unknown, pathPrefix: read
   const location = escapeControls([...pathPrefix, ...path.map(String)].join(".")).slice(0, 200);
   throw new Refusal("state-invalid", {
     summary: "The Pulumi state of this stack is damaged.",
-    details: `The value at ${location} is invalid: ${escapeControls(message)}`,
+    details: `The state's field ${location} is invalid: ${escapeControls(message)}`,
     fix: [`Import an earlier state with \`${pulumiCli("stack", "import")}\`.`, startOverAdvice()],
   });
 }

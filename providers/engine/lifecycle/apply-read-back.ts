@@ -42,7 +42,7 @@ async function awaitStepEffects(
   const deadline =
     clock.now() + Math.max(...startedSteps.map((step) => settleSecondsOf(step, error, session.chain))) * 1000;
   log(
-    `got no result from a command, so checking whether the step took effect (${startedSteps.map(stepLabel).join("; ")}). Cause: ${messageOf(error)}`,
+    `got no result from a command; checking whether the step took effect (${startedSteps.map(stepLabel).join("; ")}). Cause: ${messageOf(error)}`,
   );
   for (;;) {
     await requireEngineAlive();
@@ -60,7 +60,7 @@ async function awaitStepEffects(
             "A check of the hosts afterwards found:",
             ...problems.map((problem) => `- ${problem}`),
           ],
-          fix: `Run \`${pulumiCli("up")}\` again. It checks the hosts and does the steps that remain. This run does not repeat the step.`,
+          fix: `Run \`${pulumiCli("up")}\` again. The new run checks the hosts, and repeats the step only if it is still needed.`,
         },
         { cause: error },
       );

@@ -199,15 +199,17 @@ export async function describeClusterAfterFailure(session: Session, change: Chan
   if (!session.pages.log.hasEngine) return [];
   session.forget();
   const status = await Promise.race([
-    session
-      .collectFacts(change)
-      .then(
-        (latest) =>
-          [describeCurrentStatus(latest.world, change), ...outOfPoolMessages(latest.world, latest.change)].join("\n"),
-        messageOf,
-      ),
+    session.collectFacts(change).then(
+      (latest) =>
+        [describeCurrentStatus(latest.world, change), ...outOfPoolMessages(latest.world, latest.change)].join("\n"),
+      (error: unknown) => `unknown. ${messageOf(error)}`,
+    ),
     new Promise<string>((resolve) =>
-      setTimeout(resolve, statusTimeoutSeconds * 1000, `no response within ${statusTimeoutSeconds} s`).unref(),
+      setTimeout(
+        resolve,
+        statusTimeoutSeconds * 1000,
+        `unknown (no response within ${statusTimeoutSeconds} s)`,
+      ).unref(),
     ),
   ]);
   return [

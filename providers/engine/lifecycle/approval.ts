@@ -17,7 +17,7 @@ export function refusalUnlessApproved(plan: string): Refusal | undefined {
     ? undefined
     : new Refusal("not-approved", {
         summary: "The current plan is not the plan that was approved.",
-        details: `The approved plan is ${approvedHash}, but the current plan is ${plan}.`,
+        details: `The approved plan has the id ${approvedHash}, but the current plan has the id ${plan}.`,
         fix: `Review the current plan with \`${pulumiCli("preview")}\`, and approve that plan if it is correct.`,
       });
 }

@@ -373,7 +373,11 @@ export class Lifecycle {
     try {
       const { world, change, result } = await this.#collectAndCheck(() => ledger, olds, news);
       if (result.refusals.length > 0)
-        throw Refusal.ofAll("change-refused", result.refusals, "The checks no longer pass, so no step was started.");
+        throw Refusal.ofAll(
+          "change-refused",
+          result.refusals,
+          "The safety checks no longer pass, so no step was started.",
+        );
       steps = this.#plan(world, change, news);
       if (steps.length > 0) refuseSkippedResources(session, this.#label(news));
       const context = {
@@ -417,6 +421,7 @@ export class Lifecycle {
             "A check of the hosts shows that these steps are still needed:",
             ...failedSteps.map((step) => `- ${stepLabel(step)}`),
           ],
+          fix: "Check whether a person or another tool, such as Ansible, is undoing these changes.",
         });
       const isDue = !hasNoOperations(baseChange) && this.#needsUpdate(olds, news);
       const unreachable = Object.entries(kind.unreachableHosts?.(finalState.world) ?? {}).filter(
@@ -432,7 +437,7 @@ export class Lifecycle {
             : `${pluralize(progress.doneSteps.size, "step")} done and verified`,
         );
       for (const [host, reason] of Object.entries(left)) {
-        this.#showProgress(news, `postponed ${host} to the next run: ${reason}`);
+        this.#showProgress(news, `postponed the steps on ${host} to the next run: ${reason}`);
         this.#pages.addPostponedHost(host, reason);
         session.shareFacts({ hasSkippedHosts: true });
         session.record.leftBehind(kind.type, host, reason);
@@ -510,7 +515,10 @@ export class Lifecycle {
       for (const drift of [...lostFiles, ...steps.map(describeStepDrift), ...notes])
         this.#pages.addDrift(this.#label(props), `drift: ${drift}`);
       for (const [host, reason] of Object.entries(asStringMap(props["left"])))
-        this.#pages.addDrift(this.#label(props), `An earlier run postponed the steps on ${host}: ${reason}`);
+        this.#pages.addDrift(
+          this.#label(props),
+          `An earlier run postponed the steps on ${host}. The next run tries them again. Cause: ${reason}`,
+        );
       if (this.#isLastResource) await this.#pages.showDrift();
       const unreachable = unreachableIn(world);
       const facts = unreachable.length > 0 ? {} : await this.#liveOutputs(world, change, props, props);
@@ -574,10 +582,10 @@ export function refuseSkippedResources(session: Session, label: string): void {
   );
   if (skippedLabels.length > 0)
     throw new Refusal("run-partial", {
-      summary: "This run skips resources that the change depends on.",
+      summary: "This run skips Pulumi resources that the change depends on.",
       details: [
         `Skipped: ${skippedLabels.join(", ")}.`,
-        "Without them, the change cannot be checked for safety. Nothing was changed.",
+        "Without these resources, the change cannot be checked for safety. Nothing was changed.",
       ],
       fix: `Run \`${pulumiCli("up")}\` without --target and --exclude.`,
     });

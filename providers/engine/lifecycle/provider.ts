@@ -116,7 +116,7 @@ export function createProviders(
     if (session === undefined)
       throw new Refusal("settings", {
         summary: "Pulumi did not pass the stack configuration to openshift-masters.",
-        fix: "Check that the stack configuration is complete.",
+        fix: "Check that the stack configuration is complete. If it is, report a bug in openshift-masters.",
       });
     return session;
   };

@@ -114,7 +114,7 @@ function nodeWarnings({ world, change }: Plan): string[] {
       ? "the only Node that is not a master"
       : `${retiredCount} of the ${nodeCount} Nodes that are not masters`;
   return [
-    `This change retires ${retiredText}. If you did not intend that, check the YAML indentation in \`openshift-masters:nodes\`.`,
+    `This change retires ${retiredText}. If you did not intend that, check \`openshift-masters:nodes\` for entries that are missing or wrongly indented.`,
   ];
 }
 
@@ -172,7 +172,7 @@ export function describeOldLeftovers({ change, before, parts }: Pick<Plan, "chan
     );
   return [...groupBy(earlierHosts, editedHosts)].map(
     ([hosts, names]) =>
-      `${truncatedList(names, 5)} ${names.length === 1 ? "was removed earlier but is" : "were removed earlier but are"} still listed on ${hosts}. This run also removes those references.`,
+      `${truncatedList(names, 5)} ${names.length === 1 ? "was removed earlier but is" : "were removed earlier but are"} still listed in files on ${hosts}. This run also removes those references.`,
   );
 }
 

@@ -77,7 +77,7 @@ function describeDifference(step: Step): string | undefined {
     return step.edits.length > 0
       ? `Server lines are missing from the haproxy configuration on ${host}`
       : `haproxy on ${host} has not loaded the last edit of its configuration`;
-  if (step.do === "put-back") return `A master is still out of the pools on ${host}`;
+  if (step.do === "put-back") return `${step.node.name} is still out of the pools of the load balancer ${host}`;
   if (step.do === "restart-master")
     return `The API server on ${host} was not restarted after its configuration changed`;
   if (step.do === "restart-flannel") return `flanneld on ${host} was not restarted after its configuration changed`;

@@ -83,9 +83,9 @@ function explainFailure(
   const action = safe(what).replace(/^[a-z](?=[a-z-]*ing\b)/, (letter) => letter.toUpperCase());
   return {
     summary: `${action} ${safe(`on ${host} failed${elapsedText}: ${seen}`)}`,
-    details: safe(failure.details ?? outcomeMessages[outcome]),
+    details: escapeAsOneLine(clean(failure.details ?? outcomeMessages[outcome])),
     output,
-    fix: safe(remedy),
+    fix: escapeAsOneLine(clean(remedy)),
   };
 }
 

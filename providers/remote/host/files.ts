@@ -152,12 +152,14 @@ export async function replaceFile(host: ScriptRunner, options: ReplaceFileOption
   const failure = Object.values(replaceFailures).find((each) => each.exit === code);
   if (!failure) return;
   const { seen, remedy } = failure;
+  const backupNote =
+    failure === replaceFailures.keeping ? ` The path for the backup copy is ${options.backupPath}.` : "";
   throw new RemoteError({
     host: host.name,
     what,
     outcome: "not-done",
     seen,
-    details: "The file was not replaced.",
+    details: `The file was not replaced.${backupNote}`,
     remedy,
     command: script,
     exit: code,

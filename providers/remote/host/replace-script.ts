@@ -16,9 +16,13 @@ export const replaceFailures = {
   attributes: {
     exit: 83,
     seen: "could not copy the owner, mode or SELinux label to the new file",
-    remedy: "Log in as a user who may set them: use root, or set `ssh.become: true`.",
+    remedy: "Copying these attributes needs root. Log in as root, or set `ssh.become: true`.",
   },
-  validation: { exit: 84, seen: "the new content failed validation", remedy: undefined },
+  validation: {
+    exit: 84,
+    seen: "the new content failed validation",
+    remedy: "If the output shows an error, look for that error in the current file and fix it there.",
+  },
   keeping: {
     exit: 85,
     seen: "could not save a backup copy of the old file",

@@ -116,23 +116,25 @@ export function checkOwnerGone(
   const { origin } = owner;
   if (origin === undefined)
     return unsureVerdict(
-      "An earlier release wrote the lock file, without the data needed to verify that the run has exited.",
+      `An earlier release of openshift-masters wrote the lock file, without the data needed to verify that the run has exited. Check on ${owner.host} whether process ${owner.pid} is still running.`,
     );
   const otherMachineVerdict = unsureVerdict(
-    `The run was started on ${owner.host}, and only that machine can check whether its process ${owner.pid} is still running. Run this command on ${owner.host}.`,
+    `The run was started on ${owner.host}, and only that machine can check whether the run's process ${owner.pid} is still running. Run this command on ${owner.host}.`,
   );
   if (origin.boot !== local.boot && (origin.machine !== local.machine || owner.host !== local.host))
     return otherMachineVerdict;
   if (sshConnection === undefined)
     return unsureVerdict(
-      "The SSH connection that took the lock was not found on the master, so it is unknown whether the run has exited.",
+      `The SSH connection that took the lock was not found on the master, so it is unknown whether the run has exited. ${waitForRelease}`,
     );
   if (!local.addresses.includes(peerAddress(sshConnection.peer)))
     return unsureVerdict(
-      `The lock was taken from ${sshConnection.peer}, which is not an address of this machine. Behind a bastion or NAT, this command cannot verify that the run has exited.`,
+      `The lock was taken from ${sshConnection.peer}, which is not an address of this machine. Behind a bastion or NAT, this command cannot verify that the run has exited. ${waitForRelease}`,
     );
   return origin.boot === local.boot ? checkOwnerProcess(owner, origin, local) : checkRebootedSince(owner, local);
 }
+
+const waitForRelease = `Wait, and check again: the master releases the lock within ${lockTimeoutSeconds} s after the run exits.`;
 
 const goneVerdict = (proof: string): OwnerGoneVerdict => ({ gone: true, proof });
 const unsureVerdict = (why: string): OwnerGoneVerdict => ({ gone: false, why });
@@ -158,7 +160,7 @@ function checkRebootedSince(owner: LockOwner, local: LocalMachine): OwnerGoneVer
   if (local.bootedAt > Date.parse(owner.since))
     return goneVerdict(`the run was started on this machine, which has rebooted since then, at ${bootTime}`);
   return unsureVerdict(
-    `The run was started on another machine with the same host name and machine id. This machine has not rebooted since the lock was taken: it booted at ${bootTime}.`,
+    `The run was started on another machine that has the same host name and machine id as this one, such as a clone. A reboot of this machine is ruled out, because its last boot (${bootTime}) was before the lock was taken. Run this command on the other machine.`,
   );
 }
 

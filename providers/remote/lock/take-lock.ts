@@ -107,7 +107,7 @@ export class Lock {
         summary: "This run lost its lock on the masters.",
         details: [
           "The lock prevents two runs from changing the cluster at once, so this run makes no further changes.",
-          this.#lost.message,
+          this.#lost instanceof ExplainedError ? this.#lost.explanation.summary : this.#lost.message,
         ],
         fix: "Check the SSH connection to the masters, then run the command again.",
       });
@@ -215,7 +215,7 @@ function explainHeldLock(host: string, line: string, owner: LockOwner | undefine
     summary: "Another run is working on this cluster.",
     details: `The lock ${lockPath} on ${host} is held by ${escapeControls(ownerText)}.`,
     fix: [
-      `Wait until that run has finished, then try again. If its machine is off or suspended, the lock is released within ${lockTimeoutSeconds} s.`,
+      `Wait until that run has finished, then try again. If the machine that started that run is off or suspended, the lock is released within ${lockTimeoutSeconds} s.`,
       `For details, run \`${cliCommand("lock", "show")}\`.`,
     ],
   };

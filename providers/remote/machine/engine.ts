@@ -37,6 +37,6 @@ export async function requireEngineAlive(): Promise<void> {
   throw new ExplainedError({
     summary: "The pulumi process has exited, so this run makes no further changes.",
     details: "The port of the pulumi process no longer accepts connections.",
-    fix: `To continue, run \`${pulumiCli("cancel")}\` and then \`${pulumiCli("up")}\`.`,
+    fix: `To continue, run \`${pulumiCli("cancel")}\` to unlock the stack, and then \`${pulumiCli("up")}\`.`,
   });
 }

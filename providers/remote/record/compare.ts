@@ -33,14 +33,14 @@ export function checkSeals(lines: Iterable<string>): SealCheck {
       runs.set(line.dated, { first: entry, last: line, hasSeals: entry.after !== undefined });
       if (entry.kind !== "run" || entry.state !== "begin" || entry.after !== undefined)
         problems.push(
-          `run ${escapeControls(entry.run)}: the first lines are missing, before ${describePosition(entry)}`,
+          `run ${escapeControls(entry.run)}: the first lines are missing; the earliest remaining line is from ${describePosition(entry)}`,
         );
       continue;
     }
     const hasHash = entry.after !== undefined || run.last.entry.after !== undefined;
     if (hasHash && entry.after !== auditLineHash(run.last.text))
       problems.push(
-        `run ${escapeControls(entry.run)}: the hash chain is broken between ${describePosition(run.last.entry)} and ${describePosition(entry)}`,
+        `run ${escapeControls(entry.run)}: the hash chain is broken between ${describePosition(run.last.entry)} and ${describePosition(entry)}, so a line there was changed, added or removed`,
       );
     run.hasSeals ||= hasHash;
     run.last = line;
@@ -51,7 +51,9 @@ export function checkSeals(lines: Iterable<string>): SealCheck {
     .filter(({ first, last, hasSeals }) => !hasSeals && last.entry !== first)
     .map(({ first }) => first);
   for (const { run } of unhashedRunStarts.filter(writesHashes))
-    problems.push(`run ${escapeControls(run)}: the lines have no hashes, although the release that ran it writes them`);
+    problems.push(
+      `run ${escapeControls(run)}: the lines have no hashes, so they may have been edited; this run's release of openshift-masters always writes hashes`,
+    );
   return {
     problems,
     unsealedRunIds: unhashedRunStarts.filter((first) => !writesHashes(first)).map(({ run }) => escapeControls(run)),

@@ -58,7 +58,7 @@ export class Journal {
     if (this.#hasFailed) return;
     this.#hasFailed = true;
     this.#queue = [];
-    this.#onFailure(escapeControls(reason));
+    this.#onFailure(escapeAsOneLine(reason));
   }
 
   #checkStderr(stderr: string): string {

@@ -84,7 +84,8 @@ function querySsh(file: string | undefined, host: string, extraArgs: readonly st
     return Promise.reject(
       refusal({
         summary: `The host name "${escapeControls(host)}" cannot be passed to ssh.`,
-        details: "`ssh.config` is set, so each host is looked up with `ssh -G`, which is not safe for this name.",
+        details:
+          "`ssh.config` is set, so each host name is passed to `ssh -G`. ssh could run the special characters in this name as shell code.",
         fix: "Use a host name that has only letters, digits, dots, colons, hyphens and underscores.",
       }),
     );
@@ -105,10 +106,10 @@ function explainSshFailure(error: ExecFileException, host: string, stderr: strin
     return {
       summary: `Reading the OpenSSH configuration timed out after ${timeoutSeconds} s.`,
       details: purpose,
-      fix: "Run that command manually to see why it hangs.",
+      fix: `Run \`ssh -G ${host}\` manually to see why it hangs.`,
     };
   return {
-    summary: "ssh rejects its configuration.",
+    summary: "The ssh command rejects the OpenSSH configuration on this machine.",
     details: [purpose, `That command failed: ${escapeControls(lastLines(stderr, 3).join("; "))}`],
     fix: "Fix the OpenSSH configuration file.",
   };

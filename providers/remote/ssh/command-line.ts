@@ -53,7 +53,8 @@ function escapeOctal(script: string): string {
 
 /** Recognizes the errors that sudo prints when it refuses to run a command. Returns undefined for other output. */
 export function parseSudoError(stderr: string, user: string): { seen: string; remedy: string } | undefined {
-  const sudoersHint = `Add \`${user} ALL=(root) NOPASSWD: ALL\` to a file in /etc/sudoers.d on the host, or log in as root with \`become: false\`.`;
+  const rootLoginHint = "Or log in as root: set `user: root` and `become: false` in the stack's SSH settings.";
+  const sudoersHint = `Add \`${user} ALL=(root) NOPASSWD: ALL\` to a file in /etc/sudoers.d on the host. ${rootLoginHint}`;
   if (/^sudo: .*password is required/m.test(stderr))
     return { seen: `sudo requires a password for ${user}`, remedy: sudoersHint };
   if (/^sudo: .*must have a tty/m.test(stderr))
@@ -66,7 +67,7 @@ export function parseSudoError(stderr: string, user: string): { seen: string; re
   if (/sudo: (command )?not found/.test(stderr))
     return {
       seen: "sudo is not installed",
-      remedy: "Install sudo on the host, or log in as root with `become: false`.",
+      remedy: `Install sudo on the host. ${rootLoginHint}`,
     };
   return undefined;
 }

@@ -139,7 +139,7 @@ function connectionFailure(endpoint: Endpoint, logIn: LogInAttempt, cause: Error
   if (slowKex && /no matching .*(key exchange|cipher)/.test(cause.message))
     return new NoConnection(
       `${prefix}: the host offers no usable key exchange algorithm`,
-      "Add curve25519-sha256, ecdh-sha2-nistp256 or diffie-hellman-group14-sha256 to KexAlgorithms in the host's sshd_config. Its current algorithms are either unsupported or would take minutes (group exchange with a 256-bit cipher).",
+      "Add curve25519-sha256, ecdh-sha2-nistp256 or diffie-hellman-group14-sha256 to KexAlgorithms in the host's sshd_config. openshift-masters does not use group exchange with a 256-bit cipher, because each login would take minutes.",
       cause,
     );
   const keyRejection = check.refused();
@@ -208,7 +208,9 @@ class LogInAttempt {
       seen: `the host rejected ${keys.length > 0 ? "the SSH key" : "every key in the ssh-agent"} for ${user}`,
       remedy: [
         `Add the public key to the authorized_keys file of ${user} on the host.`,
-        ...passedOver.map((reason) => `A key file was skipped: ${reason}`),
+        ...passedOver.map(
+          (reason) => `If the host expects a key that could not be loaded, fix this instead: ${reason}`,
+        ),
       ].join(" "),
     };
   }

@@ -97,7 +97,7 @@ export class ConnectionPool {
       this.#journalErrorCount === maxJournalWarnings ? " This warning is not repeated for further hosts." : "";
     if (this.#journalErrorCount <= maxJournalWarnings)
       this.#log(
-        `Warning: Could not write the audit record to the journal of ${host}, so that journal gets no more lines from this run. The audit record on this machine has all of them.${lastWarningNote} Cause: ${reason}`,
+        `Warning: Could not write the audit record to the journal of ${host}. The run continues without that copy. The audit record on this machine is not affected.${lastWarningNote} Cause: ${reason}`,
       );
   }
 

@@ -95,7 +95,7 @@ function hostKeyRefusal(
     case "revoked":
       return {
         seen: `the host key is marked @revoked in ${file}`,
-        remedy: `${presentedText} Do not log in to this host with that key in place. Give the host new host keys.`,
+        remedy: `${presentedText} Do not log in over SSH while the host uses this key. Generate new host keys on the host's console, and add them to ${file}.`,
       };
     case "mismatch":
       if (otherHost !== undefined)
@@ -105,17 +105,17 @@ function hostKeyRefusal(
         };
       return {
         seen: `the host key does not match ${file} line ${known.lineNumbers.join(", ")}`,
-        remedy: `This may be a different machine. ${compareHint} Only if they match, replace the entry for ${entryName} in ${file}.`,
+        remedy: `This may be a different machine. ${compareHint} Only if the fingerprints match, replace the entry for ${entryName} in ${file}.`,
       };
     case "unknown": {
       const caNote = known.hasOnlyCaEntry ? " (only an @cert-authority line, which is not supported)" : "";
       const otherHostNote =
         otherHost === undefined
           ? ""
-          : `The host's key is already in ${escapeControls(otherHost)} of that file. If that line is for another host, correct the configured address instead of adding the key. `;
+          : `The host's key is already in ${escapeControls(otherHost)} of ${file}. If that line is for another host, correct the configured address, and do not add the key. Otherwise, continue as follows. `;
       return {
         seen: `${file} has no host key for ${names.join(" or ")} on port ${String(port)}${caNote}`,
-        remedy: `${otherHostNote}${compareHint} If they match, add the key to ${file} under the name ${entryName}.`,
+        remedy: `${otherHostNote}${compareHint} If the fingerprints match, add the key to ${file} under the name ${entryName}.`,
       };
     }
   }

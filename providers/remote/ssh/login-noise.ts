@@ -32,7 +32,7 @@ export async function collectMarkedOutput(
   }
   const [firstLine = ""] = output.stdout.toString("utf8", 0, 200).trimStart().replace(marker, "\n").split("\n");
   throw new NoConnection(
-    `the login shell prints text of its own, which would corrupt the output of commands: ${escapeControls(firstLine)}`,
+    `the login shell prints text of its own, which would corrupt the output of commands. The text starts with: ${escapeControls(firstLine)}`,
     "Make the shell's startup files (~/.bashrc, /etc/bashrc, /etc/profile.d) print nothing in non-interactive sessions. If SSH has a forced command for this user, remove it.",
   );
 }

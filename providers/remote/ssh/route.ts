@@ -148,7 +148,7 @@ export class SshRoutes {
       throw new Refusal("ssh-config", {
         summary: `The route to the bastion ${host} is a loop.`,
         details: "In the OpenSSH configuration (`ssh.config`), each bastion is itself reached through a bastion.",
-        fix: "Set `ProxyJump none` for the first bastion.",
+        fix: "Set `ProxyJump none` for the bastion that this machine can reach directly.",
       });
     const settings = { ...sshSettingsFor(nextHop, { privateKeyPath }), user, port };
     const options = await this.#optionsFor(host, user);

@@ -127,6 +127,7 @@ export async function sendCommand(context: HostContext, request: CommandToSend):
         ...errorFields,
         outcome: isRefused || cause instanceof LockLostError ? "not-done" : "unknown",
         seen: describeStartFailure(cause),
+        ...(cause instanceof LockLostError && { details: cause.message }),
         took: elapsedMs(),
         cause,
       });
@@ -165,7 +166,7 @@ function describeExit(end: CommandExit, output: string, settings: SshSettings, u
 }
 
 function describeStartFailure(cause: unknown): string {
-  if (cause instanceof LockLostError) return cause.message;
+  if (cause instanceof LockLostError) return "the command was not run, because the lock could not be confirmed";
   if (cause instanceof StartTimeout) return "the host did not start the command in time";
   return cause instanceof Error ? `the command could not be sent (${cause.message})` : String(cause);
 }

@@ -145,7 +145,7 @@ async function searchReferences(hosts: readonly FormerHost[], context: CheckCont
   const keepReasons = Object.fromEntries(
     hosts.map(({ name, keepsRole }) => [
       name,
-      keepsRole ? "the host still has another role in the cluster" : cleanupBlocker,
+      keepsRole ? "the retired host still has another role in the cluster" : cleanupBlocker,
     ]),
   );
   const [leftovers, hostsCleanup] = await Promise.all([

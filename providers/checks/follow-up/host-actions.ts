@@ -40,8 +40,8 @@ const recheckAction = (name: string, reason: string): FollowUpAction =>
   newAction("check-again", "Check the retired host again", {
     retired: [name],
     details: [
-      `Could not check which credentials remain on ${name}: ${reason}`,
-      "If a host is permanently powered off, wipe its disk and add `host-gone:<name>` to `openshift-masters:acknowledge`.",
+      `Could not check which credentials remain on ${name}: ${escapeAsOneLine(reason)}`,
+      "Fix the cause and run this report again. If a retired host is permanently powered off, wipe its disk instead, and add `host-gone:<host name>` to `openshift-masters:acknowledge`.",
     ],
   });
 
@@ -67,7 +67,7 @@ function credentialActions(name: string, { found, whole }: CredentialFacts, keep
       : newAction("destroy-credentials", "Take the host out of service before you destroy its credentials", {
           ...scope,
           details: [
-            `Do not destroy the credentials on ${name} yet: ${keepReason}`,
+            `Do not destroy the credentials on ${name} yet, because ${escapeAsOneLine(keepReason)}`,
             "See docs/how-to/finish-a-retirement.md.",
           ],
         });
@@ -76,13 +76,15 @@ function credentialActions(name: string, { found, whole }: CredentialFacts, keep
     "Decide whether these files are still needed, and destroy them if not",
     {
       ...scope,
-      details: filesToReview.map(
-        (credential) => `${pathOf(credential)} on ${name}: ${credential.reason ?? credential.of.what}`,
-      ),
+      details: filesToReview.map((credential) => {
+        const { of, reason } = credential;
+        const reasonText = reason === undefined ? "" : ` It is not destroyed automatically, because ${reason}.`;
+        return `${pathOf(credential)} on ${name}: ${of.what}.${reasonText}`;
+      }),
     },
   );
   return [
-    ...(whole ? [] : [recheckAction(name, "the search for them did not finish")]),
+    ...(whole ? [] : [recheckAction(name, "the search did not finish")]),
     ...(filesToDestroy.length === 0 ? [] : [destroyAction]),
     ...(filesToReview.length === 0 ? [] : [reviewAction]),
   ];
@@ -109,7 +111,7 @@ function wipeActions({ name, retiredRole, removal, state, keepsRole, dataDescrip
           `Wiping the disk also destroys the backups and the etcd data on ${name}, which contain every Secret of the cluster.`,
         ]),
     ...pastDependents.map(
-      (line) => `Before you wipe the disk, check this finding from the time of the retirement: ${line}`,
+      (line) => `Before you wipe the disk, check whether this finding from the retirement still applies: ${line}`,
     ),
     ...(state.is === "off" && retiredRole === "master"
       ? ["Before you power on a retired master, read docs/how-to/finish-a-retirement.md."]

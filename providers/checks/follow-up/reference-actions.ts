@@ -20,14 +20,14 @@ export function referenceActions(search: ReferenceSearch, context: ReferenceCont
   const hostsInUse = new Set(context.hosts.flatMap(({ name, keepsRole }) => (keepsRole ? [name] : [])));
   const findings = search.findings.filter(({ isHarmless }) => !isHarmless);
   const hostsFileFindings = findings.filter(({ what, leaving }) => what === hostsFilePath && !hostsInUse.has(leaving));
-  const uncheckedPlaces = search.uncheckedPlaces.map((place) => escapeControls(place));
+  const uncheckedPlaces = search.uncheckedPlaces.map((place) => escapeAsOneLine(place));
   return [
     ...(uncheckedPlaces.length === 0
       ? []
       : [
           newAction(
             "check-again",
-            "Search these places for references to the retired hosts (run the report again, or search manually)",
+            "Run this report again, because these places could not be searched for references to the retired hosts (or search them manually)",
             { details: uncheckedPlaces },
           ),
         ]),
@@ -71,7 +71,7 @@ function deletionActions(host: string, search: ReferenceSearch, context: Referen
         on: [host],
         details: wasCleaned
           ? []
-          : [`Either ${firstStep} \`${upCommand}\`, or run the following command on each of these hosts.`],
+          : [`Run the command below on each host that is listed above. Alternatively, ${firstStep} \`${upCommand}\`.`],
         // sed keeps a copy of the file with this suffix. If the master returns, its entries are restored from that copy.
         commands: [
           sh`sed -r ${`-i.before-${context.timestamp}`} ${expressions.flatMap((script) => ["-e", script])} ${path}`,
@@ -88,7 +88,7 @@ function keptEntryActions(finding: Finding, { keepReasons: held, hostsFiles }: R
     return [
       newAction(
         "remove-references",
-        `Wait before you delete the retired host's entries from ${hostsFilePath}: ${keepReason}`,
+        `Do not delete the retired host's entries from ${hostsFilePath} yet, because ${keepReason}`,
         scope,
       ),
     ];
@@ -97,7 +97,7 @@ function keptEntryActions(finding: Finding, { keepReasons: held, hostsFiles }: R
   const lines = finding.lines.filter((line) => !entries.some((entry) => entry.line === line));
   const sharedLineTitle = `Remove the retired host's name or address from ${hostsFilePath}, ${formatLineNumbers({ lines })}`;
   const details = [
-    "A line is never deleted automatically if it also contains other names, or the address of another host.",
+    "This program does not delete a line that also contains other names, or the address of another host, so edit the line manually.",
   ];
   return [
     ...(kept === undefined
@@ -105,7 +105,7 @@ function keptEntryActions(finding: Finding, { keepReasons: held, hostsFiles }: R
       : [
           newAction(
             "remove-references",
-            `Manually delete the retired host's entries from ${hostsFilePath}: ${kept}`,
+            `Manually delete the retired host's entries from ${hostsFilePath}. ${kept}`,
             scope,
           ),
         ]),

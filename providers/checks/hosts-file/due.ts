@@ -37,23 +37,24 @@ export function hostsDueForCleanup(world: World, change: Change): string[] {
 
 /** Returns why /etc/hosts must not be cleaned now, such as an API that needs the old etcd names until it restarts. */
 export function findCleanupBlocker(world: World, change: Change): string | undefined {
-  if (hasOperation(change, "return")) return "a master is being restored";
+  if (hasOperation(change, "return")) return "a master is being restored, and that must finish first";
   const pendingRestarts = undefinedIfRefused(() => mastersAwaitingRestart(world, change));
   return pendingRestarts?.length === 0
     ? undefined
-    : "the API servers must be restarted first (`openshift-masters:restart` is set to `later`)";
+    : "the API servers may use these names until they restart (set `openshift-masters:restart: now`)";
 }
 
 /** Describes what will still use a retired host's name or address. `cleanupChange` must list the host as leaving. */
 export function findClusterUse(name: string, world: World, change: Change, cleanupChange: Change): string | undefined {
-  if (isTraceUnknown(world, cleanupChange)) return "the cluster could not be queried";
+  if (isTraceUnknown(world, cleanupChange))
+    return "the cluster could not be queried to verify that nothing uses the retired host";
   if (hasMember(name, world, cleanupChange) && !leavesAs(name, change, "etcd"))
-    return "the host still runs an etcd member";
+    return "the retired host still runs an etcd member";
   const matchesHost = addressMatcher(identityOf(name, cleanupChange));
   const isUsed = ifReachable(world.cluster)?.nodes.some(
     (node) =>
       !leavesAs(node.name, change, "node") &&
       [node.name, node.called ?? "", node.address ?? ""].filter(isIdentifyingName).some(matchesHost),
   );
-  return isUsed ? "a Node still uses the host's name or address" : undefined;
+  return isUsed ? "a Node still uses the retired host's name or address" : undefined;
 }

@@ -29,15 +29,16 @@ function cleanupNotes(world: World, change: Change): string[] {
   return [
     ...sentencesByReason(
       Object.entries(held),
-      (names, reason) => `The /etc/hosts entries for ${names} will not be deleted yet: ${reason}`,
+      (names, reason) =>
+        `The /etc/hosts entries for ${names} are not deleted yet, because ${reason}. The next run checks again.`,
     ),
     ...sentencesByReason(
       keepReasons,
-      (hosts, reason) => `A retired host will stay in /etc/hosts on ${hosts}: ${reason}`,
+      (hosts, reason) => `Manually delete the retired host's entries from /etc/hosts on ${hosts}. ${reason}`,
     ),
     ...sentencesByReason(
       unreachableHosts,
-      (hosts) => `Could not check /etc/hosts on ${hosts} for retired hosts. The next run will try again.`,
+      (hosts) => `Could not check whether /etc/hosts on ${hosts} still lists a retired host. The next run tries again.`,
     ),
   ];
 }
@@ -52,7 +53,7 @@ export const checkHostsFiles: PreflightCheck = (world, change) => {
     left: sentencesByReason(
       restoreFailures,
       (hosts, reason) =>
-        `Add ${returningNames} back to /etc/hosts on ${hosts} manually. This run cannot edit the file: ${reason}`,
+        `Add ${returningNames} back to /etc/hosts on ${hosts} manually. The file is not edited automatically, because ${reason}`,
     ),
   };
 };

@@ -16,7 +16,7 @@ import { withCleanupHostsLeaving } from "./due.ts";
 export interface HostsEntryVerdict {
   readonly retiredHost: string;
   readonly entries: readonly HostsEntry[];
-  /** The reason why the entries are kept. Undefined if they may be deleted. */
+  /** Sentences that explain why the entries must be deleted manually. Undefined if this program may delete them. */
   readonly kept?: string;
 }
 
@@ -56,7 +56,7 @@ export function classifyHostsEntries(world: World, change: Change): Record<strin
     const verdicts = [...entriesByHost].flatMap(([retired, entries]): HostsEntryVerdict[] => {
       if (retired === undefined || !readyHosts.has(retired)) return [];
       const keepReason =
-        facts.readOnly ??
+        (facts.readOnly && `The file is not edited automatically, because ${facts.readOnly}.`) ??
         findSshUse({ host, retiredHost: retired }, facts, cleanupChange) ??
         findRemainingReference({ host, retiredHost: retired }, facts, plans, cleanupChange);
       return [{ retiredHost: retired, entries, ...(keepReason !== undefined && { kept: keepReason }) }];
@@ -76,7 +76,7 @@ function findSshUse(
   const bastion = logIn?.bastion ?? change.settings.ssh.bastion;
   const isBastion = bastion !== undefined && bastion !== false && isAddressOf(identityOf(host, change), bastion.host);
   return facts.isThisMachine || isBastion
-    ? "this program needs the entry to connect to the retired host over SSH"
+    ? "Wait until you no longer need SSH access to the retired host, because this program uses the entries to connect."
     : undefined;
 }
 
@@ -92,7 +92,10 @@ function findRemainingReference(
     const removed = plannedRemoval(plans, host, path, namePatterns(retired, change).short)?.lines ?? [];
     return lines.some((line) => !removed.includes(line));
   });
-  return remainingReference && `${remainingReference.path} still uses the retired host's name`;
+  return (
+    remainingReference &&
+    `Before you do, remove that host's name from ${remainingReference.path}, which still needs the entries.`
+  );
 }
 
 /** Returns, for each host, the edit that restores a returning master's /etc/hosts entries, or why that is impossible. */
@@ -101,7 +104,7 @@ export function findRestorations(world: World, change: Change): Record<string, F
   if (Object.keys(hostsRestore).length === 0) return {};
   const ownerOf = entryOwnerFinder(world, change);
   return mapValues(hostsRestore, (facts, host) => {
-    if (!isReachable(facts)) return "the host is unreachable";
+    if (!isReachable(facts)) return "it could not be read over SSH";
     const edit = editOfHostFile(host, facts.file, (originalText) =>
       Object.keys(returningHosts(change)).reduce(
         (text, name) => withRestoredEntries(text, facts.copies, (entry) => ownerOf(entry) === name),

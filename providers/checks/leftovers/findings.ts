@@ -54,7 +54,7 @@ export function leftoverFindings(world: World, change: Change): Finding[] {
       const left = lines.filter((line) => !removedLines.has(line) && !serverLines.has(line));
       const kubeconfig = parsedKubeconfig && { cluster: parsedKubeconfig.cluster, isCurrent: false };
       const caveat = keepsBalancer(leaving, change)
-        ? "If this refers to the load balancer on that host, keep it. Otherwise: "
+        ? "If the line refers to the load balancer, which keeps running on the retired host, keep the line. Otherwise: "
         : "";
       const advice = caveat + adviceFor({ path, leaving, ...adviceContext, ...(kubeconfig && { kubeconfig }) });
       const harmlessField = parsedKubeconfig && ({ isHarmless: true } as const);
@@ -139,9 +139,9 @@ function apiNameFindings({ hosts }: Leftovers, change: Change, patterns: Readonl
         const place = { leaving: host.name, on: hostName, what: `DNS name ${name}`, lines: [] };
         const asks = clientUsingName({ name, leaving: host.name }, hostName, facts, change);
         if (asks === undefined) return [];
-        const dnsAdvice = `This name resolves only to ${leavingIps.join(", ")}. Change it in DNS so that it resolves to the remaining masters.`;
+        const dnsAdvice = `This name resolves only to ${leavingIps.join(", ")} (${host.name}). Change the DNS record so that it points to the remaining masters.`;
         if (others.length === 0) return [{ ...place, asks, outcome: { left: dnsAdvice } }];
-        const left = `Before the retirement, remove ${leavingIps.join(", ")} from this name in DNS, and wait until the change has propagated. Otherwise, clients that try that address first will be delayed.`;
+        const left = `Before the retirement, remove ${leavingIps.join(", ")} (${host.name}) from the DNS records of this name, and wait until the change has propagated. Otherwise, clients that try that address first will be delayed.`;
         return [{ ...place, outcome: { left } }];
       }),
     ),
@@ -174,13 +174,13 @@ function objectFinding(mention: ObjectMention, plans: RemovalSteps): Finding {
       return hasStep(plans, "ServiceEndpoints", (step) => step.do === "await-endpoints")
         ? { fixedBy: "ServiceEndpoints" }
         : {
-            left: `The API server on that host is still running, or its lease has not expired yet. Check with \`oc get ${objectArgs(mention).join(" ")}\`.`,
+            left: `The API server on the retired host is still running, or stopped so recently that its address has not been removed yet. Wait a minute, then check with \`oc get ${objectArgs(mention).join(" ")}\`.`,
           };
     if (key === "leader" || key === "holderIdentity")
       return hasStep(plans, "Controllers", (step) => step.do === "disable-manifest" && step.lease)
         ? { fixedBy: "Controllers" }
         : {
-            left: "This leader lease should expire within a minute, and another host then takes it over. If that does not happen, the component has no active leader. In that case, check the logs of the controllers on the remaining masters.",
+            left: "The retired host still holds this leader lease. Another host should take the lease over within a minute. If none does, the component has no active leader, so check the logs of the controllers on the remaining masters.",
           };
     return { left: objectAdvice(mention) };
   })();

@@ -11,21 +11,21 @@ export function unsearchedPlaces(world: World): string[] {
   const hosts = Object.entries(leftovers.hosts).flatMap(([name, facts]) =>
     isReachable(facts)
       ? [
-          ...(facts.cut === "" ? [] : [`${name}: the search results are incomplete (${facts.cut})`]),
+          ...(facts.cut === "" ? [] : [`some files on ${name}: ${facts.cut}`]),
           ...(facts.unread.length === 0 ? [] : [`${name}: ${truncatedList(facts.unread, 3)}`]),
         ]
       : [`${name}: ${facts.unreachable}`],
   );
   const cluster = isReachable(leftovers.cluster)
-    ? leftovers.cluster.unknown.map((reason) => `the cluster: ${reason}`)
+    ? leftovers.cluster.unknown.map((reason) => `some of the cluster's objects (${reason})`)
     : [`the cluster's objects: ${leftovers.cluster.unreachable}`];
-  return limitList([...hosts, ...cluster], 12, "more");
+  return limitList([...hosts, ...cluster], 12);
 }
 
 const maxSentences = 20;
 
-const limitList = (items: string[], maxItems: number, suffix: string): string[] =>
-  items.length <= maxItems ? items : [...items.slice(0, maxItems), `${items.length - maxItems} ${suffix}`];
+const limitList = (items: string[], maxItems: number): string[] =>
+  items.length <= maxItems ? items : [...items.slice(0, maxItems), pluralize(items.length - maxItems, "more place")];
 
 const mergeByPlace = (findings: readonly Finding[], describe: (outcome: FindingOutcome) => string): Finding[] =>
   [...groupBy(findings, ({ on, what, outcome }) => `${on}\0${what}\0${describe(outcome)}`).values()].map((group) => ({
@@ -49,5 +49,5 @@ export function describeFindings(
     const hostsText = hosts[0] === "the cluster" ? "" : ` on ${truncatedList(hosts, 6)}`;
     return `${placeOf(group[0])}${hostsText}${advice === "" ? "" : `: ${advice}`}`;
   });
-  return limitList(sentences, maxSentences, "more places");
+  return limitList(sentences, maxSentences);
 }

@@ -22,5 +22,9 @@ export const scaleUpAlternative = (name: string): string =>
 export const explanationAsNote = ({ summary, details, fix }: Explanation): string =>
   [summary, details, fix]
     .flatMap((part) => linesOfParagraphs(part))
-    .map((line) => (isVerbatim(line) ? `\`${line.trim()}\`.` : line))
+    .map((line, at, lines) => {
+      if (isVerbatim(line)) return `\`${line.trim()}\`.`;
+      if (!isListItem(line)) return line;
+      return line.slice(2) + (isListItem(lines[at + 1] ?? "") ? ";" : ".");
+    })
     .join(" ");

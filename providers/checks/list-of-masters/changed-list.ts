@@ -55,7 +55,7 @@ export function refuseInvalidReturn(
           }
         : {
             summary: `${name} cannot be restored at a different address.`,
-            details: `${retirementText}, when its address was ${address}. The stack configuration now has ${newAddress ?? "another address"}.`,
+            details: `${retirementText}. Its address was ${address} then, but its entry in \`openshift-masters:masters\` now has ${newAddress ?? "another address"}.`,
             fix: [`Set the address back to ${address}.`, scaleUpAlternative(name)],
           };
     return new Refusal("declared-again", explanation, { about: name });

@@ -154,8 +154,8 @@ export function refuseOutdatedState(
       {
         summary: "The Pulumi state is older than the cluster.",
         details: [
-          `The state still lists ${departedMasters.join(", ")}, which the cluster no longer has, so the stack configuration may be outdated too.`,
-          `The configuration has no entry for ${truncatedList(workingHosts, 10)}. That normally starts a retirement, but here it could be a mistake.`,
+          `The Pulumi state still lists ${departedMasters.join(", ")}, which the cluster no longer has. If the state is an old copy, the stack configuration may be an old copy too.`,
+          `The stack configuration has no entry for ${truncatedList(workingHosts, 10)}. A missing entry normally starts a retirement, but here the entry may be missing by mistake.`,
         ],
         fix: [
           `Put ${workingHosts.length === 1 ? "this entry" : "these entries"} back in \`openshift-masters:${list}\`:`,
@@ -186,7 +186,7 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
   if (successor !== undefined) {
     // The leaving master shares a name, address or machine with an existing master. Another check refuses that.
     if (successor.role === "masters" && wasDeclared && successor.name in previousMasters) return { is: "leaving" };
-    const why = `${name} was retired, and ${successor.sharedText} now belongs to the entry of ${successor.name} in \`openshift-masters:${successor.role}\`. The retirement will not change that host.`;
+    const why = `${name} was retired, and ${successor.sharedText} is now used by the entry of ${successor.name} in \`openshift-masters:${successor.role}\`. No action is needed: the retirement does not affect the host in that entry.`;
     // A changed identity shows that a new master has replaced the old one.
     if (other !== undefined || !isActive || (successor.role === "masters" && !wasDeclared)) return { is: "over", why };
     return {
@@ -197,7 +197,8 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
   if (isTraceUnknown(world, change)) return { is: "leaving" };
   if (other !== undefined && isActive) {
     const finding = `A different master now runs at ${address}: ${other.text}.`;
-    if (!wasDeclared) return { is: "over", why: `${name} was retired. ${finding}` };
+    if (!wasDeclared)
+      return { is: "over", why: `${name} was retired. ${finding} The retirement does not affect the new master.` };
     const { consequence, fix } = replacementRemedy(name, change, other.risks);
     const explanation = {
       summary: `${name} has been replaced since the last run.`,
@@ -212,7 +213,7 @@ function decideDeparture(name: string, { ledger, world, change }: DecisionInput)
     const manualStepText = isInMemberLists(name, world, change)
       ? ` Files on the remaining hosts still list ${name} as an etcd member. Remove it from those files manually.`
       : "";
-    const why = `${name} (${address}) is no longer a master. Its name or address now belongs to the ordinary Node ${escapeControls(otherNode.name)}, which will not be changed.${manualStepText}`;
+    const why = `${name} (${address}) is no longer a master, so this run does not retire it. Its name or address now belongs to the ordinary Node ${escapeControls(otherNode.name)}, which stays as it is.${manualStepText}`;
     return { is: "over", why };
   }
   const references = findMasterReferences(name, world, change);
@@ -287,8 +288,8 @@ export const refuseNameClash = (change: Change): Refusal[] =>
       "name-or-address-reused",
       {
         summary: `${name} is being retired, but its name or address is still configured.`,
-        details: `The entry of ${successor.name} in \`openshift-masters:${successor.role}\` also uses ${successor.sharedText}. Either that entry or the deleted entry of ${name} is wrong.`,
-        fix: "Check both entries, and correct the wrong one.",
+        details: `The entry of ${successor.name} in \`openshift-masters:${successor.role}\` also uses ${successor.sharedText}, so retiring ${name} could affect a host that must stay.`,
+        fix: `If the entry of ${successor.name} in \`openshift-masters:${successor.role}\` is wrong, correct it. If you deleted the old entry of ${name} by mistake, undo that edit.`,
       },
       { about: name },
     );
@@ -315,11 +316,11 @@ const refuseMoved = (name: string, successor: Successor): Refusal =>
       summary: `${name} is still a master, but its entry was moved to another list.`,
       details: `It is now configured in \`openshift-masters:${successor.role}\`${successor.name === name ? "" : `, as ${successor.name}`}. Moving an entry does not change the role of a host.`,
       fix: [
-        `Put the entry of ${name} back in \`openshift-masters:masters\`.`,
-        `To give the host another role, first retire it: delete its entry and run \`${pulumiCli("up")}\`. Then set it up for the new role with openshift-ansible, and add its new entry.`,
+        `Put the entry of ${name} back in \`openshift-masters:masters\`, and remove ${successor.name} from \`openshift-masters:${successor.role}\`.`,
+        `To give the host another role after that, first retire it: delete its entry and run \`${pulumiCli("up")}\`. Then set it up for the new role with openshift-ansible, and add its new entry.`,
         ...(successor.role === "loadBalancers"
           ? [
-              `If haproxy already runs on the host, run \`${pulumiCli("up")}\` with both entries in place, and then delete only the master's entry.`,
+              `There is a shorter way if haproxy already runs on the host. List the host as both a master and a load balancer, and run \`${pulumiCli("up")}\`. Then delete only the master's entry.`,
             ]
           : []),
       ],

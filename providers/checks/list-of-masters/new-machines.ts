@@ -29,7 +29,7 @@ function refuseUnconfirmedId(name: string, address: string, { identity: { machin
           details,
           "Its /etc/machine-id contains no valid id, so you cannot confirm that it is the right machine.",
         ],
-        fix: "Run `systemd-machine-id-setup` on that machine.",
+        fix: `Run \`systemd-machine-id-setup\` on the machine at ${address}, then try again.`,
       },
       { about: name },
     );
@@ -43,7 +43,7 @@ function refuseUnconfirmedId(name: string, address: string, { identity: { machin
         `Once you confirm it, the files and private keys of ${name} are restored onto it from the newest backup archive.`,
       ],
       fix: [
-        `If this is the new ${name}, run \`cat /etc/machine-id\` on its console. If that prints ${machineId}, acknowledge \`${risk}\`.`,
+        `Run \`cat /etc/machine-id\` on the console of the machine that you installed as the new ${name}. If that prints ${machineId}, acknowledge \`${risk}\`.`,
         "See docs/how-to/replace-a-master.md.",
       ],
     },
@@ -79,8 +79,11 @@ export function refuseFreshMachines(world: World, change: Change, before?: HostA
         "return-no-archive",
         {
           summary: `${name} cannot be restored without a usable backup archive.`,
-          details: `The new machine at ${address} needs the master's files from an archive, but none can be used: ${escapeControls(archive.unknown)}`,
-          fix: ["Fix that problem and try again.", scaleUpAlternative(name)],
+          details: [
+            `The new machine at ${address} needs the master's files from a backup archive.`,
+            escapeControls(archive.unknown, true),
+          ],
+          fix: ["Make a usable archive available, then try again.", scaleUpAlternative(name)],
         },
         { about: name },
       );
@@ -134,7 +137,7 @@ export function checkNewMachine(name: string, world: World, change: Change): Par
     withoutDigest.length === 0
       ? []
       : [
-          `No other master knows the digest of ${escapeControls(withoutDigest.join(", "))}, and a tag may point to a different image by now. It is safer to copy the image from another master.`,
+          `The pull command for ${escapeControls(withoutDigest.join(", "))} uses a tag, because no other master knows the digest. A tag may point to a different image by now, so it is safer to copy the image from another master.`,
         ];
   const stillRunning = {
     summary: `The old machine of ${name} may still be running.`,

@@ -33,8 +33,11 @@ export const checkAdoption: PreflightCheck = (world, change, before) => {
         "cluster-query-failed",
         {
           summary: "Could not query the cluster.",
-          details: `The checks need information from the cluster, but a query failed: ${what}`,
-          fix: "Fix the cause and try again.",
+          details: [
+            "The safety checks need data from the cluster's API, but could not get it:",
+            `- ${escapeAsOneLine(what)}`,
+          ],
+          fix: "Check that `oc` works for root on the remaining masters, then try again.",
         },
         { about: what },
       ),
@@ -66,7 +69,7 @@ function* refuseIncompleteMaster(name: string, { cluster, balancers }: World, ch
           summary: `${name} has no Node object in the cluster.`,
           details:
             "A master that you add to `openshift-masters:masters` must already be a working part of the cluster.",
-          fix: `Register ${name} as a Node first.`,
+          fix: `Finish installing ${name} as a master, and check that \`oc get nodes\` lists it. Then try again.`,
         },
         {
           about: name,
@@ -103,7 +106,7 @@ function* refuseIncompleteMaster(name: string, { cluster, balancers }: World, ch
 function missingFlannelNotes(name: string, { hosts }: World, change: Change): string[] {
   const hasFlannel = (master: string): boolean => ifReachable(hosts[master])?.flanneld?.active === true;
   return isReachable(hosts[name]) && !hasFlannel(name) && stayingMasters(change).some(hasFlannel)
-    ? [`Set up flanneld on ${name}. It is running on other masters, but not on this one.`]
+    ? [`Set up flanneld on ${name} manually. flanneld is running on other masters, but not on ${name}.`]
     : [];
 }
 
@@ -126,10 +129,11 @@ function* wrongCountNotes(name: string, world: World, change: Change): Generator
   const urlCount = undefinedIfRefused(() => clientUrls(config.text))?.length;
   const expectedCount = stayingMasters(change).length;
   const memberCount = Object.keys(stayingEtcdHosts(change)).length;
+  const advice = "If this plan does not edit that file, correct it manually.";
   if (masterCount !== undefined && masterCount !== expectedCount)
-    yield `masterCount is ${masterCount} in master-config.yaml on ${name}, but the stack configuration has ${pluralize(expectedCount, "master")}.`;
+    yield `masterCount is ${masterCount} in master-config.yaml on ${name}, but the stack configuration has ${pluralize(expectedCount, "master")}. ${advice}`;
   if (urlCount !== undefined && urlCount !== memberCount)
-    yield `etcdClientInfo.urls has ${pluralize(urlCount, "URL")} in master-config.yaml on ${name}, but the stack configuration has ${pluralize(memberCount, hasSeparateEtcd(stayingHosts(change)) ? "etcd host" : "master")}.`;
+    yield `etcdClientInfo.urls has ${pluralize(urlCount, "URL")} in master-config.yaml on ${name}, but the stack configuration has ${pluralize(memberCount, hasSeparateEtcd(stayingHosts(change)) ? "etcd host" : "master")}. ${advice}`;
 }
 
 export const checkNodeNames: PreflightCheck = (_world, change, before = {}) => {

@@ -27,9 +27,9 @@ export function checkAgainstPeers(
   const peers = mapValues(stayingAs(change, "master"), (_address, peer) => ifKnown(profiles[peer]));
   if (ownProfile === undefined || Object.keys(peers).length === 0) {
     const reasons = Object.entries(profiles).flatMap(([host, profile]) =>
-      "unknown" in profile ? `${host}: ${escapeControls(profile.unknown)}` : [],
+      "unknown" in profile ? `${host}: ${escapeAsOneLine(profile.unknown)}` : [],
     );
-    const summary = `Could not compare ${name} with the other masters.`;
+    const summary = `Could not compare the keys and certificates of ${name} with those of the other masters.`;
     if (!willStartApi) return { notes: [explanationAsNote({ summary, details: reasons })] };
     // Other checks report that the master's configuration is missing, and why it cannot be restored.
     if (facts.files.masterConfig === undefined && ifKnown(world.returnFacts?.credentials[name]) === undefined)
@@ -37,7 +37,7 @@ export function checkAgainstPeers(
     const explanation = {
       summary,
       details: [
-        "Before a master is restored, its keys and certificates must be checked against those of the other masters.",
+        "A master is only restored after this comparison, because outdated keys could break the other masters too. The files could not be read on:",
         ...reasons.map((reason) => `- ${reason}`),
       ],
       fix: "Fix the cause and try again.",
@@ -53,9 +53,13 @@ export function checkAgainstPeers(
         summary: `${name} cannot be restored, because it differs from the other masters.`,
         details: [
           `${formatDifference(difference)}.`,
-          ...(isFromArchive ? ["Its newest backup archive was made before this changed on the other masters."] : []),
+          ...(isFromArchive
+            ? [
+                `${name} would get its files from its newest backup archive, which is older than this change on the other masters.`,
+              ]
+            : []),
         ],
-        fix: isFromArchive ? scaleUpAdvice(name) : `On ${name}, ${formatDifferenceFix(difference)}.`,
+        fix: isFromArchive ? scaleUpAdvice(name) : `To fix this, ${formatDifferenceFix(difference)}.`,
       };
       return new Refusal("return-keys-differ", explanation, { about: `${name} ${difference.item}` });
     }),
@@ -74,6 +78,6 @@ function expiredKubeletAdvice(name: string, { certificates }: MasterProfile, now
   const [servingCert] = certificates[kubeletCertificatePaths.server] ?? [];
   if (servingCert === undefined || servingCert.expires > now) return [];
   return [
-    `After the run, approve the certificate signing request of ${name} (see \`oc get csr\`). Its kubelet serving certificate has expired, so logs, exec and metrics fail for its pods until you do.`,
+    `After the run, approve the certificate signing request of ${name} (see \`oc get csr\`). Its kubelet serving certificate has expired, so logs, exec and metrics fail for its pods until you approve the request.`,
   ];
 }

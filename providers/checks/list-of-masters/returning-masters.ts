@@ -40,8 +40,8 @@ export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
         "return-unreachable",
         {
           summary: `${name} cannot be restored, because it is unreachable.`,
-          details: [context, `Could not connect to it: ${facts?.unreachable ?? "the host was not checked"}`],
-          fix: `Make the host reachable over SSH, or delete the entry of ${name} from \`openshift-masters:masters\`.`,
+          details: [context, facts?.unreachable ?? "The host was not checked."],
+          fix: `Make ${name} reachable over SSH. If you do not want to restore it, delete the entry of ${name} from \`openshift-masters:masters\` instead.`,
         },
         { about: name },
       );
@@ -56,7 +56,7 @@ export function refuseWrongReturnHost(world: World, change: Change): Refusal[] {
         details: [
           context,
           `The machine at ${address} is not the expected one: ${other}.`,
-          "It is not freshly installed either, so a backup cannot be restored onto it.",
+          "A backup cannot be restored onto that machine either, because it is not freshly installed.",
         ],
         fix: scaleUpAdvice(name),
       },
@@ -125,14 +125,17 @@ function* refuseUnusableHost(host: HostAndPeer, world: World, change: Change): G
     yield refusal("file-unreadable", reason, {
       summary: `${name} cannot be restored, because one of its files cannot be read.`,
       details: reason,
-      fix: `Repair that file on ${name}.`,
+      fix: `On ${name}, make sure that this path is a readable file of at most 4 MiB.`,
     });
   const credentials = world.returnFacts?.credentials[name];
   if (credentials !== undefined && "unknown" in credentials)
     yield refusal("return-no-credentials", "credentials", {
       summary: `${name} cannot be restored, because its credentials are unavailable.`,
-      details: `Its credentials could not be checked, or could not be restored from a backup: ${escapeControls(credentials.unknown)}`,
-      fix: ["Fix that problem and try again.", scaleUpAlternative(name)],
+      details: escapeControls(credentials.unknown, true),
+      fix: [
+        `Make sure that the credential files are on ${name} or in its backup archive, and can be read. Then try again.`,
+        scaleUpAlternative(name),
+      ],
     });
   if (returningHosts(change)[name]?.wasOut !== true) return;
   const etcdHostFacts = ifReachable(world.hosts[stayingEtcd(world, change)?.host ?? ""]);
@@ -163,9 +166,9 @@ function* refuseUnusableHost(host: HostAndPeer, world: World, change: Change): G
       pendingArchive(name, world) === undefined
         ? {
             summary,
-            details: `A static pod manifest in ${masterPaths.disabled} ${imageText}`,
+            details: `A static pod manifest in ${masterPaths.disabled} on ${name} ${imageText}`,
             fix: [
-              `Copy the corresponding manifest from ${peer} to that directory on ${name}.`,
+              `Replace that manifest on ${name} with the manifest of the same name from ${peer}.`,
               scaleUpAlternative(name),
             ],
           }
@@ -190,7 +193,7 @@ function refuseBusyPorts({ name, facts, hasEtcd }: HostAndPeer): Refusal[] {
       const explanation = {
         summary: `${name} cannot be restored, because port ${port} is in use.`,
         details: `Another process on ${name} listens on this port, which the static pod in ${manifest} needs.`,
-        fix: `Stop that process, or delete the entry of ${name} from \`openshift-masters:masters\`.`,
+        fix: `Stop that process. If you do not want to restore ${name}, delete the entry of ${name} from \`openshift-masters:masters\` instead.`,
       };
       return new Refusal("return-occupied", explanation, { about: `${name} ${port}` });
     });
@@ -216,8 +219,8 @@ function* notesOnHost({ name, peer, peerFacts }: HostAndPeer, world: World, chan
   if (changedSettings.length > 0)
     yield `These settings in master-config.yaml differ between ${name} and ${peer}: ${escapeControls(changedSettings.join(", "))}. If they were changed while ${name} was retired, update them on ${name} first.`;
   if (marks === undefined)
-    yield `No Node labels were saved for ${name}, so its Node will only get the labels that its kubelet sets.`;
+    yield `No Node labels were saved for ${name}, so its Node will only get the labels that its kubelet sets. Add any other labels after the run.`;
   for (const [balancer, { kind }] of Object.entries(change.settings.loadBalancers))
     if (kind === "command")
-      yield `${name} will be added to the load balancer ${balancer} before its API server runs. Until then, the load balancer's health check must keep traffic away from it. See docs/how-to/restore-a-master.md.`;
+      yield `Make sure that the load balancer ${balancer} has a health check. ${name} is added to it before its API server runs, and must get no traffic until then. See docs/how-to/restore-a-master.md.`;
 }

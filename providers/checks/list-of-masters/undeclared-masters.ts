@@ -33,8 +33,11 @@ export const checkUndeclaredMasters: PreflightCheck = (world, change, before) =>
     .filter((verdict) => verdict.outcome === "leaves" && !isPlanned(verdict))
     .map(({ host, text }) => {
       const explanation = {
-        summary: `The state of ${escapeControls(host.name)} changed while the plan was being made.`,
-        details: [text, "This was not the case a moment ago, so the plan does not include its retirement."],
+        summary: "The cluster changed while the plan was being made.",
+        details: [
+          text,
+          `A check a moment earlier did not find this, so the plan does not include the retirement of ${escapeControls(host.name)}.`,
+        ],
         fix: "Run the same command again.",
       };
       return new Refusal("retirement-unplanned", explanation, { about: host.name });
@@ -101,25 +104,29 @@ function checkUnknownMasters(world: World, change: Change, before: HostAddresses
 }
 
 const unknownMasterNote = (host: UndeclaredHost): string =>
-  `${escapeControls(host.name === "" ? firstAddressOf(host) : `${host.name} (${firstAddressOf(host)})`)} is a master, but neither the stack configuration nor the Pulumi state lists it. It appears in ${describeSightings(host.sightings)}. ` +
-  `If a run with a different Pulumi state began to retire it, run \`${pulumiCli("destroy")}\`, which only clears this state and changes no host. Then run \`${pulumiCli("up")}\` to adopt the cluster and finish the retirement. See docs/how-to/recover-from-an-interrupted-run.md#the-state-is-old`;
+  `${escapeControls(host.name === "" ? firstAddressOf(host) : `${host.name} (${firstAddressOf(host)})`)} is a master, but neither the stack configuration nor the Pulumi state lists it. To keep it, add it to \`openshift-masters:masters\`. ` +
+  `If its retirement was started with another copy of the Pulumi state, run \`${pulumiCli("destroy")}\` instead, which only clears this stack's state and changes no host. Then run \`${pulumiCli("up")}\` to finish the retirement. ` +
+  `The master appears in ${describeSightings(host.sightings)}. See docs/how-to/recover-from-an-interrupted-run.md#the-state-is-old`;
 
 function explainActiveAgain({ sightings }: UndeclaredHost, name: string, address: string): Explanation {
-  const places = describeSightings(sightings.filter(({ place }) => place === "member" || place === "node"));
+  const places = sightings.filter(({ place }) => place === "member" || place === "node");
   return {
     summary: `${name} was retired, but it is a master of the cluster again.`,
-    details: `${name} (${address}) appears in ${places}, but it is not in the stack configuration.`,
+    details: [
+      `${name} (${address}) is not in the stack configuration, but it appears in:`,
+      ...sightingListItems(places),
+    ],
     fix: addMasterEntryAdvice(name, address),
   };
 }
 
 function reappearanceNote(undeclared: UndeclaredHost, name: string, address: string): string {
-  const finding = `${name} (${address}) was retired, but appears again in ${describeSightings(undeclared.sightings)}. This run will not change that.`;
+  const finding = `${name} (${address}) was retired, but appears again in ${describeSightings(undeclared.sightings)}.`;
   if (!isActiveInCluster(undeclared))
-    return `${finding} Remove these references manually or, if it is a master again, add it to \`openshift-masters:masters\`.`;
+    return `${finding} If it is a master again, add it to \`openshift-masters:masters\`. Otherwise, remove these references manually.`;
   return (
-    `${finding} If you reinstalled it as a master, add it to \`openshift-masters:masters\`. If the old machine was powered on, its API server is running with its old configuration. ` +
-    `To stop it, move apiserver.yaml, controller.yaml and etcd.yaml out of ${masterPaths.pods} on that host, wait until their ports are closed, and run \`systemctl disable --now\` for ` +
-    `${nodeServiceUnits.join(" or ")}. Then run \`oc delete node ${name}\`. See docs/how-to/finish-a-retirement.md#start-a-retired-host`
+    `${finding} If you reinstalled it as a master, add it to \`openshift-masters:masters\`. If instead the old machine was powered on again, stop it manually, because its API server is running with an outdated configuration. ` +
+    `On ${name}, move apiserver.yaml, controller.yaml and etcd.yaml out of ${masterPaths.pods}, and wait until the ports of these pods are closed. Next, run \`systemctl disable --now\` for ` +
+    `${nodeServiceUnits.join(" or ")}. Finally, run \`oc delete node ${name}\`. See docs/how-to/finish-a-retirement.md#start-a-retired-host`
   );
 }

@@ -152,9 +152,11 @@ export function formatDifference(difference: MasterDifference): string {
   return `${masters.join(", ")} ${verb} from ${peers.join(", ")} in ${itemInfo.title} (${truncatedList(details, 3)})${harmText}`;
 }
 
-export function formatDifferenceFix({ item, peers: [peer = ""], files }: MasterDifference): string {
-  if (item === "image") return `pull the same image as on ${peer}, using its digest`;
-  if (item === "node-package") return `install the same package version as on ${peer}`;
-  if (files.length === 0) return `remove that setting from master-config.yaml, because ${peer} does not have it`;
-  return `copy ${files.join(", ")} from ${peer}, and check that master-config.yaml refers to the same files`;
+export function formatDifferenceFix({ item, masters, peers: [peer = ""], files }: MasterDifference): string {
+  const hosts = masters.join(", ");
+  if (item === "image") return `look up the image's digest on ${peer}, and pull the image by that digest on ${hosts}`;
+  if (item === "node-package") return `on ${hosts}, install the same package version as on ${peer}`;
+  if (files.length === 0)
+    return `remove the setting for ${comparedItems[item].title} from master-config.yaml on ${hosts}, because ${peer} has no such setting`;
+  return `copy ${files.join(", ")} from ${peer} to ${hosts}, and check that master-config.yaml there refers to the copied ${files.length === 1 ? "file" : "files"}`;
 }

@@ -57,7 +57,7 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUpSt
         "balancer-forgotten",
         {
           summary: `The load balancer ${name} was deleted from the stack configuration.`,
-          details: `This run would not update it, so its pools would still contain ${masters.join(", ")} after the retirement.`,
+          details: `This run would not update the load balancer, so its pools would still contain ${masters.join(", ")} after the retirement.`,
           fix: [
             `Put the entry of ${name} back in \`openshift-masters:loadBalancers\`.`,
             `If no client uses this load balancer any more, acknowledge \`${forgottenBalancerRisk(name)}\` instead.`,
@@ -87,7 +87,7 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUpSt
     left: Object.keys(returningHosts(change)).flatMap((master) =>
       forgottenBalancers.map(
         (name) =>
-          `If the load balancer ${name} is still in use, add ${master} to its pools manually. ${name} is no longer in the stack configuration.`,
+          `If the load balancer ${name} is still in use, add ${master} to its pools manually. This run does not update ${name}, because it is no longer in the stack configuration.`,
       ),
     ),
   };
@@ -131,7 +131,7 @@ function compareIdentity(
   const wasRiskUsed = acknowledge.includes(risk);
   const requiredRisk = wasRiskUsed ? `${risk}:${currentId.slice(0, 8)}` : risk;
   const acknowledgeHint = wasRiskUsed
-    ? `acknowledge \`${requiredRisk}\`. The existing \`${risk}\` only covered the previous replacement.`
+    ? `acknowledge \`${requiredRisk}\`. The \`${risk}\` that is already in the list was used for an earlier replacement, and does not apply again.`
     : `acknowledge \`${requiredRisk}\`. You can remove the acknowledgement after the next successful run.`;
   const { summary, details, ifUnexpected, ifExpected } =
     idKind === "machine"
@@ -166,7 +166,8 @@ export function replacementRemedy(
   const upAdvice = `Then ${risks === "" ? "" : `add ${risks} to \`openshift-masters:acknowledge\` and `}run \`${pulumiCli("up")}\`, so that the replacement is recorded.`;
   if (!retiringHosts(change).includes(name))
     return {
-      consequence: "You asked to remove the old etcd member, so its replacement is not removed automatically.",
+      consequence:
+        "`etcd: false` was meant for the old etcd member, so this program does not remove the new member until you confirm the replacement.",
       fix: [
         `Remove \`etcd: false\` from the entry of ${name}. ${upAdvice}`,
         "To remove the new member too, set `etcd: false` again afterwards.",
@@ -176,7 +177,7 @@ export function replacementRemedy(
     ? ["master", "masters"]
     : ["etcd host", "etcd.hosts"];
   return {
-    consequence: `You asked to retire the old ${role}, so its replacement is not retired automatically.`,
+    consequence: `The entry was deleted to retire the old ${role}, so this program does not retire the new ${role} until you confirm the replacement.`,
     fix: [
       `Put the entry of ${name} back in \`openshift-masters:${settingName}\`:`,
       hostEntryYaml(name, leavingHosts(change)[name]?.address ?? ""),

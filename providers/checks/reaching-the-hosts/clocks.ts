@@ -16,9 +16,9 @@ export const maxClockSkewSeconds = 60;
 /** Refuses a wrong clock if a host leaves, and otherwise adds a note. Skew within the measuring error is ignored. */
 export const checkClocks: PreflightCheck = (world, change) => {
   const skewedClocks = findWrongClocks(world, change);
-  if (noHostLeaves(change)) return { notes: skewedClocks.map(({ text }) => text) };
+  const fix = "Synchronize the clocks with chronyd or ntpd.";
+  if (noHostLeaves(change)) return { notes: skewedClocks.map(({ text }) => `${text} ${fix}`) };
   const details = "Certificates, leases and the order of backups all depend on correct clocks.";
-  const fix = "Synchronize the clocks with chronyd or ntpd first.";
   return {
     refusals: skewedClocks.map(
       ({ name, text }) => new Refusal("clock-wrong", { summary: text, details, fix }, { about: name }),

@@ -38,7 +38,7 @@ export const checkStayingHosts: PreflightCheck = (world, change, before) => ({
         summary: `The API server on ${name} is not ready.`,
         details: [
           "The API server must be ready on every remaining master.",
-          `The readiness check failed: ${describeReadiness(facts)}`,
+          `The readiness check failed at ${describeReadiness(facts)}`,
         ],
         fix: `Repair the API server on ${name} first.`,
       },
@@ -58,7 +58,7 @@ function* refuseBrokenHost(name: string, world: World, change: Change, before?: 
         summary: `${name} is unreachable.`,
         details: [
           `Every remaining ${isMaster ? "master" : "etcd host"} must be reachable over SSH.`,
-          `Could not connect to it: ${facts?.unreachable ?? "the host was not checked"}`,
+          facts?.unreachable ?? "The host was not checked.",
         ],
         fix: [`Make ${name} reachable and try again.`, retireInsteadAdvice(world, change, before), text],
       },
@@ -71,9 +71,9 @@ function* refuseBrokenHost(name: string, world: World, change: Change, before?: 
     yield new Refusal(
       "file-unreadable",
       {
-        summary: `A file on ${name} cannot be read, so it cannot be edited.`,
+        summary: `A configuration file on ${name} cannot be read, so it cannot be edited.`,
         details: reason,
-        fix: `Repair that file on ${name}.`,
+        fix: `On ${name}, make sure that this path is a readable file of at most 4 MiB.`,
       },
       { about: `${name} ${reason}` },
     );
@@ -83,7 +83,7 @@ function* refuseBrokenHost(name: string, world: World, change: Change, before?: 
       {
         summary: `${name} has no master-config.yaml.`,
         details: `${masterPaths.masterConfig} does not exist on the host.`,
-        fix: `Check that ${name} is an OpenShift 3.11 master.`,
+        fix: `If ${name} is an OpenShift 3.11 master, restore that file from a backup. Otherwise, correct the entry of ${name} in \`openshift-masters:masters\`.`,
       },
       { about: name },
     );
@@ -119,20 +119,20 @@ export const checkLeavingHosts: PreflightCheck = (world, change, before) => {
     if (isStillInCluster(name, world, change, before)) {
       const explanation = {
         summary: `${name} is being retired, but it is unreachable.`,
-        details: `Could not connect to it: ${reason}`,
+        details: reason,
         fix: [
           `Make ${name} reachable and try again.`,
-          `If the machine is permanently down, acknowledge \`host-gone:${name}\`. The retirement then skips the backup of ${name} and the steps that run on it, and does everything else.`,
+          `If the machine is permanently down, acknowledge \`host-gone:${name}\` instead. The retirement then continues without a backup of ${name}, and skips the steps that run on that host.`,
         ],
       };
       refusals.push(new Refusal("leaving-unreachable", explanation, { about: name, risks: [`host-gone:${name}`] }));
     } else if (name in (before ?? {}))
       notes.push(
-        `${name} was already retired after the Pulumi state was last saved, and nothing in the cluster refers to it any more. It is unreachable: ${reason}`,
+        `${name} is unreachable, but no action is needed. It was already retired after the Pulumi state was last saved, and nothing in the cluster refers to it any more. ${reason}`,
       );
     else if (!leavesAs(name, change, "master"))
       notes.push(
-        `${name} is no longer an etcd member. If etcd is still enabled on that host, run \`systemctl disable --now ${etcdUnit}\` there. This run cannot check, because the host is unreachable: ${reason}`,
+        `${name} is no longer an etcd member. If etcd is still enabled on that host, run \`systemctl disable --now ${etcdUnit}\` there. This run cannot check, because the host is unreachable. ${reason}`,
       );
   }
   return {
@@ -156,7 +156,10 @@ function refuseGoneButRunning(name: string, world: World, change: Change): Refus
       {
         summary: `${name} is acknowledged as gone, but it is still running.`,
         details: `The host is unreachable over SSH, and \`host-gone:${name}\` is acknowledged. However, its Node is Ready, and its API server is still an endpoint of the kubernetes service.`,
-        fix: [`Repair SSH access to ${name}, or power the machine off.`, balancerWarning(name, change)],
+        fix: [
+          `Either repair SSH access to ${name}, or power the machine off and wait a minute. Then try again.`,
+          balancerWarning(name, change),
+        ],
       },
       { about: name },
     ),
@@ -188,7 +191,7 @@ export function refuseAllUnreachable(world: World, change: Change): Refusal | un
     ? undefined
     : new Refusal("no-host-reachable", {
         summary: `None of the ${hosts.length} remaining hosts is reachable.`,
-        details: `Every connection failed for the same reason: ${escapeControls(cause)}`,
+        details: ["Every connection failed for the same reason.", escapeControls(cause, true)],
         fix: "Check the network connection and the settings in `openshift-masters:ssh`.",
       });
 }

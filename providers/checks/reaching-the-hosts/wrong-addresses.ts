@@ -45,8 +45,8 @@ export function refuseMixedUpAddresses({ hosts, cluster }: World, change: Change
       "addresses-mixed-up",
       {
         summary: `The address of ${name} leads to a different host.`,
-        details: `The host at ${sshAddress} reports the host name of ${escapeControls(otherHost)}, so the addresses of the two hosts seem to be mixed up.`,
-        fix: "Correct `address` or `sshAddress` in the stack configuration.",
+        details: `The host at ${sshAddress} reports that it is ${escapeControls(otherHost)}, so the addresses of the two hosts seem to be mixed up.`,
+        fix: `Correct \`address\` or \`sshAddress\` in the entry of ${name} in the stack configuration.`,
       },
       { about: name },
     );
@@ -85,8 +85,8 @@ export function refuseWrongAddresses({ cluster }: World, change: Change, before:
       "node-name-unknown",
       {
         summary: `${name} cannot be retired yet, because its Node name is not recorded.`,
-        details: `The cluster has no Node called ${name}. Its address, ${address}, belongs to Node ${escapeControls(node.name)}.`,
-        fix: `Put the entry of ${name} back and run \`${pulumiCli("up")}\`, which records the Node name. Then delete the entry again.`,
+        details: `The cluster has no Node called ${name}. The host's address, ${address}, belongs to Node ${escapeControls(node.name)}, but no earlier run has confirmed that this Node is the same host.`,
+        fix: `Put the entry of ${name} back in the stack configuration and run \`${pulumiCli("up")}\`, which records the Node name. Then delete the entry again.`,
       },
       { about: name },
     );

@@ -38,6 +38,7 @@ export async function probeDestroyableFiles(
     throw new ExplainedError({
       summary: `Could not list the credentials on ${host.name}.`,
       details: "The output of the listing command was truncated.",
+      fix: `Run \`${pulumiCli("up")}\` again.`,
     });
   return files;
 }

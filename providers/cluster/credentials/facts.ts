@@ -125,7 +125,7 @@ const reviewReasons: ReadonlyMap<string, string> = new Map([
   ["link", "its path goes through a symbolic link"],
   ["hardlink", "it has another hard link, which may be another user's file"],
   ["mixed", "it also has entries for another cluster"],
-  ["other", "its entries are for another cluster, or use an earlier CA"],
+  ["other", "its entries are for another cluster, or for a CA that this cluster no longer uses"],
   ["unsure", "it has an entry that may be for another cluster"],
   ["none", "its cluster entries could not be read"],
 ]);

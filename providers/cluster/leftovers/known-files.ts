@@ -28,10 +28,12 @@ interface KnownFile {
 }
 
 const restartMasterAdvice = (commands: string): string =>
-  `Then run ${commands}. Do this on one master at a time, and wait until it is ready before you continue.`;
+  `Then run ${commands}. Do this on one master at a time, and wait until that master is ready before you continue.`;
 const restartBothAdvice = restartMasterAdvice("`master-restart api` and `master-restart controllers`");
 
-const noProxyAdvice = "This is probably a NO_PROXY list, where an extra name does no harm. Remove the name from it.";
+const editLineAdvice = "Edit the line so that it no longer refers to the retired host.";
+const noProxyAdvice =
+  "The line is probably a NO_PROXY list, where an extra name does no harm. You can remove the retired host's name from the list.";
 
 /** Explains how to change a kubeconfig's server. The command sets KUBECONFIG, as 3.11 names the flag differently. */
 function kubeconfigAdvice({ path, api, kubeconfig }: AdviceContext, ...reloadAdvice: readonly string[]): string {
@@ -41,8 +43,8 @@ function kubeconfigAdvice({ path, api, kubeconfig }: AdviceContext, ...reloadAdv
     `run \`${sh`KUBECONFIG=${path} oc config set-cluster ${cluster} --server=${api.url}`}\`${api.placeholderHelp}.`;
   const editAdvice =
     kubeconfig === undefined
-      ? `Could not determine the cluster of this kubeconfig's current context. On that host, find the cluster's name with \`${sh`KUBECONFIG=${path} oc config view --minify`}\`, then ${setAdvice("<cluster name>")}`
-      : `On that host, ${setAdvice(kubeconfig.cluster)}`;
+      ? `The kubeconfig could not be parsed. On the host that has the file, find the name of the current cluster with \`${sh`KUBECONFIG=${path} oc config view --minify`}\`. Then ${setAdvice("<cluster name>")}`
+      : `On the host that has the file, ${setAdvice(kubeconfig.cluster)}`;
   return [editAdvice, ...reloadAdvice].join(" ");
 }
 
@@ -51,18 +53,18 @@ const knownFiles: readonly KnownFile[] = [
   {
     globs: ["/etc/origin/master/master-config.yaml", "/etc/origin/master/*.env"],
     advice: ({ api }) =>
-      `Edit the line manually, because only etcdClientInfo.urls, masterCount and NO_PROXY are updated automatically. If it is a public URL, change it to ${api.url}${api.placeholderHelp}. ${restartBothAdvice}`,
+      `${editLineAdvice} If the line has a public URL, change that URL to ${api.url}${api.placeholderHelp}. ${restartBothAdvice} In this file, only etcdClientInfo.urls, masterCount and NO_PROXY are updated automatically.`,
   },
   {
     globs: ["/etc/origin/master/*.yaml"],
-    advice: () => `Edit the line manually. ${restartMasterAdvice("`master-restart api`")}`,
+    advice: () => `${editLineAdvice} ${restartMasterAdvice("`master-restart api`")}`,
   },
   {
     globs: ["/etc/origin/node/*.kubeconfig"],
     advice: (facts) =>
       kubeconfigAdvice(
         facts,
-        `Then run \`systemctl restart ${facts.unit}\`. An openshift-sdn pod on that host uses the old address until you delete the pod.`,
+        `Then run \`systemctl restart ${facts.unit}\`. If an openshift-sdn pod runs there, delete the pod too, because it keeps using the old address.`,
       ),
   },
   {
@@ -76,7 +78,7 @@ const knownFiles: readonly KnownFile[] = [
   {
     globs: ["/etc/origin/node/pods/*.yaml"],
     advice: () =>
-      "Edit the manifest manually. The node service restarts the pod as soon as you save the file, so edit one master at a time, and wait until it is ready before you continue.",
+      `${editLineAdvice} The node service restarts the pod as soon as you save the file. Edit one master at a time, and wait until that master is ready before you continue.`,
   },
   {
     globs: ["/etc/origin/node/*dnsmasq*", "/etc/dnsmasq.d/*"],
@@ -86,12 +88,12 @@ const knownFiles: readonly KnownFile[] = [
   {
     globs: ["/etc/origin/node/*.yaml"],
     advice: ({ unit }) =>
-      `If the file is node-config.yaml, run \`oc edit configmap <node group> -n openshift-node\`, because the file is regenerated from that ConfigMap. For any other file, edit the line manually and run \`systemctl restart ${unit}\`.`,
+      `If the file is node-config.yaml, remove the retired host with \`oc edit configmap <node group> -n openshift-node\`, because the file is regenerated from that ConfigMap. In any other file, remove the retired host from the line, and run \`systemctl restart ${unit}\`.`,
   },
   {
     globs: ["/etc/sysconfig/flanneld"],
     advice: () =>
-      "Edit the line manually, because only FLANNEL_ETCD and FLANNEL_ETCD_ENDPOINTS are updated automatically. Then run `systemctl --job-mode=ignore-dependencies restart flanneld`. A plain restart would also restart docker and every container.",
+      `${editLineAdvice} Then run \`systemctl --job-mode=ignore-dependencies restart flanneld\`. A plain restart would also restart docker and every container. In this file, only FLANNEL_ETCD and FLANNEL_ETCD_ENDPOINTS are updated automatically.`,
   },
   {
     globs: ["/etc/sysconfig/docker", "/etc/sysconfig/docker-*"],
@@ -100,54 +102,56 @@ const knownFiles: readonly KnownFile[] = [
   },
   {
     globs: ["/etc/sysconfig/atomic-openshift*", "/etc/sysconfig/origin*"],
-    advice: () => "Edit the line manually. The change takes effect when the service that uses this file next starts.",
+    advice: () => `${editLineAdvice} The change takes effect when the service that uses this file next starts.`,
   },
   {
     globs: [masterPaths.etcdConf],
     advice: () =>
-      "Edit the line manually, because only ETCD_INITIAL_CLUSTER is updated automatically. You do not need to restart etcd. It reads the file when it next starts.",
+      `${editLineAdvice} You do not need to restart etcd. In this file, only ETCD_INITIAL_CLUSTER is updated automatically.`,
   },
   {
     globs: ["/etc/cni/net.d/*"],
     advice: () =>
-      "If you use Calico, it generates this file from a ConfigMap. Run `oc edit configmap calico-config -n kube-system`, then delete the calico-node pod on that node. Without Calico, edit the file manually.",
+      "If you use Calico, remove the retired host with `oc edit configmap calico-config -n kube-system`, because Calico generates this file from that ConfigMap. Then delete the calico-node pod on the node that has the file. Without Calico, edit the file manually.",
   },
   {
     globs: ["/etc/calico/*"],
-    advice: () => "Remove the host's URL from etcdEndpoints manually. calicoctl reads this file every time it runs.",
+    advice: () =>
+      "Remove the retired host's URL from etcdEndpoints manually. No restart is needed, because calicoctl reads this file every time it runs.",
   },
   {
     globs: ["/etc/hosts"],
-    advice: () => "Delete the line. If the line also lists other hosts, remove only this host's name.",
+    advice: () => "Delete the line. If the line also lists other hosts, remove only the retired host's name.",
   },
   {
     globs: ["/etc/fstab", "/etc/auto.*"],
-    advice: () => "Move the data to another server, update the line, and mount the file system again.",
+    advice: () =>
+      "The line mounts a file system from the retired host. Move the data to another server, update the line, and mount the file system again.",
   },
   {
     globs: ["/etc/resolv.conf"],
     advice: ({ leaving }) =>
-      `Remove ${leaving} from the name servers in the source of this file (DHCP, or \`nmcli connection modify <connection> ipv4.dns …\`). Until then, every DNS lookup first waits for that host.`,
+      `Remove ${leaving} from the name servers. This file is generated, so change the DHCP server's settings, or run \`nmcli connection modify <connection> ipv4.dns …\`. Until then, every DNS lookup first waits for ${leaving}.`,
   },
   {
     globs: ["/etc/haproxy/*.cfg", "/etc/haproxy/conf.d/*"],
     advice: () =>
-      "Edit the file manually, because only server lines in the files that the running haproxy uses are removed automatically. Check the result with `haproxy -c -f <file>`, then reload haproxy.",
+      `${editLineAdvice} Check the result with \`haproxy -c -f <file>\`, then reload haproxy. This program only removes server lines, and only from the files that the running haproxy uses.`,
   },
   {
     globs: ["/etc/keepalived/*"],
     advice: () =>
-      "On every keepalived peer, remove the host from unicast_peer (or from the virtual_server) manually. Then run `systemctl reload keepalived`.",
+      "On every keepalived peer, remove the retired host from unicast_peer (or from the virtual_server) manually. Then run `systemctl reload keepalived`.",
   },
   {
     globs: ["/etc/ansible/hosts"],
     advice: () =>
-      "Remove the host from this file too, or delete the file if nobody uses it. It is not the inventory in `openshift-masters:inventory`, so it is not edited automatically. A playbook run with this file would reinstall the host.",
+      "Remove the retired host from this file, or delete the file if nobody uses it. A playbook run with this file would reinstall that host. This program only edits the inventory that is set in `openshift-masters:inventory`.",
   },
   {
     globs: ["/etc/systemd/system/*.service.d/*"],
     advice: () =>
-      "Edit the line manually, then run `systemctl daemon-reload`. The change takes effect when the service next starts.",
+      `${editLineAdvice} Then run \`systemctl daemon-reload\`. The change takes effect when the service next starts.`,
   },
   {
     globs: ["/etc/environment"],
@@ -164,7 +168,7 @@ export const knownGlobs: readonly string[] = [...new Set(knownFiles.flatMap((fil
 /** Returns the instructions for manually removing a reference to a leaving host from this file. */
 export const adviceFor = (facts: AdviceContext): string =>
   knownFiles.find((file) => file.globs.some((glob) => globToRegExp(glob).test(facts.path)))?.advice(facts) ??
-  "Edit the line manually.";
+  editLineAdvice;
 
 export const kubeconfigGlobs: readonly string[] = knownGlobs.filter((glob) => /kube(?:config$|\/)/.test(glob));
 

@@ -27,12 +27,12 @@ const consoleAdvice = (namespace: string): string =>
 const knownObjects: readonly KnownObject[] = [
   {
     is: namespaceMatcher("kube-service-catalog"),
-    advice: () => "remove the host's URL from --etcd-servers. The pods are replaced automatically.",
+    advice: () => "remove the retired host's URL from --etcd-servers. The pods are replaced automatically.",
   },
   {
     is: namespaceMatcher("kube-system", "calico-config"),
     advice: ({ key, namespace }) =>
-      `remove the host's URL from ${key}. Then delete the calico-node pods (one node at a time) and the calico-kube-controllers pods in ${namespace}.`,
+      `remove the retired host's URL from ${key}. Then delete the calico-node pods (one node at a time) and the calico-kube-controllers pods in ${namespace}.`,
   },
   ...["openshift-web-console", "openshift-console"].map((namespace) => ({
     is: namespaceMatcher(namespace),
@@ -41,7 +41,7 @@ const knownObjects: readonly KnownObject[] = [
   {
     is: namespaceMatcher("openshift-monitoring"),
     advice: () =>
-      "remove the host's address from etcd.targets.ips. The monitoring operator applies the change. If the host only appears in a `cluster:` label, no action is needed.",
+      "remove the retired host's address from etcd.targets.ips. The monitoring operator applies the change. If the retired host only appears in a `cluster:` label, no action is needed.",
   },
   {
     is: ({ kind }) => kind === "OAuthClient",
@@ -59,6 +59,6 @@ export function objectAdvice(mention: ObjectMention): string {
   const editCommand = `\`${sh`oc edit ${objectArgs(mention)}`}\``;
   const advice = knownObjects.find(({ is }) => is(mention))?.advice(mention);
   return advice === undefined
-    ? `If the Service with the same name has a selector, this object is updated automatically. Otherwise run ${editCommand} and remove the host's address.`
+    ? `If the Service with the same name has a selector, no action is needed, because Kubernetes updates this object. Otherwise run ${editCommand} and remove the retired host's address.`
     : `Run ${editCommand} and ${advice}`;
 }

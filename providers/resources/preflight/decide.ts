@@ -138,9 +138,8 @@ export const refuseUnconfirmedOperations = (ledger: Ledger): Refusal[] =>
     const action = role === "etcd" ? `add ${name} to etcd` : `restore ${name}`;
     const explanation = {
       summary: `An earlier attempt to ${action} may not have finished.`,
-      details:
-        "An older version of this program began it, and did not record whether it finished. The host is not fully in service, and nothing will be started on it without your confirmation.",
-      fix: `If that run was interrupted, acknowledge \`${resumeRiskName(name)}\` to resume it.`,
+      details: `An older version of this program began that attempt, and did not record whether it finished. ${name} is not fully in service, and no service will be started there without your confirmation.`,
+      fix: `If the attempt was interrupted and you want to finish it, acknowledge \`${resumeRiskName(name)}\`.`,
     };
     return new Refusal("operation-unclear", explanation, { about: name, risks: [resumeRiskName(name)] });
   });

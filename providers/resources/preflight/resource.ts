@@ -17,7 +17,7 @@ import { collectDecisionFacts } from "./collect.ts";
 import { decide } from "./decide.ts";
 import { runPreflightChecks } from "./run-checks.ts";
 
-interface PreflightInputs {
+export interface PreflightInputs {
   readonly acknowledge: readonly string[];
   readonly etcdHosts?: HostAddresses;
   readonly withoutEtcd?: readonly string[];

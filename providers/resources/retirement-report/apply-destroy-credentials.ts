@@ -45,7 +45,8 @@ export async function destroyCredentials(
   const machine = await requireSafeToDestroy(context, name);
   const folder = join(session.archive, name);
   const savedIds = await findArchivedFiles(folder, { name, machine }, new Set(foundFiles.flatMap(archivedFileIdsOf)));
-  if (savedIds === undefined) throw shredRefusal(name, `${folder} contains no intact backup archive of this host`);
+  if (savedIds === undefined)
+    throw shredRefusal(name, `${folder} has no intact backup archive from which they could be restored`);
   const savedFiles = foundFiles
     .filter((file) => archivedFileIdsOf(file).some((key) => savedIds.has(key)))
     .toSorted((a, b) => shredOrderOf(a) - shredOrderOf(b));
@@ -68,7 +69,9 @@ export async function destroyCredentials(
   );
   const unsavedPaths = foundFiles.filter((file) => !savedFiles.includes(file)).map(({ path }) => path);
   if (unsavedPaths.length > 0)
-    log(`${name}: kept these files, because no backup archive contains them: ${truncatedList(unsavedPaths, 12)}`);
+    log(
+      `${name}: did not destroy these credential files, because no backup archive has a copy: ${truncatedList(unsavedPaths, 12)}`,
+    );
 }
 
 /** Returns the host's machine id. @throws Refusal if its credentials must not be destroyed */
@@ -109,7 +112,7 @@ const keepCredentialsAdvice = (): string =>
 const shredRefusal = (name: string, reason: string): Refusal =>
   new Refusal("credentials-kept", {
     summary: `The credentials on ${name} were not destroyed.`,
-    details: `Reason: ${reason}`,
+    details: `It is not safe to destroy the credentials on this host, because ${reason}`,
     fix: [`Fix that problem, then run \`${pulumiCli("up")}\` again.`, keepCredentialsAdvice()],
   });
 

@@ -45,7 +45,7 @@ export const planReport: Planner = (world, change) => {
     // Nodes are not backed up, so their credentials are never destroyed.
     const canShred = retiredRole !== "node" && !keepsAnotherRole(host, world, change);
     const needsShred = change.settings.credentials === "destroy" && unreachableReason === undefined && canShred;
-    const topicText = needsShred ? "the credentials that are left on it" : "the credentials on it";
+    const topicText = needsShred ? "the credentials that are left on the host" : "the credentials on the host";
     return [
       ...(needsShred ? [destroyStep(host, change)] : []),
       {
@@ -59,7 +59,7 @@ export const planReport: Planner = (world, change) => {
         title:
           retiredRole === "staying master"
             ? "report what still refers to this host's etcd member (read-only)"
-            : `report what still refers to this host, and ${unreachableReason === undefined ? topicText : "the credentials that it must be assumed to have"} (read-only)`,
+            : `list the remaining references to this host, and ${unreachableReason === undefined ? topicText : "the credentials that are probably still on this unreachable host"} (read-only)`,
       },
     ];
   });
@@ -70,10 +70,10 @@ function destroyStep(host: string, change: Change): Step {
   return {
     do: "destroy-credentials",
     host,
-    title: `destroy the credentials on this host that are saved in a verified local archive in ${archive}/${host}/; keep ${directory}/${host}, ${masterPaths.etcdHome} and SSH keys`,
+    title: `destroy each credential file on this host that has a copy in a verified archive in ${archive}/${host}/ on the local machine; keep the host's backups (${directory}/${host}), etcd data (${masterPaths.etcdHome}) and SSH keys`,
     commands: plannedShredCommands(destroyableCredentials(host, directory, retiredAs(host, change))),
     notes: [
-      "The files are searched for when the step runs. They are destroyed only on the retired machine, and never on a network mount.",
+      "The step searches for the files when it runs. It first verifies that the host is the retired machine, and it never destroys a file on a network mount.",
     ],
   };
 }

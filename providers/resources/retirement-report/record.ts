@@ -27,7 +27,9 @@ export interface RetiredHost {
 export function retirementRecord(host: RetiredHost): RetirementRecord {
   const { name, reportedAt, findings, notSwept, credentialFacts: seen, backupDirectory, destroyed, as } = host;
   const describeOutcome = (outcome: Finding["outcome"]) =>
-    needsManualFix(outcome) ? outcome.left : `the ${outcome.fixedBy} resource should have removed this`;
+    needsManualFix(outcome)
+      ? outcome.left
+      : `The ${outcome.fixedBy} step should have removed this reference. Run \`${cliCommand("report")}\` to see what to do.`;
   const describeReferences = (isManual: boolean) =>
     describeFindings(
       findings.filter(({ outcome }) => needsManualFix(outcome) === isManual),
@@ -38,7 +40,7 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
     at: reportedAt,
     stillNamed: describeReferences(true),
     notMended: describeReferences(false),
-    notSwept: notSwept.map((place) => escapeControls(place)),
+    notSwept: notSwept.map((place) => escapeAsOneLine(place)),
     ...(destroyed === true && { destroyed }),
     ...(as && { as }),
     ...(host.dependents && { dependents: host.dependents.map((line) => escapeControls(line)) }),
@@ -47,13 +49,13 @@ export function retirementRecord(host: RetiredHost): RetirementRecord {
     return {
       ...commonFields,
       reachable: false,
-      seen: escapeControls(seen.unreachable),
+      seen: escapeAsOneLine(seen.unreachable),
       credentials: credentialKinds.flatMap(assumedCredentials),
       destroy: unprobedShredCommands(credentialKinds),
     };
   }
   const problems = [
-    ...(seen.whole ? [] : ["the search or its output was incomplete, so there may be more"]),
+    ...(seen.whole ? [] : ["the search did not finish, so there may be more credentials"]),
     ...(seen.openssl ? [] : ["the host has no openssl, so the expiry dates of the certificates are unknown"]),
   ];
   return {
@@ -88,9 +90,11 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
   const lines = [
     `${name} ${record.as === "staying master" ? "was removed from etcd" : "is retired"}. ${references.length === 0 ? "None of the searched places refers to it any more." : "These places still refer to it:"}`,
     ...indentLines(references),
-    ...(record.notSwept.length === 0 ? [] : ["These places were not searched:", ...indentLines(record.notSwept)]),
+    ...(record.notSwept.length === 0
+      ? []
+      : ["These places could not be searched, so check them manually:", ...indentLines(record.notSwept)]),
     ...(record.dependents
-      ? ["Check these before you power off or wipe the host:", ...indentLines(record.dependents)]
+      ? ["Before you power off or wipe the host, check that nothing still needs it:", ...indentLines(record.dependents)]
       : []),
   ];
   if (record.as === "staying master") return lines;
@@ -105,14 +109,14 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
   lines.push(...renderByKind(credentialsLeft));
   if (record.destroy.length > 0)
     lines.push(
-      `These credentials cannot be revoked, only destroyed. ${record.reachable ? "Run" : "When you have access to the host again, run"} these commands as root on ${name}. Delete the backups and etcd data last, and only when you no longer need to restore the host:`,
+      `These credentials still work. To destroy them, run these commands as root on ${name}${record.reachable ? "" : " when you have access to the host again"}. Run the commands for the backups and etcd data last, and only when you no longer need to restore the host:`,
       ...indentLines(record.destroy.map((command) => `$ ${command}`)),
     );
   return [
     ...lines,
     record.reachable
-      ? "If someone may have copied them, or the disk leaves your control without being wiped, rotate them. See docs/how-to/rotate-credentials.md:"
-      : "To make them invalid, rotate them. See docs/how-to/rotate-credentials.md:",
+      ? "If someone may have copied these credentials, or the disk leaves your control without being wiped, also rotate them as follows (see docs/how-to/rotate-credentials.md):"
+      : "To make these credentials invalid, rotate them as follows (see docs/how-to/rotate-credentials.md):",
     ...indentLines(
       [...new Set(credentialsLeft.map(({ rotation }) => rotation))].map(
         (rotation) => `${rotation}: ${rotationAdvice[rotation]}`,
@@ -124,14 +128,14 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
 const credentialsHeading = ({ destroyed }: RetirementRecord): string =>
   destroyed === true
     ? "The host's credentials were destroyed, except for backups, etcd data, files to review, and files that are in no backup archive"
-    : "Retiring the host did not invalidate its credentials. These are still on it";
+    : "Retiring the host did not invalidate its credentials. These credentials are still on the host";
 
 const indentLines = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
 
 /** Renders one line for each kind of credential, with the latest expiry date of its certificates. */
 function renderByKind(credentialsLeft: readonly StoredCredential[]): string[] {
   const kindOf = ({ what, reason }: StoredCredential): string =>
-    reason === undefined ? what : `${what} (review: ${reason})`;
+    reason === undefined ? what : `${what} (decide manually whether to destroy it: ${reason})`;
   return [...groupBy(credentialsLeft, kindOf)].map(([what, group]) => {
     const expiryDates = group.flatMap(({ notAfter }) => notAfter ?? []).toSorted();
     const subjects = [...new Set(group.flatMap(({ subject }) => subject ?? []))];

@@ -108,7 +108,7 @@ function nodeRegressions(
     ...describeByReason(
       remainingNodes.filter((node) => node.ready && !hasHeartbeat(node)),
       (names, isSingle) => transientRegression(`${names} ${isSingle ? "is" : "are"} marked Ready, but `),
-      () => "sent no heartbeat since the last API server restart. Check the node service.",
+      () => "sent no heartbeat since the last API server restart. Check that the node service is running there.",
     ),
     ...(nodes.length === 0
       ? []

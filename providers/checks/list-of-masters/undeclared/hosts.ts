@@ -37,20 +37,15 @@ const isSameHost = (sighting: Sighting, otherSighting: Sighting): boolean =>
 const namesFoundIn = (group: readonly Sighting[], place: Sighting["place"]): string[] =>
   group.flatMap((sighting) => (sighting.place === place ? (sighting.name ?? []) : []));
 
+/** Returns paragraphs that list the conflicting names and addresses of a host. Empty if there is no conflict. */
 export function findContradictions({ sightings, addresses }: UndeclaredHost): string[] {
-  const nameConflicts = (["node", "masters"] as const).flatMap((place) => {
-    const names = [...new Set(namesFoundIn(sightings, place))];
-    return names.length > 1
-      ? [`The same address has several names: ${names.map((name) => describeAlias(sightings, name)).join("; ")}.`]
-      : [];
-  });
+  const listAliases = (heading: string, aliases: readonly string[]): string[] =>
+    aliases.length > 1 ? [heading, ...aliases.map((alias) => `- ${describeAlias(sightings, alias)}`)] : [];
   return [
-    ...nameConflicts,
-    ...(addresses.length > 1
-      ? [
-          `The same name has several addresses: ${addresses.map((address) => describeAlias(sightings, address)).join("; ")}.`,
-        ]
-      : []),
+    ...(["node", "masters"] as const).flatMap((place) =>
+      listAliases("The same address has several names:", [...new Set(namesFoundIn(sightings, place))]),
+    ),
+    ...listAliases("The same name has several addresses:", addresses),
   ];
 }
 
@@ -58,7 +53,7 @@ const describeAlias = (sightings: readonly Sighting[], alias: string): string =>
   `${alias} in ${describeSightings(sightings.filter(({ name, address }) => name === alias || address === alias))}`;
 
 const placeTitles: Readonly<Record<Sighting["place"], string>> = {
-  member: "etcd",
+  member: "etcd's member list",
   node: "the Node list",
   server: "the haproxy backend on",
   endpoint: "the endpoints of the kubernetes service",
@@ -70,17 +65,23 @@ const placeTitles: Readonly<Record<Sighting["place"], string>> = {
 };
 
 const placeDetail = ({ place, source: at, detail }: Sighting): string => {
-  if (place === "member") return `(member ${detail})`;
+  if (place === "member") return `(id ${detail})`;
   if (place === "masters" || place === "etcd" || place === "new") return `[${at}]`;
   if (place === "server") return `${at} (server ${detail})`;
   return place === "node" || place === "endpoint" ? "" : at;
 };
 
-/** Example output: `etcd (member 1f), the Node list, the inventory under [masters], [etcd]`. */
-export function describeSightings(sightings: readonly Sighting[]): string {
-  const descriptions = [...new Set(sightings.map(({ place }) => placeTitles[place]))].map((title) => {
+/** Returns one description for each kind of place, such as `the inventory under [masters], [etcd]`. */
+const sightingDescriptions = (sightings: readonly Sighting[]): string[] =>
+  [...new Set(sightings.map(({ place }) => placeTitles[place]))].map((title) => {
     const details = [...new Set(sightings.filter(({ place }) => placeTitles[place] === title).map(placeDetail))];
-    return `${title} ${truncatedList(details, 6)}`.trim();
+    return escapeControls(`${title} ${truncatedList(details, 6)}`.trim());
   });
-  return escapeControls(descriptions.join(", "));
-}
+
+/** Lists the places in one sentence, for a note. Semicolons separate them, because a place may contain commas. */
+export const describeSightings = (sightings: readonly Sighting[]): string =>
+  sightingDescriptions(sightings).join("; in ");
+
+/** Lists the places as list items, for an error. */
+export const sightingListItems = (sightings: readonly Sighting[]): string[] =>
+  sightingDescriptions(sightings).map((description) => `- ${description}`);

@@ -99,15 +99,15 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
     return { host: undeclared, outcome: "refused", text: refusal.message, refusal };
   };
   const label = describeHost(undeclared);
-  const placesText = `It appears in ${describePlaces(undeclared)}.`;
+  const placesList = ["The host appears in:", ...sightingListItems(undeclared.sightings)];
   if (isSeenIn(undeclared, "new") && (isActive || isListedAsMaster(undeclared)))
     return refuseIfActive("scale-up-unfinished", {
       summary: `The scale-up of ${label} is not finished.`,
       details: [
-        `The host is not in the stack configuration. It is listed in ${describePlaces(undeclared, "new")}, so it is being added to the cluster and will not be retired.`,
-        placesText,
+        `The host is not in the stack configuration. It is listed in ${describePlaces(undeclared, "new")}, which means that it is still being added to the cluster.`,
+        ...placesList,
       ],
-      fix: "Finish the scale-up and add the host to the stack configuration, or remove the host from that inventory group.",
+      fix: "Finish the scale-up with openshift-ansible, and then add the host to the stack configuration. If you no longer want to add the host, remove it from the inventory's [new_masters] and [new_etcd] groups instead.",
     });
   if (!isListedAsMaster(undeclared))
     return isActive || isSeenIn(undeclared, "new") ? undefined : verdict("told", staleReferenceNote(undeclared));
@@ -116,18 +116,18 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
   if (aliasCandidates.length > 0 && !change.settings.acknowledge.includes(`host-gone:${undeclared.name}`))
     return verdict(
       "told",
-      `${label} is listed without an address in ${describePlaces(undeclared)}, and may be another name for ${aliasCandidates.join(" or ")}. Set its \`ansible_host\` in the inventory, or use this name for the master in the stack configuration.`,
+      `${label} is listed without an address in ${describePlaces(undeclared)}, and may be another name for ${aliasCandidates.join(" or ")}. If so, set \`ansible_host\` for ${label} in the inventory, or rename that master to ${label} in the stack configuration.`,
     );
   const ambiguity = whyNotRetirable(undeclared, change);
   if (ambiguity !== undefined)
     return refuseIfActive("undeclared-ambiguous", {
       summary: `Could not identify the master ${label}.`,
-      details: [`The host is not configured in \`openshift-masters:masters\`. ${placesText}`, ambiguity],
-      fix: "Correct the wrong name or address in those places, or add the host to `openshift-masters:masters`.",
+      details: ["The host is not configured in `openshift-masters:masters`.", ...placesList, ambiguity],
+      fix: "If a name or an address is wrong in one of these places, correct it there. Otherwise, add the host to `openshift-masters:masters`.",
     });
   const host = world.hosts[undeclared.name] ?? world.undeclared?.hosts[undeclared.name];
   if (!isReachable(host)) {
-    const reason = `Could not connect to it: ${host?.unreachable ?? "the host was not checked"}`;
+    const reason = host?.unreachable ?? "The host was not checked.";
     // The kubelet still reports to the cluster, so the machine is not gone.
     if (nodeOf(undeclared, world)?.ready === true)
       return refuseIfActive("undeclared-running", {
@@ -135,7 +135,7 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
         details: ["Its Node is Ready, but the host is unreachable over SSH.", reason],
         fix: [
           ...adviceToDeclare(undeclared),
-          "If you want to retire it right away, repair SSH access to it, or power it off and wait until its Node is NotReady.",
+          `To retire ${escapeControls(undeclared.name)} without adding the entry first, power it off, wait until its Node is NotReady, and try again. If its retirement was already started, you can repair SSH access instead.`,
           balancerWarning(undeclared.name, change),
         ],
       });
@@ -152,7 +152,7 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
       "undeclared-unreachable",
       {
         summary: `The master ${label} is unreachable and is not in the stack configuration.`,
-        details: [`${placesText} It is not known whether it is still running.`, reason],
+        details: [...placesList, "This program cannot tell whether the master is still running.", reason],
         fix: [
           ...adviceToDeclare(undeclared),
           `If the machine is permanently down or was already being retired, acknowledge \`${risk}\` instead. The next run then removes it from the cluster.`,
@@ -166,25 +166,28 @@ function classifyHost(undeclared: UndeclaredHost, world: World, change: Change):
   if (!isActive)
     return verdict(
       "told",
-      `${staleReferenceNote(undeclared)} There is no sign that its retirement has begun, such as an edit by this program or an apiserver.yaml in ${masterPaths.disabled}.`,
+      `${staleReferenceNote(undeclared)} It is not retired automatically, because there is no sign that a retirement was started, such as an apiserver.yaml in ${masterPaths.disabled}.`,
     );
   const maintenanceSigns = signsOfMaintenance(undeclared, world, change, isApiDisabled(host));
   // Do not advise declaring a master that has lost its etcd member, because the next run would refuse it.
   const advice =
     stayingEtcd(world, change) !== undefined && hasLostMember(undeclared, host)
       ? [
-          "This master has lost its etcd member. To keep it, add its member to etcd again first, and then add the master to `openshift-masters:masters`.",
-          `To retire it, move apiserver.yaml from ${masterPaths.pods} to ${masterPaths.disabled} on that host. Then run \`${pulumiCli("up")}\` to finish the retirement.`,
+          "This master is no longer an etcd member. To keep the master, first add it to etcd again, and then add the master to `openshift-masters:masters`.",
+          `To retire the master instead, move its apiserver.yaml from ${masterPaths.pods} to ${masterPaths.disabled}. Then run \`${pulumiCli("up")}\`, which finishes the retirement.`,
         ]
       : adviceToDeclare(undeclared);
   return refuseIfActive("master-undeclared", {
     summary: `The master ${label} is not in the stack configuration.`,
     details: [
-      placesText,
+      "The stack configuration must list every master. A master that was never listed there is not retired automatically.",
+      ...placesList,
       ...(maintenanceSigns.length === 0
         ? []
-        : [`It seems to be partly out of service, which may be due to maintenance: ${maintenanceSigns.join(", ")}.`]),
-      "The configuration must list every master. A master that was never configured is not retired automatically.",
+        : [
+            "The master seems to be partly out of service, perhaps for maintenance:",
+            ...maintenanceSigns.map((sign) => `- ${sign}`),
+          ]),
     ],
     fix: advice,
   });
@@ -209,15 +212,15 @@ const describePlaces = ({ sightings }: UndeclaredHost, onlyPlace?: SightingPlace
 
 const adviceToDeclare = (host: UndeclaredHost): string[] => [
   ...addMasterEntryAdvice(escapeControls(host.name), firstAddressOf(host)),
-  `Then run \`${pulumiCli("up")}\`. To retire the master, delete the entry again afterwards.`,
+  `Then run \`${pulumiCli("up")}\`. If you want to retire this master, delete the entry again after that run.`,
 ];
 
 function staleReferenceNote(host: UndeclaredHost): string {
   const outlook =
     isFormerMember(host) && !isListedAsMaster(host)
-      ? `This first run only adopts the cluster. Run \`${pulumiCli("up")}\` again afterwards to see which references can be removed.`
-      : "This run will not remove these references.";
-  return `${describeHost(host)} is listed in ${describePlaces(host)}, but is not in the stack configuration. It is not an etcd member, a master Node or an endpoint of the kubernetes service. ${outlook}`;
+      ? `This first run only adopts the cluster. Run \`${pulumiCli("up")}\` again afterwards to see which of these references can be removed.`
+      : "Remove these references manually if the host is gone.";
+  return `${describeHost(host)} is not in the stack configuration and is not an active master or etcd member, but is still listed in ${describePlaces(host)}. ${outlook}`;
 }
 
 /** Checks whether only a haproxy pool lists the host as a master, and the host is declared in another role. */
@@ -245,12 +248,12 @@ function runsDeclaredBalancer(host: UndeclaredHost, { settings }: Change): boole
 function whyNotRetirable(host: UndeclaredHost, change: Change): string | undefined {
   const other = findOtherRole(host, change);
   if (other !== undefined && !runsDeclaredBalancer(host, change))
-    return `Its name or address belongs to ${other}, which is configured, but not as a master.`;
+    return `The host's name or address belongs to ${other}, which is in the stack configuration, but not as a master.`;
   const reasons = findContradictions(host).map((reason) => escapeControls(reason));
-  if (reasons.length > 0) return reasons.join(" ");
-  if (host.name === "") return "Only its address is known, because none of these places has its name.";
-  if (!isHostName(host.name) || !isAddress(firstAddressOf(host)))
-    return "Its name is not a valid host name (RFC 1123), or its address is not valid.";
+  if (reasons.length > 0) return reasons.join("\n");
+  if (host.name === "") return "Only the host's address is known, because none of these places has its name.";
+  if (!isHostName(host.name)) return `"${escapeControls(host.name)}" is not a valid host name.`;
+  if (!isAddress(firstAddressOf(host))) return `"${escapeControls(firstAddressOf(host))}" is not a valid address.`;
   return isReservedAddress(firstAddressOf(host))
     ? `${firstAddressOf(host)} is a reserved address, which does not identify a remote machine.`
     : undefined;
@@ -291,7 +294,7 @@ function describeHalfRetired(undeclared: UndeclaredHost, world: World, change: C
     `${describeHost(undeclared)} is not in the stack configuration and ${state}.`,
     clearedPlaces.length === 0
       ? "It has not been removed from the cluster yet."
-      : `It was already removed from ${clearedPlaces.join(", ")}.`,
+      : `It was already removed from ${clearedPlaces.join("; from ")}.`,
     ...(isReachable(host) && isApiDisabled(host) ? [`Its apiserver.yaml was moved to ${masterPaths.disabled}.`] : []),
     `It still appears in ${describePlaces(undeclared)}.`,
   ].join(" ");

@@ -27,7 +27,7 @@ import { applyBackupDrill } from "./apply-drill.ts";
 import { applySnapshot } from "./apply.ts";
 import { planSnapshot } from "./plan.ts";
 
-interface SnapshotOutputs {
+export interface SnapshotOutputs {
   readonly snapshot: StoredSnapshot | undefined;
   readonly configs: ArchiveRecords;
   readonly pending: readonly string[];

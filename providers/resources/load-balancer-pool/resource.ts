@@ -21,7 +21,7 @@ import { addressesOf } from "../../formats/roles.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
 import { serverLinesToStore, describeLostServerLines } from "./remembered-lines.ts";
 
-interface PoolInputs {
+export interface PoolInputs {
   /** The `address:port` of each master's API, by host name. */
   readonly servers: HostAddresses;
   readonly loadBalancer: string;

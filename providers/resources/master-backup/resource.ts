@@ -23,7 +23,7 @@ import { filterKeys } from "../../formats/collections.ts";
 import type { Settings } from "../../formats/settings.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 
-interface BackupOutputs {
+export interface BackupOutputs {
   readonly backups: ArchiveRecords;
   readonly pending: readonly string[];
 }

@@ -2,15 +2,16 @@
 import type { BootedBackupSet, DrillReport } from "../../providers/backup/drill/report.ts";
 import { isInFuture } from "../../providers/backup/sets.ts";
 import {
-  pluralize,
-  wrapBullets,
   daysBetween,
-  labelledItems,
   formatUtcMinute,
+  labelledItems,
+  pluralize,
+  truncateItems,
+  wrapBullets,
 } from "../../providers/engine/pages/layout.ts";
 import { groupBy } from "../../providers/formats/collections.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
-import { escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
+import { escapeAsOneLine, escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
 import { emptyMarkup, html, htmlList, htmlPage, htmlTable } from "./html.ts";
 import { backupsTable } from "./record-html.ts";
 

@@ -10,10 +10,10 @@ import { kubeletCertificatePaths } from "../../providers/cluster/master/certific
 import { type ComparedItemName, comparedItems } from "../../providers/cluster/master/configured-files.ts";
 import { formatFault } from "../../providers/engine/model/check-result.ts";
 import type { World } from "../../providers/engine/model/world.ts";
-import { pluralize, daysBetween, truncateItems } from "../../providers/engine/pages/layout.ts";
+import { daysBetween, pluralize, truncateItems } from "../../providers/engine/pages/layout.ts";
 import { groupBy, mapValues } from "../../providers/formats/collections.ts";
 import { ifKnown } from "../../providers/formats/facts.ts";
-import { escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
+import { escapeAsOneLine, truncatedList } from "../../providers/formats/text/quote.ts";
 
 export const findingsSchema = z.object({
   differences: z

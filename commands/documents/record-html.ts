@@ -1,6 +1,6 @@
 /** Renders a run as audit evidence: who ran it and when, the approved plan, steps, backups and earlier attempts. */
 import { shortNames } from "../../providers/engine/pages/layout.ts";
-import { escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
+import { escapeAsOneLine, escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
 import { labelOfStatus } from "../../providers/remote/record/entries.ts";
 import { type RecordedRun, describeRunEnd } from "../../providers/remote/record/read.ts";
 import { changesOfRun, describeRunUser } from "../../providers/remote/record/show.ts";

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { groupBy } from "../../providers/formats/collections.ts";
 import { messageOf } from "../../providers/formats/text/explained-error.ts";
-import { escapeControls } from "../../providers/formats/text/quote.ts";
+import { escapeAsOneLine, escapeControls } from "../../providers/formats/text/quote.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
 import { ConnectionPool } from "../../providers/remote/ssh/connections.ts";

@@ -7,7 +7,7 @@ import { repeatedVariableNotes, unreadVariableNotes } from "../../providers/clus
 import { groupBy } from "../../providers/formats/collections.ts";
 import { isReachable } from "../../providers/formats/facts.ts";
 import { linesOfParagraphs, messageOf } from "../../providers/formats/text/explained-error.ts";
-import { escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
+import { escapeAsOneLine, truncatedList } from "../../providers/formats/text/quote.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
 import { localRunner } from "../../providers/remote/machine/local-host.ts";
 import { type SshRoute, hopsOf } from "../../providers/remote/ssh/route.ts";

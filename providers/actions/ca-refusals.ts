@@ -9,6 +9,7 @@ import { Refusal, dedupeRefusals } from "../formats/text/refusal.ts";
 import {
   type CaCopy,
   type CaHolders,
+  caConflictFix,
   changeForCa,
   describeCaCopy,
   eligibleCaHosts,

@@ -4,7 +4,7 @@ import { type ReschedulingResult, predictRescheduling } from "../actions/drain/c
 import { namespacedName } from "../actions/drain/dry-run.ts";
 import { type UnplacedPod, formatCpu, formatMemory } from "../actions/drain/placement.ts";
 import type { ResourceAmounts } from "../cluster/api/capacity-facts.ts";
-import type { PreflightCheck } from "../engine/model/check-result.ts";
+import { type PreflightCheck, capitalizeReason } from "../engine/model/check-result.ts";
 import { leavingNodeNames } from "../engine/model/nodes.ts";
 import { pluralize } from "../engine/pages/layout.ts";
 import { groupBy, sumOf } from "../formats/collections.ts";

@@ -5,7 +5,7 @@ import type { FactSource } from "../engine/lifecycle/fact-access.ts";
 import type { World } from "../engine/model/world.ts";
 import { type Unknown, ifReachable } from "../formats/facts.ts";
 import { addressesOf } from "../formats/roles.ts";
-import { escapeControls } from "../formats/text/quote.ts";
+import { escapeAsOneLine } from "../formats/text/quote.ts";
 import type { RemoteHost } from "../remote/host/host.ts";
 import { runConcurrently } from "../remote/machine/concurrently.ts";
 

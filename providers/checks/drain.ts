@@ -2,21 +2,26 @@
 import { nodesToDrain, podsToMove } from "../actions/drain/applications.ts";
 import {
   describePdb,
-  listFirstFive,
+  dryRunDrain,
   isCountedByJob,
   isEvictable,
   isFinished,
+  listFirstFive,
   namespacedName,
-  dryRunDrain,
 } from "../actions/drain/dry-run.ts";
-import { isCordonedOrOutOfPool, nodeServiceStatus, describeNodeStatus } from "../actions/drain/node-status.ts";
+import { describeNodeStatus, isCordonedOrOutOfPool, nodeServiceStatus } from "../actions/drain/node-status.ts";
 import type { PodFacts } from "../cluster/api/facts.ts";
 import { etcdPod } from "../cluster/paths.ts";
 import { leavesAs, leavingAs, leavingHostNames } from "../engine/model/change-hosts.ts";
-import { type PreflightResult, type PreflightCheck, mergeCheckResults } from "../engine/model/check-result.ts";
+import {
+  type PreflightCheck,
+  type PreflightResult,
+  capitalizeReason,
+  mergeCheckResults,
+} from "../engine/model/check-result.ts";
 import { balancerWarning } from "../engine/model/declared-hosts.ts";
 import { isLeavingNode } from "../engine/model/nodes.ts";
-import { type Change, type World, isAcknowledgedGone, cannotBeDrained } from "../engine/model/world.ts";
+import { type Change, type World, cannotBeDrained, isAcknowledgedGone } from "../engine/model/world.ts";
 import { isReachable } from "../formats/facts.ts";
 import type { RefusalCode } from "../formats/text/refusal-codes.ts";
 import { Refusal, refusalTexts } from "../formats/text/refusal.ts";

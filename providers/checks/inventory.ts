@@ -1,18 +1,18 @@
 /** Checks that the inventory can be parsed and lists the masters being adopted. Other findings are only notes. */
 import { editedInventory, leavesAsNode, leavingHostVars } from "../actions/inventory/leaving.ts";
-import { hostPatterns, findMatchingLines } from "../cluster/host/patterns.ts";
+import { findMatchingLines, hostPatterns } from "../cluster/host/patterns.ts";
 import { type InventoryFacts, inventoryPathOf } from "../cluster/inventory/facts.ts";
-import { renameCommand, ignoredFilesWithHosts } from "../cluster/inventory/ignored-files.ts";
+import { ignoredFilesWithHosts, renameCommand } from "../cluster/inventory/ignored-files.ts";
 import { repeatedVariableNotes, unreadVariableNotes } from "../cluster/inventory/variables/files.ts";
 import {
   allWithRole,
+  fullyLeavingHosts,
   hasOperation,
   leavingHostNames,
   leavingMasters,
   stayingMasters,
-  fullyLeavingHosts,
 } from "../engine/model/change-hosts.ts";
-import { type PreflightCheck, catchRefusals } from "../engine/model/check-result.ts";
+import { type PreflightCheck, capitalizeReason, catchRefusals } from "../engine/model/check-result.ts";
 import { identityOf } from "../engine/model/identity.ts";
 import { noHostLeaves } from "../engine/model/planner.ts";
 import type { Change, World } from "../engine/model/world.ts";
@@ -20,7 +20,8 @@ import { canonicalAddress } from "../formats/addresses.ts";
 import { type HostAddresses, ifReachable, isReachable } from "../formats/facts.ts";
 import { type Inventories, hostsInGroupOrder, namesInInventory, scaleUpRemedy } from "../formats/inventory/files.ts";
 import { hostsWithTemplatedAddress } from "../formats/inventory/model/host-names.ts";
-import { escapeControls, truncatedList } from "../formats/text/quote.ts";
+import { linesOfParagraphs } from "../formats/text/explained-error.ts";
+import { escapeAsOneLine, escapeControls, truncatedList } from "../formats/text/quote.ts";
 import { Refusal, refusalTexts, undefinedIfRefused } from "../formats/text/refusal.ts";
 
 export const checkInventory: PreflightCheck = (world, change, before) => {

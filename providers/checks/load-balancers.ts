@@ -9,7 +9,12 @@ import {
   sectionsServedOnlyBy,
 } from "../cluster/haproxy/server-state.ts";
 import { hasOperation, leavingMasters, stayingMasters } from "../engine/model/change-hosts.ts";
-import { type PreflightCheck, type PreflightResult, mergeCheckResults } from "../engine/model/check-result.ts";
+import {
+  type PreflightCheck,
+  type PreflightResult,
+  capitalizeReason,
+  mergeCheckResults,
+} from "../engine/model/check-result.ts";
 import { mergeLeavingNodes } from "../engine/model/nodes.ts";
 import { hasNoOperations } from "../engine/model/planner.ts";
 import { identityAtBalancer } from "../engine/model/pools.ts";

@@ -12,14 +12,15 @@ import {
   retiredMasters,
   retiringHosts,
 } from "../engine/model/change-hosts.ts";
-import type { PreflightCheck } from "../engine/model/check-result.ts";
+import { type PreflightCheck, capitalizeReason } from "../engine/model/check-result.ts";
 import { mastersAwaitingRestart, restartsAfterReturn } from "../engine/model/restart-reasons.ts";
 import { type Change, type World, isAcknowledgedGone } from "../engine/model/world.ts";
 import { pluralize } from "../engine/pages/layout.ts";
 import { formatHosts } from "../engine/pages/outline.ts";
 import { isReachable } from "../formats/facts.ts";
+import { linesOfParagraphs } from "../formats/text/explained-error.ts";
 import { pulumiCli } from "../formats/text/own-command.ts";
-import { escapeControls } from "../formats/text/quote.ts";
+import { escapeAsOneLine } from "../formats/text/quote.ts";
 import { undefinedIfRefused } from "../formats/text/refusal.ts";
 
 export const checkGoneHosts: PreflightCheck = (world, change) => ({

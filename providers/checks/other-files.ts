@@ -2,7 +2,7 @@
 import { etcdConfReader } from "../cluster/master/facts.ts";
 import { masterPaths } from "../cluster/paths.ts";
 import { allWithRole, stayingAs } from "../engine/model/change-hosts.ts";
-import { type PreflightCheck, catchRefusals } from "../engine/model/check-result.ts";
+import { type PreflightCheck, capitalizeReason, catchRefusals } from "../engine/model/check-result.ts";
 import { identityOf } from "../engine/model/identity.ts";
 import { clusterPlanners } from "../engine/model/planner.ts";
 import { pluralize } from "../engine/pages/layout.ts";

@@ -1,5 +1,4 @@
 /** Builds the file names of backups. No part of a name is taken from a host's output. */
-import { verbatim } from "./text/explained-error.ts";
 import { Refusal } from "./text/refusal.ts";
 
 /** Identifies the backups that one run of this program takes. */

@@ -17,6 +17,7 @@ import { backoffSeconds, etcdRetrySeconds, recheckRemoval } from "./apply-rechec
 import {
   type MemberView,
   agreedLeader,
+  describeLeaders,
   listMemberIds,
   queryMember,
   queryStayingMembers,

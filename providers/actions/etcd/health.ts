@@ -11,10 +11,10 @@ import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { isLeaving, leavingMembers, stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
 import { type PreflightCheck, catchRefusals } from "../../engine/model/check-result.ts";
-import { observedMembers, memberRemovalInput, stayingEtcd } from "../../engine/model/members.ts";
+import { memberRemovalInput, observedMembers, stayingEtcd } from "../../engine/model/members.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isReachable } from "../../formats/facts.ts";
-import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
+import { escapeAsOneLine, truncatedList } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 /** A certificate causes a refusal if it expires within `minCertDays`, and a note if within `warnCertDays`. */

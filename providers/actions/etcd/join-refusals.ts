@@ -1,4 +1,5 @@
 /** The reasons to refuse adding a master to etcd. A new member counts toward the quorum even before it has started. */
+import type { ObservedMember } from "../../cluster/etcd/quorum.ts";
 import { type MasterFacts, hasEtcdManifest } from "../../cluster/master/facts.ts";
 import { masterPaths } from "../../cluster/paths.ts";
 import { observedMembers, stayingEtcd } from "../../engine/model/members.ts";

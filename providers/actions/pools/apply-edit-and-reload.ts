@@ -18,7 +18,7 @@ import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { applyEdit, remoteHostOf, requireChangeAllowed, savedCopyPath } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { FileReplacement } from "../../formats/facts.ts";
-import { ExplainedError, type Explanation, messageOf } from "../../formats/text/explained-error.ts";
+import { ExplainedError, type Explanation, explanationText, messageOf } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { readFile } from "../../remote/host/files.ts";
 import { withBackgroundTasks } from "../../remote/machine/concurrently.ts";

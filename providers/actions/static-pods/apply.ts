@@ -2,12 +2,14 @@
 import { parseClusterFacts } from "../../cluster/api/facts.ts";
 import { type Leases, leaseHolders } from "../../cluster/api/leases.ts";
 import { leasesProbe } from "../../cluster/api/probe.ts";
+import { masterLogsCommand } from "../../cluster/commands.ts";
 import { apiPod, masterPaths } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { queryOutput, remoteHostOf, fastPollSeconds, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
+import { fastPollSeconds, pollUntilDone, queryOutput, remoteHostOf } from "../../engine/lifecycle/step-context.ts";
 import { stayingMasters } from "../../engine/model/change-hosts.ts";
 import { withDeclaredNames } from "../../engine/model/host-names.ts";
 import type { Step } from "../../engine/model/step.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { sh } from "../../formats/text/quote.ts";
 import { withdrawEndpoint } from "../apply-withdraw-endpoint.ts";
 import { findLeavingLeader } from "./plan.ts";

@@ -17,7 +17,7 @@ import type { NewMachineFacts } from "../../cluster/master/return-facts.ts";
 import type { ProbeContext } from "../../engine/lifecycle/probes.ts";
 import type { ArchiveEntry } from "../../formats/archive-entries.ts";
 import { fileFromBytes } from "../../formats/facts.ts";
-import { messageOf } from "../../formats/text/explained-error.ts";
+import { explanationText, messageOf } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";

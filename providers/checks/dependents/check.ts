@@ -5,7 +5,12 @@ import { isManifestDisabled } from "../../cluster/master/facts.ts";
 import { controllersPod } from "../../cluster/paths.ts";
 import { type Ledger, isUnfinished, listOperations, updateOperations } from "../../engine/ledger/ledger.ts";
 import { leavesAs, returningHosts } from "../../engine/model/change-hosts.ts";
-import { type PreflightResult, type PreflightCheck, mergeCheckResults } from "../../engine/model/check-result.ts";
+import {
+  type PreflightCheck,
+  type PreflightResult,
+  capitalizeReason,
+  mergeCheckResults,
+} from "../../engine/model/check-result.ts";
 import type { Dependents, Loss } from "../../engine/model/dependent.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import { hasMember } from "../../engine/model/members.ts";
@@ -13,7 +18,7 @@ import { isLeavingNode } from "../../engine/model/nodes.ts";
 import { type Change, type World, cannotBeDrained } from "../../engine/model/world.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
-import { escapeControls } from "../../formats/text/quote.ts";
+import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { findDependents, hostsLeavingCluster } from "./dependents.ts";
 

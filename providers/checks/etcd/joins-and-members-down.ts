@@ -6,7 +6,7 @@ import type { PreflightCheck } from "../../engine/model/check-result.ts";
 import { matchingMembers, stayingEtcd } from "../../engine/model/members.ts";
 import { type World, memberDownRisk } from "../../engine/model/world.ts";
 import { isReachable } from "../../formats/facts.ts";
-import { escapeControls } from "../../formats/text/quote.ts";
+import { escapeAsOneLine } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 
 export const checkEtcdRejoins: PreflightCheck = (world, change) => {

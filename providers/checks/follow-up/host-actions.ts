@@ -3,7 +3,7 @@ import { shredCommands, wipeCommands } from "../../cluster/credentials/destroy-s
 import type { CredentialFacts, FoundCredential } from "../../cluster/credentials/facts.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { cliCommand } from "../../formats/text/own-command.ts";
-import { truncatedList } from "../../formats/text/quote.ts";
+import { escapeAsOneLine, truncatedList } from "../../formats/text/quote.ts";
 import { type FollowUpAction, newAction } from "./action.ts";
 import type { FormerHost } from "./facts.ts";
 

@@ -3,7 +3,7 @@ import type { Finding } from "../../cluster/leftovers/finding.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { type HostsEntry, hostsFilePath } from "../../formats/hosts-file.ts";
 import type { Settings } from "../../formats/settings.ts";
-import { escapeControls, truncatedList, sh } from "../../formats/text/quote.ts";
+import { escapeAsOneLine, sh, truncatedList } from "../../formats/text/quote.ts";
 import { needsManualFix } from "../leftovers/findings.ts";
 import { type FollowUpAction, newAction } from "./action.ts";
 import type { FormerHost, ReferenceSearch } from "./facts.ts";

@@ -1,6 +1,7 @@
 /** Formats the references to leaving hosts as a short list. The same file on many hosts is reported only once. */
 import type { Finding, FindingOutcome } from "../../cluster/leftovers/finding.ts";
 import type { World } from "../../engine/model/world.ts";
+import { pluralize } from "../../engine/pages/layout.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { truncatedList } from "../../formats/text/quote.ts";

@@ -1,5 +1,11 @@
 /** Advice about the stack configuration that several checks give. */
-import { type Explanation, isVerbatim, linesOfParagraphs, verbatim } from "../../formats/text/explained-error.ts";
+import {
+  type Explanation,
+  isListItem,
+  isVerbatim,
+  linesOfParagraphs,
+  verbatim,
+} from "../../formats/text/explained-error.ts";
 
 export const hostEntryYaml = (name: string, address: string): string => verbatim(`${name}: { address: ${address} }`);
 

@@ -18,7 +18,7 @@ import { hostServerEntries } from "../../formats/haproxy/edit.ts";
 import { hostsInGroupOrder } from "../../formats/inventory/files.ts";
 import { clientUrls, masterCountOf } from "../../formats/master-config.ts";
 import { hasSeparateEtcd } from "../../formats/roles.ts";
-import { escapeControls } from "../../formats/text/quote.ts";
+import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { findBrokenHosts } from "../broken-hosts.ts";
 

@@ -8,7 +8,7 @@ import { pendingArchive } from "../../engine/model/returns.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { mapValues } from "../../formats/collections.ts";
 import { ifKnown } from "../../formats/facts.ts";
-import { escapeControls } from "../../formats/text/quote.ts";
+import { escapeAsOneLine } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { compareWithPeers, formatDifference, formatDifferenceFix } from "../master-comparison/compare.ts";
 import { explanationAsNote, scaleUpAdvice } from "./advice.ts";

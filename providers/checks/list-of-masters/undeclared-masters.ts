@@ -10,7 +10,7 @@ import { pulumiCli } from "../../formats/text/own-command.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { addMasterEntryAdvice } from "./advice.ts";
-import { type UndeclaredHost, describeSightings } from "./undeclared/hosts.ts";
+import { type UndeclaredHost, describeSightings, sightingListItems } from "./undeclared/hosts.ts";
 import {
   type UndeclaredVerdict,
   classifyUndeclared,

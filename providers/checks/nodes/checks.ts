@@ -6,6 +6,7 @@ import { etcdPod } from "../../cluster/paths.ts";
 import {
   type PreflightCheck,
   type PreflightResult,
+  capitalizeReason,
   mergeCheckResults,
   trueUnlessRefused,
 } from "../../engine/model/check-result.ts";
@@ -18,7 +19,7 @@ import { formatHosts } from "../../engine/pages/outline.ts";
 import { ifKnown, ifReachable, isReachable } from "../../formats/facts.ts";
 import { hostServerEntries } from "../../formats/haproxy/edit.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
-import { escapeControls } from "../../formats/text/quote.ts";
+import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 import { checkEmptiedPools, poolsLeftEmpty } from "../load-balancers.ts";
 

@@ -1,6 +1,7 @@
 /** Queries a host for its credentials, without changing anything. */
 import type { Unreachable } from "../../formats/facts.ts";
 import { ExplainedError } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { type RemoteHost, queryHost } from "../../remote/host/host.ts";
 import {
   type CredentialFacts,

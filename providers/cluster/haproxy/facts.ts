@@ -11,13 +11,14 @@ import {
   type IdentityFacts,
   type Readiness,
   fileFromPart,
+  parseIdentity,
+  parseReadiness,
   partLines,
   partText,
   trimmedText,
-  parseIdentity,
-  parseReadiness,
 } from "../host/facts.ts";
 import { type OutputPart, parseFramedOutput } from "../host/framed-output.ts";
+import { maxConfigFiles } from "./probe.ts";
 
 export interface BalancerFacts {
   readonly identity: IdentityFacts;

@@ -2,7 +2,7 @@
 import { filterKeys, groupBy, mapValues, sumOf } from "../../formats/collections.ts";
 import { withoutQuotedOutput } from "../../formats/text/explained-error.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
-import { escapeControls } from "../../formats/text/quote.ts";
+import { escapeAsOneLine, escapeControls } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { legacyKeys } from "../ledger/migrate.ts";
 import { isLeaving, retiringHosts } from "../model/change-hosts.ts";
@@ -132,7 +132,7 @@ export function postponedHosts(
 ): Record<string, string> {
   const undoneReasons = undoneSteps.map((step) => [step.host, `This step is still needed: ${step.title}`] as const);
   const reasonByHost = Object.fromEntries([...unreachableHosts, ...undoneReasons, ...failures]);
-  return mapValues(reasonByHost, (reason) => escapeControls(withoutQuotedOutput(reason).replace(/\n[^]*/, "")));
+  return mapValues(reasonByHost, (reason) => escapeAsOneLine(withoutQuotedOutput(reason)));
 }
 
 export function pendingSteps(left: Readonly<Record<string, string>>, steps: readonly Step[]): string[] {

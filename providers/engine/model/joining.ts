@@ -8,11 +8,11 @@ import { type FileFacts, type HostAddresses, ifReachable } from "../../formats/f
 import { withRole } from "../../formats/roles.ts";
 import { isHostName } from "../../formats/settings.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
-import { Refusal, FactsUnavailable, withRefusalContext, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { FactsUnavailable, Refusal, undefinedIfRefused, withRefusalContext } from "../../formats/text/refusal.ts";
 import {
   adoptedMasters,
-  allWithRole,
   aliasesByHost,
+  allWithRole,
   leavingAs,
   rejoiningMasters,
   returningHosts,
@@ -21,7 +21,8 @@ import {
   stayingHosts,
   staysAs,
 } from "./change-hosts.ts";
-import { stayingEtcdHosts, identityOf, nodeNameOf } from "./identity.ts";
+import { capitalizeReason } from "./check-result.ts";
+import { identityOf, nodeNameOf, stayingEtcdHosts } from "./identity.ts";
 import { type ListEditor, editOfHostFile, fileEditStep, requireMasterFacts } from "./planner.ts";
 import type { Step } from "./step.ts";
 import type { Change, World } from "./world.ts";

@@ -3,7 +3,7 @@ import type { ClusterFacts } from "../../cluster/api/facts.ts";
 import type { BalancerFacts } from "../../cluster/haproxy/facts.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { type FileFacts, type FileReplacement, type Unreachable, isReachable } from "../../formats/facts.ts";
-import { FactsUnavailable, withRefusalContext, undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { FactsUnavailable, undefinedIfRefused, withRefusalContext } from "../../formats/text/refusal.ts";
 import { withAdopted, withNodesLeaving, withRejoining, withRetiredNodes } from "./change-edits.ts";
 import {
   type KnownHosts,
@@ -15,6 +15,7 @@ import {
   removedMembers,
   retiredMasters,
 } from "./change-hosts.ts";
+import { capitalizeReason } from "./check-result.ts";
 import { hasMember } from "./members.ts";
 import type { Step } from "./step.ts";
 import { type Change, type Planner, type World, isAcknowledgedGone } from "./world.ts";

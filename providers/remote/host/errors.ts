@@ -1,5 +1,5 @@
 import { ExplainedError, type Explanation } from "../../formats/text/explained-error.ts";
-import { escapeControls, lastLines } from "../../formats/text/quote.ts";
+import { escapeAsOneLine, escapeControls, lastLines } from "../../formats/text/quote.ts";
 
 /**
  * What is known about the host after a failure: nothing was done (`not-done`), the command ran and returned an error

@@ -1,4 +1,5 @@
 /** Parses the lock file to find which run owns the lock, and decides whether that run has certainly exited. */
+import { lockTimeoutSeconds } from "./script.ts";
 
 /** The ids that show whether two processes run on the same machine, since the same boot, in the same PID namespace. */
 export interface MachineIds {

@@ -1,7 +1,7 @@
 /** Queues audit lines for a host's journal. They are sent with the next command, to avoid an extra round trip. */
 import { randomBytes } from "node:crypto";
-import { escapeControls } from "../../formats/text/quote.ts";
-import { splitJournalError, journalScript } from "./journal-script.ts";
+import { escapeAsOneLine } from "../../formats/text/quote.ts";
+import { journalScript, splitJournalError } from "./journal-script.ts";
 
 /** Marks a journal error in a command's stderr. It is random, so that a host cannot predict it. */
 const errorMarker = `openshift-masters-journal-${randomBytes(6).toString("hex")}`;

@@ -2,15 +2,15 @@
 import type { InventoryFileFacts } from "../../cluster/inventory/facts.ts";
 import { staysAs } from "../../engine/model/change-hosts.ts";
 import { identityOf } from "../../engine/model/identity.ts";
-import { type MissingEntry, wantsNoEtcdMember, namesOfEntries } from "../../engine/model/inventory.ts";
+import { type MissingEntry, namesOfEntries, wantsNoEtcdMember } from "../../engine/model/inventory.ts";
 import type { Change } from "../../engine/model/world.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
 import { fileWithText } from "../../formats/facts.ts";
 import { type GroupFirstHost, restoreHostNames } from "../../formats/inventory/edit.ts";
 import {
+  type FileText,
   type Inventories,
   type InventoryPart,
-  type FileText,
   hostsInGroupOrder,
   namesInInventory,
   readInventories,
@@ -21,6 +21,7 @@ import { findDifferingKey, inventoryDifference } from "../../formats/inventory/m
 import { detectInventoryFormat } from "../../formats/inventory/model/inventory.ts";
 import { etcdOnlyGroups } from "../../formats/inventory/model/leave-group.ts";
 import { InventoryTexts } from "../../formats/inventory/texts.ts";
+import { linesOfParagraphs } from "../../formats/text/explained-error.ts";
 import { Refusal, undefinedIfRefused } from "../../formats/text/refusal.ts";
 
 export type InventoryFileTexts = InventoryTexts<InventoryFileFacts>;

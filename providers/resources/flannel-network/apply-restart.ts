@@ -11,6 +11,7 @@ import { staysAs } from "../../engine/model/change-hosts.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { ExplainedError } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { FatalHostError } from "../../remote/host/errors.ts";
 import { queryHost } from "../../remote/host/host.ts";
 

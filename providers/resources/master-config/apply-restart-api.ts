@@ -9,6 +9,7 @@ import {
   updateLeaseHistory,
 } from "../../cluster/api/leases.ts";
 import { leasesProbe } from "../../cluster/api/probe.ts";
+import { masterLogsCommand } from "../../cluster/commands.ts";
 import { parseFramedOutput } from "../../cluster/host/framed-output.ts";
 import {
   type RestartRequest,
@@ -33,6 +34,7 @@ import { afterReturn } from "../../engine/model/returns.ts";
 import type { Step } from "../../engine/model/step.ts";
 import type { HostIdentity } from "../../formats/addresses.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { redact } from "../../remote/host/errors.ts";
 import { type PreparedRestart, prepareRestart, requestRestart } from "./apply-request-restart.ts";
 

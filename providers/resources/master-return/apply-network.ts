@@ -6,6 +6,7 @@ import { sdnCniFile } from "../../cluster/paths.ts";
 import type { StepContext } from "../../engine/lifecycle/session.ts";
 import { pollUntilDone, remoteHostOf, requireChangeAllowed } from "../../engine/lifecycle/step-context.ts";
 import { nodeNameOf } from "../../engine/model/identity.ts";
+import { explanationText } from "../../formats/text/explained-error.ts";
 import { escapeControls, sh } from "../../formats/text/quote.ts";
 import { queryHost } from "../../remote/host/host.ts";
 import type { SdnHost } from "./plan-host.ts";

@@ -12,6 +12,7 @@ import { pollUntilDone, queryNodes, remoteHostOf, requireChangeAllowed } from ".
 import { nodeNameOf } from "../../engine/model/identity.ts";
 import type { Step } from "../../engine/model/step.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { awaitNetwork, awaitNetworkBeforeApi, pollCluster, removeStaleCniFile } from "./apply-network.ts";
 import { checkPortsAndDns, prepareFirstStart } from "./new-machine/apply-first-start.ts";
 

@@ -119,5 +119,5 @@ const scaleStep = ({ why, ...scaling }: Scaling, host: string): Step<"scale"> =>
   line: "scale",
   title: `scale ${namespacedName(scaling.workload)} down from ${scaling.from} to ${scaling.to}, because the remaining nodes cannot run more replicas`,
   commands: [ocCommand(scaleArgs(scaling))],
-  notes: [why],
+  notes: [`no node is left for the other pods: ${why}`],
 });

@@ -5,10 +5,11 @@ import { shredCommands, unprobedShredCommands, wipeCommands } from "../../cluste
 import type { CredentialFacts } from "../../cluster/credentials/facts.ts";
 import { type Credential, type RetiredRole, credentialsOf, rotationAdvice } from "../../cluster/credentials/table.ts";
 import type { Finding } from "../../cluster/leftovers/finding.ts";
-import type { StoredCredential, RetirementRecord } from "../../engine/pages/follow-up.ts";
+import type { RetirementRecord, StoredCredential } from "../../engine/pages/follow-up.ts";
 import { groupBy } from "../../formats/collections.ts";
 import { type Unreachable, isReachable } from "../../formats/facts.ts";
-import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
+import { cliCommand } from "../../formats/text/own-command.ts";
+import { escapeAsOneLine, escapeControls, truncatedList } from "../../formats/text/quote.ts";
 
 export interface RetiredHost {
   readonly name: string;

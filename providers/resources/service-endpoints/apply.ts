@@ -1,6 +1,7 @@
 import type { StepContext } from "../../engine/lifecycle/session.ts";
-import { queryEndpoints, pollUntilDone } from "../../engine/lifecycle/step-context.ts";
+import { pollUntilDone, queryEndpoints } from "../../engine/lifecycle/step-context.ts";
 import type { Step } from "../../engine/model/step.ts";
+import { pulumiCli } from "../../formats/text/own-command.ts";
 import { endpointsWaitSeconds } from "./plan.ts";
 
 /** Only waits: the API servers remove a stopped API from the `kubernetes` service, at once or when its lease expires. */

@@ -29,7 +29,13 @@ import {
   isRetirementBegun,
   nodeOf,
 } from "./half-retired.ts";
-import { type UndeclaredHost, describeSightings, findContradictions, groupSightingsByHost } from "./hosts.ts";
+import {
+  type UndeclaredHost,
+  describeSightings,
+  findContradictions,
+  groupSightingsByHost,
+  sightingListItems,
+} from "./hosts.ts";
 import { type SightingPlace, undeclaredSightings } from "./sightings.ts";
 
 export interface UndeclaredVerdict {

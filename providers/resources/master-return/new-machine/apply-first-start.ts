@@ -28,7 +28,9 @@ export async function prepareFirstStart(context: StepContext, name: string, firs
   const { stdout } = await host.run(firstStartScript(firstStart.commands), options);
   const notes = stdout.split("\n").filter((line) => line.startsWith(notePrefix));
   for (const note of notes.slice(0, firstStart.commands.length))
-    context.session.pages.addFinding(`${name}: ${escapeControls(note.slice(notePrefix.length, 300))}`);
+    context.session.pages.addFinding(
+      `${name}: ${escapeControls(note.slice(notePrefix.length, 300))}. Fix this manually on that host.`,
+    );
   await requireFreePorts(context, name, firstStart);
   await requireChangeAllowed(context);
 }

@@ -15,6 +15,7 @@ import { remoteHostOf } from "../../../engine/lifecycle/step-context.ts";
 import { returningHosts } from "../../../engine/model/change-hosts.ts";
 import { afterReturn, lostMemberRemoval } from "../../../engine/model/returns.ts";
 import type { Step } from "../../../engine/model/step.ts";
+import { pluralize } from "../../../engine/pages/layout.ts";
 import type { Settings } from "../../../formats/settings.ts";
 import { Refusal } from "../../../formats/text/refusal.ts";
 import type { RemoteHost } from "../../../remote/host/host.ts";

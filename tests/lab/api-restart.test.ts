@@ -89,7 +89,7 @@ test("a manifest that cannot be replaced is left unchanged, and master-restart r
   assert.equal(again.code, 0, again.output.slice(-6000));
   assert.match(
     again.output.replaceAll(/\s+/g, " "),
-    /API server on master-2\S+ was restarted with master-restart, because \S+apiserver\.yaml could not be edited/,
+    /API server on master-2\S+ was restarted with master-restart\. The usual method is to edit \S+apiserver\.yaml, but that failed/,
   );
   assert.equal(await read(), text);
   await assertNothingToDo(stack);

@@ -57,12 +57,12 @@ Host ocp-m0 lb-* 192.168.55.*\n  ProxyJump jump\n`,
 
   assert.doesNotMatch(
     await run("init", "--inventory", "hosts", "--yes"),
-    /could not be queried|Could not import|not imported|are ignored|is a guess/,
+    /could not be queried|could not be imported|not imported|will connect without|is a guess/,
   );
   assert.match(readFileSync(config, "utf8"), /^ {4}config: true/m);
   const preview = (await run("preview")).replace(/\s+/g, " ");
   assert.match(preview, /Adopt 4 masters: only backups are taken/);
-  assert.match(preview, /lb-1 is the standby load balancer for 192\.168\.55\.7/);
+  assert.match(preview, /lb-1 is a standby load balancer that does not hold the virtual IP 192\.168\.55\.7/);
   assert.match(preview, /Line \d+ of \/etc\/etcd\/etcd\.conf is neither a setting nor a comment/);
   assert.doesNotMatch(preview, /host-gone|is not in the stack configuration/);
 

@@ -319,13 +319,13 @@ test("a preview of retiring two masters lists every host's changes, and leaves e
   assert.equal(new Set(seen.output.match(/etcdctl member remove [0-9a-f]{8,16}/g)).size, 2);
   assert.match(
     seen.output,
-    /etcd goes from 5 to 3 members \(quorum 2\)\. It will tolerate 1 member failure, compared with 2 now/,
+    /etcd goes from 5 to 3 members \(quorum 2\)\. It will tolerate 1 member failure\. Now it tolerates 2/,
   );
   // The leader is removed last. etcd 3.2 cannot transfer leadership, so its pod is stopped first.
   const [first, moved, last] = [
     seen.output.indexOf("etcdctl member remove"),
     seen.output.search(
-      /is the leader and etcd(ctl)? 3\.2\.32 does not support move-leader, so it is stopped before it is removed/,
+      /is the etcd leader, and etcd(ctl)? 3\.2\.32 cannot transfer leadership, so the member is stopped before it is removed/,
     ),
     seen.output.lastIndexOf("etcdctl member remove"),
   ];
@@ -333,7 +333,7 @@ test("a preview of retiring two masters lists every host's changes, and leaves e
   assert.doesNotMatch(seen.output, /etcdctl move-leader/);
   assert.match(
     seen.output,
-    /note: Could not verify that all etcd members hold the same data, because .*cannot hash its data/,
+    /note: Could not verify that all etcd members hold the same data: .*cannot compute a data hash/,
   );
   assert.match(
     seen.output,
@@ -877,7 +877,7 @@ test(
     assert.match(repaired.output, /1 updated/);
     assert.match(
       repaired.output.replace(/\s+/g, " "),
-      /master-3\.example\.com \(192\.168\.55\.21\) was retired, but appears again in the haproxy backend on lb-0\.example\.com \(server master3, line \d+\)\. This run will not change that\. Remove these references manually/,
+      /master-3\.example\.com \(192\.168\.55\.21\) was retired, but appears again in the haproxy backend on lb-0\.example\.com \(server master3, line \d+\)\. If it is a master again, .*?\. Otherwise, remove these references manually/,
     );
     const line = "/etc/haproxy/haproxy.cfg && systemctl reload haproxy";
     assert.equal((await runScriptOn("lb-0", `grep -c master3 ${line}`)).output, "1\n");

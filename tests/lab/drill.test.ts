@@ -116,7 +116,7 @@ async function assertBrokenSetsReported(member: string): Promise<void> {
 
   assert.match(
     await drillFailureAfter((set) => ofMaster(set, newCaShell("etc/origin/master/ca", "stranger")), ...first),
-    /^\S+admin\.kubeconfig in the backup of master-0\S+ is signed by the wrong CA\. Its issuer is "openshift-signer"\. That CA is not in \/etc\/origin\/master\/ca\.crt in the backup of master-0\S+, which contains "stranger"/,
+    /^\S+admin\.kubeconfig in the backup of master-0\S+ is signed by the wrong CA\. The CA that signed it, "openshift-signer", is not in the CA file \/etc\/origin\/master\/ca\.crt in the backup of master-0\S+ The first CA in that file is "stranger"/,
   );
   const ofEtcd = await drillFailureAfter(
     ({ files }) => {
@@ -128,7 +128,7 @@ async function assertBrokenSetsReported(member: string): Promise<void> {
   assert.match(
     ofEtcd,
     new RegExp(
-      `^\\S+master\\.etcd-client\\.crt .* is signed by the wrong CA\\. .* not in /etc/etcd/ca\\.crt in the backup of ${member}`,
+      `^\\S+master\\.etcd-client\\.crt .* is signed by the wrong CA\\. .* not in the CA file /etc/etcd/ca\\.crt in the backup of ${member}`,
     ),
   );
 
@@ -136,7 +136,7 @@ async function assertBrokenSetsReported(member: string): Promise<void> {
   const published = "/kubernetes.io/configmaps/kube-system/extension-apiserver-authentication";
   assert.match(
     await drillFailureAfter((set) => replaceSnapshot(set, { [published]: readFileSync(scratch("other.crt"), "utf8") })),
-    /snapshot is from a different cluster .*\.db, its API servers trusted the CA "other-signer"/,
+    /snapshot is from a different cluster .*\.db trusts the CA "other-signer"/,
   );
   assert.match(
     await drillFailureAfter((set) => replaceSnapshot(set, { "/registry/pods/a": "b" })),
@@ -144,7 +144,7 @@ async function assertBrokenSetsReported(member: string): Promise<void> {
   );
   assert.match(
     await drillFailureAfter((set) => ofMaster(set, "rm etc/origin/master/serviceaccounts.private.key"), ...first),
-    /^In the drill, the API server from the backup of master-0\S+ did not start\. .*serviceaccounts\.private\.key/,
+    /^In the test boot, the API server from the backup of master-0\S+ did not start\. .*serviceaccounts\.private\.key/,
   );
 }
 
@@ -191,7 +191,10 @@ test(
   onlyWithAll,
   async () => {
     const other = await drillFailureAfter((set) => replaceSnapshot(set, { "/kubernetes.io/other": "cluster" }));
-    assert.match(other, /boots, but belongs to another cluster\. In \S+, the namespace kube-system has the UID /);
+    assert.match(
+      other,
+      /works, but belongs to another cluster\. The UID of the kube-system namespace .* It is \S+ in \S+, but \S+ in the live cluster/,
+    );
   },
 );
 
@@ -263,7 +266,7 @@ test(
     assertSucceeded(ran);
     assert.match(
       ran.output,
-      /is verified, on the hosts and in \S+\nIt contains the files of 2 masters, the configuration of 2 etcd members and an etcd snapshot\.\n/,
+      /Created and verified backup set \S+ It is stored on the hosts and in \S+\nThe set contains the files of 2 masters, the configuration of 2 etcd members and an etcd snapshot\.\n/,
     );
     assert.deepEqual([await prints(), await memberIdsOn("master-0")], before);
     assertSucceeded(await runScriptOn("lb-0", "mv /root/whole /etc/haproxy/haproxy.cfg"));
@@ -313,7 +316,10 @@ test(
     const drill = await stack.own("drill", "--quiet");
     assert.deepEqual(
       [drill.code, drill.output],
-      [0, `Warning: The drill skipped newer backup sets: ${failed} has no etcd snapshot\n`],
+      [
+        0,
+        `Warning: The drill skipped newer backup sets, because they are not usable:\n  - ${failed} has no etcd snapshot\n`,
+      ],
     );
   },
 );
@@ -330,7 +336,7 @@ test(
     assert.equal(ran.code, 1);
     assert.match(
       ran.output,
-      /^Error: The backup finished with errors\.\s+master-1\S+ was not backed up: it has no master-config\.yaml.*\s+Backup set \S+ in \S+ contains the files of 2 masters, the configuration of 3 etcd members and an etcd snapshot\.\s+Fix these errors/,
+      /^Error: The backup finished with errors\.\s+master-1\S+ was not backed up: it has no master-config\.yaml.*\s+Despite these errors, backup set \S+ in \S+ contains the files of 2 masters, the configuration of 3 etcd members and an etcd snapshot\.\s+Fix these errors/,
     );
     assert.ok(existsSync(kept));
     assert.ok(!existsSync(kept.replaceAll("master-1", "master-0")), "the others are pruned");
@@ -353,7 +359,7 @@ test("with `backup.drill`, no member is removed before the encrypted set has boo
   setBackupKey("drill", "true").drop("master-2").acknowledge("below-three-masters", "even-members");
   assert.match(
     await refusedPreview(setBackupKey("programs", scratch("state"))),
-    /test boot of the backup cannot run on this machine\. \S+\/openshift is missing .*backup\.drill/,
+    /test boot of the backup cannot run on this machine\. .* \S+\/openshift is missing .*backup\.drill/,
   );
   const preview = await setBackupKey("programs", stackFiles.programs).previewInBrief();
   assert.match(oneLine(preview.output), /back up etcd snapshot on .* then test-boot it locally with master-0's backup/);
@@ -365,7 +371,7 @@ test("with `backup.drill`, no member is removed before the encrypted set has boo
   assert.notEqual(failed.code, 0);
   assert.match(
     failed.output,
-    /test boot of backup set \S+ failed\.\s+In the drill, the API server from the backup of master-0\S+ did not start/,
+    /Backup set \S+ did not pass its drill \(test boot\)\.\s+In the test boot, the API server from the backup of master-0\S+ did not start/,
   );
   assert.equal((await labEtcdctl("master-0", "member list")).output.trim().split("\n").length, 3);
   assert.equal(

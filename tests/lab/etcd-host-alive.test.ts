@@ -52,7 +52,7 @@ test("a member that was removed manually before the cluster was adopted counts a
   const refreshed = await stack.refresh();
   assert.match(
     refreshed.output.replace(/\s+/g, " "),
-    /drift: etcd-3\.example\.com is no longer an etcd member, but is still listed as one/,
+    /drift: etcd-3\.example\.com is no longer an etcd member\. Run `pulumi up` to remove it from the places that still list it as a member/,
   );
   assertSucceeded(await stack.up());
   await assertMembers(["etcd-1", "etcd-2"], threeMasters);

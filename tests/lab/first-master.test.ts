@@ -198,7 +198,7 @@ describe("a live first master, with a dozen interruptions by every kind of fault
       const ran = await stack.meeting(interruptions.unheard, () => stack.watchedUp(cut));
       assert.ok(mend, "the host was cut off");
       assert.notEqual(ran.code, 0, ran.output.slice(-4000));
-      assert.match(ran.output, /got no response to etcdctl member remove, reading the member list/);
+      assert.match(ran.output, /reading the member list, because the result of `etcdctl member remove` is unknown/);
       assert.match(ran.output, /etcd\.yaml[^]*master-0\.example\.com/);
       const left = await memberIdsOn(newFirst);
       assert.equal(left.length, 3);
@@ -221,7 +221,7 @@ describe("a live first master, with a dozen interruptions by every kind of fault
     };
     await ended(
       interruptions.hanging,
-      /Replacing \/etc\/etcd\/etcd\.conf on master-\d\.example\.com failed after [\d.]+ s: the command timed out \(limit: 3 s\)[^]*afterwards found:\s+- .*the step has not taken effect[^]*does not repeat the step/,
+      /Replacing \/etc\/etcd\/etcd\.conf on master-\d\.example\.com failed after [\d.]+ s: the command timed out \(limit: 3 s\)[^]*afterwards found:\s+- .*the step has not taken effect[^]*repeats the step only if it is still needed/,
     );
     await ended(interruptions.orphaned, /fault: kill-provider after EtcdMembership/);
     await ended(interruptions.failing, /Replacing \S+ on master-\d\.example\.com failed after [\d.]+ s: exit code 1/);
@@ -337,7 +337,7 @@ describe("a live first master, with a dozen interruptions by every kind of fault
     assert.match(
       refused.output.replace(/\s+/g, " "),
       new RegExp(
-        `is a master of the cluster again\\. master-0\\.example\\.com \\(192\\.168\\.55\\.8\\) appears in etcd \\(member ${id}\\), .* Add this entry .* master-0\\.example\\.com: \\{ address: 192\\.168\\.55\\.8 \\}`,
+        `is a master of the cluster again\\. master-0\\.example\\.com \\(192\\.168\\.55\\.8\\) is not in the stack configuration, but it appears in: - etcd's member list \\(id ${id}\\) .*Add this entry .* master-0\\.example\\.com: \\{ address: 192\\.168\\.55\\.8 \\}`,
       ),
     );
     assert.equal((await memberIdsOn(newFirst)).length, 4);
@@ -448,7 +448,7 @@ describe("a dead first master", onlyWithAll, () => {
     assert.match(ran.output, /19 unchanged/);
     assert.match(
       ran.output.replace(/\s+/g, " "),
-      /master-0\.example\.com \(192\.168\.55\.8\) was retired, but appears again in the Node list.*\. This run will not change that\..*`systemctl disable --now` for origin-node/,
+      /master-0\.example\.com \(192\.168\.55\.8\) was retired, but appears again in the Node list.*stop it manually.*`systemctl disable --now` for origin-node/,
     );
     assert.equal((await runScriptOn(oldFirst, "systemctl is-active origin-node")).output, "active\n");
     // Follow the advice in the message.

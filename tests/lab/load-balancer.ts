@@ -53,7 +53,7 @@ export function loadBalancerTests(stackOf: () => TestStack): void {
       assert.notEqual(ran.code, 0);
       assert.match(
         ran.output,
-        /Nothing was changed\.\s+Error: The load balancer lb-1\.example\.com is unreachable\.\s+Reason: /,
+        /Nothing was changed\.\s+Error: The load balancer lb-1\.example\.com is unreachable\.\s+.*no SSH connection to /,
       );
     } finally {
       inside("systemctl start ssh");
@@ -99,7 +99,7 @@ export function loadBalancerTests(stackOf: () => TestStack): void {
       assert.notEqual(ran.code, 0);
       assert.match(
         ran.output,
-        /change on lb-0\.example\.com failed[^]*failed with this error: [^]*Reload failed[^]*The old files were restored[^]*Reload failed[^]*haproxy is still running as before/,
+        /change on lb-0\.example\.com failed[^]*Reload failed[^]*The old files were then restored[^]*Reload failed[^]*haproxy is still running as it did before/,
       );
       assert.equal(await textOn("lb-0"), text);
       assert.deepEqual(await servers("lb-0"), allUp);

@@ -54,7 +54,7 @@ export function membershipTests(refused: (...sentences: RegExp[]) => Promise<voi
         // A member cannot join under a name that is taken, but it can take that name after joining.
         await start("twin");
         await start("master-3.example.com");
-        await refused(new RegExp(`2 etcd members match master-3\\.example\\.com, .*\\s+Their ids are .*${id}`));
+        await refused(new RegExp(`2 etcd members belong to master-3\\.example\\.com, .*\\s+Their ids are .*${id}`));
       } finally {
         await labEtcdctl("master-0", `member remove ${id}`);
         await runScriptOn("master-3", "systemctl stop twin; rm -rf /var/twin");

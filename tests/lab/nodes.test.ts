@@ -94,7 +94,7 @@ test("two are drained while the third is blocked; later runs finish all three, a
     assert.notEqual(blocked.code, 0);
     assert.match(
       onOneLine(blocked),
-      /Could not drain node-1\.example\.com\. Drained 2 of 3 nodes: .*the PDB shop\/shop/,
+      /Could not drain node-1\.example\.com\. Drained 2 of 3 nodes: .*whose PDB shop\/shop/,
     );
     assert.equal(await nodeServiceStateOn("infra-1"), "active enabled");
     for (const balancer of ["lb-0", "lb-1"])
@@ -142,7 +142,7 @@ test(
     const all = await stack.drop("node-8").drop("node-9").previewInBrief();
     assert.match(
       onOneLine(all),
-      /shop\/filler-\S+, .* would stay Pending, because no remaining host matches its node selector lab\.example\.com\/kubelet=simulated/,
+      /shop\/filler-\S+, .* would stay Pending, because no remaining node matches the node selector lab\.example\.com\/kubelet=simulated/,
     );
     stack.edit(() => five);
     await underRouteLoad(async () => {

@@ -118,8 +118,8 @@ test("an unreachable master, a wrong host key and a missing inventory are report
         text.replace(stackFiles.knownHosts, other).replace(/inventory: \{ ?path: /, "inventory: { path: /nowhere"),
       () =>
         refused(
-          /master-2\.example\.com is unreachable\.\s+Every remaining master must be reachable.*\s+Could not connect to .*192\.168\.55\.13/,
-          /Could not connect to it: .*master-1\.example\.com.*host key/,
+          /master-2\.example\.com is unreachable\.\s+Every remaining master must be reachable.*\s+.*no SSH connection to \S+@192\.168\.55\.13/,
+          /master-1\.example\.com is unreachable\.\s+Every remaining master must be reachable.*\s+.*master-1\.example\.com.*host key/,
           /Could not read the inventory \/nowhere/,
         ),
     );
@@ -142,7 +142,7 @@ test("too few masters, an invalid haproxy.cfg and an unparsable inventory are re
         refused(
           /below-three-masters|last/,
           /haproxy configuration on lb-1\.example\.com is invalid\.\s+haproxy rejects \/etc\/haproxy\/haproxy\.cfg: [^]*Fix the haproxy configuration/,
-          /Could not parse the inventory \S*hosts on this machine: .*line \d+/,
+          /Could not parse the inventory \S*hosts on this machine\.\s+.*[Ll]ine \d+/,
         ),
     );
   } finally {
@@ -170,8 +170,8 @@ test("a declared host that is not a master is refused, and so is a changed addre
         ),
     () =>
       refused(
-        /node-0\.example\.com has no master-config\.yaml\.[^]*Check that node-0\.example\.com is an OpenShift 3\.11 master/,
-        /node-0\.example\.com has no Node object[^]*Register node-0\.example\.com as a Node first/,
+        /node-0\.example\.com has no master-config\.yaml\.[^]*If node-0\.example\.com is an OpenShift 3\.11 master, .* Otherwise, correct the entry/,
+        /node-0\.example\.com has no Node object[^]*Finish installing node-0\.example\.com as a master, and check that `oc get nodes` lists it/,
       ),
   );
 });

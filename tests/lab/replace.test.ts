@@ -66,7 +66,10 @@ test("the first master is restored from its archive in one run, and the other ma
   await underClientLoad("the first master comes back on a new machine", stay, async () => {
     const { plan, ran } = await upAsPlanned(stack, others);
     const end = ran.output.slice(ran.output.lastIndexOf("master-0.example.com is restored: ")).replace(/\s+/g, " ");
-    assert.match(end, / notes master-1\S+ cannot reach port 8053 of master-0\S+ Open it in the firewall/);
+    assert.match(
+      end,
+      / notes master-1\S+ cannot reach port 8053 of master-0\S+ which is needed for DNS .*?\. Open that port in the firewall/,
+    );
     assert.doesNotMatch(end, /port 10250|port 8444|cannot resolve|did not start|setsebool/);
     assert.equal(plan.title, "Replace master-0.example.com (192.168.55.8) with a new machine, from its backup");
     assert.deepEqual(

@@ -145,7 +145,8 @@ test(
   "with no load balancer and a separate SSH network, the DNS change is reported as a manual step",
   onlyWithAll,
   async () => {
-    const expected = /DNS name lb-0\.example\.com.*remove 192\.168\.55\.(?:8|22) from this name in DNS/;
+    const expected =
+      /DNS name lb-0\.example\.com.*remove 192\.168\.55\.(?:8|22) \(master-[04]\S*\) from the DNS records of this name/;
     const apis = () => Promise.all(stayingInShape.map((host) => queryAsRoot(host, apiProcessScript)));
     let running: string[] = [];
     const { stack } = await retire("bare", ["no-balancer", "two-networks"], {

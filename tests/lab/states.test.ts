@@ -103,7 +103,10 @@ describe("a lost or outdated state", () => {
     await makeLeader("master-3");
     const killed = await stack.killedBy("EtcdMembership:remove-member:after:kill-engine");
     assert.match(killed.output, /etcdctl move-leader/);
-    assert.doesNotMatch(killed.output, /cannot hash its data|does not support move-leader/);
+    assert.doesNotMatch(
+      killed.output,
+      /cannot compute a data hash|cannot transfer leadership|has no move-leader command/,
+    );
     assert.equal((await memberIdsOn("master-0")).length, 3);
     stack = await withoutState();
     const seen = await stack.preview();
@@ -111,7 +114,7 @@ describe("a lost or outdated state", () => {
     const message = seen.output.replace(/\s+/g, " ");
     assert.match(
       message,
-      /note: master-3\.example\.com \(192\.168\.55\.21\) is not in the stack configuration and is partly retired\. It was already removed from etcd, /,
+      /note: master-3\.example\.com \(192\.168\.55\.21\) is not in the stack configuration and is partly retired\. It was already removed from etcd; from /,
     );
     assert.match(
       message,
@@ -119,7 +122,7 @@ describe("a lost or outdated state", () => {
     );
     assert.match(
       message,
-      /still appears in the Node list, (the endpoints of the kubernetes service, )?the inventory under \[masters\], \[etcd\], etcdClientInfo\.urls on master-0/,
+      /still appears in the Node list; in (the endpoints of the kubernetes service; in )?the inventory under \[masters\], \[etcd\]; in etcdClientInfo\.urls on master-0/,
     );
     assert.match(message, /\[NodeRemoval\].*delete the Node master-3\.example\.com/);
     assert.doesNotMatch(message, /etcdctl member remove/);

@@ -71,7 +71,7 @@ export function readRows(stdout: string, requiredSection: string): RowReader | U
   const linesBySection = new Map<string, string[]>();
   for (const [name, part] of parseFramesInOrder(stdout)) {
     const lines = rowLines(part);
-    if ("unknown" in lines) return lines;
+    if ("unknown" in lines) return { unknown: `listing ${name} failed: ${lines.unknown}` };
     linesBySection.set(name, (linesBySection.get(name) ?? []).concat(lines));
   }
   if (!linesBySection.has(requiredSection)) return { unknown: "no response" };

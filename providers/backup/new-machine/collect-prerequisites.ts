@@ -41,7 +41,7 @@ export async function collectPrerequisites(
     notes:
       "unknown" in nodeImages
         ? [
-            `Could not check whether ${host.name} has the pod and node images, because the list of these images must come from another master. ${nodeImages.unknown}`,
+            `Could not check whether ${host.name} has the pod and node images, because the list of these images must come from another master. Reason: ${nodeImages.unknown}`,
           ]
         : [],
   };

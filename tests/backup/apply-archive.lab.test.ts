@@ -254,12 +254,12 @@ describe("an archive that cannot be trusted does not get its final name", () => 
     [
       "empty",
       { stream: (s) => s.replace("| copy", "| copy | head -c 0") },
-      /incomplete or damaged|entries .*but the host counted/,
+      /incomplete or damaged|entries .*but the original has/,
     ],
     [
       "endless",
       { stream: (s) => s.replace("| copy", "| cat - /dev/zero | copy") },
-      /more than 1\.2 times the expected/,
+      /over 20% more data than the expected/,
     ],
     [
       "altered",
@@ -274,7 +274,7 @@ describe("an archive that cannot be trusted does not get its final name", () => 
     [
       "miscounted",
       { stream: (s) => s.replace("'\\nentries %s", "'\\nentries 9%s") },
-      /the local copy has \d+ entries .*but the host counted 9\d+ entries/,
+      /the downloaded archive has \d+ entries .*but the original has 9\d+ entries/,
     ],
     [
       "mute",
@@ -289,7 +289,7 @@ describe("an archive that cannot be trusted does not get its final name", () => 
     [
       "disk-space",
       { run: (s) => s.replace('echo "$k"', "echo 1") },
-      /: 1 KiB is free, but the backup needs twice its size of \d+ KiB/,
+      /: 1 KiB is free, but the backup needs \d+ KiB \(twice its size\)/,
     ],
     ["wrong-host", { run: (s) => s.replaceAll(tree.slice(1), "no/such/tree") }, /none of the paths to back up exists/],
   ];
@@ -419,7 +419,7 @@ describe("full disks", () => {
     try {
       await assert.rejects(
         takeArchive(host, oc("full-there", { directory })),
-        /KiB is free, but the backup needs twice its size of \d+ KiB/,
+        /KiB is free, but the backup needs \d+ KiB \(twice its size\)/,
       );
       // Another process fills the disk after the check.
       const hurried = tamperedHost({ run: (s) => s.replace('echo "$k"', "echo 999999999") });

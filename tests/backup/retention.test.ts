@@ -163,7 +163,7 @@ test("while it is unknown which set booted last, nothing is removed", async () =
   assert.deepEqual(site.days("master", "m0"), onBothSides(1, 2));
   assert.match(
     site.warnings.join(),
-    /unknown which backup set last passed a drill: The drill history in \S+_drills\.json was damaged/,
+    /last backup that passed a drill .* not known which backup that is\. .* earlier drills, \S+_drills\.json, was damaged/,
   );
   await site.nights([3], { boots: true });
   assert.deepEqual(site.days("master", "m0"), onBothSides(3));
@@ -182,7 +182,7 @@ test("a damaged archive does not count, even if its size is correct", async () =
   damageFile(site.file("master", "m0", 2).archive);
   await site.nights([3]);
   assert.deepEqual(site.days("master", "m0"), onBothSides(1, 2, 3));
-  assert.match(site.warnings.join(), new RegExp(`do not match their manifests.*/m0-${setOfDay(2)}`));
+  assert.match(site.warnings.join(), new RegExp(`do not match their \\.json manifests.*/m0-${setOfDay(2)}`));
   await site.nights([4]);
   assert.deepEqual(site.days("master", "m0"), onBothSides(3, 4));
 });
@@ -237,7 +237,7 @@ test("a host that fails during pruning is reported, and the others are pruned", 
   await site.nights([1, 2], { member: "m1" });
   assert.deepEqual(site.days("master", "m0"), { here: [2], there: [1, 2] });
   assert.deepEqual(site.days("master", "m1"), onBothSides(2));
-  assert.match(site.warnings.join(), /Old backups on m0 were not deleted: no connection/);
+  assert.match(site.warnings.join(), /Old backups on m0 were not deleted\. .*tries again\. no connection/);
 });
 
 test("the hosts are pruned even if the local copies are moved elsewhere every day", async () => {

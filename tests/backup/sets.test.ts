@@ -33,7 +33,7 @@ test("chooses the newest complete set, and reports a newer incomplete one", asyn
   await assert.rejects(chosen(), /There is no complete backup set in here\. Run `npm run backup` to create one/);
   const [first] = [...takeWhole(1), ...takeWhole(2)];
   writeFileSync(`${taken("master", "m0", 3).archive.replace("m0-", "etcd-config-m0-")}.part`, "");
-  assert.deepEqual(await chosen(), [setOfDay(2), `${setOfDay(3)} has no etcd snapshot, no archive of /etc/etcd`]);
+  assert.deepEqual(await chosen(), [setOfDay(2), `${setOfDay(3)} has no etcd snapshot and no archive of /etc/etcd`]);
   for (const name of [setOfDay(1), first?.archive]) assert.deepEqual(await chosen(name), [setOfDay(1)]);
   storeBackup({ archive: folder }, "master", "m0", setOfDay(4, "000004"));
   await assert.rejects(chosen("021500-000004"), /Backup set 20260104-021500-000004 has no etcd snapshot/);
@@ -97,7 +97,7 @@ test("keeps both results of two simultaneous drills, and reports a damaged resul
   assert.deepEqual(await lastDrillsIn(folder), { passed, failed });
   writeFileSync(join(folder, "_drills.json"), '{"passed":');
   await saveDrillResult(folder, failed);
-  assert.match((await lastDrillsIn(folder)).damaged ?? "", /_drills\.json was damaged/);
+  assert.match((await lastDrillsIn(folder)).damaged ?? "", /_drills\.json, was damaged/);
   await saveDrillResult(folder, passed);
   assert.deepEqual(await lastDrillsIn(folder), { passed });
 });

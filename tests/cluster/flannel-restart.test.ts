@@ -79,7 +79,7 @@ esac`,
     assert.equal(harm, undefined);
     assert.match(
       verdictText(failed),
-      /^The state of flanneld is failed\. docker\.service and all containers are still running\./,
+      /^The state of flanneld is now "failed"\. docker\.service and all containers are still running\./,
     );
     assert.deepEqual(failed?.output, ["Job for flanneld.service failed."]);
     assert.equal(host.read(docker), "200");
@@ -89,7 +89,7 @@ esac`,
     host.file("deaf", "");
     assert.match(
       verdictText((await runRestart()).failed),
-      /^flanneld was not restarted, because Restart=no could not be set/,
+      /temporary setting Restart=no .* could not be applied, so flanneld was left as it was/,
     );
     assert.equal(host.read("flanneld.service"), "100");
   });
@@ -106,7 +106,7 @@ esac`,
     host.file("renumbers", "");
     assert.match(
       verdictText((await runRestart()).harm),
-      /subnet from 10\.1\.3\.1\/24 to 10\.1\.9\.1\/24\. .*restart docker manually/,
+      /subnet from 10\.1\.3\.1\/24 to 10\.1\.9\.1\/24\. .*Restart docker on this host manually/,
     );
     assert.equal(host.read(docker), "200");
   });
@@ -148,7 +148,7 @@ describe("the units that restart with flanneld", () => {
     );
     assert.match(
       renderSteps(steps),
-      /\$ systemctl --job-mode=ignore-dependencies restart flanneld\.service\n +\(systemd would normally also restart docker\.service\. .*verifies that the rest keeps running\.\)/,
+      /\$ systemctl --job-mode=ignore-dependencies restart flanneld\.service\n +\(This step restarts only flanneld\. systemd would normally restart docker\.service too, .*verifies that nothing else was restarted\.\)/,
     );
   });
 });

@@ -102,7 +102,7 @@ ln -s ${folder} etc/outside; chmod 0 etc/origin/shut/key etc/origin/shut; tar -c
 test("a hanging command or truncated input gives a clear error, and endless output is limited", async () => {
   await assert.rejects(
     inSandbox(layout, (sandbox) => sandbox("sleep 600", { what: "waiting", deadline: 0.2 })),
-    /^Refusal: The drill failed while waiting\. It timed out after 0\.2 s\.$/,
+    /^Refusal: The drill failed while waiting\. That step timed out after 0\.2 s\. Check whether this machine is overloaded, then run the drill again\.$/,
   );
   assert.ok((await inSandbox(layout, (sandbox) => printed(sandbox, "yes"))).length <= 65_536);
   const data: Readable = new Readable({ read: () => data.destroy(new Error("invalid tag")) });
@@ -149,6 +149,6 @@ test("reports a machine that does not allow namespaces", async () => {
   );
   assert.match(
     await text(child.stdout),
-    /^drill-impossible Could not create an isolated sandbox for the drill on this machine\..* as this user failed: unshare: .*user\.max_user_namespaces/,
+    /^drill-impossible Could not create an isolated sandbox for the drill \(test boot\) on this machine\..* as the current user failed: unshare: .*user\.max_user_namespaces/,
   );
 });

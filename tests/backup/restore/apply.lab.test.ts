@@ -316,14 +316,14 @@ describe("unexpected conditions on the host", () => {
     const elsewhere = join(top, `elsewhere ${run}`);
     mkdirSync(elsewhere);
     symlinkSync(elsewhere, join(root, "etc/origin/sticky"));
-    await assert.rejects(prepared(archive), matchesError(Refusal, /sticky is a symbolic link on the host/));
+    await assert.rejects(prepared(archive), matchesError(Refusal, /On the host, \S+sticky is a symbolic link\./));
     await assert.rejects(
       prepared(archive, ["/etc/origin/sticky/s"]),
-      matchesError(Refusal, /s has a symbolic link in its parent path on the host/),
+      matchesError(Refusal, /On the host, \S+\/s has a symbolic link in its parent path\./),
     );
     rmSync(join(root, "etc/origin/sticky"));
     symlinkSync("/etc/passwd", join(root, "etc/origin/empty"));
-    await assert.rejects(prepared(archive), matchesError(Refusal, /empty is a symbolic link on the host/));
+    await assert.rejects(prepared(archive), matchesError(Refusal, /On the host, \S+empty is a symbolic link\./));
     assert.deepEqual(readdirSync(elsewhere), []);
   });
 
@@ -367,7 +367,10 @@ describe("unexpected conditions on the host", () => {
     const was = walk(root);
     await assert.rejects(
       restoreFiles(host, order),
-      matchesError(RemoteError, /does not match the manifest|Could not upload or unpack the archive/),
+      matchesError(
+        RemoteError,
+        /does not have the checksum that the backup lists|Could not upload or unpack the archive/,
+      ),
     );
     assert.equal(walk(root), was);
     assert.deepEqual(leftoverFiles(), []);

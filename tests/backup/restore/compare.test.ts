@@ -197,7 +197,7 @@ describe("comparing entries with the host", () => {
     );
     assert.throws(
       () => compareFiles([file("f")], [{ is: "other", what: "is a symbolic link" }]),
-      matchesRefusal(/\/f is a symbolic link on the host/),
+      matchesRefusal(/On the host, \/f is a symbolic link\./),
     );
   });
 });

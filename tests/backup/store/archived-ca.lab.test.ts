@@ -282,7 +282,7 @@ describe("the handover step", () => {
       assert.equal(treeDigest(to.etcd), treeDigest(join(root, "etc/etcd")));
       assert.equal(readFileSync(join(to.openshift, "ca.serial.txt"), "utf8"), "3A7F", time);
     }
-    assert.match(lines.at(-1) ?? "", /installed the CA, and verified a test certificate from it/);
+    assert.match(lines.at(-1) ?? "", /installed the CA, signed a test certificate, and verified that certificate/);
   });
   test("an archive that was altered since it was offered is not used", async () => {
     const path = await archived("20261120");

@@ -114,7 +114,7 @@ describe("parsing the output of the PDB probe", () => {
     assert.deepEqual(facts(parsePdbFacts(output, [node])).jobs, new Set(["demo/going", "demo/held"]));
     assert.equal(read().jobs, undefined);
     const none = probeOutput({ budgets: [listOf(), 0], [`pods:${node}`]: rowsPart(), jobs: ["Forbidden\n", 1] });
-    assert.deepEqual(parsePdbFacts(none, [node]), { unknown: "listing Jobs failed: Forbidden" });
+    assert.deepEqual(parsePdbFacts(none, [node]), { unknown: "`oc get jobs`: Forbidden" });
   });
   it("accepts empty lists of PDBs and pods", () =>
     assert.deepEqual(read(listOf(), "end\n"), { budgets: [], pods: new Map([[node, new Map()]]) }));
@@ -128,22 +128,10 @@ describe("parsing the output of the PDB probe", () => {
 
 describe("invalid output makes the facts unknown", () => {
   const cases: [what: string, stdout: string, told: RegExp][] = [
-    ["no answer at all", "", /^listing PodDisruptionBudgets failed: no response$/],
-    [
-      "an error of oc",
-      answer("error: You must be logged in\x07", "", 1),
-      /^listing PodDisruptionBudgets failed: error: You must be logged in\\x07$/,
-    ],
-    [
-      "an answer that was cut off",
-      answer(budgetsText.slice(0, -5)),
-      /^listing PodDisruptionBudgets failed: the command output was truncated$/,
-    ],
-    [
-      "a PDB without a name",
-      answer(listOf({ spec: {} })),
-      /^listing PodDisruptionBudgets failed: the output of oc could not be parsed$/,
-    ],
+    ["no answer at all", "", /^no response$/],
+    ["an error of oc", answer("error: You must be logged in\x07", "", 1), /^error: You must be logged in\\x07$/],
+    ["an answer that was cut off", answer(budgetsText.slice(0, -5)), /^the command output was truncated$/],
+    ["a PDB without a name", answer(listOf({ spec: {} })), /^the output of oc could not be parsed$/],
     ["JSON that is not a list", answer(jsonPart({ kind: "Status" })[0]), /could not be parsed/],
     ["a warning inside the JSON", answer(budgetsText.replace("\n", "\nWarning: x\n")), /could not be parsed/],
     ["a negative count", answer(listOf(pdb("b", {}, { status: { disruptionsAllowed: -1 } }))), /could not be parsed/],
@@ -157,15 +145,11 @@ describe("invalid output makes the facts unknown", () => {
       answer(listOf(pdb("b", { selector: { matchLabels: { a: null } } }))),
       /could not be parsed/,
     ],
-    [
-      "an error after a part of the list",
-      answer(`${budgetsText}error: gone\n`, "", 1),
-      /^listing PodDisruptionBudgets failed: error: gone$/,
-    ],
+    ["an error after a part of the list", answer(`${budgetsText}error: gone\n`, "", 1), /^error: gone$/],
     [
       "pods that were cut off",
       answer(budgetsText, rowOf({ name: "b" })),
-      /^listing the pods on master-3\.example\.com failed: the command output was truncated$/,
+      /^`oc get pods` for master-3\.example\.com: the command output was truncated$/,
     ],
   ];
   for (const [what, stdout, expected] of cases)
@@ -175,7 +159,7 @@ describe("invalid output makes the facts unknown", () => {
     });
   it("the pods of a queried node are missing", () =>
     assert.deepEqual(parsePdbFacts(answer(), [node, other]), {
-      unknown: `listing the pods on ${other} failed: no response`,
+      unknown: `\`oc get pods\` for ${other}: no response`,
     }));
   it("the parser never throws", () =>
     fc.assert(

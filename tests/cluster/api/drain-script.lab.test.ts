@@ -190,7 +190,7 @@ describe("the lab's kubectl", () => {
   it("reports the PDBs as unknown if the API is down", async () => {
     await new Promise((resolve) => api.close(resolve));
     const found = parsePdbFacts((await host.run(pdbProbe([node]))).stdout, [node]);
-    assert.match("unknown" in found ? found.unknown : "", /^listing PodDisruptionBudgets failed: .*refused/);
+    assert.match("unknown" in found ? found.unknown : "", /connection.* refused/);
   });
   it("drains a node", async () => {
     allowed = 2;

@@ -102,7 +102,7 @@ describe("a user's kubeconfig", () => {
     [
       "of another cluster",
       kubeconfigText(["b", otherAuthority]),
-      "its entries are for another cluster, or use an earlier CA",
+      "its entries are for another cluster, or for a CA that this cluster no longer uses",
     ],
     ["that is damaged", "token: x", "its cluster entries could not be read"],
   ];

@@ -177,22 +177,22 @@ describe("the CA checks", () => {
     [
       "the client CA",
       checking({ "ca.crt": foreignCa }),
-      /admin\.kubeconfig in the backup of master-0 is signed by the wrong CA\. Its issuer is "ca"\. That CA is not in \S+\/ca\.crt in the backup of master-0, which contains "stranger"/,
+      /admin\.kubeconfig in the backup of master-0 is signed by the wrong CA\. The CA that signed it, "ca", is not in the CA file \S+\/ca\.crt in the backup of master-0\. The first CA in that file is "stranger"/,
     ],
     [
       "the API's certificate",
       checking({ "master.server.crt": foreignCa + pem("between.crt") }),
-      /master\.server\.crt in the backup of master-0 is signed by the wrong CA\. Its issuer is "stranger"/,
+      /master\.server\.crt in the backup of master-0 is signed by the wrong CA\. The CA that signed it, "stranger", /,
     ],
     [
       "the etcd CA on the master",
       checking({ "master.etcd-ca.crt": foreignCa }),
-      /server\.crt in the backup of etcd-1 .* not in \S+master\.etcd-ca\.crt in the backup of master-0/,
+      /server\.crt in the backup of etcd-1 .* not in the CA file \S+master\.etcd-ca\.crt in the backup of master-0/,
     ],
     [
       "the etcd CA on the member",
       checking({}, { "ca.crt": foreignCa }),
-      /etcd-client\.crt in the backup of master-0 .* not in \/etc\/etcd\/ca\.crt in the backup of etcd-1/,
+      /etcd-client\.crt in the backup of master-0 .* not in the CA file \/etc\/etcd\/ca\.crt in the backup of etcd-1/,
     ],
     [
       "the CA key",
@@ -217,6 +217,6 @@ describe("the CA checks", () => {
     const published = (value: string) => () => requireSameCluster(masterWith(), `k8s\0\x12${value}\x1a`, "a.db");
     assert.doesNotThrow(published(foreignCa + pem("ca.crt")));
     assert.doesNotThrow(published("k8s:enc:aescbc:v1:key1:"));
-    assert.throws(published(foreignCa), /from a different cluster .*a\.db, its API servers trusted the CA "stranger"/);
+    assert.throws(published(foreignCa), /from a different cluster .*a\.db trusts the CA "stranger"/);
   });
 });

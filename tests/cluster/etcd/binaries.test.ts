@@ -115,13 +115,13 @@ describe("selecting an etcd version", () => {
       "no etcdctl",
       "3.4.23",
       ["etcd 3.4.23 /e", "etcdctl 3.5.0 /c"],
-      "etcd 3.4.23 on this machine needs etcdctl of the same minor version. Install etcdctl on this machine",
+      "this machine has etcd 3.4.23, but no matching etcdctl. Install etcdctl 3.4.23 on this machine",
     ],
     [
       "3.6 without etcdutl",
       "3.4.23",
       etcdAndCtl("3.6.0"),
-      "etcd 3.6.0 on this machine needs etcdctl and etcdutl of the same minor version. Install etcdctl and etcdutl on this machine",
+      "this machine has etcd 3.6.0, but no matching etcdctl and etcdutl. Install etcdctl and etcdutl 3.6.0 on this machine",
     ],
   ];
   for (const [what, cluster, lines, reason] of refusedCases)

@@ -99,31 +99,39 @@ const REFUSED: [what: string, picture: string, leaving: string[], acknowledge: s
     "a* b c d e",
     ["e"],
     [],
-    [/4 etcd members tolerates no more failures than a cluster of 3\..*`even-members`/],
+    [/4 etcd members tolerates no more failures than a cluster of 3, .*`even-members`/],
   ],
   ["the last member", "a*", ["a"], BOTH_RISKS, [/last etcd member/]],
   ["all members", "a* b c", ["a", "b", "c"], BOTH_RISKS, [/last etcd member/]],
-  ["an unhealthy remaining member", "a* b c! d e", ["d", "e"], [], [/remaining etcd member c \(c\) is not healthy/]],
+  [
+    "an unhealthy remaining member",
+    "a* b c! d e",
+    ["d", "e"],
+    [],
+    [/^etcd member c \(c\) is not healthy\. This member stays/],
+  ],
   [
     "a remaining member that never started",
     "a* b c d ?",
     ["d"],
     ["even-members"],
-    [/remaining etcd member \(no name\) \(e\) has not started/],
+    [/^etcd member \(no name\) \(e\) has not started\. This member stays/],
   ],
   [
     "a remaining member that is a learner",
     "a* b c d e^",
     ["d"],
     [],
-    [/remaining etcd member e \(e\) is a non-voting learner\..*Promote the learner to a voting member, or remove it/],
+    [
+      /^etcd member e \(e\) is a non-voting learner\. This member stays.*Promote the learner to a voting member, or remove it/,
+    ],
   ],
   [
     "a learner that would be the last member",
     "a* b^",
     ["a"],
     BOTH_RISKS,
-    [/last etcd member/, /remaining etcd member b \(b\) is a non-voting learner/],
+    [/last etcd member/, /^etcd member b \(b\) is a non-voting learner\. This member stays/],
   ],
   [
     "a remaining member that is 1001 revisions behind",
@@ -131,7 +139,7 @@ const REFUSED: [what: string, picture: string, leaving: string[], acknowledge: s
     ["d"],
     [],
     [
-      /remaining etcd member b \(b\) is 1001 revisions behind\. It is at revision 9007199254740992, but another member is at 9007199254741993\..* Wait until/,
+      /^etcd member b \(b\) is 1001 revisions behind\. It is at revision 9007199254740992, but the newest revision is 9007199254741993\. This member stays.* Wait until/,
     ],
   ],
   [
@@ -160,7 +168,7 @@ const REFUSED: [what: string, picture: string, leaving: string[], acknowledge: s
     ["c"],
     [],
     [
-      /remaining etcd member b/,
+      /etcd member b \(b\) is not healthy\. This member stays/,
       /alarm/,
       /would not have quorum .*After the removal, only 1 of 2 members/,
       /below-three/,
@@ -294,8 +302,8 @@ test("refuses a planned order that would lose fault tolerance, and suggests the 
   assert.deepEqual(decideRemovals({ ...question, planned: ["e", "d"] }).order, ["e", "d"]);
   assert.deepEqual(decideRemovals({ ...question, planned: ["e"] }).order, ["e", "d"]);
   assert.deepEqual(refusalTexts(decideRemovals({ ...question, planned: ["d", "e"] }).reasons), [
-    "It is not safe to remove d from etcd before e. In the planned order, 3 of 4 members would be healthy, so one more " +
-      "failure would break quorum. If e is removed first, 1 more can fail. Run `pulumi up` again. It will plan the safer order.",
+    "It is not safe to remove d from etcd before e. After the removal of d, 3 of 4 members would be healthy, so one more " +
+      "failure would break quorum. If e is removed first, etcd can still lose 1 of its healthy members. Run `pulumi up` again. The new plan will use the safer order.",
   ]);
 });
 

@@ -55,7 +55,7 @@ describe("the configuration files", () => {
     const { config, filesOutput } = factsWith(parts, "/etc/haproxy/conf");
     assert.deepEqual(
       [config.files, filesOutput],
-      [[], "the running haproxy uses /etc/haproxy/conf.d/10-api.cfg instead"],
+      [[], "the running haproxy loads /etc/haproxy/conf.d/10-api.cfg, not /etc/haproxy/conf"],
     );
   });
   it("may be the target of a declared link, and are shown by haproxy's path", () => {
@@ -66,16 +66,19 @@ describe("the configuration files", () => {
     const { config, filesOutput } = factsWith({ ...file(1, "/opt/a.cfg"), ...file(2, "/opt/b\x1b.cfg") });
     assert.deepEqual(
       [config.files, filesOutput],
-      [[], "the running haproxy uses /opt/a.cfg and /opt/b\\x1b.cfg instead"],
+      [[], `the running haproxy loads /opt/a.cfg and /opt/b\\x1b.cfg, not ${declared}`],
     );
   });
   it("do not match a declared path that does not exist", () => {
     const { config, filesOutput } = factsWith({ configured: "", ...file(1, "/opt/a.cfg") }, "/nowhere/haproxy.cfg");
-    assert.deepEqual([config.files, filesOutput], [[], "the running haproxy uses /opt/a.cfg instead"]);
+    assert.deepEqual(
+      [config.files, filesOutput],
+      [[], "the running haproxy loads /opt/a.cfg, not /nowhere/haproxy.cfg"],
+    );
   });
   for (const [state, problem] of [
     ["absent", "does not exist"],
-    ["large", "is over the limit of 4 MiB per file or 64 files"],
+    ["large", "is larger than the supported 4 MiB"],
     ["unreadable", "is not a readable file"],
   ] as const)
     it(`are not edited if one of them is ${state}, which is reported`, () => {
@@ -86,7 +89,7 @@ describe("the configuration files", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const balancers = { ...world.balancers, "lb-0.example.com": factsWith(file(1, "/opt/a.cfg")) };
     assert.deepEqual(judge({ ...world, balancers }, change, mastersOf(4)).refusals, [
-      `Could not read ${declared} on the load balancer lb-0.example.com. Reason: the running haproxy uses /opt/a.cfg instead. Set \`config\` in \`openshift-masters:loadBalancers.lb-0.example.com\` to the path of the haproxy configuration.`,
+      `Could not read ${declared} on the load balancer lb-0.example.com. The running haproxy loads /opt/a.cfg, not ${declared}. Make sure that \`config\` in \`openshift-masters:loadBalancers.lb-0.example.com\` is the file that haproxy uses, and that the file is readable.`,
     ]);
   });
 });

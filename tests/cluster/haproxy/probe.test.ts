@@ -248,7 +248,7 @@ describe("the configuration files", () => {
     const { facts } = await probeBalancer();
     assert.deepEqual(
       [facts.config.files, facts.filesOutput],
-      [[], `the running haproxy uses ${host.at("other.cfg")} instead`],
+      [[], `the running haproxy loads ${host.at("other.cfg")}, not ${host.at("haproxy.cfg")}`],
     );
   });
   it("does not accept a declared path that does not exist", async () => {
@@ -257,7 +257,7 @@ describe("the configuration files", () => {
     const { facts } = await probeBalancer({ config: "/nowhere/at/all/haproxy.cfg" });
     assert.deepEqual(
       [facts.config.files, facts.filesOutput],
-      [[], `the running haproxy uses ${host.at("other.cfg")} instead`],
+      [[], `the running haproxy loads ${host.at("other.cfg")}, not /nowhere/at/all/haproxy.cfg`],
     );
   });
   it("reports a missing file", async () => {
@@ -270,7 +270,7 @@ describe("the configuration files", () => {
     startHaproxy(["-f", "haproxy.cfg"]);
     assert.equal(
       (await probeBalancer()).facts.filesOutput,
-      `${host.at("haproxy.cfg")} is over the limit of 4 MiB per file or 64 files`,
+      `${host.at("haproxy.cfg")} is larger than the supported 4 MiB`,
     );
   });
   it("reads at most 64 files of a folder, and does not treat them as the complete list", async () => {
@@ -279,7 +279,7 @@ describe("the configuration files", () => {
     const { facts } = await probeBalancer({ config: host.at("conf.d") });
     assert.deepEqual(
       [facts.config.files, facts.filesOutput],
-      [[], "the 65th file is over the limit of 4 MiB per file or 64 files"],
+      [[], "haproxy loads more than the supported 64 configuration files"],
     );
   });
   it("reports each file's modification time and the time of its newest copy", async () => {

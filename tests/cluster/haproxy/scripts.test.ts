@@ -404,13 +404,22 @@ describe("verifyBalancerScript", () => {
       stats(row("master0")),
       { wanted: [{ be: "out", server: m1 }] },
     ],
-    [`the API is not ready through ${api}: /healthz/ready returned HTTP 503`, fake("curl", "printf 'no\\n503'")],
-    [`the API is not ready through ${api}: /healthz/ready returned HTTP 200`, fake("curl", "printf 'not ok\\n200'")],
     [
-      `the API is not ready through ${api}: /readyz returned HTTP 500`,
+      `the API is not ready through the load balancer at ${api}: /healthz/ready returned HTTP 503`,
+      fake("curl", "printf 'no\\n503'"),
+    ],
+    [
+      `the API is not ready through the load balancer at ${api}: /healthz/ready returned HTTP 200`,
+      fake("curl", "printf 'not ok\\n200'"),
+    ],
+    [
+      `the API is not ready through the load balancer at ${api}: /readyz returned HTTP 500`,
       fake("curl", "for u; do :; done; case $u in */readyz) printf 'no\\n500' ;; *) printf 'no\\n404' ;; esac"),
     ],
-    [`the API is not ready through ${api}: /healthz/ready returned HTTP 000`, fake("curl", "printf '\\n000'; exit 7")],
+    [
+      `the API is not ready through the load balancer at ${api}: /healthz/ready returned HTTP 000`,
+      fake("curl", "printf '\\n000'; exit 7"),
+    ],
     [
       "the reload did not start a new haproxy process",
       () => void host.file("age", "9"),

@@ -71,7 +71,7 @@ it("accepts the standby, and the preview says how it is verified", async () => {
   assert.equal(refused, "");
   assert.match(
     note,
-    /is the standby load balancer for 192\.168\.55\.7, .* verifies it with haproxy's statistics instead\.$/,
+    /is a standby load balancer that does not hold the virtual IP 192\.168\.55\.7, .* checks haproxy's statistics instead\.$/,
   );
   const without = await probeAndCheck(shared, { [shared]: { ...standby, stats: ["", 1] } });
   assert.match(without.note ?? "", /only verifies that haproxy is running and listening\.$/);

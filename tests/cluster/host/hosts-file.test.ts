@@ -47,7 +47,7 @@ it("recognizes the machine that this program runs on", () => {
 });
 
 it("does not edit a file that is too large", () =>
-  assert.equal(readTree({ "etc/hosts": "#".repeat(5 * 2 ** 20) }).readOnly, "it is larger than 4 MiB"));
+  assert.equal(readTree({ "etc/hosts": "#".repeat(5 * 2 ** 20) }).readOnly, "/etc/hosts is larger than 4 MiB"));
 
 it("reports truncated output", () => assert.ok(!isReachable(parseHostsFileFacts(""))));
 

@@ -33,7 +33,7 @@ describe("the default inventory", () => {
     ],
     ["a list of one host", "m1,", /specifies a list of hosts/],
     ["a template", "{{ here }}/hosts", /contains a template/],
-    ["an unset variable", "$SITE/hosts", /The path \$SITE\/hosts contains .* an unset variable/],
+    ["an unset variable", "$SITE/hosts", /The path \$SITE\/hosts contains an environment variable that is not set/],
     ["another user's home", "~nobody-else/hosts", /another user's home/],
     ["quotes", "'hosts'", /treats quotes .* as part of the path\. Write the path on one line, without quotes/],
     ["nothing", "", /ansible\.cfg sets `inventory` to an empty value\. Set `openshift-masters:inventory\.path`/],

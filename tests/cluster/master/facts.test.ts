@@ -524,7 +524,7 @@ describe("parseBalancerFacts", () => {
   });
   for (const [state, problem] of [
     ["absent", "does not exist"],
-    ["large", "is over the limit of 4 MiB per file or 64 files"],
+    ["large", "is larger than the supported 4 MiB"],
     ["unreadable", "is not a readable file"],
   ] as const)
     it(`reports a configuration that is ${state}`, () => {

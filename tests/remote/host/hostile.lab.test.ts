@@ -235,7 +235,7 @@ describe("an unusable backup folder", () => {
       "full",
       "-o size=64k",
       'head -c 1m /dev/zero >"$1/filler" 2>/dev/null; true',
-      /\d+ KiB is free, but the backup needs twice|could not (create|write to)/,
+      /\d+ KiB is free, but the backup needs \d+ KiB \(twice its size\)|could not (create|write to)/,
     ],
   ];
   for (const [what, options, fill, seen] of cases)

@@ -230,9 +230,12 @@ describe("an owner that is gone", () => {
     run.child.kill("SIGCONT");
     assert.match(
       (await woken).why ?? "",
-      /Working on master-0\S* failed after [\d.]+ s: This run lost its lock on the masters.*The command was not run/,
+      /Working on master-0\S* failed after [\d.]+ s: the command was not run, because the lock could not be confirmed\. This run lost its lock on the masters/,
     );
-    assert.match((await run.told("work")).why ?? "", /The command was not run/);
+    assert.match(
+      (await run.told("work")).why ?? "",
+      /the command was not run, because the lock could not be confirmed/,
+    );
     assert.deepEqual([await worked(0), await worked(1)], ["", ""]);
     await other.verify();
     other.release();

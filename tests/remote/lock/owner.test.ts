@@ -172,7 +172,7 @@ describe("deciding whether the owner is gone", () => {
       { ...rebooted, bootedAt: 0 },
       link,
       false,
-      /another machine with the same host name and machine id/,
+      /another machine that has the same host name and machine id/,
     ],
     [
       "an earlier version",

@@ -296,7 +296,10 @@ describe("a host's journal", () => {
         await candidate.connections.flushJournals();
         assert.deepEqual([result.stdout, result.stderr], ["out\n", "err\n"]);
         assert.equal(printed.length, 1, printed.join("\n"));
-        assert.match(printed[0] ?? "", /^Warning: Could not write the audit record to the journal of node-1, /);
+        assert.match(
+          printed[0] ?? "",
+          /^Warning: Could not write the audit record to the journal of node-1\. The run continues without that copy/,
+        );
         assert.match(printed[0] ?? "", seen);
         assert.equal(candidate.lines().at(-1), "step end edit done");
       } finally {

@@ -179,7 +179,7 @@ it("an invalid line, a bastion loop and a name with shell characters are each re
   configure("\nHostnam x");
   await assert.rejects(
     logIn(),
-    /ssh rejects its configuration\..* failed: \S+config: line 2: Bad configuration option/,
+    /ssh command rejects the OpenSSH configuration on this machine\..* failed: \S+config: line 2: Bad configuration option/,
   );
   configure("Host jump1\n ProxyJump jump2\nHost *\n ProxyJump jump1");
   await assert.rejects(logIn(), /The route to the bastion \S+ is a loop/);

@@ -258,7 +258,7 @@ function whyNotRetirable(host: UndeclaredHost, change: Change): string | undefin
   const reasons = findContradictions(host).map((reason) => escapeControls(reason));
   if (reasons.length > 0) return reasons.join("\n");
   if (host.name === "") return "Only the host's address is known, because none of these places has its name.";
-  if (!isHostName(host.name)) return `"${escapeControls(host.name)}" is not a valid host name.`;
+  if (!isHostName(host.name)) return `"${escapeControls(host.name)}" is not a valid host name (RFC 1123).`;
   if (!isAddress(firstAddressOf(host))) return `"${escapeControls(firstAddressOf(host))}" is not a valid address.`;
   return isReservedAddress(firstAddressOf(host))
     ? `${firstAddressOf(host)} is a reserved address, which does not identify a remote machine.`

@@ -89,7 +89,7 @@ test("stderr gets failures and skipped newer sets, so that cron mails them", () 
   assert.match(drillProblems(failed), /FAILED the test boot/);
   assert.equal(
     drillProblems({ ...passed, passedOver: ["20260102-020000-abcdef has no etcd snapshot"] }),
-    "Warning: The drill skipped newer backup sets: 20260102-020000-abcdef has no etcd snapshot\n",
+    "Warning: The drill skipped newer backup sets, because they are not usable:\n  - 20260102-020000-abcdef has no etcd snapshot\n",
   );
 });
 

@@ -98,7 +98,7 @@ describe("one machine with several names or roles", () => {
     );
     assert.match(
       text,
-      /^# etcd0 .* may not find etcd0 in the Ansible inventory\. .* set its ansible_host to 127\.0\.0\.3/m,
+      /^# etcd0 .* etcd0 might not be found in the Ansible inventory when you retire it\. .* set ansible_host of etcd0 to 127\.0\.0\.3/m,
     );
   });
 
@@ -124,7 +124,7 @@ describe("names that the configuration does not accept", () => {
     [
       "a retirement could not find the host",
       "m_1 ansible_host=127.0.0.3 openshift_ip=127.0.0.4",
-      /or rename it to m-1/,
+      /or rename the host to m-1/,
     ],
   ] as const)
     it(`are refused if ${what}`, () => assert.rejects(init(oneMaster + line), refusal));
@@ -147,7 +147,10 @@ describe("paths and values", () => {
   for (const value of ["{{ canary }}/key", "{{ lookup('env', 'canary') }}/key", "$canary/key", "~canary/key"])
     it(`the key ${value} is reported, and not written`, async () => {
       const { text } = await init(withKey(value));
-      assert.match(text, /^# master0: Could not import .* from Ansible, because .*\. Set ssh\.privateKeyPath\.$/m);
+      assert.match(
+        text,
+        /^# master0: Could not import .* from Ansible, because .*\. Set `ssh\.privateKeyPath` in the stack configuration\.$/m,
+      );
       assert.doesNotMatch(text, /canary/);
     });
 

@@ -89,7 +89,7 @@ it("follows ~/.ssh/config without copying it, and does not apply one host's vari
   });
   assert.match(
     readFileSync("stack.yaml", "utf8"),
-    /^# m1, m2: These options .* are ignored: StrictHostKeyChecking\.$/m,
+    /^# m1, m2: This program does not support StrictHostKeyChecking .* will connect without that option\.$/m,
   );
 });
 
@@ -131,7 +131,10 @@ it("host keys are confirmed once, and a changed one behind the bastion stops eve
   putInHome({ ...twoMasters, "group_vars/masters": jumping });
   await assert.rejects(setUp(false), /The SSH host keys were not confirmed/);
   putInHome({ ".ssh/known_hosts": `[m2]:${sshd.port} ${bastion.hostKey("ed25519")}\n` });
-  await assert.rejects(setUp(), /host key does not match known_hosts.*\n- .*m2 \(127\.0\.0\.2\)/);
+  await assert.rejects(
+    setUp(),
+    /host key was rejected\.\n- The key of .*m2 \(127\.0\.0\.2\).* differs from the key in known_hosts/,
+  );
   assert.ok(!existsSync("known_hosts"));
   putInHome({ ".ssh/known_hosts": "" });
   await setUp();

@@ -92,7 +92,7 @@ describe("how Ansible logs in", () => {
     });
 
   for (const [line, told, isWayUnknown] of [
-    ["ansible_ssh_common_args=-J a,canary", /not be parsed as a single bastion\. Set ssh\.bastion/, true],
+    ["ansible_ssh_common_args=-J a,canary", /not be parsed as a single bastion\. Set `ssh\.bastion`/, true],
     [
       "ansible_ssh_common_args=-o ProxyCommand='sshpass -p canary ssh -W %h:%p b'",
       /not be parsed as a single bastion/,
@@ -109,13 +109,21 @@ describe("how Ansible logs in", () => {
       /^Could not import certificatefile in the SSH arguments/,
       false,
     ],
-    ["ansible_user={{ canary }}", /^Could not import ansible_user .* is a Jinja template\. Set ssh\.user\.$/, false],
-    ["ansible_port=canary", /^Could not import ansible_port .* has an unsupported value/, false],
-    ["ansible_port=99999", /^Could not import ansible_port .* has an unsupported value/, false],
-    ["ansible_ssh_common_args=-p 0", /^Could not import the port in the SSH arguments .* is invalid/, false],
+    [
+      "ansible_user={{ canary }}",
+      /^Could not import ansible_user .* is a Jinja template\. Set `ssh\.user` in the stack configuration\.$/,
+      false,
+    ],
+    ["ansible_port=canary", /^Could not import ansible_port .* its value is not supported/, false],
+    ["ansible_port=99999", /^Could not import ansible_port .* its value is not supported/, false],
+    [
+      "ansible_ssh_common_args=-p 0",
+      /^Could not import the port in the SSH arguments .* is not a valid port number/,
+      false,
+    ],
     ["ansible_ssh_common_args=-J b:99999", /not be parsed as a single bastion/, true],
     ["ansible_ssh_common_args=-o ProxyCommand='ssh -p 99999 -W %h:%p b'", /not be parsed as a single bastion/, true],
-    ["ansible_become=yes\nansible_become_method=canary", /Only `sudo -n`/, false],
+    ["ansible_become=yes\nansible_become_method=canary", /Only sudo is supported, .* without a password/, false],
     ["ansible_ssh_pass=canary", /passwords are not supported\. Use an SSH key/, false],
   ] as const)
     it(`reports what it cannot import: ${line.replace("\n", " ")}`, () => {
@@ -158,7 +166,8 @@ describe("a host's cluster address", () => {
     assert.deepEqual(chosen({}, nodes, "192.168.55.9"), right);
     assert.deepEqual(chosen({}, nodes), {
       address: "10.99.0.8",
-      guess: "Verify this address, which is a guess. The host also has 192.168.55.8.",
+      guess:
+        "The host's address in the stack configuration is a guess, because the host also has 192.168.55.8. Verify which address the cluster uses.",
     });
   });
 

@@ -131,7 +131,7 @@ describe("a lock that is held", () => {
     assert.match(
       output,
       new RegExp(
-        `was cleared, .* process ${run.child.pid ?? 0} no longer exists on this machine\n.* held the lock was stopped`,
+        `was cleared, .* process ${run.child.pid ?? 0} no longer exists on this machine\n.* leftover process on this master was stopped`,
       ),
     );
     assert.equal(code, 0);

@@ -63,13 +63,15 @@ test("a preview that produces a different plan is refused, and the differences a
     assert.equal(refusalUnlessApproved(approved.plan), undefined);
     assert.match(
       refusalUnlessApproved(other.plan)?.message ?? "",
-      new RegExp(`approved plan is ${approved.plan}, but the current plan is ${other.plan}`),
+      new RegExp(`approved plan has the id ${approved.plan}, but the current plan has the id ${other.plan}`),
     );
     used = environment[planFileVariable] ?? "";
     writeFileSync(used, JSON.stringify(other));
     return Promise.resolve(255);
   });
   assert.equal(code, 255);
-  assert.deepEqual(messages, ["Differences from the approved plan:\n  added: acknowledged risk authority-lost"]);
+  assert.deepEqual(messages, [
+    "Differences from the approved plan:\n  new in the plan: acknowledged risk authority-lost",
+  ]);
   assert.ok(!existsSync(used) && readFileSync(file, "utf8") !== "");
 });

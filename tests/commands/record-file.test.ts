@@ -28,7 +28,7 @@ test("a retirement is found behind more nightly backups than fit into memory", (
     return ran.stdout;
   };
   assert.match(record("120000"), /^user +ops@vm[^]*^retired +m3$/m);
-  assert.match(record("--html"), /<h1>Retirement of m3<\/h1>[^]*all seals are valid/);
+  assert.match(record("--html"), /<h1>Retirement of m3<\/h1>[^]*All checksums are valid/);
   assert.match(record(), /^Not shown: 449 earlier runs[^]* 1 +35 +done\n$/);
 });
 
@@ -52,7 +52,7 @@ test("a run whose first line is missing is reported as altered, on the terminal 
     assert.equal(status, 1);
     assert.match(stdout, /ALTERED/);
     assert.match(stdout, /has 1 invalid line \(truncated/);
-    assert.doesNotMatch(stdout, /all seals are valid/);
+    assert.doesNotMatch(stdout, /All checksums are valid/);
   }
 });
 
@@ -65,7 +65,7 @@ test("a run without seals is reported as altered if its version wrote seals, and
   ])
     assert.match(
       verifyRecord(bare(begin)).lines.join("\n"),
-      /^ALTERED.*\n.* have no hashes, although the release that ran it writes them/,
+      /^ALTERED.*\n.* have no hashes, .* this run's release of openshift-masters always writes hashes/,
     );
   for (const program of ["version 0.1.0", commit("3785390"), "unknown"]) {
     const { good, sealed, lines } = verifyRecord(bare({ program }));
@@ -74,7 +74,7 @@ test("a run without seals is reported as altered if its version wrote seals, and
   for (const words of [[], ["--html"]]) {
     const { status, stdout } = recordOf(bare({ program: "version 0.1.0" }), ...words);
     assert.equal(status, 0);
-    assert.match(stdout, /Tampering cannot be detected in run 120000-aaaaaa\. .* no seals/);
+    assert.match(stdout, /Tampering cannot be detected in run 120000-aaaaaa, .* no checksums before version 0\.2\.0/);
   }
 });
 

@@ -65,18 +65,18 @@ describe("the record", () => {
     assert.equal(verifyRecord(lines, journals).good, true);
     assert.match(
       verificationText(lines, journals),
-      /^7 lines in the journal of 1 host match the audit record\.\nCould not read the journal of node-2: .*REFUSED/,
+      /^7 lines in the journal of 1 host match the audit record\.\nThe journal of node-2 was not compared with the audit record: .*REFUSED/,
     );
   });
 
   it("reports if the journals no longer have a run, or if only they have it", () => {
     assert.equal(
       verificationText(lines, { lines: { a: [] }, silent: {} }),
-      "No host's journal still has lines of this audit record to compare with.",
+      "Nothing was compared, because no lines of this audit record were found in the hosts' journals.",
     );
     assert.match(
       verificationText([], journals),
-      /^The lines in the journal of 1 host are not in the local audit record/,
+      /^Audit lines were found in the journal of 1 host, but none of them is in the audit record on this machine/,
     );
   });
 
@@ -139,6 +139,9 @@ it("can be read from the journals if it is lost, but without the result of each 
     evidenceOf({ lines: found, runs, archive: join(folder, "gone"), journals }, run, () => false),
   );
   assert.match(page, /unknown \(found only in the hosts&#39; journals\)/);
-  assert.match(page, /The lines in the journal of 1 host are not in the local audit record/);
-  assert.doesNotMatch(page, /ALTERED|all seals are valid/);
+  assert.match(
+    page,
+    /Audit lines were found in the journal of 1 host, but none of them is in the audit record on this machine/,
+  );
+  assert.doesNotMatch(page, /ALTERED|All checksums are valid/);
 });

@@ -74,7 +74,10 @@ it("refuses before registering anything if Pulumi may not download the plugin", 
 it("warns and registers the provider first if Pulumi may download the plugin", async () => {
   process.env[switchOff] = "0";
   await runStackProgram({ f5 });
-  assert.match(warned.mock.calls[0]?.arguments[0] ?? "", /plugin install resource command .*nothing is changed\.$/);
+  assert.match(
+    warned.mock.calls[0]?.arguments[0] ?? "",
+    /plugin install resource command .*A failed download changes nothing on the hosts\.$/,
+  );
   assert.deepEqual(registered.slice(0, 3), ["control-plane", "command", "preflight"]);
 });
 

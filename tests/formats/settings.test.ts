@@ -20,7 +20,8 @@ function problemsOf(raw: RawSettings): string[] {
     assert.ok(error instanceof Refusal, String(error));
     const [head, ...lines] = error.message.split("\n");
     assert.equal(head, "The stack configuration is not valid.");
-    assert.equal(lines.pop(), "Correct these keys in `Pulumi.<stack>.yaml`.");
+    const fix = lines.pop();
+    assert.equal(fix, `Correct ${lines.length === 1 ? "this key" : "these keys"} in \`Pulumi.<stack>.yaml\`.`);
     return lines.map((line) => {
       assert.match(line, /^- openshift-masters:/);
       return line.slice("- openshift-masters:".length);
@@ -238,7 +239,7 @@ describe("an invalid value is reported with the key's path, the expected form an
     [
       "a backup.rehearsal that is neither a boolean nor a host",
       withKey("backup", { rehearsal: "yes" }),
-      /^backup\.rehearsal: expected true, false, or a host: \{ host, address \}, but found "yes"$/,
+      /^backup\.rehearsal: expected true, false, or a mapping with the keys host and address, but found "yes"$/,
     ],
     [
       "a test restore host without its address",
@@ -315,7 +316,7 @@ describe("an invalid value is reported with the key's path, the expected form an
     [
       "commit with a remote inventory",
       withKey("inventory", { path: "/h", host: "admin.example.com", address: "10.0.0.4", commit: true }),
-      /^inventory\.commit: cannot be used with inventory\.host, because git commits are made only on this machine$/,
+      /^inventory\.commit: cannot be used with inventory\.host, because only an inventory on this machine can be committed to git$/,
     ],
     [
       "a remote inventory without its path",
@@ -345,7 +346,7 @@ describe("an invalid value is reported with the key's path, the expected form an
     [
       "different logins for a master and its haproxy",
       withKey("loadBalancers", { [name]: { address: "192.168.55.8", port: 2222 } }),
-      /^loadBalancers\.master-0\.example\.com\.port: differs from .* must have the same SSH settings\.$/,
+      /^loadBalancers\.master-0\.example\.com\.port: differs from .* give them the same SSH settings\.$/,
     ],
     [
       "a master with a haproxy among the hosts of etcd",

@@ -85,7 +85,7 @@ const REFUSED: [what: string, value: string, member: typeof leaving, message: Re
     "the name at a URL the cluster does not know",
     "m=https://h1:2380,a=https://h3:2380",
     { name: "m", peerURLs: ["https://h2:2380"] },
-    /line 1: .*not clear which entry to remove/,
+    /line 1: .*may belong to another member, so it cannot be removed/,
   ],
   [
     "the last entry",

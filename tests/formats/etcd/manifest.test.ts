@@ -84,7 +84,7 @@ describe("finds the host's own endpoint", () => {
       assert.throws(() => findOwnEndpoint(stock(other), host), {
         name: "Refusal",
         message:
-          /^The liveness probe of etcd .* connects to .*, but master-1\.example\.com has the address 192\.168\.55\.12\. Set `--endpoints`/,
+          /^The liveness probe of etcd .* connects to .*, but master-1\.example\.com has the address 192\.168\.55\.12\. .* set its `--endpoints` option/,
       }));
   test("refuses invalid YAML", () => assert.throws(() => findOwnEndpoint("a: [\n", host), Refusal));
   test("refuses aliases that expand a few lines to a billion nodes", () =>

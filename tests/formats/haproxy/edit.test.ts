@@ -72,7 +72,7 @@ describe("a configuration with several files", () => {
     const config = configOf(api, ["backend api", leavingServer]);
     assert.throws(
       () => dropHostServers(config, leaving),
-      refusal(/Removing \/etc\/haproxy\/1\.cfg line 2 \(backend api\).*no server/),
+      refusal(/removed from \/etc\/haproxy\/1\.cfg line 2 \(backend api\).*no active server/),
     );
   });
 
@@ -174,7 +174,7 @@ describe("a reference to a leaving server is refused, with its file and line", (
     ...anywhere.map((line) => ({
       line,
       config: configOf(api, ["frontend f", "  mode tcp"], ["listen l", `  ${line}`, "  server z 10.0.0.1"]),
-      at: /refers to the server of master-1.* Location: \/etc\/haproxy\/2\.cfg line 2 \(listen l\)\. Server m1 of `backend api` \(\/etc\/haproxy\/0\.cfg line 2\)/,
+      at: /Cannot remove master-1.* refers to its server\. Location: \/etc\/haproxy\/2\.cfg line 2 \(listen l\)\. In `backend api`, master-1\S+ is the server m1 \(\/etc\/haproxy\/0\.cfg line 2\)/,
     })),
     {
       line: "acl a srv_name m1",

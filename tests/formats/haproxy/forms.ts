@@ -83,7 +83,10 @@ export const forms: readonly HaproxyVariant[] = [
   {
     file: "refused-use-server.cfg",
     who: three,
-    drop: { line: 17, words: /Server master-3 of `backend api` \(line 15\).* refers to it:\n.*use-server master-3 if/ },
+    drop: {
+      line: 17,
+      words: /In `backend api`, .* server master-3 \(line 15\).* refers to that server:\n.*use-server master-3 if/,
+    },
     without: [15],
   },
   {
@@ -91,7 +94,8 @@ export const forms: readonly HaproxyVariant[] = [
     who: three,
     drop: {
       line: 19,
-      words: /\(backend console\)\. Server master-3 of `backend api` .* refers to it:\n.*track api\/master-3/,
+      words:
+        /\(backend console\)\. In `backend api`, .* server master-3 .* refers to that server:\n.*track api\/master-3/,
     },
     without: [15],
   },
@@ -100,14 +104,18 @@ export const forms: readonly HaproxyVariant[] = [
     who: three,
     drop: {
       line: 10,
-      words: /\(frontend api\)\. Server master-3 of `backend api` .* refers to it:\n.*srv_is_up\(api\/master-3\)/,
+      words:
+        /\(frontend api\)\. In `backend api`, .* server master-3 .* refers to that server:\n.*srv_is_up\(api\/master-3\)/,
     },
     without: [17],
   },
   {
     file: "refused-srv-in-condition.cfg",
     who: three,
-    drop: { line: 21, words: /\(frontend probe\)\. Server master-3 of `backend api` .* refers to it:\n.*srv_conn/ },
+    drop: {
+      line: 21,
+      words: /\(frontend probe\)\. In `backend api`, .* server master-3 .* refers to that server:\n.*srv_conn/,
+    },
     without: [15],
   },
   {
@@ -122,7 +130,7 @@ export const forms: readonly HaproxyVariant[] = [
     who: three,
     drop: {
       line: 21,
-      words: /last active server of haproxy's `backend etcd-proxy`.* no server there to receive traffic/,
+      words: /last active server of haproxy's `backend etcd-proxy`.* no active server to receive traffic/,
     },
     disabling: { line: 21, words: /the last enabled server of haproxy's `backend etcd-proxy`/ },
   },
@@ -136,12 +144,12 @@ export const forms: readonly HaproxyVariant[] = [
   {
     file: "refused-only-backups.cfg",
     who: three,
-    drop: { line: 12, words: /not active: master-1 \(backup or weight 0\), master-2 \(backup or weight 0\)/ },
+    drop: { line: 12, words: /Not active in that backend: master-1 \(backup server\), master-2 \(backup server\)/ },
   },
   {
     file: "refused-only-drained.cfg",
     who: three,
-    drop: { line: 14, words: /not active: master-1 \(disabled\), master-2 \(backup or weight 0\)/ },
+    drop: { line: 14, words: /Not active in that backend: master-1 \(disabled\), master-2 \(weight 0\)/ },
     disabling: { line: 14, words: /the last enabled server of haproxy's `backend api`/ },
   },
   {
@@ -167,8 +175,9 @@ export const forms: readonly HaproxyVariant[] = [
     who: three,
     drop: {
       line: 14,
-      words: /named master-3\.example\.com .* has the address 192\.0\.2\.12:8443, but .* is on line 15/,
+      words:
+        /named master-3\.example\.com .* has the address 192\.0\.2\.12:8443, but .* belongs to the server master-2\S+ on line 15/,
     },
-    disabling: { line: 14, words: /is on line 15, under the name/ },
+    disabling: { line: 14, words: /belongs to the server master-2\.example\.com on line 15/ },
   },
 ];

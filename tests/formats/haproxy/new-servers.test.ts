@@ -75,7 +75,7 @@ describe("refuses when the new line cannot be derived with certainty", () => {
     [
       "no pool has all other masters",
       `listen api\n${stock(1)}\n`,
-      /backends that list all other masters, and there is no such backend/,
+      /backend that sends API traffic to all the other masters, but haproxy has no such backend/,
     ],
   ];
   for (const [what, text, pattern] of cases) it(what, () => assert.throws(() => added(text), pattern));
@@ -89,5 +89,5 @@ describe("refuses when the new line cannot be derived with certainty", () => {
   });
 
   it("if the new master's API is on another port", () =>
-    assert.throws(() => added(pool(stock), { ...host, apiPort: 443 }), /does not use port 443/));
+    assert.throws(() => added(pool(stock), { ...host, apiPort: 443 }), /is for API port 8443, and \S+ uses port 443/));
 });

@@ -152,33 +152,33 @@ describe("dropServers refuses", () => {
     {
       why: "an empty backend",
       lines: [leavingLine],
-      message: /line 2 \(backend api\).*no server there to receive traffic\. Add or enable/,
+      message: /line 2 \(backend api\).*no active server to receive traffic\. Add or enable/,
     },
     {
       why: "only disabled servers left",
       lines: [leavingLine, `${stays} disabled`],
-      message: /line 2 .*not active: m2 \(disabled\)/,
+      message: /line 2 .*Not active in that backend: m2 \(disabled\)/,
     },
     {
       why: "only servers disabled by default left",
       lines: ["default-server disabled", `${leavingLine} enabled`, stays],
-      message: /line 3 .*not active: m2 \(disabled\)/,
+      message: /line 3 .*Not active in that backend: m2 \(disabled\)/,
     },
     {
       why: "only backups left",
       lines: [leavingLine, `${stays} backup`],
-      message: /line 2 .*m2 \(backup or weight 0\)/,
+      message: /line 2 .*m2 \(backup server\)/,
     },
     {
       why: "only weight 0 left",
       lines: [leavingLine, `${stays} weight 0`],
-      message: /line 2 .*m2 \(backup or weight 0\)/,
+      message: /line 2 .*m2 \(weight 0\)/,
     },
     { why: "only a template left", lines: [leavingLine, "server-template t 3 x.example.com:1"], message: /line 2 / },
     {
       why: "use-server",
       lines: [leavingLine, stays, "use-server m1 if TRUE"],
-      message: /line 4 \(backend api\)\. Server m1 .* still refers to it/,
+      message: /line 4 \(backend api\)\. .* is the server m1 .* refers to that server/,
     },
     { why: "a stick rule", lines: [leavingLine, stays, "stick on src if m1"], message: /line 4 / },
     {
@@ -219,7 +219,7 @@ describe("dropServers refuses", () => {
     {
       why: "a name and an address that conflict",
       lines: ["server master-1.example.com 10.9.9.9:8443", leavingLine, stays],
-      message: /line 2 .* is on line 3, under the name/,
+      message: /line 2 .* belongs to the server m1 on line 3/,
     },
   ];
   for (const { why, lines, message } of cases) {

@@ -274,7 +274,7 @@ describe("restoring server lines", () => {
           () => restore(numbered([11, 12, 13], options), numbered([11, 13], options)),
           refusal(
             new RegExp(
-              `of master-1\\S+ Its \`${option}\` value is now used by server m1 \\(192.168.55.13:8443\\) in \\S+ line 3\\b`,
+              `of master-1\\S+ .* \`${option}\`, whose value must be unique\\. The server m1 \\(192.168.55.13:8443\\) now has the same value, in \\S+ line 3\\b`,
             ),
           ),
         );

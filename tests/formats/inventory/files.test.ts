@@ -70,7 +70,10 @@ describe("an inventory with several files", () => {
   it("moves a group's new first host within the file in which the group begins", () => {
     const texts = { a: "[masters]\nm1\nm2\nm3\n", b: "[masters]\nm4\n" };
     assert.deepEqual(edits(texts, ["m3"], [first("m2")]), [["a", "[masters]\nm2\nm1\n"]]);
-    assert.throws(() => edits(texts, ["m3"], [first("m4")]), /The group starts in a, but m4 is listed in another file/);
+    assert.throws(
+      () => edits(texts, ["m3"], [first("m4")]),
+      /The first hosts of the group are in a, but m4 is listed in another file/,
+    );
   });
 
   const refused: [what: string, texts: Record<string, string>, why: RegExp][] = [
@@ -79,7 +82,7 @@ describe("an inventory with several files", () => {
     [
       "two names of one address with different ports",
       { a: "[m]\nx ansible_host=10.0.0.9\n", b: "[m]\ny ansible_host=10.0.0.9 ansible_port=23\n" },
-      /Both x \(set in line 2 of a\) and y \(set in line 2 of b\) have its address/,
+      /Two inventory hosts have the address of \S+: x \(address set in line 2 of a\) and y \(address set in line 2 of b\)\. They use different SSH ports/,
     ],
   ];
   for (const [what, texts, why] of refused)
@@ -138,7 +141,7 @@ describe("AnsibleInventory with an inventory folder", () => {
     assert.deepEqual(step.surplus, ["/srv/inventory/00.before-101009-abcdef"]);
     assert.match(
       renderSteps([step]),
-      /newest 2 copies are kept\. .* these are deleted: \/srv\/inventory\/00\.before-101009-abcdef\)?$/m,
+      /newest 2 copies are kept\. .* deletes the older copy \/srv\/inventory\/00\.before-101009-abcdef\.\)$/m,
     );
     assert.equal(oldCopiesToDelete({ ...a, kept }, 1).length, 2);
   });
@@ -164,10 +167,10 @@ describe("AnsibleInventory with an inventory folder", () => {
     const inventory = { ...change.settings.inventory, moveHostVars: true };
     const asked = { ...change, settings: { ...change.settings, inventory } };
     const names =
-      "this machine: /srv/group_vars/all.yml refers to a host being retired (line 3, 8). Check whether that is still correct.";
+      "/srv/group_vars/all.yml refers to a host being retired (line 3, 8). This file is not edited, so update it manually if needed.";
     assert.deepEqual(
       messageFrom(change).map((note) => note.replace(/ has variables .*/, "")),
-      ["this machine: /srv/host_vars/master-3.example.com", "this machine: /srv/host_vars/192.168.55.21.yaml", names],
+      ["/srv/host_vars/master-3.example.com", "/srv/host_vars/192.168.55.21.yaml", names],
     );
     assert.deepEqual(messageFrom(asked), [names]);
     assert.deepEqual(

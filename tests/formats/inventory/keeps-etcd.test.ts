@@ -28,7 +28,8 @@ it("completely removes an alias that is used only for the node", () => {
 });
 
 it("refuses if one line puts the host into both groups", () => {
-  const both = /Cannot remove b from all inventory groups except \[etcd\]\. .* also makes it a member of \[nodes\]/;
+  const both =
+    /Cannot keep b in \[etcd\] and remove it from its other inventory groups\. .* also makes it a member of \[nodes\]/;
   isRefused("[etcd]\nb\n[nodes:children]\netcd\n", both);
   isRefused("[infra]\nb\n[nodes:children]\ninfra\n[etcd:children]\ninfra\n", both);
   isRefused(

@@ -154,7 +154,7 @@ describe("invalid input is refused", () => {
     ['[g]\n""\n', /line 2 .*no host name/],
     ["---\nall:\n", /line 1 .*YAML/],
     ["all:\n  hosts:\n", /line 1 .*YAML/],
-    ["$ANSIBLE_VAULT;1.1;AES256\n6234\n", /line 1 is encrypted/],
+    ["$ANSIBLE_VAULT;1.1;AES256\n6234\n", /line 1 shows that the file is encrypted/],
     ["[g:children]\na b\n", /line 2 .*not a group name/],
   ];
   for (const [text, message] of cases) {
@@ -198,11 +198,13 @@ describe("invalid input is refused", () => {
     const text = "a ansible_host=192.168.55.12 ansible_port=22\nb ansible_host=192.168.55.12 ansible_port=23\n";
     assert.throws(
       () => dropFromInventory(text, leaving, "ini"),
-      refusal(/Both a \(set in line 1\) and b \(set in line 2\) have its address/),
+      refusal(
+        /have the address of \S+: a \(address set in line 1\) and b \(address set in line 2\)\. .* different SSH ports/,
+      ),
     );
     assert.throws(
       () => dropFromInventory("m[1:2] ansible_host=192.168.55.12\n", leaving, "ini"),
-      refusal(/and m2 \(set in line 1\) have its address/),
+      refusal(/and m2 \(address set in line 1\)\. One setting gives the address to both/),
     );
     assert.equal(dropFromInventory(text.replace("port=23", "port=22"), leaving, "ini").text, "");
   });
@@ -338,7 +340,7 @@ describe("restoring a host to an INI inventory", () => {
   it("refuses when the group no longer exists", () => {
     assert.throws(
       () => restoreToInventory("[g]\n", previous, candidate, "ini"),
-      refusal(/group \[h\], on line 7 .* no longer exists/),
+      refusal(/section \[h\] \(line 7\), .* no longer has that section/),
     );
   });
 });
@@ -413,7 +415,7 @@ describe("a YAML inventory", () => {
     ["a:\n  hosts: &m m1\nb:\n  hosts: *m\n", /line 2 .*alias/],
     ["a:\n  hosts:\n    m1: 5\n", /line 3 .*variables/],
     ["a:\n  hosts: &h\nb:\n  hosts:\n    <<: *h\n    m1:\n", /line 4 .*merge key \(<<\) is not a mapping/],
-    ["a:\n  hosts:\n    12:\n", /line 3 .*non-string key/],
+    ["a:\n  hosts:\n    12:\n", /line 3 .*key that is not a name/],
     [
       "a:\n  hosts:\n    m1:\n    m1:\n",
       /line 2 has an error in the hosts of the group a\. The key m1 is listed twice/,
@@ -425,7 +427,7 @@ describe("a YAML inventory", () => {
     ],
     ["a: &a\n  children:\n    b:\n      children:\n        a: *a\n", /line 5 .*a child of itself/],
     ["plugin: aws_ec2\n", /line 1 .*plugin/],
-    ["$ANSIBLE_VAULT;1.1;AES256\n6234\n", /line 1 is encrypted/],
+    ["$ANSIBLE_VAULT;1.1;AES256\n6234\n", /line 1 shows that the file is encrypted/],
     ["[masters]\nm1\n", /line \d /],
   ];
   for (const [text, message] of refused) {

@@ -250,7 +250,7 @@ describe("a file that cannot be edited is refused with its host and path", () =>
       "haproxy",
       planBalancer(lb0),
       withHaproxyConfig(world, lb0, (text) => text.replace(/ {4}server {6}master[0-2].*\n/g, "")),
-      /^lb-0\.example\.com: .* \/etc\/haproxy\/haproxy\.cfg line 23 \(backend atomic-openshift-api\) would leave no server/,
+      /^lb-0\.example\.com: .* \/etc\/haproxy\/haproxy\.cfg line 23 \(backend atomic-openshift-api\)\. That backend would then have no active server/,
     ],
     [
       "etcd.conf",
@@ -276,7 +276,7 @@ describe("a file that cannot be edited is refused with its host and path", () =>
       "the inventory",
       planInventory,
       { ...world, inventory: inventoryOfFile("/h", "[masters\n") },
-      /^this machine: \/h: /,
+      /^\/h: Inventory line 1 /,
     ],
   ];
   for (const [what, plan, state, message] of cases)
@@ -290,9 +290,12 @@ describe("a planner refuses if it lacks the facts that it needs", () => {
   const unknown = withCluster(world, { nodes: [], pods: {}, unknown: ["nodes: connection refused"] });
   const [lost0, lost1, lost3] = [0, 1, 3].map((n) => unreachable(world, master(n))) as [World, World, World];
   const handshake = "Timed out while waiting for handshake";
-  const unreachableMessage = (n: number) => `Could not query ${master(n)}. Reason: ${master(n)}: ${handshake}.`;
-  const noCluster = "Could not query the cluster. Reason: connection refused.";
-  const noNodes = "Could not query the cluster. These queries failed:\n- nodes: connection refused";
+  const checkSsh = (name: string) => `Make sure that ${name} is reachable over SSH, then try again.`;
+  const unreachableMessage = (n: number) =>
+    `Could not query ${master(n)}. ${master(n)}: ${handshake}. ${checkSsh(master(n))}`;
+  const checkOc = "Make sure that `oc get nodes` works on the masters, then try again.";
+  const noCluster = `Could not query the cluster. connection refused. ${checkOc}`;
+  const noNodes = `Could not query the cluster. These queries failed:\n- nodes: connection refused\n${checkOc}`;
   const checkEtcd = "Check that the remaining etcd hosts are reachable and that etcd is healthy on them.";
   const noEtcd = `Could not query a healthy etcd member on any remaining host. The member list is needed to plan the removal of an etcd member. ${checkEtcd}`;
   const noMember = withEtcd(world, ({ members }) => ({ members: members.slice(0, 3) }));
@@ -303,20 +306,25 @@ describe("a planner refuses if it lacks the facts that it needs", () => {
       "every remaining master's etcd, for the snapshot",
       planSnapshot,
       withEtcd(world, { healthy: false }),
-      `No remaining host has a healthy etcd member to take a snapshot from. ${checkEtcd}`,
+      `Cannot take an etcd snapshot, because no remaining host has a healthy etcd member. ${checkEtcd}`,
     ],
     [
       "a load balancer that does not answer",
       planBalancer(lb0),
       unreachable(world, lb0),
-      `Could not query ${lb0}. Reason: ${lb0}: ${handshake}.`,
+      `Could not query ${lb0}. ${lb0}: ${handshake}. ${checkSsh(lb0)}`,
     ],
-    ["a load balancer that was not queried", planBalancer(lb1), { ...world, balancers: {} }, `Could not query ${lb1}.`],
+    [
+      "a load balancer that was not queried",
+      planBalancer(lb1),
+      { ...world, balancers: {} },
+      `Could not query ${lb1}. ${checkSsh(lb1)}`,
+    ],
     [
       "a load balancer without its file",
       planBalancer(lb0),
-      withBalancer(world, lb0, { config: new HaproxyConfig([]), filesOutput: "absent" }),
-      `Could not read /etc/haproxy/haproxy.cfg on the load balancer ${lb0}. Reason: absent.`,
+      withBalancer(world, lb0, { config: new HaproxyConfig([]), filesOutput: "no response" }),
+      `Could not read /etc/haproxy/haproxy.cfg on the load balancer ${lb0}. No response. Make sure that \`config\` in \`openshift-masters:loadBalancers.${lb0}\` is the file that haproxy uses, and that the file is readable.`,
     ],
     ["the cluster, for the drain", planDrain, silent, noCluster],
     ["the list of nodes, for the drain", planDrain, unknown, noNodes],
@@ -328,7 +336,12 @@ describe("a planner refuses if it lacks the facts that it needs", () => {
     ["the leaving master, for its etcd pod", planMembership, lost3, unreachableMessage(3)],
     ["a remaining master, for its etcd.conf", planMembership, unreachable(noMember, master(1)), unreachableMessage(1)],
     ["a remaining master, for its master-config", planMasterConfig, lost1, unreachableMessage(1)],
-    ["a remaining master that was not queried", planMasterConfig, withoutHosts(world), `Could not query ${master(1)}.`],
+    [
+      "a remaining master that was not queried",
+      planMasterConfig,
+      withoutHosts(world),
+      `Could not query ${master(1)}. ${checkSsh(master(1))}`,
+    ],
     ["a remaining master, for its flannel", planFlannel, lost1, unreachableMessage(1)],
     ["the cluster, for the endpoints", planEndpoints, silent, noCluster],
     ["the list of nodes, for the endpoints", planEndpoints, unknown, noNodes],

@@ -99,32 +99,32 @@ describe("a pod that would stay Pending", () => {
   const web = [{ key: "app", operator: "In", values: ["web"] }];
   const cases: readonly (readonly [Partial<CapacityPod>, Partial<CapacityNode>, string | undefined])[] = [
     [{}, {}, undefined],
-    [{}, { canRunPods: false }, "no remaining host is Ready and schedulable"],
-    [{ selector: new Map([["disk", "ssd"]]) }, {}, "no remaining host matches its node selector disk=ssd"],
+    [{}, { canRunPods: false }, "no remaining node is Ready and schedulable"],
+    [{ selector: new Map([["disk", "ssd"]]) }, {}, "no remaining node matches the node selector disk=ssd"],
     [
       { nodeAffinity: [[{ key: "host", operator: "In", values: ["node-1"] }]] },
       {},
-      "no remaining host matches its node affinity",
+      "no remaining node matches the pod's node affinity",
     ],
-    [{}, { taints: [taint] }, "every matching host has a taint that it does not tolerate"],
+    [{}, { taints: [taint] }, "every eligible node has a taint that the pod does not tolerate"],
     [
       { tolerations: [{ ...taint, value: "no", matchesAnyValue: false }] },
       { taints: [taint] },
-      "every matching host has a taint that it does not tolerate",
+      "every eligible node has a taint that the pod does not tolerate",
     ],
     [{ tolerations: [{ key: "gpu", value: "", effect: "", matchesAnyValue: true }] }, { taints: [taint] }, undefined],
     [{}, { taints: [{ ...taint, effect: "PreferNoSchedule" }] }, undefined],
-    [{ hostPorts: ["53/TCP"] }, {}, "its host ports (53/TCP) are in use on every matching host"],
+    [{ hostPorts: ["53/TCP"] }, {}, "a required host port (53/TCP) is already in use on every eligible node"],
     [{ hostPorts: ["53/UDP"] }, {}, undefined],
-    [{ apart: [{ by: "host", from: web }] }, {}, "its pod anti-affinity excludes every matching host"],
+    [{ apart: [{ by: "host", from: web }] }, {}, "pod anti-affinity excludes every eligible node"],
     [
       {},
       { allocatable: { cpu: 4, memory: 8 * gibibyte, pods: 1 } },
-      "every matching host has reached its maximum number of pods",
+      "every eligible node has reached its maximum number of pods",
     ],
-    [{ asks: { cpu: 3.6, memory: 0 } }, {}, "no matching host has 3.6 CPU free"],
+    [{ asks: { cpu: 3.6, memory: 0 } }, {}, "no eligible node has the requested 3.6 CPU free"],
     [{ asks: { cpu: 3.5, memory: 7 * gibibyte } }, {}, undefined],
-    [{ asks: { cpu: 0, memory: 7.5 * gibibyte } }, {}, "no matching host has 7.5 GiB of memory free"],
+    [{ asks: { cpu: 0, memory: 7.5 * gibibyte } }, {}, "no eligible node has the requested 7.5 GiB of memory free"],
     [{ asks: { cpu: 9, memory: 0 }, owner: "DaemonSet" }, {}, undefined],
   ];
   it("is reported with the rule that excluded its last candidate hosts", () => {
@@ -139,7 +139,7 @@ describe("a pod that would stay Pending", () => {
       capacityPodOf(name, "node-1", { asks: { cpu: 0, memory: 5 * gibibyte } }),
     );
     assert.deepEqual(pendingReasons(pods, [capacityNodeOf("node-2"), capacityNodeOf("node-3")]), [
-      "no matching host has 5 GiB of memory free",
+      "no eligible node has the requested 5 GiB of memory free",
     ]);
   });
 
@@ -188,7 +188,7 @@ describe("a pod that would stay Pending", () => {
     const room = rehearse();
     assert.deepEqual(
       room.pendingPods.map(({ pod, why }) => `${pod.controller}: ${why}`),
-      Array(4).fill("everywhere: its pod anti-affinity excludes every matching host"),
+      Array(4).fill("everywhere: pod anti-affinity excludes every eligible node"),
     );
     assert.ok(lookups < 10 * pods.length, `${lookups} lookups of labels`);
     assert.equal(rehearse(), room, "Preflight and the plan share one result");
@@ -233,7 +233,7 @@ describe("routers and the registry", () => {
     const { room } = checkCapacity(world, changeWithout(4, [3]), undefined);
     assert.deepEqual(room, [
       "1 evicted pod requests 0.5 CPU, 1 GiB. 1 remaining node has 3.5 CPU, 7 GiB free. Requested memory goes from 13 % to 25 %.",
-      `default/router-1-${master(3)} would stay Pending, because its host ports (80/TCP, 443/TCP) are in use on every matching host.`,
+      `default/router-1-${master(3)} would stay Pending, because a required host port (80/TCP, 443/TCP) is already in use on every eligible node.`,
     ]);
   });
 });

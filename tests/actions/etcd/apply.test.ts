@@ -106,7 +106,7 @@ for (const version of versions)
       ]);
       assert.match(
         etcd.said.join("\n"),
-        /master-3\.example\.com has no move-leader command, so stopping etcd there gracefully/,
+        /stopping etcd on master-3\.example\.com gracefully, .* \(this etcdctl has no move-leader command\)/,
       );
       assertRemoved(etcd, 4, [3]);
     });
@@ -117,7 +117,10 @@ for (const version of versions)
         what === removalTask(3) && countCommands(etcd, removalTask(3)) === 1 ? etcd.lost(what) : undefined;
       await finishesInNoTime(() => etcd.up());
       assert.equal(countCommands(etcd, removalTask(3)), 2);
-      assert.match(etcd.said.join("\n"), /got no response to etcdctl member remove, reading the member list/);
+      assert.match(
+        etcd.said.join("\n"),
+        /reading the member list, because the result of `etcdctl member remove` is unknown/,
+      );
       assertRemoved(etcd, 4, [3]);
     });
 
@@ -145,7 +148,7 @@ for (const version of versions)
         } else
           assert.match(
             await failureWithFakeClock(() => etcd.up()),
-            /^Timed out after 9\d s waiting until all remaining etcd members are healthy and list 3 members, in two checks in a row\. Last status: master-0\.example\.com: .*no route to host/,
+            /^Timed out after 9\d s waiting until etcd is stable, with a member count of 3 and every member healthy\. Last status: master-0\.example\.com: .*no route to host/,
           );
         assert.equal(countCommands(etcd, removalTask(3)), 1);
       }
@@ -216,7 +219,7 @@ for (const version of versions)
       const begun = Date.now();
       assert.equal(
         await failureWithFakeClock(() => etcd.up()),
-        `etcd on ${master(0)} did not remove member ${memberIdOf(3)}. etcdctl reported: Error: etcdserver: permission denied\\x1b[2J. Fix the cause, then run \`pulumi up\` again.`,
+        `Could not remove the etcd member of ${master(3)} (${memberIdOf(3)}). \`etcdctl member remove\` on ${master(0)} reported: Error: etcdserver: permission denied\\x1b[2J. Fix the problem that etcdctl reported, then run \`pulumi up\` again.`,
       );
       assert.ok(Date.now() - begun < 5000);
       assert.equal(countCommands(etcd, removalTask(3)), 1);
@@ -274,7 +277,7 @@ for (const version of versions)
         assert.equal(error?.name, "Refusal");
         assert.match(
           error.message,
-          /^The etcd member of master-4\.example\.com \(a3f1c5e7d9b8240a\) was not removed, because that is no longer safe\.\n- .*master-2\.example\.com \(fd422379fda50e48\) is not healthy/,
+          /^The etcd member of master-4\.example\.com \(a3f1c5e7d9b8240a\) was not removed, because the last safety check failed\.\n- .*master-2\.example\.com \(fd422379fda50e48\) is not healthy/,
         );
         assert.ok(Date.now() - begun > 85_000 && Date.now() - begun < 130_000, `${Date.now() - begun}`);
         assert.deepEqual(etcd.members, [0, 1, 2, 4]);
@@ -386,7 +389,7 @@ describe("does not stop an etcd 3.2 leader first if too few other members would 
     const etcd = new FakeEtcd("3.2.32", 2, change, 1);
     assert.match(
       etcd.plan()[0]?.title ?? "",
-      /^check again that it is safe, remove etcd member .*, which is the leader, /,
+      /^repeat the safety checks, remove etcd member .*, which is the leader, /,
     );
     await finishesInNoTime(() => etcd.up());
     assert.deepEqual(
@@ -404,7 +407,7 @@ describe("does not stop an etcd 3.2 leader first if too few other members would 
     assert.equal(error?.name, "Refusal");
     assert.match(
       error.message,
-      /^The etcd leader on master-3\.example\.com .* was not stopped or removed, .*\n- .*master-0\.example\.com/,
+      /^The etcd leader on master-3\.example\.com .* was not stopped, because the last safety check failed\.\n- .*master-0\.example\.com/,
     );
     assert.deepEqual(etcd.told, []);
   });
@@ -413,7 +416,7 @@ describe("does not stop an etcd 3.2 leader first if too few other members would 
     const stop: Step = { do: "stop-leader", host: master(1), member: memberIdOf(1), title: "stop" };
     assert.match(
       await failureWithFakeClock(() => etcd.up([stop])),
-      /Only 1 of 2 members would be healthy, and quorum needs 2\./,
+      /Only 1 of 2 members would be healthy, but quorum needs 2\./,
     );
     assert.deepEqual(etcd.told, []);
   });

@@ -80,7 +80,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     "differing data",
     withSurvey({ 1: surveyedMember(1, { hash: "78" }), 3: surveyedMember(3, { hash: "78" }) }),
     [
-      /^The etcd members hold different data, so one of them is corrupt\. .* at revision 900 still differed after 3 checks:\n- master-0\.example\.com and master-2\.example\.com: 77\n- master-1\.example\.com and master-3\.example\.com: 78\nFind out which/,
+      /^The etcd members hold different data, so at least one member is corrupt\. .* at revision 900 still differed after 3 checks:\n- master-0\.example\.com and master-2\.example\.com: 77\n- master-1\.example\.com and master-3\.example\.com: 78\nFind out which/,
     ],
     [],
     [],
@@ -100,7 +100,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     { ...world, survey: { unknown: "master-0: connection lost\x1b[2J" } },
     [],
     [
-      /^Could not check whether the etcd members are in sync\. .* failed: master-0: connection lost\\x1b\[2J\. Run the same command again\.$/,
+      /^Could not check whether the etcd members are in sync\. .* compared\. master-0: connection lost\\x1b\[2J\. Run the same command again\.$/,
     ],
     [],
   ],
@@ -110,7 +110,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     [],
     [],
     [
-      /^Could not verify that all etcd members hold the same data, because this etcd version cannot hash its data\. That needs etcd 3\.3 or later\.$/,
+      /^Could not verify that all etcd members hold the same data: this etcd version cannot compute a data hash, which needs etcd 3\.3 or later\. No action is needed\.$/,
     ],
   ],
   [
@@ -118,21 +118,25 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     withSurvey({ 2: surveyedMember(2, { hash: "none" }) }),
     [],
     [],
-    [/, because etcd on master-2\.example\.com cannot hash its data/],
+    [/same data: etcd on master-2\.example\.com cannot compute a data hash/],
   ],
   [
     "a hash that failed",
     withSurvey({ 2: failedHash(2, "context deadline exceeded") }),
     [],
     [],
-    [/^Could not get the data hash of these etcd members: master-2\.example\.com: context deadline exceeded$/],
+    [
+      /^Could not verify .* same data, because no data hash was returned by master-2\.example\.com \(context deadline exceeded\)\.$/,
+    ],
   ],
   [
     "members compacted at different revisions",
     withSurvey({ 2: surveyedMember(2, { compacted: "5", hash: "99" }) }),
     [],
     [],
-    [/^The etcd members' data was not compared, because they were compacted at different revisions in all 3 checks\.$/],
+    [
+      /^Could not verify .* same data\. .* not comparable, because the members had compacted their history at different revisions in all 3 checks\.$/,
+    ],
   ],
   [
     "different patch versions",
@@ -140,7 +144,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     [],
     [],
     [
-      /^The etcd members run different versions: 3\.2\.32 on master-0\.example\.com, .*, 3\.2\.33 on master-2\.example\.com, /,
+      /^The etcd members run different patch versions, which does not block this run: 3\.2\.32 on master-0\.example\.com, .*, 3\.2\.33 on master-2\.example\.com, /,
     ],
   ],
   [
@@ -148,7 +152,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     withCertificateExpiry(-1, "peer", 1),
     [
       new RegExp(
-        `^The certificate /etc/etcd/peer\\.crt on master-1\\.example\\.com expired on 2023-11-15T23:13Z according to that host's clock\\. ${renew}`,
+        `^The certificate /etc/etcd/peer\\.crt on master-1\\.example\\.com expired on 2023-11-15T23:13Z according to that host's clock\\. With an expired certificate, etcd on master-1\\.example\\.com stops working\\. ${renew}`,
       ),
     ],
     [],
@@ -183,8 +187,8 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     [],
     [],
     [
-      /^The certificate \/etc\/etcd\/peer\.crt on master-1\.example\.com expires on .*, in 7 days, according to that host's clock\.$/,
-      /^The certificate \/etc\/etcd\/ca\.crt on master-2\.example\.com expires on .*, in 29 days, according to that host's clock\.$/,
+      /^The certificate \/etc\/etcd\/peer\.crt on master-1\.example\.com expires on .*, in 7 days, according to that host's clock\. Renew the certificate with openshift-ansible\.$/,
+      /^The certificate \/etc\/etcd\/ca\.crt on master-2\.example\.com expires on .*, in 29 days, according to that host's clock\. Renew the certificate with openshift-ansible\.$/,
     ],
   ],
   ["a certificate that is valid for a month or more", withCertificateExpiry(30 * day, "peer", 1), [], [], []],
@@ -212,7 +216,9 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     })),
     [],
     [],
-    [/^Could not read the expiry date of \/etc\/etcd\/peer\.crt, \/etc\/etcd\/ca\.crt on master-1\.example\.com\.$/],
+    [
+      /^Could not read the expiry date of \/etc\/etcd\/peer\.crt, \/etc\/etcd\/ca\.crt on master-1\.example\.com\. Check this manually\.$/,
+    ],
   ],
   [
     "a host whose clock is not known",
@@ -222,7 +228,7 @@ const cases: [what: string, state: World, refusals: RegExp[], passing: RegExp[],
     [],
     [],
     [
-      /^Could not check whether the etcd certificates on master-1\.example\.com have expired, because the host's clock could not be read\.$/,
+      /^Could not check whether the etcd certificates on master-1\.example\.com have expired, because the clock of that host could not be read\. Check this manually\.$/,
     ],
   ],
 ];
@@ -269,7 +275,7 @@ describe("every reason not to remove a member now", () => {
     [
       "an unhealthy remaining member",
       withUnhealthyMember(1),
-      [/remaining etcd member master-1\.example\.com \(91bc3c398fb3c146\) is not healthy/],
+      [/^etcd member master-1\.example\.com \(91bc3c398fb3c146\) is not healthy\. This member stays in the cluster/],
     ],
     [
       "no member can be queried",
@@ -288,7 +294,7 @@ describe("every reason not to remove a member now", () => {
         2: surveyedMember(2, { revision: "1200" }),
       }),
       [
-        /remaining etcd member master-1\.example\.com .* is 1100 revisions behind\. It is at revision 100, but another member is at 1200/,
+        /^etcd member master-1\.example\.com .* is 1100 revisions behind\. It is at revision 100, but the newest revision is 1200\. This member stays in the cluster/,
         /different versions .*\n- master-0/,
       ],
     ],
@@ -297,7 +303,11 @@ describe("every reason not to remove a member now", () => {
       withEtcd(world, ({ members }) => ({
         members: members.map((member) => (member.id === memberIdOf(2) ? { ...member, learner: true } : member)),
       })),
-      [/remaining etcd member master-2.* is a non-voting learner/, /`below-three-masters`/, /`even-members`/],
+      [
+        /^etcd member master-2.* is a non-voting learner\. This member stays in the cluster/,
+        /`below-three-masters`/,
+        /`even-members`/,
+      ],
     ],
     [
       "two members match one host",
@@ -306,7 +316,7 @@ describe("every reason not to remove a member now", () => {
           member.id === memberIdOf(2) ? { ...member, peerURLs: ["https://192.168.55.12:2380"] } : member,
         ),
       })),
-      [/^2 etcd members match master-1/],
+      [/^2 etcd members belong to master-1/],
     ],
   ];
   for (const [what, state, sentences] of reasons)

@@ -116,7 +116,7 @@ describe("a pool is never left without a server", () => {
     const error = await runWithMockTimers(() => editPools(host.context, step));
     assert.match(
       String(error),
-      /after 3\d s waiting until each affected backend on lb-1\S+ has another server that is UP\. Last status: no server other than master3 is UP in backend/,
+      /after 3\d s waiting until another server is UP on lb-1\S+ to take over the traffic\. Last status: no server other than master3 is UP in backend/,
     );
     assert.deepEqual([...new Set(host.done)], [probeTask]);
   });

@@ -124,9 +124,12 @@ describe("an inventory in a git work tree", () => {
     put("hosts", `${inventoryText(4)}# mine\n`);
     assert.match(
       renderSteps(await planInTree(false)),
-      /already has uncommitted changes in the git repository .*\. This run commits nothing/,
+      /Commit the edit yourself\. The file already has other uncommitted changes in the git repository /,
     );
-    await assert.rejects(planInTree(), /hosts has uncommitted changes\. .* Commit or stash the changes first/);
+    await assert.rejects(
+      planInTree(),
+      /has uncommitted changes in git\. .* Commit or stash the changes to .*hosts first/,
+    );
     put("hosts", `${inventoryText(3)}# mine\n`);
     assert.deepEqual(await planInTree(), []);
   });
@@ -146,7 +149,7 @@ describe("an inventory in a git work tree", () => {
     assert.deepEqual(stepKinds(steps), ["edit-inventory"]);
     assert.match(
       renderSteps(steps),
-      /The edit is not committed, because the git repository .* does not track this file/,
+      /The edit will not be committed, because the git repository .* does not track this file/,
     );
     rmSync(join(tree, ".git"), { recursive: true });
     assert.doesNotMatch(renderSteps(await planInTree()), /git repository/);

@@ -135,17 +135,13 @@ describe("finding an inventory", () => {
         writeFileSync(join(folder, "utf16"), Buffer.from("\ufeff[masters]\nm1\n", "utf16le"));
         return join(folder, "utf16");
       },
-      /utf16 contains NUL bytes, so Ansible cannot read it\. .* UTF-16 on Windows\. Save it as UTF-8$/,
+      /utf16 contains NUL bytes, so Ansible cannot read it\. .* UTF-16 on Windows\. Save the file as UTF-8$/,
     ],
-    [
-      "an empty folder",
-      () => folder,
-      /has no file that Ansible would read\. Configure a single inventory file instead$/,
-    ],
+    ["an empty folder", () => folder, /has no file that Ansible would read\. Use a single inventory file instead$/],
     [
       "only files that are not read",
       () => dirname(put("hosts.ini", "")),
-      /\(Ansible ignores .*hosts\.ini\)\. Configure a single inventory file instead$/,
+      /\(Ansible ignores .*hosts\.ini\)\. Use a single inventory file instead$/,
     ],
     ["a script", () => put("hosts", "#!/bin/sh\necho {}\n", 0o755), /hosts is a dynamic inventory script, .* not run/],
     [
@@ -181,7 +177,7 @@ describe("finding an inventory", () => {
         symlinkSync(put("a", "h\n"), join(folder, "b"));
         return folder;
       },
-      /b is in the inventory twice, because two paths lead to .*\/a\./,
+      /contains the same file twice: .*\/b and another path both lead to .*\/a\./,
     ],
     [
       "a dangling link",
@@ -309,7 +305,7 @@ describe("files that only openshift-ansible's playbooks read", () => {
     );
     assert.match(
       renderSteps(steps.slice(1, 2)),
-      /openshift-ansible playbooks read this file, although a plain `ansible` command ignores it/,
+      /plain `ansible` command ignores this file\. It is edited anyway, because the openshift-ansible playbooks read it/,
     );
     await carryOut();
     assert.equal(readFileSync(join(folder, "more.txt"), "utf8"), "[nodes]\nnode-0.example.com\n");
@@ -327,13 +323,13 @@ describe("files that only openshift-ansible's playbooks read", () => {
     const why = await plan().then(() => "", messageOf);
     assert.match(
       why,
-      /ignores \S.*\/hosts\.bak, but the openshift-ansible playbooks read it, and would reinstall master-3\.example\.com\. Rename it/,
+      /ignores \S.*\/hosts\.bak, but the openshift-ansible playbooks read it, and would reinstall master-3\.example\.com\. Rename the file/,
     );
     const { refusals } = judge({ ...world, inventory: await readableInventory() }, change, stayingAs(change, "master"));
     assert.equal(refusals.filter((message) => message.includes("hosts.bak")).length, 1);
     assert.match(
       (await notes()).join("\n"),
-      /This adds master-9\.example\.com, which no other file lists\. If that is not intended/,
+      /the playbooks also run on master-9\.example\.com\. To make the playbooks ignore/,
     );
     const command = /\n {2}(.*)$/.exec(why)?.[1] ?? "false";
     execFileSync("sh", ["-c", command]);
@@ -354,7 +350,10 @@ describe("files that only openshift-ansible's playbooks read", () => {
     put("hosts", masters(4));
     put("hosts.before-101010-abcdef.orig", masters(4));
     assert.equal((await plan()).length, 1);
-    assert.match((await notes()).join("\n"), /playbooks also read .*\.orig as inventory, .* run `mv -n -- /);
+    assert.match(
+      (await notes()).join("\n"),
+      /ignores .*\.orig, but openshift-ansible's playbooks read it as inventory\. .* run `mv -n -- /,
+    );
   });
 
   it("plain text is only relevant where Ansible parses it as hosts", { skip: withoutAnsible }, async () => {
@@ -481,16 +480,20 @@ describe("checking an edit with ansible-inventory", () => {
   });
 
   const answers: [what: string, program: string, says: object][] = [
-    ["cannot read the inventory", "exit 5", { unanswered: "it cannot read the current inventory (exit status 5)" }],
+    [
+      "cannot read the inventory",
+      "exit 5",
+      { unanswered: "Ansible could not read the current inventory (exit status 5)" },
+    ],
     [
       "does not print JSON",
       "echo canary",
-      { unanswered: "it cannot read the current inventory (its output is not valid JSON)" },
+      { unanswered: "Ansible could not read the current inventory (its output is not valid JSON)" },
     ],
     [
       "cannot read the edited inventory",
       "case $* in *after*) exit 4 ;; esac; echo '{}'",
-      { difference: "it cannot read the edited inventory (exit status 4)" },
+      { difference: "Ansible could not read the edited inventory (exit status 4)" },
     ],
     [
       "still lists the host",
@@ -519,11 +522,11 @@ describe("checking an edit with ansible-inventory", () => {
     const no = { ...world, inventory, ansible: { difference: "m1 would be removed from the group masters" } };
     assert.throws(
       () => planInventory(no, change),
-      /`ansible-inventory` does not show the expected result for the edited inventory: m1 would be removed/,
+      /`ansible-inventory` checked the planned edit and found a problem: m1 would be removed/,
     );
     assert.equal(
       judge(no, change, stayingAs(change, "master")).refusals.filter((message) =>
-        /failed its check with Ansible/.test(message),
+        /The inventory cannot be edited safely/.test(message),
       ).length,
       1,
     );
@@ -533,7 +536,7 @@ describe("checking an edit with ansible-inventory", () => {
       stayingAs(change, "master"),
     );
     assert.deepEqual(
-      [refusals, notes.filter((message) => /`ansible-inventory` could not be used/.test(message)).length],
+      [refusals, notes.filter((message) => /second check with `ansible-inventory` was skipped/.test(message)).length],
       [[], 1],
     );
   });
@@ -594,7 +597,7 @@ describe("checking an edit with ansible-inventory", () => {
       ask: (script, options) => localRunner.ask(`${sh`PATH=${bin}`}\n${script}`, options),
     };
     assert.deepEqual(await checkWithAnsible(path, bare), {
-      unanswered: "it is not installed on the machine that has the inventory",
+      unanswered: "Ansible is not installed on the machine that has the inventory",
     });
   });
 });

@@ -80,7 +80,7 @@ it("a variable that still refers to a node is reported, in any spelling", () => 
   const isTold = (value: string): boolean =>
     notesOf(worldWithInventory(`${inventoryText(3)}[nodes:vars]\nx=${value}\n`), retiringNodes(retiredNode))
       .join()
-      .includes("still refers to node-0");
+      .includes("still refers to the retired host node-0");
   assert.deepEqual(values.map(isTold), [true, true, true, false]);
 });
 
@@ -101,7 +101,7 @@ describe("many nodes", () => {
     for (const { title } of steps) assert.match(title, /^.{1,200} and 35 more\b/);
     const notes = notesOf(seen, retiringNodes(nodes));
     assert.equal(notes.length, 11);
-    assert.match(notes.at(-1) ?? "", /: 30 more files or folders in host_vars/);
+    assert.match(notes.at(-1) ?? "", /^30 more files or folders in host_vars/);
   });
 
   // The limit is several times the usual duration. Searching the whole inventory for each node would far exceed it.

@@ -87,15 +87,12 @@ describe("a node leaves while a master is missing", () => {
 
   it("a difference in the removal is refused, but a difference in the return does not block the removal", async () => {
     const { asked: refused } = await askedWith({ difference: "x" });
-    assert.throws(
-      () => ansibleInventory.plan(refused, retiring),
-      /does not show the expected result for the edited inventory: x/,
-    );
+    assert.throws(() => ansibleInventory.plan(refused, retiring), /checked the planned edit and found a problem: x/);
     const { asked } = await askedWith({ agrees: true }, { difference: "y" });
     assert.deepEqual(ansibleInventory.plan(asked, retiring), planInventory(state, retiring));
     assert.match(
       ansibleInventory.notes(asked, retiring).join(),
-      /Cannot add .* does not show the expected result for the planned edit: y/,
+      /Cannot add .* checked the planned edit and found a problem: y/,
     );
   });
 
@@ -225,7 +222,7 @@ describe("a returning master and the [etcd] group", () => {
       "only its line in [etcd] has its login",
       ini({ masters: two, etcd: two }),
       ini({ masters: three, etcd: [...two, `${m2} ansible_user=ops`] }),
-      /its variable ansible_user\. Only its old line in \[etcd\] sets/,
+      /the host's variable ansible_user\. Only the host's old line in \[etcd\] sets/,
     ],
   ] as const)
     it(`a master without an etcd member is reported if ${what}`, () => {

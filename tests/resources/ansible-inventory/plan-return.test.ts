@@ -144,7 +144,7 @@ describe("a working master that is missing from the inventory", () => {
     assert.deepEqual(ansibleInventory.plan({ ...state, ansible: no }, change), []);
     assert.match(
       ansibleInventory.notes({ ...state, ansible: no }, change).join(),
-      /^Cannot add master-1.* does not show the expected result .* m9 would/,
+      /^Cannot add master-1.* checked the planned edit and found a problem: m9 would/,
     );
     // A difference that Ansible reports for a removal does not affect the return.
     assert.equal(ansibleInventory.plan({ ...state, ansible: { difference: "m9" } }, change).length, 1);
@@ -179,12 +179,12 @@ describe("a working master that is missing from the inventory", () => {
     [
       "a master whose section is gone",
       worldWithCopies(`[masters]\n${m(0)}\n${m(2)}\n`, [before]),
-      /in the group \[etcd\], .* That section no longer exists/,
+      /in the section \[etcd\] \(line 7\), but the current inventory no longer has that section/,
     ],
     [
       "a master in a YAML inventory that was reindented",
       inYaml(yaml([m0, m2]).replaceAll("  ", "   "), yaml([m0, m1, m2])),
-      /is now indented differently\. Add the host manually .* earlier version of the file: masters \(line 4\)\.$/,
+      /Add the host manually .* backup copy: masters \(line 4\)\. .* is indented differently in the current inventory\.$/,
     ],
     ["a master in an inventory that cannot be parsed", worldWithCopies("[masters\n", [before]), undefined],
     ["a master in an inventory that cannot be read", { ...world, inventory: { unreachable: "no" } }, undefined],

@@ -136,7 +136,7 @@ describe("an inventory folder on another host", () => {
     const { notes } = judge({ ...world, inventory: facts }, remoteChange(removing), mastersOf(4));
     assert.match(
       notes.join("\n"),
-      /^admin\.example\.com: .*group_vars\/OSEv3\.yml refers to a host being retired \(line 2\)/m,
+      /^On admin\.example\.com: .*group_vars\/OSEv3\.yml refers to a host being retired \(line 2\)/m,
     );
     // The git status is only collected for a local inventory.
     assert.deepEqual(

@@ -86,11 +86,11 @@ describe("the first master leaves", () => {
     const [first, last] = [steps[0], steps[3]];
     assert.equal(
       first?.title,
-      "copy OpenShift's CA (ca.serial.txt) with serial 1F to this host from master-0.example.com (/etc/origin/master/ca.serial.txt), and sign a test certificate",
+      "copy OpenShift's CA (ca.serial.txt) with serial 1F from master-0.example.com (/etc/origin/master/ca.serial.txt) to master-1.example.com, and sign a test certificate",
     );
     assert.equal(
       last?.title,
-      "copy etcd's CA (/etc/etcd/ca) with serial 0A to this host from master-0.example.com (/etc/etcd/ca), and sign a test certificate",
+      "copy etcd's CA (/etc/etcd/ca) with serial 0A from master-0.example.com (/etc/etcd/ca) to master-1.example.com, and sign a test certificate",
     );
     assert.match(last.commands?.join("\n") ?? "", /openssl ca .*\n.*mv .*generated_certs; mv .*\/etc\/etcd\/ca$/);
   });
@@ -215,7 +215,10 @@ describe("choosing the source and the target of a hand-over", () => {
     const step = planCaHandOvers(withCaHolders(world, { 0: [caFactsAt(slip, "0A")] }), change)[0];
     assert.ok(step?.do === "hand-over");
     assert.equal(step.place, slip);
-    assert.match(step.title, /from master-0\.example\.com \(\/etc\/origin\/master\/etc\/etcd\/ca\),/);
+    assert.match(
+      step.title,
+      /from master-0\.example\.com \(\/etc\/origin\/master\/etc\/etcd\/ca\) to master-1\.example\.com,/,
+    );
   });
   it("the step reports the serial that it replaces", () => {
     const state = withCaHolders(world, {
@@ -224,7 +227,7 @@ describe("choosing the source and the target of a hand-over", () => {
     });
     assert.match(
       planCaHandOvers(state, change)[0]?.title ?? "",
-      /, keep a copy of the existing one \(serial 09\), and sign/,
+      /, keep a copy of the CA files that are replaced \(serial 09\), and sign/,
     );
   });
   it("if a holder in the middle leaves and serials are equal, the first host in the inventory is the source", () => {
@@ -321,7 +324,7 @@ describe("the holder is gone", () => {
     assert.match(
       steps[0]?.title ?? "",
       new RegExp(
-        `from the archive /srv/backups/2026-11-22\\.tar\\.gz of master-0\\.example\\.com \\(taken 2026-11-22T10:00:00\\.000Z, sha256 ${sha256OfText(days[0]).slice(0, 12)}\\), and sign`,
+        `from the archive /srv/backups/2026-11-22\\.tar\\.gz of master-0\\.example\\.com \\(taken 2026-11-22T10:00:00\\.000Z, sha256 ${sha256OfText(days[0]).slice(0, 12)}\\) to master-1\\.example\\.com, and sign`,
       ),
     );
   });
@@ -438,7 +441,9 @@ describe("the notes that `read` reports", () => {
   it("reports a lost CA", () =>
     assert.deepEqual(
       caDriftNotes(withMaster(world, master(0), { authority: [caFactsAt(etcdSerialPath, "0A")] }), change, recorded),
-      [`${master(0)} no longer has OpenShift's CA (ca.serial.txt). No configured host has this CA.`],
+      [
+        `${master(0)} no longer has OpenShift's CA (ca.serial.txt). No other configured host has this CA, so restore it from a backup.`,
+      ],
     ));
   it("reports a CA that was moved manually", () =>
     assert.deepEqual(
@@ -447,7 +452,7 @@ describe("the notes that `read` reports", () => {
         change,
         recorded,
       ),
-      [`${master(0)} no longer has etcd's CA (/etc/etcd/ca). This CA is now on ${master(2)}.`],
+      [`${master(0)} no longer has etcd's CA (/etc/etcd/ca). The newest copy of this CA is now on ${master(2)}.`],
     ));
   it("treats a CA without its key as lost", () =>
     assert.equal(
@@ -469,7 +474,7 @@ describe("the notes that `read` reports", () => {
     });
     assert.match(
       caDriftNotes(state, change, recorded).join("\n"),
-      /^The copies of etcd's CA .* have different certificates\. Found: \S+ on master-0.*, \S+ on master-2.*$/,
+      /^The copies of etcd's CA .* have different certificates\. Find out which copy .* The copies are: \S+ on master-0.*; \S+ on master-2.*$/,
     );
     assert.deepEqual(
       caDriftNotes(withMaster(world, master(2), { authority: [caFactsAt(etcdSerialPath, "01")] }), change, recorded),

@@ -287,13 +287,13 @@ describe("the titles of the steps", () => {
       "stop the etcd pod (move etcd.yaml to disabled/) and wait until port 2379 is closed and another member is the leader",
     );
     assert.deepEqual(stop.notes, [
-      "This member is the leader and etcd 3.2.32 does not support move-leader, so it is stopped before it is removed. API requests may be delayed by up to 10 s.",
+      "API requests may be delayed by up to 10 s. This member is the etcd leader, and etcd 3.2.32 cannot transfer leadership, so the member is stopped before it is removed.",
     ]);
   });
   it("for an etcd 3.2 leader with too few other members, the title says that the leader is removed", () =>
     assert.match(
       title(three, 2)[0] ?? "",
-      /^check again that it is safe, remove etcd member 91bc3c398fb3c146 \(.*\), which is the leader, and verify 1 healthy member$/,
+      /^repeat the safety checks, remove etcd member 91bc3c398fb3c146 \(.*\), which is the leader, and verify that etcd has 1 healthy member$/,
     ));
   it("for an etcd 3.4 leader, the title shows the next leader", () =>
     assert.equal(
@@ -331,7 +331,7 @@ describe("retiring one of four masters", () => {
     assert.equal(removal.member, memberIdOf(3));
     assert.match(removal.title, /, https:\/\/192\.168\.55\.21:2380\)/);
     assert.deepEqual(removal.commands, [`etcdctl member remove ${memberIdOf(3)}`]);
-    assert.match(removal.title, /^check again that it is safe, .*\), and verify 3 healthy members$/);
+    assert.match(removal.title, /^repeat the safety checks, .*\), and verify that etcd has 3 healthy members$/);
     assert.deepEqual([pod.manifest, pod.port, pod.lease], ["etcd.yaml", 2379, false]);
     for (const [n, step] of edits.entries()) {
       assert.ok(step.do === "edit");
@@ -356,7 +356,7 @@ describe("retiring one of four masters", () => {
         assert.ok(error instanceof Refusal && !(error instanceof FactsUnavailable));
         assert.match(
           error.message,
-          /^It is not safe to remove the etcd member\.\n- The remaining etcd member master-1/,
+          /^It is not safe to remove the etcd member\.\n- etcd member master-1.* This member stays in the cluster/,
         );
         return true;
       },
@@ -380,7 +380,7 @@ describe("matching etcd members to hosts", () => {
     const steps = planMembership(withEtcd(world, { members: unstarted }), change);
     assert.match(
       steps[0]?.title ?? "",
-      new RegExp(`^check again that it is safe, remove etcd member ${memberIdOf(3)} \\(unstarted, `),
+      new RegExp(`^repeat the safety checks, remove etcd member ${memberIdOf(3)} \\(unstarted, `),
     );
   });
   it("matches by name if no peer URL matches", () => {
@@ -399,7 +399,7 @@ describe("matching etcd members to hosts", () => {
     const twice = [...members, { ...members[3], id: "abc", name: "again" } as (typeof members)[number]];
     const refusal = {
       name: "Refusal",
-      message: new RegExp(`2 etcd members match ${master(3)}, .* ids are ${memberIdOf(3)}, abc\\.`),
+      message: new RegExp(`2 etcd members belong to ${master(3)}, .* ids are ${memberIdOf(3)}, abc\\.`),
     };
     assert.throws(() => memberOfHost(master(3), change, twice), refusal);
     assert.deepEqual(
@@ -435,7 +435,7 @@ describe("when the etcd leader leaves", () => {
   it("refuses, like Preflight, if a remaining member is unhealthy", () =>
     assert.throws(() => planMembership(withEtcd(world, { healthy: false }, master(0)), change), {
       name: "Refusal",
-      message: `It is not safe to remove the etcd member.\n- The remaining etcd member ${master(0)} (${memberIdOf(0)}) is not healthy. An etcd member can only be removed while all remaining members are healthy and can vote. Repair this etcd member first.`,
+      message: `It is not safe to remove the etcd member.\n- etcd member ${master(0)} (${memberIdOf(0)}) is not healthy. This member stays in the cluster. Another member can only be removed while all remaining members are healthy and can vote. Repair this etcd member first.`,
     }));
   it("reports an alarm and unacknowledged risks in the same refusal", () => {
     const { world: three, change } = removalPlanOf(3, [2]);

@@ -251,7 +251,7 @@ describe("a test restore", { skip }, () => {
     [
       "keys that are not the live cluster's",
       (s) => ({ keys: s.keys + 1 }),
-      /^Test-restoring the etcd snapshot on this machine failed: the restored etcd has 6 keys at revision \d+, but the live cluster had 7\. This snapshot is not usable for restoring the cluster\. Take the snapshot again/,
+      /^Test-restoring the etcd snapshot on this machine failed: the restored etcd has 6 keys at revision \d+, but the live cluster had 7\. This snapshot is not usable for restoring the cluster\. Run the same command again to take a new snapshot/,
     ],
     [
       "a revision before the snapshot's own",
@@ -282,7 +282,7 @@ describe("a test restore", { skip }, () => {
     [
       "a bit flipped before it was hashed",
       (s) => ({ open: () => Readable.from([flipped(s)]), sha256: sha256(flipped(s)) }),
-      /exit code 3\. etcd \S+ could not restore a snapshot from etcd \S+\. Take the snapshot again[^]*sha256[^]*restore failed with exit/,
+      /exit code 3\. etcd \S+ could not restore a snapshot from etcd \S+, so the snapshot may be damaged\. Run the same command again to take a new snapshot[^]*sha256[^]*restore failed with exit/,
     ],
     [
       "data that is not a snapshot",
@@ -330,7 +330,7 @@ describe("a test restore", { skip }, () => {
     await assert.rejects(
       testRestore(testRestoreOptionsFor(good, { clusterVersion: "3.50.2" })),
       failsWith(
-        /exit code 3\. etcd 3\.99\.1 could not restore a snapshot from etcd 3\.50\.2\. Install etcd 3\.50 on that machine, or set `backup\.rehearsal` to `false` to skip the test restore\. Last lines of output:\n {2}\| unknown storage version/,
+        /exit code 3\. etcd 3\.99\.1 could not restore a snapshot from etcd 3\.50\.2\. Install etcd 3\.50 on this machine, or set `backup\.rehearsal` to `false` to skip the test restore\. Last lines of output:\n {2}\| unknown storage version/,
       ),
     );
   });

@@ -127,11 +127,14 @@ describe("a snapshot", { skip }, () => {
     const lines: string[] = [];
     const record = await takeSnapshot(host, order("again", { log: (text) => lines.push(text) }));
     assert.equal(record.liveKeys, 8);
-    assert.match(lines.join("\n"), /taking the snapshot again, because etcd compacted its revision/);
+    assert.match(
+      lines.join("\n"),
+      /taking the snapshot again, because etcd compacted its history before the first snapshot could be verified/,
+    );
     compact(2);
     await assert.rejects(
       takeSnapshot(host, order("never")),
-      /Counting etcd's keys on master-1\.example\.com failed: .*compacted the snapshot's revision before the keys could be counted, in both attempts/,
+      /Counting etcd's keys to verify the snapshot on master-1\.example\.com failed: .*compacted \(discarded\) the revision of the snapshot, in both attempts/,
     );
     assert.deepEqual(named("never"), []);
     assert.ok(!existsSync(compactions) || readFileSync(compactions, "utf8") === "");

@@ -43,7 +43,7 @@ describe("the source and the description of the snapshot", () => {
   it("refuses if no remaining member is healthy", () =>
     assert.throws(() => planSnapshot(withEtcd(world, { healthy: false }), change), {
       name: "Refusal",
-      message: /No remaining host has a healthy etcd member/,
+      message: /Cannot take an etcd snapshot, because no remaining host has a healthy etcd member/,
     }));
   const last = (state: World, over: Change = change) => planSnapshot(state, over).at(-1) ?? assert.fail();
   const manifest = (endpoint: string) => withFile(world, master(2), "manifest", () => etcdManifestText(endpoint));
@@ -60,7 +60,10 @@ describe("the source and the description of the snapshot", () => {
     ]) {
       const step = last(state);
       assert.ok(step.do === "snapshot" && step.endpoint === "https://192.168.55.13:2379");
-      assert.match(step.title, /use the configured address, because \S+etcd\.yaml lists no endpoint$/);
+      assert.match(
+        step.title,
+        /connect to etcd at the address in the stack configuration, because \S+etcd\.yaml lists no endpoint$/,
+      );
     }
   });
   it("refuses if the manifest's endpoint belongs to another host", () =>
@@ -84,10 +87,13 @@ describe("the source and the description of the snapshot", () => {
     const { settings } = change;
     const title = (rehearsal: Settings["backup"]["rehearsal"]) =>
       last(world, { ...change, settings: { ...settings, backup: { ...settings.backup, rehearsal } } }).title;
-    assert.match(title(true), /then test-restore it on this machine \(if it has a suitable etcd\) and count its keys$/);
+    assert.match(
+      title(true),
+      /then test-restore the snapshot on this machine \(if it has a suitable etcd\) and count its keys$/,
+    );
     assert.match(
       title({ host: "etcd.example.com", address: "10.0.0.5" }),
-      /test-restore it on etcd\.example\.com and count/,
+      /test-restore the snapshot on etcd\.example\.com and count/,
     );
     assert.match(title(false), /; skip the test restore \(backup\.rehearsal is false\)$/);
   });

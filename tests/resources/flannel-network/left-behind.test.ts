@@ -219,8 +219,8 @@ describe("flannel on many nodes", () => {
     ]);
     assert.ok(linesOfFlannel.includes("processed 8 of 8 hosts, 2 postponed"), linesOfFlannel.join("\n"));
     assert.deepEqual(linesOfFlannel.slice(-2), [
-      `postponed ${node(1)} to the next run: restarting flanneld on ${node(1)} failed: exit 1`,
-      `postponed ${node(5)} to the next run: Resolving the path ${path} on ${node(5)} failed: no SSH connection.`,
+      `postponed the steps on ${node(1)} to the next run: restarting flanneld on ${node(1)} failed: exit 1`,
+      `postponed the steps on ${node(5)} to the next run: Resolving the path ${path} on ${node(5)} failed: no SSH connection.`,
     ]);
   });
 
@@ -275,7 +275,11 @@ describe("flannel on many nodes", () => {
     }
     const read = (await flannelProvider(hosts).read?.("id", state))?.props as Inputs;
     assert.deepEqual([read["left"], read["pending"]], [left, [`${node(2)}: check which steps remain`]]);
-    assert.ok(linesOfFlannel.some((line) => line.startsWith(`An earlier run postponed the steps on ${node(2)}: `)));
+    assert.ok(
+      linesOfFlannel.some((line) =>
+        line.startsWith(`An earlier run postponed the steps on ${node(2)}. The next run tries them again. Cause: `),
+      ),
+    );
     hosts.world = { ...hosts.world, nodes: { ...hosts.world.nodes, [node(2)]: whole.nodes[node(2)] ?? assert.fail() } };
     hosts.restarted.length = 0;
     const outs = await upOnHosts(hosts, read, newsOf(hosts));
@@ -376,7 +380,7 @@ describe("failures that stop the run", () => {
       if (host === node(0)) hosts.world = unreachable(hosts.world, m2);
     };
     const { message } = await failure(upOnHosts(hosts, adopted(hosts), newsOf(hosts)));
-    assert.match(message, /^Error: Could not query master-2\.example\.com\.\n\n {2}Reason: /m);
+    assert.match(message, /^Error: Could not query master-2\.example\.com\.\n\n {2}master-2\.example\.com: Timed out/m);
   });
 
   it("if the lock is lost, no node is blamed and no further node is started", async () => {

@@ -12,7 +12,7 @@ import { changedText, onlyStep } from "../plan-helpers.ts";
 const [lb0, lb1] = ["lb-0.example.com", "lb-1.example.com"];
 
 const waitComment =
-  "# wait up to 60 s for the connections to 192.168.55.21:8443 to close (any others close when the API server stops)";
+  "# wait up to 60 s for the connections to 192.168.55.21:8443 to close; connections that stay open are closed when the API server stops";
 
 describe("retiring one of four masters", () => {
   const { world, change } = removalPlanOf(4, [3]);
@@ -88,7 +88,10 @@ describe("when an earlier run did some or all of the work", () => {
     );
     assert.ok(step.do === "balance");
     assert.equal("edit" in step, false);
-    assert.match(step.title, /^reload haproxy, which has not loaded the last edit of its configuration$/);
+    assert.match(
+      step.title,
+      /^reload haproxy, because it is still running with an older version of its configuration$/,
+    );
     assert.deepEqual(step.drain, []);
     assert.equal(step.up.length, 3);
   });

@@ -123,7 +123,7 @@ describe("a configuration in several files", () => {
     assert.throws(() => stepOf(withFiles(world, pools, alone), change), {
       name: "Refusal",
       message:
-        /^lb-0\.example\.com: master-3\.example\.com is the last active server .* \/etc\/haproxy\/conf\.d\/30-console\.cfg line 2 \(backend console\) would leave no server/,
+        /^lb-0\.example\.com: master-3\.example\.com is the last active server .* \/etc\/haproxy\/conf\.d\/30-console\.cfg line 2 \(backend console\)\. That backend would then have no active server/,
     });
   });
 });
@@ -142,7 +142,7 @@ describe("a lost server line of a remaining master", () => {
     );
     assert.equal(
       step.title,
-      `restore the missing server lines of ${master(2)}, reload haproxy, verify that the other servers are UP`,
+      `restore the missing server lines of ${master(2)}, reload haproxy, verify that the remaining servers are UP`,
     );
     assert.deepEqual([step.gone, step.drain, step.peers, step.up], [[], [], [], [api(0), api(1), api(2), api(3)]]);
     assert.deepEqual(step.commands, [configCheckCommand(factsOf(lost)), "systemctl reload haproxy"]);
@@ -180,7 +180,7 @@ describe("a lost server line of a remaining master", () => {
     );
     assert.equal(
       step.title,
-      `remove ${master(3)} from the pools, restore the missing server lines of ${master(2)}, reload haproxy, verify that the other servers are UP`,
+      `remove ${master(3)} from the pools, restore the missing server lines of ${master(2)}, reload haproxy, verify that the remaining servers are UP`,
     );
     assert.deepEqual([step.gone, step.up], [[api(3)], [api(0), api(1), api(2)]]);
     assert.equal(step.commands?.filter((command) => command.startsWith("systemctl")).length, 1);
@@ -188,7 +188,7 @@ describe("a lost server line of a remaining master", () => {
   it("does not count as the section's other server, so removing the last listed server is refused", () => {
     // The removal is checked before lost lines are restored.
     const two = withText(world, haproxyText(4, false).replace(/ {4}server {6}master[0-2] .*\n/g, ""));
-    assert.throws(() => stepOf(two, leaves, lb0, knownLines), /no server there to receive traffic/);
+    assert.throws(() => stepOf(two, leaves, lb0, knownLines), /no active server to receive traffic/);
   });
   it("is not restored for a leaving master", () => {
     const gone = withText(world, haproxyText(3, false));
@@ -210,7 +210,7 @@ describe("a lost server line of a remaining master", () => {
     });
     it("is reported, except for hosts that have lines in other sections", () =>
       assert.deepEqual(describeLostServerLines(renamed, change, lb0, knownLines), [
-        `${lb0}: Cannot restore the haproxy server line of ${master(2)}. The line was in the section \`backend atomic-openshift-api\`, which is no longer in /etc/haproxy/haproxy.cfg. Add this line to the right backend manually:\n  server      master2 ${masterAddress(2)}:8443 check`,
+        `${lb0}: Cannot restore the haproxy server line of ${master(2)}. The line was in the section \`backend atomic-openshift-api\`, which is no longer in /etc/haproxy/haproxy.cfg. Manually add this line to the backend that should send traffic to ${master(2)}:\n  server      master2 ${masterAddress(2)}:8443 check`,
       ]));
     it("is not reported if the load balancer is unreachable", () =>
       assert.deepEqual(
@@ -333,7 +333,7 @@ describe("the runtime commands for haproxy", () => {
   it("`restart: true` restarts haproxy, and the plan shows that", () => {
     const step = planned(world, declared(change, { restart: true, service: "rh-haproxy18" }));
     assert.equal(step.commands?.[1], "systemctl restart rh-haproxy18");
-    assert.match(step.title, /, restart rh-haproxy18, verify that the other servers are UP$/);
+    assert.match(step.title, /, restart rh-haproxy18, verify that the remaining servers are UP$/);
   });
 });
 
@@ -343,14 +343,14 @@ describe("an earlier edit that haproxy has not loaded", () => {
   it("is loaded and verified, even without statistics", () => {
     const step = planned(withBalancer(edited, lb0, { needsReload: true }), change);
     assert.deepEqual([step.edits, step.drain, step.gone], [[], [], []]);
-    assert.equal(step.title, "reload haproxy, which has not loaded the last edit of its configuration");
+    assert.equal(step.title, "reload haproxy, because it is still running with an older version of its configuration");
     assert.deepEqual(step.up, [api(0), api(1), api(2)]);
   });
   it("needs no step once it is loaded", () => assert.equal(stepOf(edited, change), undefined));
   it("is loaded even if no host leaves, as after restoring a lost line", () => {
     const step = planned(withBalancer(world, lb0, { needsReload: true }), changeWithout(4, []));
     assert.deepEqual([step.edits, step.gone, step.peers], [[], [], []]);
-    assert.match(step.title, /has not loaded the last edit of its configuration$/);
+    assert.match(step.title, /is still running with an older version of its configuration$/);
     assert.equal(stepOf(world, changeWithout(4, [])), undefined);
   });
   it("needs no step if the load balancer is unreachable and no host leaves", () =>
@@ -358,7 +358,7 @@ describe("an earlier edit that haproxy has not loaded", () => {
   it("is loaded by a restart if that is configured", () =>
     assert.match(
       planned(withBalancer(edited, lb0, { needsReload: true }), declared(change, { restart: true })).title,
-      /^restart haproxy, which has not loaded/,
+      /^restart haproxy, because it is still running with an older version/,
     ));
 });
 
@@ -385,7 +385,7 @@ describe("host names on server lines", () => {
     for (const aliases of [{}, { "c.example.com": [] }])
       assert.throws(
         () => stepOf(named("c.example.com", aliases), change),
-        /c\.example\.com:8443 does not resolve on the load balancer\. \S+haproxy\.cfg line 26 \(backend atomic-openshift-api\) uses this address\. It may refer to master-3/,
+        /c\.example\.com:8443 does not resolve on the load balancer\. Line 26 of \S+haproxy\.cfg uses this address in backend atomic-openshift-api\. If the address belongs to master-3/,
       );
   });
   it("accepts an unresolved name if the leaving host's line is known, or it belongs to another master or service", () => {
@@ -402,9 +402,9 @@ describe("host names on server lines", () => {
         name: "Refusal",
         message:
           "lb-0.example.com: The haproxy server address all.example.com:8443 refers to master-3.example.com and to other hosts. " +
-          "/etc/haproxy/haproxy.cfg line 26 (backend atomic-openshift-api) uses this address, which the load balancer resolves to 192.168.55.8 and 192.168.55.21. " +
-          "Removing the line would also remove the other hosts, and keeping it would still send traffic to master-3.example.com. " +
-          "Replace the line with one server line for each IP address. Or remove the address of master-3.example.com from that DNS name.",
+          "Line 26 of /etc/haproxy/haproxy.cfg uses this address in backend atomic-openshift-api. The load balancer resolves it to 192.168.55.8 and 192.168.55.21. " +
+          "Removing the line would also remove the other hosts, and keeping the line would still send traffic to master-3.example.com, which is being retired. " +
+          "Replace the line with one server line for each IP address. Or remove the IP address of master-3.example.com from the DNS record of all.example.com.",
       },
     ));
   it("ignores a name that resolves to several remaining hosts", () => {

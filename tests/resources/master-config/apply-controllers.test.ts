@@ -53,6 +53,6 @@ it("fails after two minutes if a lease is never taken over, and reports what it 
   const { context } = contextWithLeases((name, now) => (name === "kube-scheduler" ? 0 : now));
   assert.match(
     await failureWithFakeClock(() => awaitControllerLeaders(context, master(1))),
-    /^Timed out after 12\d s waiting until the controllers have a leader, so that the API server on master-1\.example\.com can be restarted\. Last status: master-0\.example\.com holds the leader lease kube-scheduler, but has not renewed it for 12\d s\.$/,
+    /^Timed out after 12\d s waiting until the controllers have a leader, so that the API server on master-1\.example\.com can be restarted\. Last status: master-0\.example\.com holds the leader lease kube-scheduler, but has not renewed it for 12\d s\. To find the cause, run `master-logs controllers controllers` on each master\./,
   );
 });

@@ -102,7 +102,7 @@ afterEach(() => mock.timers.reset());
 it("the old process is never mistaken for the new one, even if it is ready", async () =>
   assert.match(
     await failureWithFakeClock(() => new RestartedApi(oldApi).restart()),
-    /after 12\d s waiting until the kubelet on \S+ has stopped the old API server pod\. Last status: the old process still listens on port 8443 \(check/,
+    /after 12\d s waiting until the kubelet on \S+ has stopped the old API server pod\. Last status: the old API server still listens on port 8443\. Check that the node service is running/,
   ));
 
 it("finishes when a new process is ready, and stops querying the listener once that process answers", async () => {
@@ -139,7 +139,7 @@ it("master-restart is used if the manifest cannot be replaced, and its back-off 
   assert.deepEqual(api.requests, ["replacing", "restarting"]);
   assert.match(
     api.shown.join("\n"),
-    /^.*could not be edited.*\n.*waits 80 s before it starts the API server\. No action is needed\.$/,
+    /^.*restarted with master-restart\. .* edit \S+apiserver\.yaml, but that failed.*\n.*waits 80 s before it starts the API server, because .* as a crash\. No action is needed\.$/,
   );
 });
 

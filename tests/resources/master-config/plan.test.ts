@@ -56,7 +56,7 @@ describe("the order of the API restarts", () => {
       [
         "",
         "",
-        "This master is restarted after the others, because its controllers hold the leader lease: kube-scheduler",
+        "The API server on this master is restarted after the others, so that the controllers change their leader only once. This master is now the leader for kube-scheduler.",
       ],
     );
   });
@@ -87,7 +87,7 @@ describe("after a failure", () => {
   it("a master that is out of its pools is reported, with the next step", () => {
     assert.deepEqual(outOfPoolMessages(world, change), []);
     assert.deepEqual(outOfPoolMessages(out, change), [
-      "master-1.example.com is still disabled on the load balancer lb-1.example.com. When its API server is ready, run `pulumi up` to enable it again.",
+      "master-1.example.com is still disabled on the load balancer lb-1.example.com. When the API server of master-1.example.com is ready, run `pulumi up` to put the master back into service.",
     ]);
   });
   it("an unreachable load balancer does not hide the state of the others", () =>

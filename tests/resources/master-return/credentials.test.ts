@@ -70,7 +70,7 @@ test("reports the reason if the archive is missing or altered", async () => {
   const name = master(4);
   assert.match(
     JSON.stringify(await missingOn(name)),
-    /is missing \S+master-config\.yaml.* No backup archive of this machine in/,
+    /is missing \S+master-config\.yaml.* No backup archive in \S+ contains what is missing\. Only archives with the current machine ID/,
   );
   appendFileSync(await archived(name, 2025), "altered");
   assert.match(JSON.stringify(await missingOn(name)), /2025\.tar is damaged or was modified/);

@@ -57,6 +57,11 @@ it("adds a note if no master lists its images", async () => {
   );
   assert.deepEqual(
     [lacks.images, notes],
-    [[], ["Could not check whether new has the pod and node images: no response"]],
+    [
+      [],
+      [
+        "Could not check whether new has the pod and node images, because the list of these images must come from another master. Reason: no response",
+      ],
+    ],
   );
 });

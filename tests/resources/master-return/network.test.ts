@@ -79,9 +79,19 @@ describe("the wait for the network", () => {
   });
 
   const cases: [string, string, string, RegExp][] = [
-    ["the file alone", pods(pod(3, "False")), "yes\n", /the pod sdn-3 is not ready\.$/],
+    [
+      "the file alone",
+      pods(pod(3, "False")),
+      "yes\n",
+      /the pod sdn-3 is not ready\. If this does not change, check the sdn and ovs pods/,
+    ],
     ["the pod alone", pods(pod(3)), "", /the pod sdn-3 has not written \/etc\/cni/],
-    ["another Node's pod", pods(pod(0)), "yes\n", /the Node has no sdn pod\.$/],
+    [
+      "another Node's pod",
+      pods(pod(0)),
+      "yes\n",
+      /the Node has no sdn pod\. If this does not change, check the sdn and ovs pods/,
+    ],
   ];
   for (const [title, listed, file, message] of cases)
     it(`does not accept ${title}`, async () => {
@@ -108,7 +118,10 @@ describe("the first start", () => {
       settings: ["success\nnote: tuned.service did not start\n"],
     });
     assert.equal(await withFakeClock(() => prepareFirstStart(context, master(3), first)), undefined);
-    assert.deepEqual([restarts(sent), states.length, notes], [1, 1, [`${master(3)}: tuned.service did not start`]]);
+    assert.deepEqual(
+      [restarts(sent), states.length, notes],
+      [1, 1, [`${master(3)}: tuned.service did not start. Fix this manually on that host.`]],
+    );
   });
 
   it("leaves an inactive NetworkManager alone", async () => {
@@ -121,7 +134,7 @@ describe("the first start", () => {
     const { context, sent } = fakeContextWith({ "checking NetworkManager": [unit("active", 1), failure("not-done")] });
     assert.match(
       await failureWithFakeClock(() => prepareFirstStart(context, master(3), first)),
-      /on that host's console/,
+      /on the console of master-3\.example\.com/,
     );
     assert.match(sent.at(-1) ?? "", /restart NetworkManager/);
   });
@@ -141,12 +154,15 @@ describe("ports and DNS", () => {
     ));
 
   it("a check that fails causes a note", async () =>
-    assert.match(await notesAfter(failure("unknown"), ["resolved"]), /^Could not check ports /));
+    assert.match(
+      await notesAfter(failure("unknown"), ["resolved"]),
+      /^Check manually that the firewall of master-3\S+ allows ports 10250, 8444, 8053\. .* failed: cut/,
+    ));
 
   it("a DNS failure is reported only if the name resolves on the other master", async () => {
     assert.match(
       await notesAfter("", ["resolved", "unresolved"]),
-      /^master-3\S+ cannot resolve \S+ \(master-0\S+ can\)/,
+      /^master-3\S+ cannot resolve \S+, although master-0\S+ can\./,
     );
     assert.equal(await notesAfter("", ["unresolved"]), "");
   });

@@ -136,7 +136,7 @@ describe("the archive", () => {
     await archived("e", 2024);
     assert.match(
       String((await archiveFor("e")).notes),
-      /does not contain \/etc\/firewalld, \/etc\/multipath\.conf, \/etc\/tuned\. /,
+      /copy \/etc\/firewalld, \/etc\/multipath\.conf, \/etc\/tuned from another master to e, .* did not save these settings/,
     );
   });
 
@@ -145,7 +145,10 @@ describe("the archive", () => {
     const [without, withOwn] = [await archiveFor("f"), await archiveFor("f", true)];
     assert.deepEqual([without.paths.includes("/etc/multipath.conf"), without.notes], [true, []]);
     assert.ok(!withOwn.paths.includes("/etc/multipath.conf"));
-    assert.match(String(withOwn.notes), /^f keeps its own \/etc\/multipath\.conf/);
+    assert.match(
+      String(withOwn.notes),
+      /^\/etc\/multipath\.conf will not be restored on f\. The new machine has a different version/,
+    );
   });
 
   const cases: [string, string | undefined, RegExp][] = [
@@ -153,7 +156,7 @@ describe("the archive", () => {
     [
       "older",
       "rm -r etc/systemd usr",
-      /does not contain the node service's systemd unit or \/usr\/local\/bin\/master-restart \(releases before 0\.8\.0/,
+      /lacks the node service's systemd unit or \/usr\/local\/bin\/master-restart\. .* before release 0\.8\.0/,
     ],
     [
       "atomic",
@@ -163,7 +166,7 @@ describe("the archive", () => {
     [
       "linked",
       "ln etc/pki/entitlement/a.pem srv/audit/x",
-      /hard link \S*srv\/audit\/x\S* The file that it links to is not among the files to restore/,
+      /hard link \S*srv\/audit\/x\S* In the archive, this link points to a file that is not among the files to restore/,
     ],
   ];
   for (const [name, more, message] of cases)
@@ -223,7 +226,7 @@ describe("restoring the archive", () => {
 
   it("writes nothing to a machine with a different id", async () => {
     const { root, unpack } = await emptyMachine("c");
-    await assert.rejects(unpack("f".repeat(32)), /Its machine id is 0123.* No files were written/);
+    await assert.rejects(unpack("f".repeat(32)), /Its machine id is 0123.* No files were restored/);
     assert.equal(shell("ls etc", root), "machine-id\nsysconfig\n");
   });
 });

@@ -41,5 +41,8 @@ it("waits for the HostSubnet, and puts back only the egress IPs that are still f
     `patch hostsubnet ${master(3)} --type merge -p '{"egressIPs":["10.0.0.200"]}'`,
     "patch node",
   ]);
-  assert.ok(said.includes("the egress IP 10.0.0.201 is not restored, because node-1 now uses it"), String(said));
+  assert.ok(
+    said.includes("the former egress IP 10.0.0.201 is not assigned back, because the node node-1 now uses it"),
+    String(said),
+  );
 });

@@ -235,7 +235,7 @@ describe("a successful drain", () => {
     assert.equal(fakeCluster.said.length, 2);
     assert.match(
       fakeCluster.said[0] ?? "",
-      /^draining master-3\.example\.com \(1[5-7] s of at most 300 s\); pods still on the node: demo\/web-1 \(the PDB demo\/web \(minAvailable 2\) allows 0 disruptions, as 2 of 2 pods are healthy and it requires 2\)$/,
+      /^draining master-3\.example\.com \(1[5-7] s of at most 300 s\); pods still on the node: demo\/web-1, whose PDB demo\/web \(minAvailable 2\) allows 0 disruptions, with 2 of 2 pods healthy and 2 required$/,
     );
   });
 });
@@ -268,7 +268,7 @@ describe("finished pods", () => {
     assert.equal(await withFakeClock(() => applyDrainPlan(fakeCluster, change)), undefined);
     assert.match(
       fakeCluster.said.join("\n"),
-      /^trying the drain anyway, .*: Timed out after 6\d s waiting until the finished pods of master-3\.example\.com are deleted\. Last status: demo\/job-1, shop\/old\.$/m,
+      /^draining master-3\.example\.com anyway, .*\. Timed out after 6\d s waiting until the finished pods of master-3\.example\.com are deleted\. Last status: not yet deleted: demo\/job-1, shop\/old\.$/m,
     );
     assert.equal(fakeCluster.told.at(-1), `${master(0)}: draining ${node}`);
   });
@@ -292,15 +292,15 @@ describe("a blocked drain without a rollback", () => {
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, change));
     assert.match(
       message,
-      /^The drain of master-3\.example\.com is still blocked after 30\d s\. Pods still on the node: demo\/web-1 \(the PDB demo\/web \(minAvailable 2\) allows 0 disruptions, as 2 of 2 pods are healthy and it requires 2\)\. etcd was not changed, and no later step was run\./,
+      /^The drain of master-3\.example\.com is still blocked after 30\d s\. Pods still on the node: demo\/web-1, whose PDB demo\/web \(minAvailable 2\) allows 0 disruptions, with 2 of 2 pods healthy and 2 required\. etcd was not changed, and no later step was run\./,
     );
     assert.match(
       message,
-      /`openshift-masters:drain\.blocked` is `leave`\. master-3\.example\.com stays out of the pools of lb-0\.example\.com, lb-1\.example\.com and unschedulable\. Its controllers stay stopped\./,
+      /`openshift-masters:drain\.blocked` is `leave`\. master-3\.example\.com stays unschedulable and out of the pools of lb-0\.example\.com, lb-1\.example\.com\. Its controllers stay stopped\./,
     );
     assert.match(
       message,
-      /fix what blocks the drain and run `pulumi up` again\. To keep master-3\.example\.com, do these steps in order:\n- Run `oc adm uncordon master-3\.example\.com`\.\n- Restore its server lines on lb-0\.example\.com, lb-1\.example\.com .*\n- Add its entry back to `openshift-masters:masters`/,
+      /fix what blocks the drain and run `pulumi up` again\. To keep master-3\.example\.com, do these steps in order:\n- Run `oc adm uncordon master-3\.example\.com`\.\n- Restore the server lines of master-3\.example\.com on lb-0\.example\.com, lb-1\.example\.com .*\n- Add the entry of master-3\.example\.com back to `openshift-masters:masters`/,
     );
     assert.match(message, /^ {2}\| error when evicting pods\/"web-1" -n "demo" \(will retry after 5s\): Cannot evict/m);
     assert.deepEqual(fakeCluster.told.slice(1), [`${master(0)}: draining ${node}`]);
@@ -312,7 +312,7 @@ describe("a blocked drain without a rollback", () => {
       return fakeCluster.blocked();
     };
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, change));
-    assert.match(message, /Pods still on the node: demo\/web-1 \(/);
+    assert.match(message, /Pods still on the node: demo\/web-1, whose PDB /);
     assert.doesNotMatch(message.split("\n")[0] ?? "", /web-2/);
   });
   it("does not call an immediate failure blocked, and escapes and truncates the output of oc", async () => {
@@ -322,7 +322,7 @@ describe("a blocked drain without a rollback", () => {
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, change));
     assert.match(
       message,
-      /^The drain of master-3\.example\.com failed after \d s\. Pods still on the node: demo\/web-1 \(the PDBs demo\/web and demo\/all select it, and a pod with several PDBs can never be evicted\)/,
+      /^The drain of master-3\.example\.com failed after \d s\. Pods still on the node: demo\/web-1, which can never be evicted, because more than one PDB selects it \(demo\/web and demo\/all\)/,
     );
     assert.match(message, /\\x1b\[2J/);
     assert.ok(message.length < 4000, `${message.length}`);
@@ -400,7 +400,7 @@ describe("a blocked drain with a rollback", () => {
     assert.equal(fakeCluster.cordoned, false);
     assert.match(
       message,
-      /^The drain of .* is still blocked after 30\d s\. Pods still on the node: demo\/web-1 .*etcd was not changed/,
+      /^The drain of .* is still blocked after 30\d s\. Pods still on the node: demo\/web-1, .*etcd was not changed/,
     );
     assert.match(message, /^- master-3\.example\.com is schedulable again\.$/m);
     for (const lb of [lb0, lb1])
@@ -435,16 +435,16 @@ describe("a blocked drain with a rollback", () => {
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
     assert.equal(fakeCluster.told.at(-1), `${node}: moving controller.yaml back to /etc/origin/node/pods`);
     assert.match(message, /^- The controllers on master-3\.example\.com are running again\.$/m);
-    assert.doesNotMatch(message, /manually/);
+    assert.doesNotMatch(message, /manual/);
   });
   it("does not report controllers as running if they fail to start", async () => {
     fakeCluster.controllers.start = false;
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
     assert.match(
       message,
-      /^- The controllers on master-3\.example\.com are NOT running\. .*port 8444 on \S+ is open\. Last status: no process is listening/m,
+      /^- The controllers on master-3\.example\.com could NOT be started again\. .*port 8444 on \S+ is open\. Last status: no process is listening/m,
     );
-    assert.match(message, /To keep master-3\.example\.com, finish the rollback manually/);
+    assert.match(message, /To keep master-3\.example\.com, do the manual steps listed above/);
   });
   it("does not uncordon a Node that was unschedulable before this run, and reports that", async () => {
     fakeCluster.cordoned = true;
@@ -456,10 +456,13 @@ describe("a blocked drain with a rollback", () => {
     fakeCluster.reload = (lb) =>
       lb === lb0 ? { code: 89, stdout: "atomic-openshift-api/master3 is DOWN" } : { code: 0, stdout: "" };
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
-    assert.match(message, /^- master-3\.example\.com may still be OUT of the pools of lb-0\.example\.com, /m);
+    assert.match(
+      message,
+      /^- master-3\.example\.com may still be OUT of the pools of lb-0\.example\.com\. Check the server lines on lb-0/m,
+    );
     assert.match(message, /atomic-openshift-api\/master3 is DOWN/);
     assert.equal(fakeCluster.files.get(lb0), haproxyText(3, false));
-    assert.match(message, /To keep master-3\.example\.com, finish the rollback manually, then add its entry back/);
+    assert.match(message, /To keep master-3\.example\.com, do the manual steps listed above, then add its entry back/);
     assert.match(
       message,
       /^- master-3\.example\.com is back in the pools of lb-1\.example\.com \(verified as UP\)\.$/m,
@@ -471,7 +474,7 @@ describe("a blocked drain with a rollback", () => {
     assert.equal(fakeCluster.files.get(lb0), haproxyText(3, false));
     assert.match(
       message,
-      /^- master-3\.example\.com is still OUT of the pools of lb-0\.example\.com\. Restore its server lines manually\. .*: There is no record of where the server lines of master-3\.example\.com were/m,
+      /^- master-3\.example\.com is still OUT of the pools of lb-0\.example\.com, because its server lines could not be restored\. Restore them manually\. There is no record of where the server lines of master-3\.example\.com were/m,
     );
   });
   it("does not restore a master whose API does not answer", async () => {
@@ -483,7 +486,7 @@ describe("a blocked drain with a rollback", () => {
     );
     assert.match(
       message,
-      /is still OUT of the pools .*: The API server on master-3\.example\.com is not ready \(\/healthz\/ready: no HTTP response\)/,
+      /is still OUT of the pools .*\. The API server on master-3\.example\.com is not ready: a request to \/healthz\/ready got no HTTP response/,
     );
   });
   it("changes nothing more and reports no success if Pulumi exits during the rollback", async () => {
@@ -493,11 +496,14 @@ describe("a blocked drain with a rollback", () => {
     };
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
     assert.equal(fakeCluster.files.get(lb1), haproxyText(3, true));
-    assert.match(message, /may still be OUT of the pools of lb-1\.example\.com, .* failed: pulumi is gone/);
+    assert.match(
+      message,
+      /may still be OUT of the pools of lb-1\.example\.com\. Check the server lines .*\. pulumi is gone/,
+    );
     assert.equal(fakeCluster.controllers.run, false);
     assert.match(
       message,
-      /are NOT running\. On that host, move controller\.yaml from \S+\/disabled back to \S+\/pods\. Starting them failed: pulumi is gone$/m,
+      /could NOT be started again\. On that host, move controller\.yaml from \S+\/disabled back to \S+\/pods\. pulumi is gone$/m,
     );
   });
 });
@@ -526,7 +532,7 @@ describe("a Node is deleted only after its etcd member is removed", () => {
     );
     assert.match(
       await failureWithFakeClock(() => deleteNode(context(silent), step)),
-      /No remaining master could report the etcd member list/,
+      /The Node master-3\.example\.com was not deleted, because the etcd member list could not be read/,
     );
     assert.deepEqual(fakeCluster.told, []);
   });

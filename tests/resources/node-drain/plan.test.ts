@@ -84,8 +84,8 @@ describe("the preview simulates the drain", () => {
     assert.deepEqual(addPreflightResult.refusals, []);
     assert.deepEqual(addPreflightResult.transient, [
       "A PodDisruptionBudget (PDB) would block the drain of master-3.example.com. " +
-        "The PDB demo/web (minAvailable 4) allows 0 disruptions, as 4 of 4 pods are healthy and it requires 4. " +
-        "On master-3.example.com, it protects demo/web-1, demo/web-2. " +
+        "The PDB demo/web (minAvailable 4) allows 0 disruptions, with 4 of 4 pods healthy and 4 required. " +
+        "The pods that it protects on master-3.example.com are: demo/web-1, demo/web-2. " +
         "To let the drain proceed, add more replicas, or change the PDB so that it requires fewer available pods.",
     ]);
   });
@@ -93,7 +93,7 @@ describe("the preview simulates the drain", () => {
     const sick = fakePdb("web", { allowed: 0, healthy: 3 });
     assert.match(
       judge(withPods(world, web, sick), change, four).transient.join(),
-      /3 of 4 pods are healthy and it requires 3\. .* Repair the unhealthy pods\. Alternatively, add more replicas/,
+      /3 of 4 pods healthy and 3 required\. .* Repair the unhealthy pods\. Alternatively, add more replicas/,
     );
   });
   it("a pod with two PDBs is refused immediately, because waiting cannot help", () => {
@@ -112,8 +112,8 @@ describe("the preview simulates the drain", () => {
     const addPreflightResult = judge(withPods(world, web, fakePdb("web")), change, four);
     assert.deepEqual([addPreflightResult.refusals, addPreflightResult.transient], [[], []]);
     assert.deepEqual(addPreflightResult.notes.slice(2, -1), [
-      `Draining ${node} evicts 2 pods (demo/web-1, demo/web-2). It leaves no DaemonSet pods and no static pods on the host.`,
-      `Draining ${node} evicts 2 pods one after another, waiting for each replacement to be ready, because the PDB demo/web (minAvailable 3) allows 1 disruption, as 4 of 4 pods are healthy and it requires 3.`,
+      `Draining ${node} evicts 2 pods (demo/web-1, demo/web-2). The drain leaves no DaemonSet pods and no static pods on the host.`,
+      `Draining ${node} may be slow: it evicts 2 pods one after another, and waits for each replacement to be ready. The PDB demo/web (minAvailable 3) allows 1 disruption, with 4 of 4 pods healthy and 3 required.`,
     ]);
   });
   it("PDBs for other pods and other namespaces block nothing", () => {
@@ -136,7 +136,7 @@ describe("the preview simulates the drain", () => {
     assert.deepEqual([addPreflightResult.refusals, addPreflightResult.transient], [[], []]);
     assert.equal(
       addPreflightResult.notes[2],
-      `Draining ${node} evicts no pods and deletes 2 finished pods (demo/job-1, demo/web-0), including logs and local data. It leaves no DaemonSet pods and no static pods on the host.`,
+      `Draining ${node} evicts no pods and deletes 2 finished pods (demo/job-1, demo/web-0), including logs and local data. The drain leaves no DaemonSet pods and no static pods on the host.`,
     );
     // Nothing is left to drain.
     assert.doesNotMatch(judge(cordoned(withPods(world, ended, exhaustedPdb)), change, four).notes.join(), /drain/i);
@@ -150,7 +150,7 @@ describe("the preview simulates the drain", () => {
     assert.deepEqual(messageFrom("Succeeded", "demo/sum"), [
       "Draining master-3.example.com would make running Jobs repeat completed work. " +
         "These pods have succeeded, but their Job is still running: demo/sum-1. " +
-        "The drain would delete them, so the Job would no longer count them and would run them again. " +
+        "The drain would delete these pods, and the Job would then run their work again. " +
         "Wait until the Job finishes. If repeating the work is harmless, delete these pods manually instead.",
     ]);
     assert.deepEqual(messageFrom("Succeeded", "shop/sum", "demo/sum-1"), []);
@@ -163,7 +163,7 @@ describe("the preview simulates the drain", () => {
         change,
         four,
       ).transient.join(),
-      /it requires 4\. Its selector is empty, so it selects every pod in its namespace\. On master-3\.example\.com, it protects demo\/web-1, demo\/web-2\./,
+      /and 4 required\. Its selector is empty, so it selects every pod in its namespace\. The pods that it protects on master-3\.example\.com are: demo\/web-1, demo\/web-2\./,
     ));
   it("an empty policy/v1beta1 selector selects no pod, which causes a note", () => {
     const addPreflightResult = judge(
@@ -174,14 +174,14 @@ describe("the preview simulates the drain", () => {
     assert.deepEqual([addPreflightResult.refusals, addPreflightResult.transient], [[], []]);
     assert.match(
       addPreflightResult.notes.join("\n"),
-      /^The PDB demo\/web protects no pods\. Its selector is empty, which matches nothing in API versions before policy\/v1/m,
+      /^The PDB demo\/web does not protect any pod during the drain\. Its selector is empty, and in API versions before policy\/v1 an empty selector matches nothing/m,
     );
   });
   it("refuses if the PDBs cannot be queried, but only while a pod must be evicted", () => {
     const unknown = (pods: PodFacts[]) => ({ ...withPods(world, pods), budgets: { unknown: "budgets: Forbidden" } });
     assert.match(
       judge(unknown(web), change, four).transient.join(),
-      /^Could not check whether .* blocks the drain of master-3\.example\.com\. The query failed: budgets: Forbidden\. Make sure that `oc get poddisruptionbudget/,
+      /^Could not check whether .* blocks the drain of master-3\.example\.com\. budgets: Forbidden\. Make sure that `oc get poddisruptionbudget/,
     );
     assert.deepEqual(judge(unknown([pod("sdn", { owner: "DaemonSet" })]), change, four).transient, []);
     assert.deepEqual(judge(unknown([pod("web-0", { phase: "Failed" })]), change, four).transient, []);
@@ -211,7 +211,7 @@ describe("the preview simulates the drain", () => {
     const out = withHaproxyConfig(cordoned(withPods(world, web, exhaustedPdb)), lb0, () => haproxyText(3, false));
     assert.match(
       judge(out, change, four).transient.join(),
-      /Until this is fixed, master-3\.example\.com stays in its current state: out of the pools of lb-0\.example\.com and unschedulable\. To let the drain proceed/,
+      /Until this is fixed, master-3\.example\.com stays in its current state: unschedulable and out of the pools of lb-0\.example\.com\. To let the drain proceed/,
     );
   });
   it("long lists of pods are truncated, and control characters are escaped", () => {
@@ -283,27 +283,27 @@ describe("explaining why pods are still on the Node", () => {
   it("describes pods with one PDB, two PDBs or none, and a pod that is slow to terminate", () => {
     assert.equal(
       left([pod("web-1")], factsOf([pod("web-1")], exhaustedPdb)),
-      "demo/web-1 (the PDB demo/web (minAvailable 4) allows 0 disruptions, as 4 of 4 pods are healthy and it requires 4)",
+      "demo/web-1, whose PDB demo/web (minAvailable 4) allows 0 disruptions, with 4 of 4 pods healthy and 4 required",
     );
     assert.match(
       left(web, factsOf(web, exhaustedPdb, fakePdb("b"))),
-      /^demo\/web-1 \(the PDBs demo\/web and demo\/b select it, and a pod with several PDBs can never be evicted\)/,
+      /^demo\/web-1, which can never be evicted, because more than one PDB selects it \(demo\/web and demo\/b\)/,
     );
-    assert.equal(left([pod("x")], factsOf([pod("x")])), "demo/x (no PDB selects it)");
+    assert.equal(left([pod("x")], factsOf([pod("x")])), "demo/x, which no PDB protects");
     const ends: PdbFacts = {
       budgets: [exhaustedPdb],
       pods: new Map([[node, new Map([["demo/x", { labels: new Map(), ending: true }]])]]),
     };
-    assert.equal(left([pod("x")], ends), "demo/x (still terminating)");
+    assert.equal(left([pod("x")], ends), "demo/x, which is still terminating");
     assert.equal(
       left([pod("x")], factsOf([], exhaustedPdb)),
-      "demo/x (its labels could not be read, so its PDBs are unknown)",
+      "demo/x, whose labels could not be read to find its PDBs",
     );
   });
   it("still lists the pods if the PDBs cannot be queried", () =>
     assert.equal(
       describeRemainingPods(node, web, { unknown: "no answer" }),
-      "demo/web-1, demo/web-2. Could not query the PDBs: no answer",
+      "demo/web-1, demo/web-2. Could not check whether a PDB blocks the eviction: no answer",
     ));
 });
 
@@ -327,7 +327,7 @@ describe("the plan of a drain", () => {
     const step = drainStepOf(withPods(world, web, fakePdb("web")), wanted);
     assert.deepEqual([step.timeout, step.back], [60, undefined]);
     assert.deepEqual(step.commands, [
-      "# 2 of these pods are covered by a PDB: demo/web (minAvailable 3) allows 1 disruption, as 4 of 4 pods are healthy and it requires 3",
+      "# 2 of these pods are covered by a PDB: demo/web (minAvailable 3) allows 1 disruption, with 4 of 4 pods healthy and 3 required",
       "oc adm drain master-3.example.com --ignore-daemonsets --timeout=60s",
       "# if the drain is still blocked after 60 s, the run stops without changing etcd, and then:",
       "#   master-3.example.com stays cordoned and out of the pools, with its controllers stopped (openshift-masters:drain.blocked is leave)",
@@ -424,7 +424,7 @@ describe("the plan of a drain", () => {
     );
     assert.match(
       commands(renamed),
-      /lb-0\.example\.com: .* stays out of the pools: .*`backend atomic-openshift-api`, which is no longer in .* manually: server +master3 /,
+      /lb-0\.example\.com: .* stays out of the pools: .*`backend atomic-openshift-api`, which is no longer in .* Manually add this line .*: server +master3 /,
     );
     const f5 = {
       ...withPutBack(change),
@@ -454,12 +454,12 @@ describe("the state of a leaving host", () => {
     const words = (state: World) => describeNodeStatus(nodeServiceStatus(state, change, node));
     const out = withHaproxyConfig(world, lb1, () => haproxyText(3, true));
     assert.equal(words(world), "");
-    assert.equal(words(cordoned(out)), `out of the pools of ${lb1} and unschedulable`);
+    assert.equal(words(cordoned(out)), `unschedulable and out of the pools of ${lb1}`);
     assert.equal(
       words(unreachable(cordoned(world), lb0)),
-      `unschedulable, and in an unknown state on ${lb0}, which could not be queried`,
+      `unschedulable, and possibly out of the pools of ${lb0}, which could not be queried`,
     );
-    assert.equal(words(unreachable(world, lb0)), `in an unknown state on ${lb0}, which could not be queried`);
+    assert.equal(words(unreachable(world, lb0)), `possibly out of the pools of ${lb0}, which could not be queried`);
   });
 });
 
@@ -504,13 +504,13 @@ describe("restoring server lines", () => {
       "its API is not ready",
       withMaster(out, node, { readiness: { ready: false, asked: "/readyz", seen: "HTTP 500" } }),
       knownLines,
-      /^The API server on master-3\.example\.com is not ready \(\/readyz: HTTP 500\)\.$/,
+      /^The API server on master-3\.example\.com is not ready: a request to \/readyz got HTTP 500\.$/,
     ],
     [
       "it cannot be queried",
       unreachable(out, node),
       knownLines,
-      /^Could not check whether the API server on master-3\.example\.com is ready\.$/,
+      /^master-3\.example\.com could not be queried, so it is not known whether its API server is ready\.$/,
     ],
     ["the load balancer cannot be queried", unreachable(out, lb1), knownLines, /handshake/],
     [

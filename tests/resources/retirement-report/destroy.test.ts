@@ -160,11 +160,11 @@ describe("on the host", () => {
     for (const [path, text] of Object.entries(notOurs)) assert.equal(readFileSync(at(path), "utf8"), text, path);
     assert.deepEqual(lines, [
       `${name}: destroyed 11 credential files; the backup archives in ${host.at("archive", name)} contain copies`,
-      `${name}: kept these files, because no backup archive contains them: /root/.docker/config.json`,
+      `${name}: did not destroy these credential files, because no backup archive has a copy: /root/.docker/config.json`,
     ]);
     host.file("root/root/.docker/config.json", "made since");
     await destroy();
-    assert.match(lines.at(-1) ?? "", /kept these files/);
+    assert.match(lines.at(-1) ?? "", /did not destroy these credential files/);
   });
   it("the next run finishes after a kill", async () => {
     const files = parseHashedFiles((await host.run(hashedFilesScript(table, root()))).stdout, table) ?? assert.fail();
@@ -272,11 +272,11 @@ describe("nothing is destroyed", () => {
   };
   it("without an archive", async () => {
     host.file(`${archive()}.json`, "{}");
-    await refused(/archive\/master-3\S+ contains no intact backup archive/);
+    await refused(/archive\/master-3\S+ has no intact backup archive/);
   });
   it("if the archive was altered, unless an older one is intact", async () => {
     writeFileSync(archive(), "altered");
-    await refused(/archive\/master-3\S+ contains no intact backup archive/);
+    await refused(/archive\/master-3\S+ has no intact backup archive/);
     const older = host.at("archive", name, `${name}-20261120-101500-abc123.tar.gz`);
     archived({ "/etc/origin/master/ca.key": "ca key" }, { takenAt: "2026-11-20T10:15:00.000Z" }, older);
     await destroy();
@@ -287,7 +287,7 @@ describe("nothing is destroyed", () => {
   });
   it("if the archive is from another machine", async () => {
     archived(saved, { machineId: "0".repeat(32) });
-    await refused(/no intact backup archive of this host/);
+    await refused(/archive\/master-3\S+ has no intact backup archive from which they could be restored/);
   });
   it("before the host has left", () => refused(/the host is still an etcd member/, before.world));
 
@@ -314,7 +314,7 @@ describe("nothing is destroyed", () => {
       /a different machine has its address now/,
       { lastUpIdentities: { [name]: { machine: "ab" } } },
     ],
-    ["pulumi runs on it", retiredChange, /pulumi is running on this same host/, { localMachineId: machine }],
+    ["pulumi runs on it", retiredChange, /pulumi is running on the retired host itself/, { localMachineId: machine }],
     [
       "its address is a declared node's",
       retiredChange,

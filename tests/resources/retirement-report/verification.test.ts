@@ -183,7 +183,7 @@ describe("a Node", () => {
   it("that is Ready but sends no heartbeats is reported", async () => {
     cluster.node = (name) => nodeRow(name, "True", name === master(2) ? "2020-01-01T00:00:00Z" : lastHeartbeat());
     assert.deepEqual(await cluster.proved(), [
-      "master-2.example.com is marked Ready, but sent no heartbeat since the last API server restart. Check the node service.",
+      "master-2.example.com is marked Ready, but sent no heartbeat since the last API server restart. Check that the node service is running there.",
     ]);
   });
   it("that is gone is reported, unless it belongs to the leaving host", async () => {

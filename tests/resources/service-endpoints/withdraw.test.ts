@@ -69,7 +69,7 @@ describe("an API's address is removed from the kubernetes service", () => {
   it("a failure is reported with its consequence, and does not stop the run", async () => {
     const { said } = await commandsByHost(m0, change, m1);
     assert.deepEqual(said, [
-      `pods may still be sent to the API server on ${m0} for up to 25 s after it stops: it is away`,
+      `continuing, although requests from pods may fail for up to 25 s after the API server on ${m0} stops. No action is needed. it is away`,
     ]);
   });
 });

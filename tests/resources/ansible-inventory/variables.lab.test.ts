@@ -104,7 +104,7 @@ ansible_private_key_file: !vault |\n  $ANSIBLE_VAULT;1.1;AES256\n  3031\n`;
   });
   assert.match(
     hostsIn(own)[0]?.notTaken.join() ?? "",
-    /ansible_private_key_file from Ansible, because it is encrypted/,
+    /ansible_private_key_file from Ansible, because its value is encrypted/,
   );
   assert.match(adoptionWith(own).notes.join("\n"), /group_vars\/all\.yml sets a variable more than once \(line 5\)/);
 });

@@ -31,7 +31,7 @@ describe("an ansible_host that is a template", () => {
       const [note, ...none] = templateNotes(text);
       assert.match(
         note ?? "",
-        /^this machine: Could not find master-3\.example\.com in the inventory by name or by address\. The ansible_host of m3 is a template \(\{\{ … \}\}\)/,
+        /^Could not find master-3\.example\.com in the inventory by name or by address\. The inventory may use another name: the ansible_host of m3 is a template \(\{\{ … \}\}\)/,
       );
       assert.deepEqual(none, []);
       assert.doesNotMatch(note ?? "", /canary/);

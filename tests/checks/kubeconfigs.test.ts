@@ -83,8 +83,8 @@ const all = staying.join(", ");
 describe("`oc` on the remaining masters", () => {
   const copied = { [admin]: kubeconfig(m0) };
   const wanted =
-    "`oc` on a remaining master connects to a master being retired. This program uses that `oc`, so it would lose access to the cluster in the middle of the run. " +
-    `Fix the reference in ${admin}:5 on ${all}: On that host, run \`KUBECONFIG=${admin} oc config set-cluster ${clusterNameOf(m0)} --server=https://lb-0.example.com:8443\`.`;
+    "`oc` on a remaining master connects to a master being retired. This program runs `oc` on the remaining masters, so it would lose access to the cluster in the middle of the run. " +
+    `Fix the reference to the master being retired in ${admin}:5 on ${all}: On the host that has the file, run \`KUBECONFIG=${admin} oc config set-cluster ${clusterNameOf(m0)} --server=https://lb-0.example.com:8443\`.`;
   it("is refused, with the command that fixes it, if it points to the leaving master", async () =>
     assert.deepEqual((await resultFor(copied)).refusals, [wanted]));
   it("gets only that refusal if the leaving master is dead and the cluster cannot be queried", async () => {
@@ -106,7 +106,7 @@ describe("`oc` on the remaining masters", () => {
   it("is refused if its kubeconfig mentions the leaving master and cannot be parsed", async () =>
     assert.match(
       (await resultFor({ [admin]: `server: https://${m0}:8443\n` })).refusals.join("\n"),
-      /^`oc` on a remaining master .* find the cluster's name with `KUBECONFIG=\/etc\/origin\/master\/admin\.kubeconfig oc config view --minify`/,
+      /^`oc` on a remaining master .* find the name of the current cluster with `KUBECONFIG=\/etc\/origin\/master\/admin\.kubeconfig oc config view --minify`/,
     ));
   it("an admin kubeconfig on a host that is not a master is not refused", async () =>
     assert.deepEqual((await resultFor(copied, ["node-0.example.com"])).refusals, []));
@@ -235,5 +235,7 @@ it("clients may keep using a master that only leaves etcd, and references to its
     change: withLeaving({ ...change, settings }, leaves),
   });
   assert.deepEqual(refusals, []);
-  assert.deepEqual(left, [`Check /etc/calico/calicoctl.cfg on 3 hosts (line 1), which still refers to ${m0}.`]);
+  assert.deepEqual(left, [
+    `Check /etc/calico/calicoctl.cfg on 3 hosts (line 1). Its reference to ${m0} is not removed automatically.`,
+  ]);
 });

@@ -89,7 +89,7 @@ describe("warnings about reloads", () => {
     assert.deepEqual([notes(world), notes(world, lb1)], [[], []]));
   it("there is a note without workers and without `expose-fd listeners`", () =>
     assert.deepEqual(notes(lb({ isMasterWorker: false })), [
-      `Reloading haproxy on ${lb0} may drop connections. No stats socket has \`expose-fd listeners\`, and haproxy 2.6.12-1+deb12u1 does not run in master-worker mode (-W or -Ws).`,
+      `Reloading haproxy on ${lb0} may drop connections. To prevent that, add \`expose-fd listeners\` to its \`stats socket\` line. haproxy 2.6.12-1+deb12u1 may need this option because it does not run in master-worker mode (-W or -Ws).`,
     ]));
   it("there is no note with `expose-fd listeners`, unless that line is commented out", () => {
     assert.deepEqual(notes(lb({ isMasterWorker: false }, lb1), lb1), []);
@@ -117,11 +117,11 @@ describe("warnings about reloads", () => {
   for (const version of ["1.8.4", "1.10.1", "2.5.9"])
     it(`haproxy ${version} with workers gets a note unless it has \`expose-fd listeners\``, () => {
       assert.deepEqual(notes(lb({ version }, lb1), lb1), []);
-      assert.match(notes(lb({ version })).join(), /is older than 2\.6, the first version known to keep its sockets/);
+      assert.match(notes(lb({ version })).join(), /add `expose-fd listeners` .* because it is older than 2\.6\./);
     });
   it("without statistics, a note says that only the API is checked", () =>
     assert.deepEqual(notes(lb({ stats: undefined })), [
-      `No haproxy stats socket responds on ${lb0}, so the run cannot see whether each server is UP. It only verifies that the API responds through this load balancer.`,
+      `No haproxy stats socket responds on ${lb0}, so the run cannot see whether each server is UP. The run only verifies that the API responds through this load balancer.`,
     ]));
 });
 
@@ -130,7 +130,7 @@ describe("each remaining master must be removable from its pools for a restart",
     text.replace(/( {4}server {6}master1 .*\n)/, ".if defined(X)\n$1.endif\n");
   const refusal = (name: string) =>
     new RegExp(
-      `^${name.replaceAll(".", "\\.")}: The haproxy server line of master-1\\.example\\.com is in a conditional block\\. Location: /etc/haproxy/haproxy\\.cfg line \\d+ \\(backend atomic-openshift-api\\)\\. .* Edit that block manually\\.$`,
+      `^${name.replaceAll(".", "\\.")}: The haproxy server line of master-1\\.example\\.com is in a conditional block\\. Location: /etc/haproxy/haproxy\\.cfg line \\d+ \\(backend atomic-openshift-api\\)\\. .* Move the server line out of the conditional block\\.$`,
     );
   it("a line between .if and .endif is refused if disabling it needs a reload", () => {
     const { refusals } = resultFor(withHaproxyConfig(world, lb0, conditional));
@@ -191,7 +191,7 @@ describe("a server that was taken out of service at run time", () => {
     it(`in state ${status} gets a note that a reload puts it back into service`, () => {
       assert.match(
         notesText(withStatus(status)),
-        /On lb-1\.example\.com, the server master1 in backend atomic-openshift-api was disabled at runtime, and a reload of haproxy will enable it again\. .* add `disabled` to its line in \/etc\/haproxy\/haproxy\.cfg/,
+        /On lb-1\.example\.com, the server master1 in backend atomic-openshift-api was disabled at runtime only, so the next reload of haproxy enables it again\. .* add `disabled` to its line in \/etc\/haproxy\/haproxy\.cfg/,
       );
       assert.deepEqual(resultFor(withStatus(status)).refusals, []);
     });

@@ -41,7 +41,7 @@ describe("a pool that only one remaining master would serve", () => {
     const accepting = changeWithout(4, [3], ["lone-server:site-a"]);
     assert.deepEqual(refusals(world, accepting), []);
     assert.deepEqual(checkLoneServers(world, accepting, mastersOf(4)).notes, [
-      "On lb-1.example.com, listen site-a cannot serve requests while the API server of master-0.example.com restarts.",
+      "As you acknowledged, listen site-a on lb-1.example.com cannot serve requests while the API server of master-0.example.com, its only server, restarts.",
     ]);
     const restart = planMasterConfig(world, accepting).find(
       (step) => step.do === "restart-master" && step.host === master(0),

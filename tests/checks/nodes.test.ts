@@ -21,6 +21,6 @@ it("Preflight waits while the pods' requests cannot be queried", () => {
   assert.deepEqual(refusals, []);
   assert.match(
     refusalTexts(transient).join("\n"),
-    /^Could not check whether the evicted pods fit .* failed: no answer\./,
+    /^Could not check whether the evicted pods fit on the remaining nodes\. No answer\./,
   );
 });

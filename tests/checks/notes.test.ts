@@ -29,12 +29,12 @@ describe("the note about a host that is gone", () => {
 
   it("lists the skipped steps and what to do if the machine comes back", () => {
     assert.deepEqual(notesOf(checkGoneHosts, without(3), acknowledged(3)), [
-      "You acknowledged that master-3.example.com is permanently gone, so these steps are skipped: backing it up, draining it, " +
-        "copying its CAs (if any) to a remaining host, moving controller.yaml, apiserver.yaml and etcd.yaml to disabled/, stopping and disabling its node service. " +
-        "Do not start this machine on the cluster's network again. Its etcd would shut down, but its API server would still serve requests " +
-        "with the old etcd endpoints, and its controllers would compete for the leader lease. If you must start it, disconnect it from the network first, " +
-        "move the static pod manifests out of /etc/origin/node/pods, and run `systemctl disable --now` for origin-node or atomic-openshift-node. " +
-        "See docs/how-to/finish-a-retirement.md#start-a-retired-host. It counts as unreachable for this reason: master-3.example.com: Timed out while waiting for handshake",
+      "You acknowledged that master-3.example.com is permanently gone, so these steps are skipped: backing it up; draining it; " +
+        "copying its CAs (if any) to a remaining host; disabling its static pods (controller.yaml, apiserver.yaml and etcd.yaml); stopping and disabling its node service. " +
+        "Do not start that machine on the cluster's network again. Its API server would serve requests " +
+        "with the old etcd endpoints, and its controllers would compete for the leader lease. If you must start the machine, first disconnect it from the network. " +
+        "Then move the static pod manifests out of /etc/origin/node/pods, and run `systemctl disable --now` for origin-node or atomic-openshift-node. " +
+        "See docs/how-to/finish-a-retirement.md#start-a-retired-host. The last attempt to reach master-3.example.com gave this result: master-3.example.com: Timed out while waiting for handshake",
     ]);
   });
   it("shows the archive from which a CA is taken", () => {
@@ -47,7 +47,9 @@ describe("the note about a host that is gone", () => {
     for (const what of ["OpenShift's CA \\(ca\\.serial\\.txt\\)", "etcd's CA \\(/etc/etcd/ca\\)"])
       assert.match(
         note,
-        new RegExp(`${what} comes from the archive /srv/backups/2026-11-20\\.tar\\.gz of 2026-11-20T10:00:00\\.000Z`),
+        new RegExp(
+          `${what} comes from the backup archive /srv/backups/2026-11-20\\.tar\\.gz, taken 2026-11-20T10:00:00\\.000Z`,
+        ),
       );
   });
   it("appears once for each host", () => {
@@ -67,7 +69,7 @@ describe("the note about a host that is gone", () => {
     const purging = { ...change, settings: { ...change.settings, etcd: { hosts: {}, purge: true } } };
     assert.match(
       notesOf(checkGoneHosts, without(3), purging)[0] ?? "",
-      /, renaming \/var\/lib\/etcd\/member, stopping/,
+      /; renaming \/var\/lib\/etcd\/member; stopping/,
     );
   });
   it("does not appear if host-gone is not acknowledged, or if the host is reachable", () => {
@@ -117,12 +119,12 @@ describe("the note about the controllers' lease", () => {
   it("shows that the holder is unknown if none is recorded or the cluster cannot be queried", () => {
     assert.match(
       heldBy("")[0] ?? "",
-      /^Could not find out which master holds the controllers' leader lease\. .* Reason: No object in the cluster records a holder\.$/,
+      /^Could not find out which master holds the controllers' leader lease\. No object in the cluster names a leader\. /,
     );
     const silent: World = { ...world, cluster: { unreachable: "connection\x1b refused" } };
     assert.match(
       notesOf(checkControllersLease, silent, change)[0] ?? "",
-      /^Could not find out which master holds .* Reason: connection\\x1b refused$/,
+      /^Could not find out which master holds .* lease\. connection\\x1b refused\. /,
     );
   });
   it("does not appear if no host leaves", () =>

@@ -59,7 +59,7 @@ const causes: [what: string, broken: (world: World) => World, reason: RegExp][] 
   [
     "a master whose containers are all stopped",
     (world) => withoutApi(surveyed(withMaster(world, master(1), { ...noEtcd, readiness: notReady }), [1]), 1),
-    /^Could not query etcd on master-1.* Its API server is not ready either: \/healthz\/ready: HTTP 500\. Every remaining master/,
+    /^Could not query etcd on master-1.* The API server on master-1\.example\.com is not ready either: \/healthz\/ready: HTTP 500\. Every remaining master/,
   ],
   [
     "a dead master",

@@ -112,7 +112,10 @@ describe("data on a leaving host", () => {
       .deleteLine(nodeName(1))
       .acknowledge(`lost-replicas:${nodeName(1)}`)
       .mustUp();
-    assert.match(oneLineOf(accepted.plan), /manual steps Replace the address .* shop\/glusterfs-dynamic-database/);
+    assert.match(
+      oneLineOf(accepted.plan),
+      /manual steps Use `oc edit endpoints` to replace the address .* shop\/glusterfs-dynamic-database/,
+    );
 
     stack.cluster.pods = stack.cluster.pods.filter(({ selector }) => !selector.has("glusterfs"));
     stack.cluster.glusterEndpoints = new Map([["shop/glusterfs-dynamic-database", ["192.168.55.60"]]]);

@@ -154,7 +154,10 @@ describe("the final report", () => {
     assert.deepEqual(record.destroy, ["shred -u -- /etc/origin/master/admin.kubeconfig"]);
     assert.match(record.stillNamed.join("\n"), /^\/etc\/hosts:5 on master-0\.example\.com: Delete the line/);
     const message = printed.join("\n");
-    assert.match(message, /\[RetirementReport\] 1\/1 master-3\.example\.com: report what still refers to this host/);
+    assert.match(
+      message,
+      /\[RetirementReport\] 1\/1 master-3\.example\.com: list the remaining references to this host/,
+    );
     assert.match(
       message,
       /\[RetirementReport\] {6}master-3\.example\.com is retired\. These places still refer to it:/,
@@ -207,7 +210,7 @@ describe("the final report", () => {
     await provider.check?.({ masters: four }, { masters: three });
     assert.match(
       printed.join("\n"),
-      /to do, in this order:\n.*1\. master-3\.example\.com: report what still refers to this host/,
+      /to do, in this order:\n.*1\. master-3\.example\.com: list the remaining references to this host/,
     );
   });
 });

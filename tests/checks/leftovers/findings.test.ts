@@ -101,12 +101,14 @@ describe("a DNS name of the API that resolves to several masters", () => {
   it("is reported as a manual step if it includes the leaving master", () => {
     const { refusals, left = [] } = resultFor("192.168.55.8", "192.168.55.12", "192.168.55.21");
     assert.deepEqual(refusals, []);
-    assert.deepEqual(left, ["Check DNS name api.example.com on 2 hosts, which still refers to master-3.example.com."]);
+    assert.deepEqual(left, [
+      "Check DNS name api.example.com on 2 hosts. Its reference to master-3.example.com is not removed automatically.",
+    ]);
   });
   it("is refused if it resolves only to the leaving master, because every kubelet would lose the API", () =>
     assert.match(
       resultFor("192.168.55.21").refusals.join(),
-      /The kubelet of a remaining host connects to a master being retired\. .* DNS name api\.example\.com on .* resolves only to 192\.168\.55\.21\./,
+      /The kubelet of a remaining host connects to a master being retired\. .* DNS name api\.example\.com on .* resolves only to 192\.168\.55\.21 \(master-3\.example\.com\)\./,
     ));
   it("is not reported if it does not include the leaving master", () =>
     assert.deepEqual(resultFor("192.168.55.8").left, []));
@@ -139,7 +141,7 @@ describe("a retired master that remains a load balancer", () => {
   it("other references get the advice that they may still be valid", () =>
     assert.match(
       adviceOf(findingsOf({ named: [{ leaving: m3, path: "/etc/hosts", lines: [7] }] }), "/etc/hosts"),
-      /^If this refers to the load balancer on that host, keep it/,
+      /^If the line refers to the load balancer, which keeps running on the retired host, keep the line/,
     ));
 });
 
@@ -218,7 +220,7 @@ describe("a reference that no edit removes is left to the administrator", () => 
     ]);
     assert.match(
       adviceOf(found, "/etc/origin/master/master-config.yaml"),
-      /^Edit the line manually, because only etcdClientInfo\.urls, .* https:\/\/lb-0\.example\.com:8443\. Then run `master-restart api`/,
+      /^Edit the line .* https:\/\/lb-0\.example\.com:8443\. Then run `master-restart api`.* only etcdClientInfo\.urls, .* are updated automatically/,
     );
   });
   it("a line is left if the edit removes only one of its references", () => {
@@ -253,7 +255,7 @@ describe("a reference that no edit removes is left to the administrator", () => 
     );
     assert.match(
       adviceOf(found, "/etc/haproxy/old.cfg"),
-      /because only server lines in the files that the running haproxy uses are removed/,
+      /only removes server lines, and only from the files that the running haproxy uses/,
     );
   });
   it("references are left if their resource cannot compute its plan", () => {
@@ -262,7 +264,7 @@ describe("a reference that no edit removes is left to the administrator", () => 
     assert.ok(!found.some(({ outcome }) => !needsManualFix(outcome) && outcome.fixedBy === "MasterConfig"));
     assert.match(
       adviceOf(found, "/etc/origin/master/master.env"),
-      /^Edit the line manually, because only .* NO_PROXY are updated/,
+      /^Edit the line .* only .* NO_PROXY are updated automatically/,
     );
   });
   it("cluster objects are left if only an administrator can fix them", () => {
@@ -284,7 +286,7 @@ describe("a reference that no edit removes is left to the administrator", () => 
     );
     assert.match(
       adviceOf(found, "Endpoints kube-system/etcd (addresses)"),
-      /`oc edit endpoints etcd -n kube-system` and remove the host's address\.$/,
+      /`oc edit endpoints etcd -n kube-system` and remove the retired host's address\.$/,
     );
   });
   it("login and etcd monitoring settings are left, with the commands to fix them", () => {
@@ -359,13 +361,13 @@ describe("the advice for each file", () => {
     ],
     ["/etc/origin/node/node.kubeconfig", /restart origin-node`/],
     ["/etc/origin/node/bootstrap.kubeconfig", /restart origin-node`/],
-    ["/etc/origin/node/pods/etcd.yaml", /^Edit the manifest/],
+    ["/etc/origin/node/pods/etcd.yaml", /^Edit the line .* restarts the pod as soon as you save the file/],
     ["/etc/origin/node/node-config.yaml", /-n openshift-node/],
     ["/etc/origin/node/node-dnsmasq.conf", /restart dnsmasq/],
     ["/etc/dnsmasq.d/origin-dns.conf", /restart dnsmasq/],
     ["/etc/resolv.conf", /name servers/],
     ["/etc/keepalived/keepalived.conf", /unicast_peer/],
-    ["/etc/ansible/hosts", /not the inventory/],
+    ["/etc/ansible/hosts", /only edits the inventory that is set in `openshift-masters:inventory`/],
     ["/etc/cni/net.d/10-calico.conflist", /calico-config/],
     ["/etc/calico/calicoctl.cfg", /etcdEndpoints/],
     ["/etc/haproxy/conf.d/a", /haproxy -c/],
@@ -376,7 +378,7 @@ describe("the advice for each file", () => {
   ];
   for (const [path, wanted] of table) it(path, () => assert.match(advice(path), wanted));
   it("every searched path has specific advice", () => {
-    const fallback = "Edit the line manually.";
+    const fallback = "Edit the line so that it no longer refers to the retired host.";
     assert.equal(advice("/srv/unknown"), fallback);
     for (const glob of knownGlobs) assert.notEqual(advice(glob.replaceAll("*", "x")), fallback, glob);
   });
@@ -424,15 +426,15 @@ describe("formatting the findings", () => {
       },
     };
     const expected = [
-      `${m0}: the search results are incomplete (timed out after 15 s)`,
+      `some files on ${m0}: timed out after 15 s`,
       `${lb0}: /etc/x is larger than 4 MiB`,
       `${node0}: no route`,
-      "the cluster: leases -n kube-system: EOF",
+      "some of the cluster's objects (leases -n kube-system: EOF)",
     ];
     assert.deepEqual(unsearchedPlaces(state), expected);
     assert.ok(
       judge(state, change, mastersOf(4)).notes.includes(
-        `These places could not be searched for references to the hosts being retired: ${expected.join("; ")}`,
+        `References to the hosts being retired may remain in these places, which could not be searched: ${expected.join("; ")}`,
       ),
     );
     assert.deepEqual(unsearchedPlaces({ ...state, leftovers: { hosts: {}, cluster: { unreachable: "no master" } } }), [
@@ -454,13 +456,13 @@ describe("the plan of the report", () => {
       assert.ok(
         step.do === "report" && step.findings.length > 0 && step.findings.every(({ leaving }) => leaving === step.host),
       );
-      assert.match(step.title, /the credentials on it \(read-only\)$/);
+      assert.match(step.title, /the credentials on the host \(read-only\)$/);
       assert.equal("gone" in step && step.gone, undefined);
     }
   });
   it("does not check a host that is gone", () => {
     const [step] = planReport(unreachable(world, m2), change);
-    assert.match(step?.title ?? "", /the credentials that it must be assumed to have/);
+    assert.match(step?.title ?? "", /the credentials that are probably still on this unreachable host/);
     assert.ok(step?.do === "report" && step.gone?.includes("Timed out"));
   });
   it("is empty if no host leaves", () => assert.deepEqual(planReport(world, removalPlanOf(5, []).change), []));

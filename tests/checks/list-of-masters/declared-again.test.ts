@@ -50,14 +50,14 @@ describe("a retired master is declared again with another address", () => {
   for (const [what, world] of worlds)
     it(what, () =>
       assert.deepEqual(refusalsFor(world, { [m3]: { member: memberIdOf(3), left: String(probedAt) } }), [
-        `${m3} cannot be restored at a different address. ${m3} was retired on 2023-11-15, when its address was ${formerAddress}. The stack configuration now has 192.168.55.21. ` +
+        `${m3} cannot be restored at a different address. ${m3} was retired on 2023-11-15. Its address was ${formerAddress} then, but its entry in \`openshift-masters:masters\` now has 192.168.55.21. ` +
           `Set the address back to ${formerAddress}. Alternatively, delete the entry of ${m3} from \`openshift-masters:masters\`, set the host up as a new master with openshift-ansible, and then add the entry again. See docs/how-to/replace-a-master.md.`,
       ]),
     );
   it("is refused without a date if an earlier release retired it", () =>
     assert.match(
       refusalsFor(unreachable(withoutFourthMember, m3), { [m3]: { member: memberIdOf(3) } }).join("\n"),
-      /^master-3\S+ cannot be restored .* was retired earlier, when its address was 192\.168\.55\.99\./,
+      /^master-3\S+ cannot be restored .* was retired earlier\. Its address was 192\.168\.55\.99 then/,
     ));
   it("is accepted as a new master if it was reinstalled and is an etcd member", () =>
     assert.deepEqual(refusalsFor(four, {}), []));

@@ -43,7 +43,7 @@ describe("the masters' clocks", () => {
   it("a removal is refused once if a clock is ten minutes ahead of this machine's", () => {
     const found = judge(withClocks(world, { 0: 0, 1: 600, 2: 1, 3: 0 }), change, mastersOf(4));
     assert.deepEqual(found.refusals, [
-      "The clock on master-1.example.com is 10 minutes ahead of the local machine's clock. Certificates, leases and the order of backups all depend on correct clocks. Synchronize the clocks with chronyd or ntpd first.",
+      "The clock on master-1.example.com is 10 minutes ahead of the local machine's clock. Certificates, leases and the order of backups all depend on correct clocks. Synchronize the clocks with chronyd or ntpd.",
     ]);
   });
   it("a removal is refused if the leaving master's clock is ten minutes behind", () =>
@@ -61,7 +61,9 @@ describe("the masters' clocks", () => {
   it("a wrong clock is only a note if no host leaves", () => {
     const found = checkClocks(withClocks(world, { 1: 600 }), noRemoval, undefined);
     assert.deepEqual(found, {
-      notes: ["The clock on master-1.example.com is 10 minutes ahead of the local machine's clock."],
+      notes: [
+        "The clock on master-1.example.com is 10 minutes ahead of the local machine's clock. Synchronize the clocks with chronyd or ntpd.",
+      ],
     });
   });
   for (const offset of [0, 1, maxClockSkewSeconds - 1, 1 - maxClockSkewSeconds])

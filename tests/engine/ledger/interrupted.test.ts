@@ -45,7 +45,7 @@ it("a return reports that it leaves an API restart to the next run", async () =>
   await stack.deleteLine(m3).up({ skipPreview: true, stop: failAt("restart-master") });
   const run = await stack.putLine(m3).mustUp();
   assert.ok(announcesSecondRun(run), run.plan);
-  assert.match(oneLineOf(run.plan), /again to restart the API server of master-\d/);
+  assert.match(oneLineOf(run.plan), /again to restart the API server on master-\d/);
   assert.match((await quickUp(stack)).actions.join(), /^restart-master master-\d$/);
   await assertNoAction(stack);
 });

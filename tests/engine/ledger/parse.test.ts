@@ -37,7 +37,7 @@ describe("a stored ledger", () => {
   };
   for (const [path, record] of Object.entries(damaged))
     it(`is refused if ${path} is damaged, with that path`, () => {
-      const message = new RegExp(`is damaged\\. The value at ledger\\.hosts\\.${path} is invalid: `);
+      const message = new RegExp(`is damaged\\. The state's field ledger\\.hosts\\.${path} is invalid: `);
       assert.throws(() => parseHosts({ a: {}, c: record }), { code: "state-invalid", message });
     });
 
@@ -136,7 +136,7 @@ describe("the keys of an older state", () => {
     it(`are refused if ${path} is damaged, with that path`, () => {
       assert.throws(() => parse(keys), {
         code: "state-invalid",
-        message: new RegExp(`is damaged\\. The value at ${path} is invalid: `),
+        message: new RegExp(`is damaged\\. The state's field ${path} is invalid: `),
       });
     });
 });
@@ -153,7 +153,7 @@ describe("a stack", () => {
   const unreadable = [
     [
       "is damaged",
-      "is damaged. The value at ledger.hosts.x.identity",
+      "is damaged. The state's field ledger.hosts.x.identity",
       { version: ledgerVersion, hosts: { x: { identity: 1 } } },
     ],
     ["has a newer format", "state has format 99", { version: 99 }],

@@ -25,7 +25,7 @@ it("a leftover `host-gone` does not start the retirement of a running master", a
   stack.cluster.machine(m3).ssh = false;
   assert.match(
     await refusalOfUp(stack),
-    /is still running\. .* Repair SSH access to master-3\S+, or power the machine off/,
+    /is still running\. .* Either repair SSH access to master-3\S+, or power the machine off/,
   );
   setPower(stack.cluster, stack.cluster.machine(m3), false);
   assert.ok((await quickUp(stack)).actions.some((action) => action.startsWith("remove-member")));
@@ -75,7 +75,7 @@ it("an old state does not remove a former node that is a load balancer now from 
   const { plan } = await stack.restoreState(state).mustUp();
   assert.match(
     oneLineOf(plan),
-    /node-1\S+ will no longer be tracked .* will not be retired, .* lists it in \[lb\] instead of \[nodes\]/,
+    /node-1\S+ was deleted from `openshift-masters:nodes`, but will not be retired, .* lists the host in \[lb\] instead of \[nodes\]/,
   );
   assert.ok(cluster.inventoryGroup("lb").includes(name));
 });
@@ -94,6 +94,6 @@ it("a return reports that a load balancer without a server line does not get the
   const { plan } = await stack.deleteLine(site.balancer(1).name).mustUp();
   assert.match(
     oneLineOf(plan),
-    /lb-1\S+ is still in use, add master-3\S+ to its pools manually\. lb-1\S+ is no longer in the stack/,
+    /lb-1\S+ is still in use, add master-3\S+ to its pools manually\. This run does not update lb-1\S+, because it is no longer in the stack/,
   );
 });

@@ -72,7 +72,7 @@ const remedies = {
     },
   },
   "retire the lost machine": {
-    words: /Retire each lost machine first\. Delete (.*?) from `openshift-masters:masters` and run/,
+    words: /Retire each lost master first\. Delete (.*?) from `openshift-masters:masters` and run/,
     apply: (stack: Stack, name: string) => stack.deleteLine(name),
   },
   "delete the entry": {

@@ -520,7 +520,7 @@ describe("LoadBalancerPool stores the server lines of haproxy's files", () => {
     const hosts = new FakeSession();
     hosts.world = withHaproxyConfig(hosts.world, lb, lost);
     const title =
-      "restore the missing server lines of master-2.example.com, reload haproxy, verify that the other servers are UP";
+      "restore the missing server lines of master-2.example.com, reload haproxy, verify that the remaining servers are UP";
     assert.deepEqual((await read(of(hosts), olds))["pending"], [`${lb}: ${title}`]);
     assert.deepEqual(printedMessages.slice(-1), [
       `[LoadBalancerPool ${lb}] drift: Server lines are missing from the haproxy configuration on ${lb}. The next run will repair this with the step: ${title}`,
@@ -529,7 +529,7 @@ describe("LoadBalancerPool stores the server lines of haproxy's files", () => {
     assert.deepEqual((await read(of(hosts), olds))["pending"], []);
     assert.match(
       printedMessages.slice(-2).join("\n"),
-      /drift: .*`backend atomic-openshift-api`, which is no longer in .* manually:\n.* server {6}master2 192\.168\.55\.13:8443 check$/,
+      /drift: .*`backend atomic-openshift-api`, which is no longer in .* Manually add this line .*:\n.* server {6}master2 192\.168\.55\.13:8443 check$/,
     );
   });
 });
@@ -599,7 +599,7 @@ describe("update", () => {
       );
       assert.match(
         printedMessages.join("\n"),
-        /got no result from a command, so checking whether the step took effect .* Restarting flanneld on master-0\.example\.com failed/,
+        /got no result from a command; checking whether the step took effect .* Restarting flanneld on master-0\.example\.com failed/,
       );
       assert.ok(
         printedMessages.includes(
@@ -626,7 +626,7 @@ describe("update", () => {
       );
       assert.match(
         message,
-        /A check of the hosts afterwards found:\n {2}- master-0\.example\.com: restart flanneld: the step has not taken effect\n.* This run does not repeat the step\./s,
+        /A check of the hosts afterwards found:\n {2}- master-0\.example\.com: restart flanneld: the step has not taken effect\n.* Run `pulumi up` again\. .* repeats the step only if it is still needed\./s,
       );
       assert.deepEqual(restarts(hosts), [`${m0} systemctl restart flanneld.service`]);
       assert.deepEqual(properties?.["pending"], [label(m0), label(m1)]);
@@ -762,7 +762,10 @@ describe("update", () => {
     const hosts = new FakeSession(m0);
     hosts.works = false;
     const { message, properties } = await failure(update(fakeProvider(hosts), olds, { masters: three }));
-    assert.match(message, /these steps are still needed:\n {2}- master-0\.example\.com: restart flanneld$/);
+    assert.match(
+      message,
+      /these steps are still needed:\n {2}- master-0\.example\.com: restart flanneld\n\n {2}Check whether .* is undoing these changes\.$/,
+    );
     assert.deepEqual([properties?.["masters"], properties?.["pending"]], [four, ["verify FlannelNetwork"]]);
   });
 

@@ -155,8 +155,8 @@ it("refuses to retire a host that cannot be matched with its name in the cluster
     node: (n) => `cloud-${n}`,
   });
   assert.deepEqual(judge(world, change, before).refusals, [
-    "master-3.example.com cannot be retired yet, because its Node name is not recorded. The cluster has no Node called master-3.example.com. Its address, 192.168.55.21, belongs to Node cloud-3. " +
-      "Put the entry of master-3.example.com back and run `pulumi up`, which records the Node name. Then delete the entry again.",
+    "master-3.example.com cannot be retired yet, because its Node name is not recorded. The cluster has no Node called master-3.example.com. The host's address, 192.168.55.21, belongs to Node cloud-3, but no earlier run has confirmed that this Node is the same host. " +
+      "Put the entry of master-3.example.com back in the stack configuration and run `pulumi up`, which records the Node name. Then delete the entry again.",
   ]);
 });
 
@@ -231,7 +231,7 @@ describe("APIs and load balancers on port 443, with the controllers on the defau
     assert.deepEqual(messageFrom(443), []);
     assert.match(
       messageFrom(8443).join(),
-      /^The load balancer f5 .* servers with port 8443, .* listen on port 443\. Set `apiPort: 443`/,
+      /^The load balancer f5 .* told to use port 8443, .* listen on port 443\. Set `apiPort: 443`/,
     );
   });
 });

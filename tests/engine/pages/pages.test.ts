@@ -1,6 +1,7 @@
 /** Tests the full text of each page, for a terminal of 80 columns, of which Pulumi uses four for indentation. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { planDocument } from "../../../providers/engine/pages/document.ts";
 import { renderRefusals } from "../../../providers/engine/pages/error-page.ts";
 import { type PlannedResource, goneMasterWarnings, outlineOf } from "../../../providers/engine/pages/outline.ts";
 import { renderPlan } from "../../../providers/engine/pages/plan-page.ts";
@@ -34,7 +35,7 @@ describe("the plan", () => {
     etcd tolerates 1 failure, as before
     takes about 3 min · to undo, put the entry back
 
-  1 back up       4 masters, on each host and to ./backups              5 s
+  1 back up       4 masters, saved on each host and in ./backups        5 s
   2 back up etcd  snapshot on master-2, /etc/etcd of every member       5 s
   3 controllers   stop them on master-3; another master takes over      5 s
   4 load balancer lb-0, lb-1: remove master-3 from pools, reload       10 s
@@ -81,7 +82,7 @@ describe("the plan", () => {
     4 of 4 masters ready, 4 of 4 etcd members healthy, 5 of 5 nodes ready
     takes about 5 s
 
-  1 back up       4 masters, on each host and to ./backups              5 s
+  1 back up       4 masters, saved on each host and in ./backups        5 s
   2 back up etcd  snapshot on master-3, /etc/etcd of every member       5 s
 
     ${footer}`,
@@ -100,6 +101,32 @@ describe("the plan", () => {
         `masters: ${count} → ${count - 1} · ${line}`,
       );
     });
+  describe("for a master that is acknowledged as gone", () => {
+    const rowsFor = (count: number, leaving: number[]): string[] => {
+      const { world, change } = removalPlanOf(count, leaving, [`host-gone:${m3}`]);
+      return outlineOf(planOf(unreachable(world, m3), change, mastersOf(count)))
+        .parts.filter(({ brief }) => ["drain", "node"].includes(brief.what))
+        .map(({ brief }) => `${brief.what}: ${brief.on}`);
+    };
+    it("claims no eviction and no stopped node service", () =>
+      assert.deepEqual(rowsFor(4, [3]), [
+        "drain: master-3: cordon only, no drain (host-gone)",
+        "node: master-3: delete the Node",
+      ]));
+    it("counts only the pods of a reachable master that is retired with it", () =>
+      assert.equal(
+        rowsFor(5, [3, 4])[0],
+        "drain: master-4: evict 1 pod (default/router-1-abcde); master-3: cordon only, no drain (host-gone)",
+      ));
+  });
+  it("as JSON has a note of several lines on one line", () => {
+    const { world, change } = removalPlanOf(4, [3]);
+    const notes = ["It appears in:\n- the Node list\nRun this:\n  oc get nodes"];
+    const document = planDocument(planOf(world, change, mastersOf(4), { notes, left: notes }), new Date());
+    const oneLine = ["It appears in: - the Node list Run this: oc get nodes"];
+    assert.deepEqual([document.toKnow, document.leftToYou], [oneLine, oneLine]);
+    assert.doesNotMatch(JSON.stringify(document), /\\x0a/);
+  });
   it("counts the time of parallel resources only once", () => {
     const { world, change } = removalPlanOf(4, [3]);
     const part = (type: string, seconds: number, beside?: string, host = m3): PlannedResource => ({

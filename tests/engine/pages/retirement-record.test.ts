@@ -115,18 +115,18 @@ describe("the report on a reachable host", () => {
     assert.equal(
       messageFrom(),
       `${name} is retired. None of the searched places refers to it any more.
-Retiring the host did not invalidate its credentials. These are still on it:
+Retiring the host did not invalidate its credentials. These credentials are still on the host:
   cluster administrator credentials (full access), valid until 2028-11-22 (CN=system:admin,O=system:masters): /etc/origin/master/admin.kubeconfig, /root/.kube/config
   node credentials (can register the Node again, and read what its pods can read): /etc/origin/node/certificates/it's.pem
   etcd client and member keys (can read and write every Secret): /etc/etcd/generated_certs (12 files)
   backups (contain the host's credentials and all etcd data): /backup/${name} (3 files)
   old etcd data (contains every Secret): /var/lib/etcd (9 files)
-These credentials cannot be revoked, only destroyed. Run these commands as root on ${name}. Delete the backups and etcd data last, and only when you no longer need to restore the host:
+These credentials still work. To destroy them, run these commands as root on ${name}. Run the commands for the backups and etcd data last, and only when you no longer need to restore the host:
   $ shred -u -- /etc/origin/master/admin.kubeconfig /root/.kube/config '/etc/origin/node/certificates/it'\\''s.pem'
   $ find /etc/etcd/generated_certs -xdev -type f -exec shred -u -- {} +
   $ find /backup/${name} -xdev -type f -exec shred -u -- {} +
   $ find /var/lib/etcd -xdev -type f -exec shred -u -- {} +
-If someone may have copied them, or the disk leaves your control without being wiped, rotate them. See docs/how-to/rotate-credentials.md:
+If someone may have copied these credentials, or the disk leaves your control without being wiped, also rotate them as follows (see docs/how-to/rotate-credentials.md):
   OpenShift's CA: Run \`ansible-playbook playbooks/openshift-master/redeploy-openshift-ca.yml\`, then \`ansible-playbook -e openshift_redeploy_openshift_ca=true playbooks/redeploy-certificates.yml\`. The cluster trusts the old CA until the second playbook has run.
   etcd's CA: Run \`ansible-playbook playbooks/openshift-etcd/redeploy-ca.yml\`, then \`ansible-playbook playbooks/openshift-etcd/redeploy-certificates.yml\`.
   All of it: Rotate every kind of credential above, and every Secret of the applications in the cluster.`,
@@ -138,18 +138,18 @@ If someone may have copied them, or the disk leaves your control without being w
     ];
     assert.match(
       messageFrom({ findings, notSwept: ["node-0 (no route)"] }),
-      /^master-3\.example\.com is retired\. These places still refer to it:\n {2}NOT REMOVED: \/etc\/haproxy\/haproxy\.cfg:7 on master-0: the LoadBalancerPool resource should have removed this\n {2}\/etc\/hosts:7 on master-0: delete the line\nThese places were not searched:\n {2}node-0 \(no route\)\n/,
+      /^master-3\.example\.com is retired\. These places still refer to it:\n {2}NOT REMOVED: \/etc\/haproxy\/haproxy\.cfg:7 on master-0: The LoadBalancerPool step should have removed this reference\. Run `npm run report` to see what to do\.\n {2}\/etc\/hosts:7 on master-0: delete the line\nThese places could not be searched, so check them manually:\n {2}node-0 \(no route\)\n/,
     );
   });
   it("mentions an incomplete response or a missing openssl", () =>
     assert.match(
       messageFrom({ credentialFacts: { ...seen, whole: false, openssl: false } }),
-      /still on it \(the search or its output was incomplete, .*; the host has no openssl, .*\):/,
+      /still on the host \(the search did not finish, .*; the host has no openssl, .*\):/,
     ));
   it("lists nothing to destroy or rotate if the host has no credentials", () =>
     assert.equal(
       messageFrom({ credentialFacts: { found: [], openssl: true, whole: true } }),
-      `${name} is retired. None of the searched places refers to it any more.\nRetiring the host did not invalidate its credentials. These are still on it:\n  none of the known kinds of credentials`,
+      `${name} is retired. None of the searched places refers to it any more.\nRetiring the host did not invalidate its credentials. These credentials are still on the host:\n  none of the known kinds of credentials`,
     ));
   it("reports that credentials were destroyed, and lists the rest", () => {
     const { destroyed, ...record } = retirementRecord(retiredHost({ destroyed: true }));
@@ -174,7 +174,10 @@ If someone may have copied them, or the disk leaves your control without being w
     const item = found(`/backup/${name}`, { handling: "review", reason: "it is on NFS" });
     const record = retirementRecord(retiredHost({ credentialFacts: { ...seen, found: [item] } }));
     assert.deepEqual([record.credentials[0]?.reason, record.destroy], ["it is on NFS", []]);
-    assert.match(renderReport(name, record).join("\n"), /all etcd data\) \(review: it is on NFS\): \/backup/);
+    assert.match(
+      renderReport(name, record).join("\n"),
+      /all etcd data\) \(decide manually whether to destroy it: it is on NFS\): \/backup/,
+    );
   });
 });
 
@@ -200,7 +203,7 @@ describe("the report on a host that is gone", () => {
     assert.match(text, /^Could not inspect the host: Timed out\nAssume that anyone who has its disks/m);
     assert.match(
       text,
-      /only destroyed\. When you have access to the host again, run these commands as root on master-3/,
+      /To destroy them, run these commands as root on master-3\S+ when you have access to the host again\./,
     );
     assert.equal(
       text.match(
@@ -214,6 +217,9 @@ describe("the report on a host that is gone", () => {
 it("the report lists what depends on the host", () => {
   const textOf = (dependents?: string[]): string =>
     renderReport(name, retirementRecord(retiredHost({ dependents }))).join("\n");
-  assert.match(textOf(["it serves pv-1"]), /before you power off or wipe the host:\n {2}it serves pv-1/);
-  assert.doesNotMatch(textOf(), /before you power off/);
+  assert.match(
+    textOf(["it serves pv-1"]),
+    /Before you power off or wipe the host, check that nothing still needs it:\n {2}it serves pv-1/,
+  );
+  assert.doesNotMatch(textOf(), /before you power off/i);
 });

@@ -166,7 +166,9 @@ describe("the first preview", () => {
   it("refuses an undeclared master that is fully in service, with one error, and plans nothing", async () => {
     const { inputs, failures } = await checkedBy({});
     assert.deepEqual(
-      failures?.map(({ reason }) => reason.replace(/\n\n {2}It appears in .*again afterwards\./s, "")),
+      failures?.map(({ reason }) =>
+        reason.replace(/\n\n {2}The stack configuration must list .*again after that run\./s, ""),
+      ),
       [
         `\n${refusedHeading}\n\nError: The master ${m3} (192.168.55.21) is not in the stack configuration.${manualReference("master-undeclared", "the-list-of-masters")}`,
       ],
@@ -206,7 +208,7 @@ describe("the first preview", () => {
     assert.equal(failures?.length, 1);
     assert.match(
       failures[0]?.reason ?? "",
-      /is unreachable .*: master-3\.example\.com is silent\..*acknowledge `host-gone:master-3\.example\.com`/s,
+      /is unreachable .*\n {2}master-3\.example\.com is silent\..*acknowledge `host-gone:master-3\.example\.com`/s,
     );
   });
   it("does not query an undeclared host if the state already knows the cluster", async () => {

@@ -61,7 +61,7 @@ const leaseOf = (n: number): string =>
   `The controllers' leader lease is held by ${master(n)}, which is not being retired.`;
 /** The note about the simulated drain of a healthy master. */
 const drained = (name: string): string =>
-  `Draining ${name} evicts 1 pod (default/router-1-abcde) and deletes 1 finished pod (default/build-1-build), including logs and local data. It leaves 1 DaemonSet pod and 1 static pod on the host.`;
+  `Draining ${name} evicts 1 pod (default/router-1-abcde) and deletes 1 finished pod (default/build-1-build), including logs and local data. The drain leaves 1 DaemonSet pod and 1 static pod on the host.`;
 const pod = (over: object) => ({
   namespace: "shop",
   name: "till",
@@ -86,14 +86,14 @@ const badSerials = (n: number): RegExp[] =>
   caPatterns.map(
     (what) =>
       new RegExp(
-        `^The CA serial number on master-${n}\\.example\\.com is not a hexadecimal number\\. .* is being retired and holds ${what}\\. /etc/.* contains "0x20", .* Correct the serial number in that file, or move this copy of the CA`,
+        `^The CA serial number on master-${n}\\.example\\.com is not a hexadecimal number\\. (/etc/\\S+) on master-${n}\\S+ contains "0x20"\\. .* is being retired, so the newest copy of ${what} must be kept .* Correct the serial number in \\1\\. If this copy of the CA is obsolete, move it`,
       ),
   );
 const lostCaPatterns = (n: number): RegExp[] =>
   caPatterns.map(
     (what) =>
       new RegExp(
-        `^Retiring the unreachable host master-${n}\\.example\\.com could lose ${what}\\. No remaining master has this CA\\. No verified backup archive in \\./backups/master-${n}\\.example\\.com on this machine has it either\\. .* reachable again, or copy a backup archive`,
+        `^Retiring the unreachable host master-${n}\\.example\\.com could lose ${what}\\. No remaining master has this CA\\. The local folder \\./backups/master-${n}\\.example\\.com has no verified backup archive with the CA either\\. .* reachable again, or copy a backup archive`,
       ),
   );
 const [serialPath, etcdPath] = ["/etc/origin/master/ca.serial.txt", "/etc/etcd/ca/serial"];
@@ -114,15 +114,15 @@ describe("an address that belongs to another host is the only refusal, because o
     const masters = { ...world.hosts, ...(first && two && { [master(1)]: two, [master(2)]: first }) };
     const logIns = { [master(1)]: { sshAddress: "10.0.0.2" } };
     assert.deepEqual(refusals({ ...world, hosts: masters }, withLogIns(change, logIns)), [
-      "The address of master-1.example.com leads to a different host. The host at 10.0.0.2 reports the host name of master-2.example.com, so the addresses of the two hosts seem to be mixed up. Correct `address` or `sshAddress` in the stack configuration.",
-      "The address of master-2.example.com leads to a different host. The host at 192.168.55.13 reports the host name of master-1.example.com, so the addresses of the two hosts seem to be mixed up. Correct `address` or `sshAddress` in the stack configuration.",
+      "The address of master-1.example.com leads to a different host. The host at 10.0.0.2 reports that it is master-2.example.com, so the addresses of the two hosts seem to be mixed up. Correct `address` or `sshAddress` in the entry of master-1.example.com in the stack configuration.",
+      "The address of master-2.example.com leads to a different host. The host at 192.168.55.13 reports that it is master-1.example.com, so the addresses of the two hosts seem to be mixed up. Correct `address` or `sshAddress` in the entry of master-2.example.com in the stack configuration.",
     ]);
   });
   it("refuses a leaving host and a declared host with mixed-up addresses, so that nothing is removed", () => {
     const [address, old] = [masterAddress(1), "master-9.example.com"];
     const asked = withLeaving(change, asMasters({ [old]: address }));
     assert.deepEqual(refusals(world, asked), [
-      `${old} is being retired, but its name or address is still configured. The entry of master-1.example.com in \`openshift-masters:masters\` also uses the address ${address}. Either that entry or the deleted entry of ${old} is wrong. Check both entries, and correct the wrong one.`,
+      `${old} is being retired, but its name or address is still configured. The entry of master-1.example.com in \`openshift-masters:masters\` also uses the address ${address}, so retiring ${old} could affect a host that must stay. If the entry of master-1.example.com in \`openshift-masters:masters\` is wrong, correct it. If you deleted the old entry of ${old} by mistake, undo that edit.`,
     ]);
     assert.deepEqual(
       asked.removals.flatMap(({ plan }) => plan(world, asked)),
@@ -157,7 +157,7 @@ describe("nothing is refused", () => {
       transient: [],
       notes: [
         "etcd goes from 4 to 3 members (quorum 2). It will tolerate 1 member failure, the same as now.",
-        "The etcd member master-3.example.com (ed4f0efd277d7599) will be removed. Before: 4 of 4 members healthy, quorum 3, 1 may fail. After: 3 of 3 members healthy, quorum 2, 1 may fail.",
+        "The etcd member master-3.example.com (ed4f0efd277d7599) will be removed. Before: 4 of 4 members healthy, quorum 3, 1 more can fail. After: 3 of 3 members healthy, quorum 2, 1 more can fail.",
         drained(master(3)),
         leaseOf(0),
       ],
@@ -212,12 +212,12 @@ describe("each single problem causes one refusal when one of four masters is ret
     [
       "an API that is not ready",
       withMaster(world, master(1), { readiness: { ready: false, asked: "/readyz", seen: "HTTP 500" } }),
-      /^The API server on master-1\.example\.com is not ready\. .*: \/readyz: HTTP 500\. Repair the API server on master-1\.example\.com first\.$/,
+      /^The API server on master-1\.example\.com is not ready\. .* failed at \/readyz: HTTP 500\. Repair the API server on master-1\.example\.com first\.$/,
     ],
     [
       "a file that is too large",
       withMaster(world, master(0), { unreadable: ["master.env is larger than 4 MiB"] }),
-      /^A file on master-0\.example\.com cannot be read, so it cannot be edited\. master\.env is larger than 4 MiB\./,
+      /^A configuration file on master-0\.example\.com cannot be read, so it cannot be edited\. master\.env is larger than 4 MiB\./,
     ],
     [
       "no etcd.conf",
@@ -249,12 +249,12 @@ describe("each single problem causes one refusal when one of four masters is ret
     [
       "no haproxy.cfg",
       lb({ config: new HaproxyConfig([]), filesOutput: "absent" }),
-      /^Could not read \/etc\/haproxy\/haproxy\.cfg on the load balancer lb-0\.example\.com\. Reason: absent\. Set `config` in `openshift-masters:loadBalancers\.lb-0\.example\.com`/,
+      /^Could not read \/etc\/haproxy\/haproxy\.cfg on the load balancer lb-0\.example\.com\. absent\. Make sure that `config` in `openshift-masters:loadBalancers\.lb-0\.example\.com` is the file that haproxy uses/,
     ],
     [
       "a load balancer that cannot be reached",
       unreachable(world, lb1),
-      /^The load balancer lb-1\.example\.com is unreachable\. Reason: lb-1/,
+      /^The load balancer lb-1\.example\.com is unreachable\. lb-1/,
     ],
     [
       "a remaining master that is DOWN",
@@ -266,7 +266,7 @@ describe("each single problem causes one refusal when one of four masters is ret
     [
       "a pool with only the leaving master",
       withHaproxyConfig(world, lb0, (text) => text.replace(/ {4}server {6}master[0-2].*\n/g, "")),
-      /^lb-0\.example\.com: master-3\.example\.com is the last active server .* Removing \/etc\/haproxy\/haproxy\.cfg line \d+ \(backend atomic-openshift-api\) would leave no server there to receive traffic/,
+      /^lb-0\.example\.com: master-3\.example\.com is the last active server .* removed from \/etc\/haproxy\/haproxy\.cfg line \d+ \(backend atomic-openshift-api\)\. That backend would then have no active server to receive traffic/,
     ],
     [
       "a leaving host that cannot be reached",
@@ -291,13 +291,13 @@ describe("each single problem causes one refusal when one of four masters is ret
     [
       "an inventory that cannot be read",
       { ...world, inventory: { unreachable: "ENOENT" } },
-      /^Could not read the inventory \.\/hosts on this machine\. Reason: ENOENT\./,
+      /^Could not read the inventory \.\/hosts on this machine\. ENOENT\./,
     ],
     [
       "an inventory that cannot be parsed",
       { ...world, inventory: inventoryOfFile("/h", "[masters\n") },
-      /^Could not parse the inventory \.\/hosts on this machine: /,
-      /^this machine: \/h: /,
+      /^Could not parse the inventory \.\/hosts on this machine\. Inventory line 1 /,
+      /^\/h: Inventory line 1 /,
     ],
     [
       "an inventory whose edit would change another host",
@@ -308,7 +308,7 @@ describe("each single problem causes one refusal when one of four masters is ret
           `${inventoryText(4)}[x:children]\nmaster-3.example.com\n[master-3.example.com]\n[y]\nmaster-3.example.com x=1\nnode-9\n[master-3.example.com:children]\ny\n`,
         ),
       },
-      /^this machine: \/h: Cannot safely remove master-3\.example\.com from the inventory\. .*: node-9 would get a different value for x\. Edit the inventory manually\.$/,
+      /^\/h: Cannot safely remove master-3\.example\.com from the inventory\. .*: node-9 would get a different value for x\. Edit the inventory manually\.$/,
     ],
     [
       "too little disk space",
@@ -323,7 +323,7 @@ describe("each single problem causes one refusal when one of four masters is ret
     [
       "an etcd manifest that points to another host",
       withFile(world, master(1), "manifest", () => etcdManifestText("https://192.168.55.120:2379")),
-      /^master-1\.example\.com: \/etc\/origin\/node\/pods\/etcd\.yaml: The liveness probe of etcd does not point to master-1\.example\.com\. .* https:\/\/192\.168\.55\.120:2379, but .* 192\.168\.55\.12\. Set .* to this host's own etcd endpoint, or correct the host's address/,
+      /^master-1\.example\.com: \/etc\/origin\/node\/pods\/etcd\.yaml: The liveness probe of etcd does not point to master-1\.example\.com\. .* https:\/\/192\.168\.55\.120:2379, but .* 192\.168\.55\.12\. If the probe is wrong, set .* to the etcd URL of master-1\.example\.com\. If the address is wrong, correct it/,
     ],
     [
       "an etcd manifest that is not valid YAML",
@@ -333,13 +333,13 @@ describe("each single problem causes one refusal when one of four masters is ret
     [
       "a cluster that cannot be queried",
       { ...world, cluster: { unreachable: "refused" } },
-      /^Could not query the cluster\. .* failed: refused\./,
+      /^Could not query the cluster\. .*:\n- refused\n/,
     ],
     [
       "a query that the cluster does not answer",
       withCluster(world, { unknown: ["pods:x: forbidden", "nodes: timeout"] }),
-      /^Could not query the cluster\. .* failed: pods:x: forbidden\./,
-      /^Could not query the cluster\. .* failed: nodes: timeout\./,
+      /^Could not query the cluster\. .*:\n- pods:x: forbidden\n/,
+      /^Could not query the cluster\. .*:\n- nodes: timeout\n/,
     ],
     [
       "an alarm",
@@ -373,7 +373,7 @@ describe("each single problem causes one refusal when one of four masters is ret
     [
       "a member that is not healthy",
       withEtcd(world, { healthy: false, detail: "refused" }, master(1)),
-      /^The etcd member on master-1\.example\.com is not healthy\. .* failed: refused\. .* Repair etcd on master-1\.example\.com\. Alternatively, retire master-1\.example\.com .* acknowledge `member-down:master-1\.example\.com`\. To remove only the etcd member .* add `etcd: false`/,
+      /^The etcd member on master-1\.example\.com is not healthy\. .* failed: refused\. .* Repair etcd on master-1\.example\.com\. Alternatively, retire master-1\.example\.com .* acknowledge `member-down:master-1\.example\.com`\. To remove the etcd member instead and keep the master, add `etcd: false`/,
     ],
     [
       "an etcd that cannot be queried",
@@ -402,7 +402,7 @@ describe("each single problem causes one refusal when one of four masters is ret
           { id: "abc", name: "", peerURLs: ["https://10.9.9.9:2380"], clientURLs: [], started: false, learner: false },
         ],
       })),
-      /^The etcd member abc is not in the stack configuration\. This member has never started, .* https:\/\/10\.9\.9\.9:2380\. .*`openshift-masters:masters`\. Otherwise .*`openshift-masters:etcd\.hosts`\. .* remove it from etcd manually\.$/,
+      /^The etcd member abc is not in the stack configuration\. This member has never started, .* https:\/\/10\.9\.9\.9:2380\. .*\n- .*`openshift-masters:masters`\.\n- .*`openshift-masters:etcd\.hosts`\.\n- .* remove it with `etcdctl member remove`\.$/,
       /^etcd would have an even number of members \(4\)\. .* acknowledge `even-members`/,
     ],
     [
@@ -434,7 +434,7 @@ describe("each single problem causes one refusal when one of four masters is ret
       ),
     }));
     assertRefusals(refusals(state, change), [
-      /^2 etcd members match master-1\.example\.com, .* 91bc3c398fb3c146, fd422379fda50e48\. .* remove it/,
+      /^2 etcd members belong to master-1\.example\.com, .* 91bc3c398fb3c146, fd422379fda50e48\. .* remove the member that is no longer in use/,
     ]);
   });
   it("does not advise scaling up if two etcd members match one host", () => {
@@ -452,7 +452,7 @@ describe("each single problem causes one refusal when one of four masters is ret
       ],
     }));
     assertRefusals(refusals(state, change), [
-      /^2 etcd members match master-1\.example\.com, .* 91bc3c398fb3c146, abc\. Find out which member is the wrong one, and remove it manually with `etcdctl member remove`\.$/,
+      /^2 etcd members belong to master-1\.example\.com, .* 91bc3c398fb3c146, abc\. Compare them with `etcdctl member list`\. Then remove the member that is no longer in use with `etcdctl member remove`\.$/,
     ]);
   });
 
@@ -499,7 +499,7 @@ describe("risks", () => {
     const { world, change } = removalPlanOf(3, [2]);
     assertRefusals(refusals(world, change, three), [
       /^Only 2 masters would remain\. .* acknowledge `below-three-masters`/,
-      / 2 etcd members tolerates no more failures than a cluster of 1\. .* acknowledge `even-members`/,
+      / 2 etcd members tolerates no more failures than a cluster of 1, .* acknowledge `even-members`/,
     ]);
   });
   for (const missing of both)
@@ -517,8 +517,8 @@ describe("risks", () => {
       refusals: [],
       transient: [],
       notes: [
-        "etcd goes from 3 to 2 members (quorum 2). It will tolerate no member failure, compared with 1 now.",
-        "The etcd member master-2.example.com (fd422379fda50e48) will be removed. Before: 3 of 3 members healthy, quorum 2, 1 may fail. After: 2 of 2 members healthy, quorum 2, none may fail.",
+        "etcd goes from 3 to 2 members (quorum 2). It will tolerate no member failure. Now it tolerates 1.",
+        "The etcd member master-2.example.com (fd422379fda50e48) will be removed. Before: 3 of 3 members healthy, quorum 2, 1 more can fail. After: 2 of 2 members healthy, quorum 2, no member can fail.",
         drained(master(2)),
         leaseOf(0),
       ],
@@ -545,11 +545,11 @@ describe("risks", () => {
     };
     const cases: [before: QuorumState, after: QuorumState | undefined, text: string][] = [
       [of(4), of(3), "goes from 4 to 3 members (quorum 2). It will tolerate 1 member failure, the same as now."],
-      [of(5), of(3), "goes from 5 to 3 members (quorum 2). It will tolerate 1 member failure, compared with 2 now."],
+      [of(5), of(3), "goes from 5 to 3 members (quorum 2). It will tolerate 1 member failure. Now it tolerates 2."],
       [of(5), undefined, "has 5 members (quorum 3) and tolerates 2 member failures."],
       [of(3), of(3), "has 3 members (quorum 2) and tolerates 1 member failure."],
       [of(2), of(1), "goes from 2 to 1 member (quorum 1). It will tolerate no member failure, the same as now."],
-      [of(4, 3), of(3), "goes from 4 to 3 members (quorum 2). It will tolerate 1 member failure, compared with 0 now."],
+      [of(4, 3), of(3), "goes from 4 to 3 members (quorum 2). It will tolerate 1 member failure. Now it tolerates 0."],
     ];
     for (const [before, after, text] of cases) assert.equal(describeTolerance(before, after), `etcd ${text}`);
   });
@@ -576,7 +576,7 @@ describe("all reasons are reported together", () => {
       /lb-0\S+ is unreachable/,
       /not running on the load balancer lb-1/,
       /has an active alarm/,
-      /Could not query the cluster.*: nodes/,
+      /Could not query the cluster.*:\n- nodes/,
       /flanneld is not a readable file/,
       ...badSerials(2),
       /Could not read the inventory/,
@@ -627,7 +627,7 @@ describe("adoption", () => {
     assertRefusals(
       adopt(withCluster(world, ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== master(1)) }))),
       [
-        /^master-1\.example\.com has no Node object in the cluster\. .* Register master-1\.example\.com as a Node first\.$/,
+        /^master-1\.example\.com has no Node object in the cluster\. .* Finish installing master-1\.example\.com as a master, and check that `oc get nodes` lists it\./,
       ],
     ));
   it("a master is not among the addresses of the kubernetes service", () =>
@@ -685,7 +685,7 @@ describe("adoption", () => {
     for (const finding of ["masterCount is 3", "etcdClientInfo.urls has 3 URLs"])
       assert.ok(
         notes.includes(
-          `${finding} in master-config.yaml on master-0.example.com, but the stack configuration has 4 masters.`,
+          `${finding} in master-config.yaml on master-0.example.com, but the stack configuration has 4 masters. If this plan does not edit that file, correct it manually.`,
         ),
         notes.join("\n"),
       );
@@ -794,10 +794,10 @@ describe("the certificate authorities", () => {
     it("two different CAs on two hosts", () =>
       assertRefusals(refusals(held(holdsAll, [etcd({ certificate: [foreign] })]), change), [
         new RegExp(
-          `^The copies of etcd's CA .* have different certificates\\.\n- /etc/etcd/ca on master-0\\.example\\.com \\(ca\\.crt hash ${short(ca.etcd)}\\)\n- /etc/etcd/ca on master-2\\.example\\.com \\(ca\\.crt hash ${short(foreign)}\\)\n.* move the other copies`,
+          `^The copies of etcd's CA .* have different certificates\\.\n- /etc/etcd/ca on master-0\\.example\\.com \\(ca\\.crt hash ${short(ca.etcd)}\\)\n- /etc/etcd/ca on master-2\\.example\\.com \\(ca\\.crt hash ${short(foreign)}\\)\n.* move the copies that differ from it`,
         ),
         new RegExp(
-          `^The cluster does not trust the copy of etcd's CA .* from master-2\\.example\\.com\\. .*${short(foreign)}\\)\\. .* on master-1\\.example\\.com \\(${short(ca.etcd)}\\), master-2`,
+          `^The cluster does not trust the copy of etcd's CA .* from master-2\\.example\\.com\\. .*${short(foreign)}\\)\\. .* on these hosts:\n- master-1\\.example\\.com: hash ${short(ca.etcd)}\n- master-2`,
         ),
       ]));
     it("two different CAs in the two locations on one host", () => {
@@ -806,16 +806,16 @@ describe("the certificate authorities", () => {
         new RegExp(
           `have different certificates\\.\n- /etc/etcd/ca on master-0.*\n- /etc/origin/master/etc/etcd/ca on master-0\\.example\\.com \\(ca\\.crt hash ${short(foreign)}\\)\n`,
         ),
-        /does not trust .* Found \/etc\/origin\/master\/etc\/etcd\/ca on master-0\.example\.com/,
+        /does not trust .* The copy is \/etc\/origin\/master\/etc\/etcd\/ca on master-0\.example\.com/,
       ]);
     });
     it("a CA that a remaining master does not trust", () => {
       const state = withMaster(world, master(3), { trust: { openshift: [foreign], etcd: [] } });
       assertRefusals(refusals(state, change), [
         new RegExp(
-          `does not trust the copy of OpenShift's CA .*ca\\.serial\\.txt on master-0\\S+ \\(ca\\.crt hash ${short(ca.openshift)}\\)\\. .* does not match /etc/origin/master/ca\\.crt on master-3\\.example\\.com \\(${short(foreign)}\\), .* Move the CA`,
+          `does not trust the copy of OpenShift's CA .*ca\\.serial\\.txt on master-0\\S+ \\(ca\\.crt hash ${short(ca.openshift)}\\)\\. .* does not match /etc/origin/master/ca\\.crt on these hosts:\n- master-3\\.example\\.com: hash ${short(foreign)}\n.* move the wrong CA`,
         ),
-        /does not trust the copy of etcd's CA .* does not match \S+ on master-3\.example\.com \(file missing\), .* Move the CA/,
+        /does not trust the copy of etcd's CA .* does not match \S+ on these hosts:\n- master-3\.example\.com: the file is missing\n.* move the wrong CA/,
       ]);
     });
     it("a CA that is trusted as part of a bundle is accepted", () =>
@@ -836,8 +836,8 @@ describe("the certificate authorities", () => {
       assert.deepEqual(refusals(held([etcd({ key: false })], [etcd({})]), change), []);
     });
     for (const [digest, why] of [
-      ["links", / contains links or special files\. Copy \/etc\/etcd\/ca and .* manually/],
-      ["large", / is larger than 64 MiB or has more than 5000 files\. Copy/],
+      ["links", / contains links or special files, .*\. Copy \/etc\/etcd\/ca and .* manually/],
+      ["large", / exceeds the limit of 64 MiB or 5000 files\. Copy/],
       ["", / could not be read completely\. Copy/],
     ] as const) {
       it(`a CA folder that cannot be handed over: ${digest}`, () =>
@@ -878,7 +878,7 @@ describe("the certificate authorities", () => {
         /^etcd goes from 4 to 3 members/,
         /^The etcd member master-3.* will be removed/,
         /^Draining master-3\S+ evicts 1 pod /,
-        /^master-2\.example\.com has etcd's CA .* uses the first host of \[etcd\] in the inventory, which is master-0\.example\.com\.$/,
+        /^The newest copy of etcd's CA .* is on master-2\.example\.com\. .* the first host of \[etcd\], which is master-0\.example\.com\./,
         /^The controllers' leader lease is held by master-0/,
       ]);
     });
@@ -912,7 +912,7 @@ describe("the certificate authorities", () => {
       const { notes } = judge(withMaster(gone, master(2), { authority: holdsAll }), acknowledged, four);
       assert.equal(
         notes.filter((message) =>
-          /^master-0\S+ is unreachable\. Its copy of .* may have a higher serial number than the copy on master-2/.test(
+          /^master-0\S+ is unreachable, so the copy of .* on master-2\S+ is used .* If the copy on master-0\S+ was newer, .* reuse serial numbers/.test(
             message,
           ),
         ).length,
@@ -955,7 +955,7 @@ describe("the certificate authorities", () => {
           ),
           [
             lostCaPatterns(0)[0] ?? assert.fail(),
-            /does not trust the copy of etcd's CA .* Found \/etc\/etcd\/ca in the backup \/srv\/backups\/\S+ of master-0\.example\.com \(ca\.crt/,
+            /does not trust the copy of etcd's CA .* The copy is \/etc\/etcd\/ca in the backup \/srv\/backups\/\S+ of master-0\.example\.com \(ca\.crt/,
           ],
         ));
       it("ignores an archive from another cluster if a remaining master holds the CA", () => {
@@ -965,7 +965,7 @@ describe("the certificate authorities", () => {
       it("uses an encrypted archive only if an identity is configured", () => {
         const state = withArchives({ ...archivedCaOf(holdsAll), stored });
         assertRefusals(refusals(state, acknowledged), [
-          /could lose OpenShift's CA .* archives in \.\/backups\/master-0\.example\.com may have it, but they are encrypted\. .* Set `openshift-masters:backup\.identity`/,
+          /could lose OpenShift's CA .* archives in \.\/backups\/master-0\.example\.com may contain the CA, but they are encrypted\. .* Set `openshift-masters:backup\.identity`/,
           /could lose etcd's CA .* Set `openshift-masters:backup\.identity`/,
         ]);
         assert.deepEqual(refusals(state, opened), []);
@@ -993,9 +993,9 @@ describe("only problems that may clear by themselves are temporary refusals", ()
   const silent: World = { ...world, cluster: { unreachable: "connection refused" } };
   const unknown = withCluster(world, { nodes: [], pods: {}, unknown: ["nodes: timeout", "endpoints: timeout"] });
   const sentences = {
-    slow: /^The API server on master-1\.example\.com is not ready\. .*: \/readyz: HTTP 500\. Repair the API server /,
+    slow: /^The API server on master-1\.example\.com is not ready\. .* failed at \/readyz: HTTP 500\. Repair the API server /,
     down: /^The load balancer lb-0\.example\.com reports a remaining master as DOWN\. .* atomic-openshift-api\/master1 has the status DOWN\. .* Try again when the server is UP\.$/,
-    silent: /^Could not query the cluster\. .* failed: connection refused\./,
+    silent: /^Could not query the cluster\. .*:\n- connection refused\n/,
   };
   const cases: [what: string, world: World, ...sentences: RegExp[]][] = [
     ["an API that is not ready", slow, sentences.slow],
@@ -1009,8 +1009,8 @@ describe("only problems that may clear by themselves are temporary refusals", ()
     [
       "a cluster that does not answer every query",
       unknown,
-      /^Could not query the cluster\. .* failed: nodes: timeout\./,
-      /^Could not query the cluster\. .* failed: endpoints: timeout\./,
+      /^Could not query the cluster\. .*:\n- nodes: timeout\n/,
+      /^Could not query the cluster\. .*:\n- endpoints: timeout\n/,
     ],
     [
       "all of these at once",
@@ -1164,7 +1164,7 @@ describe("notes", () => {
       transient: [],
       notes: [
         "etcd goes from 2 to 1 member (quorum 1). It will tolerate no member failure, the same as now.",
-        "The etcd member master-1.example.com (91bc3c398fb3c146) will be removed. Before: 2 of 2 members healthy, quorum 2, none may fail. After: 1 of 1 members healthy, quorum 1, none may fail.",
+        "The etcd member master-1.example.com (91bc3c398fb3c146) will be removed. Before: 2 of 2 members healthy, quorum 2, no member can fail. After: 1 of 1 members healthy, quorum 1, no member can fail.",
         "Only one master remains, so the API is unavailable while its API server restarts.",
         drained(master(1)),
         leaseOf(0),
@@ -1175,7 +1175,7 @@ describe("notes", () => {
   it("reports a node that cannot be reached", () => {
     assert.match(
       notes(unreachable(world, node0)),
-      /^The node node-0\.example\.com is unreachable, so the etcd endpoints in its flannel configuration are not updated .*handshake/m,
+      /^The node node-0\.example\.com is unreachable, so this run does not update the etcd endpoints in its flannel configuration\. .*handshake/m,
     );
     assert.deepEqual(refusals(unreachable(world, node0), change), []);
   });
@@ -1190,7 +1190,8 @@ describe("notes", () => {
       ...wanted,
       settings: { ...wanted.settings, loadBalancers: { ...wanted.settings.loadBalancers, f5 } },
     });
-    const expected = /^The load balancer f5 must use its own health check to detect when an API server restarts/m;
+    const expected =
+      /^This program cannot take a master out of the load balancer f5 .* API server restarts\. Make sure that f5 has its own health check/m;
     const refusalsAndNotes = judge(world, withF5(change), four);
     assert.match(refusalsAndNotes.notes.join("\n"), expected);
     assert.deepEqual([refusalsAndNotes.refusals, refusalsAndNotes.transient], [[], []]);

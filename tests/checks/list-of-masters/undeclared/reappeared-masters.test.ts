@@ -34,7 +34,7 @@ describe("a retired master", () => {
     assert.deepEqual(resultFor({ ...healthy, inventory: inventoryOfFile("/srv/stack/hosts", inventoryText(4)) }), {
       refusals: [],
       notes: [
-        `${m3} (192.168.55.21) was retired, but appears again in the inventory under [masters], [etcd]. This run will not change that. Remove these references manually or, if it is a master again, add it to \`openshift-masters:masters\`.`,
+        `${m3} (192.168.55.21) was retired, but appears again in the inventory under [masters], [etcd]. If it is a master again, add it to \`openshift-masters:masters\`. Otherwise, remove these references manually.`,
       ],
     }));
 
@@ -43,7 +43,7 @@ describe("a retired master", () => {
     assert.deepEqual(refusals, []);
     assert.match(
       notes.join(),
-      /^master-3\S+ \(192\.168\.55\.21\) was retired, but appears again in the Node list, the endpoints of the kubernetes service\. .*move apiserver\.yaml, .*`systemctl disable --now` for origin-node or .*`oc delete node master-3\.example\.com`\. See docs\/how-to\/finish-a-retirement\.md#start-a-retired-host$/,
+      /^master-3\S+ \(192\.168\.55\.21\) was retired, but appears again in the Node list; in the endpoints of the kubernetes service\. .*move apiserver\.yaml, .*`systemctl disable --now` for origin-node or .*`oc delete node master-3\.example\.com`\. See docs\/how-to\/finish-a-retirement\.md#start-a-retired-host$/,
     );
   });
 
@@ -70,7 +70,7 @@ describe("a retired master", () => {
   }));
   it("is refused once, with the line to declare it, if it is an etcd member again", () =>
     assert.deepEqual(resultFor(member).refusals, [
-      `${m3} was retired, but it is a master of the cluster again. ${m3} (192.168.55.21) appears in etcd (member ${memberIdOf(5)}), but it is not in the stack configuration. Add this entry to \`openshift-masters:masters\`:\n  ${m3}: { address: 192.168.55.21 }`,
+      `${m3} was retired, but it is a master of the cluster again. ${m3} (192.168.55.21) is not in the stack configuration, but it appears in:\n- etcd's member list (id ${memberIdOf(5)})\nAdd this entry to \`openshift-masters:masters\`:\n  ${m3}: { address: 192.168.55.21 }`,
     ]));
   it("is refused as an undeclared etcd member if the state has no record of its retirement", () =>
     assert.match(

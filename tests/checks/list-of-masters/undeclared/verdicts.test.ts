@@ -206,9 +206,9 @@ describe("the preview", () => {
     );
     assert.equal(
       notes.find((note) => note.startsWith(m3)),
-      `${m3} (192.168.55.21) is not in the stack configuration and is partly retired. It was already removed from etcd, the haproxy backend on ${lb0} (the backup ${config}.before-211501-ab12cd still has its server line), ` +
-        `the haproxy backend on ${lb1} (the backup ${config}.before-211501-ab12cd still has its server line), the endpoints of the kubernetes service. Its apiserver.yaml was moved to /etc/origin/node/pods/disabled. ` +
-        "It still appears in the Node list, the inventory under [masters], [etcd], etcdClientInfo.urls on master-0.example.com, master-1.example.com, master-2.example.com. " +
+      `${m3} (192.168.55.21) is not in the stack configuration and is partly retired. It was already removed from etcd; from the haproxy backend on ${lb0} (the backup ${config}.before-211501-ab12cd still has its server line); ` +
+        `from the haproxy backend on ${lb1} (the backup ${config}.before-211501-ab12cd still has its server line); from the endpoints of the kubernetes service. Its apiserver.yaml was moved to /etc/origin/node/pods/disabled. ` +
+        "It still appears in the Node list; in the inventory under [masters], [etcd]; in etcdClientInfo.urls on master-0.example.com, master-1.example.com, master-2.example.com. " +
         "This run will finish retiring it.",
     );
   });
@@ -217,7 +217,7 @@ describe("the preview", () => {
     assert.equal(verdict.outcome, "refused");
     assert.match(
       verdict.text,
-      /^The master master-3\.example\.com \(192\.168\.55\.21\) is not in the stack configuration\. It appears in etcd \(member ed4f0efd277d7599\), the Node list, the endpoints of the kubernetes service, the haproxy backend on lb-0\.example\.com \(server master3, line 26\), lb-1.* A master that was never configured is not retired automatically\. Add this entry to `openshift-masters:masters`:\n {2}master-3\.example\.com: \{ address: 192\.168\.55\.21 \}\nThen run `pulumi up`\. To retire the master, delete the entry again afterwards\.$/,
+      /^The master master-3\.example\.com \(192\.168\.55\.21\) is not in the stack configuration\. .* A master that was never listed there is not retired automatically\. The host appears in:\n- etcd's member list \(id ed4f0efd277d7599\)\n- the Node list\n- the endpoints of the kubernetes service\n- the haproxy backend on lb-0\.example\.com \(server master3, line 26\), lb-1.*\n(?:- .*\n)+Add this entry to `openshift-masters:masters`:\n {2}master-3\.example\.com: \{ address: 192\.168\.55\.21 \}\nThen run `pulumi up`\. If you want to retire this master, delete the entry again after that run\.$/,
     );
     assert.deepEqual(runUp(adopted([]), adoption()).refusals, [verdict.text], "said once, not by etcd's members too");
   });
@@ -227,7 +227,7 @@ describe("the preview", () => {
     assert.equal(verdict.outcome, "refused");
     assert.match(
       verdict.text,
-      /This master has lost its etcd member\. To keep it, add its member to etcd again first, .* To retire it, move apiserver\.yaml from \/etc\/origin\/node\/pods to \/etc\/origin\/node\/pods\/disabled on that host\. Then run `pulumi up`/,
+      /This master is no longer an etcd member\. To keep the master, first add it to etcd again, .* To retire the master instead, move its apiserver\.yaml from \/etc\/origin\/node\/pods to \/etc\/origin\/node\/pods\/disabled\. Then run `pulumi up`/,
     );
     assert.doesNotMatch(verdict.text, /Add this entry/);
     const moved = withMaster(partlyRetired(["EtcdMembership"]).world, m3, {
@@ -256,27 +256,27 @@ describe("a master that is undeclared by mistake is never retired", () => {
       replaceOrThrow(text, `    server      master3 ${masterAddress(3)}:8443 check\n`, ""),
     );
 
-  it("if it is cordoned", () => refused(cordoned, /due to maintenance: its Node is cordoned\./));
+  it("if it is cordoned", () => refused(cordoned, /for maintenance:\n- its Node is cordoned\nAdd/));
   it("if it is disabled on every load balancer", () => {
     const disable = (text: string) =>
       replaceOrThrow(text, `${masterAddress(3)}:8443 check`, `${masterAddress(3)}:8443 check disabled`);
     refused(withHaproxyConfig(withHaproxyConfig(intact, lb0, disable), lb1, disable), /master3, line 26, disabled/);
   });
   it("if it was never added to a pool", () =>
-    refused(withoutServerLine(intact, lb1), /missing from the haproxy backend on lb-1\.example\.com\./));
+    refused(withoutServerLine(intact, lb1), /missing from the haproxy backend on lb-1\.example\.com\n/));
   it("if it was removed from all pools manually", () =>
     refused(
       withoutServerLine(withoutServerLine(intact, lb0), lb1),
       /missing from the haproxy backend on lb-0\.example\.com, lb-1/,
     ));
   it("if its API is disabled", () =>
-    refused(withApiOff(intact), /due to maintenance: its apiserver\.yaml is in \S+\/disabled\./));
+    refused(withApiOff(intact), /for maintenance:\n- its apiserver\.yaml is in \S+\/disabled\nAdd/));
   it("if it is cordoned and its API is disabled", () =>
-    refused(withApiOff(cordoned), /its Node is cordoned, its apiserver\.yaml is in/));
+    refused(withApiOff(cordoned), /its Node is cordoned\n- its apiserver\.yaml is in/));
   it("if it has no etcd member", () =>
     refused(
       withEtcd(intact, ({ members }) => ({ members: members.filter(({ id }) => id !== memberIdOf(3)) })),
-      /due to maintenance: it is not an etcd member\./,
+      /for maintenance:\n- it is not an etcd member\nThis master/,
     ));
   it("if it never ran etcd and its API is disabled", () =>
     refused(
@@ -288,12 +288,12 @@ describe("a master that is undeclared by mistake is never retired", () => {
           pods: [],
         },
       ),
-      /due to maintenance: it is not an etcd member, its apiserver\.yaml is in \S+\/disabled\./,
+      /for maintenance:\n- it is not an etcd member\n- its apiserver\.yaml is in \S+\/disabled\nAdd/,
     ));
   it("if it has no Node", () =>
     refused(
       withCluster(intact, ({ nodes }) => ({ nodes: nodes.filter(({ name }) => name !== m3) })),
-      /is not in the stack configuration\. It appears in etcd \(member \w+\), the endpoints/,
+      /is not in the stack configuration\. .* appears in:\n- etcd's member list \(id \w+\)\n- the endpoints/,
     ));
   describe("if it is missing from a pool, but listed in a backup copy of the configuration", () => {
     const section = "backend b\n server master3 192.168.55.21:8443\n";
@@ -307,7 +307,7 @@ describe("a master that is undeclared by mistake is never retired", () => {
     for (const [what, text, at, left] of copies)
       it(what, () => {
         const kept = { [lb0]: [{ ...fileFactsOf("/k", text), at, ...(left && { left }) }] };
-        refused(withoutServerLine(intact, lb0), /missing from the haproxy backend on lb-0\.example\.com\./, kept);
+        refused(withoutServerLine(intact, lb0), /missing from the haproxy backend on lb-0\.example\.com\n/, kept);
       });
     it("but the retirement counts as begun if the copy is from the run that retired it", () => {
       const kept = { [lb0]: [{ ...fileFactsOf("/k", section), at: probedAt, left: ["master-2.example.com", m3] }] };
@@ -363,7 +363,7 @@ describe("an undeclared master that is unreachable", () => {
     assert.equal(verdict.outcome, "refused");
     assert.match(
       verdict.text,
-      /is running, .* Its Node is Ready, but the host is unreachable .*handshake\. Add this entry .* repair SSH access to it/s,
+      /is running, .* Its Node is Ready, but the host is unreachable .*handshake\. Add this entry .* repair SSH access instead/s,
     );
     assert.doesNotMatch(verdict.text, /host-gone/);
   });
@@ -372,7 +372,7 @@ describe("an undeclared master that is unreachable", () => {
     assert.equal(verdict.outcome, "told");
     assert.match(
       verdict.text,
-      /It appears in the inventory under \[masters\], \[etcd\]\. .* This run will not change that host\.$/,
+      /The host appears in: the inventory under \[masters\], \[etcd\]\. .* This run will not change that host\.$/,
     );
   });
   it("is not retired by host-gone if it turns out to be reachable", () =>
@@ -407,7 +407,7 @@ describe("hosts that are not half-retired masters", () => {
     );
     assert.match(
       onlyVerdict(world).text,
-      /^old \(192\.168\.55\.99\) .*ETCD_INITIAL_CLUSTER on master-0\.example\.com, .* It is not an etcd member/,
+      /^old \(192\.168\.55\.99\) .* is not an active master or etcd member, but is still listed in ETCD_INITIAL_CLUSTER on master-0\.example\.com\./,
     );
     assert.deepEqual(runUp(world, adoption()).refusals, []);
   });
@@ -423,7 +423,7 @@ describe("hosts that are not half-retired masters", () => {
       undeclared: { hosts: { [m3]: healthyWorld(4).hosts[m3] ?? assert.fail() }, kept: {} },
     });
     assert.equal(verdict.outcome, "refused");
-    assert.match(verdict.text, /in the inventory under \[new_masters\], so it is being added/);
+    assert.match(verdict.text, /in the inventory under \[new_masters\], which means that it is still being added/);
   });
   it("an application node that was once a master only gets a note", () => {
     const world = withCluster(
@@ -465,7 +465,7 @@ describe("identifying an undeclared master", () => {
   it("one name with two addresses is refused", () =>
     refused(
       withText((text) => replaceOrThrow(text, `${m3}\n`, `${m3} ansible_host=10.9.9.9\n`)),
-      /The same name has several addresses: 192\.168\.55\.21 in the Node list; 10\.9\.9\.9 in the inventory under \[masters\], \[etcd\]\./,
+      /The same name has several addresses:\n- 192\.168\.55\.21 in the Node list\n- 10\.9\.9\.9 in the inventory under \[masters\], \[etcd\]\n/,
     ));
   it("openshift_ip takes precedence over ansible_host", () =>
     assert.deepEqual(
@@ -488,16 +488,16 @@ describe("identifying an undeclared master", () => {
           { name: "evil.example.com", unschedulable: false, ready: true, master: true, address: masterAddress(3) },
         ],
       })),
-      /The same address has several names: master-3\.example\.com in the Node list, .*; evil\.example\.com in the Node list\./,
+      /The same address has several names:\n- master-3\.example\.com in the Node list; .*\n- evil\.example\.com in the Node list\n/,
     ));
   it("the address of a declared node or load balancer is refused", () => {
     refused(
       nodes(() => ({ address: "192.168.55.31" })),
-      /Its name or address belongs to node-0\.example\.com, which is configured, but not as a master/,
+      /The host's name or address belongs to node-0\.example\.com, which is in the stack configuration, but not as a master/,
     );
     refused(
       nodes(() => ({ address: "192.168.55.5" })),
-      /belongs to lb-0\.example\.com, which is configured/,
+      /belongs to lb-0\.example\.com, which is in the stack configuration/,
     );
   });
   it("a Node with a declared master's address is attributed to that master", () =>
@@ -527,13 +527,13 @@ describe("identifying an undeclared master", () => {
     const [verdict] = classifyUndeclared(asFirstRun(begun), { ...change, settings });
     assert.match(
       verdict?.text ?? "",
-      /Its name or address belongs to 192\.168\.55\.21, which is configured, but not as a master/,
+      /The host's name or address belongs to 192\.168\.55\.21, which is in the stack configuration, but not as a master/,
     );
   });
   it("an invalid host name is refused", () =>
     refused(
       nodes(() => ({ name: "-rm;evil" })),
-      /Its name is not a valid host name \(RFC 1123\)/,
+      /"-rm;evil" is not a valid host name \(RFC 1123\)/,
     ));
   it("control characters in a name are escaped", () => {
     const verdict = classifyUndeclared(
@@ -551,7 +551,7 @@ describe("a later run with an undeclared master", () => {
     const { notes, refusals } = judge(asFirstRun({ world, kept: {} }), adoption(), before);
     assert.ok(
       notes.some((note) =>
-        /^master-3\.example\.com \(192\.168\.55\.21\) is a master, but neither the stack configuration nor the Pulumi state lists it\. It appears in etcd .*`pulumi destroy`, which only clears this state/.test(
+        /^master-3\.example\.com \(192\.168\.55\.21\) is a master, but neither the stack configuration nor the Pulumi state lists it\. .*`pulumi destroy` instead, which only clears this stack's state .* appears in etcd's member list/.test(
           note,
         ),
       ),

@@ -32,7 +32,7 @@ export const formerMembers = (world: World, change: Change): ClusterHosts =>
 export const formerMemberNotes = (world: World, change: Change): string[] =>
   findFormerMembers(world, change).map(({ name, host }) => {
     const places = host.sightings.filter(({ place }) => ["client-url", "initial-cluster", "etcd"].includes(place));
-    return `${name} is no longer an etcd member. Run \`${pulumiCli("up")}\` to remove it from the places that still list it as a member: ${describeSightings(places)}.`;
+    return `${name} is no longer an etcd member. Run \`${pulumiCli("up")}\` to remove it from the places that still list it as a member: in ${describeSightings(places)}.`;
   });
 
 function findFormerMembers(world: World, change: Change): FormerMember[] {

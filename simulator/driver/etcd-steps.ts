@@ -69,7 +69,7 @@ export const etcdSteps: SimulatedSteps<
         throw Refusal.ofAll(
           "join-unsafe",
           refusals,
-          `${host} was not added to etcd, because that is not safe right now.`,
+          `${host} was not added to etcd, because the last safety check failed.`,
         );
       cluster.setManifest(machine, "etcd.yaml", "enabled");
       scope.checkpoint();

@@ -162,7 +162,7 @@ export async function followAdvice(
       if (result.refusal === "") return { moves: [...moves, next] };
       queue.push({ stack: trial, reasons: result.reasons, moves: [...moves, next] });
     }
-    isUndecided ||= !hasAdvice || /openshift-ansible|manually/.test(given[0]?.message ?? "");
+    isUndecided ||= !hasAdvice || /openshift-ansible|[Mm]anually|`etcdctl member remove`/.test(given[0]?.message ?? "");
   }
   if (isUndecided) return { undecided: true };
   return { violation: { invariant: 6, kind: "the refusals lead in a circle", detail: [...codes].join(" → ") } };

@@ -130,7 +130,7 @@ describe("a retired master is not retired again, whichever host has its name or 
     for (const risks of [[], [`machine-changed:${m3}`, `member-changed:${m3}`, `host-gone:${m3}`]])
       assert.match(
         await refusalOfUp(stack.acknowledge(...risks)),
-        /Nothing was changed\. Error: master-3\S+ was retired, but it is a master of the cluster again\. master-3\S+ \(192\.168\.55\.21\) appears in etcd.* Add this entry to `openshift-masters:masters`: master-3\.example\.com: \{ address: 192\.168\.55\.21 \} Error code: retired-master-active See \S+ ?$/,
+        /Nothing was changed\. Error: master-3\S+ was retired, but it is a master of the cluster again\. master-3\S+ \(192\.168\.55\.21\) is not in the stack configuration, but it appears in: - etcd's member list .* Add this entry to `openshift-masters:masters`: master-3\.example\.com: \{ address: 192\.168\.55\.21 \} Error code: retired-master-active See \S+ ?$/,
       );
     await assertNoAction(stack.acknowledge().putLine(m3));
     await retireFourth();
@@ -157,7 +157,7 @@ describe("deleting a line does not always retire a master", () => {
     it(`a working master whose line moves to ${list} is refused`, async () => {
       assert.match(
         await refusalOfUp(stack.deleteLine(m3).putLine(m3, {}, list)),
-        /: master-3\.example\.com is still a master, .* now configured in `openshift-masters:[\w.]+`\. .* Put the entry of master-3\S+ back in `openshift-masters:masters`\./,
+        /: master-3\.example\.com is still a master, .* now configured in `openshift-masters:[\w.]+`\. .* Put the entry of master-3\S+ back in `openshift-masters:masters`, and remove master-3\S+ from /,
       );
     });
 
@@ -178,7 +178,7 @@ describe("deleting a line does not always retire a master", () => {
     stack.cluster.addMachine("new-3.example.com", fourth.address);
     assert.match(
       await refusalOfUp(stack.deleteLine(m3).acknowledge(`machine-changed:${m3}`)),
-      /: master-3\S+ is being retired, but it is unreachable\. .* A different machine now responds at 192\.168\.55\.21: .*acknowledge `host-gone:/,
+      /: master-3\S+ is being retired, but it is unreachable\. A different machine now responds at 192\.168\.55\.21: .*acknowledge `host-gone:/,
     );
     const { steps, actions } = await quickUp(stack.acknowledge(`host-gone:${m3}`));
     assert.deepEqual(
@@ -200,7 +200,7 @@ describe("deleting a line does not always retire a master", () => {
           .deleteLine(masterName(2))
           .acknowledge(...smallClusterRisks),
       ),
-      /: The Pulumi state is older than the cluster\. The state still lists master-3\S+, .* Put this entry back in \S+ master-2\S+: \{ address: 192\.168\.55\.13 \}/,
+      /: The Pulumi state is older than the cluster\. The Pulumi state still lists master-3\S+, .* Put this entry back in \S+ master-2\S+: \{ address: 192\.168\.55\.13 \}/,
     );
     await assertNoAction(stack);
   });
@@ -236,7 +236,7 @@ describe("a cluster's second retirement", () => {
     ]);
     assert.ok(
       oneLineOf(run.plan).includes(
-        `${first} was removed earlier but is still listed on node-0. This run also removes those references.`,
+        `${first} was removed earlier but is still listed in files on node-0. This run also removes those references.`,
       ),
       run.plan,
     );

@@ -92,7 +92,7 @@ describe("a volume that a host serves", () => {
       ({ inventory }) => (inventory.text += `\n[nfs]\n${master3}\n`),
     );
     assert.equal(refusal, "");
-    assert.match(notes, /master-3\.example\.com is in the inventory's group \[nfs\]/);
+    assert.match(notes, /master-3\.example\.com is in the inventory group \[nfs\]/);
   });
 
   it("is shown in the plan and in the summary once its loss is acknowledged", async () => {
@@ -222,7 +222,7 @@ describe("a local volume", () => {
     assert.doesNotMatch(JSON.stringify(await preflightWithout(node1, withUsers(userOn(node2)))), /pv-1/);
     const unused = await preflightWithout(node1, withUsers());
     assert.equal(unused.refusal, "");
-    assert.match(unused.notes, /Could not find out which host stores the volume pv-1/);
+    assert.match(unused.notes, /node-1\S+ may store the data of the volume pv-1 .* its location is unknown/);
   });
 
   it("keeps its pod Pending, and no later drain waits for that pod", async () => {
@@ -233,7 +233,7 @@ describe("a local volume", () => {
     const run = await stack.deleteLine(node1).deleteLine(node2).acknowledge(`lost-replicas:${node1}`).mustUp();
     assert.match(
       run.notes.join(),
-      /demo\/db-node-1 would stay Pending, because no remaining host matches the node affinity of its volume/,
+      /demo\/db-node-1 would stay Pending, because no remaining node matches the node affinity of the pod's volume/,
     );
     assert.deepEqual(awaitedIn(run).at(-1), ["db 1"]);
   });
@@ -338,7 +338,7 @@ describe("the egress IPs of a master that returns", () => {
     const { plan } = await stack.mustUp();
     assert.match(
       oneLineOf(plan),
-      /the egress IP 192\.168\.55\.200 is not restored, because node-1\.example\.com now uses it/,
+      /the former egress IP 192\.168\.55\.200 is not assigned back, because the node node-1\.example\.com now uses it/,
     );
     assert.deepEqual(stack.cluster.node(master3).egress?.egressIPs, [second]);
   });
@@ -450,7 +450,7 @@ describe("an application", () => {
     assert.deepEqual(awaitedIn(late), [[]]);
     assert.match(
       late.notes.join(),
-      /evicts the pod demo\/b-node-2 while demo\/a-node-1, a pod of the same application, is not ready/,
+      /evicts the pod demo\/b-node-2, but another pod of the same application is not ready\. .* repair demo\/a-node-1 first/,
     );
   });
 });
@@ -484,8 +484,8 @@ describe("doctor", () => {
     const { world, change } = await diagnoseWithout(master3, await stackWith(() => undefined));
     const without = (part: keyof World): World => ({ ...world, [part]: { unknown: "denied" } });
     for (const [part, code, text] of [
-      ["storage", "volume-query-failed", /The volumes on master-3\S+ could not be listed: denied/],
-      ["egress", "egress-query-failed", /The egress IPs of master-3\S+ could not be listed: denied/],
+      ["storage", "volume-query-failed", /Could not check whether master-3\S+ stores .* volume: denied/],
+      ["egress", "egress-query-failed", /Could not check whether master-3\S+ hosts egress IPs.*: denied/],
     ] as const) {
       const { transient } = runPreflightChecks(without(part), change, undefined);
       assert.deepEqual(
@@ -498,6 +498,6 @@ describe("doctor", () => {
     }
     const { answer, dependents } = checkRetirement(master3, without("room"), change, () => 1);
     assert.equal(answer, "yes");
-    assert.match(String(dependents), /the pods could not be listed: denied/);
+    assert.match(String(dependents), /Could not check whether master-3\S+ has hostPath data or runs .* pod: denied/);
   });
 });

@@ -60,7 +60,7 @@ const states: Readonly<Record<string, DegradedState>> = {
   "a stopped node service": {
     part: "node",
     change: ({ cluster }) => cluster.stopService(cluster.machine(m1), nodeUnit),
-    text: /The Node of master-1\S+ is NotReady\. Run `systemctl enable --now origin-node`/,
+    text: /The Node of master-1\S+ is NotReady\. To start its node service, run `systemctl enable --now origin-node`/,
   },
   "a deleted Node": {
     part: "node",
@@ -75,7 +75,7 @@ const states: Readonly<Record<string, DegradedState>> = {
   "a server in maintenance": {
     part: "pool",
     change: ({ cluster }) => cluster.balancers[1]?.haproxy?.maintenance.push(address),
-    text: /master-1\S+ is MAINT in the backend \S+ on the load balancer lb-1\S+ To enable it, send `set server atomic-openshift-api\/master1 state ready`/,
+    text: /master-1\S+ is MAINT in the backend \S+ on the load balancer lb-1\S+ To enable the server, send `set server atomic-openshift-api\/master1 state ready`/,
   },
   "an API that is not in the Endpoints": {
     part: "endpoints",

@@ -89,7 +89,7 @@ describe("the cleanup waits", () => {
     assert.deepEqual(hostsEdits(run), []);
     assert.match(
       run.notes.join(),
-      /\/etc\/hosts entries for master-3 will not be deleted yet: the API servers must be restarted first/,
+      /\/etc\/hosts entries for master-3 are not deleted yet, because the API servers may use these names until they restart/,
     );
     await assertIdle(stack);
     await stack.configure({ restart: "now" }).mustUp();
@@ -100,7 +100,7 @@ describe("the cleanup waits", () => {
     const stack = await adoptedStack({ hostsFiles: true, nodes: 2, flannel: false }, { etcHosts: "clean" });
     stack.cluster.machine(n0).ssh = false;
     const run = await stack.deleteLine(m3).mustUp();
-    assert.match(run.notes.join(), /Could not check \/etc\/hosts on node-0/);
+    assert.match(run.notes.join(), /Could not check whether \/etc\/hosts on node-0 still lists a retired host/);
     assert.deepEqual(hostsWithEntry(stack), [n0]);
     await assertIdle(stack);
     stack.cluster.machine(n0).ssh = true;
@@ -123,7 +123,7 @@ describe("the cleanup waits", () => {
     const run = await stack.acknowledge(`lost-replicas:${m3}`).deleteLine(m3).mustUp();
     assert.match(
       run.notes.join(),
-      /entries for master-3 will not be deleted yet: the retired host serves the NFS volume registry/,
+      /entries for master-3 are not deleted yet, because the retired host serves the NFS volume registry/,
     );
     assert.equal(hostsWithEntry(stack).length, 7);
     stack.cluster.volumes = [];
@@ -160,7 +160,7 @@ describe("an entry is kept", () => {
     assert.ok(hostsOn(stack, m0).endsWith(lines) && !hostsOn(stack, m0).includes(entry));
     assert.match(
       run.plan.replaceAll(/\s+/g, " "),
-      /Check \/etc\/hosts on master-0.example.com \(.*\), which still refers to master-3.example.com/,
+      /Check \/etc\/hosts on master-0.example.com \(.*\)\. Its reference to master-3.example.com is not removed/,
     );
   });
 
@@ -169,7 +169,10 @@ describe("an entry is kept", () => {
     append(stack, n0, "# Ansible managed\n");
     const run = await stack.deleteLine(m3).mustUp();
     assert.deepEqual(hostsWithEntry(stack), [n0]);
-    assert.match(run.notes.join(), /will stay in \/etc\/hosts on node-0: a comment in it says that Ansible manages it/);
+    assert.match(
+      run.notes.join(),
+      /Manually delete .* from \/etc\/hosts on node-0\. .* a comment in \/etc\/hosts says that Ansible manages the file/,
+    );
     await assertIdle(stack);
   });
 
@@ -193,7 +196,7 @@ describe("an entry is kept", () => {
     editHaproxies(stack.cluster, (text) => `${text}\npeers all\n    peer old ${m3}:1024\n`);
     const run = await stack.deleteLine(m3).mustUp();
     assert.deepEqual(hostsWithEntry(stack), [lb0, site.balancer(1).name]);
-    assert.match(run.notes.join(), /haproxy.cfg still uses the retired host's name/);
+    assert.match(run.notes.join(), /remove that host's name from \S+haproxy\.cfg, which still needs the entries/);
   });
 });
 

@@ -173,7 +173,7 @@ describe("an etcd host whose line is deleted", () => {
     replaceMember(early.cluster);
     assert.match(
       await refusalOfUp(early),
-      /its replacement is not retired automatically\. Put .* back in `openshift-masters:etcd\.hosts`/,
+      /does not retire the new etcd host until you confirm the replacement\. Put .* back in `openshift-masters:etcd\.hosts`/,
     );
     await quickUp(stack);
     replaceMember(stack.cluster);
@@ -201,7 +201,7 @@ describe("an etcd host whose line is deleted", () => {
     addNode(stack.cluster, site.node(7));
     assert.match(
       (await quickUp(stack)).notes.join("\n"),
-      /^flannel will keep etcd-3 as an etcd endpoint on 1 node missing from the stack configuration \(node-7\.example\.com\)\. Add each node/m,
+      /^flannel on 1 node \(node-7\.example\.com\) will keep etcd-3 as an etcd endpoint, because only nodes in `openshift-masters:nodes` are edited\. Add each node/m,
     );
   });
 });
@@ -214,7 +214,7 @@ describe("a remaining member that is down", () => {
     powerOff(stack, e2);
     assert.match(
       await refusalOfUp(stack),
-      /To continue while this etcd member is down, acknowledge `member-down:etcd-2\.example\.com`\. To retire the host, delete its entry/,
+      /To continue while the etcd member on etcd-2\S+ is down, acknowledge `member-down:etcd-2\.example\.com`\. To retire etcd-2\S+ instead, delete its entry/,
     );
     const run = await quickUp(stack.acknowledge(down));
     assert.ok(run.actions.includes("delete-node master-3"));
@@ -253,7 +253,11 @@ describe("a remaining member that is down", () => {
       run.steps.map((step) => `${step.do} ${step.host}`),
       [`edit ${e2}`],
     );
-    assert.ok(run.notes.includes(`\`${down}\` is no longer needed. Remove it from \`openshift-masters:acknowledge\`.`));
+    assert.ok(
+      run.notes.includes(
+        `The acknowledgement \`${down}\` is no longer needed. Remove it from \`openshift-masters:acknowledge\`.`,
+      ),
+    );
   });
 
   it("cannot be acknowledged to bypass an unreachable master", async () => {
@@ -373,7 +377,7 @@ describe("a master with `etcd: false`", () => {
     assert.equal(added?.started, false);
     machine.etcdFault = undefined;
     const [first] = (await quickUp(stack)).steps;
-    assert.equal(first?.title, `start its etcd member ${added.id} and wait until it has caught up with the others`);
+    assert.equal(first?.title, `start etcd member ${added.id} and wait until it is in sync with the other members`);
     await assertNoUpdate(stack);
   });
 
@@ -389,7 +393,10 @@ describe("a master with `etcd: false`", () => {
     assert.match(await refusalOfUp(stack), /cannot combine .* with the removal of the etcd member of master-1/);
     const whileDown = (await aboutToJoin()).acknowledge(`member-down:${m1}`);
     whileDown.cluster.machine(m1).etcdFault = "unhealthy";
-    assert.match(await refusalOfUp(whileDown), /A new member is added only if all members are healthy/);
+    assert.match(
+      await refusalOfUp(whileDown),
+      /A new member is added only if all current members are running, are healthy/,
+    );
   });
 
   it("becomes the second member only if that is acknowledged", async () => {
@@ -409,7 +416,7 @@ describe("a master with `etcd: false`", () => {
       (machine.pki = { ...machine.pki, trust: { ...machine.pki.trust, etcd: ["0"] } }),
     [`peer.crt on ${m3} expired on`]: (machine) =>
       (machine.pki = { ...machine.pki, certificates: [{ path: "/etc/etcd/peer.crt", ends: 1 }] }),
-    "peer URL does not point to this host": (machine, cluster) =>
+    "peer URL in this file points to another host": (machine, cluster) =>
       cluster.edit(machine, masterPaths.etcdConf, (text) => text.replaceAll(machine.address, "192.0.2.1")),
     "is not a valid name=URL entry": (_machine, cluster) =>
       (cluster.members = cluster.members.map((member) => ({ ...member, name: "a;b" }))),
@@ -448,7 +455,7 @@ describe("a member that was removed manually", () => {
   it("is refused while it is declared, and deleting its line removes the rest", async () => {
     const stack = await adoptedStack(fourEtcdHosts);
     removeMemberOf(stack.cluster, stack.cluster.machine(e3));
-    assert.match(await refusalOfUp(stack), /If the member was removed on purpose, delete its entry/);
+    assert.match(await refusalOfUp(stack), /If the member was removed on purpose, delete the entry of etcd-3/);
     assert.ok((await quickUp(stack.deleteLine(e3))).actions.includes("stop-etcd-service etcd-3"));
     assert.deepEqual(filesWith(stack.cluster, e3), []);
   });
@@ -457,7 +464,10 @@ describe("a member that was removed manually", () => {
     const stack = await neverDeclared();
     assert.notDeepEqual(filesWith(stack.cluster, e3), []);
     const { plan, steps } = await stack.mustUp();
-    assert.match(oneLineOf(plan), /etcd-3\.example\.com is no longer an etcd member, but is still listed as one in/);
+    assert.match(
+      oneLineOf(plan),
+      /etcd-3\.example\.com is no longer an etcd member\. .* still list it as a member: in the inventory under \[etcd\]; in etcdClientInfo/,
+    );
     assert.deepEqual(
       steps.filter(({ host }) => host === e3),
       [],

@@ -167,7 +167,7 @@ describe("no node is retired by a line that", () => {
       );
       assert.match(
         notes.join(),
-        /node-1\S* will no longer be tracked .* but will not be retired, because .* is listed in/,
+        /node-1\S* was deleted from `openshift-masters:nodes`, but will not be retired, because .* listed in `openshift-masters:/,
       );
     });
 
@@ -178,7 +178,7 @@ describe("no node is retired by a line that", () => {
     assert.deepEqual(run.steps, []);
     assert.match(
       run.notes.join("\n"),
-      /retirement of node-1\S* is cancelled, but its completed steps are not undone\. Run `oc adm uncordon node-1\.example\.com`/,
+      /retirement of node-1\S* is cancelled, but you must undo its completed steps manually\. Run `oc adm uncordon node-1\.example\.com`/,
     );
   });
 
@@ -254,7 +254,7 @@ describe("retiring a node is refused if it", () => {
     "has the last routers": [
       () => undefined,
       [infra0, infra1],
-      /the router default\/router, which would have no running pod left.*no-host-left:router/,
+      /the router default\/router\. After the retirement, none of its pods would be running.*no-host-left:router/,
     ],
   };
   for (const [what, [change, leaves, message]] of Object.entries(cases))

@@ -76,7 +76,7 @@ describe("a return", () => {
     const refusal = await refusalOfUp(stack);
     assert.match(refusal, /master-3\S+ cannot be restored, .* differs from master-0\S+, .* in the front-proxy CA /);
     const [ca = "", client = "", key] =
-      /On master-3\S+, copy (.*?) from master-0/.exec(refusal)?.[1]?.split(", ") ?? [];
+      /To fix this, copy (.*?) from master-0\S+ to master-3/.exec(refusal)?.[1]?.split(", ") ?? [];
     assert.equal(key, masterFile("aggregator-front-proxy.key"));
     const copy = (path: string): void =>
       replaceKeyFiles(stack.cluster.machine(m3), {
@@ -124,7 +124,7 @@ describe("a return", () => {
     ).up({ probes: () => ({ profile: () => Promise.resolve({ unknown: "slow" }) }) });
     assert.match(
       oneLineOf(run.refusal),
-      /Could not compare master-3\S+ with the other masters\. .* - master-0\S+: slow/,
+      /Could not compare the keys and certificates of master-3\S+ with those of the other masters\. .* - master-0\S+: slow/,
     );
   });
 
@@ -153,7 +153,7 @@ it("a replacement is refused from an archive that is older than redeploy-certifi
   redeployCertificates(stack.cluster);
   assert.match(
     await refusalOfUp(replaced(stack.copy())),
-    /in the front-proxy CA .* Its newest backup archive was made before this changed/,
+    /in the front-proxy CA .* its newest backup archive, which is older than this change/,
   );
   assert.match((await replaced(stack.nightlyBackup()).mustUp()).summary, /4 of 4 masters ready/);
 });
@@ -179,7 +179,7 @@ describe("doctor", () => {
     );
     assert.match(
       oneLineOf(diagnosisText(diagnosis)),
-      /in a container image \(\S+:v3\.11\.1 2{12} instead of \S+ 1{12}\)\. Pull /,
+      /in a container image \(\S+:v3\.11\.1 2{12} instead of \S+ 1{12}\)\. Look up .* on master-1\S+ and pull the image .* on master-0/,
     );
     assert.ok(!JSON.stringify(diagnosis).includes(newHash.slice(0, 8)));
     assert.ok(diagnosis.masters.every(({ answer }) => answer === "yes"));
@@ -205,9 +205,9 @@ describe("doctor", () => {
     );
     assert.deepEqual(diagnosis.pendingCertificateRequests, cluster.pendingRequests);
     const text = oneLineOf(diagnosisText(diagnosis));
-    assert.match(text, /- CN=-2 has expired \(2026-01-04\): \S+kubelet-server-current\.pem on node-0/);
-    assert.match(text, /- CN=89 expires in 89 days \(\S+\): \S+admin\.crt on master-0\S+, master-1\S+ -/);
-    assert.match(text, /Pending certificate signing requests \(CSRs\): - system:node:node-0\S+: csr-1 /);
+    assert.match(text, /CN=-2 has expired \(2026-01-04\)\. It is in \S+kubelet-server-current\.pem \(on node-0/);
+    assert.match(text, /CN=89 expires in 89 days \(\S+\)\. It is in \S+admin\.crt \(on master-0\S+, master-1\S+ -/);
+    assert.match(text, /Pending certificate signing requests \(CSRs\): - system:node:node-0\S+ requested csr-1 /);
   });
 
   it("says which host it could not check", async () => {

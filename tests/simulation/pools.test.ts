@@ -76,7 +76,7 @@ describe("`lone-server` does not empty the pool of the API", () => {
       stack.deleteLine(leaving.name);
       for (const risks of [[], ["lone-server:api"]]) {
         const refusal = await refusalOfUp(stack.acknowledge(...risks));
-        assert.match(refusal, /\(backend api\) would leave no server there to receive traffic/);
+        assert.match(refusal, /\(backend api\)\. That backend would then have no active server to receive traffic/);
         assert.doesNotMatch(refusal, /lone-server/);
       }
     });

@@ -120,7 +120,7 @@ describe("a master's machine is lost, and an empty machine has its name and addr
   it("the machine gets nothing unless its own id is acknowledged", async () => {
     const stack = await lost();
     const pattern = new RegExp(
-      `master-2\\S+ is an empty machine.* at 192\\.168\\.55\\.13 .*console\\. If that prints ${stack.cluster.machine(m2).id}`,
+      `master-2\\S+ is an empty machine.* at 192\\.168\\.55\\.13 .*on the console .* If that prints ${stack.cluster.machine(m2).id}`,
     );
     for (const risks of [[], [`machine-changed:${m2}`], [`machine-changed:${m2}:${"f".repeat(12)}`]])
       assert.match(await refusalOfUp(stack.acknowledge(...risks)), pattern);
@@ -140,7 +140,7 @@ describe("a master's machine is lost, and an empty machine has its name and addr
     [
       "it has no archive",
       (_machine, cluster) => (cluster.archives = cluster.archives.filter(({ host }) => host !== m2)),
-      /There is no intact backup archive of this host\. Fix that problem .* Alternatively, delete the entry of master-2.* with openshift-ansible/,
+      /There is no intact backup archive of this host\. Make a usable archive available.* Alternatively, delete the entry of master-2.* with openshift-ansible/,
     ],
     [
       "packages and images are missing",

@@ -55,7 +55,7 @@ it("with `credentials: destroy` and `etcHosts: clean`, the summary and the repor
   assert.match(summary, /follow-up +wipe the disk if the host is no longer in use\n +for details/);
   const report = await stack.report();
   assert.deepEqual([report.done, kindsIn(report)], [true, ["wipe-disk"]]);
-  assert.match(reportText(report), /^The only remaining manual step is to wipe the disk\./);
+  assert.match(reportText(report), /^The only remaining manual step is the disk wipe described below\./);
 });
 
 it("a stack without a retired host has no follow-up actions", async () => {
@@ -190,7 +190,10 @@ describe("an unreachable host", () => {
 it("a pending restart is listed first, and the /etc/hosts entries wait for it", async () => {
   const report = await (await afterRetirement({ ...bothOptions, restart: "later" })).report();
   assert.deepEqual(kindsIn(report), ["restart-apis", "remove-references", "wipe-disk"]);
-  assert.match(report.actions[1]?.title ?? "", /^Wait before you delete .*: the API servers must be restarted first/);
+  assert.match(
+    report.actions[1]?.title ?? "",
+    /^Do not delete .* yet, because the API servers may use these names until they restart/,
+  );
   assert.deepEqual(report.actions[1]?.commands, []);
 });
 
@@ -213,7 +216,7 @@ it("a retired node that the stack has forgotten is still mentioned", async () =>
   const stack = await newStack();
   await stack.deleteLine(site.node(0).name).mustUp();
   await stack.configure({ retireNodes: false }).mustUp();
-  assert.match(reportText(await stack.report()), /The stack no longer tracks node-0.example.com/);
+  assert.match(reportText(await stack.report()), /leaves out node-0.example.com, which the stack no\s+longer\s+tracks/);
 });
 
 it("reads the states of earlier releases", async () => {

@@ -257,7 +257,7 @@ describe("a return is refused, and nothing is touched", async () => {
         cluster.edit(machine, masterPaths.etcdConf, (text) =>
           text.replace(/(?<=ADVERTISE_PEER_URLS=https:..)[\d.]+/, "10.0.0.1"),
         ),
-      /peer URL does not point to this host/,
+      /peer URL in this file points to another host/,
     ],
   ];
   for (const [what, change, message] of cases)

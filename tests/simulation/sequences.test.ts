@@ -192,10 +192,7 @@ describe("5. following a refusal's advice resolves it", () => {
     await quickUp(stack.putLine(m2, { etcd: false }));
     await quickUp(loseAndAcknowledge(stack.nightlyBackup(), m2));
     if ((await stack.restoreState(state).up()).refusal === "") return;
-    assert.doesNotMatch(
-      oneLineOf((await stack.putLine(m2).up()).refusal),
-      /(?:add|set) `etcd: false` (?:to|in) its entry/,
-    );
+    assert.doesNotMatch(oneLineOf((await stack.putLine(m2).up()).refusal), /(?:add|set) `etcd: false` (?:to|in|for) /);
   });
 
   it("the state is lost together with a master's machine", async () => {

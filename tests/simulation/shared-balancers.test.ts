@@ -148,7 +148,10 @@ describe("haproxy on a master", () => {
 
   it("a line that moves from masters to loadBalancers is still refused", async () => {
     const stack = (await adopted()).deleteLine(other).putLine(other, {}, "loadBalancers");
-    assert.match(await refusalOfUp(stack), /is still a master.* run `pulumi up` with both entries/);
+    assert.match(
+      await refusalOfUp(stack),
+      /is still a master.* as both a master and a load balancer, and run `pulumi up`/,
+    );
   });
 
   for (const [what, from, to, refusal] of [
@@ -172,7 +175,7 @@ describe("haproxy on a master", () => {
     Object.assign(stack.config.loadBalancers[shared] ?? {}, { api: "192.168.55.21:8443" });
     assert.match(
       await refusalOfUp(stack),
-      /does not point to haproxy\. \S+ is the address of the API server on the same host/,
+      /does not point to haproxy\. The setting is \S+, which is the address of the API server on the same host/,
     );
   });
 

@@ -65,12 +65,27 @@ export function planDifferences(approved: PlanDocument, current: PlanDocument): 
   const [before, after] = [planLines(approved), planLines(current)];
   const all = [
     ...(approved.title === current.title ? [] : [`approved: ${approved.title}`, `current:  ${current.title}`]),
-    ...[...before].filter((line) => !after.has(line)).map((line) => `no longer in the plan: ${line}`),
-    ...[...after].filter((line) => !before.has(line)).map((line) => `new in the plan: ${line}`),
+    ...modifiedFiles(approved, current).map((file) => `${file} was modified after the approved plan was made`),
+    ...[...before].filter((line) => !after.has(line)).map((line) => `only in the approved plan: ${line}`),
+    ...[...after].filter((line) => !before.has(line)).map((line) => `only in the current plan: ${line}`),
   ];
   return all.length <= maxDifferences
     ? all
     : [...all.slice(0, maxDifferences), `… and ${all.length - maxDifferences} more`];
+}
+
+/** Lists the files that both plans edit, and whose content before the first edit differs. */
+function modifiedFiles(approved: PlanDocument, current: PlanDocument): string[] {
+  const [before, after] = [initialHashes(approved), initialHashes(current)];
+  return [...before].filter(([file, hash]) => after.has(file) && after.get(file) !== hash).map(([file]) => file);
+}
+
+function initialHashes({ parts }: PlanDocument): Map<string, string> {
+  const edits = parts
+    .flatMap(({ steps }) => steps)
+    .flatMap(({ host, files }) => files.map(({ path, before }) => [`${host}: ${path}`, before] as const));
+  // Reversed, so that the first edit of each file wins.
+  return new Map(edits.toReversed());
 }
 
 const planLines = ({ parts, accepted }: PlanDocument): Set<string> =>
@@ -83,7 +98,7 @@ const planLines = ({ parts, accepted }: PlanDocument): Set<string> =>
         ...commands.map((command) => `${host}: ${command}`),
         ...files.map(
           ({ path, before, after }) =>
-            `${host}: ${path}, hash changes from ${before.slice(0, 12)} to ${after.slice(0, 12)}`,
+            `${host}: edit ${path} (file hash ${before.slice(0, 12)} before the edit, ${after.slice(0, 12)} after it)`,
         ),
       ]),
     ]),

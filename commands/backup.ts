@@ -105,13 +105,16 @@ const progressByKind: Readonly<Record<string, string>> = {
   master: "backed up the master's files",
   "etcd-config": "backed up /etc/etcd",
   snapshot: "took an etcd snapshot",
-  drill: "booted the backup set as a test",
+  drill: "started etcd and the API server from the backup, as an isolated test",
   prune: "checked for old backup sets to delete",
 };
 
 function describeBackups(done: readonly Step[]): string {
   const count = (what: string): number => done.filter((step) => backupKindOf(step) === what).length;
   const snapshot = count("snapshot") === 0 ? "no etcd snapshot" : "an etcd snapshot";
-  const drill = count("drill") === 0 ? "" : ", and it passed a test boot";
+  const drill =
+    count("drill") === 0
+      ? ""
+      : ". In an isolated test on this machine, etcd and the API server started from this backup";
   return `the files of ${pluralize(count("master"), "master")}, the configuration of ${pluralize(count("etcd-config"), "etcd member")} and ${snapshot}${drill}`;
 }

@@ -91,7 +91,7 @@ export const pulumiCommandHelp = {
   "stack history": {
     what: "List the stack's updates: who changed what, and when",
     description: [
-      'Each update has a message that describes the change, such as "adopt …" (start managing existing hosts), "retire …" or "bring back …" (restore a retired master). If no host was added or removed, the message is "keep the masters as they are".',
+      'Each update has a message that describes the change, such as "adopt …" (start managing existing hosts), "retire …", "bring back …" (restore a retired master) or "keep the masters, with a new machine for …" (replace a master\'s machine). If no host was added or removed, the message is "keep the masters as they are".',
       "If you run Pulumi directly instead of through this program, the message is the subject of the last git commit.",
     ],
     usage: "[--json] [--stack <name>]",
@@ -114,7 +114,7 @@ export const pulumiCommandHelp = {
       loadBalancers: "The servers in each backend.",
       backups: "The location, hash, size and time of each master's backup.",
       snapshot:
-        "The location, hash, size and time of the etcd snapshot. Its field `rehearsal` has the result of the test restore, and `drill` has the result of the test boot.",
+        "The location, hash, size and time of the etcd snapshot, and the results of two tests. The field `rehearsal` shows whether the snapshot could be restored into a temporary etcd. The field `drill` shows whether an API server could also be started from the backup.",
       endpoints: "The addresses of the `kubernetes` Service.",
       inventory: "The masters, nodes and etcd hosts in the Ansible inventory.",
       certificateAuthorities: "The hosts that hold the CAs.",
@@ -138,9 +138,9 @@ const ownCommandHelp = {
   init: {
     what: "Create a project from an Ansible inventory",
     description: [
-      "Writes Pulumi.<stack>.yaml, Pulumi.yaml, index.js and .gitignore, but never overwrites a file. If SSH does not know all host keys yet, they are saved in ./known_hosts. Unless you are logged in to a Pulumi backend, the folder state/ is created for the Pulumi state.",
+      "Writes Pulumi.<stack>.yaml, Pulumi.yaml, index.js and .gitignore, but never overwrites a file. If any host is missing from your known_hosts files, the SSH host keys of all hosts are saved in ./known_hosts. Unless you are logged in to a Pulumi backend, the folder state/ is created for the Pulumi state.",
       "The SSH settings are imported from the inventory, host_vars and group_vars, or else from the ANSIBLE_* environment variables and ansible.cfg. A single bastion is imported from ProxyJump, -J or `ProxyCommand ssh -W` in Ansible's SSH arguments. `ssh.config` is set if the connection needs ~/.ssh/config or a file given with `ssh -F`.",
-      "Each host is configured with the first of these addresses that is available: its address in the `kubernetes` Service, its openshift_ip, the address of its Node, or its address that is closest to the masters' network.",
+      "Each host is configured with the first of these addresses that is available: its address in the `kubernetes` Service, its openshift_ip, the address of its Node, or another address of the host. If there are several, the address that shares the longest network prefix with the first master is used.",
     ],
     usage: "[--inventory <path>] [--stack <name>]\n    [--user <name>] [--key <file>] [--yes] [--cwd <folder>]",
     options: {
@@ -155,9 +155,9 @@ const ownCommandHelp = {
     manual: "docs/how-to/install.md#create-a-project",
   },
   migrate: {
-    what: "Switch a stack from a git checkout to the npm package",
+    what: "Switch a stack from this tool's source code to its npm package",
     description: [
-      "Rewrites a Pulumi state that was created from a git checkout, so that it uses the installed package. The previous state is saved as state-before-migration-<time>.json. Nothing is changed on the hosts.",
+      "You need this command only if you created the stack in a git clone of openshift-masters itself, and now use the npm package instead. It rewrites the Pulumi state to use the installed package. The previous state is saved as state-before-migration-<time>.json. Nothing is changed on the hosts.",
     ],
     usage: "[--stack <name>] [--cwd <folder>]",
     options: { ...pulumiStackHelp, ...cwdHelp },
@@ -186,10 +186,11 @@ const ownCommandHelp = {
     usage:
       "[--html | --markdown | --json | --schema]\n    [--output <file>] [--stack <name>] [--config-file <file>] [--cwd <folder>]",
     options: {
-      "--html": "Print a self-contained HTML page. On paper, all its sections are expanded.",
+      "--html":
+        "Print a self-contained HTML page. If you send the page to a printer, its collapsed sections are printed too.",
       "--markdown": "Print Markdown, for example for a ticket. This is the default.",
       "--json":
-        "Print JSON. The field `goingBack` explains how to undo the change, `restoreFrom` is the number of the plan's row that removes an etcd member, and `cluster.mastersReturn` lists the masters to restore.",
+        "Print JSON. The field `goingBack` explains how to undo the change. `restoreFrom` is the number of the plan's row that removes an etcd member: after that row, an undo must add the member to etcd again. `cluster.mastersReturn` lists the masters that the plan restores.",
       "--schema": "Print the JSON Schema of the --json output, without running a preview.",
       ...outputHelp,
       ...pulumiStackHelp,
@@ -226,9 +227,9 @@ const ownCommandHelp = {
     usage: `[<run>] [--journals] [--commands] [--all]\n    [--html [--output <file>]] [--archive <folder>]\n    ${stackUsage}`,
     options: {
       "<run>":
-        "Show the steps of the run with this ID. The form <date>-<run>, used in the names of backups, also works.",
+        "Show the steps of the run with this ID, such as 101500-abc123. You can also pass the ID with its date, as in the names of backups: 20261123-101500-abc123.",
       "--journals":
-        "Compare the audit record with the copies in the hosts' journals or rsyslog files. If the local record is lost, read the runs from those copies.",
+        "Compare the audit record with the copies that each run writes to the system logs of the hosts (the systemd journal or rsyslog files). If the local record is lost, read the runs from those copies.",
       "--commands": "Also show the commands that each step ran.",
       "--all": "Show everything, instead of only the newest 50 runs or the first 2,000 lines of a run.",
       "--html":
@@ -239,7 +240,7 @@ const ownCommandHelp = {
     },
     exitStatus: {
       0: "No alteration was found.",
-      1: "The audit record was altered, differs from the journals, or could not be read.",
+      1: "The audit record was altered, differs from the hosts' system logs, or could not be read.",
     },
     example: "--html --output done.html",
     manual: "docs/how-to/work-in-a-team.md#the-audit-record",
@@ -268,10 +269,10 @@ const ownCommandHelp = {
       "<set>":
         "The backup set: its name, its run ID or one of its files. Defaults to the newest set that has an etcd snapshot, a master's archive and an etcd member's /etc/etcd.",
       "--master <name>":
-        "Start the API server of this master. Defaults to the host on which the snapshot was taken, or else to the first master.",
+        "The master whose backed-up files are used for the test's API server. The real master is not changed. Defaults to the host on which the snapshot was taken, or else to the first master.",
       "--identity <file>": "The private key that decrypts an encrypted set. Defaults to `backup.identity`.",
       "--programs <folder>":
-        "A folder that contains oc, openshift, etcd and etcdctl. Defaults to `backup.programs`. If these programs start helper programs, put the helpers in the subfolder libexec/. During the drill, that subfolder has the path /programs/libexec.",
+        "A folder that contains oc, openshift, etcd and etcdctl. Defaults to `backup.programs`. If one of the four is a wrapper script, put the programs that the script runs in the subfolder libexec/, and make the script call them as /programs/libexec/<name>.",
       ...formatHelp,
       ...stackHelp("Print only failures, and a warning if newer sets were skipped."),
     },
@@ -291,9 +292,10 @@ const ownCommandHelp = {
       "--files <path>…": "Restore only these files and folders. Use absolute paths.",
       "--list": "Show the differences without restoring anything.",
       ...yesHelp,
-      "--skip-links": "Skip the links in the archive, instead of stopping with an error.",
+      "--skip-links":
+        "Restore everything except symbolic and hard links. This command cannot restore links, so without this option it stops with an error if the selected files include one. Skipped links are listed.",
       "--other-machine":
-        "Allow a backup of a different machine. Use this if the host replaces the machine that was backed up.",
+        "Restore from a backup that was taken on a different machine. Use this if the host replaces the machine that was backed up.",
       "--address <address>": "The host's address, if the host is no longer in the stack configuration.",
       "--sha256 <hash>": "The archive's expected SHA-256, if its manifest is missing.",
       ...stackHelp("Do not print the stack's name on stderr."),
@@ -308,7 +310,7 @@ const ownCommandHelp = {
     options: {
       show: "For each master, show whether the lock is free. If it is held, show the run, user, machine, process and SSH connection that hold it.",
       clear:
-        "Release the lock, but only if the run that holds it has certainly exited. A run has exited if its machine has closed the SSH connection. On the machine where the run was started, this command also detects that the run's process no longer exists, or that the machine has rebooted.",
+        "Release the lock, but only if the run that holds it has certainly exited. This is certain if the computer that started the run has closed its SSH connection to the master. If you run `lock clear` on that computer, it is also certain if the run's process no longer exists, or the computer has rebooted.",
       ...stackHelp("Do not print the stack's name on stderr."),
     },
     exitStatus: {

@@ -55,11 +55,17 @@ async function clearLockOf(host: RemoteHost): Promise<LockReport> {
   if (cleared.outcome === "free") return { good: true, lines: ["free"] };
   if (cleared.outcome === "kept")
     return { good: false, lines: [...before.slice(0, -1), `  The lock was not cleared: ${cleared.why}`] };
-  const lines = [
-    `  The lock was cleared, because the run that held it has exited: ${cleared.proof}`,
-    `  That run's leftover process on this master was stopped. The file ${lockPath} remains, which is normal.`,
-  ];
-  return { good: true, lines: [...before.slice(0, -1), ...lines] };
+  const [holder = "", ...details] = before.slice(0, -1);
+  return {
+    good: true,
+    lines: [
+      `The lock was cleared, because the run that held it has exited: ${cleared.proof}`,
+      `  That run had left a process on ${host.name}, which is now stopped. The file ${lockPath} remains there, which is normal.`,
+      ...(holder === ""
+        ? []
+        : [`  Before it was cleared, the lock was ${holder}`, ...details.map((line) => `  ${line}`)]),
+    ],
+  };
 }
 
 const unreachableReport = (error: unknown): LockReport => ({

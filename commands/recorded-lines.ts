@@ -126,7 +126,7 @@ function describeMatches(same: number, { lines }: JournalLines): string {
     return "Nothing was compared, because no lines of this audit record were found in the hosts' journals.";
   const journals = hostCount === 1 ? "the journal of 1 host" : `the journals of ${hostCount} hosts`;
   return same === 0
-    ? `Audit lines were found in ${journals}, but none of them is in the audit record on this machine.`
+    ? `Audit lines were found in ${journals}, but none of these lines is in the audit record on this machine. This is expected if the runs were started on another machine, or if the local record was lost. If you have the record of those runs, pass its folder with --archive.`
     : `${pluralize(same, "line")} in ${journals} ${same === 1 ? "matches" : "match"} the audit record.`;
 }
 

@@ -140,15 +140,19 @@ const newRunId = (): string =>
 /** @throws Refusal unless the host's machine id matches the backup, or `--other-machine` was given */
 function requireSameMachine(host: RemoteHost, backup: VerifiedBackup, machineId: string, otherMachine: boolean): void {
   if (otherMachine || (machineId !== "" && machineId === backup.machineId)) return;
-  const from =
-    backup.host === undefined ? "an unknown machine" : `${backup.host} (machine id ${backup.machineId ?? ""})`;
+  const canCompare = machineId !== "" && backup.machineId !== undefined && backup.machineId !== "";
+  const origin =
+    backup.host === undefined ? "an unknown machine" : `${backup.host}, machine id ${backup.machineId ?? ""}`;
   throw new Refusal("restore-unsafe", {
-    summary: `The backup may belong to a different machine than ${host.name}.`,
+    summary: canCompare
+      ? `The machine id of ${host.name} differs from the machine id in the backup.`
+      : `Could not verify that the backup was taken on the current ${host.name}.`,
     details: [
-      `The backup was taken on ${escapeControls(from)}. ${host.name} has ${machineId === "" ? "no machine id" : `machine id ${machineId}`}.`,
-      "Certificates and etcd.conf are specific to each host. Nothing was changed.",
+      `- Backed-up machine: ${escapeControls(origin)}`,
+      `- Current machine: ${host.name}, ${machineId === "" ? "no machine id" : `machine id ${machineId}`}`,
+      "Even with the same name, these may be different machines. Certificates and etcd.conf are specific to each host. Nothing was changed.",
     ],
-    fix: `If ${host.name} replaces the machine that was backed up, add --other-machine. Otherwise, use a backup of ${host.name}.`,
+    fix: "If the current machine replaces the backed-up machine, add --other-machine. Otherwise, use a backup that was taken on the current machine.",
   });
 }
 
@@ -164,10 +168,16 @@ function showDifferences(
       : `, taken ${escapeControls(backup.takenAt)} on ${escapeControls(backup.host ?? "")}`;
   console.log(`Archive: ${backup.archive}${taken}\nDifferences from the files on ${host.name}:`);
   const changes = differences.filter(({ state }) => state !== "same");
+  if (changes.length > 0)
+    console.log(
+      '  ("new" means missing on the host. The mode and uid:gid before each path are those that the restore sets.)',
+    );
   for (const change of changes) console.log(`  ${formatFileDiff(change)}`);
   for (const line of leftOut) console.log(`  skipped ${line}`);
   if (backup.volumeEntries > 0)
-    console.log(`  skipped ${pluralize(backup.volumeEntries, "entry", "entries")} in pod volumes`);
+    console.log(
+      `  skipped ${pluralize(backup.volumeEntries, "file or folder", "files and folders")} in pod volumes, which this command never restores`,
+    );
   console.log(`  files and folders that already match the backup: ${differences.length - changes.length}`);
 }
 

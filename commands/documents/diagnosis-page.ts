@@ -20,6 +20,16 @@ import { html, htmlList, htmlPage, htmlTable } from "./html.ts";
 
 const columnTitles = ["", "can retire?", "API", "etcd", "pools", "cert expiry", "last backup"] as const;
 
+/** Explains the cells of the table whose column title is too short to do so. */
+const legendOf = ({ hosts, masters }: Diagnosis): string[] => [
+  ...(masters.some(({ seconds }) => seconds !== undefined)
+    ? ['The time under "can retire?" is how long the retirement would take.']
+    : []),
+  ...(hosts.some(({ pools }) => Object.keys(pools).length > 0)
+    ? ['"pools" shows on how many load balancers haproxy sees the master as up.']
+    : []),
+];
+
 const etcdLabels: Readonly<Record<string, string>> = { leads: "leader", none: "no member" };
 
 function rowsOf({ hosts, masters, made }: Diagnosis): string[][] {
@@ -72,7 +82,7 @@ function drillLines({ made, drills }: Diagnosis): string[] {
     failed === undefined
       ? [`No backup has been tested on this machine. To test one, run \`${cliCommand("drill")}\`.`]
       : [];
-  const withoutPass = damaged === undefined ? never : [`The result is unknown: ${damaged}`];
+  const withoutPass = damaged === undefined ? never : [`It is not known whether a drill has passed. ${damaged}`];
   return [
     ...(notTried === undefined ? [] : [`COULD NOT RUN on ${describe(notTried)}`]),
     ...(failed === undefined ? [] : [`FAILED on ${describe(failed)}`]),
@@ -146,7 +156,9 @@ export function diagnosisText(diagnosis: Diagnosis): string {
     ...wrapText(`${title}:`, pageColumns),
     ...(verbatim ? lines : wrapBullets(lines, 2)),
   ]);
-  return `${[diagnosis.standing, "", ...table, ...sections].map((line) => escapeControls(line)).join("\n")}\n`;
+  const legend = legendOf(diagnosis).map((line) => `  ${line}`);
+  const lines = [diagnosis.standing, "", ...table, ...(legend.length === 0 ? [] : ["", ...legend]), ...sections];
+  return `${lines.map((line) => escapeControls(line)).join("\n")}\n`;
 }
 
 export function diagnosisHtml(diagnosis: Diagnosis): string {
@@ -176,6 +188,7 @@ export function diagnosisHtml(diagnosis: Diagnosis): string {
         <time datetime="${diagnosis.made}">${formatUtcMinute(diagnosis.made)}</time>
       </p>
       ${htmlTable(["Master", ...columnTitles.slice(1)], cells)}
-      ${sections}${htmlList("Other names of the masters", names)}`,
+      ${legendOf(diagnosis).map((line) => html`<p>${line}</p>`)}
+      ${sections}${htmlList("For information: other names and addresses of each master, reported by the host or its Node object", names)}`,
   );
 }

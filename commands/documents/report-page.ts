@@ -19,16 +19,19 @@ const stateLabels: Readonly<Record<ReportedHost["state"], string>> = {
   unchecked: "could not be checked",
   unfinished: "its retirement is not finished",
   rejoined: "is in the cluster again",
-  replaced: "a different machine now, so it was not checked further",
+  replaced: "not checked, because another machine now answers at this address",
   reused: "not checked",
 };
 
-/** Omits the reason for an unchecked host, because the list of actions already gives it. */
-const statusOf = ({ state, reason }: ReportedHost): string =>
-  reason === undefined || state === "unchecked" ? stateLabels[state] : `${stateLabels[state]}: ${reason}`;
+function statusOf({ state, reason }: ReportedHost): string {
+  // The list of actions already gives the reason for an unchecked host.
+  if (reason === undefined || state === "unchecked") return stateLabels[state];
+  return state === "replaced" ? `${stateLabels[state]} (${reason})` : `${stateLabels[state]}: ${reason}`;
+}
 
 function headlineOf({ hosts, actions, done, forgotten }: FollowUpReport): string {
-  if (hosts.length === 0) return `This stack has no retired hosts${forgotten ? " that can be checked" : ""}.`;
+  if (hosts.length === 0)
+    return forgotten ? "No retired host was checked, for the reason below." : "This stack has no retired hosts.";
   if (actions.length === 0) return "No manual steps remain.";
   return done
     ? "The only remaining manual step is the disk wipe described below."
@@ -39,7 +42,7 @@ const forgottenNotes = ({ forgotten }: FollowUpReport): string[] =>
   forgotten === undefined
     ? []
     : [
-        `This report leaves out ${truncatedList(forgotten, 10)}, which the stack no longer tracks. To see the report that was saved at the time of the retirement, run \`${cliCommand("pulumi", "stack", "output", "report")}\`.`,
+        `Retired, but not checked: ${truncatedList(forgotten, 10)}. A retired host cannot be checked once another host has replaced it, or its address is no longer in the Pulumi state (for example, after \`retireNodes\` was turned off). The report from the time of the retirement is still saved. To see it, run \`${cliCommand("pulumi", "stack", "output", "report")}\`.`,
       ];
 
 /** Lists the retired hosts that an action concerns, and the hosts on which it must be performed. */

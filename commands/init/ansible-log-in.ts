@@ -85,7 +85,11 @@ export function ansibleAccess(name: string, valueOf: (variable: string) => strin
   const others = ssh === undefined ? [] : unhandledSshOptions(ssh, importedOptions);
   if (ssh === undefined) skip("the SSH arguments", "they have an unclosed quote", "Correct the quoting.");
   if (others.length > 0)
-    skip(`${others.join(", ")} in the SSH arguments`, "this program has no equivalent setting", sshConfigAdvice);
+    skip(
+      `the SSH ${others.length === 1 ? "option" : "options"} ${others.map((option) => `\`${option}\``).join(", ")}`,
+      "this program has no equivalent setting",
+      sshConfigAdvice,
+    );
   if (isWayUnknown)
     skip(
       "ProxyJump or ProxyCommand",

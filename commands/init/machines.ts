@@ -31,6 +31,8 @@ export function requireDeclarableNames(machines: readonly InventoryHost[]): void
     if (!isHostName(name))
       throw new Refusal("usage", {
         summary: `${listed} is not a valid host name (RFC 1123).`,
+        details:
+          "Each part between dots must have 1 to 63 characters: letters, digits or hyphens. The whole name may have at most 253 characters.",
         fix: "Rename the host in the Ansible inventory.",
       });
     if (sameName.length > 1)
@@ -65,12 +67,12 @@ export function renamingNotes(listed: readonly RoutedHost[], lines: readonly Hos
           : "both names refer to the same machine";
         const note = `${listedAs} is called ${line.name} in the stack configuration, because ${reason}.`;
         if (!canLeave || [listedAs, ansibleHost].some((word) => isAddressOf(identity, word))) return note;
-        const problem = `Because its name differs, ${listedAs} might not be found in the Ansible inventory when you retire it.`;
+        const problem = `When you retire ${line.name}, this program searches the inventory for that name or for ${line.address}, so it might miss the entry ${listedAs}.`;
         const fix = `In the inventory, set ansible_host of ${listedAs} to ${line.address}, or rename the host to ${line.name}.`;
         if (!isMain) return `${note} ${problem} ${fix}`;
         throw new Refusal("usage", {
-          summary: escapeControls(problem),
-          details: escapeControls(note),
+          summary: escapeControls(`The inventory entry ${listedAs} needs a different name or an IP address.`),
+          details: [note, problem].map((text) => escapeControls(text)),
           fix: escapeControls(fix),
         });
       });
